@@ -1,8 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
-project(katena VERSION 0.1.0 LANGUAGES C)
+project(katena VERSION 0.1.0 LANGUAGES C CXX)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON)
+set(CMAKE_CXX_STANDARD 17) # for pkg/pattern alone
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(KATENA_TESTS "Build the unit tests" ON)

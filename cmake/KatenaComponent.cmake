@@ -3,7 +3,7 @@
 # A component sees only what it names here, so the layering is checked by the linker of its tests.
 function(katena_component name)
   cmake_parse_arguments(ARG "" "" "DEPS;LIBS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/pkg/${name}/*.c)
+  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/pkg/${name}/*.c ${CMAKE_SOURCE_DIR}/pkg/${name}/*.cc)
   if(NOT sources)
     add_library(katena_${name} INTERFACE)
     set(scope INTERFACE)

@@ -1,6 +1,7 @@
 # Warnings are errors; the sanitizers, coverage and fuzzing are chosen by preset.
 add_compile_options(
-  -Wall -Wextra -Werror -Wshadow -Wstrict-prototypes -Wmissing-prototypes
+  -Wall -Wextra -Werror -Wshadow
+  $<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes> $<$<COMPILE_LANGUAGE:C>:-Wmissing-prototypes>
   -Wwrite-strings -Wpointer-arith -Wformat=2 -Wundef -Wvla
   -fno-common -fstack-protector-strong)
 add_compile_definitions(_GNU_SOURCE KATENA_VERSION="${PROJECT_VERSION}")

@@ -1,5 +1,5 @@
 # One program per test/unit/<component>/test_*.c; see cmake/KatenaComponent.cmake.
-foreach(component base codec object chain kind vdf state validator pending factory consensus client scheduler controller
+foreach(component base pattern codec object chain kind vdf state validator pending factory consensus client scheduler controller
                   pki blockstore peer replay ledger api cri stream dns kubelet proxy node)
   katena_unit_tests(${component})
 endforeach()

@@ -1,0 +1,144 @@
+/* The one file in C++, since RE2 has no other interface. RE2 throws nothing. */
+extern "C" {
+#include "pattern/pattern.h"
+}
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+struct pattern : RE2 {
+    using RE2::RE2;
+};
+
+static const size_t none = std::string_view::npos;
+
+static bool begins(std::string_view text, std::string_view prefix)
+{
+    return text.substr(0, prefix.size()) == prefix;
+}
+
+/* The length of "(?P<name>" or "(?<name>" at the beginning of rest; 0 when neither is there. */
+static size_t named_group_len(std::string_view rest)
+{
+    size_t name = begins(rest, "(?P<") ? 4 : begins(rest, "(?<") ? 3 : 0;
+    if (!name)
+        return 0;
+    size_t end =
+        rest.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_", name);
+    return end != none && end > name && rest[end] == '>' ? end + 1 : 0;
+}
+
+/* The length of what belongs together at the beginning of rest; *in_class follows the brackets. */
+static size_t token_len(std::string_view rest, bool *in_class)
+{
+    if (!*in_class && begins(rest, "\\Q"))
+        return std::min(rest.find("\\E"), rest.size());
+    if (rest[0] == '\\')
+        return std::min<size_t>(2, rest.size());
+    if (*in_class) {
+        size_t end = begins(rest, "[:") ? rest.substr(0, sizeof("[:^xdigit:]")).find(":]", 2) : none;
+        *in_class = rest[0] != ']';
+        return end == none ? 1 : end + 2;
+    }
+    *in_class = rest[0] == '[';
+    return begins(rest, "[^]") ? 3 : begins(rest, "[]") ? 2 : 1;
+}
+
+/* Evens out where the two syntaxes differ. Groups lose their names, of which Go takes more forms and which
+ * nobody asks for. False for \C, which only RE2 knows. */
+static bool translate(std::string *out, std::string_view rest)
+{
+    for (bool in_class = false; !rest.empty();) {
+        if (begins(rest, "\\C"))
+            return false;
+        size_t len = in_class ? 0 : named_group_len(rest);
+        if (len) {
+            out->append("(?:");
+        } else {
+            len = token_len(rest, &in_class);
+            out->append(rest.substr(0, len));
+        }
+        rest.remove_prefix(len);
+    }
+    return true;
+}
+
+static const struct {
+    RE2::ErrorCode code;
+    bool shows_whole; /* the message ends with the pattern, not with the faulty part */
+    const char *text;
+} faults[] = {
+    {RE2::ErrorBadEscape, false, "invalid escape sequence"},
+    {RE2::ErrorBadCharClass, false, "invalid character class"},
+    {RE2::ErrorBadCharRange, false, "invalid character class range"},
+    {RE2::ErrorMissingBracket, false, "missing closing ]"},
+    {RE2::ErrorMissingParen, true, "missing closing )"},
+    {RE2::ErrorUnexpectedParen, true, "unexpected )"},
+    {RE2::ErrorTrailingBackslash, false, "trailing backslash at end of expression"},
+    {RE2::ErrorRepeatArgument, false, "missing argument to repetition operator"},
+    {RE2::ErrorRepeatSize, false, "invalid repeat count"},
+    {RE2::ErrorRepeatOp, false, "invalid nested repetition operator"},
+    {RE2::ErrorBadPerlOp, false, "invalid or unsupported Perl syntax"},
+    {RE2::ErrorBadUTF8, false, "invalid UTF-8"},
+    {RE2::ErrorBadNamedCapture, false, "invalid named capture"},
+};
+
+static void refuse(struct err *err, const char *why, std::string_view part)
+{
+    err_set(err, ERR_INVALID, "error parsing regexp: %s: `%s`", why, std::string(part).c_str());
+}
+
+static void explain(struct err *err, const RE2 &failed, std::string_view source)
+{
+    for (const auto &fault : faults) {
+        if (fault.code == failed.error_code())
+            return refuse(err, fault.text, fault.shows_whole ? source : failed.error_arg());
+    }
+    refuse(err, "expression too large", source);
+}
+
+struct pattern *pattern_compile(const char *source, size_t len, struct err *err)
+{
+    std::string translated;
+    if (!translate(&translated, {source, len})) {
+        refuse(err, "invalid escape sequence", "\\C");
+        return nullptr;
+    }
+    RE2::Options options(RE2::Quiet);
+    options.set_never_capture(true);
+    auto *compiled = new pattern(translated, options);
+    if (compiled->ok())
+        return compiled;
+    explain(err, *compiled, {source, len});
+    delete compiled;
+    return nullptr;
+}
+
+void pattern_free(struct pattern *pattern)
+{
+    delete pattern;
+}
+
+bool pattern_matches(const struct pattern *pattern, const char *text, size_t len)
+{
+    return pattern->Match({text, len}, 0, len, RE2::UNANCHORED, nullptr, 0);
+}
+
+bool pattern_find(const struct pattern *pattern, size_t *start, size_t *end, const char *text, size_t len,
+                  size_t from)
+{
+    re2::StringPiece match;
+    if (!pattern->Match({text, len}, from, len, RE2::UNANCHORED, &match, 1))
+        return false;
+    *start = match.data() - text;
+    *end = *start + match.size();
+    return true;
+}
+
+size_t pattern_size(const struct pattern *pattern)
+{
+    return pattern->ProgramSize();
+}

@@ -1,0 +1,30 @@
+/*
+ * Regular expressions as Go's regexp package reads them, which is how Kubernetes reads `pattern` in schemas
+ * and `matches` in CEL. Matching takes time linear in the text. Patterns and texts are UTF-8 and may have
+ * U+0000. Any number of threads may match with one pattern.
+ */
+#ifndef KATENA_PATTERN_PATTERN_H
+#define KATENA_PATTERN_PATTERN_H
+
+#include "base/err.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct pattern;
+
+/* The caller frees the result. NULL with ERR_INVALID and Go's message: "error parsing regexp: ...". */
+struct pattern *pattern_compile(const char *source, size_t len, struct err *err);
+void pattern_free(struct pattern *pattern); /* takes NULL */
+
+/* Whether some part of the text matches. */
+bool pattern_matches(const struct pattern *pattern, const char *text, size_t len);
+
+/* The leftmost match that begins at byte `from` or later: the bytes from *start up to *end. */
+bool pattern_find(const struct pattern *pattern, size_t *start, size_t *end, const char *text, size_t len,
+                  size_t from);
+
+/* The instructions of the compiled pattern: a byte of text takes that many steps at worst. */
+size_t pattern_size(const struct pattern *pattern);
+
+#endif
