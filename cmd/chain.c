@@ -1,6 +1,7 @@
 /* katena chain: reads, verifies and proves the history of the cluster from a node's data directory. */
 #include "chain.h"
 #include "commands.h"
+#include "settings.h"
 #include "remote.h"
 #include "status_words.h"
 
@@ -307,7 +308,7 @@ static int run(size_t command, struct chain_arguments *a)
         return chain_status_of(&asked, a);
     mem_auto char *paths = a->data_dir ? NULL : remote_kubeconfig(a->kubeconfig);
     if (!paths && !a->data_dir)
-        a->data_dir = DEFAULT_DATA_DIR;
+        a->data_dir = settings_data_dir();
     int code = paths ? chain_remote(subcommands[command].name, paths, a) : run_here(command, a);
     return status && paths && !code ? chain_status_live(&asked, a) : code;
 }

@@ -1,5 +1,6 @@
 /* katena kubeconfig: prints what the first start of a server wrote, or makes one for somebody else. */
 #include "commands.h"
+#include "settings.h"
 
 #include "base/timefmt.h"
 #include "pki/pki.h"
@@ -96,7 +97,7 @@ int cmd_kubeconfig(int argc, char **argv)
         {"data-dir", required_argument, NULL, 'd'}, {"user", required_argument, NULL, 'u'},
         {"group", required_argument, NULL, 'g'},    {"ttl", required_argument, NULL, 't'},
         {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0}};
-    struct arguments a = {.data_dir = DEFAULT_DATA_DIR, .ttl_us = TTL_DEFAULT_US};
+    struct arguments a = {.ttl_us = TTL_DEFAULT_US};
     for (int c; (c = getopt_long(argc, argv, "h", options, NULL)) != -1;) {
         if (c == 'h') {
             fputs(usage, stdout);
@@ -118,6 +119,7 @@ int cmd_kubeconfig(int argc, char **argv)
         fputs("katena: --user takes a name\n", stderr);
         return 2;
     }
+    a.data_dir = a.data_dir ?: settings_data_dir();
     if (a.user)
         return print_new(&a);
     char path[4096];

@@ -1,9 +1,10 @@
 /* See remote.h. */
 #include "remote.h"
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "commands.h"
+#include "settings.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -37,19 +38,6 @@ char *remote_kubeconfig(const char *named)
     return NULL;
 }
 
-static int read_file(struct buf *out, const char *path, struct err *err)
-{
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return err_set_errno(err, "cannot read %s", path);
-    char block[4096];
-    for (size_t n; (n = fread(block, 1, sizeof(block), file)) > 0;)
-        buf_append(out, block, n);
-    int code = ferror(file) ? err_set_errno(err, "cannot read %s", path) : 0;
-    fclose(file);
-    return code;
-}
-
 /* paths are separated by colons, as in KUBECONFIG; of those, some may be missing. */
 static int read_kubeconfig(struct kubeconfig *out, const char *paths, bool one, struct err *err)
 {
@@ -62,7 +50,7 @@ static int read_kubeconfig(struct kubeconfig *out, const char *paths, bool one, 
     *out = (struct kubeconfig){.server = NULL};
     for (char *path = strtok_r(copy, one ? "" : ":", &save); path && count < FILES_MAX && !code;
          path = strtok_r(NULL, one ? "" : ":", &save)) {
-        code = read_file(&texts[count], path, err);
+        code = file_read(&texts[count], path, err);
         if (code && errno == ENOENT && !one) {
             code = 0;
             continue;
@@ -114,7 +102,7 @@ static int set_token(struct remote *q, const struct kubeconfig *config, struct e
     buf_auto struct buf text = BUF_INIT;
     if (config->token)
         buf_puts(&text, config->token);
-    if (config->token_file && read_file(&text, config->token_file, err))
+    if (config->token_file && file_read(&text, config->token_file, err))
         return err->code;
     while (text.len && strchr(" \r\n", text.data[text.len - 1]))
         text.data[--text.len] = '\0';
@@ -160,7 +148,7 @@ int remote_open_options(struct remote *out, const struct remote_options *options
     mem_auto char *paths = options->data_dir ? NULL : remote_kubeconfig(options->kubeconfig);
     if (paths)
         return remote_open(out, paths, options->kubeconfig != NULL, err);
-    const char *data_dir = options->data_dir ? options->data_dir : DEFAULT_DATA_DIR;
+    const char *data_dir = options->data_dir ? options->data_dir : settings_data_dir();
     mem_auto char *path = mem_printf("%s/kubeconfig", data_dir);
     int code = remote_open(out, path, true, err);
     if (code && access(path, F_OK) != 0 && errno == ENOENT)

@@ -1,10 +1,12 @@
 /* katena server: runs a node until SIGINT or SIGTERM, or until another program takes over. */
 #include "commands.h"
 #include "server.h"
+#include "settings.h"
 
 #include "base/child.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json_memory.h"
 #include "node/node.h"
@@ -31,6 +33,8 @@ static const char usage[] =
     "Run a node: API server, scheduler, controllers, and a kubelet with its own containerd.\n\n"
     "Usage:\n  katena server [OPTION...]\n\n"
     "Options:\n"
+    "  --config FILE                       further options as `name: value`, also in FILE.d/*.yaml\n"
+    "                                      (default " SETTINGS_FILE "); or as $KATENA_NAME\n"
     "  --data-dir DIR                      everything the node keeps (default " DEFAULT_DATA_DIR ")\n"
     "  --bind-address ADDRESS              where the API listens (default 0.0.0.0)\n"
     "  --https-listen-port PORT            port of the API (default 6443)\n"
@@ -43,7 +47,8 @@ static const char usage[] =
     "  --service-cidr CIDR                 addresses of services (default 10.43.0.0/16, or the cluster's)\n"
     "  --cluster-dns ADDRESS               of the Service that answers pods' questions for names, such as\n"
     "                                      CoreDNS; several with commas (default: the node answers them)\n"
-    "  --disable LIST                      what the node does without, with commas: dns\n"
+    "  --disable LIST                      what the node does without, with commas: dns, ingress,\n"
+    "                                      loadbalancer, storage, metrics, network, policy, helm\n"
     "  --join https://HOST:PORT            become a node of the cluster that HOST is of; several with "
     "commas\n"
     "  --token TOKEN                       for --join: what `katena token create` prints last there;\n"
@@ -71,6 +76,7 @@ static const char usage[] =
 
 enum {
     OPT_DATA_DIR = 256,
+    OPT_CONFIG,
     OPT_BIND_ADDRESS,
     OPT_PORT,
     OPT_ADVERTISE_ADDRESS,
@@ -100,6 +106,7 @@ enum {
 };
 
 static const struct option long_options[] = {
+    {"config", required_argument, NULL, OPT_CONFIG},
     {"data-dir", required_argument, NULL, OPT_DATA_DIR},
     {"bind-address", required_argument, NULL, OPT_BIND_ADDRESS},
     {"https-listen-port", required_argument, NULL, OPT_PORT},
@@ -131,6 +138,9 @@ static const struct option long_options[] = {
 };
 
 struct arguments {
+    int argc;
+    char **argv;
+    json_t *settings; /* has the texts of all that follows */
     struct node_options node;
     const char *tls_san[TLS_SAN_MAX + 1];
     size_t tls_san_count;
@@ -219,14 +229,25 @@ static int parse_cluster_dns(struct node_options *node, const char *text)
 /* What --disable takes. */
 static const struct {
     const char *name;
+    const char *in_k3s;
     enum node_part part;
-} parts[] = {{"dns", NODE_DNS}};
+} parts[] = {
+    {"dns", "coredns", NODE_DNS},
+    {"ingress", "traefik", NODE_INGRESS},
+    {"loadbalancer", "servicelb", NODE_LOAD_BALANCER},
+    {"storage", "local-storage", NODE_STORAGE},
+    {"metrics", "metrics-server", NODE_METRICS},
+    {"network", "flannel", NODE_NETWORK},
+    {"policy", "network-policy", NODE_POLICY},
+    {"helm", "helm-controller", NODE_HELM},
+};
 
 /* Returns false for a name that is none of them. */
-static bool disable_part(struct node_options *node, const char *name, size_t len)
+static bool disable_part(struct node_options *node, const char *text, size_t len)
 {
+    mem_auto char *name = mem_strndup(text, len);
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
-        if (strlen(parts[i].name) == len && !strncmp(parts[i].name, name, len)) {
+        if (!strcmp(parts[i].name, name) || !strcmp(parts[i].in_k3s, name)) {
             node->disabled |= parts[i].part;
             return true;
         }
@@ -347,25 +368,35 @@ static int parse_option(struct arguments *arguments, int option)
     case OPT_HELP:
         fputs(usage, stdout);
         return 0;
-    default:
-        fputs("Run 'katena server --help' for usage.\n", stderr);
-        return 2;
+    default: /* --config, which has been read */
+        return -1;
     }
 }
 
+static int take_option(void *arguments, int option)
+{
+    int status = parse_network_option(arguments, option);
+    return status == -2 ? parse_option(arguments, option) : status;
+}
+
+static void free_arguments(struct arguments *arguments)
+{
+    json_decref(arguments->settings);
+}
+#define arguments_auto __attribute__((cleanup(free_arguments)))
+
 static int parse_arguments(struct arguments *arguments, int argc, char **argv)
 {
-    for (int c; (c = getopt_long(argc, argv, "", long_options, NULL)) != -1;) {
-        int status = parse_network_option(arguments, c);
-        if (status == -2)
-            status = parse_option(arguments, c);
-        if (status >= 0)
-            return status;
-    }
-    if (optind < argc) {
-        fprintf(stderr, "katena: unexpected argument \"%s\"\n", argv[optind]);
-        return 2;
-    }
+    *arguments =
+        (struct arguments){.argc = argc,
+                           .argv = argv,
+                           .settings = server_settings_read(long_options, argc, argv),
+                           .node = {.data_dir = DEFAULT_DATA_DIR, .bind_address = "0.0.0.0", .port = 6443}};
+    int status = arguments->settings
+                     ? server_settings_take(arguments->settings, long_options, take_option, arguments)
+                     : 2;
+    if (status >= 0)
+        return status;
     if (arguments->cluster_reset && (arguments->cleanup || arguments->node.join)) {
         fprintf(stderr, "katena: --cluster-reset and --%s exclude each other\n",
                 arguments->cleanup ? "cleanup" : "join");
@@ -380,10 +411,14 @@ static int parse_arguments(struct arguments *arguments, int argc, char **argv)
     }
     arguments->node.tls_san = arguments->tls_san;
     arguments->node.peer_addresses = arguments->peer_addresses;
-    const char *token = getenv("KATENA_TOKEN");
-    if (arguments->node.join && !arguments->node.token && token && *token)
-        arguments->node.token = token;
     return -1;
+}
+
+int server_with_options(int argc, char **argv, int (*use)(const struct node_options *options))
+{
+    arguments_auto struct arguments arguments;
+    int status = parse_arguments(&arguments, argc, argv);
+    return status >= 0 ? status : use(&arguments.node);
 }
 
 static int report(const struct err *err)
@@ -416,13 +451,20 @@ struct ending {
     enum server_next next; /* another program */
 };
 
-static struct ending await_end(struct node *node, const sigset_t *signals)
+static enum server_next find_next(const struct arguments *arguments)
+{
+    enum server_next next = server_find_next(arguments->argc, arguments->argv);
+    json_auto_t *now = next ? server_settings_read(long_options, arguments->argc, arguments->argv) : NULL;
+    return now ? server_settings_allow(next, arguments->settings, now) : SERVER_NEXT_NONE;
+}
+
+static struct ending await_end(struct node *node, const struct arguments *arguments, const sigset_t *signals)
 {
     for (;;) {
         int caught = node_await(node, signals);
         struct ending end = {caught ? node_outcome(node) : NODE_AGAIN, SERVER_NEXT_NONE};
         if (caught == SIGUSR2 && end.outcome == NODE_RUNS) {
-            end.next = server_find_next();
+            end.next = find_next(arguments);
             if (end.next == SERVER_NEXT_NONE)
                 continue;
         }
@@ -433,8 +475,9 @@ static struct ending await_end(struct node *node, const sigset_t *signals)
 }
 
 /* Runs a node to its end. */
-static int run_once(struct node_options *options, const sigset_t *signals, struct ending *end)
+static int run_once(struct arguments *arguments, const sigset_t *signals, struct ending *end)
 {
+    struct node_options *options = &arguments->node;
     struct err err;
     struct node *node = NULL;
     const struct timespec at_once = {0};
@@ -450,7 +493,7 @@ static int run_once(struct node_options *options, const sigset_t *signals, struc
         return err.code == ERR_GONE ? REMOVED_STATUS : 1;
     }
     log_info("server", "ready; export KUBECONFIG=%s", node_kubeconfig(node));
-    *end = await_end(node, signals);
+    *end = await_end(node, arguments, signals);
     if (end->next == SERVER_NEXT_TAKES_PORT)
         node_stop_for_next(node, options);
     else
@@ -460,8 +503,9 @@ static int run_once(struct node_options *options, const sigset_t *signals, struc
 
 /* A node that has to fetch its chain anew, or to renew its certificates, is stopped and started; its pods do
  * not notice. */
-static int run_until_signal(struct node_options *options, int argc, char **argv)
+static int run_until_signal(struct arguments *arguments)
 {
+    struct node_options *options = &arguments->node;
     sigset_t signals;
     struct ending end;
     block_signals(&signals);
@@ -469,17 +513,16 @@ static int run_until_signal(struct node_options *options, int argc, char **argv)
     server_inherit(options);
     int status;
     do
-        status = run_once(options, &signals, &end);
+        status = run_once(arguments, &signals, &end);
     while (end.outcome == NODE_AGAIN);
-    return end.next ? server_replace(argc, argv, options) : status;
+    return end.next ? server_replace(arguments->argc, arguments->argv, options) : status;
 }
 
 int cmd_server(int argc, char **argv)
 {
     json_memory_start();
     child_program();
-    struct arguments arguments = {
-        .node = {.data_dir = DEFAULT_DATA_DIR, .bind_address = "0.0.0.0", .port = 6443}};
+    arguments_auto struct arguments arguments;
     int status = parse_arguments(&arguments, argc, argv);
     if (status >= 0)
         return status;
@@ -493,5 +536,5 @@ int cmd_server(int argc, char **argv)
         fputs("katena: running pods needs root. Run as root, or with --control-plane-only.\n", stderr);
         return 1;
     }
-    return run_until_signal(&arguments.node, argc, argv);
+    return run_until_signal(&arguments);
 }

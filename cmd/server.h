@@ -4,15 +4,31 @@
 
 #include "node/node.h"
 
+#include <getopt.h>
+#include <jansson.h>
+
 /* server_replace.c. Takes the sockets that the program before has left into the options. */
 void server_inherit(struct node_options *options);
 /* What lies there now: a program that takes over the API's port, one that listens itself, or none that runs
- * (which is logged). */
+ * with these arguments and the configuration (which is logged). */
 enum server_next { SERVER_NEXT_NONE, SERVER_NEXT_LISTENS, SERVER_NEXT_TAKES_PORT };
-enum server_next server_find_next(void);
+enum server_next server_find_next(int argc, char **argv);
 /* Runs it in place of this one, with the same arguments and the sockets of the options, after the node has
  * stopped. Returns the exit status when that fails. */
 int server_replace(int argc, char **argv, const struct node_options *options);
+
+/* server_settings.c. What files, environment and command line say (settings.h), the caller's; NULL after a
+ * mistake, which is printed. */
+json_t *server_settings_read(const struct option *table, int argc, char **argv);
+/* Takes an option as from getopt: its value is optarg, which lives as long as the settings. Returns -1 to go
+ * on, else the exit status. */
+typedef int (*server_take_fn)(void *arg, int option);
+int server_settings_take(json_t *settings, const struct option *table, server_take_fn take, void *arg);
+/* What becomes of the next program when the settings are others now. */
+enum server_next server_settings_allow(enum server_next next, const json_t *before, const json_t *now);
+
+/* server.c. Reads the options as a node would, and has them used. Returns the exit status. */
+int server_with_options(int argc, char **argv, int (*use)(const struct node_options *options));
 
 /* --cluster-reset: returns the exit status. */
 int server_cluster_reset(const char *data_dir);

@@ -4,7 +4,8 @@
  * questions of pods for names.
  *
  * The first release does not know what to do with a socket, and could not listen beside it; so the program is
- * asked before (`katena takes-port`). One that does not run at all is not started.
+ * asked before (`katena takes-port`). One that does not run at all is not started, nor one that finds
+ * a mistake in the configuration.
  */
 #include "commands.h"
 #include "server.h"
@@ -27,6 +28,7 @@
 #define API_VARIABLE "KATENA_LISTEN_FD"
 #define DNS_VARIABLE "KATENA_DNS_FD"
 #define UNKNOWN_COMMAND 2
+#define MISCONFIGURED 78 /* EX_CONFIG */
 
 /* 0: none. */
 static int inherited_fd(const char *variable)
@@ -45,36 +47,48 @@ void server_inherit(struct node_options *options)
     options->dns_fd = inherited_fd(DNS_VARIABLE);
 }
 
-int cmd_takes_port(int argc, char **argv)
+static int approve(const struct node_options *options)
 {
-    (void)argc;
-    (void)argv;
+    (void)options;
     return 0;
 }
 
-/* The exit status of a command of the new program, whose words nobody reads; -1: it does not run. */
-static int ask_program(const char *command)
+int cmd_takes_port(int argc, char **argv)
 {
-    const char *argv[] = {child_program(), command, NULL};
-    posix_spawn_file_actions_t quiet;
+    return server_with_options(argc, argv, approve) ? MISCONFIGURED : 0;
+}
+
+/* The arguments of the next program, with ours behind the command. The caller frees the array. */
+static char **next_arguments(const char *command, int argc, char **argv)
+{
+    char **all = mem_calloc((size_t)argc + 2, sizeof(char *));
+    memcpy(all + 1, argv, (size_t)argc * sizeof(*argv));
+    all[0] = (char *)(uintptr_t)child_program();
+    all[1] = (char *)(uintptr_t)command;
+    return all;
+}
+
+/* The exit status of a command of the new program, whose complaints go to our log; -1: it does not run. */
+static int ask_program(char **argv)
+{
     pid_t pid;
     int status;
-    posix_spawn_file_actions_init(&quiet);
-    posix_spawn_file_actions_addopen(&quiet, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    posix_spawn_file_actions_addopen(&quiet, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    int rc = posix_spawn(&pid, argv[0], &quiet, NULL, (char *const *)(uintptr_t)argv, environ);
-    posix_spawn_file_actions_destroy(&quiet);
+    int rc = posix_spawn(&pid, argv[0], NULL, NULL, argv, environ);
     while (!rc && waitpid(pid, &status, 0) < 0 && errno == EINTR)
         ;
     return !rc && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-enum server_next server_find_next(void)
+enum server_next server_find_next(int argc, char **argv)
 {
-    int status = ask_program("takes-port");
+    mem_auto char **question = next_arguments("takes-port", argc, argv);
+    int status = ask_program(question);
     if (status == 0 || status == UNKNOWN_COMMAND)
         return status ? SERVER_NEXT_LISTENS : SERVER_NEXT_TAKES_PORT;
-    log_error("server", "%s does not run, so this program goes on", child_program());
+    if (status == MISCONFIGURED)
+        log_error("server", "the configuration has a mistake, so the node goes on as it is");
+    else
+        log_error("server", "%s does not run, so this program goes on", child_program());
     return SERVER_NEXT_NONE;
 }
 
@@ -91,9 +105,7 @@ static void leave_fd(const char *variable, int fd)
 int server_replace(int argc, char **argv, const struct node_options *options)
 {
     const char *program = child_program();
-    mem_auto char **all = mem_calloc((size_t)argc + 2, sizeof(char *));
-    all[0] = (char *)(uintptr_t)program;
-    memcpy(all + 1, argv, (size_t)argc * sizeof(*argv));
+    mem_auto char **all = next_arguments(argv[0], argc, argv);
     leave_fd(API_VARIABLE, options->listen_fd);
     leave_fd(DNS_VARIABLE, options->dns_fd);
     execv(program, all);

@@ -9,6 +9,7 @@ export KUBECONFIG=$DATA_DIR/kubeconfig
 KUBECTL=$TOOLS/kubectl-1.35
 HELM=$TOOLS/helm-4
 export KUBECACHEDIR=$E2E_DIR/cache
+export KATENA_CONFIG=/dev/null # that of a katena which is installed on this host is not for the tests
 
 # What a host has: an address besides that of the loopback, and a way out, which leads nowhere. The names of network
 # namespaces are the run's own, too.
@@ -53,7 +54,8 @@ node_running() {
 # Starts the node (again, with the same data) and waits until it is ready. The umask is that of a hardened host.
 node_start() {
     port_free "$E2E_PORT" && port_free "$((E2E_PORT + 1))" || return 1
-    (umask 077 && exec "$KATENA" server --data-dir "$DATA_DIR" --https-listen-port "$E2E_PORT" --peer-port "$((E2E_PORT + 1))" \
+    touch "$E2E_DIR/config.yaml"
+    (umask 077 && KATENA_CONFIG=$E2E_DIR/config.yaml exec "$KATENA" server --data-dir "$DATA_DIR" --https-listen-port "$E2E_PORT" --peer-port "$((E2E_PORT + 1))" \
         --cluster-cidr "${E2E_CLUSTER_CIDR:-10.142.0.0/16}" --service-cidr "${E2E_SERVICE_CIDR:-10.143.0.0/16}") \
         >>"$E2E_DIR/katena.log" 2>&1 &
     echo $! >"$E2E_DIR/pid"
@@ -66,6 +68,21 @@ node_start() {
     echo "the node does not become ready:"
     tail -40 "$E2E_DIR/katena.log"
     return 1
+}
+
+# node_configure [LINE...]: the node goes on with this configuration. Who gives it one takes it away in the end.
+node_configure() {
+    local starts=(grep -c "server: ready" "$E2E_DIR/katena.log") before
+    wait_for 60 node_started
+    before=$("${starts[@]}")
+    printf '%s\n' "$@" >"$E2E_DIR/config.yaml"
+    kill -USR2 "$(node_pid)"
+    wait_equal 60 $((before + 1)) "${starts[@]}"
+}
+
+# The API is ready before the rest of the node is.
+node_started() {
+    grep -E "server: (ready|.*stopping)" "$E2E_DIR/katena.log" | tail -1 | grep -q ready
 }
 
 # node_end SIGNAL: ends the node with a signal and waits for it.

@@ -35,7 +35,8 @@ static int own_usage(struct api_server *server, json_t **out, struct err *err)
     void *kubelet = server->kubelet;
     pthread_mutex_unlock(&server->kubelet_lock);
     if (!ops || !ops->usage)
-        return err_set(err, ERR_UNAVAILABLE, "this node runs no pods");
+        return err_set(err, ERR_UNAVAILABLE,
+                       ops ? "metrics are disabled on this node" : "this node runs no pods");
     return ops->usage(kubelet, out, err);
 }
 

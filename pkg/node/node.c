@@ -166,7 +166,12 @@ static int start_containers(struct node *node, struct err *err)
     rc = kubelet_start(&node->kubelet, &options, err);
     if (rc)
         return rc;
-    api_server_set_kubelet(node->api, kubelet_api_ops(), node->kubelet);
+    node->kubelet_ops = *kubelet_api_ops();
+    if (node->options.disabled & NODE_METRICS)
+        node->kubelet_ops.usage = NULL;
+    api_server_set_kubelet(node->api, &node->kubelet_ops, node->kubelet);
+    if (node->options.disabled & NODE_STORAGE)
+        return 0;
     node->storage_client = make_client(node, "system:kube-local-volumes");
     struct local_volumes_options storage = {
         .client = node->storage_client, .data_dir = node->data_dir, .node_name = node->name};

@@ -2,6 +2,7 @@
 #ifndef KATENA_NODE_INTERNAL_H
 #define KATENA_NODE_INTERNAL_H
 
+#include "api/server.h"
 #include "node/node.h"
 #include "node/node_peers.h"
 #include "node/node_record.h"
@@ -43,6 +44,7 @@ struct node {
     struct client *dns_client;
     struct containerd *containerd;
     struct kubelet *kubelet;
+    struct api_kubelet_ops kubelet_ops; /* those that the API may use */
     struct local_volumes *local_volumes;
     struct scheduler *scheduler;
     struct manager *manager;

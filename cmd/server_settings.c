@@ -1,0 +1,168 @@
+/* The options of katena server from all of their sources: see settings.h. */
+#include "server.h"
+#include "settings.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "codec/json.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#define USAGE_STATUS 2
+
+/* They say what to do this one time. */
+static const char *const commands[] = {"cleanup", "cluster-reset", "config", "help", NULL};
+static const char *const for_joining[] = {"join", "token", "token-file", NULL};
+/* They take one value at a time. To other options a list is given with commas. */
+static const char *const repeated[] = {"tls-san", "peer-address", "disable", NULL};
+/* With other values the next program would be another node, or would not start. */
+static const char *const lasting[] = {"data-dir", "node-name", "cluster-cidr", "service-cidr", NULL};
+static const char *const of_the_port[] = {"bind-address", "https-listen-port", NULL};
+
+static bool is_among(const char *text, const char *const *list)
+{
+    while (*list && strcasecmp(*list, text) != 0)
+        list++;
+    return *list;
+}
+
+/* ---- reading ---- */
+
+static bool read_command_line(json_t *given, const struct option *table, int argc, char **argv)
+{
+    optind = 0;
+    for (int c, index = 0; (c = getopt_long(argc, argv, "", table, &index)) != -1;) {
+        if (c == '?') {
+            fprintf(stderr, "Run 'katena %s --help' for usage.\n", argv[0]);
+            return false;
+        }
+        settings_add(given, table[index].name, optarg ?: "true", NULL);
+    }
+    if (optind < argc)
+        fprintf(stderr, "katena: unexpected argument \"%s\"\n", argv[optind]);
+    return optind == argc;
+}
+
+static void read_environment(json_t *settings, const struct option *table, const json_t *given)
+{
+    for (; table->name; table++)
+        if (!is_among(table->name, commands) && strcmp(table->name, "token") != 0)
+            settings_read_variable(settings, table->name);
+    /* The same environment may be that of the first node and of those that join it. */
+    if (json_object_get(settings, "join") || json_object_get(given, "join"))
+        settings_read_variable(settings, "token");
+}
+
+json_t *server_settings_read(const struct option *table, int argc, char **argv)
+{
+    json_auto_t *given = json_object(), *settings = json_object();
+    struct err err;
+    if (!read_command_line(given, table, argc, argv))
+        return NULL;
+    if (json_object_get(given, "help"))
+        return json_incref(given);
+    if (settings_read_files(settings, settings_last(given, "config"), &err)) {
+        fprintf(stderr, "katena: %s\n", err.message);
+        return NULL;
+    }
+    read_environment(settings, table, given);
+    if (json_object_get(given, "cleanup") || json_object_get(given, "cluster-reset"))
+        for (const char *const *name = for_joining; *name; name++)
+            json_object_del(settings, *name);
+    const char *name;
+    json_t *values;
+    json_object_foreach(given, name, values) json_object_del(settings, name); /* so that they come last */
+    json_object_update(settings, given);
+    return json_incref(settings);
+}
+
+/* ---- taking ---- */
+
+static int refuse(const json_t *setting, const char *name, const char *text)
+{
+    fprintf(stderr, "katena: %s: %s %s\n", json_str_or_empty(setting, "where"), name, text);
+    return USAGE_STATUS;
+}
+
+static char *with_commas(const json_t *values)
+{
+    struct buf text = BUF_INIT;
+    size_t i;
+    const json_t *setting;
+    json_array_foreach(values, i, setting)
+        buf_printf(&text, "%s%s", i ? "," : "", json_str(setting, "value"));
+    return buf_steal(&text) ?: mem_strdup("");
+}
+
+static int take_one(const struct option *option, const json_t *setting, server_take_fn take, void *arg)
+{
+    static const char *const yes[] = {"true", "yes", "on", "1", NULL}, *const no[] = {"false", "no", "off",
+                                                                                      "0", NULL};
+    const char *value = json_str_or_empty(setting, "value"), *where = json_str(setting, "where");
+    if (option->has_arg == no_argument && !is_among(value, yes))
+        return is_among(value, no) ? -1 : refuse(setting, option->name, "takes true or false");
+    optarg = (char *)(uintptr_t)value;
+    int status = take(arg, option->val);
+    if (status > 0 && where)
+        fprintf(stderr, "katena: %s: %s is set here\n", where, option->name);
+    return status;
+}
+
+static int take_values(const struct option *option, json_t *values, server_take_fn take, void *arg)
+{
+    json_t *first = json_array_get(values, 0);
+    if (json_str(first, "where") && is_among(option->name, commands))
+        return refuse(first, option->name, "is for the command line only");
+    if (json_str(first, "where") && !is_among(option->name, repeated)) {
+        mem_auto char *all = with_commas(values);
+        json_object_set_new(first, "value", json_string_nocheck(all));
+        while (json_array_size(values) > 1)
+            json_array_remove(values, 1);
+    }
+    int status = -1;
+    for (size_t i = 0; status < 0 && i < json_array_size(values); i++)
+        status = take_one(option, json_array_get(values, i), take, arg);
+    return status;
+}
+
+int server_settings_take(json_t *settings, const struct option *table, server_take_fn take, void *arg)
+{
+    const char *name;
+    json_t *values;
+    json_object_foreach(settings, name, values)
+    {
+        const struct option *option = table;
+        while (option->name && strcmp(option->name, name) != 0)
+            option++;
+        int status = option->name ? take_values(option, values, take, arg)
+                                  : refuse(json_array_get(values, 0), name,
+                                           "is no option; `katena server --help` lists them");
+        if (status >= 0)
+            return status;
+    }
+    return -1;
+}
+
+/* ---- changes ---- */
+
+static const char *first_changed(const json_t *before, const json_t *now, const char *const *names)
+{
+    for (; *names; names++) {
+        mem_auto char *old = with_commas(json_object_get(before, *names));
+        mem_auto char *new = with_commas(json_object_get(now, *names));
+        if (strcmp(old, new) != 0)
+            break;
+    }
+    return *names;
+}
+
+enum server_next server_settings_allow(enum server_next next, const json_t *before, const json_t *now)
+{
+    const char *name = first_changed(before, now, lasting);
+    if (name) {
+        log_error("server", "%s cannot be changed while the node runs, so it goes on as it is", name);
+        return SERVER_NEXT_NONE;
+    }
+    return first_changed(before, now, of_the_port) ? SERVER_NEXT_LISTENS : next;
+}

@@ -1,0 +1,184 @@
+/* See settings.h. Files are read with libyaml itself: codec/yaml.h knows no lines, and makes 0x10 a 16. */
+#include "settings.h"
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "codec/json.h"
+#include "commands.h"
+
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <unistd.h>
+#include <yaml.h>
+
+void settings_add(json_t *settings, const char *name, const char *value, const char *where)
+{
+    json_t *setting = json_pack("{so}", "value", json_string_nocheck(value)); /* paths need not be UTF-8 */
+    if (where)
+        json_object_set_new(setting, "where", json_string_nocheck(where));
+    json_array_append_new(json_array_ensure(settings, name), setting);
+}
+
+const char *settings_last(const json_t *settings, const char *name)
+{
+    const json_t *list = json_object_get(settings, name);
+    return json_array_size(list) ? json_str(json_array_get(list, json_array_size(list) - 1), "value") : NULL;
+}
+
+/* ---- files ---- */
+
+struct reading {
+    json_t *settings;
+    const char *path;
+    yaml_document_t document;
+    json_t *seen; /* keys of this file */
+    struct err *err;
+};
+
+static int mistake(struct reading *r, const yaml_node_t *node, const char *subject, const char *text)
+{
+    return err_set(r->err, ERR_INVALID, "%s:%zu: %s %s", r->path, node->start_mark.line + 1, subject, text);
+}
+
+static const char *text_of(const yaml_node_t *node)
+{
+    return node->type == YAML_SCALAR_NODE ? (const char *)node->data.scalar.value : NULL;
+}
+
+static int take_value(struct reading *r, const char *name, const yaml_node_t *node)
+{
+    const char *text = text_of(node);
+    if (!text || !*text)
+        return mistake(r, node, name, "takes a value, or a list of values");
+    mem_auto char *where = mem_printf("%s:%zu", r->path, node->start_mark.line + 1);
+    settings_add(r->settings, name, text, where);
+    return 0;
+}
+
+/* "tls-san+" adds to what earlier files have said. */
+static int take_pair(struct reading *r, const yaml_node_pair_t *pair)
+{
+    const yaml_node_t *key = yaml_document_get_node(&r->document, pair->key);
+    const yaml_node_t *value = yaml_document_get_node(&r->document, pair->value);
+    mem_auto char *name = mem_strdup(text_of(key));
+    if (!name || !*name)
+        return mistake(r, key, "this", "is no name of an option");
+    if (json_object_get(r->seen, name))
+        return mistake(r, key, name, "is set twice");
+    json_object_set_new(r->seen, name, json_true());
+    char *last = name + strlen(name) - 1;
+    if (*last == '+')
+        *last = '\0';
+    else
+        json_object_del(r->settings, name);
+    if (value->type != YAML_SEQUENCE_NODE)
+        return take_value(r, name, value);
+    int rc = 0;
+    for (const int *item = value->data.sequence.items.start; !rc && item < value->data.sequence.items.top;
+         item++)
+        rc = take_value(r, name, yaml_document_get_node(&r->document, *item));
+    return rc;
+}
+
+static int take_document(struct reading *r, const yaml_node_t *root)
+{
+    const char *text = text_of(root);
+    if (text && !*text)
+        return 0;
+    if (root->type != YAML_MAPPING_NODE)
+        return mistake(r, root, "a setting", "is written as `name: value`");
+    int rc = 0;
+    for (const yaml_node_pair_t *p = root->data.mapping.pairs.start; !rc && p < root->data.mapping.pairs.top;
+         p++)
+        rc = take_pair(r, p);
+    return rc;
+}
+
+static int take_documents(struct reading *r, yaml_parser_t *parser)
+{
+    int rc = 0;
+    for (bool more = true; more && !rc; yaml_document_delete(&r->document)) {
+        if (!yaml_parser_load(parser, &r->document))
+            return err_set(r->err, ERR_INVALID, "%s:%zu: %s", r->path, parser->problem_mark.line + 1,
+                           parser->problem ?: "this is no YAML");
+        const yaml_node_t *root = yaml_document_get_root_node(&r->document);
+        more = root != NULL;
+        rc = root ? take_document(r, root) : 0;
+    }
+    return rc;
+}
+
+static int read_one(json_t *settings, const char *path, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    int rc = file_read(&text, path, err);
+    if (rc)
+        return rc;
+    json_auto_t *seen = json_object();
+    struct reading r = {.settings = settings, .path = path, .seen = seen, .err = err};
+    yaml_parser_t parser;
+    yaml_parser_initialize(&parser);
+    yaml_parser_set_input_string(&parser, (const unsigned char *)buf_str(&text), text.len);
+    rc = take_documents(&r, &parser);
+    yaml_parser_delete(&parser);
+    return rc;
+}
+
+static int is_drop_in(const struct dirent *entry)
+{
+    const char *end = strrchr(entry->d_name, '.');
+    return *entry->d_name != '.' && end && (!strcmp(end, ".yaml") || !strcmp(end, ".yml"));
+}
+
+static int read_drop_ins(json_t *settings, const char *file, struct err *err)
+{
+    mem_auto char *dir = mem_printf("%s.d", file);
+    mem_auto struct dirent **entries = NULL;
+    int count = scandir(dir, &entries, is_drop_in, alphasort), rc = 0;
+    if (count < 0 && errno != ENOENT)
+        return err_set_errno(err, "cannot read %s", dir);
+    for (int i = 0; i < count; i++) {
+        mem_auto char *path = mem_printf("%s/%s", dir, entries[i]->d_name);
+        rc = rc ?: read_one(settings, path, err);
+        free(entries[i]);
+    }
+    return rc;
+}
+
+int settings_read_files(json_t *settings, const char *path, struct err *err)
+{
+    path = path ?: getenv("KATENA_CONFIG");
+    bool named = path && *path;
+    if (!named)
+        path = SETTINGS_FILE;
+    int rc = named || access(path, F_OK) == 0 ? read_one(settings, path, err) : 0;
+    return rc ?: read_drop_ins(settings, path, err);
+}
+
+/* ---- the environment ---- */
+
+void settings_read_variable(json_t *settings, const char *name)
+{
+    mem_auto char *where = mem_printf("$KATENA_%s", name);
+    for (char *p = where; *p; p++)
+        *p = (char)(*p == '-' ? '_' : toupper((unsigned char)*p));
+    const char *value = getenv(where + 1);
+    if (!value || !*value)
+        return;
+    json_object_del(settings, name);
+    settings_add(settings, name, value, where);
+}
+
+const char *settings_data_dir(void)
+{
+    static char path[PATH_MAX];
+    json_auto_t *settings = json_object();
+    struct err err;
+    if (settings_read_files(settings, NULL, &err))
+        fprintf(stderr, "katena: warning: %s\n", err.message);
+    settings_read_variable(settings, "data-dir");
+    snprintf(path, sizeof(path), "%s", settings_last(settings, "data-dir") ?: DEFAULT_DATA_DIR);
+    return path;
+}

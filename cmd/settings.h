@@ -1,0 +1,38 @@
+/*
+ * What the options of a node are set to, and where. Each source takes the place of those before it, option by
+ * option: the configuration file, its drop-ins by their names, the environment, the command line.
+ *
+ * Settings are a JSON object with a list for each option that is set:
+ *
+ *     {"tls-san": [{"value": "a.example", "where": "/etc/katena/config.yaml:3"}, …]}
+ *
+ * Values are texts as they were written. What they mean, and which options there are, is the caller's to
+ * know.
+ */
+#ifndef KATENA_CMD_SETTINGS_H
+#define KATENA_CMD_SETTINGS_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+
+#define SETTINGS_FILE "/etc/katena/config.yaml"
+
+/* Adds a value to those of an option. where NULL: it is from the command line. */
+void settings_add(json_t *settings, const char *name, const char *value, const char *where);
+
+/* The last value of an option, borrowed; NULL: it has none. */
+const char *settings_last(const json_t *settings, const char *name);
+
+/* Reads a file and its drop-ins. path NULL: $KATENA_CONFIG, else SETTINGS_FILE, which need not be there. An
+ * error begins with the file and the line. */
+int settings_read_files(json_t *settings, const char *path, struct err *err);
+
+/* Takes $KATENA_NODE_NAME for "node-name", unless it is empty. */
+void settings_read_variable(json_t *settings, const char *name);
+
+/* The data directory of this host's node, for commands that were not told one. It lives as long as the
+ * program. */
+const char *settings_data_dir(void);
+
+#endif

@@ -1,0 +1,55 @@
+# Options come from a file, its drop-ins, the environment and the command line. Mistakes are told with their place, and
+# a node that runs takes changes over, or goes on as it is.
+trap 'members_finish; node_configure' EXIT
+
+echo "mistakes"
+refused() {
+    printf '%s\n' "${@:2}" >bad.yaml
+    check_fails "$1" timeout 30 "$KATENA" server --config bad.yaml --data-dir unused --control-plane-only
+}
+refused 'bad.yaml:2: tls-sna is no option' 'debug: false' 'tls-sna: a'
+refused 'bad.yaml:3: disable is set here' 'disable:' '- traefik' '- nothing'
+refused 'bad.yaml:1: debug takes true or false' 'debug: maybe'
+refused 'bad.yaml:2: debug is set twice' 'debug: true' 'debug: false'
+refused 'bad.yaml:1: node-name takes a value' 'node-name: {a: b}'
+refused 'bad.yaml:1: cleanup is for the command line only' 'cleanup: true'
+refused 'bad.yaml:2: mapping values are not allowed' 'debug: true' 'a: b: c'
+refused 'bad.yaml:1: a setting is written as' '--debug'
+KATENA_PEER_PORT=0 refused 'KATENA_PEER_PORT: peer-port is set here' 'peer-port: 1'
+check_fails 'cannot read none.yaml' "$KATENA" server --config none.yaml
+
+echo "which source counts"
+mkdir one.yaml.d
+printf '%s\n' "data-dir: $(member_dir 1)" 'node-name: other' 'write-kubeconfig-name: file' 'tls-san: a.example' >one.yaml
+echo 'tls-san: [b.example]' >one.yaml.d/1.yaml
+echo 'tls-san+: c.example' >one.yaml.d/2.yaml
+KATENA_WRITE_KUBECONFIG_NAME=variable member_start 1 --config one.yaml
+names() { openssl x509 -noout -ext subjectAltName -in "$(member_dir 1)/pki/serving.crt" | grep -Eo '.\.example|member-1|other' | sort | xargs; }
+check_equal "$(names)" "b.example c.example member-1"
+check_contains "$(KATENA_CONFIG=one.yaml "$KATENA" kubeconfig | grep current-context)" variable
+
+echo "changes"
+change() { echo "$1" >one.yaml.d/3.yaml && kill -USR2 "$(member_pid 1)"; }
+change 'retention: soon'
+wait_for 30 grep -q "has a mistake, so the node goes on" "$(member_log 1)"
+change 'service-cidr: 10.9.0.0/16'
+wait_for 30 grep -q "service-cidr cannot be changed while the node runs" "$(member_log 1)"
+change 'tls-san+: d.example'
+wait_equal 30 "b.example c.example d.example member-1" names
+
+echo "parts are switched off, and on again"
+node_configure 'disable: [local-storage, metrics]'
+node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')
+k apply -f - >/dev/null <<YAML
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data, annotations: {volume.kubernetes.io/selected-node: "$node"}}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}
+YAML
+wait_equal 30 rancher.io/local-path k get pvc data -o 'jsonpath={.metadata.annotations.volume\.kubernetes\.io/storage-provisioner}'
+check_fails "metrics are disabled" k get --raw /katena/v1/usage
+check_equal "$(k get pvc data -o 'jsonpath={.status.phase}')" Pending
+trap members_finish EXIT
+node_configure
+wait_equal 30 Bound k get pvc data -o 'jsonpath={.status.phase}'
+k delete pvc data >/dev/null

@@ -1,0 +1,37 @@
+/* See file.h. */
+#include "base/file.h"
+
+#include "base/mem.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+int file_read(struct buf *out, const char *path, struct err *err)
+{
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return err_set_errno(err, "cannot read %s", path);
+    char block[4096];
+    for (size_t n; (n = fread(block, 1, sizeof(block), file)) > 0;)
+        buf_append(out, block, n);
+    int rc = ferror(file) ? err_set_errno(err, "cannot read %s", path) : 0;
+    fclose(file);
+    return rc;
+}
+
+int file_replace(const char *path, const void *data, size_t len, struct err *err)
+{
+    mem_auto char *beside = mem_printf("%s.new", path);
+    int fd = open(beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return err_set_errno(err, "cannot write %s", path);
+    size_t done = 0;
+    for (ssize_t n; done < len && (n = write(fd, (const char *)data + done, len - done)) > 0;)
+        done += (size_t)n;
+    if (close(fd) == 0 && done == len && rename(beside, path) == 0)
+        return 0;
+    int rc = err_set_errno(err, "cannot write %s", path);
+    unlink(beside);
+    return rc;
+}

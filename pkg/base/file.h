@@ -1,0 +1,15 @@
+/* Small files as a whole. An edge facility; any thread. */
+#ifndef KATENA_BASE_FILE_H
+#define KATENA_BASE_FILE_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+/* Appends what is in a file. After a failure errno tells why, too. */
+int file_read(struct buf *out, const char *path, struct err *err);
+
+/* Puts a file that only its owner may read in the place of path: who reads finds the old one or the new one.
+ * It is not synced, so this is for what can be made again. */
+int file_replace(const char *path, const void *data, size_t len, struct err *err);
+
+#endif
