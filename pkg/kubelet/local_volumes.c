@@ -4,13 +4,13 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/tree_remove.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/local_volume_plan.h"
 #include "kubelet/pool.h"
-#include "kubelet/tree_remove.h"
 #include "object/storage.h"
 
 #include <errno.h>

@@ -4,11 +4,11 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/mounts.h"
+#include "base/tree_remove.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/sub_path.h"
-#include "kubelet/tree_remove.h"
 #include "kubelet/volume_source.h"
 #include "object/quantity.h"
 

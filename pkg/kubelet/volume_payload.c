@@ -4,7 +4,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "kubelet/tree_remove.h"
+#include "base/tree_remove.h"
 #include "kubelet/volume.h"
 
 #include <dirent.h>

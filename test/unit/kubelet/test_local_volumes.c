@@ -2,11 +2,11 @@
 #include "json_text.h"
 
 #include "base/mem.h"
+#include "base/tree_remove.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/fs_group.h"
 #include "kubelet/local_volume_plan.h"
-#include "kubelet/tree_remove.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -4,6 +4,7 @@
 
 #include "codec/json.h"
 #include "base/mem.h"
+#include "base/tree_remove.h"
 #include "client/kube.h"
 #include "kubelet/fields.h"
 #include "kubelet/kubelet_internal.h"
@@ -15,7 +16,6 @@
 #include "kubelet/pod_hostname.h"
 #include "kubelet/pod_status.h"
 #include "kubelet/restart_policy.h"
-#include "kubelet/tree_remove.h"
 #include "kubelet/volume.h"
 #include "kubelet/volume_payload.h"
 #include "kubelet/volume_source.h"

@@ -2,7 +2,7 @@
  * See tree_remove.h. Containers can nest directories without end, so there is no recursion: the full
  * directories of a directory below the top are moved to the top, from where they are taken in their turn.
  */
-#include "kubelet/tree_remove.h"
+#include "base/tree_remove.h"
 
 #include <dirent.h>
 #include <errno.h>
