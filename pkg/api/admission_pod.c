@@ -105,24 +105,10 @@ static void apparmor_of_annotations(struct api_call *call, const json_t *pod, js
     }
 }
 
-/* No classes are served, so none that a pod names is there, nor any that brings an overhead. */
-static int check_runtime_class(struct api_call *call, const json_t *pod)
-{
-    const char *class = json_str_or_empty(pod, "spec", "runtimeClassName");
-    if (*class)
-        return call_forbidden(call, admission_name(pod), "pod rejected: RuntimeClass \"%s\" not found",
-                              class);
-    if (json_object_size(json_at(pod, "spec", "overhead")))
-        return call_forbidden(
-            call, admission_name(pod),
-            "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead");
-    return 0;
-}
-
 int admission_pod(struct api_call *call, json_t *pod)
 {
     json_t *spec = json_object_ensure(pod, "spec");
-    int rc = check_runtime_class(call, pod);
+    int rc = admission_runtime_class(call, pod);
     if (rc)
         return rc;
     apparmor_of_annotations(call, pod, spec);

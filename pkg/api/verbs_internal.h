@@ -369,6 +369,7 @@ int admission_quota(struct api_call *call, json_t *object);
 
 /* Parts of admission_pod. */
 int admission_priority(struct api_call *call, json_t *pod);
+int admission_runtime_class(struct api_call *call, json_t *pod);
 void admission_topology(struct api_call *call, json_t *pod);
 /* Notes what a transaction was refused for: the node of a pod that may_fail has not enough of something. */
 bool admission_pod_lacks(struct api_call *call, const char *refusal);

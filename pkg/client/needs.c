@@ -107,6 +107,11 @@ static bool needs_claims(const json_t *pod)
     return json_array_size(json_at(pod, "spec", "resourceClaims")) > 0;
 }
 
+static bool needs_runtime_class(const json_t *pod)
+{
+    return *json_str_or_empty(pod, "spec", "runtimeClassName");
+}
+
 bool needs_volumes(const json_t *pod)
 {
     size_t i;
@@ -234,11 +239,22 @@ static bool gives_pod_limits(const json_t *pod, const json_t *node)
     return declares(node, NEEDS_POD_RESOURCES);
 }
 
-/* Other kubelets have always had them. */
+/* For what other kubelets have always had. */
+static bool declares_or_is_foreign(const json_t *node, const char *feature)
+{
+    return declares(node, feature) || !kube_annotation(node, NEEDS_OWN_NODE);
+}
+
+static bool gives_runtime_class(const json_t *pod, const json_t *node)
+{
+    (void)pod;
+    return declares_or_is_foreign(node, NEEDS_RUNTIME_CLASSES);
+}
+
 static bool gives_volumes(const json_t *pod, const json_t *node)
 {
     (void)pod;
-    return declares(node, NEEDS_VOLUMES) || !kube_annotation(node, NEEDS_OWN_NODE);
+    return declares_or_is_foreign(node, NEEDS_VOLUMES);
 }
 
 static bool gives_sysctls(const json_t *pod, const json_t *node)
@@ -275,6 +291,7 @@ static const struct {
     {NEED("RecursiveReadOnlyNotSupported", "recursive read-only mounts"), needs_read_only_trees,
      gives_read_only_trees},
     {NEED("PersistentVolumesNotSupported", "persistent volume claims"), needs_volumes, gives_volumes},
+    {NEED("RuntimeClassesNotSupported", "runtime classes"), needs_runtime_class, gives_runtime_class},
     {NEED("ResourceClaimsNotSupported", "resource claims"), needs_claims, gives_none},
 };
 #define NEEDS (sizeof(table) / sizeof(table[0]))

@@ -19,6 +19,7 @@
 #define NEEDS_APPARMOR "AppArmor"
 #define NEEDS_POD_RESOURCES "PodLevelResources"
 #define NEEDS_VOLUMES "PersistentVolumes"
+#define NEEDS_RUNTIME_CLASSES "RuntimeClasses"
 /* On a Node that katena runs, of whatever release. */
 #define NEEDS_OWN_NODE "katena.io/api-endpoint"
 

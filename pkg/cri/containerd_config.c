@@ -98,6 +98,21 @@ static void runtime_text(struct buf *out, const char *handler, const char *progr
     put_path(out, "  BinaryName", program, "");
 }
 
+static void handlers_text(struct buf *out, const char *data_dir)
+{
+    json_auto_t *handlers = containerd__handlers(data_dir);
+    const char *name;
+    json_t *handler;
+    json_object_foreach(handlers, name, handler)
+    {
+        const char *shim = json_str(handler, "shim");
+        if (shim)
+            buf_printf(out, CRI_PLUGIN ".containerd.runtimes.%s]\n  runtime_type = \"%s\"\n", name, shim);
+        else
+            runtime_text(out, name, json_str_or_empty(handler, "program"));
+    }
+}
+
 /* Scripts, since containerd gives no arguments of ours to a runtime. Only programs with a piped stdin, and
  * those with sealed variables, are worth a start of katena. */
 static int write_runtimes(const struct containerd__paths *paths, const char *seal_key_file, struct err *err)
@@ -141,9 +156,10 @@ static void config_text(struct buf *out, const struct containerd__paths *paths, 
     put_path(out, "  conf_dir", data_dir, "/cni");
     buf_printf(out, CRI_PLUGIN ".containerd]\n  snapshotter = \"%s\"\n  default_runtime_name = \"runc\"\n",
                overlay_works(paths) ? "overlayfs" : "native");
-    runtime_text(out, "runc", own ? paths->runc : find_runc());
+    runtime_text(out, OCI_RUNTIME_USUAL, own ? paths->runc : find_runc());
     if (own)
         runtime_text(out, OCI_RUNTIME_HANDLER, paths->sealed);
+    handlers_text(out, data_dir);
 }
 
 /* A bridge of the node with addresses by host-local; what leaves the cluster's network is masqueraded by the

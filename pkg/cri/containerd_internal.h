@@ -4,6 +4,7 @@
 
 #include "cri/containerd.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -43,6 +44,10 @@ void containerd__end_process(pid_t pid, int grace_ms);
 
 /* Puts the state directory into memory, before containerd is started. */
 void containerd__prepare_state(const struct containerd__paths *paths);
+
+/* containerd_handlers.c: by their names, each with its "program" and, if that is one, the type of its "shim".
+ * The caller's. */
+json_t *containerd__handlers(const char *data_dir);
 
 /* containerd_results.c: a place for libcni's notes where CONTAINERD__RESULTS cannot be written to. */
 int containerd__prepare_results(const char *data_dir, struct err *err);

@@ -14,6 +14,8 @@
 /* The name of the runtime for sealed texts in containerd's configuration, and of the pods' runtime handler.
  */
 #define OCI_RUNTIME_HANDLER "katena-sealed"
+/* That of the usual one, which is the same but for the sealed texts. */
+#define OCI_RUNTIME_USUAL "runc"
 
 /* Opens what is sealed in `env` and `args` of a process, either the whole document (exec) or its member
  * "process" (create, with bundle, on which a relative root.path is made to stand). Replaces *json by the

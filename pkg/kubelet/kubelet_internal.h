@@ -115,6 +115,7 @@ struct kubelet_pod {
     char *sandbox_id;
     _Atomic(enum pod_sandbox_state) sandbox; /* read by others too */
     uint32_t sandbox_attempt;
+    bool other_handler; /* a RuntimeClass has given the sandbox to something else than runc */
     int sandbox_failures;
     int64_t sandbox_retry_us;
     char *ip;

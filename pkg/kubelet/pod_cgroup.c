@@ -149,11 +149,22 @@ static int set_v1(const json_t *pod, const struct pod_limits *limits, struct err
     return rc;
 }
 
+/* What its RuntimeClass costs runs in the same cgroup. */
+static void add_overhead(struct pod_limits *limits, const json_t *spec)
+{
+    int64_t cpu = between(0, pod_resource_milli(spec, "overhead", "cpu"), CPU_MILLI_MAX);
+    if (limits->memory)
+        limits->memory += pod_resource_milli(spec, "overhead", "memory") / 1000;
+    if (limits->cpu_quota)
+        limits->cpu_quota += cpu * POD_CPU_PERIOD_US / 1000;
+}
+
 int pod_cgroup_set(const json_t *pod, struct err *err)
 {
     if (!pod_cgroup_own(pod))
         return 0;
     struct pod_limits limits = pod_limits(json_at(pod, "spec", "resources"), NULL);
+    add_overhead(&limits, json_object_get(pod, "spec"));
     return pod_cgroup_v2() ? set_v2(pod, &limits, err) : set_v1(pod, &limits, err);
 }
 

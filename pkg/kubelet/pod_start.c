@@ -44,6 +44,30 @@ int64_t retry_time_us(int failures, int64_t first_us, int64_t max_us)
     return clock_wall_us() + (delay < max_us ? delay : max_us);
 }
 
+static bool is_other_handler(const char *handler)
+{
+    return *handler && strcmp(handler, OCI_RUNTIME_USUAL) != 0 && strcmp(handler, OCI_RUNTIME_HANDLER) != 0;
+}
+
+/* Only in front of runc stands what opens sealed texts. */
+static bool seals(const struct kubelet_pod *pod)
+{
+    return pod->kubelet->seals && !pod->other_handler;
+}
+
+/* Which of the runtime's ways is to run the pod; *out is the caller's. */
+static int choose_handler(struct kubelet_pod *pod, const json_t *object, char **out, struct err *err)
+{
+    static const struct client_resource classes = {"node.k8s.io", "v1", "runtimeclasses"};
+    const char *name = json_str_or_empty(object, "spec", "runtimeClassName");
+    json_auto_t *class = NULL;
+    int rc = *name ? client_get(pod->kubelet->client, &classes, NULL, name, &class, err) : 0;
+    const char *handler = json_str_or_empty(class, "handler");
+    pod->other_handler = is_other_handler(handler);
+    *out = mem_strdup(seals(pod) && pod_config_any_takes_secrets(object) ? OCI_RUNTIME_HANDLER : handler);
+    return rc;
+}
+
 /* Reads the sandbox's state and address. */
 int pod_sandbox_refresh(struct kubelet_pod *pod)
 {
@@ -61,6 +85,7 @@ int pod_sandbox_refresh(struct kubelet_pod *pod)
     }
     const Cri__PodSandboxStatus *status = response->status;
     bool ready = status && status->state == CRI__POD_SANDBOX_STATE__SANDBOX_READY;
+    pod->other_handler = status && is_other_handler(status->runtime_handler);
     pod->sandbox = ready ? POD_SANDBOX_READY : POD_SANDBOX_NOT_READY;
     if (ready) {
         const char *ip = status->network && *status->network->ip ? status->network->ip : k->node_address;
@@ -158,7 +183,7 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
     struct kubelet *k = pod->kubelet;
     struct err err = {0};
     char *logs mem_auto = kubelet_pod_log_dir(pod);
-    char *dir mem_auto = kubelet_pod_dir(pod), *hostname mem_auto = NULL;
+    char *dir mem_auto = kubelet_pod_dir(pod), *hostname mem_auto = NULL, *handler mem_auto = NULL;
     if (pod->sandbox_id) {
         event_record(k->events, object, EVENT_NORMAL, "SandboxChanged",
                      "Pod sandbox changed, it will be killed and re-created.");
@@ -166,6 +191,8 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
         pod->sandbox_attempt++;
     }
     int rc = pod_kernel_hostname(&hostname, object, &err);
+    if (rc == 0)
+        rc = choose_handler(pod, object, &handler, &err);
     if (rc == 0)
         rc = volume_make_dirs(logs, 0755, &err);
     if (rc == 0)
@@ -178,8 +205,7 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
     if (rc == 0) {
         struct pod_config_context context = config_context(pod, object, logs);
         Cri__PodSandboxConfig *config = sandbox_config(pod, object, &context);
-        bool sealed = k->seals && pod_config_any_takes_secrets(object);
-        rc = k->rt->ops->run_sandbox(k->rt, config, sealed ? OCI_RUNTIME_HANDLER : NULL, &id, &err);
+        rc = k->rt->ops->run_sandbox(k->rt, config, handler, &id, &err);
         cri_free(config);
     }
     if (rc) {
@@ -298,7 +324,7 @@ static int check_ephemeral(const struct kubelet_container *c, const json_t *obje
     *target_id = target ? target->now.id : NULL;
     if (*name && !*target_id)
         return err_set(err, ERR_NOT_FOUND, "unable to find target container %s", name);
-    if (c->kind == POD_CONTAINER_EPHEMERAL && c->pod->kubelet->seals && pod_config_takes_secrets(spec) &&
+    if (c->kind == POD_CONTAINER_EPHEMERAL && seals(c->pod) && pod_config_takes_secrets(spec) &&
         !pod_config_any_takes_secrets(object))
         return err_set(
             err, ERR_INVALID,
@@ -342,7 +368,7 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
                                                  .restarts = restarts,
                                                  .target_id = target_id,
                                                  .log_path = log_path,
-                                                 .seal_key = k->seals ? k->seal_key : NULL};
+                                                 .seal_key = seals(pod) ? k->seal_key : NULL};
         Cri__ContainerConfig *config = pod_config_container(&context, &container);
         Cri__PodSandboxConfig *sandbox = pod_config_sandbox(&context, pod->sandbox_attempt);
         *reason = "CreateContainerError";
