@@ -21,6 +21,7 @@ int admission_limits(struct api_call *call, json_t *pod)
 
 int admission_limits_valid(struct api_call *call, json_t *object)
 {
+    int rc = !strcmp(call->request->subresource, "resize") ? find_ranges(call) : 0;
     size_t i;
     const json_t *range;
     json_array_foreach(call->limit_ranges, i, range)
@@ -30,7 +31,7 @@ int admission_limits_valid(struct api_call *call, json_t *object)
         if (why.len)
             return call_forbidden(call, admission_name(object), "%s", buf_str(&why));
     }
-    return 0;
+    return rc;
 }
 
 int admission_limits_claim(struct api_call *call, json_t *claim)

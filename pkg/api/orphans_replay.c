@@ -206,7 +206,7 @@ static bool is_valid(struct attempt *a, struct outcome *o, const json_t *object)
     struct field_errors errors = {0};
     if (o->part.verb == REPLAY_DELETE || o->part.policy == ORPHAN_BIND)
         return true;
-    if (!strcmp(subresource, "status"))
+    if (!strcmp(subresource, "status") || kind_part(o->part.kind, subresource))
         validate_subresource(o->part.kind, subresource, object, o->current, &errors);
     else
         validate_object(o->part.kind, object, o->current, &errors);

@@ -159,6 +159,8 @@ static bool may_take(const struct api_call *call)
     if (!call->kind->namespaced || !strcmp(resource, "events") ||
         !strcmp(call->request->user.name, "system:apiserver"))
         return false;
+    if (!strcmp(call->request->subresource, "resize"))
+        return true;
     return !call->has_live || (!*call->kind->group && (!strcmp(resource, "services") ||
                                                        !strcmp(resource, "persistentvolumeclaims")));
 }

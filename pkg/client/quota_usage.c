@@ -4,6 +4,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/pod_resources.h"
+#include "object/pod_size.h"
 #include "object/quantity.h"
 #include "object/storage.h"
 
@@ -148,7 +149,8 @@ static void put_resource(json_t *out, const char *list, const char *name, int64_
 static void pod_usage(json_t *out, const json_t *pod, int64_t now_us)
 {
     static const char *const lists[] = {"requests", "limits"};
-    const json_t *spec = json_object_get(pod, "spec");
+    json_auto_t *largest = pod_sized(pod, POD_SIZE_LARGEST);
+    const json_t *spec = json_object_get(largest, "spec");
     if (!takes_resources(pod, now_us))
         return;
     add(out, "pods", 1000);

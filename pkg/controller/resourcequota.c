@@ -78,12 +78,14 @@ static bool gives_back(const struct watched *kind, enum client_event event, cons
            (event == CLIENT_MODIFIED && kind->id == KIND_POD && kube_pod_terminal(object));
 }
 
-/* Whether it may have come in without being counted, or will give something back in time. */
+/* Whether it may have come in without being counted, or will give something back in time, as a pod may that
+ * was resized. */
 static bool may_differ(const struct controller *self, const struct watched *kind, enum client_event event,
                        const json_t *object)
 {
     return event == CLIENT_ADDED || kind == self->own || kind->id == KIND_SERVICE ||
-           (kind->id == KIND_POD && kube_deleting(object));
+           (kind->id == KIND_POD &&
+            (kube_deleting(object) || json_int_or(1, object, "metadata", "generation") > 1));
 }
 
 /* Most changes of a quota are made by those who take something of it. */

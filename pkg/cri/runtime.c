@@ -125,6 +125,15 @@ static int rt_start_container(struct cri_runtime *rt, const char *id, struct err
     return container_call(rt, RUNTIME "StartContainer", id, err);
 }
 
+static int rt_resize_container(struct cri_runtime *rt, const char *id,
+                               Cri__LinuxContainerResources *resources, struct err *err)
+{
+    Cri__UpdateContainerResourcesRequest request = CRI__UPDATE_CONTAINER_RESOURCES_REQUEST__INIT;
+    request.container_id = field(id);
+    request.resources = resources;
+    return call_empty(rt, RUNTIME "UpdateContainerResources", &request.base, TIMEOUT_MS, err);
+}
+
 static int rt_stop_container(struct cri_runtime *rt, const char *id, int64_t grace_s, struct err *err)
 {
     Cri__StopContainerRequest request = CRI__STOP_CONTAINER_REQUEST__INIT;
@@ -335,6 +344,7 @@ static const struct cri_ops client_ops = {
     .list_sandboxes = rt_list_sandboxes,
     .create_container = rt_create_container,
     .start_container = rt_start_container,
+    .resize_container = rt_resize_container,
     .stop_container = rt_stop_container,
     .remove_container = rt_remove_container,
     .list_containers = rt_list_containers,

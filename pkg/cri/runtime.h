@@ -50,6 +50,8 @@ struct cri_ops {
     int (*create_container)(struct cri_runtime *rt, const char *sandbox, Cri__ContainerConfig *config,
                             Cri__PodSandboxConfig *sandbox_config, char **id, struct err *err);
     int (*start_container)(struct cri_runtime *rt, const char *id, struct err *err);
+    int (*resize_container)(struct cri_runtime *rt, const char *id, Cri__LinuxContainerResources *resources,
+                            struct err *err);
     int (*stop_container)(struct cri_runtime *rt, const char *id, int64_t grace_s, struct err *err);
     int (*remove_container)(struct cri_runtime *rt, const char *id, struct err *err);
     int (*list_containers)(struct cri_runtime *rt, const char *sandbox, Cri__ListContainersResponse **out,

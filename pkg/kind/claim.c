@@ -2,6 +2,7 @@
 #include "kind/claim.h"
 
 #include "codec/json.h"
+#include "object/pod_size.h"
 #include "object/quantity.h"
 
 #include <string.h>
@@ -76,7 +77,8 @@ bool pod_claim(const json_t *pod, struct tx_claim *out)
     const char *phase = json_str_or_empty(pod, "status", "phase");
     if (!*node || !strcmp(phase, "Succeeded") || !strcmp(phase, "Failed"))
         return false;
-    struct amounts a = pod_amounts(json_object_get(pod, "spec"));
+    json_auto_t *granted = pod_sized(pod, POD_SIZE_GRANTED);
+    struct amounts a = pod_amounts(json_object_get(granted, "spec"));
     *out =
         (struct tx_claim){.node = node, .cpu_milli = a.cpu_milli, .memory_bytes = a.memory_bytes, .pods = 1};
     return true;

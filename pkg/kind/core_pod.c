@@ -5,6 +5,7 @@
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "kind/claim.h"
+#include "kind/core_pod.h"
 #include "object/places.h"
 #include "object/pod_resources.h"
 #include "object/quantity.h"
@@ -103,7 +104,7 @@ static void weigh(const json_t *container, struct qos *qos)
 }
 
 /* Kubernetes' "Pod Quality of Service Classes". */
-static const char *qos_class(const json_t *pod)
+const char *core_pod__qos_class(const json_t *pod)
 {
     static const char *const lists[] = {"containers", "initContainers"};
     struct qos qos = {.guaranteed = true};
@@ -134,7 +135,7 @@ static void create(json_t *object, int64_t now_us)
 {
     json_t *status = json_object_get(object, "status");
     json_set_str(status, "phase", "Pending");
-    json_set_str(status, "qosClass", qos_class(object));
+    json_set_str(status, "qosClass", core_pod__qos_class(object));
     if (json_array_size(json_at(object, "spec", "schedulingGates")) > 0)
         json_object_set_new(status, "conditions", gated_conditions(now_us));
 }
@@ -364,6 +365,7 @@ static void take_ephemeral(json_t *object, const json_t *sent)
 
 static const struct kind_part parts[] = {
     {"ephemeralcontainers", take_ephemeral, validate_ephemeral},
+    {"resize", core_pod__take_size, core_pod__validate_size},
     {NULL, NULL, NULL},
 };
 

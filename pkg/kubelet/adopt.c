@@ -77,8 +77,9 @@ int kubelet_adopt(struct kubelet *k, struct err *err)
     return 0;
 }
 
-/* Readiness as the API last had it, so that a restart of katena takes no pod out of its services. */
-static void restore_probe_state(struct kubelet_container *c, const json_t *object)
+/* Readiness as the API last had it, so that a restart of katena takes no pod out of its services; and its
+ * size. */
+static void restore_shown(struct kubelet_container *c, const json_t *object)
 {
     size_t i;
     json_t *status;
@@ -94,6 +95,8 @@ static void restore_probe_state(struct kubelet_container *c, const json_t *objec
         c->ready = json_bool_at(status, "ready");
         c->started = c->started || json_bool_at(status, "started");
         pthread_mutex_unlock(&c->pod->lock);
+        c->now.resources = json_incref(json_object_get(status, "resources"));
+        return;
     }
 }
 
@@ -125,6 +128,6 @@ void kubelet_adopt_states(struct kubelet_pod *pod, const json_t *object)
         if (c->now.state != POD_STATE_RUNNING)
             continue;
         probe_container_started(c, pod_container_spec(object, c));
-        restore_probe_state(c, object);
+        restore_shown(c, object);
     }
 }

@@ -26,6 +26,7 @@ void instance_clear(struct kubelet_instance *instance)
     free(instance->image);
     free(instance->image_ref);
     free(instance->hash);
+    json_decref(instance->resources);
     *instance = (struct kubelet_instance){0};
 }
 

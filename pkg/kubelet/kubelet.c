@@ -110,6 +110,14 @@ static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
     pool_schedule(k->pool, &pod->task, due_us);
 }
 
+/* Under k->lock. A pod that has changed may have left room for those that wait to grow. */
+static void wake_deferred(struct kubelet *k)
+{
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
+        if (pod->resize.deferred)
+            pool_schedule(k->pool, &pod->task, 0);
+}
+
 /* All pods of the API are known: what else runs has lost its object. */
 static void all_known(struct kubelet *k)
 {
@@ -132,6 +140,7 @@ static void on_pod(void *arg, enum client_event event, const json_t *object)
         all_known(k);
     else
         pod_changed(k, object, event == CLIENT_DELETED);
+    wake_deferred(k);
     pthread_mutex_unlock(&k->lock);
 }
 

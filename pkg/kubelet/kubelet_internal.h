@@ -16,6 +16,7 @@
 #include "kubelet/fields.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/pod_plan.h"
+#include "kubelet/pod_resize.h"
 #include "kubelet/pool.h"
 
 #include <jansson.h>
@@ -48,7 +49,9 @@ struct kubelet_instance {
     size_t message_len;
     char *image;
     char *image_ref;
-    char *hash; /* of the specification that it was made from */
+    char *hash;        /* of the specification that it was made from */
+    json_t *resources; /* that it runs with */
+    bool outgrown;     /* it has to start again to get those that are granted */
 };
 
 enum probe_kind { PROBE_STARTUP, PROBE_LIVENESS, PROBE_READINESS, PROBE_KINDS };
@@ -73,6 +76,7 @@ struct kubelet_container {
     size_t index; /* in its list of the spec */
     /* task: */
     struct kubelet_instance now, last;
+    json_t *granted; /* the resources that the node has for it: see pod_resize.h */
     int restarts;
     int crashes;
     char *wait_reason, *wait_message; /* why it does not run; NULL: the usual */
@@ -134,6 +138,7 @@ struct kubelet_pod {
     uint8_t status_hash[32]; /* of the last status written, … */
     int64_t status_until_us; /* … which the watch will have shown by then; wall clock */
     int write_failures;
+    struct pod_resize resize;
     struct kubelet_adopted *adopted; /* runs found in the runtime, until the object says what they are */
     size_t adopted_count;
 };
@@ -186,6 +191,10 @@ void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod);
 void kubelet_watch_configs(struct kubelet *k);
 json_t *kubelet_pod_object(struct kubelet_pod *pod); /* a new reference; NULL: none */
 
+/* usage.c: the working sets of all containers in bytes, by their ids; *out is the caller's, also on failure
+ */
+int usage_memory(struct kubelet *k, json_t **out, struct err *err);
+
 /* abilities.c */
 int kubelet_find_abilities(struct kubelet *k, struct err *err);
 const struct need *kubelet_unmet(const struct kubelet *k, const json_t *pod);
@@ -212,6 +221,8 @@ void pod_release(struct task *task);
 void pod_containers_add(struct kubelet_pod *pod,
                         const json_t *object);                /* those of the object that are missing */
 const char *pod_container_list(enum pod_container_kind kind); /* "containers", … */
+/* Whether its newest run is not what the pod wants, and is followed by another however it ends. */
+bool pod_container_changed(const struct kubelet_container *c, const json_t *object);
 struct kubelet_container *pod_container_find(struct kubelet_pod *pod, const char *name);
 const json_t *pod_container_spec(const json_t *object, const struct kubelet_container *c);
 

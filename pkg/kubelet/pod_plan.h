@@ -48,7 +48,7 @@ struct pod_plan_container {
     int crashes;      /* restarts that count for the back-off */
     bool started;     /* running, and its startup probe has succeeded or there is none */
     bool unhealthy;   /* a liveness or startup probe has failed for good */
-    bool changed;     /* runs with another image than the specification says */
+    bool changed;     /* has to start again, for another image or size */
     bool killing;     /* is being stopped */
     int64_t retry_us; /* the last attempt to start it failed: not before this time; 0: none */
 };

@@ -396,6 +396,7 @@ static void shift_instances(struct kubelet_container *c, char *id, uint32_t atte
     }
     c->now.id = id;
     c->now.attempt = attempt;
+    c->now.resources = json_incref(c->granted);
     c->now.state = POD_STATE_CREATED;
     pthread_mutex_unlock(&c->pod->lock);
     if (!old_id)
@@ -451,7 +452,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     }
     if (restart) {
         c->restarts++;
-        c->crashes++;
+        c->crashes += !c->now.outgrown;
     }
     shift_instances(c, id, attempt);
     container_event(c, object, EVENT_NORMAL, "Created", "Container created");

@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "kubelet/fields.h"
 #include "kubelet/restart_policy.h"
+#include "object/pod_size.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -49,7 +50,8 @@ static bool will_restart(const struct kubelet_container *c, const struct pod_sta
 {
     struct pod_plan_container plan = {.kind = c->kind, .state = c->now.state, .exit_code = c->now.exit_code};
     restart_policy_own(&plan, pod_container_spec(context->object, c));
-    return !context->over && pod_restarts(restart_policy_of(context->object), &plan);
+    return !context->over && (pod_restarts(restart_policy_of(context->object), &plan) ||
+                              pod_container_changed(c, context->object));
 }
 
 static json_t *waiting_state(const struct kubelet_container *c, bool pod_has_init)
@@ -104,6 +106,15 @@ static const char *image_shown(const struct kubelet_container *c, const json_t *
     return name && strncmp(name, "sha256:", 7) != 0 ? name : json_str_or_empty(spec, "image");
 }
 
+static void add_size(json_t *status, const struct kubelet_container *c)
+{
+    if (c->kind == POD_CONTAINER_EPHEMERAL || !c->granted)
+        return;
+    if (json_object_get(c->granted, "requests"))
+        json_object_set(status, "allocatedResources", json_object_get(c->granted, "requests"));
+    json_object_set(status, "resources", c->now.state == POD_STATE_RUNNING ? c->now.resources : c->granted);
+}
+
 static json_t *container_status(const struct kubelet_container *c, const struct pod_status_context *context,
                                 bool pod_has_init)
 {
@@ -128,6 +139,7 @@ static json_t *container_status(const struct kubelet_container *c, const struct 
     if (c->now.id)
         json_object_set_new(status, "containerID", json_sprintf("containerd://%s", c->now.id));
     json_object_set_new(status, "started", json_boolean(c->now.state == POD_STATE_RUNNING && c->started));
+    add_size(status, c);
     return status;
 }
 
@@ -202,13 +214,39 @@ static void add_condition(json_t *conditions, const struct pod_status_context *c
     json_array_append_new(conditions, condition);
 }
 
-/* Tells controllers that the pod did not fail by itself. */
-static void add_disruption(json_t *conditions, const struct pod_status_context *context, const char *message)
+/* One that is true and says why. Borrowed. */
+static json_t *add_reasoned(json_t *conditions, const struct pod_status_context *context, const char *type,
+                            const char *reason, const char *message)
 {
-    add_condition(conditions, context, "DisruptionTarget", true, NULL, NULL);
+    add_condition(conditions, context, type, true, NULL, NULL);
     json_t *condition = json_array_get(conditions, json_array_size(conditions) - 1);
-    json_set_str(condition, "reason", "TerminationByKubelet");
+    json_set_str(condition, "reason", reason);
     json_set_str(condition, "message", message);
+    return condition;
+}
+
+static void remove_condition(json_t *conditions, const struct pod_status_context *context, const char *type)
+{
+    if (kube_condition(context->object, type))
+        json_array_append_new(conditions, json_pack("{ss ss}", "type", type, "$patch", "delete"));
+}
+
+static void add_resize(json_t *conditions, const struct kubelet_pod *pod,
+                       const struct pod_status_context *context)
+{
+    const struct pod_resize *resize = &pod->resize;
+    if (context->over || !resize->refusal)
+        remove_condition(conditions, context, POD_RESIZE_PENDING);
+    else
+        json_set_int(add_reasoned(conditions, context, POD_RESIZE_PENDING,
+                                  resize->deferred ? "Deferred" : "Infeasible", resize->refusal),
+                     "observedGeneration", resize->generation);
+    if (context->over || !pod_resize_in_progress(pod))
+        remove_condition(conditions, context, POD_RESIZE_IN_PROGRESS);
+    else if (resize->failure)
+        add_reasoned(conditions, context, POD_RESIZE_IN_PROGRESS, "Error", resize->failure);
+    else
+        add_condition(conditions, context, POD_RESIZE_IN_PROGRESS, true, NULL, NULL);
 }
 
 static void list_names(struct buf *out, const struct kubelet_pod *pod, bool init)
@@ -270,8 +308,9 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
     else
         add_condition(conditions, context, "Ready", ready, reason, message);
     add_condition(conditions, context, "ContainersReady", ready, reason, message);
-    if (pod->evicted)
-        add_disruption(conditions, context, pod->end_message);
+    if (pod->evicted) /* tells controllers that the pod did not fail by itself */
+        add_reasoned(conditions, context, "DisruptionTarget", "TerminationByKubelet", pod->end_message);
+    add_resize(conditions, pod, context);
     return conditions;
 }
 
@@ -345,6 +384,8 @@ static bool conditions_covered(const json_t *existing, const json_t *wanted)
         {
             found = found ||
                     (strcmp(json_str_or_empty(have, "type"), json_str_or_empty(want, "type")) == 0 &&
+                     kube_equal(json_object_get(have, "observedGeneration"),
+                                json_object_get(want, "observedGeneration")) &&
                      strcmp(json_str_or_empty(have, "status"), json_str_or_empty(want, "status")) == 0 &&
                      strcmp(json_str_or_empty(have, "reason"), json_str_or_empty(want, "reason")) == 0 &&
                      strcmp(json_str_or_empty(have, "message"), json_str_or_empty(want, "message")) == 0);

@@ -129,6 +129,7 @@ static void first_turn(struct turn *turn)
     pod->start_us = start ? kube_time(start) : clock_wall_us();
     pod_containers_add(pod, turn->object);
     kubelet_adopt_states(pod, turn->object);
+    pod_resize_begin(pod, turn->object);
     pod->ended = has_ended(turn->object);
     pod->told = pod->ended && !any_running(pod);
     pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
@@ -159,7 +160,8 @@ static bool prepare_volumes(struct turn *turn)
     struct err err;
     const char *failed = "";
     char *dir mem_auto = kubelet_pod_dir(pod);
-    struct fields_context fields = pod_fields(pod, turn->object);
+    json_auto_t *granted = pod_resize_granted(pod, turn->object);
+    struct fields_context fields = pod_fields(pod, granted);
     struct volume_context context = {.client = k->client,
                                      .fields = &fields,
                                      .pod_dir = dir,
@@ -216,13 +218,13 @@ static bool deleting(const struct turn *turn)
     return turn->gone || kube_deleting(turn->object);
 }
 
-static bool image_changed(const struct kubelet_container *c, const json_t *object)
+bool pod_container_changed(const struct kubelet_container *c, const json_t *object)
 {
     char hash[17];
     if (c->kind == POD_CONTAINER_INIT || c->kind == POD_CONTAINER_EPHEMERAL || !c->now.hash)
         return false;
     pod_config_hash(hash, pod_container_spec(object, c));
-    return strcmp(hash, c->now.hash) != 0;
+    return c->now.outgrown || strcmp(hash, c->now.hash) != 0;
 }
 
 static void view_container(struct pod_plan_container *out, struct kubelet_container *c, const json_t *object)
@@ -233,7 +235,7 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
                                        .started_us = c->now.started_us,
                                        .finished_us = c->now.finished_us,
                                        .crashes = c->crashes,
-                                       .changed = image_changed(c, object),
+                                       .changed = pod_container_changed(c, object),
                                        .retry_us = c->retry_us};
     restart_policy_own(out, pod_container_spec(object, c));
     pthread_mutex_lock(&c->pod->lock);
@@ -356,19 +358,41 @@ static int64_t telling_us(const struct turn *turn)
     return 0;
 }
 
+/* The resource for whose lack the chain has refused a write; NULL: it failed for another reason. */
+static const char *lacking(const struct err *err)
+{
+    static const char words[] = "has not enough ";
+    const char *found = err->code == ERR_CONFLICT ? strstr(err->message, words) : NULL;
+    return found ? found + strlen(words) : NULL;
+}
+
+/* A size that was granted in a history that has lost may be refused when it is written again. */
+static void write_failed(struct turn *turn, const struct err *err)
+{
+    struct kubelet_pod *pod = turn->pod;
+    if (lacking(err)) {
+        if (!pod->resize.deferred)
+            wake(turn, clock_wall_us() + SECOND);
+        pod_resize_withdraw(pod, turn->object, lacking(err));
+    } else if (err->code != ERR_NOT_FOUND && err->code != ERR_CONFLICT) {
+        log_warn("kubelet", "status of %s/%s: %s", pod->namespace, pod->name, err->message);
+        wake(turn, clock_wall_us() + SECOND * (1 + (pod->write_failures++ % 30)));
+    }
+}
+
 /* Writes the status if it says something new. What a former kubelet has said of a pod's end stays: it knew
- * why, and the runtime forgets. */
-static void write_status(struct turn *turn, const struct pod_plan *plan)
+ * why, and the runtime forgets. Returns whether the API has the status now. */
+static bool write_status(struct turn *turn, const struct pod_plan *plan)
 {
     struct kubelet_pod *pod = turn->pod;
     struct err err;
     uint8_t hash[32];
     if (turn->gone || (pod->told && has_ended(turn->object)))
-        return;
+        return false;
     int64_t later_us = telling_us(turn);
     if (later_us) {
         wake(turn, later_us);
-        return;
+        return false;
     }
     struct pod_status_context context = {
         .object = turn->object, .over = plan->over, .deleting = deleting(turn), .now_us = clock_wall_us()};
@@ -383,7 +407,7 @@ static void write_status(struct turn *turn, const struct pod_plan *plan)
         wake(turn, pod->status_until_us);
     if (shown || (written && clock_wall_us() < pod->status_until_us)) {
         json_decref(status);
-        return;
+        return true;
     }
     json_auto_t *patch = json_pack("{s:{s:s}, s:o}", "metadata", "uid", pod->uid, "status", status);
     json_t *answer = NULL;
@@ -395,10 +419,10 @@ static void write_status(struct turn *turn, const struct pod_plan *plan)
         pod->write_failures = 0;
         json_decref(turn->object);
         turn->object = answer;
-    } else if (rc != ERR_NOT_FOUND && rc != ERR_CONFLICT) {
-        log_warn("kubelet", "status of %s/%s: %s", pod->namespace, pod->name, err.message);
-        wake(turn, clock_wall_us() + SECOND * (1 + (pod->write_failures++ % 30)));
+    } else {
+        write_failed(turn, &err);
     }
+    return rc == 0;
 }
 
 static int64_t kill_grace(const struct turn *turn)
@@ -424,6 +448,8 @@ static void kill_container(struct turn *turn, const struct pod_action *action)
                             "terminationGracePeriodSeconds");
         snprintf(message, sizeof(message), "%s %s failed %s probe, will be restarted", init, c->name,
                  kind == PROBE_LIVENESS ? "liveness" : "startup");
+    } else if (action->reason == POD_KILL_CHANGED && c->now.outgrown) {
+        snprintf(message, sizeof(message), "Container %s resize requires restart", c->name);
     } else if (action->reason == POD_KILL_CHANGED) {
         snprintf(message, sizeof(message), "%s %s definition changed, will be restarted", init, c->name);
     } else {
@@ -448,6 +474,12 @@ static void finish(struct turn *turn)
     }
 }
 
+static void start_container(const struct turn *turn, struct kubelet_container *c)
+{
+    json_auto_t *granted = pod_resize_granted(turn->pod, turn->object);
+    pod_start_container(turn->pod, granted, c);
+}
+
 /* Carries one action out; false: the turn ends here. */
 static bool act(struct turn *turn, const struct pod_action *action)
 {
@@ -460,7 +492,7 @@ static bool act(struct turn *turn, const struct pod_action *action)
     case POD_ACTION_START:
         if (!pod->volumes_ready && !prepare_volumes(turn))
             return false;
-        pod_start_container(pod, turn->object, pod->containers[action->index]);
+        start_container(turn, pod->containers[action->index]);
         return true;
     case POD_ACTION_KILL:
         kill_container(turn, action);
@@ -504,6 +536,26 @@ static void hurry_kills(struct turn *turn)
     }
 }
 
+/* Grants what the spec asks for, if it fits; true: there is something new to apply. While histories are
+ * merged, the spec may be an earlier one for a moment. */
+static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
+{
+    struct kubelet_pod *pod = turn->pod;
+    if (!client_settled(pod->kubelet->client)) {
+        wake(turn, clock_wall_us() + SECOND);
+        return false;
+    }
+    if (!pod_resize_propose(pod, turn->object))
+        return false;
+    if (!write_status(turn, plan)) {
+        pod_resize_withdraw(pod, turn->object, NULL);
+        return false;
+    }
+    pod_resize_confirm(pod, turn->object);
+    pod->volumes_ready = false; /* they may show the size */
+    return true;
+}
+
 static void run_rounds(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
@@ -512,7 +564,10 @@ static void run_rounds(struct turn *turn)
         hurry_kills(turn);
     for (int round = 0; round < ROUNDS_MAX && !pod->kubelet->stopping; round++) {
         refresh(turn);
+        wake(turn, pod_resize_apply(pod, turn->object));
         decide(turn, &plan);
+        if (!plan.over && grant_resize(turn, &plan))
+            continue;
         report_waiting(turn, &plan);
         if (!(pod->removed && plan.action_count))
             write_status(turn, &plan);
@@ -607,6 +662,7 @@ void pod_release(struct task *task)
         instance_clear(&c->now);
         instance_clear(&c->last);
         free(c->name);
+        json_decref(c->granted);
         free(c->wait_reason);
         free(c->wait_message);
         free(c->kill_id);
@@ -618,6 +674,7 @@ void pod_release(struct task *task)
         instance_clear(&pod->adopted[i].instance);
     }
     free(pod->adopted);
+    pod_resize_clear(&pod->resize);
     free(pod->containers);
     free(pod->sandbox_id);
     free(pod->ip);

@@ -81,6 +81,19 @@ static int take_reading(struct kubelet *k, struct reading *out, struct err *err)
     return rc;
 }
 
+int usage_memory(struct kubelet *k, json_t **out, struct err *err)
+{
+    struct reading reading;
+    const char *id;
+    json_t *container;
+    int rc = take_reading(k, &reading, err);
+    *out = json_object();
+    json_object_foreach(reading.containers, id, container)
+        json_object_set(*out, id, json_object_get(container, "memory"));
+    json_decref(reading.containers);
+    return rc;
+}
+
 /* Processor time over real time, both in nanoseconds, is a number of processors: in billionths, as text. */
 static json_t *usage_of(int64_t cpu_ns, int64_t real_ns, int64_t memory)
 {

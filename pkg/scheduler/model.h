@@ -105,8 +105,8 @@ struct sched_pod *sched_pod_new(const json_t *pod);
 void sched_pod_free(struct sched_pod *pod);
 
 /* What a pod asks for: the sum of its containers, at least the most of an init container, or what it says for
- * itself as a whole; plus overhead. */
-void sched_requests(const json_t *pod, struct sched_resources *out, int64_t *score_cpu_milli,
+ * itself as a whole; plus overhead. While it is resized, the largest of its sizes. */
+void sched_requests(const json_t *object, struct sched_resources *out, int64_t *score_cpu_milli,
                     int64_t *score_memory);
 void sched_resources_free(struct sched_resources *r);
 uint64_t sched_digest(const char *text);

@@ -2,6 +2,7 @@
 #include "scheduler/model.h"
 
 #include "codec/json.h"
+#include "object/pod_size.h"
 #include "object/quantity.h"
 
 #include <string.h>
@@ -142,9 +143,10 @@ static void override_totals(struct totals *sum, const json_t *requests)
     sched_resources_free(&whole);
 }
 
-void sched_requests(const json_t *pod, struct sched_resources *out, int64_t *score_cpu_milli,
+void sched_requests(const json_t *object, struct sched_resources *out, int64_t *score_cpu_milli,
                     int64_t *score_memory)
 {
+    json_auto_t *pod = pod_sized(object, POD_SIZE_LARGEST);
     struct totals sum = {0}, sidecars = {0};
     size_t i;
     json_t *container;

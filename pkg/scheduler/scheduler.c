@@ -143,11 +143,23 @@ static bool comes_back(const struct scheduler *s, enum client_event event, const
     return s->pods_synced && event == CLIENT_ADDED && clock_wall_us() - kube_created(pod) > RETURNED_AGE_US;
 }
 
+static bool has_shrunk(const struct sched_pod *known, const json_t *pod)
+{
+    struct sched_resources now;
+    int64_t score_cpu_milli, score_memory;
+    if (json_int_or(1, pod, "metadata", "generation") == 1)
+        return false;
+    sched_requests(pod, &now, &score_cpu_milli, &score_memory);
+    bool less = now.cpu_milli < known->requests.cpu_milli || now.memory < known->requests.memory;
+    sched_resources_free(&now);
+    return less;
+}
+
 /* Whether a pod on a node means something else to the others than before. */
 static bool is_news(const struct scheduler *s, const char *key, const json_t *pod)
 {
     const struct sched_pod *known = sched_model_pod(&s->model, key);
-    if (!known || strcmp(known->uid, kube_uid(pod)) != 0)
+    if (!known || strcmp(known->uid, kube_uid(pod)) != 0 || has_shrunk(known, pod))
         return true;
     json_auto_t *labels = known->labels ? json_loads(known->labels, JSON_ALLOW_NUL, NULL) : NULL;
     return !kube_equal(labels, json_at(pod, "metadata", "labels"));

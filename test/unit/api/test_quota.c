@@ -193,7 +193,59 @@ static void test_many_at_once(void **state)
     api_fixture_close(&f);
 }
 
+static void resize(struct api_fixture *f, int status, const char *why, const char *name,
+                   const char *resources)
+{
+    mem_auto char *text = text_of(
+        jq("{'metadata':{'name':'p'},'spec':{'containers':[{'name':'%s','image':'other','resources':{%s}}]}}",
+           name, resources));
+    json_auto_t *answer = api_ok(f, status, API_UPDATE, "pods/resize", "default", "p", text);
+    if (!strstr(json_str_or_empty(answer, "message"), why))
+        fail_msg("%s", json_str_or_empty(answer, "message"));
+    if (status == 200)
+        assert_string_equal(json_str(json_array_get(json_at(answer, "spec", "containers"), 0), "image"), "i");
+}
+
+static void make_object(struct api_fixture *f, const char *resource, json_t *object)
+{
+    mem_auto char *text = text_of(object);
+    api_do(f, 201, API_CREATE, resource, "default", "", text);
+}
+
+/* By somebody who may do nothing else. */
+static void test_resizing(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    make_quota(&f, "q", "{'cpu':'3'}", "{'cpu':'0'}");
+    make_object(&f, "pods",
+                jq("{'metadata':{'name':'p'},'spec':{'containers':[{'name':'c','image':'i','resources':{'"
+                   "requests':{'cpu':'1'}}}]}}"));
+    make_object(&f, "limitranges",
+                jq("{'metadata':{'name':'l'},'spec':{'limits':[{'type':'Container','min':{'cpu':'1'}}]}}"));
+    make_object(&f, "roles",
+                jq("{'metadata':{'name':'r'},'rules':[{'apiGroups':[''],'resources':['pods/"
+                   "resize'],'verbs':['update']}]}"));
+    make_object(&f, "rolebindings",
+                jq("{'metadata':{'name':'r'},'roleRef':{'kind':'Role','name':'r'},'subjects':[{'kind':'User',"
+                   "'name':'jane'}]}"));
+    resize(&f, 403, "exceeded quota: q, requested: cpu=3", "c", "'requests':{'cpu':'4'}");
+    resize(&f, 403, "minimum cpu usage per Container is 1", "c", "'requests':{'cpu':'10m'}");
+    resize(&f, 422, "may not be renamed", "d", "'requests':{'cpu':'1'}");
+    resize(&f, 422, "requests cannot be removed", "c", "'requests':{'memory':'1Gi'}");
+    resize(&f, 422, "QOS Class may not change", "c", "'limits':{'cpu':'1','memory':'1Gi'}");
+    resize(&f, 422, "only cpu and memory", "c", "'requests':{'cpu':'1','ephemeral-storage':'1Gi'}");
+    const struct api_user admin = f.user;
+    f.user = (struct api_user){.name = "jane", .uid = ""};
+    resize(&f, 200, "", "c", "'requests':{'cpu':'3'}");
+    f.user = admin;
+    expect_used(&f, "q", "cpu", "3");
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_resizing),
     cmocka_unit_test(test_the_last_one_is_refused),
     cmocka_unit_test(test_all_quotas_count),
     cmocka_unit_test(test_rights),

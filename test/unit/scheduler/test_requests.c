@@ -25,7 +25,32 @@ static void test_sums_do_not_overflow(void **state)
     sched_resources_free(&r);
 }
 
+/* Of a pod of generation 2 that is granted 2 processors; judged: the generation that was found infeasible. */
+static int64_t cpus_while_resized(int asked, int runs, int judged)
+{
+    struct sched_resources r;
+    int64_t cpu, memory;
+    json_auto_t *pod =
+        jq("{'metadata':{'generation':2},'spec':{'containers':[{'name':'c','resources':{'requests':{'cpu':'%"
+           "d'}}}]},'status':{'containerStatuses':[{'name':'c','allocatedResources':{'cpu':'2'},'resources':{"
+           "'requests':{'cpu':'%d'}}}],'conditions':[{'type':'PodResizePending','reason':'Infeasible','"
+           "observedGeneration':%d}]}}",
+           asked, runs, judged);
+    sched_requests(pod, &r, &cpu, &memory);
+    return r.cpu_milli / 1000;
+}
+
+static void test_largest_size_counts(void **state)
+{
+    (void)state;
+    assert_int_equal(cpus_while_resized(1, 1, 0), 2);
+    assert_int_equal(cpus_while_resized(2, 3, 0), 3);
+    assert_int_equal(cpus_while_resized(9, 2, 1), 9);
+    assert_int_equal(cpus_while_resized(9, 2, 2), 2);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_largest_size_counts),
     cmocka_unit_test(test_sums_do_not_overflow),
 };
 UNIT_MAIN(tests)

@@ -1,0 +1,51 @@
+/*
+ * Resizing a pod in place. What its spec asks for is first granted, to all containers or none, and then
+ * applied.
+ *
+ * The kubelet keeps no account of the node: to grant is to write the new allocatedResources into the status,
+ * which the chain refuses as it does a binding when they do not fit. So a resize and a new pod never get the
+ * same room.
+ *
+ * Threads: the pod's task.
+ */
+#ifndef KATENA_KUBELET_POD_RESIZE_H
+#define KATENA_KUBELET_POD_RESIZE_H
+
+#include <jansson.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct kubelet_pod;
+
+struct pod_resize {
+    char *refusal;        /* why the wish is not granted; NULL: there is none that waits */
+    atomic_bool deferred; /* it may be, when another pod leaves room; read by the watch, too */
+    int64_t generation;   /* of the wish */
+    char *failure;        /* why what is granted is not applied */
+    int failures;
+    int64_t retry_us; /* wall clock */
+    bool under_way;
+};
+
+/* Takes the sizes of the containers from the API, at the pod's first turn. */
+void pod_resize_begin(struct kubelet_pod *pod, const json_t *object);
+void pod_resize_clear(struct pod_resize *resize);
+
+/* Grants what the spec asks for, if that is something new and the node is large enough. True: the caller
+ * writes the status now, and calls one of the next two. */
+bool pod_resize_propose(struct kubelet_pod *pod, const json_t *object);
+void pod_resize_confirm(struct kubelet_pod *pod, const json_t *object);
+/* Goes back to what the API shows as granted. lacking: the resource that the chain has not enough of; NULL:
+ * the write failed for another reason. */
+void pod_resize_withdraw(struct kubelet_pod *pod, const json_t *object, const char *lacking);
+
+/* Gives running containers what is granted, or marks them as outgrown. Returns when to try again by the wall
+ * clock; INT64_MAX: no need to. */
+int64_t pod_resize_apply(struct kubelet_pod *pod, const json_t *object);
+bool pod_resize_in_progress(const struct kubelet_pod *pod);
+
+/* The object with what is granted in its spec, for all that is made from it. A new reference. */
+json_t *pod_resize_granted(const struct kubelet_pod *pod, json_t *object);
+
+#endif
