@@ -65,6 +65,9 @@ static const char usage[] =
     "                                      stands for all of theirs; takes programs that are built for it\n"
     "  --container-runtime-endpoint PATH   use this CRI socket instead of an own containerd\n"
     "  --allowed-unsafe-sysctls LIST       what else pods may set, such as net.core.somaxconn,kernel.msg*\n"
+    "  --kubelet-root-dir DIR              where CSI drivers and device plugins meet the node: "
+    "/var/lib/kubelet,\n"
+    "                                      or, with another data directory than the usual, kubelet in that\n"
     "  --control-plane-only                no kubelet and no service proxy; needs no root\n"
     "  --cluster-reset                     do not run: make this node, which is stopped, the only member of "
     "its\n"
@@ -89,6 +92,7 @@ enum {
     OPT_DISABLE,
     OPT_RUNTIME_ENDPOINT,
     OPT_SYSCTLS,
+    OPT_PLUGIN_DIR,
     OPT_CONTROL_PLANE_ONLY,
     OPT_JOIN,
     OPT_TOKEN,
@@ -120,6 +124,7 @@ static const struct option long_options[] = {
     {"disable", required_argument, NULL, OPT_DISABLE},
     {"container-runtime-endpoint", required_argument, NULL, OPT_RUNTIME_ENDPOINT},
     {"allowed-unsafe-sysctls", required_argument, NULL, OPT_SYSCTLS},
+    {"kubelet-root-dir", required_argument, NULL, OPT_PLUGIN_DIR},
     {"control-plane-only", no_argument, NULL, OPT_CONTROL_PLANE_ONLY},
     {"join", required_argument, NULL, OPT_JOIN},
     {"token", required_argument, NULL, OPT_TOKEN},
@@ -350,6 +355,12 @@ static int parse_option(struct arguments *arguments, int option)
     case OPT_RUNTIME_ENDPOINT:
         node->container_runtime_endpoint = optarg;
         return -1;
+    case OPT_PLUGIN_DIR:
+        node->plugin_dir = optarg;
+        if (*optarg == '/' && optarg[strlen(optarg) - 1] != '/')
+            return -1;
+        fputs("katena: --kubelet-root-dir takes an absolute path without a slash at its end\n", stderr);
+        return 2;
     case OPT_SYSCTLS:
         node->unsafe_sysctls = optarg;
         return -1;

@@ -2,8 +2,7 @@
 mkdir -p "$DATA_DIR/runtimes"
 printf '#!/bin/sh\necho "$*" >>%s/calls\nexec runc "$@"\n' "$TEST_DIR" >"$DATA_DIR/runtimes/noting"
 chmod +x "$DATA_DIR/runtimes/noting"
-node_end TERM
-node_start
+node_configure
 pod() { # NAME CLASS [MORE]
     cat <<Y
 ---

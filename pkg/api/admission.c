@@ -20,6 +20,7 @@ static const struct {
     {ADMISSION_UPDATE, "", "pods", admission_pod_update},
     {ADMISSION_CREATE, "", "nodes", admission_node},
     {ADMISSION_CREATE, "", "persistentvolumes", admission_volume},
+    {ADMISSION_CREATE, "storage.k8s.io", "volumeattributesclasses", admission_attributes_class},
     {ADMISSION_CREATE, "", "persistentvolumeclaims", admission_claim},
     {ADMISSION_UPDATE, "", "persistentvolumeclaims", admission_claim_size},
     {BOTH, "scheduling.k8s.io", "priorityclasses", admission_priority_class},

@@ -29,6 +29,13 @@ int admission_volume(struct api_call *call, json_t *volume)
     return 0;
 }
 
+int admission_attributes_class(struct api_call *call, json_t *class)
+{
+    (void)call;
+    hold(class, STORAGE_ATTRIBUTES_FINALIZER);
+    return 0;
+}
+
 int admission_claim(struct api_call *call, json_t *claim)
 {
     hold(claim, STORAGE_CLAIM_FINALIZER);

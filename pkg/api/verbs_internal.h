@@ -346,6 +346,7 @@ int admission_pod_update(struct api_call *call, json_t *pod);
 int admission_pod_direct(struct api_call *call, json_t *pod);
 int admission_node(struct api_call *call, json_t *node);
 int admission_volume(struct api_call *call, json_t *volume);
+int admission_attributes_class(struct api_call *call, json_t *class);
 int admission_claim(struct api_call *call, json_t *claim);
 int admission_claim_size(struct api_call *call, json_t *claim);
 int admission_priority_class(struct api_call *call, json_t *class);

@@ -61,3 +61,46 @@ void mounts_detach_below(const char *dir)
     }
     free(points);
 }
+
+/* The length of the point of the mount that path lies in. */
+static size_t find_holder(const char *path, bool *shared)
+{
+    FILE *list = fopen("/proc/self/mountinfo", "re");
+    size_t longest = 0, cap = 0;
+    mem_auto char *line = NULL;
+    *shared = false;
+    while (list && getline(&line, &cap, list) >= 0) {
+        bool in_group = strstr(line, " shared:");
+        const char *point = point_of(line);
+        size_t len = point ? strlen(point) : 0;
+        if (!len || len < longest || strncmp(point, path, len) != 0 ||
+            (len > 1 && path[len] && path[len] != '/'))
+            continue;
+        longest = len;
+        *shared = in_group;
+    }
+    if (list)
+        fclose(list);
+    return longest;
+}
+
+bool mounts_has(const char *path)
+{
+    const char *last = strrchr(path, '/');
+    mem_auto char *parent = mem_strndup(path, last ? (size_t)(last - path) : 0),
+                  *real = realpath(parent, NULL);
+    mem_auto char *point = real && last ? mem_printf("%s%s", real, last) : mem_strdup(path);
+    bool shared;
+    return find_holder(point, &shared) == strlen(point);
+}
+
+bool mounts_share(const char *dir)
+{
+    mem_auto char *real = realpath(dir, NULL);
+    bool shared;
+    if (!real)
+        return false;
+    bool own = find_holder(real, &shared) == strlen(real);
+    return shared || ((own || mount(real, real, NULL, MS_BIND | MS_REC, NULL) == 0) &&
+                      mount(NULL, real, NULL, MS_SHARED | MS_REC, NULL) == 0);
+}

@@ -2,6 +2,15 @@
 #ifndef KATENA_BASE_MOUNTS_H
 #define KATENA_BASE_MOUNTS_H
 
+#include <stdbool.h>
+
+/* Whether something is mounted at path. No server of a network file system is asked. */
+bool mounts_has(const char *path);
+
+/* Sees to it that what is mounted below dir shows in other mount namespaces, and the other way round, as it
+ * does everywhere under systemd. False with errno: it cannot. */
+bool mounts_share(const char *dir);
+
 /* Unmounts everything below dir, not dir itself, the newest mounts first. What is in use goes when it no
  * longer is. */
 void mounts_detach_below(const char *dir);

@@ -124,6 +124,20 @@ bool needs_volumes(const json_t *pod)
     return false;
 }
 
+static bool has_driver(const json_t *source)
+{
+    return json_object_get(source, "csi") || json_object_get(source, "nfs") ||
+           !strcmp(json_str_or_empty(source, "volumeMode"), "Block");
+}
+
+static bool needs_drivers(const json_t *pod)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume) if (has_driver(volume)) return true;
+    return false;
+}
+
 /* ---- Sysctls ---- */
 
 char *needs_sysctl_name(const char *name)
@@ -257,6 +271,17 @@ static bool gives_volumes(const json_t *pod, const json_t *node)
     return declares_or_is_foreign(node, NEEDS_VOLUMES);
 }
 
+static bool gives_drivers(const json_t *pod, const json_t *node)
+{
+    (void)pod;
+    return declares_or_is_foreign(node, NEEDS_DRIVERS);
+}
+
+bool needs_source_met(const json_t *source, const json_t *node)
+{
+    return !has_driver(source) || gives_drivers(NULL, node);
+}
+
 static bool gives_sysctls(const json_t *pod, const json_t *node)
 {
     const char *patterns = kube_annotation(node, NEEDS_SYSCTLS);
@@ -292,6 +317,7 @@ static const struct {
      gives_read_only_trees},
     {NEED("PersistentVolumesNotSupported", "persistent volume claims"), needs_volumes, gives_volumes},
     {NEED("RuntimeClassesNotSupported", "runtime classes"), needs_runtime_class, gives_runtime_class},
+    {NEED("VolumeDriversNotSupported", "volumes of CSI and NFS"), needs_drivers, gives_drivers},
     {NEED("ResourceClaimsNotSupported", "resource claims"), needs_claims, gives_none},
 };
 #define NEEDS (sizeof(table) / sizeof(table[0]))

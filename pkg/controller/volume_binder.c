@@ -129,7 +129,7 @@ void volume_set_annotation(json_t *object, const char *name, const char *value)
     json_set_str(json_object_ensure(json_object_ensure(object, "metadata"), "annotations"), name, value);
 }
 
-int volume_let_go(struct volume_binder *b, const struct client_resource *resource, json_t *object,
+int volume_let_go(struct controller *self, const struct client_resource *resource, json_t *object,
                   const char *finalizer, struct err *err)
 {
     json_t *list = json_at(object, "metadata", "finalizers");
@@ -139,7 +139,7 @@ int volume_let_go(struct volume_binder *b, const struct client_resource *resourc
             json_array_remove(list, i);
     if (json_array_size(list) == before)
         return 0;
-    int rc = client_update(b->base.client, resource, NULL, object, NULL, err);
+    int rc = client_update(self->client, resource, NULL, object, NULL, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

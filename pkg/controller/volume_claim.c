@@ -2,6 +2,7 @@
 #include "controller/volume_internal.h"
 
 #include "base/mem.h"
+#include "client/csi.h"
 #include "codec/json.h"
 #include "object/storage.h"
 
@@ -67,7 +68,7 @@ static int end_claim(struct volume_binder *b, json_t *claim, struct err *err)
     int rc = is_used(b, claim, &used, err);
     if (!rc && !used)
         rc = give_up(b, claim, err);
-    return rc || used ? rc : volume_let_go(b, &kube_claims, claim, STORAGE_CLAIM_FINALIZER, err);
+    return rc || used ? rc : volume_let_go(&b->base, &kube_claims, claim, STORAGE_CLAIM_FINALIZER, err);
 }
 
 /* ---- the volume ---- */
@@ -127,16 +128,25 @@ static int name_volume(struct volume_binder *b, json_t **claim, const json_t *vo
     return write_claim(b, NULL, claim, err);
 }
 
+/* What a CSI driver changes later, its resizer and the kubelet tell when it is done. */
+static void show_volume(json_t *status, const json_t *volume, bool first)
+{
+    json_t *attributes = json_at(volume, "spec", "volumeAttributesClassName");
+    json_object_set(status, "accessModes", json_at(volume, "spec", "accessModes"));
+    if (first || !csi_driver_of(volume))
+        json_object_set(status, "capacity", json_at(volume, "spec", "capacity"));
+    if (first && attributes)
+        json_object_set(status, "currentVolumeAttributesClassName", attributes);
+}
+
 static int write_status(struct volume_binder *b, json_t **claim, const char *phase, const json_t *volume,
                         struct err *err)
 {
     json_t *old = json_object_get(*claim, "status");
     json_auto_t *status = old ? json_deep_copy(old) : json_object();
     json_set_str(status, "phase", phase);
-    if (volume) {
-        json_object_set(status, "accessModes", json_at(volume, "spec", "accessModes"));
-        json_object_set(status, "capacity", json_at(volume, "spec", "capacity"));
-    }
+    if (volume)
+        show_volume(status, volume, strcmp(json_str_or_empty(old, "phase"), "Bound") != 0);
     if (kube_equal(old, status))
         return 0;
     json_object_set(*claim, "status", status);

@@ -26,7 +26,7 @@ int volume_sync_claim(struct volume_binder *b, const char *key, json_t *claim, s
 int volume_sync_volume(struct volume_binder *b, json_t *volume, struct err *err);
 
 /* Takes a finalizer away from an object, and writes that. */
-int volume_let_go(struct volume_binder *b, const struct client_resource *resource, json_t *object,
+int volume_let_go(struct controller *self, const struct client_resource *resource, json_t *object,
                   const char *finalizer, struct err *err);
 void volume_set_annotation(json_t *object, const char *name, const char *value);
 

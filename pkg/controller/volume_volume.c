@@ -78,7 +78,7 @@ int volume_sync_volume(struct volume_binder *b, json_t *object, struct err *err)
     volume_decide(&plan, volume, claim);
     bool bound = plan.phase && !strcmp(plan.phase, "Bound");
     if (kube_deleting(volume) && !bound && kube_has_finalizer(volume, STORAGE_VOLUME_FINALIZER))
-        rc = volume_let_go(b, &kube_volumes, volume, STORAGE_VOLUME_FINALIZER, err);
+        rc = volume_let_go(&b->base, &kube_volumes, volume, STORAGE_VOLUME_FINALIZER, err);
     else
         rc = carry_out(b, &volume, &plan, err);
     free(plan.news.message);

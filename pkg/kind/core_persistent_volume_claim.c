@@ -36,6 +36,16 @@ void check_claim_spec(struct field_errors *errors, const struct where *at, const
     check_enum(errors, AT(at, "volumeMode"), text_at(spec, "volumeMode"), modes);
 }
 
+/* Provisioners read the one or the other. Only the newer one can name another namespace. */
+static void mirror_data_source(json_t *spec)
+{
+    json_t *older = json_object_get(spec, "dataSource"), *newer = json_object_get(spec, "dataSourceRef");
+    if (older && !newer)
+        json_object_set_new(spec, "dataSourceRef", json_copy(older));
+    else if (newer && !older && !json_object_get(newer, "namespace"))
+        json_object_set_new(spec, "dataSource", json_copy(newer));
+}
+
 /* ---- updates ---- */
 
 /* What an update may not change: a claim gets its volume and, where it named none, its class once, and asks
@@ -50,6 +60,7 @@ static json_t *fixed_part(const json_t *claim, const json_t *old)
     if (!strcmp(phase_of(old), "Bound"))
         json_object_del(json_at(spec, "resources", "requests"), "storage");
     json_object_del(spec, "volumeAttributesClassName");
+    mirror_data_source(spec);
     return spec;
 }
 
@@ -88,6 +99,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
 static void create(json_t *object, int64_t now_us)
 {
     (void)now_us;
+    mirror_data_source(json_object_get(object, "spec"));
     json_object_set_new(object, "status", json_pack("{ss}", "phase", "Pending"));
 }
 

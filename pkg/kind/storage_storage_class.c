@@ -1,6 +1,5 @@
 /* StorageClasses. */
-#include "kind/table_internal.h"
-#include "kind/validate_internal.h"
+#include "kind/validate_storage.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
@@ -9,26 +8,39 @@
 #include <ctype.h>
 #include <string.h>
 
+#define DRIVER_NAME_MAX 63
 #define PARAMETERS_MAX 512
 #define PARAMETERS_SIZE_MAX (256 * 1024)
 
-/* A name like that of a label's key, whatever its case. */
-static void check_provisioner(struct field_errors *errors, const struct where *at, const char *provisioner)
+static void check_in_any_case(struct field_errors *errors, const struct where *at, const char *name,
+                              name_check *check)
 {
-    if (!*provisioner) {
+    if (!*name) {
         error_required(errors, at, "");
         return;
     }
-    mem_auto char *lower = mem_strdup(provisioner);
+    mem_auto char *lower = mem_strdup(name);
     for (char *p = lower; *p; p++)
         *p = (char)tolower((unsigned char)*p);
     struct name_faults faults = {0};
-    if (!name_check_label_key(&faults, lower))
+    if (!check(&faults, lower))
         for (size_t i = 0; i < faults.count; i++)
-            error_invalid_text(errors, at, provisioner, faults.texts[i]);
+            error_invalid_text(errors, at, name, faults.texts[i]);
 }
 
-static void check_parameters(struct field_errors *errors, const struct where *at, const json_t *parameters)
+void check_provisioner(struct field_errors *errors, const struct where *at, const char *provisioner)
+{
+    check_in_any_case(errors, at, provisioner, name_check_label_key);
+}
+
+void check_driver_name(struct field_errors *errors, const struct where *at, const char *name)
+{
+    if (strlen(name) > DRIVER_NAME_MAX)
+        error_too_long(errors, at, DRIVER_NAME_MAX);
+    check_in_any_case(errors, at, name, name_check_dns_subdomain);
+}
+
+void check_parameters(struct field_errors *errors, const struct where *at, const json_t *parameters)
 {
     size_t size = 0;
     const char *key;
@@ -78,10 +90,10 @@ static void check_topology_term(struct field_errors *errors, const struct where 
     }
 }
 
-static void check_unchanged(struct field_errors *errors, const json_t *class, const json_t *old)
+void check_class_unchanged(struct field_errors *errors, const json_t *class, const json_t *old,
+                           const char *const *names)
 {
-    static const char *const names[] = {"parameters", "provisioner", "reclaimPolicy"};
-    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+    for (size_t i = 0; names[i]; i++) {
         const json_t *now = json_object_get(class, names[i]), *before = json_object_get(old, names[i]);
         if (now == before || (now && before && json_equal(now, before)) ||
             (!json_object_size(now) && !json_object_size(before) && !json_is_string(now)))
@@ -89,6 +101,12 @@ static void check_unchanged(struct field_errors *errors, const json_t *class, co
         mem_auto char *detail = mem_printf("updates to %s are forbidden.", names[i]);
         error_forbidden(errors, AT(NULL, names[i]), detail);
     }
+}
+
+static void check_unchanged(struct field_errors *errors, const json_t *class, const json_t *old)
+{
+    static const char *const names[] = {"parameters", "provisioner", "reclaimPolicy", NULL};
+    check_class_unchanged(errors, class, old, names);
     check_immutable(errors, AT(NULL, "volumeBindingMode"), json_object_get(class, "volumeBindingMode"),
                     json_object_get(old, "volumeBindingMode"), "field is immutable");
 }

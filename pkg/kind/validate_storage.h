@@ -15,6 +15,14 @@ void check_amount(struct field_errors *errors, const struct where *at, const jso
 /* The source of a PersistentVolume; sources that a Pod has, too, are checked as there. */
 void check_persistent_source(struct field_errors *errors, const struct where *at, const json_t *spec);
 
+/* Of classes: who is asked, with which settings, and that the members (NULL-terminated) stay as they are. */
+void check_provisioner(struct field_errors *errors, const struct where *at, const char *provisioner);
+void check_parameters(struct field_errors *errors, const struct where *at, const json_t *parameters);
+void check_class_unchanged(struct field_errors *errors, const json_t *class, const json_t *old,
+                           const char *const *names);
+/* The name of a CSI driver. */
+void check_driver_name(struct field_errors *errors, const struct where *at, const char *name);
+
 /* "RWO,ROX" */
 json_t *table__access_modes(const json_t *modes);
 /* status.phase, or that the object is being deleted. */

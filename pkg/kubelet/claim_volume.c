@@ -5,7 +5,9 @@
 #include "client/kube.h"
 #include "client/placement.h"
 #include "codec/json.h"
+#include "kubelet/csi.h"
 #include "kubelet/fs_group.h"
+#include "kubelet/nfs_volume.h"
 #include "object/storage.h"
 
 #include <dirent.h>
@@ -15,24 +17,25 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const struct client_resource claims = {"", "v1", "persistentvolumeclaims"};
+const struct client_resource claim_volume_claims = {"", "v1", "persistentvolumeclaims"};
 static const struct client_resource volumes = {"", "v1", "persistentvolumes"};
 
 /* ---- which volume ---- */
 
-static int read_claim(const struct volume_context *context, const json_t *volume, json_t **claim,
+/* had: the pod has had the volume before, and keeps the claim from going. */
+static int read_claim(const struct volume_context *context, const json_t *volume, bool had, json_t **claim,
                       struct err *err)
 {
     bool own;
     const json_t *pod = context->fields->pod;
     mem_auto char *name = storage_pod_claim(pod, volume, &own);
-    int rc = client_get(context->client, &claims, kube_namespace(pod), name, claim, err);
+    int rc = client_get(context->client, &claim_volume_claims, kube_namespace(pod), name, claim, err);
     if (rc)
         return rc;
     if (own && !kube_controlled_by(*claim, kube_uid(pod)))
         return err_set(err, ERR_INVALID, "PVC %s/%s was not created for pod %s/%s (pod is not owner)",
                        kube_namespace(pod), name, kube_namespace(pod), kube_name(pod));
-    if (kube_deleting(*claim))
+    if (kube_deleting(*claim) && !had)
         return err_set(err, ERR_INVALID, "can't start pod because PVC %s/%s is being deleted",
                        kube_namespace(pod), name);
     return 0;
@@ -73,61 +76,86 @@ static int check_node(const struct volume_context *context, const json_t *volume
 
 /* ---- where it lies ---- */
 
-static int setup_local(const struct volume_context *context, const json_t *volume, bool read_only,
-                       const char *path, struct err *err)
+int claim_volume_set_group(const json_t *pod, const char *path, struct err *err)
 {
-    const json_t *security = json_at(context->fields->pod, "spec", "securityContext");
+    const json_t *security = json_at(pod, "spec", "securityContext");
     int64_t group = json_int_or(-1, security, "fsGroup");
     bool if_needed = !strcmp(json_str_or_empty(security, "fsGroupChangePolicy"), "OnRootMismatch");
+    return group < 0 ? 0 : fs_group_set(path, (gid_t)group, if_needed, err);
+}
+
+bool claim_volume_is_device(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISBLK(st.st_mode);
+}
+
+static int setup_local(const struct volume_context *context, const struct csi_source *source,
+                       const char *path, struct err *err)
+{
+    bool block = !strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block");
     struct stat st;
     if (stat(path, &st) != 0)
         return err_set(err, ERR_INVALID, "path \"%s\" does not exist", path);
-    if (!S_ISDIR(st.st_mode))
-        return err_set(err, ERR_INVALID, "PV \"%s\": %s is no directory", kube_name(volume), path);
-    return group < 0 || read_only ? 0 : fs_group_set(path, (gid_t)group, if_needed, err);
+    if (block ? !S_ISBLK(st.st_mode) : !S_ISDIR(st.st_mode))
+        return err_set(err, ERR_INVALID, "PV \"%s\": %s is no %s", kube_name(source->volume), path,
+                       block ? "block device" : "directory");
+    if (block || json_bool_at(source->entry, "persistentVolumeClaim", "readOnly"))
+        return 0;
+    return claim_volume_set_group(context->fields->pod, path, err);
 }
 
-static int setup_source(const struct volume_context *context, const json_t *volume, bool read_only,
-                        const char **path, struct err *err)
+/* *path is the caller's. */
+static int setup_source(const struct volume_context *context, const struct csi_source *source, char **path,
+                        struct err *err)
 {
-    const json_t *spec = json_object_get(volume, "spec");
-    const char *local = json_str(spec, "local", "path"), *host = json_str(spec, "hostPath", "path");
-    *path = local ? local : host ? host : "";
-    if (!strcmp(json_str_or_empty(spec, "volumeMode"), "Block"))
-        return err_set(err, ERR_INVALID, "PV \"%s\": raw devices are not supported", kube_name(volume));
+    const json_t *holder = source->volume ? json_object_get(source->volume, "spec") : source->entry;
+    const char *local = json_str(holder, "local", "path"), *host = json_str(holder, "hostPath", "path");
+    if (json_object_get(holder, "csi"))
+        return csi_setup(context, source, path, err);
+    if (json_object_get(holder, "nfs"))
+        return nfs_volume_setup(context, json_str_or_empty(source->entry, "name"), holder, path, err);
+    *path = mem_strdup(local ? local : host ? host : "");
     if (local)
-        return setup_local(context, volume, read_only, local, err);
+        return setup_local(context, source, local, err);
     if (host)
-        return volume_setup_host_path(spec, host, err);
-    return err_set(err, ERR_INVALID, "PV \"%s\": this kind of volume is not supported", kube_name(volume));
+        return volume_setup_host_path(holder, host, err);
+    return err_set(err, ERR_INVALID, "PV \"%s\": this kind of volume is not supported",
+                   kube_name(source->volume));
 }
 
 static int make_link(const char *link, const char *path, struct err *err)
 {
     mem_auto char *dir = mem_strndup(link, (size_t)(strrchr(link, '/') - link));
     int rc = volume_make_dirs(dir, 0755, err);
-    if (!rc && symlink(path, link) != 0 && errno != EEXIST)
+    unlink(link);
+    if (!rc && symlink(path, link) != 0)
         rc = err_set_errno(err, "link %s", link);
     return rc;
+}
+
+/* What is mounted for one pod has its uid in the path. That such a path is there says nothing. */
+static bool is_ready(const struct volume_context *context, const char *path)
+{
+    return !strstr(path, kube_uid(context->fields->pod)) && access(path, F_OK) == 0;
 }
 
 int claim_volume_setup(const struct volume_context *context, const json_t *volume, const char *link,
                        struct err *err)
 {
     json_auto_t *claim = NULL, *found = NULL;
-    const char *path = "";
-    mem_auto char *made = claim_volume_path(link);
-    bool read_only = json_bool_at(volume, "persistentVolumeClaim", "readOnly");
-    if (made && access(made, F_OK) == 0)
+    mem_auto char *made = claim_volume_path(link), *path = NULL;
+    bool claimed = !json_object_get(volume, "csi") && !json_object_get(volume, "nfs");
+    if (made && is_ready(context, made))
         return 0;
-    int rc = read_claim(context, volume, &claim, err);
-    if (!rc)
+    int rc = claimed ? read_claim(context, volume, made, &claim, err) : 0;
+    if (!rc && claimed)
         rc = read_volume(context, claim, &found, err);
     if (!rc)
         rc = check_node(context, found, err);
     if (!rc)
-        rc = setup_source(context, found, read_only, &path, err);
-    return rc ? rc : make_link(link, path, err);
+        rc = setup_source(context, &(struct csi_source){volume, claim, found}, &path, err);
+    return rc || (made && !strcmp(made, path)) ? rc : make_link(link, path, err);
 }
 
 char *claim_volume_path(const char *link)

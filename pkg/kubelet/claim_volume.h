@@ -1,7 +1,7 @@
 /*
- * Volumes of a pod that stand for a PersistentVolumeClaim: in the pod's directory there is a link to where
- * the data lies. Nothing but a subPath is mounted there, and what removes the pod's directory stops at
- * mounts.
+ * Volumes of a pod whose data lies elsewhere: those that stand for a PersistentVolumeClaim, and those that
+ * name a CSI driver or an NFS server themselves. In the pod's directory there is a link to the data; what
+ * removes that directory stops at mounts.
  */
 #ifndef KATENA_KUBELET_CLAIM_VOLUME_H
 #define KATENA_KUBELET_CLAIM_VOLUME_H
@@ -11,6 +11,8 @@
 /* Where the links lie, below <data-dir>/pods/<uid>/volumes. */
 #define CLAIM_VOLUME_DIR "katena.io~claim"
 
+extern const struct client_resource claim_volume_claims;
+
 /* Makes the link, once the claim has a volume that is on this node. Fails also later when a local volume's
  * directory is not there: the runtime would make an empty one, which a disk that comes later hides. */
 int claim_volume_setup(const struct volume_context *context, const json_t *volume, const char *link,
@@ -18,6 +20,11 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
 
 /* Where the link leads, the caller's; NULL: nowhere. */
 char *claim_volume_path(const char *link);
+
+bool claim_volume_is_device(const char *path);
+
+/* Gives the files at path to the pod's fsGroup, if it has one. */
+int claim_volume_set_group(const json_t *pod, const char *path, struct err *err);
 
 /* Whether a pod that has a directory on the node has a link to path. */
 bool claim_volume_used(const char *data_dir, const char *path);

@@ -4,9 +4,12 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "cri/plugin.h"
+#include "kubelet/csi.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/volume.h"
+#include "kubelet/wakeups.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -65,6 +68,14 @@ void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod)
         at = &(*at)->next;
     *at = pod->next;
     k->pod_count--;
+    pthread_mutex_unlock(&k->lock);
+}
+
+void kubelet_wake_pods(struct kubelet *k)
+{
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
+        pool_schedule(k->pool, &pod->task, 0);
     pthread_mutex_unlock(&k->lock);
 }
 
@@ -184,12 +195,24 @@ void kubelet_watch_configs(struct kubelet *k)
     pthread_mutex_unlock(&once);
 }
 
+/* Charts expect the place that Kubernetes has, which only one node of a host can have. */
+static char *choose_plugin_dir(const struct kubelet_options *options)
+{
+    if (options->plugin_dir)
+        return mem_strdup(options->plugin_dir);
+    if (!strcmp(options->data_dir, "/var/lib/katena"))
+        return mem_strdup("/var/lib/kubelet");
+    return mem_printf("%s/kubelet", options->data_dir);
+}
+
 static struct kubelet *kubelet_new(const struct kubelet_options *options)
 {
     struct kubelet *k = mem_zalloc(sizeof(*k));
     struct sysinfo info;
     k->client = options->client;
     k->data_dir = mem_strdup(options->data_dir);
+    k->plugin_dir = choose_plugin_dir(options);
+    k->plugin_calls = plugin_calls_new();
     k->node_name = mem_strdup(options->node_name);
     k->node_address = mem_strdup(options->node_address);
     k->pod_cidr = mem_strdup(options->pod_cidr);
@@ -212,6 +235,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     task_init(&k->rotate_task, kubelet_rotate_logs, NULL);
     task_init(&k->disk_task, kubelet_check_disk, NULL);
     task_init(&k->node_task, kubelet_node_task, NULL);
+    k->csi = csi_new(k);
     return k;
 }
 
@@ -225,6 +249,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
         rc = kubelet_adopt(k, err);
     if (rc == 0)
         rc = kubelet_register_node(k, err);
+    if (rc == 0)
+        rc = wakeups_new(&k->wakeups, k->pool, err);
     if (rc == 0) {
         k->pleg_running = pthread_create(&k->pleg_thread, NULL, kubelet_pleg, k) == 0;
         if (!k->pleg_running)
@@ -234,6 +260,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
         kubelet_stop(k);
         return rc;
     }
+    csi_start(k->csi);
     k->watch = client_watch_start(k->client, &kube_pods, NULL, node_selector, on_pod, k);
     kubelet_watch_node(k);
     pool_schedule(k->pool, &k->rotate_task, 0);
@@ -252,9 +279,13 @@ void kubelet_stop(struct kubelet *k)
     client_watch_stop(k->secret_watch);
     client_watch_stop(k->node_watch);
     cri_abort(k->rt); /* a stop that waits for a grace period would hold us up */
+    plugin_calls_abort(k->plugin_calls);
+    wakeups_stop(k->wakeups);
     if (k->pleg_running)
         pthread_join(k->pleg_thread, NULL);
     pool_stop(k->pool);
+    csi_free(k->csi);
+    plugin_calls_free(k->plugin_calls);
     while (k->log_readers > 0)
         poll(NULL, 0, 10);
     while (k->pods) {
@@ -262,6 +293,7 @@ void kubelet_stop(struct kubelet *k)
         k->pods = pod->next;
         pod_release(&pod->task);
     }
+    wakeups_free(k->wakeups);
     pool_free(k->pool);
     event_recorder_free(k->events);
     cri_disconnect(k->rt);
@@ -269,6 +301,7 @@ void kubelet_stop(struct kubelet *k)
     json_decref(k->images_used);
     free(k->image_dir);
     free(k->data_dir);
+    free(k->plugin_dir);
     free(k->node_name);
     free(k->node_address);
     free(k->pod_cidr);

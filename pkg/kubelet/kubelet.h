@@ -17,9 +17,10 @@ struct api_kubelet_ops;
 struct cri_runtime;
 
 struct kubelet_options {
-    struct client *client; /* acts as system:node:<name>; outlives the kubelet */
-    const char *endpoint;  /* the CRI socket */
-    const char *data_dir;  /* absolute; pods and pods-logs lie below it */
+    struct client *client;  /* acts as system:node:<name>; outlives the kubelet */
+    const char *endpoint;   /* the CRI socket */
+    const char *data_dir;   /* absolute; pods and pods-logs lie below it */
+    const char *plugin_dir; /* absolute; where plug-ins meet the kubelet. NULL: the usual place */
     const char *node_name;
     const char *node_address; /* the node's InternalIP */
     const char *pod_cidr;

@@ -154,6 +154,10 @@ struct kubelet {
     struct cri_runtime *rt;
     struct event_recorder *events;
     struct pool *pool;
+    struct wakeups *wakeups;
+    char *plugin_dir;
+    struct plugin_calls *plugin_calls;
+    struct csi *csi;
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     bool seals; /* seal_key is set */
     uint8_t seal_key[SEALED_KEY_SIZE];
@@ -188,6 +192,7 @@ struct kubelet_pod *kubelet_pod_find(struct kubelet *k, const char *uid); /* und
 struct kubelet_pod *kubelet_pod_add(struct kubelet *k, const char *uid, const char *namespace,
                                     const char *name);
 void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod);
+void kubelet_wake_pods(struct kubelet *k); /* all: what they wait for may have come */
 void kubelet_watch_configs(struct kubelet *k);
 json_t *kubelet_pod_object(struct kubelet_pod *pod); /* a new reference; NULL: none */
 

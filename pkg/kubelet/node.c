@@ -10,6 +10,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "kubelet/csi.h"
 #include "kubelet/kubelet_internal.h"
 
 #include <stddef.h>
@@ -277,8 +278,10 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
 {
     struct kubelet *k = arg;
     bool there = event == CLIENT_ADDED || event == CLIENT_MODIFIED;
-    if (there && !strcmp(kube_name(node), k->node_name) &&
-        strcmp(kube_condition_status(node, "Ready"), "True") != 0)
+    if (!there || strcmp(kube_name(node), k->node_name) != 0)
+        return;
+    csi_check_node(k->csi, node);
+    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0)
         pool_schedule(k->pool, &k->node_task, 0);
 }
 

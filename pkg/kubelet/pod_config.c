@@ -20,8 +20,15 @@
 void pod_mounts_add(struct pod_mounts *mounts, const char *host_path, const char *container_path,
                     bool read_only)
 {
-    struct pod_mount mount = {mem_strdup(host_path), mem_strdup(container_path), read_only, 0, false};
+    struct pod_mount mount = {mem_strdup(host_path), mem_strdup(container_path), read_only, 0, false, NULL};
     APPEND(mounts->items, mounts->count, mount);
+}
+
+void pod_mounts_add_device(struct pod_mounts *mounts, const char *host_path, const char *container_path,
+                           const char *permissions)
+{
+    pod_mounts_add(mounts, host_path, container_path, false);
+    mounts->items[mounts->count - 1].permissions = mem_strdup(permissions);
 }
 
 void pod_mounts_free(struct pod_mounts *mounts)
@@ -29,6 +36,7 @@ void pod_mounts_free(struct pod_mounts *mounts)
     for (size_t i = 0; i < mounts->count; i++) {
         free(mounts->items[i].host_path);
         free(mounts->items[i].container_path);
+        free(mounts->items[i].permissions);
     }
     free(mounts->items);
     *mounts = (struct pod_mounts){0};
@@ -224,11 +232,24 @@ static void add_container_labels(Cri__ContainerConfig *config, const json_t *pod
     APPEND(config->annotations, config->n_annotations, pod_config__pair(ANNOTATION_RESTARTS, count));
 }
 
+static void add_device(Cri__ContainerConfig *config, const struct pod_mount *item)
+{
+    Cri__Device *device = NEW(Cri__Device, CRI__DEVICE__INIT);
+    device->host_path = mem_strdup(item->host_path);
+    device->container_path = mem_strdup(item->container_path);
+    device->permissions = mem_strdup(item->permissions);
+    APPEND(config->devices, config->n_devices, device);
+}
+
 /* What is mounted belongs to the same ids inside as on the host. */
 static void add_mounts(Cri__ContainerConfig *config, const struct pod_mounts *mounts,
                        const struct pod_config_context *context)
 {
     for (size_t i = 0; i < mounts->count; i++) {
+        if (mounts->items[i].permissions) {
+            add_device(config, &mounts->items[i]);
+            continue;
+        }
         Cri__Mount *mount = NEW(Cri__Mount, CRI__MOUNT__INIT);
         mount->host_path = mem_strdup(mounts->items[i].host_path);
         mount->container_path = mem_strdup(mounts->items[i].container_path);

@@ -24,13 +24,14 @@ struct pod_config_context {
                        host's */
 };
 
-/* One mount to be made in a container. */
+/* One mount, or device, to be made in a container. */
 struct pod_mount {
     char *host_path;
     char *container_path;
     bool read_only;
     int propagation;     /* Cri__MountPropagation */
     bool read_only_tree; /* also what is mounted below, where the runtime can */
+    char *permissions;   /* of a device, "rw"; NULL: it is a mount */
 };
 struct pod_mounts {
     struct pod_mount *items;
@@ -38,6 +39,8 @@ struct pod_mounts {
 };
 void pod_mounts_add(struct pod_mounts *mounts, const char *host_path, const char *container_path,
                     bool read_only);
+void pod_mounts_add_device(struct pod_mounts *mounts, const char *host_path, const char *container_path,
+                           const char *permissions);
 void pod_mounts_free(struct pod_mounts *mounts);
 
 Cri__PodSandboxConfig *pod_config_sandbox(const struct pod_config_context *context, uint32_t attempt);

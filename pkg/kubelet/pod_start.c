@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "cri/oci_runtime.h"
+#include "kubelet/csi.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/pod_config.h"
@@ -293,6 +294,8 @@ static int gather_mounts(struct pod_mounts *mounts, struct kubelet_pod *pod, con
 {
     char *dir mem_auto = kubelet_pod_dir(pod);
     int rc = volume_mounts(mounts, object, spec, dir, env, err);
+    if (rc == 0)
+        rc = csi_share_for(pod->kubelet->csi, mounts, err);
     bool own_hosts = false;
     for (size_t i = 0; i < mounts->count; i++)
         own_hosts = own_hosts || strcmp(mounts->items[i].container_path, "/etc/hosts") == 0;

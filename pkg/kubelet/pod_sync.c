@@ -7,11 +7,13 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "kubelet/csi.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_status.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/volume.h"
+#include "kubelet/wakeups.h"
 
 #include <sodium.h>
 #include <stddef.h>
@@ -165,6 +167,8 @@ static bool prepare_volumes(struct turn *turn)
     struct volume_context context = {.client = k->client,
                                      .fields = &fields,
                                      .pod_dir = dir,
+                                     .csi = k->csi,
+                                     .cancel_fd = wakeups_stop_fd(k->wakeups),
                                      .now_us = clock_wall_us(),
                                      .due_us = &pod->volumes_due_us};
     if (uses_configs(turn->object))
@@ -556,6 +560,20 @@ static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
     return true;
 }
 
+/* A pod that has ended stays for its logs. Its volumes may be needed on another node. */
+static void release_volumes(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct err err;
+    if (!pod->ended || pod->sandbox == POD_SANDBOX_READY || any_running(pod))
+        return;
+    char *dir mem_auto = kubelet_pod_dir(pod);
+    if (!csi_release(pod->kubelet->csi, pod->uid, dir, &err))
+        return;
+    log_warn("kubelet", "volumes of %s/%s: %s", pod->namespace, pod->name, err.message);
+    wake(turn, retry_time_us(++pod->volume_failures, SECOND, 120 * SECOND));
+}
+
 static void run_rounds(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
@@ -637,7 +655,8 @@ int64_t pod_sync(struct task *task)
     else
         pod_containers_add(pod, turn.object);
     run_rounds(&turn);
-    bool over = deleting(&turn);
+    release_volumes(&turn);
+    bool over = deleting(&turn) || pod->sandbox != POD_SANDBOX_READY; /* nobody refreshes its volumes */
     json_decref(turn.object);
     if (turn.gone && pod->removed) {
         kubelet_pod_unlink(pod->kubelet, pod);

@@ -23,7 +23,19 @@
 #include <linux/magic.h>
 #include <unistd.h>
 
-enum volume_kind { EMPTY_DIR, CONFIG_MAP, SECRET, PROJECTED, DOWNWARD, CLAIM, OWN_CLAIM, HOST_PATH, UNKNOWN };
+enum volume_kind {
+    EMPTY_DIR,
+    CONFIG_MAP,
+    SECRET,
+    PROJECTED,
+    DOWNWARD,
+    CLAIM,
+    OWN_CLAIM,
+    CSI,
+    NFS,
+    HOST_PATH,
+    UNKNOWN
+};
 
 static const struct {
     const char *member;
@@ -36,6 +48,8 @@ static const struct {
     [DOWNWARD] = {"downwardAPI", "kubernetes.io~downward-api"},
     [CLAIM] = {"persistentVolumeClaim", CLAIM_VOLUME_DIR},
     [OWN_CLAIM] = {"ephemeral", CLAIM_VOLUME_DIR},
+    [CSI] = {"csi", CLAIM_VOLUME_DIR},
+    [NFS] = {"nfs", CLAIM_VOLUME_DIR},
     [HOST_PATH] = {"hostPath", NULL},
 };
 
@@ -89,16 +103,16 @@ static char *volume_path(const char *pod_dir, enum volume_kind kind, const json_
     return mem_printf("%s/volumes/%s/%s", pod_dir, kinds[kind].directory, json_str_or_empty(volume, "name"));
 }
 
-static bool is_claim(enum volume_kind kind)
+static bool is_linked(enum volume_kind kind)
 {
-    return kind == CLAIM || kind == OWN_CLAIM;
+    return kind == CLAIM || kind == OWN_CLAIM || kind == CSI || kind == NFS;
 }
 
 /* Where its contents are. */
 static char *contents_path(const char *pod_dir, enum volume_kind kind, const json_t *volume)
 {
     char *path = volume_path(pod_dir, kind, volume);
-    if (!is_claim(kind))
+    if (!is_linked(kind))
         return path;
     char *target = claim_volume_path(path);
     free(path);
@@ -194,7 +208,7 @@ static int setup_one(const struct volume_context *context, const json_t *volume,
     char *path mem_auto = volume_path(context->pod_dir, kind, volume);
     if (kind == EMPTY_DIR)
         return setup_empty_dir(context, volume, path, err);
-    if (is_claim(kind))
+    if (is_linked(kind))
         return claim_volume_setup(context, volume, path, err);
     if (kind == HOST_PATH)
         return volume_setup_host_path(volume, path, err);
@@ -205,15 +219,19 @@ int volume_setup_all(const struct volume_context *context, const char **failed, 
 {
     size_t i;
     json_t *volume;
+    int rc = 0;
     *context->due_us = 0;
     json_array_foreach(json_at(context->fields->pod, "spec", "volumes"), i, volume)
     {
+        struct err own;
+        /* The others go on: a token must not run out because a driver is away. */
+        int code = setup_one(context, volume, &own);
+        if (!code || rc)
+            continue;
         *failed = json_str_or_empty(volume, "name");
-        int rc = setup_one(context, volume, err);
-        if (rc)
-            return rc;
+        rc = err_set(err, code, "%s", own.message);
     }
-    return 0;
+    return rc;
 }
 
 int volume_teardown_all(const char *pod_dir, struct err *err)
@@ -261,9 +279,9 @@ static int add_mount(struct pod_mounts *mounts, const json_t *pod, const json_t 
             return rc;
         path = mem_strdup(place);
     }
-    bool writable = kind == EMPTY_DIR || kind == HOST_PATH || is_claim(kind);
-    bool read_only = json_bool_at(mount, "readOnly") || !writable ||
-                     json_bool_at(volume, "persistentVolumeClaim", "readOnly");
+    bool writable = kind == EMPTY_DIR || kind == HOST_PATH || is_linked(kind);
+    bool read_only =
+        json_bool_at(mount, "readOnly") || !writable || json_bool_at(volume, kinds[kind].member, "readOnly");
     pod_mounts_add(mounts, path, json_str_or_empty(mount, "mountPath"), read_only);
     const char *recursive = json_str_or_empty(mount, "recursiveReadOnly");
     mounts->items[mounts->count - 1].read_only_tree =
@@ -274,6 +292,25 @@ static int add_mount(struct pod_mounts *mounts, const json_t *pod, const json_t 
     else if (strcmp(propagation, "Bidirectional") == 0)
         mounts->items[mounts->count - 1].propagation = CRI__MOUNT_PROPAGATION__PROPAGATION_BIDIRECTIONAL;
     free(path);
+    return 0;
+}
+
+static int add_devices(struct pod_mounts *mounts, const json_t *pod, const json_t *container,
+                       const char *pod_dir, struct err *err)
+{
+    size_t i;
+    json_t *device;
+    json_array_foreach(json_object_get(container, "volumeDevices"), i, device)
+    {
+        const char *name = json_str_or_empty(device, "name");
+        const json_t *volume = volume_named(pod, name);
+        mem_auto char *path = contents_path(pod_dir, CLAIM, volume);
+        if (!path || !claim_volume_is_device(path))
+            return err_set(err, ERR_INVALID,
+                           "volume \"%s\" is specified in volumeDevices, but is no block device", name);
+        pod_mounts_add_device(mounts, path, json_str_or_empty(device, "devicePath"),
+                              json_bool_at(volume, "persistentVolumeClaim", "readOnly") ? "r" : "mrw");
+    }
     return 0;
 }
 
@@ -290,7 +327,7 @@ int volume_mounts(struct pod_mounts *mounts, const json_t *pod, const json_t *co
         if (rc)
             return rc;
     }
-    return 0;
+    return add_devices(mounts, pod, container, pod_dir, err);
 }
 
 static bool source_is(const json_t *holder, bool secret, const char *name)

@@ -15,18 +15,20 @@ struct volume_context {
     struct client *client;
     const struct fields_context *fields;
     const char *pod_dir;
+    struct csi *csi;
+    int cancel_fd;   /* ends programs that take long, see base/tool.h */
     int64_t now_us;  /* wall clock */
-    int64_t *due_us; /* out: when a token in them should be made anew; 0: never */
+    int64_t *due_us; /* out: when to come again, as for a token; 0: never */
 };
 
-/* Makes all volumes of the pod, or brings their contents up to date. Returns at the first that fails, its
+/* Makes all volumes of the pod, or brings their contents up to date. Tells of the first that fails, its
  * name in *failed (borrowed from the pod). */
 int volume_setup_all(const struct volume_context *context, const char **failed, struct err *err);
 
 /* Unmounts and removes all below pod_dir. Succeeds when there is nothing. */
 int volume_teardown_all(const char *pod_dir, struct err *err);
 
-/* Adds a container's volumeMounts, in their order. env serves subPathExpr. */
+/* Adds a container's volumeMounts, in their order, and its volumeDevices. env serves subPathExpr. */
 int volume_mounts(struct pod_mounts *mounts, const json_t *pod, const json_t *container, const char *pod_dir,
                   const json_t *env, struct err *err);
 

@@ -134,8 +134,8 @@ static void token_store(const char *file, const char *token, int64_t due_us)
     fclose(out);
 }
 
-static int request_token(const struct volume_context *context, const json_t *source, char **token,
-                         int64_t *due_us, struct err *err)
+int volume_source_token(const struct volume_context *context, const json_t *source, json_t **out,
+                        struct err *err)
 {
     const json_t *pod = pod_of(context);
     int64_t life_s = json_int_or(TOKEN_LIFE_S, source, "expirationSeconds");
@@ -144,7 +144,7 @@ static int request_token(const struct volume_context *context, const json_t *sou
         json_pack("{s:s, s:s, s:{s:I, s:{s:s, s:s, s:s, s:s}}}", "apiVersion", "authentication.k8s.io/v1",
                   "kind", "TokenRequest", "spec", "expirationSeconds", (json_int_t)life_s, "boundObjectRef",
                   "kind", "Pod", "apiVersion", "v1", "name", kube_name(pod), "uid", kube_uid(pod));
-    if (json_str(source, "audience"))
+    if (*json_str_or_empty(source, "audience"))
         json_object_set_new(json_object_get(body, "spec"), "audiences",
                             json_pack("[s]", json_str(source, "audience")));
     struct client_request request = {.verb = CLIENT_CREATE,
@@ -155,13 +155,22 @@ static int request_token(const struct volume_context *context, const json_t *sou
                                      .body = body};
     json_auto_t *answer = NULL;
     int rc = client_do(context->client, &request, &answer, err);
+    *out = json_incref(json_object_get(answer, "status"));
+    return rc;
+}
+
+static int request_token(const struct volume_context *context, const json_t *source, char **token,
+                         int64_t *due_us, struct err *err)
+{
+    json_auto_t *issued = NULL;
+    int rc = volume_source_token(context, source, &issued, err);
     if (rc)
         return rc;
-    const char *text = json_str(answer, "status", "token");
+    const char *text = json_str(issued, "token");
     if (!text)
         return err_set(err, ERR_INTERNAL, "failed to fetch token: the answer has none");
     *token = mem_strdup(text);
-    *due_us = context->now_us + life_s * 800000;
+    *due_us = context->now_us + json_int_or(TOKEN_LIFE_S, source, "expirationSeconds") * 800000;
     return 0;
 }
 

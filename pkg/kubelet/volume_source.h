@@ -10,4 +10,9 @@
 int volume_source_add(struct payload *payload, const struct volume_context *context, const char *kind,
                       const json_t *source, unsigned mode, struct err *err);
 
+/* A new token of the pod's service account, for the audience and expirationSeconds of source. *out, the
+ * caller's, has token and expirationTimestamp. */
+int volume_source_token(const struct volume_context *context, const json_t *source, json_t **out,
+                        struct err *err);
+
 #endif

@@ -155,6 +155,9 @@ const char *storage_misfit(const json_t *volume, const json_t *claim)
         return "requested PV is too small";
     if (strcmp(storage_class(volume), storage_class(claim)) != 0)
         return "storageClassName does not match";
+    if (strcmp(json_str_or_empty(volume, "spec", "volumeAttributesClassName"),
+               json_str_or_empty(claim, "spec", "volumeAttributesClassName")) != 0)
+        return "volumeAttributesClassName does not match";
     if (strcmp(volume_mode(volume), volume_mode(claim)) != 0)
         return "incompatible volumeMode";
     return has_modes(volume, claim) ? NULL : "incompatible accessMode";

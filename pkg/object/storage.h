@@ -31,6 +31,7 @@
 
 #define STORAGE_CLAIM_FINALIZER "kubernetes.io/pvc-protection"
 #define STORAGE_VOLUME_FINALIZER "kubernetes.io/pv-protection"
+#define STORAGE_ATTRIBUTES_FINALIZER "kubernetes.io/vac-protection"
 /* Holds a volume until its data is removed. */
 #define STORAGE_DATA_FINALIZER "external-provisioner.volume.kubernetes.io/finalizer"
 

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/needs.h"
 #include "codec/json.h"
 #include "object/storage.h"
 #include "scheduler/decide_internal.h"
@@ -14,6 +15,9 @@
 #define TAKEN                                                                                               \
     "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by " \
     "another pod"
+#define CANNOT_MOUNT "node(s) didn't support the kind of the PersistentVolume"
+#define NO_ROOM "node(s) did not have enough free storage"
+#define TOO_MANY "node(s) exceed max volume count"
 #define NO_VOLUME "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
 
 static json_t *named(const json_t *list, const char *name)
@@ -120,8 +124,12 @@ void sched_claims_free(struct sched_claims *claims)
 {
     if (!claims)
         return;
-    for (size_t i = 0; i < claims->count; i++)
+    for (size_t i = 0; i < claims->count; i++) {
         json_decref(claims->items[i].claim);
+        json_decref(claims->items[i].capacities);
+    }
+    json_decref(claims->limits);
+    json_decref(claims->mounted);
     json_decref(claims->volumes);
     json_decref(claims->classes);
     free(claims->items);
@@ -207,10 +215,14 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
                 return NO_VOLUME;
             if (!reaches(item->volume, node))
                 return OUT_OF_REACH;
+            if (!needs_source_met(json_object_get(item->volume, "spec"), node->told))
+                return CANNOT_MOUNT;
         } else if (is_promised_elsewhere(item->claim, model, pod, node) ||
                    (!sched_claims_choice(claims, i, node) && !can_make(item->class, node))) {
             return CANNOT_BIND;
+        } else if (!sched_claim_has_room(item, node) && !sched_claims_choice(claims, i, node)) {
+            return NO_ROOM;
         }
     }
-    return NULL;
+    return claims && sched_claims_exceed(claims, node) ? TOO_MANY : NULL;
 }

@@ -2,7 +2,7 @@
  * The volumes that a pod claims: from which nodes those can be reached that its claims have, and what is to
  * be asked for where a claim gets its volume with its first pod.
  *
- * claims.c decides, and is pure; claims_api.c reads and writes.
+ * claims.c and, for CSI drivers, claims_csi.c decide, and are pure; claims_api.c reads and writes.
  */
 #ifndef KATENA_SCHEDULER_CLAIMS_H
 #define KATENA_SCHEDULER_CLAIMS_H
@@ -14,6 +14,7 @@ struct sched_claim {
     json_t *claim;
     const json_t *volume; /* that it has; NULL: none, or one that is not there */
     const json_t *class;  /* where it has none yet */
+    json_t *capacities;   /* all CSIStorageCapacities, where the driver of its class tells them; else NULL */
     bool taken;           /* only one pod may have it, and another one has */
 };
 
@@ -21,7 +22,10 @@ struct sched_claims {
     struct sched_claim *items;
     size_t count, open; /* open: of claims that get their volume with this pod */
     json_t *volumes, *classes;
-    char *refusal; /* why no node will do; NULL: one may */
+    json_t
+        *limits; /* by node and driver: how many volumes it takes; NULL: the pod's drivers have no limits */
+    json_t *mounted; /* by node and driver: the names of the volumes that pods there have, as members */
+    char *refusal;   /* why no node will do; NULL: one may */
 };
 
 /* claims: those that the pod names, as far as they are there; volumes: theirs, and all where one is open. All
@@ -42,8 +46,21 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
 const json_t *sched_claims_choice(const struct sched_claims *claims, size_t index,
                                   const struct sched_node *node);
 
-/* *out NULL: the pod claims nothing. */
+/* The CSI driver of a claim's volume, or the provisioner of one that has none yet; NULL: it is no driver's.
+ */
+const char *sched_claim_driver(const struct sched_claim *item);
+/* Fill limits from all CSINodes, and mounted from all pods and PersistentVolumes. */
+void sched_claims_note_limits(struct sched_claims *claims, const json_t *nodes);
+void sched_claims_note_mounted(struct sched_claims *claims, const json_t *pods, const json_t *volumes);
+/* Whether the node would have more volumes of a driver than it takes. */
+bool sched_claims_exceed(const struct sched_claims *claims, const struct sched_node *node);
+/* Whether the driver has room to make the volume of an open claim for the node. */
+bool sched_claim_has_room(const struct sched_claim *item, const struct sched_node *node);
+
+/* *out NULL: the pod claims nothing. It is the caller's, also after a failure. */
 int sched_claims_read(struct sched_claims **out, struct client *client, const json_t *pod, struct err *err);
+/* For claims with limits. */
+int sched_claims_read_mounted(struct sched_claims *claims, struct client *client, struct err *err);
 /* Asks for what the open claims need on the node. */
 int sched_claims_ask(const struct sched_claims *claims, struct client *client, const struct sched_node *node,
                      struct err *err);

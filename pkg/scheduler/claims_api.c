@@ -2,6 +2,7 @@
 #include "scheduler/claims.h"
 
 #include "base/mem.h"
+#include "client/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
@@ -61,6 +62,36 @@ static int read_volumes(struct client *client, const json_t *claims, json_t **vo
     return rc;
 }
 
+/* Nothing is read for volumes that are no driver's. */
+static int read_drivers(struct sched_claims *claims, struct client *client, struct err *err)
+{
+    json_auto_t *nodes = NULL;
+    int rc = 0;
+    for (size_t i = 0; !rc && i < claims->count; i++) {
+        struct sched_claim *item = &claims->items[i];
+        const char *driver = sched_claim_driver(item);
+        json_auto_t *wishes = NULL;
+        if (driver && !nodes)
+            rc = client_list(client, &kube_csinodes, NULL, NULL, NULL, &nodes, err);
+        if (!rc && driver && item->class)
+            rc = csi_read_wishes(client, driver, &wishes, err);
+        if (json_bool_at(wishes, "storageCapacity"))
+            rc = client_list(client, &kube_csistoragecapacities, NULL, NULL, NULL, &item->capacities, err);
+    }
+    sched_claims_note_limits(claims, nodes);
+    return rc;
+}
+
+int sched_claims_read_mounted(struct sched_claims *claims, struct client *client, struct err *err)
+{
+    json_auto_t *pods = NULL, *volumes = NULL;
+    int rc = client_list(client, &kube_pods, NULL, NULL, NULL, &pods, err);
+    if (!rc)
+        rc = client_list(client, &volume_resource, NULL, NULL, NULL, &volumes, err);
+    sched_claims_note_mounted(claims, pods, volumes);
+    return rc;
+}
+
 int sched_claims_read(struct sched_claims **out, struct client *client, const json_t *pod, struct err *err)
 {
     json_t *claims = json_array(), *volumes = NULL, *classes = NULL;
@@ -71,7 +102,7 @@ int sched_claims_read(struct sched_claims **out, struct client *client, const js
         rc = read_volumes(client, claims, &volumes, &classes, err);
     if (!rc && any) {
         *out = sched_claims_new(pod, claims, volumes, classes);
-        return 0;
+        return read_drivers(*out, client, err);
     }
     json_decref(claims);
     json_decref(volumes);

@@ -30,11 +30,11 @@
 
 static const struct client_resource budgets = {"policy", "v1", "poddisruptionbudgets"};
 
-#define STORAGE_KINDS 3
+#define STORAGE_KINDS 6
 static const struct client_resource storage_kinds[STORAGE_KINDS] = {
-    {"", "v1", "persistentvolumeclaims"},
-    {"", "v1", "persistentvolumes"},
-    {"storage.k8s.io", "v1", "storageclasses"},
+    {"", "v1", "persistentvolumeclaims"},       {"", "v1", "persistentvolumes"},
+    {"storage.k8s.io", "v1", "storageclasses"}, {"storage.k8s.io", "v1", "csidrivers"},
+    {"storage.k8s.io", "v1", "csinodes"},       {"storage.k8s.io", "v1", "csistoragecapacities"},
 };
 
 struct scheduler {
@@ -109,7 +109,7 @@ static void budget_event(void *arg, enum client_event event, const json_t *budge
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Of claims, volumes and classes: a pod may wait for any. */
+/* Of claims, volumes, classes and drivers: a pod may wait for any. */
 static void storage_event(void *arg, enum client_event event, const json_t *object)
 {
     struct scheduler *s = arg;
@@ -454,7 +454,8 @@ static void carry_out(struct scheduler *s, const char *key, json_t *pod, const s
     report_unschedulable(s, key, pod, o->message, o->nominated, stays);
 }
 
-/* Pods that are about to be bound may have the claim that only one can have. */
+/* Pods that are about to be bound may have the claim that only one can have, or the last volume that a node
+ * takes. */
 static int look_at_others(struct scheduler *s, const json_t *pod, struct sched_claims *claims,
                           struct batch *batch, struct err *err)
 {
@@ -463,7 +464,7 @@ static int look_at_others(struct scheduler *s, const json_t *pod, struct sched_c
         bind_all(s, batch);
     int rc = client_list(s->client, &kube_pods, kube_namespace(pod), NULL, NULL, &pods, err);
     sched_claims_note_pods(claims, pod, pods);
-    return rc;
+    return rc || !claims->limits ? rc : sched_claims_read_mounted(claims, s->client, err);
 }
 
 /* Behind a link that has just broken, a pod may have got a node that nobody here knows of. */
@@ -494,7 +495,7 @@ static void schedule(struct scheduler *s, const char *key, struct batch *batch)
         rc = check_doubt(s, pod, &err);
     if (!rc)
         rc = sched_claims_read(&claims, s->client, pod, &err);
-    if (!rc && sched_claims_for_one(claims))
+    if (!rc && claims && (sched_claims_for_one(claims) || claims->limits))
         rc = look_at_others(s, pod, claims, batch, &err);
     struct outcome outcome = {0};
     pthread_mutex_lock(&s->lock);

@@ -2,6 +2,7 @@
 #include "json_text.h"
 
 #include "codec/json.h"
+#include "controller/attachment_plan.h"
 #include "controller/volume_plan.h"
 
 #define SPEC "'accessModes':['ReadWriteOnce'],'resources':{'requests':{'storage':'1Gi'}}"
@@ -113,11 +114,22 @@ static void test_data_is_kept(void **state)
                   CLAIM("", ",'volumeName':'w'"), "", VOLUME_FREE, "");
 }
 
+static void test_when_a_volume_is_detached(void **state)
+{
+    (void)state;
+    json_auto_t *attached = jq("{'spec':{'csi':{'driver':'a.io','volumeHandle':'h'}}}"), *idle = jq("{}");
+    json_auto_t *busy = jq("{'status':{'volumesInUse':['kubernetes.io/csi/a.io^h']}}");
+    assert_true(attachment_may_detach(attached, idle, false));
+    assert_true(attachment_may_detach(attached, NULL, true));
+    assert_false(attachment_may_detach(attached, idle, true));
+    assert_false(attachment_may_detach(attached, busy, false));
+    json_object_set_new(busy, "spec", jq("{'taints':[{'key':'node.kubernetes.io/out-of-service'}]}"));
+    assert_true(attachment_may_detach(attached, busy, true));
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_new_claims),
-    cmocka_unit_test(test_claims_that_name_a_volume),
-    cmocka_unit_test(test_claims_that_had_a_volume),
-    cmocka_unit_test(test_volumes_by_their_claim),
-    cmocka_unit_test(test_data_is_kept),
+    cmocka_unit_test(test_when_a_volume_is_detached), cmocka_unit_test(test_new_claims),
+    cmocka_unit_test(test_claims_that_name_a_volume), cmocka_unit_test(test_claims_that_had_a_volume),
+    cmocka_unit_test(test_volumes_by_their_claim),    cmocka_unit_test(test_data_is_kept),
 };
 UNIT_MAIN(tests)

@@ -85,9 +85,61 @@ static void test_claims_that_wait_for_the_pod(void **state)
     expect("'volume.kubernetes.io/selected-node':'n2'", "'storageClassName':'wait'", "", "n2");
 }
 
+#define OF_DRIVER(name)          \
+    "{'metadata':{'name':'" name \
+    "'},'spec':{'csi':{'driver':'a.io'},'claimRef':{'namespace':'default','name':'" name "'}}}"
+#define USER(claim, node)                                           \
+    "{'metadata':{'namespace':'default'},'spec':{'nodeName':'" node \
+    "','volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'" claim "'}}]}}"
+#define TAKES_ONE(node) \
+    "{'metadata':{'name':'" node "'},'spec':{'drivers':[{'name':'a.io','allocatable':{'count':1}}]}}"
+
+/* Takes the claims over. */
+static void expect_only_second(struct sched_claims *claims, const json_t *pod, const char *why)
+{
+    struct sched_model m;
+    sched_model_init(&m);
+    add_node(&m, "n1");
+    add_node(&m, "n2");
+    assert_string_equal(sched_claims_refuse(claims, &m, pod, m.nodes[0]), why);
+    assert_null(sched_claims_refuse(claims, &m, pod, m.nodes[1]));
+    sched_claims_free(claims);
+    sched_model_free(&m);
+}
+
+/* A volume that is on the node already does not count again. */
+static void test_volumes_that_a_node_takes(void **state)
+{
+    (void)state;
+    json_auto_t *pod = jq(USER("data", "")), *nodes = jq("[" TAKES_ONE("n1") "," TAKES_ONE("n2") "]");
+    json_auto_t *pods = jq("[" USER("other", "n1") "," USER("data", "n2") "]");
+    struct sched_claims *claims = sched_claims_new(
+        pod, jq("[{'metadata':{'name':'data','annotations':{" BOUND "}},'spec':{'volumeName':'data'}}]"),
+        jq("[" OF_DRIVER("data") "," OF_DRIVER("other") "]"), NULL);
+    sched_claims_note_limits(claims, nodes);
+    sched_claims_note_mounted(claims, pods, claims->volumes);
+    expect_only_second(claims, pod, "node(s) exceed max volume count");
+}
+
+static void test_room_that_a_driver_has(void **state)
+{
+    (void)state;
+    json_auto_t *pod = jq(USER("data", ""));
+    struct sched_claims *claims =
+        sched_claims_new(pod,
+                         jq("[{'metadata':{'name':'data'},'spec':{'storageClassName':'wait','resources':{'"
+                            "requests':{'storage':'2Gi'}}}}]"),
+                         jq("[]"), jq(CLASSES));
+    claims->items[0].capacities =
+        jq("[{'storageClassName':'now','capacity':'9Gi','nodeTopology':{}},"
+           "{'storageClassName':'wait','capacity':'9Gi','maximumVolumeSize':'1Gi','nodeTopology':{}},"
+           "{'storageClassName':'wait','capacity':'2Gi','nodeTopology':{'matchLabels':{'host':'n2'}}}]");
+    expect_only_second(claims, pod, "node(s) did not have enough free storage");
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_claims_that_no_node_helps),
-    cmocka_unit_test(test_volumes_that_are_on_a_node),
+    cmocka_unit_test(test_volumes_that_a_node_takes),    cmocka_unit_test(test_room_that_a_driver_has),
+    cmocka_unit_test(test_claims_that_no_node_helps),    cmocka_unit_test(test_volumes_that_are_on_a_node),
     cmocka_unit_test(test_claims_that_wait_for_the_pod),
 };
 UNIT_MAIN(tests)

@@ -1,0 +1,42 @@
+/*
+ * Calls to the kubelet's plug-ins, by gRPC on their Unix sockets.
+ *
+ * Their messages (plugin.proto) are made of Kubernetes objects and kept in files, so they are JSON here:
+ * objects with the names of the fields, and an object of texts for a map. A member that the message lacks is
+ * left out.
+ *
+ * Threads: any; a call blocks. Errors are those of runtime.h.
+ */
+#ifndef KATENA_CRI_PLUGIN_H
+#define KATENA_CRI_PLUGIN_H
+
+#include "base/err.h"
+#include "cri/plugin.pb-c.h"
+
+#include <jansson.h>
+
+/* plugin_message.c. The results are the caller's. */
+ProtobufCMessage *plugin_message_new(const ProtobufCMessageDescriptor *type, const json_t *value);
+json_t *plugin_message_value(const ProtobufCMessage *message);
+
+struct plugin_method {
+    const char *path; /* "/package.Service/Method" */
+    const ProtobufCMessageDescriptor *request, *response;
+    int timeout_s;
+};
+#define PLUGIN_METHOD(path, request, response, timeout_s)                                    \
+    {                                                                                        \
+        path, &plugin__##request##__descriptor, &plugin__##response##__descriptor, timeout_s \
+    }
+
+/* The calls in progress. */
+struct plugin_calls;
+struct plugin_calls *plugin_calls_new(void);
+void plugin_calls_abort(struct plugin_calls *calls); /* ends them, and all later ones */
+void plugin_calls_free(struct plugin_calls *calls);  /* when there are none */
+
+/* request may be NULL, and so may out; *out is the caller's. */
+int plugin_call(struct plugin_calls *calls, const char *socket, const struct plugin_method *method,
+                const json_t *request, json_t **out, struct err *err);
+
+#endif

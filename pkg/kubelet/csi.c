@@ -1,0 +1,136 @@
+/* See csi.h: beginning and end, and what makes a pod look at its volumes again. */
+#include "kubelet/csi_internal.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/mounts.h"
+#include "client/csi.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "kubelet/claim_volume.h"
+#include "kubelet/wakeups.h"
+#include "object/storage.h"
+
+#include <string.h>
+
+void csi__turn_begin(struct csi *csi, const char *name)
+{
+    pthread_mutex_lock(&csi->lock);
+    while (json_object_get(csi->turns, name))
+        pthread_cond_wait(&csi->turn_ended, &csi->lock);
+    json_object_set_new(csi->turns, name, json_true());
+    pthread_mutex_unlock(&csi->lock);
+}
+
+void csi__turn_end(struct csi *csi, const char *name)
+{
+    pthread_mutex_lock(&csi->lock);
+    json_object_del(csi->turns, name);
+    pthread_cond_broadcast(&csi->turn_ended);
+    pthread_mutex_unlock(&csi->lock);
+}
+
+int csi__share(struct csi *csi, struct err *err)
+{
+    const char *dir = csi->kubelet->plugin_dir;
+    csi__turn_begin(csi, CSI__NODE_TURN);
+    int rc = mounts_share(dir) ? 0 : err_set_errno(err, "share the mounts below %s", dir);
+    csi__turn_end(csi, CSI__NODE_TURN);
+    return rc;
+}
+
+int csi_share_for(struct csi *csi, const struct pod_mounts *mounts, struct err *err)
+{
+    const char *dir = csi->kubelet->plugin_dir;
+    for (size_t i = 0; i < mounts->count; i++)
+        if (mounts->items[i].propagation && !strncmp(mounts->items[i].host_path, dir, strlen(dir)))
+            return csi__share(csi, err);
+    return 0;
+}
+
+static void on_claim(void *arg, enum client_event event, const json_t *claim)
+{
+    struct kubelet *k = arg;
+    if (event != CLIENT_MODIFIED && event != CLIENT_ADDED)
+        return;
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
+        pthread_mutex_lock(&pod->lock);
+        bool uses =
+            !strcmp(pod->namespace, kube_namespace(claim)) && storage_pod_uses(pod->object, kube_name(claim));
+        pod->volumes_dirty = pod->volumes_dirty || uses;
+        pthread_mutex_unlock(&pod->lock);
+        if (uses)
+            pool_schedule(k->pool, &pod->task, 0);
+    }
+    pthread_mutex_unlock(&k->lock);
+}
+
+static void on_attachment(void *arg, enum client_event event, const json_t *attachment)
+{
+    struct kubelet *k = arg;
+    if (event != CLIENT_DELETED && json_bool_at(attachment, "status", "attached") &&
+        !strcmp(json_str_or_empty(attachment, "spec", "nodeName"), k->node_name))
+        kubelet_wake_pods(k);
+}
+
+/* It may have been deleted, or have been in a history that has lost. */
+static void on_own_node(void *arg, enum client_event event, const json_t *node)
+{
+    struct csi *csi = arg;
+    if (event != CLIENT_SYNCED && !strcmp(kube_name(node), csi->kubelet->node_name))
+        pool_schedule(csi->kubelet->pool, &csi->registry_task, 0);
+}
+
+void csi__driver_came(struct csi *csi)
+{
+    struct kubelet *k = csi->kubelet;
+    kubelet_wake_pods(k);
+    if (csi->node_watch)
+        return;
+    csi->node_watch = client_watch_start_metadata(k->client, &kube_csinodes, on_own_node, csi);
+    csi->claim_watch = client_watch_start_metadata(k->client, &claim_volume_claims, on_claim, k);
+    csi->attachment_watch =
+        client_watch_start(k->client, &kube_volumeattachments, NULL, NULL, on_attachment, k);
+}
+
+struct csi *csi_new(struct kubelet *k)
+{
+    struct csi *csi = mem_alloc(sizeof(*csi));
+    *csi = (struct csi){
+        .kubelet = k, .drivers = json_object(), .records = json_object(), .turns = json_object()};
+    pthread_mutex_init(&csi->lock, NULL);
+    pthread_cond_init(&csi->turn_ended, NULL);
+    task_init(&csi->registry_task, csi__look_for_drivers, NULL);
+    task_init(&csi->report_task, csi__report_task, NULL);
+    csi__load_records(csi);
+    return csi;
+}
+
+/* The charts of drivers mount these directories, and want them to be there. */
+void csi_start(struct csi *csi)
+{
+    struct kubelet *k = csi->kubelet;
+    struct err err;
+    mem_auto char *pods = mem_printf("%s/pods", k->plugin_dir),
+                  *plugins = mem_printf("%s/plugins", k->plugin_dir);
+    mem_auto char *registry = mem_printf("%s/" CSI__REGISTRY, k->plugin_dir);
+    if (volume_make_dirs(pods, 0750, &err) || volume_make_dirs(plugins, 0750, &err) ||
+        wakeups_on_directory(k->wakeups, registry, &csi->registry_task, &err))
+        log_warn("kubelet", "no CSI driver can register: %s", err.message);
+}
+
+void csi_free(struct csi *csi)
+{
+    client_watch_stop(csi->node_watch);
+    client_watch_stop(csi->claim_watch);
+    client_watch_stop(csi->attachment_watch);
+    pool_cancel(csi->kubelet->pool, &csi->registry_task);
+    pool_cancel(csi->kubelet->pool, &csi->report_task);
+    json_decref(csi->drivers);
+    json_decref(csi->records);
+    json_decref(csi->turns);
+    pthread_cond_destroy(&csi->turn_ended);
+    pthread_mutex_destroy(&csi->lock);
+    free(csi);
+}

@@ -1,0 +1,63 @@
+/*
+ * What the parts of csi.h share.
+ *
+ * A *record* says that a driver may have mounted something for a pod, and has all that it takes to undo that
+ * when pod and volume are gone from the API: pod {uid, namespace, name}, driver, volume_id, target_path,
+ * staging_target_path, in_use (what the Node's status calls it, if it is attached) and published. It is a
+ * file of <data-dir>/csi from before the first call until after the last.
+ */
+#ifndef KATENA_KUBELET_CSI_INTERNAL_H
+#define KATENA_KUBELET_CSI_INTERNAL_H
+
+#include "cri/plugin.h"
+#include "kubelet/csi_plan.h"
+#include "kubelet/kubelet_internal.h"
+
+#define CSI__REGISTRY "plugins_registry"
+#define CSI__NODE "/csi.v1.Node/"
+#define CSI__TIMEOUT_S 120
+
+struct csi {
+    struct kubelet *kubelet;
+    struct task registry_task, report_task;
+    /* registry task: */
+    int registry_failures;
+    struct client_watch *node_watch, *claim_watch, *attachment_watch; /* from the first driver on */
+    pthread_mutex_t lock;
+    pthread_cond_t turn_ended;
+    /* under lock: */
+    json_t *drivers; /* by the path of their socket in the registry */
+    json_t *records; /* by target_path */
+    json_t *turns;
+};
+
+/* csi.c */
+/* One thread at a time works on the volume with this id, or, taken after that, on what concerns all. */
+#define CSI__NODE_TURN ""
+void csi__turn_begin(struct csi *csi, const char *name);
+void csi__turn_end(struct csi *csi, const char *name);
+/* mounts_share for the directory of plug-ins. Before the first volume, whose mount it would cover with a
+ * copy. */
+int csi__share(struct csi *csi, struct err *err);
+/* A driver has come: pods try again, and from now on do so when their claims or attachments change. */
+void csi__driver_came(struct csi *csi);
+
+/* csi_registry.c */
+int64_t csi__look_for_drivers(struct task *task);
+json_t *csi__driver(struct csi *csi, const char *name, struct err *err); /* the caller's; NULL with err */
+int csi__call(struct csi *csi, const json_t *driver, const struct plugin_method *method,
+              const json_t *request, struct err *err);
+
+/* csi_node.c: tells of the drivers in the CSINode, and in labels and an annotation of the Node */
+int csi__announce(struct kubelet *k, json_t *drivers, struct err *err);
+
+/* csi_records.c */
+void csi__load_records(struct csi *csi);
+json_t *csi__records(struct csi *csi); /* as they are now; the caller's */
+int csi__keep_record(struct csi *csi, const json_t *record, struct err *err);
+void csi__drop_record(struct csi *csi, const json_t *record);
+/* Brings status.volumesInUse of the Node up to date. */
+int csi__report(struct csi *csi, struct err *err);
+int64_t csi__report_task(struct task *task);
+
+#endif

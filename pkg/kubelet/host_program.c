@@ -1,0 +1,20 @@
+/* See host_program.h. */
+#include "kubelet/host_program.h"
+
+#include "base/mem.h"
+#include "base/tool.h"
+
+#define PATIENCE_US (120 * INT64_C(1000000))
+
+int host_program_run(const char **argv, int cancel_fd, struct err *err)
+{
+    const char *name = argv[0];
+    mem_auto char *path = tool_find(name);
+    if (!path)
+        return err_set(err, ERR_UNAVAILABLE, "%s is not installed on the node", name);
+    argv[0] = path;
+    int rc = tool_run(&(struct tool_call){.argv = argv, .timeout_us = PATIENCE_US, .cancel_fd = cancel_fd},
+                      NULL, err);
+    argv[0] = name;
+    return rc;
+}

@@ -1,0 +1,11 @@
+/* Programs of the host that volumes need: mount, mkfs. Any thread. */
+#ifndef KATENA_KUBELET_HOST_PROGRAM_H
+#define KATENA_KUBELET_HOST_PROGRAM_H
+
+#include "base/err.h"
+
+/* Finds argv[0], whose place its path takes meanwhile, and runs it for two minutes at most; cancel_fd as in
+ * base/tool.h. */
+int host_program_run(const char **argv, int cancel_fd, struct err *err);
+
+#endif
