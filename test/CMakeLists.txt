@@ -1,6 +1,6 @@
 # One program per test/unit/<component>/test_*.c; see cmake/KatenaComponent.cmake.
 foreach(component base pattern codec object chain kind vdf state validator pending factory consensus client scheduler controller
-                  pki blockstore peer replay ledger api cri stream dns kubelet proxy node)
+                  pki blockstore peer replay ledger api cri stream dns kubelet proxy ingress node)
   katena_unit_tests(${component})
 endforeach()
 # Only these: a compiler's cache does not know what was compiled with another folder's name.

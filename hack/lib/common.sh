@@ -10,7 +10,7 @@ BUILD_PACKAGES=(
     libmicrohttpd-dev libgnutls28-dev nettle-dev libjansson-dev libyaml-dev libsodium-dev liblmdb-dev
     libcurl4-gnutls-dev libprotobuf-c-dev protobuf-c-compiler libnftables-dev zlib1g-dev libgmp-dev libwebsockets-dev libssl-dev libldns-dev libcmocka-dev
 )
-RUN_PACKAGES=(containerd runc containernetworking-plugins iproute2 nftables curl)
+RUN_PACKAGES=(containerd runc containernetworking-plugins iproute2 nftables curl haproxy)
 
 step() {
     printf '\033[1m==> %s\033[0m\n' "$*" >&2

@@ -23,6 +23,7 @@ static const struct {
     {ADMISSION_CREATE, "storage.k8s.io", "volumeattributesclasses", admission_attributes_class},
     {ADMISSION_CREATE, "", "persistentvolumeclaims", admission_claim},
     {ADMISSION_UPDATE, "", "persistentvolumeclaims", admission_claim_size},
+    {ADMISSION_CREATE, "networking.k8s.io", "ingresses", admission_ingress},
     {BOTH, "scheduling.k8s.io", "priorityclasses", admission_priority_class},
     {BOTH, RBAC, "roles", admission_role},
     {BOTH, RBAC, "clusterroles", admission_role},

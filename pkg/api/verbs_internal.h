@@ -349,6 +349,7 @@ int admission_volume(struct api_call *call, json_t *volume);
 int admission_attributes_class(struct api_call *call, json_t *class);
 int admission_claim(struct api_call *call, json_t *claim);
 int admission_claim_size(struct api_call *call, json_t *claim);
+int admission_ingress(struct api_call *call, json_t *ingress);
 int admission_priority_class(struct api_call *call, json_t *class);
 int admission_role(struct api_call *call, json_t *role);
 int admission_role_binding(struct api_call *call, json_t *binding);

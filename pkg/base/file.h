@@ -12,4 +12,8 @@ int file_read(struct buf *out, const char *path, struct err *err);
  * It is not synced, so this is for what can be made again. */
 int file_replace(const char *path, const void *data, size_t len, struct err *err);
 
+/* The path of a directory in memory for a part of the node with this data directory: for keys, which are not
+ * to lie on a disk, and for sockets, whose paths have to be short. The caller frees it. */
+char *file_run_dir(const char *data_dir, const char *part);
+
 #endif

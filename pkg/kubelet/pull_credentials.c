@@ -3,28 +3,15 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "client/secret.h"
 #include "codec/json.h"
 #include "kubelet/image_name.h"
 
 #include <fnmatch.h>
-#include <sodium.h>
 #include <stdbool.h>
 #include <string.h>
 
 #define DOCKER_HUB "docker.io"
-
-/* What is base64 in a string; false: it is not. */
-static bool decode(struct buf *out, const char *text)
-{
-    size_t len = strlen(text), got = 0;
-    buf_reserve(out, len + 1);
-    if (sodium_base642bin((unsigned char *)out->data, len, text, len, "\r\n", &got, NULL,
-                          sodium_base64_VARIANT_ORIGINAL) != 0)
-        return false;
-    out->len = got;
-    out->data[got] = '\0';
-    return true;
-}
 
 /* The registries of a Secret with what each wants; NULL: it has none. */
 static json_t *registries_of(const json_t *secret)
@@ -32,7 +19,7 @@ static json_t *registries_of(const json_t *secret)
     struct buf text buf_auto = BUF_INIT;
     const char *modern = json_str(secret, "data", ".dockerconfigjson");
     const char *old = json_str(secret, "data", ".dockercfg");
-    if ((!modern && !old) || !decode(&text, modern ? modern : old))
+    if ((!modern && !old) || !secret_decode(&text, modern ? modern : old))
         return NULL;
     json_auto_t *config = json_parse(text.data, text.len, NULL);
     return json_incref(modern ? json_object_get(config, "auths") : config);
@@ -74,7 +61,7 @@ static json_t *credentials_of(const char *registry, const json_t *entry)
     const char *user = json_str_or_empty(entry, "username"), *password = json_str_or_empty(entry, "password");
     struct buf both buf_auto = BUF_INIT;
     const char *auth = json_str_or_empty(entry, "auth");
-    char *colon = *auth && decode(&both, auth) ? strchr(buf_str(&both), ':') : NULL;
+    char *colon = *auth && secret_decode(&both, auth) ? strchr(buf_str(&both), ':') : NULL;
     if (colon) {
         *colon = '\0';
         user = both.data;

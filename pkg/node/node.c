@@ -8,6 +8,7 @@
 #include "controller/manager.h"
 #include "cri/containerd.h"
 #include "dns/dns.h"
+#include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/local_volumes.h"
 #include "kubelet/pod_network.h"
@@ -204,6 +205,16 @@ static int start_proxy(struct node *node, struct err *err)
     return proxy_start(&node->proxy, &options, err);
 }
 
+static void start_ingress(struct node *node)
+{
+    node->ingress_client = make_client(node, "system:katena:ingress");
+    struct ingress_options options = {.client = node->ingress_client,
+                                      .data_dir = node->data_dir,
+                                      .node_name = node->name,
+                                      .disabled = node->options.disabled & NODE_INGRESS};
+    node->ingress = ingress_start(&options);
+}
+
 static int start_all(struct node *node, struct err *err)
 {
     int rc = node_join_network(node, err);
@@ -217,6 +228,8 @@ static int start_all(struct node *node, struct err *err)
         rc = start_containers(node, err);
     if (!rc && !node->options.control_plane_only)
         rc = start_proxy(node, err);
+    if (!rc && !node->options.control_plane_only)
+        start_ingress(node);
     return rc;
 }
 
@@ -267,6 +280,7 @@ static void free_client(struct client *client)
 /* next: who takes the sockets over; NULL: nobody. */
 static void stop(struct node *node, struct node_options *next)
 {
+    ingress_stop(node->ingress);
     if (node->proxy)
         proxy_stop(node->proxy);
     if (node->manager)
@@ -284,6 +298,7 @@ static void stop(struct node *node, struct node_options *next)
     else
         dns_stop(node->dns);
     free_client(node->dns_client);
+    free_client(node->ingress_client);
     free_client(node->proxy_client);
     free_client(node->controller_client);
     free_client(node->scheduler_client);
@@ -332,6 +347,7 @@ int node_cleanup(const char *data_dir, struct err *err)
     mem_auto char *path = realpath(data_dir, NULL);
     if (!path)
         return err_set_errno(err, "cannot use the data directory %s", data_dir);
+    ingress_cleanup(path);
     int rc = containerd_stop_all(path, err);
     return rc ? rc : proxy_cleanup(path, err);
 }

@@ -3,8 +3,8 @@
  * neighbours.
  *
  *   start: (joining) -> PKI -> ledger -> peers -> API server -> scheduler, controllers -> (DNS ->
- *          containerd -> kubelet -> service proxy)
- *   stop:  the same backwards; containers, their shims and containerd go on running.
+ *          containerd -> kubelet -> service proxy -> ingress)
+ *   stop:  the same backwards; containers, their shims, containerd and haproxy go on running.
  */
 #ifndef KATENA_NODE_NODE_H
 #define KATENA_NODE_NODE_H

@@ -1,0 +1,105 @@
+/*
+ * See certificate.h. One certificate that haproxy refuses would hold back the changes of all Ingresses. So
+ * each is tried here with the library that haproxy uses, and written anew without whatever else stood in the
+ * text.
+ */
+#include "ingress/certificate.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/secret.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+
+#define DAY_S (24L * 3600)
+
+static char *text_of(BIO *bio)
+{
+    char *data = NULL;
+    long len = BIO_get_mem_data(bio, &data);
+    return mem_strndup(data, (size_t)len);
+}
+
+static bool refused(const char *what, struct err *err)
+{
+    err_set(err, ERR_INVALID, "%s: %s", what,
+            ERR_reason_error_string(ERR_peek_error()) ?: "it cannot be used");
+    ERR_clear_error();
+    return false;
+}
+
+static BIO *open_member(const json_t *secret, const char *name)
+{
+    buf_auto struct buf bytes = BUF_INIT;
+    BIO *bio = BIO_new(BIO_s_mem());
+    secret_bytes(&bytes, secret, name);
+    BIO_write(bio, buf_str(&bytes), (int)bytes.len);
+    BIO_set_mem_eof_return(bio, 0);
+    return bio;
+}
+
+static bool copy_chain(SSL_CTX *trial, const json_t *secret, BIO *out, struct err *err)
+{
+    BIO *in = open_member(secret, "tls.crt");
+    char no_password[] = "";
+    size_t count = 0;
+    bool good = true;
+    for (X509 *one; good && (one = PEM_read_bio_X509(in, NULL, NULL, no_password)); X509_free(one))
+        good = (count++ ? SSL_CTX_add1_chain_cert(trial, one) : SSL_CTX_use_certificate(trial, one)) &&
+               PEM_write_bio_X509(out, one);
+    BIO_free(in);
+    if (!good || !count || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+        return refused("tls.crt is no usable certificate", err);
+    ERR_clear_error();
+    return true;
+}
+
+static bool copy_key(SSL_CTX *trial, const json_t *secret, BIO *out, struct err *err)
+{
+    BIO *in = open_member(secret, "tls.key");
+    char no_password[] = "";
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(in, NULL, NULL, no_password);
+    bool good = key && SSL_CTX_use_PrivateKey(trial, key) && SSL_CTX_check_private_key(trial) &&
+                PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL);
+    EVP_PKEY_free(key);
+    BIO_free(in);
+    return good || refused("tls.key is not the key of the certificate", err);
+}
+
+char *ingress_certificate_of(const json_t *secret, struct err *err)
+{
+    SSL_CTX *trial = SSL_CTX_new(TLS_server_method());
+    BIO *out = BIO_new(BIO_s_mem());
+    bool good = trial ? copy_chain(trial, secret, out, err) && copy_key(trial, secret, out, err)
+                      : refused("OpenSSL", err);
+    char *pem = good ? text_of(out) : NULL;
+    BIO_free(out);
+    SSL_CTX_free(trial);
+    return pem;
+}
+
+char *ingress_certificate_default(struct err *err)
+{
+    static const unsigned char common_name[] = "katena ingress default certificate";
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    X509 *made = X509_new();
+    X509_NAME *name = X509_get_subject_name(made);
+    BIO *out = BIO_new(BIO_s_mem());
+    X509_set_version(made, X509_VERSION_3);
+    ASN1_INTEGER_set_int64(X509_get_serialNumber(made), clock_wall_us());
+    X509_gmtime_adj(X509_getm_notBefore(made), -DAY_S);
+    X509_gmtime_adj(X509_getm_notAfter(made), 3650 * DAY_S);
+    X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, common_name, -1, -1, 0);
+    bool good = key && X509_set_issuer_name(made, name) && X509_set_pubkey(made, key) &&
+                X509_sign(made, key, EVP_sha256()) && PEM_write_bio_X509(out, made) &&
+                PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL);
+    char *pem = good ? text_of(out) : NULL;
+    if (!good)
+        refused("cannot make a certificate", err);
+    BIO_free(out);
+    X509_free(made);
+    EVP_PKEY_free(key);
+    return pem;
+}

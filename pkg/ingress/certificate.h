@@ -1,0 +1,15 @@
+/* Certificates as haproxy takes them: the key and the chain in one PEM text, which the caller frees. */
+#ifndef KATENA_INGRESS_CERTIFICATE_H
+#define KATENA_INGRESS_CERTIFICATE_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+
+/* Of tls.crt and tls.key; NULL when they cannot be served. */
+char *ingress_certificate_of(const json_t *secret, struct err *err);
+
+/* A new one that nobody vouches for, for hosts that have none. */
+char *ingress_certificate_default(struct err *err);
+
+#endif

@@ -1,0 +1,43 @@
+/* A plan in haproxy's words. Pure. Paths are relative to the directory in which it is started. */
+#ifndef KATENA_INGRESS_HAPROXY_CONFIG_H
+#define KATENA_INGRESS_HAPROXY_CONFIG_H
+
+#include "base/buf.h"
+#include "ingress/plan.h"
+
+#define HAPROXY_CONFIG "haproxy.cfg"
+#define HAPROXY_DEFAULT_PEM "default.pem"
+#define HAPROXY_ROOT "root" /* an empty directory, which is all that it sees once it runs */
+#define HAPROXY_DIGEST_MAX 33
+
+struct haproxy_ports {
+    bool http, https;
+};
+
+struct haproxy_setup {
+    const struct ingress_plan *plan;
+    struct haproxy_ports ports;
+    bool ipv6; /* the host has it */
+};
+
+/* What a process tells of itself. */
+struct haproxy_info {
+    int pid; /* 0: there is none */
+    struct haproxy_ports ports;
+    char digest[HAPROXY_DIGEST_MAX];
+};
+
+/* Differs where setups do in anything but their servers, which are changed while it runs. */
+void haproxy_config_digest(char out[HAPROXY_DIGEST_MAX], const struct haproxy_setup *setup);
+
+/* The texts of its files by their names, the caller's; those with keys end in .pem. It takes commands at the
+ * socket `admin`. */
+json_t *haproxy_config_files(const struct haproxy_setup *setup, const char *admin);
+
+/* Reads the answer to "show info"; false when it is none. */
+bool haproxy_config_info(struct haproxy_info *out, const char *answer);
+
+/* The commands, the caller's, that lead from the answer to "show servers state" to the plan's servers. */
+json_t *haproxy_config_commands(const struct ingress_plan *plan, const char *answer);
+
+#endif

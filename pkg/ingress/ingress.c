@@ -1,0 +1,301 @@
+/*
+ * See ingress.h. Each node notes on its Node on which ports it carries Ingresses. Their status follows from
+ * the Nodes alone, so it is the same whoever writes it: the first of those nodes does, or all while there is
+ * none.
+ */
+#include "ingress/ingress.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/listener.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/tree_remove.h"
+#include "client/event.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "ingress/haproxy.h"
+#include "ingress/mirror.h"
+
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define RETRY_MIN_US INT64_C(100000)
+#define RETRY_MAX_US INT64_C(15000000)
+#define START_GAP_US INT64_C(1000000) /* each start leaves a process behind for a while */
+
+struct ingress {
+    struct client *client;
+    char *dir, *node;
+    bool disabled;
+    struct worker worker; /* all below is its thread's */
+    struct ingress_mirror *mirror;
+    struct event_recorder *events; /* made when there is something to tell */
+    json_t *carried;               /* of the last plan that was told */
+    json_t *told;                  /* its faults */
+    int64_t next_start_us, retry_us;
+};
+
+struct pass {
+    struct ingress *in;
+    struct ingress_world world;
+    struct ingress_plan plan;
+    struct haproxy_info running;
+    bool again; /* something is left to do of which no watch will tell */
+};
+
+/* ---- haproxy ---- */
+
+/* What is wrong here is so for all Ingresses. */
+static void hindered(struct pass *p, const char *reason, const char *message)
+{
+    const char *key;
+    const json_t *carried;
+    json_object_foreach(p->plan.carried, key, carried)
+        ingress_plan_fault(&p->plan, key, reason, "on node %s, %s", p->in->node, message);
+}
+
+static bool can_have(struct pass *p, int port, bool has_it)
+{
+    mem_auto char *taker = ingress_port_taker(&p->world, p->in->node, port);
+    if (!taker && !has_it) {
+        taker = listener_of(port);
+        p->again |= taker != NULL;
+    }
+    if (!taker)
+        return true;
+    mem_auto char *message = mem_printf("port %d is taken by %s", port, taker);
+    hindered(p, "PortTaken", message);
+    return false;
+}
+
+static int update(struct pass *p, const struct haproxy_setup *setup, struct err *err)
+{
+    struct ingress *in = p->in;
+    char digest[HAPROXY_DIGEST_MAX];
+    haproxy_config_digest(digest, setup);
+    /* Also when it is to be replaced: that may have to wait, or fail. */
+    int rc = p->running.pid ? haproxy_set_servers(in->dir, &p->plan, err) : 0;
+    if (!strcmp(digest, p->running.digest)) {
+        if (!rc)
+            return 0;
+        log_warn("ingress", "%s", err->message);
+    }
+    if (clock_mono_us() < in->next_start_us) {
+        p->again = true;
+        in->retry_us = 0;
+        return 0;
+    }
+    rc = haproxy_start(in->dir, setup, p->running.pid, err);
+    if (rc)
+        return rc;
+    in->next_start_us = clock_mono_us() + START_GAP_US;
+    rc = haproxy_look(in->dir, &p->running, err);
+    p->again |= !p->running.pid;
+    log_info("ingress", "haproxy is process %d now", p->running.pid);
+    return rc;
+}
+
+static int carry(struct pass *p, struct err *err)
+{
+    struct ingress *in = p->in;
+    struct haproxy_setup setup = {.plan = &p->plan, .ipv6 = access("/proc/net/if_inet6", F_OK) == 0};
+    int rc = haproxy_look(in->dir, &p->running, err);
+    if (rc)
+        return rc;
+    if (!in->disabled && json_object_size(p->plan.routes)) {
+        setup.ports.http = can_have(p, INGRESS_HTTP_PORT, p->running.ports.http);
+        setup.ports.https = can_have(p, INGRESS_HTTPS_PORT, p->running.ports.https);
+    }
+    if (!setup.ports.http && !setup.ports.https)
+        p->running = (struct haproxy_info){.pid = 0};
+    if (!p->running.pid) /* also one that cannot be asked, as after a crash in the middle of its start */
+        haproxy_end(in->dir, false);
+    return setup.ports.http || setup.ports.https ? update(p, &setup, err) : 0;
+}
+
+/* Its end makes for a pass. pid 0: nobody's. */
+static bool watch_process(struct worker *worker, int pid)
+{
+    if (worker->fd >= 0)
+        close(worker->fd);
+    worker->fd = pid ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+    return !pid || worker->fd >= 0;
+}
+
+/* ---- telling ---- */
+
+static void patch(struct pass *p, const struct client_resource *resource, const char *subresource,
+                  const json_t *object, json_t *change, json_t **out)
+{
+    struct err err;
+    int rc = client_patch(p->in->client, resource, subresource, json_str(object, "metadata", "namespace"),
+                          kube_name(object), CLIENT_PATCH_MERGE, change, out, &err);
+    json_decref(change);
+    p->again |= rc != 0;
+    if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND)
+        log_warn("ingress", "%s %s: %s", resource->resource, kube_name(object), err.message);
+}
+
+static void note_ports(struct pass *p)
+{
+    const struct haproxy_ports *has = &p->running.ports;
+    const char *ports = has->http && has->https ? "80,443" : has->http ? "80" : has->https ? "443" : NULL;
+    json_t *nodes = p->world.objects[INGRESS_NODES], *node = json_object_get(nodes, p->in->node),
+           *changed = NULL;
+    if (node && strcmp(kube_annotation(node, INGRESS_NODE_ANNOTATION) ?: "", ports ?: "") != 0)
+        patch(p, &kube_nodes, NULL, node,
+              json_pack("{s{s{ss?}}}", "metadata", "annotations", INGRESS_NODE_ANNOTATION, ports), &changed);
+    if (changed)
+        json_object_set_new(nodes, p->in->node, changed);
+}
+
+/* One that has become another controller's loses our addresses, once. */
+static void write_statuses(struct pass *p, json_t *addresses)
+{
+    const char *key;
+    const json_t *ingress;
+    json_object_foreach(p->world.objects[INGRESS_INGRESSES], key, ingress)
+    {
+        json_t *wanted = json_bool_at(p->plan.carried, key) && json_array_size(addresses) ? addresses : NULL;
+        bool ours = json_at(p->plan.carried, key) || json_at(p->in->carried, key);
+        if (ours && !kube_equal(json_at(ingress, "status", "loadBalancer", "ingress"), wanted))
+            patch(p, &ingress_resource, "status", ingress,
+                  json_pack("{s{sO} s{s{sO?}}}", "metadata", "resourceVersion",
+                            json_at(ingress, "metadata", "resourceVersion"), "status", "loadBalancer",
+                            "ingress", wanted),
+                  NULL);
+    }
+}
+
+/* Each once for as long as it lasts, beginning with the one at `first`. */
+static void tell_faults(struct pass *p, size_t first)
+{
+    struct ingress *in = p->in;
+    json_auto_t *before = in->told;
+    in->told = json_object();
+    for (size_t i = first; i < json_array_size(p->plan.faults); i++) {
+        const json_t *fault = json_array_get(p->plan.faults, i);
+        const char *key = json_str_or_empty(fault, "ingress"), *message = json_str_or_empty(fault, "message");
+        const json_t *ingress = json_object_get(p->world.objects[INGRESS_INGRESSES], key);
+        mem_auto char *id = mem_printf("%s %s", kube_uid(ingress), message);
+        bool known = json_at(before, id) || json_at(in->told, id);
+        json_object_set_new(in->told, id, json_true());
+        if (known)
+            continue;
+        log_warn("ingress", "%s: %s", key, message);
+        in->events = in->events ?: event_recorder_new(in->client, "ingress", in->node);
+        event_record_kind(in->events, "networking.k8s.io/v1", "Ingress", ingress, EVENT_WARNING,
+                          json_str_or_empty(fault, "reason"), "%s", message);
+    }
+}
+
+/* ---- passes ---- */
+
+static void reconcile(struct pass *p)
+{
+    struct ingress *in = p->in;
+    struct err err;
+    const size_t common_faults = json_array_size(p->plan.faults);
+    if (carry(p, &err)) {
+        hindered(p, "ProxyFailed", err.message);
+        p->again = true;
+    }
+    p->again |= !watch_process(&in->worker, p->running.pid);
+    note_ports(p);
+    const char *first;
+    json_auto_t *addresses = ingress_addresses(&p->world, &first);
+    bool speaks_for_all = !first || !strcmp(first, in->node);
+    if (speaks_for_all)
+        write_statuses(p, addresses);
+    tell_faults(p, speaks_for_all && !in->disabled ? 0 : common_faults);
+    json_decref(in->carried);
+    in->carried = json_incref(p->plan.carried);
+}
+
+/* Whether this node has carried Ingresses, perhaps before its start, and has not taken that back. */
+static bool has_traces(const struct ingress *in)
+{
+    json_auto_t *node = NULL;
+    struct haproxy_info running;
+    struct err err;
+    if (in->retry_us || json_object_size(in->carried) || haproxy_look(in->dir, &running, &err) || running.pid)
+        return true;
+    client_get(in->client, &kube_nodes, NULL, in->node, &node, &err);
+    return kube_annotation(node, INGRESS_NODE_ANNOTATION);
+}
+
+static bool is_needed(const struct ingress *in)
+{
+    struct ingress_world world;
+    const char *key;
+    const json_t *ingress;
+    bool needed = false;
+    if (in->disabled || !ingress_mirror_read(in->mirror, false, &world))
+        return false;
+    json_object_foreach(world.objects[INGRESS_INGRESSES], key, ingress) needed =
+        needed || ingress_is_ours(ingress, world.objects[INGRESS_CLASSES]);
+    ingress_world_free(&world);
+    return needed;
+}
+
+static int64_t run_pass(void *arg)
+{
+    struct ingress *in = arg;
+    struct pass p = {.in = in};
+    client_await_settled(in->client, &in->worker.stopping);
+    if (!is_needed(in) && !has_traces(in)) {
+        ingress_mirror_rest(in->mirror);
+        return WORKER_NEVER;
+    }
+    if (!ingress_mirror_read(in->mirror, true, &p.world))
+        return WORKER_NEVER;
+    ingress_plan_make(&p.plan, &p.world);
+    ingress_mirror_narrow(in->mirror, p.plan.used);
+    reconcile(&p);
+    ingress_plan_free(&p.plan);
+    ingress_world_free(&p.world);
+    if (in->disabled)
+        json_object_clear(in->carried);
+    if (!p.again && !json_object_size(in->carried))
+        ingress_mirror_rest(in->mirror);
+    in->retry_us = p.again ? worker_backoff(in->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
+    return in->retry_us ?: WORKER_NEVER;
+}
+
+struct ingress *ingress_start(const struct ingress_options *options)
+{
+    struct ingress *in = mem_zalloc(sizeof(*in));
+    in->client = options->client;
+    in->dir = file_run_dir(options->data_dir, "ingress");
+    in->node = mem_strdup(options->node_name);
+    in->disabled = options->disabled;
+    worker_init(&in->worker, run_pass, in);
+    in->mirror = ingress_mirror_new(in->client, in->node, &in->worker);
+    worker_start(&in->worker, "ingress");
+    return in;
+}
+
+void ingress_stop(struct ingress *ingress)
+{
+    if (!ingress)
+        return;
+    worker_stop(&ingress->worker);
+    ingress_mirror_free(ingress->mirror);
+    watch_process(&ingress->worker, 0);
+    worker_free(&ingress->worker);
+    if (ingress->events)
+        event_recorder_free(ingress->events);
+    json_decref(ingress->carried);
+    json_decref(ingress->told);
+    free(ingress->dir);
+    free(ingress->node);
+    free(ingress);
+}
+
+void ingress_cleanup(const char *data_dir)
+{
+    mem_auto char *dir = file_run_dir(data_dir, "ingress");
+    haproxy_end(dir, true);
+    tree_remove(dir);
+}

@@ -1,0 +1,29 @@
+/*
+ * Ingresses, carried on ports 80 and 443 of this node by haproxy: docs/ingress.md.
+ *
+ *   watches ─► mirror ─► plan ─► haproxy_config ─► haproxy
+ *                          └───► the Node's annotation, the Ingresses' status, Events
+ *
+ * haproxy runs only while there is an Ingress for it, and like the pods it outlives katena.
+ */
+#ifndef KATENA_INGRESS_INGRESS_H
+#define KATENA_INGRESS_INGRESS_H
+
+#include "client/client.h"
+
+struct ingress;
+
+struct ingress_options {
+    struct client *client; /* borrowed until the stop */
+    const char *data_dir;
+    const char *node_name;
+    bool disabled; /* it only takes back what an earlier start has left */
+};
+
+struct ingress *ingress_start(const struct ingress_options *options);
+void ingress_stop(struct ingress *ingress); /* haproxy goes on; NULL is fine */
+
+/* Ends the haproxy of a stopped node, and removes its files. */
+void ingress_cleanup(const char *data_dir);
+
+#endif

@@ -1,0 +1,32 @@
+/*
+ * The objects that a plan is made of, kept by watches. Ingresses and their classes are always watched; all
+ * else only while it is asked for, so a cluster without Ingresses pays nothing for it. For the worker's
+ * thread.
+ */
+#ifndef KATENA_INGRESS_MIRROR_H
+#define KATENA_INGRESS_MIRROR_H
+
+#include "base/worker.h"
+#include "client/client.h"
+#include "ingress/plan.h"
+
+extern const struct client_resource ingress_resource;
+
+struct ingress_mirror;
+
+/* worker is woken by changes. */
+struct ingress_mirror *ingress_mirror_new(struct client *client, const char *node, struct worker *worker);
+void ingress_mirror_free(struct ingress_mirror *m); /* NULL is fine */
+
+/* The objects as they are now, and with `all` also those of the other kinds, which are watched from now on.
+ * False: they are not known yet; the worker is woken when they are. Else the caller frees the world. */
+bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_world *out);
+void ingress_world_free(struct ingress_world *world);
+
+/* Until the next reading only these Services and Secrets matter: `used` of a plan. */
+void ingress_mirror_narrow(struct ingress_mirror *m, json_t *used);
+
+/* Forgets the other kinds. */
+void ingress_mirror_rest(struct ingress_mirror *m);
+
+#endif

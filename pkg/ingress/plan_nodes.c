@@ -1,0 +1,98 @@
+/* Where Ingresses are reached: see plan.h. */
+#include "ingress/plan.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+
+/* Whether some item of a list has this member. */
+static bool has(const json_t *list, const char *member, const char *value)
+{
+    size_t i;
+    const json_t *item;
+    json_array_foreach(list, i, item) if (!strcmp(json_str_or_empty(item, member), value)) return true;
+    return false;
+}
+
+static void add_addresses(json_t *out, const json_t *node)
+{
+    const json_t *all = json_at(node, "status", "addresses"), *one;
+    const char *type = has(all, "type", "ExternalIP") ? "ExternalIP" : "InternalIP";
+    size_t i;
+    json_array_foreach(all, i, one)
+    {
+        const char *address = json_str_or_empty(one, "address");
+        if (!strcmp(json_str_or_empty(one, "type"), type) && !has(out, "ip", address))
+            json_array_append_new(out, json_pack("{ss}", "ip", address));
+    }
+}
+
+json_t *ingress_addresses(const struct ingress_world *world, const char **first)
+{
+    json_t *addresses = json_array();
+    size_t count;
+    mem_auto const char **names = json_sorted_keys(world->objects[INGRESS_NODES], &count);
+    *first = NULL;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *node = json_object_get(world->objects[INGRESS_NODES], names[i]);
+        if (!kube_annotation(node, INGRESS_NODE_ANNOTATION) ||
+            strcmp(kube_condition_status(node, "Ready"), "True") != 0)
+            continue;
+        *first = *first ?: names[i];
+        add_addresses(addresses, node);
+    }
+    return addresses;
+}
+
+static bool has_port(const json_t *ports, const char *member, int number)
+{
+    size_t i;
+    const json_t *port;
+    json_array_foreach(ports, i, port)
+    {
+        if (json_int_or(0, port, member) == number && !strcmp(json_str(port, "protocol") ?: "TCP", "TCP"))
+            return true;
+    }
+    return false;
+}
+
+bool ingress_pod_takes(const json_t *pod, int port)
+{
+    size_t i;
+    const json_t *container;
+    json_array_foreach(json_at(pod, "spec", "containers"), i, container)
+    {
+        if (has_port(json_at(container, "ports"), "hostPort", port))
+            return !kube_pod_terminal(pod);
+    }
+    return false;
+}
+
+static bool service_takes(const json_t *service, const json_t *node, int port)
+{
+    size_t i;
+    const json_t *given;
+    json_array_foreach(json_at(service, "status", "loadBalancer", "ingress"), i, given)
+    {
+        if (has(json_at(node, "status", "addresses"), "address", json_str_or_empty(given, "ip")))
+            return has_port(json_at(service, "spec", "ports"), "port", port);
+    }
+    return false;
+}
+
+char *ingress_port_taker(const struct ingress_world *world, const char *node, int port)
+{
+    const char *key;
+    const json_t *object;
+    json_object_foreach(world->objects[INGRESS_SERVICES], key, object)
+    {
+        if (service_takes(object, json_object_get(world->objects[INGRESS_NODES], node), port))
+            return mem_printf("Service %s", key);
+    }
+    json_object_foreach(world->objects[INGRESS_PODS], key, object)
+    {
+        if (ingress_pod_takes(object, port))
+            return mem_printf("pod %s", key);
+    }
+    return NULL;
+}
