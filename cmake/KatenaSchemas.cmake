@@ -33,7 +33,7 @@ endfunction()
 function(katena_newer_program name more)
   katena_schema_tables(tables ${CMAKE_BINARY_DIR}/generated/${name} ${more})
   add_executable(${name} $<TARGET_OBJECTS:katena> ${tables})
-  target_link_libraries(${name} PRIVATE katena_node PkgConfig::CURL)
+  target_link_libraries(${name} PRIVATE katena_node)
 endfunction()
 
 # docs/api-coverage.md must say what api/ holds.

@@ -1,6 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 if(sources)
   add_executable(katena ${sources})
-  target_link_libraries(katena PRIVATE katena_node PkgConfig::CURL)
+  target_link_libraries(katena PRIVATE katena_node)
   set_target_properties(katena PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 endif()

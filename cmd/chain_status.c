@@ -85,7 +85,7 @@ static bool is_id(const char *word)
     return strlen(word) >= 4 && word[strspn(word, "0123456789abcdefABCDEF")] == '\0';
 }
 
-bool status_path(CURL *curl, struct buf *path, const struct chain_arguments *a)
+bool status_path(struct buf *path, const struct chain_arguments *a)
 {
     struct chain_filter filter;
     if (a->word_count == 1 && is_id(a->words[0])) {
@@ -96,11 +96,11 @@ bool status_path(CURL *curl, struct buf *path, const struct chain_arguments *a)
         return false;
     const char *namespace = a->namespace ? a->namespace : "default";
     buf_puts(path, "/katena/v1/tx");
-    remote_add_parameter(curl, path, "group", filter.group);
-    remote_add_parameter(curl, path, "resource", filter.resource);
+    https_url_add(path, "group", filter.group);
+    https_url_add(path, "resource", filter.resource);
     if (!filter.cluster_scoped)
-        remote_add_parameter(curl, path, "namespace", namespace);
-    remote_add_parameter(curl, path, "name", filter.name);
+        https_url_add(path, "namespace", namespace);
+    https_url_add(path, "name", filter.name);
     return true;
 }
 
@@ -145,7 +145,7 @@ int chain_status_of(const struct remote_options *options, const struct chain_arg
     int code = remote_open_options(&remote, options, &err);
     if (code)
         return chain_fail(&err);
-    bool named = status_path(remote.curl, &path, a);
+    bool named = status_path(&path, a);
     if (named)
         code = remote_ask(&remote, "GET", buf_str(&path), NULL, ASK_TIMEOUT_S, &status, &err);
     remote_close(&remote);

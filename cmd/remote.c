@@ -10,12 +10,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define FILES_MAX 16
 #define ANSWER_MAX (64 << 20)
-#define CONNECT_TIMEOUT_S 10L
+#define CONNECT_TIMEOUT_MS 10000
 
 /* ---- which kubeconfig ---- */
 
@@ -69,34 +68,6 @@ static int read_kubeconfig(struct kubeconfig *out, const char *paths, bool one, 
 
 /* ---- who asks ---- */
 
-/* Names data as a file for libcurl, not all of whose TLS libraries take it from memory. */
-static int set_data(struct remote *q, CURLoption option, const char *data, const char *file, struct err *err)
-{
-    char path[64];
-    if (file)
-        curl_easy_setopt(q->curl, option, file);
-    if (!data)
-        return 0;
-    int fd = memfd_create("katena", MFD_CLOEXEC);
-    size_t len = strlen(data);
-    if (fd < 0 || write(fd, data, len) != (ssize_t)len) {
-        int code = err_set_errno(err, "cannot keep the kubeconfig's data");
-        if (fd >= 0)
-            close(fd);
-        return code;
-    }
-    q->descriptors[q->descriptor_count++] = fd;
-    snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    curl_easy_setopt(q->curl, option, path);
-    return 0;
-}
-
-static void add_header(struct remote *q, const char *name, const char *value)
-{
-    mem_auto char *line = mem_printf("%s%s", name, value);
-    q->headers = curl_slist_append(q->headers, line);
-}
-
 static int set_token(struct remote *q, const struct kubeconfig *config, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
@@ -107,24 +78,22 @@ static int set_token(struct remote *q, const struct kubeconfig *config, struct e
     while (text.len && strchr(" \r\n", text.data[text.len - 1]))
         text.data[--text.len] = '\0';
     if (text.len)
-        add_header(q, "Authorization: Bearer ", text.data);
+        q->authorization = mem_printf("Authorization: Bearer %s", text.data);
     return 0;
 }
 
 static int set_identity(struct remote *q, const struct kubeconfig *config, struct err *err)
 {
-    long check = config->insecure ? 0L : 1L;
-    curl_easy_setopt(q->curl, CURLOPT_SSL_VERIFYPEER, check);
-    curl_easy_setopt(q->curl, CURLOPT_SSL_VERIFYHOST, 2 * check);
-    int code = set_data(q, CURLOPT_CAINFO, config->ca_data, config->ca_file, err);
-    if (!code)
-        code = set_data(q, CURLOPT_SSLCERT, config->cert_data, config->cert_file, err);
-    if (!code)
-        code = set_data(q, CURLOPT_SSLKEY, config->key_data, config->key_file, err);
+    struct https_options options = {.trust = config->insecure ? HTTPS_TRUST_ANYBODY : HTTPS_TRUST_NAME,
+                                    .ca = {config->ca_data, config->ca_file},
+                                    .cert = {config->cert_data, config->cert_file},
+                                    .key = {config->key_data, config->key_file},
+                                    .by_proxy = true};
+    int code = https_open(&q->https, &options, err);
     if (!code)
         code = set_token(q, config, err);
     if (!code && config->as)
-        add_header(q, "Impersonate-User: ", config->as);
+        q->impersonation = mem_printf("Impersonate-User: %s", config->as);
     return code;
 }
 
@@ -132,12 +101,10 @@ static int set_identity(struct remote *q, const struct kubeconfig *config, struc
 
 int remote_open(struct remote *out, const char *paths, bool one, struct err *err)
 {
-    *out = (struct remote){.curl = NULL};
+    *out = (struct remote){.https = NULL};
     int code = read_kubeconfig(&out->config, paths, one, err);
-    if (!code) {
-        out->curl = curl_easy_init();
+    if (!code)
         code = set_identity(out, &out->config, err);
-    }
     if (code)
         remote_close(out);
     return code;
@@ -162,29 +129,21 @@ int remote_open_options(struct remote *out, const struct remote_options *options
 
 void remote_close(struct remote *remote)
 {
-    for (size_t i = 0; i < remote->descriptor_count; i++)
-        close(remote->descriptors[i]);
-    curl_slist_free_all(remote->headers);
-    if (remote->curl)
-        curl_easy_cleanup(remote->curl);
+    https_close(remote->https);
+    free(remote->authorization);
+    free(remote->impersonation);
     kubeconfig_free(&remote->config);
-    *remote = (struct remote){.curl = NULL};
+    *remote = (struct remote){.https = NULL};
 }
 
 /* ---- asking ---- */
 
-void remote_add_parameter(CURL *curl, struct buf *url, const char *name, const char *value)
+static int transport_error(const char *server, struct err *err)
 {
-    char *escaped = curl_easy_escape(curl, value, (int)strlen(value));
-    buf_printf(url, "%c%s=%s", strchr(buf_str(url), '?') ? '&' : '?', name, escaped ? escaped : "");
-    curl_free(escaped);
-}
-
-int remote_transport_error(CURLcode code, const char *detail, const char *server, struct err *err)
-{
-    if (!*detail)
-        detail = curl_easy_strerror(code);
-    if (code == CURLE_PARTIAL_FILE || code == CURLE_RECV_ERROR || code == CURLE_GOT_NOTHING)
+    mem_auto char *detail = mem_strdup(err->message);
+    if (err->code == ERR_IO)
+        return err_set_errno(err, "cannot write");
+    if (err->code == ERR_CORRUPT)
         return err_set(err, ERR_UNAVAILABLE, "%s broke its answer off, which is not whole (%s)", server,
                        detail);
     return err_set(
@@ -194,74 +153,60 @@ int remote_transport_error(CURLcode code, const char *detail, const char *server
         server, detail);
 }
 
-static size_t on_bytes(char *bytes, size_t size, size_t n, void *arg)
-{
-    struct buf *text = arg;
-    if (text->len + size * n > ANSWER_MAX)
-        return 0;
-    buf_append(text, bytes, size * n);
-    return size * n;
-}
-
-static int code_of_status(long status)
+static int code_of_status(int status)
 {
     static const int codes[] = {ERR_BAD_REQUEST, ERR_UNAUTHORIZED, ERR_FORBIDDEN, ERR_NOT_FOUND,
                                 ERR_CONFLICT,    ERR_INVALID,      ERR_TIMEOUT,   ERR_TOO_MANY};
     for (size_t i = 0; i < sizeof(codes) / sizeof(*codes); i++)
-        if (err_http_status(codes[i]) == (int)status)
+        if (err_http_status(codes[i]) == status)
             return codes[i];
     return ERR_UNAVAILABLE;
 }
 
-/* The connection's identity stays; everything else is set for each question. */
-static void set_question(struct remote *remote, const char *url, const char *method, const struct buf *body,
-                         struct curl_slist *headers, long timeout_s)
+static int refusal(const char *server, const struct https_answer *answer, struct err *err)
 {
-    CURL *curl = remote->curl;
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body->len ? buf_str(body) : NULL);
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)body->len);
-    if (!body->len)
-        curl_easy_setopt(curl, CURLOPT_HTTPGET, 1L);
-    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, method);
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
-    curl_easy_setopt(curl, CURLOPT_USERAGENT, "katena/" KATENA_VERSION);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, CONNECT_TIMEOUT_S);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT, timeout_s);
-    curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L);
+    json_auto_t *status = json_parse(buf_str(&answer->body), answer->body.len, NULL);
+    const char *message = json_str_or_empty(status, "message");
+    if (*message)
+        return err_set(err, code_of_status(answer->status), "%s", message);
+    return err_set(err, code_of_status(answer->status), "%s answers with status %d", server, answer->status);
+}
+
+int remote_do(struct remote *remote, struct https_request request, struct https_answer *answer,
+              struct err *err)
+{
+    mem_auto char *url = mem_printf("%s%s", remote->config.server, request.url);
+    const char *headers[4] = {NULL}, **header = headers;
+    if (remote->authorization)
+        *header++ = remote->authorization;
+    if (remote->impersonation)
+        *header++ = remote->impersonation;
+    if (request.body)
+        *header = "Content-Type: application/json";
+    request.url = url;
+    request.headers = headers;
+    request.connect_timeout_ms = CONNECT_TIMEOUT_MS;
+    request.answer_max = ANSWER_MAX;
+    if (https_do(remote->https, &request, answer, err))
+        return transport_error(remote->config.server, err);
+    return answer->status < 300 ? 0 : refusal(remote->config.server, answer, err);
 }
 
 int remote_ask(struct remote *remote, const char *method, const char *path, const json_t *body,
                long timeout_s, json_t **out, struct err *err)
 {
-    buf_auto struct buf text = BUF_INIT, question = BUF_INIT;
-    char detail[CURL_ERROR_SIZE] = "";
-    long status = 0;
-    mem_auto char *url = mem_printf("%s%s", remote->config.server, path);
+    buf_auto struct buf question = BUF_INIT;
+    https_answer_auto struct https_answer answer = {0};
     if (body)
         json_dump_buf(&question, body);
-    struct curl_slist *headers = NULL;
-    for (struct curl_slist *h = remote->headers; h; h = h->next)
-        headers = curl_slist_append(headers, h->data);
-    if (body)
-        headers = curl_slist_append(headers, "Content-Type: application/json");
-    set_question(remote, url, method, &question, headers, timeout_s);
-    curl_easy_setopt(remote->curl, CURLOPT_ERRORBUFFER, detail);
-    curl_easy_setopt(remote->curl, CURLOPT_WRITEFUNCTION, on_bytes);
-    curl_easy_setopt(remote->curl, CURLOPT_WRITEDATA, &text);
-    CURLcode rc = curl_easy_perform(remote->curl);
-    curl_slist_free_all(headers);
-    if (rc != CURLE_OK)
-        return remote_transport_error(rc, detail, remote->config.server, err);
-    curl_easy_getinfo(remote->curl, CURLINFO_RESPONSE_CODE, &status);
-    json_auto_t *value = json_parse(buf_str(&text), text.len, NULL);
-    const char *message = json_str_or_empty(value, "message");
-    if (status >= 300 && *message)
-        return err_set(err, code_of_status(status), "%s", message);
-    if (status >= 300 || !value)
-        return err_set(err, code_of_status(status), "%s answers with status %ld", remote->config.server,
-                       status);
+    struct https_request request = {
+        .method = method, .url = path, .body = body ? &question : NULL, .timeout_ms = timeout_s * 1000};
+    int code = remote_do(remote, request, &answer, err);
+    if (code)
+        return code;
+    json_auto_t *value = json_parse(buf_str(&answer.body), answer.body.len, NULL);
+    if (!value)
+        return refusal(remote->config.server, &answer, err);
     if (out)
         *out = json_incref(value);
     return 0;

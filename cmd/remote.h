@@ -7,20 +7,16 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/kubeconfig.h"
+#include "https/https.h"
 
-#include <curl/curl.h>
 #include <jansson.h>
 #include <stdbool.h>
-
-#define REMOTE_DESCRIPTORS_MAX 3
 
 /* A connection that is kept between questions. */
 struct remote {
     struct kubeconfig config;
-    CURL *curl;
-    struct curl_slist *headers;
-    int descriptors[REMOTE_DESCRIPTORS_MAX]; /* of what libcurl is to read: keys never touch the disk */
-    size_t descriptor_count;
+    struct https_client *https;
+    char *authorization, *impersonation; /* headers; NULL: none */
 };
 
 /* Who is asked, by the options of the command line; NULL: not given. */
@@ -44,10 +40,9 @@ void remote_close(struct remote *remote);
 int remote_ask(struct remote *remote, const char *method, const char *path, const json_t *body,
                long timeout_s, json_t **out, struct err *err);
 
-/* Appends ?name=value or &name=value, escaped. */
-void remote_add_parameter(CURL *curl, struct buf *url, const char *name, const char *value);
-
-/* What libcurl says of a question that got no answer, for the user. */
-int remote_transport_error(CURLcode code, const char *detail, const char *server, struct err *err);
+/* The same for answers that are no JSON. request has a path for its URL, and no headers. *answer is the
+ * caller's, whatever is returned. */
+int remote_do(struct remote *remote, struct https_request request, struct https_answer *answer,
+              struct err *err);
 
 #endif

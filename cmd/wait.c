@@ -62,8 +62,8 @@ static int ask_until(struct remote *remote, const struct arguments *a, const cha
     buf_puts(&url, path);
     if (!a->included) {
         snprintf(timeout, sizeof(timeout), "%lldms", (long long)a->timeout_us / 1000);
-        remote_add_parameter(remote->curl, &url, "wait", "irreversible");
-        remote_add_parameter(remote->curl, &url, "timeout", timeout);
+        https_url_add(&url, "wait", "irreversible");
+        https_url_add(&url, "timeout", timeout);
     }
     for (;;) {
         json_decref(*status);
@@ -101,7 +101,7 @@ static int run(const struct arguments *a)
     json_auto_t *status = NULL;
     if (remote_open_options(&remote, &a->remote, &err))
         return chain_fail(&err);
-    bool named = status_path(remote.curl, &path, &a->chain);
+    bool named = status_path(&path, &a->chain);
     int code = named ? ask_until(&remote, a, buf_str(&path), &status, &err) : 0;
     remote_close(&remote);
     if (!named)

@@ -37,11 +37,11 @@ int hook_run(struct kubelet_pod *pod, const struct kubelet_container *c, const j
     if (exec)
         return run_exec(pod->kubelet, json_object_get(exec, "command"), container_id, limit_s, err);
     if (http) {
-        struct http_answer answer = {0};
+        struct https_answer answer = {0};
         int rc = http_get(http, spec, ip, limit_s > 0 ? limit_s : 30, &answer, err);
         if (rc == 0 && answer.status >= 400)
-            rc = err_set(err, ERR_INTERNAL, "HTTP hook failed with statuscode: %ld", answer.status);
-        buf_free(&answer.body);
+            rc = err_set(err, ERR_INTERNAL, "HTTP hook failed with statuscode: %d", answer.status);
+        https_answer_free(&answer);
         return rc;
     }
     if (sleep) {

@@ -6,7 +6,6 @@
 #include "codec/json.h"
 
 #include <arpa/inet.h>
-#include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
@@ -43,100 +42,57 @@ int http_port(int *out, const json_t *port, const json_t *spec, struct err *err)
     return 0;
 }
 
-/* Takes what there is room for; what is beyond ends the transfer. */
-static size_t take_body(char *data, size_t size, size_t n, void *arg)
+/* Up to a NULL; the caller frees each, and the array. */
+static char **make_headers(const json_t *action)
 {
-    struct buf *body = arg;
-    size_t len = size * n, room = HTTP_BODY_MAX - body->len;
-    buf_append(body, data, len < room ? len : room);
-    return len < room ? len : 0;
-}
-
-static struct curl_slist *make_headers(const json_t *action)
-{
-    struct curl_slist *headers = curl_slist_append(NULL, "Accept: */*");
+    const json_t *given = json_object_get(action, "httpHeaders"), *header;
+    char **headers = mem_calloc(json_array_size(given) + 1, sizeof(*headers));
     size_t i;
-    json_t *header;
-    json_array_foreach(json_object_get(action, "httpHeaders"), i, header)
+    json_array_foreach(given, i, header)
     {
-        char *line mem_auto =
+        headers[i] =
             mem_printf("%s: %s", json_str_or_empty(header, "name"), json_str_or_empty(header, "value"));
-        headers = curl_slist_append(headers, line);
     }
     return headers;
 }
 
-static CURL *open_request(struct curl_slist *headers, struct buf *body)
+/* Whether the answer leads on, to the same host. */
+static bool leads_on(const struct https_answer *answer, const char *host)
 {
-    CURL *curl = curl_easy_init();
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(curl, CURLOPT_USERAGENT, "kube-probe/1.35");
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, body);
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https"); /* wherever a redirect leads */
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);          /* probes do not check certificates */
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
-    curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
-    return curl;
-}
-
-/* One part of a URL as libcurl reads it, the caller's; NULL: there is none. */
-static char *part_of(const char *url, CURLUPart part)
-{
-    CURLU *parsed = curl_url();
-    char *text = NULL, *copy = NULL;
-    if (!curl_url_set(parsed, CURLUPART_URL, url, 0) &&
-        !curl_url_get(parsed, part, &text, CURLU_DEFAULT_PORT))
-        copy = mem_strdup(text);
-    curl_free(text);
-    curl_url_cleanup(parsed);
-    return copy;
-}
-
-/* Where the answer leads to on the same host, the caller's; NULL: it is the last one. */
-static char *next_url(CURL *curl, const char *host, long status)
-{
-    char *url = NULL;
+    int status = answer->status;
     bool redirects = (status >= 301 && status <= 303) || status == 307 || status == 308;
-    if (!redirects || curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &url) || !url)
-        return NULL;
-    char *other mem_auto = part_of(url, CURLUPART_HOST);
-    return other && !strcmp(host, other) ? mem_strdup(url) : NULL;
+    mem_auto char *other = redirects && answer->location ? https_url_host(answer->location) : NULL;
+    return other && !strcmp(host, other);
 }
 
-/* Why there was no answer, in the words of Go's client. */
-static int tell_failure(const char *url, CURLcode code, const struct http_answer *answer, struct err *err)
+/* One request, on a connection of its own; its time is what is left of that for all. */
+static int ask(const char *url, char **headers, int64_t until_us, struct https_answer *answer,
+               struct err *err)
 {
-    if (code == CURLE_OPERATION_TIMEDOUT)
-        return err_set(err, ERR_TIMEOUT, "Get \"%s\": context deadline exceeded (Client.Timeout %s)", url,
-                       answer->status ? "or context cancellation while reading body"
-                                      : "exceeded while awaiting headers");
-    if (code != CURLE_COULDNT_CONNECT)
-        return err_set(err, ERR_UNAVAILABLE, "Get \"%s\": %s", url, curl_easy_strerror(code));
-    char *host mem_auto = part_of(url, CURLUPART_HOST), *port mem_auto = part_of(url, CURLUPART_PORT);
-    return err_set(err, ERR_UNAVAILABLE, "Get \"%s\": dial tcp %s:%s: connect: connection refused", url,
-                   host ? host : "", port ? port : "");
-}
-
-/* One request; its time is what is left of that for all. */
-static int ask(CURL *curl, const char *url, int64_t until_us, struct http_answer *answer, struct err *err)
-{
+    static const struct https_options options = {.trust = HTTPS_TRUST_ANYBODY, .plain_too = true};
     int64_t left_ms = (until_us - clock_mono_us()) / 1000;
-    answer->status = 0;
-    buf_clear(&answer->body);
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)(left_ms > 0 ? left_ms : 1));
-    CURLcode code = curl_easy_perform(curl);
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer->status);
-    if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && answer->body.len == HTTP_BODY_MAX))
+    struct https_request request = {.url = url,
+                                    .headers = (const char *const *)headers,
+                                    .agent = "kube-probe/1.35",
+                                    .timeout_ms = left_ms > 0 ? left_ms : 1,
+                                    .answer_max = HTTP_BODY_MAX};
+    struct https_client *client;
+    struct err why;
+    int rc = https_open(&client, &options, &why);
+    if (!rc)
+        rc = https_do(client, &request, answer, &why);
+    https_close(client);
+    if (!rc || rc == ERR_TOO_LARGE)
         return 0;
-    return tell_failure(url, code, answer, err);
+    if (rc != ERR_TIMEOUT)
+        return err_set(err, ERR_UNAVAILABLE, "Get \"%s\": %s", url, why.message);
+    return err_set(err, rc, "Get \"%s\": %s (Client.Timeout %s)", url, why.message,
+                   answer->status ? "or context cancellation while reading body"
+                                  : "exceeded while awaiting headers");
 }
 
 int http_get(const json_t *action, const json_t *spec, const char *host, int64_t timeout_s,
-             struct http_answer *answer, struct err *err)
+             struct https_answer *answer, struct err *err)
 {
     const char *named = json_str(action, "host"), *path = json_str_or_empty(action, "path");
     bool https = strcasecmp(json_str_or_empty(action, "scheme"), "HTTPS") == 0;
@@ -149,23 +105,21 @@ int http_get(const json_t *action, const json_t *spec, const char *host, int64_t
     bool v6 = strchr(host, ':') != NULL;
     char *url = mem_printf("%s://%s%s%s:%d%s%s", https ? "https" : "http", v6 ? "[" : "", host, v6 ? "]" : "",
                            port, *path == '/' ? "" : "/", path);
-    char *first mem_auto = part_of(url, CURLUPART_HOST);
-    struct curl_slist *headers = make_headers(action);
-    CURL *curl = open_request(headers, &answer->body);
-    for (int redirects = 0; !(rc = ask(curl, url, until_us, answer, err)); redirects++) {
-        char *next = next_url(curl, first ? first : host, answer->status);
-        if (!next)
+    mem_auto char *first = https_url_host(url);
+    mem_auto char **headers = make_headers(action);
+    for (int redirects = 0; !(rc = ask(url, headers, until_us, answer, err)); redirects++) {
+        if (!leads_on(answer, first ? first : host))
             break;
         free(url);
-        url = next;
+        url = mem_strdup(answer->location);
         if (redirects == REDIRECTS_MAX - 1) {
             rc = err_set(err, ERR_UNAVAILABLE, "Get \"%s\": stopped after %d redirects", url, REDIRECTS_MAX);
             break;
         }
     }
     free(url);
-    curl_easy_cleanup(curl);
-    curl_slist_free_all(headers);
+    for (char **header = headers; *header; header++)
+        free(*header);
     return rc;
 }
 

@@ -1,26 +1,20 @@
-/* One HTTP GET of a probe or a hook, by libcurl, and a TCP connection attempt. */
+/* One HTTP GET of a probe or a hook, and a TCP connection attempt. */
 #ifndef KATENA_KUBELET_HTTP_GET_H
 #define KATENA_KUBELET_HTTP_GET_H
 
-#include "base/buf.h"
-#include "base/err.h"
+#include "https/https.h"
 
 #include <jansson.h>
 #include <stdint.h>
 
 #define HTTP_BODY_MAX ((size_t)10 * 1024) /* as much of an answer is read */
 
-struct http_answer {
-    long status;
-    struct buf body; /* the caller's, whatever is returned */
-};
-
 /* action is an HTTPGetAction of the container spec; host stands in where it names none. Redirects are
  * followed on the same host, ten at most; one that leads elsewhere is the answer. An error says that there
  * was no answer, in the words of Kubernetes' probes where that is easy; ERR_INVALID: there was nobody to ask.
  */
 int http_get(const json_t *action, const json_t *spec, const char *host, int64_t timeout_s,
-             struct http_answer *answer, struct err *err);
+             struct https_answer *answer, struct err *err);
 
 /* Connects and closes. Errors are those of http_get. */
 int tcp_connect(const json_t *action, const json_t *spec, const char *host, int64_t timeout_s,

@@ -103,17 +103,17 @@ static enum verdict probe_exec(struct kubelet *k, const json_t *command, const c
 static enum verdict probe_http(const json_t *action, const json_t *spec, const char *ip, int64_t timeout_s,
                                struct err *err)
 {
-    struct http_answer answer = {0};
+    struct https_answer answer = {0};
     int rc = http_get(action, spec, ip, timeout_s, &answer, err);
     enum verdict verdict = rc == ERR_INVALID ? UNKNOWN : rc ? SICK : answer.status < 300 ? HEALTHY : WARNED;
     if (rc == 0 && (answer.status < 200 || answer.status >= 400)) {
-        err_set(err, ERR_INTERNAL, "HTTP probe failed with statuscode: %ld", answer.status);
+        err_set(err, ERR_INTERNAL, "HTTP probe failed with statuscode: %d", answer.status);
         verdict = SICK;
     } else if (verdict == WARNED) {
         err_set(err, ERR_INTERNAL, "Probe terminated redirects, Response body: %.1024s",
                 buf_str(&answer.body));
     }
-    buf_free(&answer.body);
+    https_answer_free(&answer);
     return verdict;
 }
 

@@ -9,20 +9,19 @@
 #include "base/mem.h"
 #include "blockstore/dir.h"
 #include "codec/json.h"
+#include "https/https.h"
 #include "ledger/node_key.h"
 
 #include <arpa/inet.h>
-#include <curl/curl.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define DEFAULT_PORT "6443"
 #define ANSWER_MAX (8 << 20)
-#define CONNECT_TIMEOUT_S 5L
-#define ANSWER_TIMEOUT_S 60L
+#define CONNECT_TIMEOUT_MS 5000
+#define ANSWER_TIMEOUT_MS 60000
 #define PATIENCE_US 10000000 /* while nobody answers: nodes that start together wait for each other */
 #define AGAIN_US 300000
 #define HOST_MAX 254
@@ -31,40 +30,25 @@
 struct server {
     char host[HOST_MAX];
     char port[8];
-    char connect_to[128]; /* libcurl's words for this very address */
+    char address[128]; /* this very one, with the port */
 };
 
 struct joiner {
     const struct node_join_options *options;
     struct join_token token;
     uint8_t secret_key[NODE_KEY_SIZE];
-    CURL *curl;
-    int ca_fd; /* the CA's certificate, once it is known to be the token's */
-    struct buf body;
+    struct https_client *https;
+    struct https_answer heard;
     struct join_answer answer;
 };
 
 /* ---- HTTP ---- */
 
-static size_t on_bytes(char *bytes, size_t size, size_t n, void *arg)
-{
-    struct buf *body = arg;
-    if (body->len + size * n > ANSWER_MAX)
-        return 0;
-    buf_append(body, bytes, size * n);
-    return size * n;
-}
-
-static int transport_error(const struct server *server, CURLcode code, const char *detail, struct err *err)
-{
-    return err_set(err, ERR_UNAVAILABLE, "cannot reach https://%s:%s: %s", server->host, server->port,
-                   *detail ? detail : curl_easy_strerror(code));
-}
-
 /* The words of a refusal, which are meant for whoever starts this node. */
-static int refusal(const struct joiner *joiner, const struct server *server, long status, struct err *err)
+static int refusal(const struct joiner *joiner, const struct server *server, struct err *err)
 {
-    json_auto_t *value = json_parse(buf_str(&joiner->body), joiner->body.len, NULL);
+    int status = joiner->heard.status;
+    json_auto_t *value = json_parse(buf_str(&joiner->heard.body), joiner->heard.body.len, NULL);
     const char *message = json_str_or_empty(value, "message");
     int code = status == 401                   ? ERR_UNAUTHORIZED
                : status == 409                 ? ERR_CONFLICT
@@ -74,7 +58,7 @@ static int refusal(const struct joiner *joiner, const struct server *server, lon
     if (status == 404 || !value)
         return err_set(
             err, ERR_BAD_REQUEST,
-            "https://%s:%s answers with status %ld: it is no katena, or one that is too old to be joined",
+            "https://%s:%s answers with status %d: it is no katena, or one that is too old to be joined",
             server->host, server->port, status);
     return err_set(err, code, "https://%s:%s: %s", server->host, server->port,
                    *message ? message : "refused without a reason");
@@ -82,63 +66,41 @@ static int refusal(const struct joiner *joiner, const struct server *server, lon
 
 /* A server is known by the CA's signature, not by a name: whatever name or address leads to a node will do,
  * and only nodes have such certificates for serving. */
+static int trust(struct joiner *joiner, const char *ca, struct err *err)
+{
+    struct https_options options = {.trust = ca ? HTTPS_TRUST_CA : HTTPS_TRUST_ANYBODY, .ca.text = ca};
+    https_close(joiner->https);
+    return https_open(&joiner->https, &options, err);
+}
+
 static int ask(struct joiner *joiner, const struct server *server, const char *path, const struct buf *post,
                struct err *err)
 {
-    char detail[CURL_ERROR_SIZE] = "", ca_path[64];
-    long status = 0;
-    CURL *curl = joiner->curl;
     mem_auto char *url = mem_printf("https://%s:%s%s", server->host, server->port, path);
-    struct curl_slist *connect_to = curl_slist_append(NULL, server->connect_to);
-    curl_easy_reset(curl);
-    buf_clear(&joiner->body);
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_CONNECT_TO, connect_to);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, CONNECT_TIMEOUT_S);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT, ANSWER_TIMEOUT_S);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, detail);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &joiner->body);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, joiner->ca_fd < 0 ? 0L : 1L);
-    if (joiner->ca_fd >= 0) {
-        snprintf(ca_path, sizeof(ca_path), "/proc/self/fd/%d", joiner->ca_fd);
-        curl_easy_setopt(curl, CURLOPT_CAINFO, ca_path);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-        curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, post ? 0L : 1L);
-    }
-    if (post) {
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, buf_str(post));
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)post->len);
-    }
-    CURLcode code = curl_easy_perform(curl);
-    curl_slist_free_all(connect_to);
-    if (code != CURLE_OK)
-        return transport_error(server, code, detail, err);
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    return status == 200 ? 0 : refusal(joiner, server, status, err);
+    struct https_request request = {.url = url,
+                                    .address = server->address,
+                                    .body = post,
+                                    .timeout_ms = ANSWER_TIMEOUT_MS,
+                                    .connect_timeout_ms = CONNECT_TIMEOUT_MS,
+                                    .answer_max = ANSWER_MAX};
+    struct err why;
+    if (https_do(joiner->https, &request, &joiner->heard, &why))
+        return err_set(err, ERR_UNAVAILABLE, "cannot reach https://%s:%s: %s", server->host, server->port,
+                       why.message);
+    return joiner->heard.status == 200 ? 0 : refusal(joiner, server, err);
 }
 
 /* ---- the three questions ---- */
 
-static void forget_ca(struct joiner *joiner)
-{
-    if (joiner->ca_fd >= 0)
-        close(joiner->ca_fd);
-    joiner->ca_fd = -1;
-}
-
 static int pin_ca(struct joiner *joiner, const struct server *server, struct err *err)
 {
     uint8_t hash[PKI_HASH_SIZE];
-    forget_ca(joiner);
-    int code = ask(joiner, server, JOIN_CA_PATH, NULL, err);
+    int code = trust(joiner, NULL, err);
+    if (!code)
+        code = ask(joiner, server, JOIN_CA_PATH, NULL, err);
     if (code)
         return code;
-    if (pki_ca_hash(hash, buf_str(&joiner->body), NULL))
+    if (pki_ca_hash(hash, buf_str(&joiner->heard.body), NULL))
         return err_set(err, ERR_BAD_REQUEST, "https://%s:%s answers, but not with the CA of a katena cluster",
                        server->host, server->port);
     if (memcmp(hash, joiner->token.ca_hash, sizeof(hash)) != 0)
@@ -147,11 +109,7 @@ static int pin_ca(struct joiner *joiner, const struct server *server, struct err
             "https://%s:%s is not of the cluster that the token is for: its CA is another one. Check the "
             "address; if the cluster was set up anew, make a new token there",
             server->host, server->port);
-    joiner->ca_fd = memfd_create("katena-ca", MFD_CLOEXEC);
-    if (joiner->ca_fd < 0 ||
-        write(joiner->ca_fd, joiner->body.data, joiner->body.len) != (ssize_t)joiner->body.len)
-        return err_set_errno(err, "keep the CA's certificate");
-    return 0;
+    return trust(joiner, buf_str(&joiner->heard.body), err);
 }
 
 static int fill_request(struct joiner *joiner, struct join_request *request, const char *const *addresses,
@@ -168,7 +126,8 @@ static int fill_request(struct joiner *joiner, struct join_request *request, con
         bls_identity_make(&request->bls, joiner->secret_key);
     for (; addresses && *addresses && request->address_count < REGISTRY_ADDRESSES_MAX; addresses++)
         snprintf(request->addresses[request->address_count++], REGISTRY_ADDRESS_MAX, "%s", *addresses);
-    int code = join_challenge_decode(request->challenge, buf_str(&joiner->body), joiner->body.len, err);
+    int code =
+        join_challenge_decode(request->challenge, buf_str(&joiner->heard.body), joiner->heard.body.len, err);
     if (!code)
         join_request_sign(request, joiner->secret_key);
     return code;
@@ -189,11 +148,11 @@ static int join_at(struct joiner *joiner, const struct server *server, struct er
     code = ask(joiner, server, JOIN_PATH, &text, err);
     explicit_bzero(text.data, text.len);
     explicit_bzero(&request->token, sizeof(request->token));
-    if (!code &&
-        (code = join_answer_decode(&joiner->answer, buf_str(&joiner->body), joiner->body.len, err)) != 0)
+    if (!code && (code = join_answer_decode(&joiner->answer, buf_str(&joiner->heard.body),
+                                            joiner->heard.body.len, err)) != 0)
         err_wrap(err, "https://%s:%s", server->host, server->port);
-    if (joiner->body.data)
-        explicit_bzero(joiner->body.data, joiner->body.cap);
+    if (joiner->heard.body.data)
+        explicit_bzero(joiner->heard.body.data, joiner->heard.body.cap);
     return code;
 }
 
@@ -224,12 +183,12 @@ static int parse_server(struct server *out, const char *text, struct err *err)
     return 0;
 }
 
-static void set_connect_to(struct server *server, const struct addrinfo *info)
+static void set_address(struct server *server, const struct addrinfo *info)
 {
     char ip[64] = "";
     getnameinfo(info->ai_addr, info->ai_addrlen, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST);
-    snprintf(server->connect_to, sizeof(server->connect_to),
-             info->ai_family == AF_INET6 ? "::[%s]:%s" : "::%s:%s", ip, server->port);
+    snprintf(server->address, sizeof(server->address), info->ai_family == AF_INET6 ? "[%s]:%s" : "%s:%s", ip,
+             server->port);
 }
 
 /* Tries all addresses of one server, looked up anew. Only a server that said no ends the search. */
@@ -250,7 +209,7 @@ static int try_server(struct joiner *joiner, const char *text, bool *refused, st
         return err_set(err, ERR_UNAVAILABLE, "cannot look up %s: %s", name, gai_strerror(rc));
     code = err_set(err, ERR_UNAVAILABLE, "%s has no address", name);
     for (const struct addrinfo *i = info; i && code && !*refused; i = i->ai_next) {
-        set_connect_to(&server, i);
+        set_address(&server, i);
         code = join_at(joiner, &server, err);
         *refused = code == ERR_UNAUTHORIZED || code == ERR_BAD_REQUEST || code == ERR_CONFLICT;
     }
@@ -347,13 +306,12 @@ int node_join_check(const char *data_dir, const char *token, struct err *err)
 
 int node_join(struct node_record *record, const struct node_join_options *options, struct err *err)
 {
-    struct joiner joiner = {.options = options, .ca_fd = -1, .body = BUF_INIT};
+    struct joiner joiner = {.options = options};
     int code = node_join_check(options->data_dir, options->token, err);
     if (code && code != ERR_NOT_FOUND)
         return code;
     err_clear(err);
     join_token_parse(&joiner.token, options->token, NULL);
-    joiner.curl = curl_easy_init();
     code = open_key(&joiner, err);
     if (!code)
         code = ask_around(&joiner, err);
@@ -361,9 +319,8 @@ int node_join(struct node_record *record, const struct node_join_options *option
         code = keep_answer(&joiner, record, err);
         join_answer_free(&joiner.answer);
     }
-    curl_easy_cleanup(joiner.curl);
-    forget_ca(&joiner);
-    buf_free(&joiner.body);
+    https_close(joiner.https);
+    https_answer_free(&joiner.heard);
     explicit_bzero(&joiner.token, sizeof(joiner.token));
     explicit_bzero(joiner.secret_key, sizeof(joiner.secret_key));
     return code;

@@ -63,13 +63,12 @@ static void *serve(void *arg)
 static char *ask(const char *path, long *status)
 {
     struct err err = {0};
-    struct http_answer got = {0};
+    struct https_answer got = {0};
     json_auto_t *action = json_pack("{ss si}", "path", path, "port", port);
     *status = http_get(action, NULL, "127.0.0.1", 20, &got, &err) ? 0 : got.status;
-    if (*status)
-        return got.body.len ? buf_steal(&got.body) : strdup("");
-    buf_free(&got.body);
-    return strdup(err.message);
+    char *text = strdup(*status ? buf_str(&got.body) : err.message);
+    https_answer_free(&got);
+    return text;
 }
 
 static void expect(const char *path, long wanted_status, const char *wanted)
@@ -91,7 +90,7 @@ static void test_redirects(void **state)
     expect("/loop", 0, "stopped after 10 redirects");
     assert_int_equal(atomic_load(&requests), 10);
     atomic_store(&requests, 0);
-    expect("/other", 0, "Unsupported protocol"); /* a container does not choose what its node speaks */
+    expect("/other", 0, "not supported"); /* a container does not choose what its node speaks */
     assert_int_equal(atomic_load(&requests), 1);
 }
 
