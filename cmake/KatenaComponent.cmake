@@ -1,6 +1,6 @@
 # katena_component(NAME DEPS a b LIBS x y): one static library for pkg/NAME.
 # DEPS are other components, LIBS are imported targets of system libraries.
-# A component sees only what it names here, so the layering is checked by the linker of its tests.
+# A component sees only what it names here: see katena_check_doors.
 function(katena_component name)
   cmake_parse_arguments(ARG "" "" "DEPS;LIBS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/pkg/${name}/*.c ${CMAKE_SOURCE_DIR}/pkg/${name}/*.cc)
@@ -15,6 +15,14 @@ function(katena_component name)
     target_link_libraries(katena_${name} ${scope} katena_${dep})
   endforeach()
   target_link_libraries(katena_${name} ${scope} ${ARG_LIBS})
+  set_property(GLOBAL APPEND PROPERTY KATENA_COMPONENTS ${name})
+endfunction()
+
+# katena_check_doors(NAME): links all of a component with nothing but what it names, so that a call of anything else
+# stops the build. hack/lib/doors.py does the same for includes.
+function(katena_check_doors name)
+  add_executable(doors_${name} ${CMAKE_SOURCE_DIR}/test/lib/doors.c $<TARGET_OBJECTS:katena_${name}>)
+  target_link_libraries(doors_${name} PRIVATE katena_${name})
 endfunction()
 
 # katena_unit_tests(NAME DEPS ...): each test/unit/NAME/test_*.c becomes the program unit_NAME_*

@@ -1,8 +1,11 @@
 # One program per test/unit/<component>/test_*.c; see cmake/KatenaComponent.cmake.
-foreach(component base pattern codec object chain kind vdf state validator pending factory consensus client scheduler controller
-                  pki blockstore peer replay ledger api cri stream dns kubelet proxy ingress node)
+get_property(components GLOBAL PROPERTY KATENA_COMPONENTS)
+foreach(component ${components})
   katena_unit_tests(${component})
+  katena_check_doors(${component})
 endforeach()
+add_test(NAME doors COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/lib/doors.py)
+set_tests_properties(doors PROPERTIES LABELS unit)
 # Only these: a compiler's cache does not know what was compiled with another folder's name.
 foreach(program unit_kind_cases unit_object_golden unit_object_kind_addition)
   target_compile_definitions(${program} PRIVATE KATENA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -22,6 +22,7 @@ BUILD = ROOT / "build"
 TOOLS = BUILD / "tools/lint/bin"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "katena/lint"
 CACHE_MAX = 20000  # results; an empty file each
+API_ROOMS = ["admission", "api", "call", "cluster", "http", "merge", "request", "watch"]
 
 
 def run(*command: str | Path) -> str:
@@ -196,9 +197,9 @@ def lint_scripts(changes: Changes) -> bool:
 
 
 def lint_kinds() -> bool:
-    """What the API does with one kind stands among the kind's rules (pkg/kind): no code of pkg/api asks which it has."""
+    """What the API does with one kind stands among the kind's rules (pkg/kind): no code of the API asks which it has."""
     asks = r'kind_is|str[a-z]*cmp\([^"]*kind->(kind|plural), "'
-    found = run("git", "grep", "--untracked", "-nE", asks, "--", "pkg/api")
+    found = run("git", "grep", "--untracked", "-nE", asks, "--", *(f"pkg/{room}" for room in API_ROOMS))
     if found:
         print(f"{found}these ask for a kind by its name; see docs/adding-a-kind.md#rules", flush=True)
     return not found

@@ -1,7 +1,9 @@
-/* Start and stop of the API server; see api_internal.h for its parts. */
-#include "api/api_internal.h"
+/* Start and stop of the API server. */
+#include "api/server.h"
 
+#include "api/rooms.h"
 #include "base/mem.h"
+#include "http/http.h"
 
 #include <unistd.h>
 

@@ -4,36 +4,8 @@
 #ifndef KATENA_API_SERVER_H
 #define KATENA_API_SERVER_H
 
-#include "api/request.h"
-#include "object/kinds.h"
-#include "pki/pki.h"
-
-/* What the node's kubelet offers to the API: logs and streams of the pods that run here. NULL members (or
- * no table at all): the node has no kubelet. `pod` is the pod object. */
-struct api_pod_log_options {
-    const char *container;
-    bool follow;
-    bool previous;
-    bool timestamps;
-    int64_t tail_lines;    /* -1: all */
-    int64_t limit_bytes;   /* -1: all */
-    int64_t since_time_us; /* 0: all */
-};
-struct api_kubelet_ops {
-    /* A file descriptor from which the log can be read until end of file; the caller closes it, which ends
-     * a follow. */
-    int (*logs)(void *kubelet, const json_t *pod, const struct api_pod_log_options *options, int *fd,
-                struct err *err);
-    /* URLs of the container runtime's streaming server (http://127.0.0.1:…); the caller frees *url. */
-    int (*exec)(void *kubelet, const json_t *pod, const char *container, const char *const *command,
-                bool stdin_, bool stdout_, bool stderr_, bool tty, char **url, struct err *err);
-    int (*attach)(void *kubelet, const json_t *pod, const char *container, bool stdin_, bool stdout_,
-                  bool stderr_, bool tty, char **url, struct err *err);
-    int (*port_forward)(void *kubelet, const json_t *pod, const int *ports, size_t port_count, char **url,
-                        struct err *err);
-    /* {"nodes": [NodeMetrics], "pods": [PodMetrics, …]} of this node, the caller's. Takes a second. */
-    int (*usage)(void *kubelet, json_t **out, struct err *err);
-};
+#include "request/handle.h"
+#include "request/local.h"
 
 struct api_options {
     struct ledger *ledger;
@@ -71,10 +43,5 @@ struct kinds *api_server_kinds(struct api_server *server);
 
 /* What begins a change of this node's key: katena node rotate-keys. It returns when the change has begun. */
 void api_server_on_rotate(struct api_server *server, int (*fn)(void *arg, struct err *err), void *arg);
-
-/* An in-process client that acts as user (e.g. "system:kube-scheduler"), member of groups. */
-struct client *api_local_client(struct api_server *server, const char *user, const char *const *groups,
-                                size_t group_count);
-void api_local_client_free(struct client *client);
 
 #endif

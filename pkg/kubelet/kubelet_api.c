@@ -1,7 +1,7 @@
 /* What the API asks of the kubelet: logs and streams of its pods, and what they use. */
-#include "api/server.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/kubelet_ops.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/log_read.h"

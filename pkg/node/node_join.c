@@ -2,7 +2,7 @@
 #include "node/node_join.h"
 #include "node/node_peers.h"
 
-#include "api/join.h"
+#include "cluster/join.h"
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/log.h"

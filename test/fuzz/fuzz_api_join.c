@@ -1,5 +1,5 @@
 /* Bodies of both sides of joining: what decodes is encoded and decoded again to the same. */
-#include "api/join.h"
+#include "cluster/join.h"
 
 #include <assert.h>
 #include <string.h>

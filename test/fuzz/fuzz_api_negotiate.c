@@ -1,5 +1,5 @@
 /* Accept headers: whatever they say, the result is something that was on offer. */
-#include "api/negotiate.h"
+#include "http/negotiate.h"
 #include "base/mem.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* Paths, methods and query parameters: "METHOD path?name=value&…". */
-#include "api/query.h"
-#include "api/route.h"
+#include "http/query.h"
+#include "http/route.h"
 #include "base/mem.h"
 
 #include <assert.h>
@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         assert(*route.resource && *route.version);
         assert(*route.name || !*route.subresource);
         if (route_verb(&route, text, false, &verb))
-            assert(route_verb_name(verb));
+            assert(api_verb_name(verb));
     }
     route_free(&route);
     if (parameters)

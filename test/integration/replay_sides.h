@@ -9,7 +9,7 @@
 #include "api_fixture.h"
 #include "json_text.h"
 
-#include "api/orphans_internal.h"
+#include "merge/orphans_internal.h"
 #include "blockstore/blockstore.h"
 
 struct sides {

@@ -2,7 +2,7 @@
  * while others are served. */
 #include "unit.h"
 
-#include "api/http_internal.h"
+#include "http/http_internal.h"
 #include "base/clock.h"
 #include "http_fixture.h"
 

@@ -2,7 +2,7 @@
  */
 #include "unit.h"
 
-#include "api/http_internal.h"
+#include "http/http_internal.h"
 #include "http_fixture.h"
 
 #define CONFIGMAPS "/api/v1/namespaces/default/configmaps"

@@ -1,7 +1,7 @@
 /* Which addresses the endpoints of the kubernetes Service have, with nodes of different ports. */
 #include "api_fixture.h"
 
-#include "api/endpoints.h"
+#include "cluster/endpoints.h"
 #include "codec/json.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* Who may make, change and bring back a token with which nodes join. */
 #include "api_fixture.h"
 
-#include "api/join_approval.h"
-#include "api/verbs_internal.h"
+#include "admission/join_approval.h"
+#include "request/verbs.h"
 #include "ledger/ledger.h"
 #include "pki/join_secret.h"
 

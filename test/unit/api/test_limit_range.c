@@ -1,7 +1,7 @@
 /* LimitRanges: what new pods get, and which are refused. */
 #include "api_fixture.h"
 
-#include "api/limits.h"
+#include "admission/limits.h"
 
 static void make_range(struct api_fixture *f, const char *name, const char *limits)
 {

@@ -1,7 +1,7 @@
 /* Lists that are made while they are sent: the same in every form, and nobody waits for them. */
 #include "unit.h"
 
-#include "api/http_internal.h"
+#include "http/http_internal.h"
 #include "codec/yaml.h"
 #include "http_fixture.h"
 #include "object/decode.h"

@@ -1,7 +1,7 @@
 /* /katena/v1 over HTTPS: a node that asks to be admitted, the nodes, and how far a change is. */
 #include "unit.h"
 
-#include "api/join.h"
+#include "cluster/join.h"
 #include "base/clock.h"
 #include "base/hex.h"
 #include "consensus/message.h"

@@ -1,8 +1,9 @@
 /* The bytes of objects, resourceVersions as text, the service network. */
 #include "unit.h"
 
-#include "api/verbs_internal.h"
-#include "api/verbs_rv.h"
+#include "request/verbs.h"
+#include "call/rv.h"
+#include "admission/allocate.h"
 
 static void test_write_escapes(void **state)
 {

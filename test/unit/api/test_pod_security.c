@@ -1,7 +1,7 @@
 /* The Pod Security Standards: each rule, its words, and where they apply. */
 #include "api_fixture.h"
 
-#include "api/pod_security.h"
+#include "admission/pod_security.h"
 
 /* A restricted pod with something else in its pod context, its container's context, and its spec. */
 #define SPEC(pod, container, more)                                                                          \

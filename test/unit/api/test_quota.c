@@ -2,6 +2,7 @@
  * the controller. */
 #include "api_fixture.h"
 #include "json_text.h"
+#include "admission/quotas.h"
 
 #define QUOTAS "resourcequotas"
 

@@ -1,7 +1,7 @@
 /* Texts that C would cut short, and stored objects that nobody can read. */
 #include "api_fixture.h"
 
-#include "api/verbs_internal.h"
+#include "request/verbs.h"
 #include "client/client.h"
 #include "object/decode.h"
 

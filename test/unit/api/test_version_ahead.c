@@ -2,7 +2,9 @@
 #include "api_fixture.h"
 #include "ledger_cluster.h"
 
-#include "api/verbs_internal.h"
+#include "request/verbs.h"
+#include "api/rooms.h"
+#include "watch/await.h"
 
 #define FAR_US (600 * 1000 * 1000ll)
 
@@ -24,7 +26,7 @@ static void sides_open(struct sides *s, int64_t patience_us)
     *s = (struct sides){.cluster = cluster_new_bare(3)};
     serve(&s->near, &s->cluster->nodes[0]);
     serve(&s->far, &s->cluster->nodes[2]);
-    awaits_set_patience(s->far.server->verbs->awaits, patience_us);
+    awaits_set_patience(s->far.server->awaits, patience_us);
     assert_true(cluster_wait(cluster_agrees, s->cluster, NULL));
     cluster_link_all(s->cluster, 2, false);
     json_t *made =

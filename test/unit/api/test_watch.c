@@ -1,7 +1,7 @@
 /* Lists and watches: selectors, pages, and that no event is missed or repeated at any seam. */
 #include "api_fixture.h"
 
-#include "api/hub_internal.h"
+#include "watch/hub_internal.h"
 
 #define PATIENCE_MS 20000
 

@@ -7,7 +7,7 @@
 #include "api_fixture.h"
 #include "ledger_cluster.h"
 
-#include "api/hub_internal.h"
+#include "watch/hub_internal.h"
 
 #define NAMES 6
 #define ROUNDS 6

@@ -1,0 +1,61 @@
+/*
+ * Admission: the steps that change or refuse an object on its way into the chain. They run on the thread of
+ * the call, read under its snapshot, and refuse by a negative return with call->err set.
+ */
+#ifndef KATENA_ADMISSION_H
+#define KATENA_ADMISSION_H
+
+#include "call/call.h"
+
+enum admission_phase {
+    ADMISSION_CREATE = 1,   /* a new object, as it was sent */
+    ADMISSION_UPDATE = 2,   /* the new version of a whole object */
+    ADMISSION_ALLOCATE = 4, /* either, once defaults are set */
+    ADMISSION_MADE = 8,     /* a new object, once it has its name and uid */
+    ADMISSION_VALID = 16,   /* the last word, also about a part other than status */
+};
+int admission_run(struct api_call *call, enum admission_phase phase, json_t *object);
+
+/* What a refusal calls an object: it may have no name yet. */
+const char *admission_name(const json_t *object);
+
+/* The steps that admission.c lists. */
+int admission_namespace(struct api_call *call, json_t *object);
+int admission_service_account(struct api_call *call, json_t *pod);
+int admission_pod(struct api_call *call, json_t *pod);
+int admission_pod_update(struct api_call *call, json_t *pod);
+/* What kubelet would make of a pod that names its node: it failed when there is no room. */
+int admission_pod_direct(struct api_call *call, json_t *pod);
+int admission_node(struct api_call *call, json_t *node);
+int admission_volume(struct api_call *call, json_t *volume);
+int admission_attributes_class(struct api_call *call, json_t *class);
+int admission_claim(struct api_call *call, json_t *claim);
+int admission_claim_size(struct api_call *call, json_t *claim);
+int admission_ingress(struct api_call *call, json_t *ingress);
+int admission_priority_class(struct api_call *call, json_t *class);
+int admission_role(struct api_call *call, json_t *role);
+int admission_role_binding(struct api_call *call, json_t *binding);
+/* Join tokens take a right of their own (join_approval.c). */
+int admission_join_token(struct api_call *call, json_t *secret);
+/* The Pod Security Standards of a namespace: their labels, pods, and what makes pods. */
+int admission_security_namespace(struct api_call *call, json_t *namespace);
+int admission_security_pod(struct api_call *call, json_t *pod);
+int admission_security_template(struct api_call *call, json_t *object);
+
+/* LimitRanges (limits.h): a new pod is completed, and held against them once it is valid; so is a claim,
+ * whenever it changes. */
+int admission_limits(struct api_call *call, json_t *pod);
+int admission_limits_valid(struct api_call *call, json_t *object);
+int admission_limits_claim(struct api_call *call, json_t *claim);
+
+/* ResourceQuotas, which have the last word. */
+int admission_quota(struct api_call *call, json_t *object);
+
+/* Parts of admission_pod. */
+int admission_priority(struct api_call *call, json_t *pod);
+int admission_runtime_class(struct api_call *call, json_t *pod);
+void admission_topology(struct api_call *call, json_t *pod);
+/* Notes what a transaction was refused for: the node of a pod that may_fail has not enough of something. */
+bool admission_pod_lacks(struct api_call *call, const char *refusal);
+
+#endif

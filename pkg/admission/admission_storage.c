@@ -1,0 +1,78 @@
+/*
+ * PersistentVolumes and their claims: neither goes while it is used (StorageObjectInUseProtection), a claim
+ * that names no class gets the default one (DefaultStorageClass), and asks for more only where its class
+ * allows it (PersistentVolumeClaimResize).
+ */
+#include "admission/admission.h"
+
+#include "object/registry.h"
+#include "object/storage.h"
+
+static const struct schema_kind *class_kind(void)
+{
+    return registry_by_resource("storage.k8s.io", "v1", "storageclasses");
+}
+
+static void hold(json_t *object, const char *finalizer)
+{
+    json_t *list = json_array_ensure(json_object_ensure(object, "metadata"), "finalizers");
+    size_t i;
+    json_t *item;
+    json_array_foreach(list, i, item) if (!strcmp(json_or_empty_(item), finalizer)) return;
+    json_array_append_new(list, json_string(finalizer));
+}
+
+int admission_volume(struct api_call *call, json_t *volume)
+{
+    (void)call;
+    hold(volume, STORAGE_VOLUME_FINALIZER);
+    return 0;
+}
+
+int admission_attributes_class(struct api_call *call, json_t *class)
+{
+    (void)call;
+    hold(class, STORAGE_ATTRIBUTES_FINALIZER);
+    return 0;
+}
+
+int admission_claim(struct api_call *call, json_t *claim)
+{
+    hold(claim, STORAGE_CLAIM_FINALIZER);
+    if (storage_names_class(claim))
+        return 0;
+    json_auto_t *classes = NULL;
+    int rc = call_find_all(call, class_kind(), &classes);
+    if (rc)
+        return rc;
+    const json_t *class = storage_default_class(classes);
+    if (class)
+        json_set_str(json_object_ensure(claim, "spec"), "storageClassName",
+                     json_str_or_empty(class, "metadata", "name"));
+    return 0;
+}
+
+static bool class_lets_grow(struct api_call *call, const json_t *claim)
+{
+    struct state_object state;
+    const char *name = storage_class(claim);
+    if (!*name || call_find(call, class_kind(), "", name, &state)) {
+        err_clear(&call->err);
+        return false;
+    }
+    json_auto_t *class = object_parse(call->server, &state, NULL);
+    return json_bool_at(class, "allowVolumeExpansion");
+}
+
+int admission_claim_size(struct api_call *call, json_t *claim)
+{
+    int64_t wanted = storage_size(json_at(claim, "spec", "resources", "requests"));
+    bool grows = wanted > storage_size(json_at(call->live, "spec", "resources", "requests"));
+    bool bound =
+        !strcmp(json_str_or_empty(call->live, "status", "phase"), "Bound"); /* else it may not change */
+    if (!grows || !bound || class_lets_grow(call, claim))
+        return 0;
+    return call_forbidden(call, admission_name(claim),
+                          "only dynamically provisioned pvc can be resized and the storageclass that "
+                          "provisions the pvc must support resize");
+}

@@ -1,0 +1,51 @@
+/*
+ * Addresses and ports of Services. What is taken is in the state (index terms "clusterIP" and "nodePort");
+ * what is being taken is in a table of this process, so that two creates at once do not choose the same.
+ */
+#ifndef KATENA_ADMISSION_ALLOCATE_H
+#define KATENA_ADMISSION_ALLOCATE_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define ALLOCATE_PORT_FIRST 30000
+#define ALLOCATE_PORT_LAST 32767
+
+struct api_allocator;
+struct api_call;
+struct api_server;
+
+/* One reserved value; a list hangs on each call. */
+struct api_reserved {
+    struct api_reserved *next;
+    char term[16];
+    char value[48];
+};
+
+/* Reserves value for the list, unless another call holds it or some other Service than own_uid (may be "")
+ * has it. A value that the list holds already is refused too. */
+bool allocate_reserve(struct api_server *server, struct api_reserved **list, const char *term,
+                      const char *value, const char *own_uid);
+
+/* Whether another object than that with own_uid has the term in the chain. */
+bool allocate_taken(struct api_server *server, const char *term, const char *value, const char *own_uid);
+
+/* Whether text is an address of the service network. */
+bool allocator_contains(const struct api_allocator *allocator, const char *text);
+/* How many addresses there are to give, from 1 on. */
+uint32_t allocator_size(const struct api_allocator *allocator);
+const char *allocator_cidr(const struct api_allocator *allocator);
+
+struct api_allocator *allocator_new(const char *cidr, struct err *err);
+void allocator_free(struct api_allocator *allocator);
+/* Gives a Service what it lacks. */
+int allocate_service(struct api_call *call, json_t *service);
+/* Ends the reservation of a call: the addresses are in the chain now, or nobody's. */
+void allocate_release(struct api_server *server, struct api_reserved *reserved);
+/* The address with this number in the service network ("10.43.0.1" for 1). */
+void allocator_address(const struct api_allocator *allocator, uint32_t number, char out[16]);
+
+#endif

@@ -1,0 +1,73 @@
+/* See rooms.h. */
+#include "call/node_events.h"
+#include "cluster/advertise.h"
+#include "merge/orphans.h"
+#include "request/verbs.h"
+#include "watch/list_count.h"
+
+#include "admission/allocate.h"
+#include "admission/quotas.h"
+#include "api/rooms.h"
+#include "base/mem.h"
+#include "cluster/bootstrap.h"
+#include "watch/await.h"
+
+#include <sodium.h>
+
+int api_verbs_start(struct api_server *server, struct err *err)
+{
+    if (sodium_init() < 0)
+        return err_set(err, ERR_INTERNAL, "libsodium does not start");
+    struct api_verbs *verbs = mem_zalloc(sizeof(*verbs));
+    pthread_mutex_init(&verbs->lock, NULL);
+    pthread_cond_init(&verbs->idle, NULL);
+    server->verbs = verbs;
+    server->kinds = kinds_new();
+    server->counts = list_counts_new();
+    server->awaits = awaits_new(server->ledger);
+    server->quotas = quotas_new();
+    server->events = api_events_start(server->ledger);
+    server->allocator = allocator_new(server->service_cidr, err);
+    int rc = server->allocator ? hub_start(server, err) : err->code;
+    if (!rc)
+        rc = bootstrap_run(server, err);
+    if (!rc)
+        rc = orphans_start(server, err);
+    if (!rc)
+        rc = advertise_start(server, err);
+    if (rc)
+        api_verbs_stop(server);
+    return rc;
+}
+
+void api_verbs_quiesce(struct api_server *server)
+{
+    awaits_stop(server->awaits);
+}
+
+void api_verbs_stop(struct api_server *server)
+{
+    struct api_verbs *verbs = server->verbs;
+    if (!verbs)
+        return;
+    api_verbs_quiesce(server);
+    advertise_stop(server);
+    orphans_stop(server);
+    pthread_mutex_lock(&verbs->lock);
+    while (verbs->calls > 0)
+        pthread_cond_wait(&verbs->idle, &verbs->lock);
+    pthread_mutex_unlock(&verbs->lock);
+    hub_stop(server);
+    api_events_stop(server->events);
+    server->events = NULL;
+    awaits_free(server->awaits);
+    quotas_free(server->quotas);
+    allocator_free(server->allocator);
+    list_counts_free(server->counts);
+    pthread_mutex_destroy(&verbs->lock);
+    pthread_cond_destroy(&verbs->idle);
+    free(verbs);
+    server->verbs = NULL;
+    kinds_free(server->kinds);
+    server->kinds = NULL;
+}

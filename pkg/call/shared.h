@@ -1,0 +1,80 @@
+/*
+ * What the rooms of the API share (docs/architecture.md): the server, authorization, and the text of
+ * failures. pkg/api makes the server; each room keeps its state behind a pointer of its own there.
+ */
+#ifndef KATENA_CALL_SHARED_H
+#define KATENA_CALL_SHARED_H
+
+#include "call/request.h"
+#include "client/kubelet_ops.h"
+#include "object/kinds.h"
+#include "pki/pki.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define API_BODY_MAX (3 * 1024 * 1024)
+#define API_TOKEN_ISSUER "https://kubernetes.default.svc.cluster.local"
+#define API_TOKEN_AUDIENCE                                                          \
+    "https://kubernetes.default.svc.cluster.local" /* the default and the API's own \
+                                                    */
+
+struct api_server {
+    struct ledger *ledger;
+    struct pki *pki;
+    char *data_dir;
+    char *node_name;
+    char *bind_address;
+    char *service_cidr;
+    char *cluster_cidr;
+    char *dns_address; /* NULL: the cluster needs no Service for it */
+    char *advertise_address;
+    int port;
+    int listen_fd; /* that the server before has handed over, until it is taken; 0: none */
+
+    struct kinds *kinds;             /* that are served */
+    struct api_events *events;       /* call/node_events.h */
+    struct api_hub *hub;             /* watch/watch.h */
+    struct api_awaits *awaits;       /* watch/await.h */
+    struct list_counts *counts;      /* watch/list_count.h */
+    struct api_allocator *allocator; /* admission/allocate.h */
+    struct api_quotas *quotas;       /* admission/quotas.h */
+    struct api_verbs *verbs;         /* request/verbs.h */
+    struct api_orphans *orphans;     /* merge/orphans.h */
+    struct api_advertise *advertise; /* cluster/advertise.h */
+    struct api_http *http;           /* http/http.h */
+
+    /* Set by api_server_set_kubelet, read by log and stream requests. */
+    pthread_mutex_t kubelet_lock;
+    const struct api_kubelet_ops *kubelet_ops;
+    void *kubelet;
+
+    /* Set by api_server_set_peers. */
+    pthread_rwlock_t peers_lock;
+    struct peers *peers;
+    int (*rotate)(void *arg, struct err *err); /* api_server_on_rotate */
+    void *rotate_arg;
+};
+
+/* ---- authorization (authz.c) ---- */
+
+/* 0, or ERR_FORBIDDEN with Kubernetes' text: `pods "x" is forbidden: User "u" cannot get resource "pods/log"
+ * in API group "" in the namespace "default"`; for a non-resource path: `forbidden: User "u" cannot get path
+ * "/x"`. The user and groups of attributes are set from user. */
+int api_authorize(struct api_server *server, const struct api_user *user,
+                  const struct rbac_attributes *attributes, struct err *err);
+
+/* ---- answers (status.c) ---- */
+
+/* What a Status tells of a failure. All is borrowed, and all but err may be NULL. */
+struct api_failure {
+    const struct err *err;
+    const char *message;             /* where err has no room for it */
+    const char *group, *kind, *name; /* what it is about */
+    const json_t *causes;            /* an array */
+    int retry_after_s;               /* it passes: when to ask again; 0: never */
+};
+/* api_status_text from a failure. Returns the HTTP status. */
+int api_status_of(struct buf *out, const struct api_failure *failure);
+
+#endif

@@ -1,0 +1,12 @@
+/*
+ * What every cluster has: namespaces, built-in roles, the Service of the API. Written at a start, where
+ * missing.
+ */
+#ifndef KATENA_CLUSTER_BOOTSTRAP_H
+#define KATENA_CLUSTER_BOOTSTRAP_H
+
+#include "call/shared.h"
+
+int bootstrap_run(struct api_server *server, struct err *err);
+
+#endif

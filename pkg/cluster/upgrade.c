@@ -1,0 +1,93 @@
+/* See upgrade.h. */
+#include "cluster/upgrade.h"
+
+#include "base/mem.h"
+#include "cluster/nodes.h"
+#include "codec/json.h"
+#include "validator/program.h"
+
+#include <string.h>
+
+/* Beside what the first release serves. */
+static const char *kinds_of(const json_t *node)
+{
+    return json_str_or_empty(node, "program", "kinds");
+}
+
+static int64_t level_of(const json_t *node)
+{
+    return json_int_or(0, node, "program", "level");
+}
+
+struct lacking {
+    const char *kinds;
+    json_t *names; /* a set, so that each is named once */
+};
+
+static void note_lacking(void *arg, const char *group, const char *resource)
+{
+    struct lacking *lacking = arg;
+    mem_auto char *name = mem_printf("%s%s%s", resource, *group ? "." : "", group);
+    if (!program_serves(lacking->kinds, group, resource))
+        json_object_set_new(lacking->names, name, json_true());
+}
+
+/* The kinds that some other node serves. */
+static json_t *lacks(const json_t *nodes, const json_t *node)
+{
+    struct lacking lacking = {kinds_of(node), json_object()};
+    json_t *list = json_array();
+    const json_t *other;
+    const char *name;
+    json_t *value;
+    size_t i;
+    json_array_foreach(nodes, i, other) program_each_kind(kinds_of(other), note_lacking, &lacking);
+    json_object_foreach(lacking.names, name, value) json_array_append_new(list, json_string(name));
+    json_decref(lacking.names);
+    return list;
+}
+
+static json_t *describe(const json_t *nodes, const json_t *node)
+{
+    bool here = json_bool_at(node, "self"), live = json_bool_at(node, "live");
+    return json_pack("{s:s, s:s, s:s, s:s, s:I, s:o}", "name", json_str_or_empty(node, "name"), "phase",
+                     json_str_or_empty(node, "phase"), "state",
+                     here   ? "here"
+                     : live ? "live"
+                            : "down",
+                     "version", json_str_or_empty(node, "program", "version"), "level",
+                     (json_int_t)level_of(node), "lacks", lacks(nodes, node));
+}
+
+json_t *upgrade_status(struct api_server *server)
+{
+    json_auto_t *list = nodes_list(server);
+    const json_t *nodes = json_object_get(list, "items"), *node;
+    json_t *described = json_array(), *waits = json_array();
+    int64_t next = 0;
+    size_t i;
+    json_array_foreach(nodes, i, node) next = level_of(node) > next ? level_of(node) : next;
+    json_array_foreach(nodes, i, node)
+    {
+        json_array_append_new(described, describe(nodes, node));
+        if (level_of(node) < next)
+            json_array_append_new(waits, json_string(json_str_or_empty(node, "name")));
+    }
+    return json_pack("{s:s, s:s, s:I, s:I, s:o, s:o}", "kind", "UpgradeStatus", "apiVersion", "katena.io/v1",
+                     "level", (json_int_t)ledger_level(server->ledger), "next", (json_int_t)next, "waitsFor",
+                     waits, "nodes", described);
+}
+
+int upgrade_finish(struct api_server *server, struct err *err)
+{
+    json_auto_t *status = upgrade_status(server);
+    const json_t *waits = json_object_get(status, "waitsFor"), *name;
+    buf_auto struct buf names = BUF_INIT;
+    size_t i;
+    json_array_foreach(waits, i, name) buf_printf(&names, "%s%s", i ? ", " : "", json_or_empty_(name));
+    if (names.len)
+        return err_set(err, ERR_CONFLICT,
+                       "the program before runs on %s: replace it there, or remove who is gone for good",
+                       buf_str(&names));
+    return ledger_finish_upgrade(server->ledger, (uint32_t)json_int_or(0, status, "next"), err);
+}

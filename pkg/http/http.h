@@ -1,0 +1,14 @@
+/*
+ * The HTTP edge: connections, authentication, routing, representations, streams.
+ */
+#ifndef KATENA_HTTP_H
+#define KATENA_HTTP_H
+
+#include "call/shared.h"
+
+/* start listens before it returns. stop ends every connection. */
+int api_http_start(struct api_server *server, struct err *err);
+void api_http_stop(struct api_server *server);
+int api_http_hand_over(struct api_http *http); /* see api_server_hand_over */
+
+#endif

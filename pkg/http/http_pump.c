@@ -1,0 +1,127 @@
+/*
+ * Long answers that cost much to make: a thread of the pool makes a block while the one before is sent. So
+ * there are two blocks of each answer at a time, whatever its length, and a client that does not read costs
+ * no thread.
+ *
+ * The connection's thread has `front`, and the pool's has `back` and the source from the moment its task is
+ * put in until `meeting` is DONE. The pump belongs to both: who is last frees it.
+ */
+#include "http/http_internal.h"
+
+#include "base/mem.h"
+#include "http/http_gzip.h"
+
+#include <string.h>
+
+#define BLOCK (128 * 1024)
+
+struct block {
+    char *bytes;
+    size_t len, sent;
+    ssize_t end; /* what the source said behind it; 0: more follows */
+};
+
+struct http_pump {
+    struct task task;
+    struct api_http *http;
+    struct MHD_Connection *mhd;
+    char *user;
+    struct http_stream stream; /* notices that the client hangs up */
+    struct http_gzip_source source;
+    struct block front, back;
+    atomic_int meeting;
+    atomic_uint holders;
+};
+
+static void release(struct http_pump *pump)
+{
+    if (atomic_fetch_sub(&pump->holders, 1) > 1)
+        return;
+    pump->source.free(pump->source.cls);
+    free(pump->front.bytes);
+    free(pump->back.bytes);
+    free(pump->user);
+    free(pump);
+}
+
+static void make_block(struct task *task)
+{
+    struct http_pump *pump = (struct http_pump *)task; /* its first member */
+    struct block *block = &pump->back;
+    if (pump->http->on_aside)
+        pump->http->on_aside(pump->http->on_aside_arg);
+    *block = (struct block){.bytes = block->bytes ? block->bytes : mem_alloc(BLOCK)};
+    while (block->len < BLOCK && !block->end) {
+        ssize_t n = MHD_CONTENT_READER_END_WITH_ERROR;
+        if (!atomic_load(&pump->stream.ended))
+            n = pump->source.read(pump->source.cls, 0, block->bytes + block->len, BLOCK - block->len);
+        block->len += n > 0 ? (size_t)n : 0;
+        block->end = n < 0 ? n : 0;
+    }
+    http_meeting_done(pump->http, pump->mhd, &pump->meeting);
+    release(pump);
+}
+
+static void begin_block(struct http_pump *pump)
+{
+    atomic_store(&pump->meeting, HTTP_RUNNING);
+    atomic_fetch_add(&pump->holders, 1);
+    task_pool_put(pump->http->tasks, &pump->task, pump->user, true);
+}
+
+static ssize_t read_front(void *cls, uint64_t position, char *out, size_t max)
+{
+    struct http_pump *pump = cls;
+    (void)position;
+    if (pump->front.sent == pump->front.len) {
+        if (pump->front.end)
+            return pump->front.end;
+        if (!http_meeting_wait(pump->http, pump->mhd, &pump->meeting))
+            return 0;
+        struct block sent = pump->front;
+        pump->front = pump->back;
+        pump->back = sent;
+        if (!pump->front.end)
+            begin_block(pump);
+        if (!pump->front.len)
+            return pump->front.end;
+    }
+    size_t n = pump->front.len - pump->front.sent;
+    if (n > max)
+        n = max;
+    memcpy(out, pump->front.bytes + pump->front.sent, n);
+    pump->front.sent += n;
+    return (ssize_t)n;
+}
+
+static void pump_free(void *cls)
+{
+    struct http_pump *pump = cls;
+    http_stream_close(&pump->stream);
+    atomic_store(&pump->stream.ended, true); /* a block that is being made is for nobody */
+    release(pump);
+}
+
+enum MHD_Result http_pump_reply(struct http_request *request, int status, const char *content_type,
+                                const struct http_gzip_source *source, const atomic_bool **left)
+{
+    struct http_pump *pump = mem_zalloc(sizeof(*pump));
+    bool packed = http_reads_gzip(request);
+    pump->task.fn = make_block;
+    pump->http = request->http;
+    pump->mhd = request->mhd;
+    pump->user = mem_strdup(request->who->name);
+    pump->source =
+        packed ? (struct http_gzip_source){http_gzip_read, http_gzip_free, http_gzip_new(source)} : *source;
+    pump->stream.in_work = true;
+    atomic_init(&pump->holders, 1);
+    http_stream_open(&pump->stream, request, 0);
+    *left = &pump->stream.ended;
+    begin_block(pump);
+    struct MHD_Response *response =
+        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_front, pump, pump_free);
+    MHD_add_response_header(response, "Content-Type", content_type);
+    if (packed)
+        http_tell_gzip(response);
+    return http_queue(request, status, response);
+}

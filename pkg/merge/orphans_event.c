@@ -1,0 +1,82 @@
+/*
+ * The Event of a Conflict, for who looks at the object. Its name follows from the Conflict's, so that a node
+ * that crashed between the two writes makes up for it, and nothing is told twice. It is of the newer form
+ * (eventTime), which may stand in another namespace than its object: that may be gone.
+ */
+#include "merge/orphans_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/event.h"
+#include "client/kube.h"
+#include "object/registry.h"
+
+#include <stdio.h>
+
+#define MESSAGE_MAX 1024 /* as the API has it */
+#define HINT ". All of it: katena chain conflicts"
+
+static void first_loss(struct buf *out, const json_t *loss, const char *separator)
+{
+    const char *winner = json_str(loss, "winner");
+    const char *loser = json_str(loss, "loser");
+    buf_printf(out, "%s%s ", separator, json_str_or_empty(loss, "path"));
+    if ((winner && !strcmp(winner, ORPHAN_NOT_SHOWN)) || (loser && !strcmp(loser, ORPHAN_NOT_SHOWN)))
+        buf_puts(out, "stays as it is");
+    else
+        buf_printf(out, "stays %.200s and not %.200s", winner ? winner : "absent", loser ? loser : "absent");
+}
+
+static void write_message(struct buf *out, const json_t *conflict)
+{
+    const char *reason = json_str(conflict, "reason");
+    const json_t *losses = json_object_get(conflict, "losses");
+    size_t count = json_array_size(losses);
+    bool merged = !strcmp(json_str_or_empty(conflict, "outcome"), "Merged");
+    buf_printf(out, "A change by %s (%s) met others when histories were merged: ",
+               json_str_or_empty(conflict, "user"), json_str_or_empty(conflict, "verb"));
+    if (!merged)
+        buf_printf(out, "nothing of it was kept: %s", reason);
+    if (count > 0)
+        first_loss(out, json_array_get(losses, 0), merged ? "" : "; ");
+    if (count > 1)
+        buf_printf(out, ", and %zu more", count - 1);
+    if (merged && reason)
+        buf_printf(out, " (%s)", reason);
+    size_t len = MESSAGE_MAX - strlen(HINT);
+    if (out->len > len) {
+        while (len > 0 && ((unsigned char)out->data[len] & 0xc0) == 0x80)
+            len--; /* not inside of a character */
+        out->len = len;
+    }
+    buf_puts(out, HINT);
+}
+
+static json_t *involved_object(const json_t *object, const struct schema_kind *kind)
+{
+    char api_version[256];
+    registry_api_version(api_version, sizeof(api_version), kind);
+    json_t *out = json_pack("{s:s, s:s, s:s, s:s}", "kind", kind->kind, "apiVersion", api_version, "name",
+                            kube_name(object), "uid", kube_uid(object));
+    if (*kube_namespace(object))
+        json_set_str(out, "namespace", kube_namespace(object));
+    return out;
+}
+
+json_t *orphan_event(const json_t *conflict, const json_t *object, const struct schema_kind *kind,
+                     const char *node)
+{
+    char now[TIMEFMT_MAX];
+    buf_auto struct buf message = BUF_INIT;
+    const char *digits = strchr(json_str_or_empty(conflict, "metadata", "name"), '.');
+    mem_auto char *name = mem_printf("%.200s%s", kube_name(object), digits ? digits : "");
+    timefmt_micro(now, clock_wall_us());
+    write_message(&message, conflict);
+    return json_pack("{s:s, s:s, s:{s:s, s:s}, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "apiVersion", "v1",
+                     "kind", "Event", "metadata", "name", name, "namespace",
+                     *kube_namespace(object) ? kube_namespace(object) : "default", "involvedObject",
+                     involved_object(object, kind), "reason", "ReplayConflict", "message", buf_str(&message),
+                     "type", EVENT_WARNING, "eventTime", now, "action", "Replay", "reportingComponent",
+                     "replay", "reportingInstance", node);
+}

@@ -1,0 +1,54 @@
+/* Who a connection and a request belong to. Any thread. */
+#ifndef KATENA_REQUEST_AUTHN_H
+#define KATENA_REQUEST_AUTHN_H
+
+#include "call/shared.h"
+
+#include <gnutls/gnutls.h>
+
+/* An identity that owns its strings. */
+struct api_identity {
+    char *name;
+    char *uid; /* "" for none */
+    char **groups;
+    size_t group_count;
+    json_t *extra;     /* object of string arrays, or NULL */
+    json_t *audiences; /* of a token: which of those asked for it is good for; or NULL */
+};
+void api_identity_free(struct api_identity *identity);
+/* A view of identity, valid as long as it is. */
+struct api_user api_identity_user(const struct api_identity *identity);
+
+/* Who a service account token names: signature, issuer, audience, expiry, and the service account (and the
+ * pod or secret that it is bound to) must still live with the same UID. audiences NULL: the API's own. On
+ * success *out is the caller's to free; ERR_UNAUTHORIZED otherwise. now_s is the wall clock. */
+int api_authn_token(struct api_server *server, const char *token, const char *const *audiences,
+                    size_t audience_count, int64_t now_s, struct api_identity *out, struct err *err);
+
+void api_identity_add_group(struct api_identity *identity, const char *group);
+void api_identity_add_extra(struct api_identity *identity, const char *name, const char *value);
+
+/* The user of a verified client certificate: CN and O (authn_cert.c). False when the client sent none, or
+ * none that the cluster's CA signed for clients and that is valid now. */
+bool authn_certificate(gnutls_session_t session, struct api_identity *out);
+/* Whether the client sent one, whatever it is worth. */
+bool authn_shows_certificate(gnutls_session_t session);
+
+#define AUTHN_ANONYMOUS "system:anonymous"
+void authn_anonymous(struct api_identity *out);
+
+/* Impersonation (authn_impersonate.c): the values of the Impersonate-* headers. */
+struct authn_impersonation {
+    const char *user;
+    const char *uid;
+    const char **groups;
+    size_t group_count;
+    json_t *extra;  /* object of string arrays; may be NULL */
+    bool malformed; /* some header has a control character */
+};
+/* Replaces identity by the one asked for, when its owner may impersonate it: ERR_FORBIDDEN as Kubernetes
+ * words it, ERR_BAD_REQUEST for groups or extras without a user. Nothing asked for: 0. */
+int authn_impersonate(struct api_server *server, struct api_identity *identity,
+                      const struct authn_impersonation *as, struct err *err);
+
+#endif

@@ -1,0 +1,90 @@
+/* Binding a pod to a node. */
+#include "request/verbs.h"
+
+#include "admission/admission.h"
+#include "object/registry.h"
+
+#include <stdio.h>
+
+static void set_scheduled(struct api_call *call, json_t *pod)
+{
+    json_t *condition = call_pod_condition(call, pod, "PodScheduled");
+    json_object_del(condition, "reason");
+    json_object_del(condition, "message");
+    /* It said where the pod would go. */
+    json_object_del(json_object_get(pod, "status"), "nominatedNodeName");
+}
+
+static int refuse_binding(struct api_call *call, const char *format, const char *name, const char *node)
+{
+    char why[600];
+    /* The formats are the two literals below. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
+    snprintf(why, sizeof(why), format, name, node);
+#pragma GCC diagnostic pop
+    return err_set(&call->err, ERR_CONFLICT, "Operation cannot be fulfilled on pods/binding \"%s\": %s", name,
+                   why);
+}
+
+static int check_binding(struct api_call *call, const json_t *binding)
+{
+    const char *name = json_str_or_empty(call->live, "metadata", "name");
+    const char *node = json_str_or_empty(call->live, "spec", "nodeName");
+    const char *uid = json_str_or_empty(binding, "metadata", "uid");
+    const char *target_kind = json_str_or_empty(binding, "target", "kind");
+    if (*target_kind && strcmp(target_kind, "Node") != 0)
+        return call_invalid_field(call, name, "FieldValueNotSupported", "target.kind",
+                                  "Unsupported value: \"%.64s\": supported values: \"Node\", \"<empty>\"",
+                                  target_kind);
+    if (!*json_str_or_empty(binding, "target", "name"))
+        return call_invalid_field(call, name, "FieldValueRequired", "target.name", "Required value");
+    if (*uid && strcmp(uid, json_str_or_empty(call->live, "metadata", "uid")) != 0)
+        return refuse_binding(call, "pod %s has another UID than the binding's %s", name, uid);
+    if (json_at(call->live, "metadata", "deletionTimestamp"))
+        return refuse_binding(call, "pod %s is being deleted, cannot be assigned to a host%s", name, "");
+    if (*node)
+        return refuse_binding(call, "pod %s is already assigned to node \"%s\"", name, node);
+    return 0;
+}
+
+/* "bindings" names its pod in the body; everything after that is the pod's own subresource. */
+static int find_pod(struct api_call *call, const json_t *binding)
+{
+    if (*call->request->subresource)
+        return call_live(call);
+    const struct schema_kind *pods = registry_by_resource("", "v1", "pods");
+    const char *name = json_str_or_empty(binding, "metadata", "name");
+    call->kind = pods;
+    int rc = call_find(call, pods, call->request->namespace, name, &call->live_state);
+    if (rc == ERR_NOT_FOUND)
+        return call_not_found(call, pods, name);
+    if (rc)
+        return rc;
+    call->live = object_parse(call->server, &call->live_state, &call->err);
+    call->has_live = call->live != NULL;
+    return call->live ? 0 : call->err.code;
+}
+
+int verbs_binding(struct api_call *call)
+{
+    json_auto_t *binding = NULL;
+    int rc = call_decode_message(call, "io.k8s.api.core.v1.Binding", "", "v1", "Binding", &binding);
+    if (!rc)
+        rc = find_pod(call, binding);
+    if (!rc)
+        rc = check_binding(call, binding);
+    if (rc)
+        return rc;
+    json_auto_t *pod = json_deep_copy(call->live);
+    json_object_set(json_object_ensure(pod, "spec"), "nodeName", json_at(binding, "target", "name"));
+    json_t *annotations = json_at(binding, "metadata", "annotations");
+    if (json_object_size(annotations) > 0)
+        json_object_update(json_object_ensure(json_object_get(pod, "metadata"), "annotations"), annotations);
+    set_scheduled(call, pod);
+    admission_topology(call, pod);
+    meta_track(call, pod, "binding");
+    struct call_write write = {
+        .verb = "create", .subresource = "binding", .object = pod, .status = 201, .reply = call_success(201)};
+    return call_commit(call, &write);
+}

@@ -1,0 +1,88 @@
+/* Create: from a decoded object to a transaction without a direct input. */
+#include "request/verbs.h"
+
+#include "admission/admission.h"
+#include "base/mem.h"
+
+int call_check_valid(struct api_call *call, const json_t *object)
+{
+    struct field_errors errors = {0};
+    int rc = call_check_left(call);
+    if (rc)
+        return rc;
+    validate_object(call_form(call), object, NULL, &errors);
+    if (errors.count > 0)
+        rc = call_invalid(call, &errors, call->kind, json_str_or_empty(object, "metadata", "name"));
+    field_errors_free(&errors);
+    return rc;
+}
+
+static int find_taken(struct api_call *call, const char *name, bool *taken)
+{
+    struct state_object other;
+    int rc = call_find(call, call->kind, call->request->namespace, name, &other);
+    *taken = !rc;
+    if (rc != ERR_NOT_FOUND)
+        return rc;
+    err_clear(&call->err);
+    return 0;
+}
+
+/* A client owns what it sent and its defaults, but not what the cluster adds: so this comes before admission.
+ * Returns the entries, for the caller to put back when the object is prepared. */
+static json_t *own_sent(struct api_call *call, json_t *object, const char *subresource)
+{
+    defaults_apply(call->kind, object);
+    json_t *metadata = json_object_ensure(object, "metadata");
+    if (!call->applied)
+        json_object_del(metadata, "managedFields");
+    meta_track(call, object, subresource);
+    return json_incref(json_object_get(metadata, "managedFields"));
+}
+
+int call_create_from(struct api_call *call, json_t *object, const struct call_write *write)
+{
+    call->generated = !*json_str_or_empty(object, "metadata", "name");
+    json_auto_t *owned = own_sent(call, object, write->subresource);
+    int rc = admission_run(call, ADMISSION_CREATE, object);
+    if (rc)
+        return rc;
+    defaults_apply(call->kind, object);
+    rc = admission_run(call, ADMISSION_ALLOCATE, object);
+    if (!rc)
+        rc = meta_prepare_create(call, object);
+    if (!rc)
+        rc = admission_run(call, ADMISSION_MADE, object);
+    if (rc)
+        return rc;
+    if (owned)
+        json_object_set(json_object_get(object, "metadata"), "managedFields", owned);
+    call->name = mem_strdup(json_str_or_empty(object, "metadata", "name"));
+    rc = call_check_valid(call, object);
+    if (!rc)
+        rc = admission_run(call, ADMISSION_VALID, object);
+    bool taken = false;
+    if (!rc)
+        rc = find_taken(call, call->name, &taken);
+    if (!rc && taken && call->generated && call->request->tries < VERBS_TRIES_MAX) {
+        call_reply_retry(call); /* with another name */
+        return 0;
+    }
+    if (!rc && taken)
+        rc = call_exists(call, call->name);
+    if (!rc)
+        call_warn_of(call, object);
+    return rc ? rc : call_commit(call, write);
+}
+
+int verbs_create(struct api_call *call)
+{
+    json_auto_t *object = NULL;
+    int rc = call_decode_object(call, &object);
+    if (!rc)
+        rc = call_check_identity(call, object, true);
+    if (rc)
+        return rc;
+    struct call_write write = {.verb = "create", .subresource = "", .object = object, .status = 201};
+    return call_create_from(call, object, &write);
+}

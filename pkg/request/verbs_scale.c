@@ -1,0 +1,138 @@
+/* The scale subresource: autoscaling/v1 Scale over spec.replicas of its kind. */
+#include "request/verbs.h"
+
+#include "object/registry.h"
+#include "object/selector.h"
+
+#define SCALE_MESSAGE "io.k8s.api.autoscaling.v1.Scale"
+
+static json_t *scale_of(const json_t *object)
+{
+    static const char *const kept[] = {"name", "namespace", "uid", "resourceVersion", "creationTimestamp"};
+    json_t *metadata = json_object();
+    for (size_t i = 0; i < sizeof(kept) / sizeof(*kept); i++) {
+        json_t *value = json_at(object, "metadata", kept[i]);
+        if (value)
+            json_object_set_new(metadata, kept[i], json_deep_copy(value));
+    }
+    json_t *spec = json_object(), *status = json_object();
+    int64_t replicas = json_int_or(0, object, "spec", "replicas");
+    if (replicas)
+        json_set_int(spec, "replicas", replicas);
+    json_set_int(status, "replicas", json_int_or(0, object, "status", "replicas"));
+    buf_auto struct buf selector = BUF_INIT;
+    selector_write(&selector, json_at(object, "spec", "selector"));
+    if (selector.len > 0)
+        json_set_str(status, "selector", buf_str(&selector));
+    return json_pack("{s:s, s:s, s:o, s:o, s:o}", "kind", "Scale", "apiVersion", "autoscaling/v1", "metadata",
+                     metadata, "spec", spec, "status", status);
+}
+
+static struct call_shape scale_shape(void)
+{
+    return (struct call_shape){registry_message(SCALE_MESSAGE), "autoscaling", "v1", "Scale", false};
+}
+
+static int invalid_replicas(struct api_call *call, json_int_t replicas)
+{
+    struct field_errors errors = {0};
+    field_errors_add(&errors, "FieldValueInvalid", "spec.replicas",
+                     "Invalid value: %lld: must be greater than or equal to 0", (long long)replicas);
+    int rc = call_invalid_other(call, &errors, "autoscaling", "Scale", call->request->name);
+    field_errors_free(&errors);
+    return rc;
+}
+
+/* What any Scale of a client must be: of this object, of its version if it names one, and not negative. */
+static int check_scale(struct api_call *call, json_t *scale, bool *strict)
+{
+    int rc = call_check_identity(call, scale, false);
+    if (!rc)
+        rc = call_check_version(call, scale, strict);
+    json_int_t replicas = json_integer_value(json_at(scale, "spec", "replicas"));
+    return !rc && replicas < 0 ? invalid_replicas(call, replicas) : rc;
+}
+
+/* ---- Updates and patches ---- */
+
+static int wanted_scale(struct api_call *call, json_t **out)
+{
+    struct call_shape shape = scale_shape();
+    if (call->request->verb == API_UPDATE)
+        return call_decode_message(call, SCALE_MESSAGE, shape.group, shape.version, shape.kind, out);
+    json_auto_t *patch = NULL;
+    int rc = call_decode_value(call, &patch);
+    if (rc)
+        return rc;
+    json_auto_t *live = scale_of(call->live);
+    return verbs_patch_apply(call, &shape, live, patch, out);
+}
+
+static int write_scale(struct api_call *call)
+{
+    bool patched = call->request->verb == API_PATCH;
+    struct call_write write = {.verb = patched ? "patch" : "update", .subresource = "scale", .status = 200};
+    json_auto_t *scale = NULL;
+    int rc = wanted_scale(call, &scale);
+    if (!rc)
+        rc = check_scale(call, scale, &write.strict);
+    if (rc)
+        return rc;
+    write.strict = write.strict && !patched;
+    json_auto_t *object = json_deep_copy(call->live);
+    json_set_int(json_object_ensure(object, "spec"), "replicas",
+                 json_integer_value(json_at(scale, "spec", "replicas")));
+    write.reply = scale_of(object);
+    return call_update_to(call, object, &write);
+}
+
+/* ---- Server-side apply ---- */
+
+/* The part of the scaled object that an applied Scale stands for. */
+static json_t *config_of(const struct api_call *call, const json_t *scale)
+{
+    char api_version[256];
+    registry_api_version(api_version, sizeof(api_version), call->kind);
+    json_t *config = json_pack("{s:s, s:s, s:{s:s}}", "apiVersion", api_version, "kind", call->kind->kind,
+                               "metadata", "name", call->request->name);
+    json_t *replicas = json_at(scale, "spec", "replicas");
+    if (replicas)
+        json_object_set(json_object_ensure(config, "spec"), "replicas", replicas);
+    return config;
+}
+
+static int apply_scale(struct api_call *call)
+{
+    struct call_shape shape = scale_shape();
+    struct call_write write = {.verb = "apply", .subresource = "scale", .status = 200};
+    json_auto_t *scale = NULL, *object = NULL;
+    int rc = verbs_apply_read(call, &shape, &scale);
+    if (!rc)
+        rc = check_scale(call, scale, &write.strict);
+    if (rc)
+        return rc;
+    json_auto_t *config = config_of(call, scale);
+    rc = verbs_apply_config(call, config, &object);
+    if (rc)
+        return rc;
+    write.patch = config;
+    write.reply = scale_of(object);
+    return call_update_to(call, object, &write);
+}
+
+int verbs_scale(struct api_call *call)
+{
+    enum api_verb verb = call->request->verb;
+    int rc = call_live(call);
+    if (rc)
+        return rc;
+    if (verb == API_GET) {
+        call_reply_object(call, 200, scale_of(call->live));
+        return 0;
+    }
+    if (verb == API_PATCH && verbs_patch_is_apply(call))
+        return apply_scale(call);
+    if (verb == API_UPDATE || verb == API_PATCH)
+        return write_scale(call);
+    return err_set(&call->err, ERR_METHOD, "the server does not allow this method on the requested resource");
+}

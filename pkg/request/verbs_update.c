@@ -1,0 +1,114 @@
+/* Update: a whole object, or its status, over the live one. */
+#include "request/verbs.h"
+
+#include "admission/admission.h"
+#include "call/rv.h"
+
+static int check_valid(struct api_call *call, const json_t *object, const char *subresource)
+{
+    struct field_errors errors = {0};
+    int rc = call_check_left(call);
+    if (rc)
+        return rc;
+    if (*subresource)
+        validate_subresource(call->kind, subresource, object, call->live, &errors);
+    else
+        validate_object(call_form(call), object, call->live, &errors);
+    if (errors.count > 0)
+        rc = call_invalid(call, &errors, call->kind, call->request->name);
+    field_errors_free(&errors);
+    return rc;
+}
+
+static int answer_unchanged(struct api_call *call, const struct call_write *write)
+{
+    call->has_tx = true;
+    call->wait_final = commit_wants_final(call->live);
+    memcpy(call->tx_id, call->live_state.tx_id, TX_ID_SIZE);
+    call->status = 200;
+    call->reply = write->reply;
+    buf_clear(&call->text);
+    if (!call->reply)
+        object_write(&call->text, call->live, true, &call->rv_offset);
+    commit_answer(call, call->live_state.rv);
+    return 0;
+}
+
+int call_update_to(struct api_call *call, json_t *object, const struct call_write *plan)
+{
+    struct call_write write = *plan;
+    const char *part = !strcmp(write.subresource, "scale") ? "" : write.subresource;
+    int rc = meta_prepare_update(call, object, part);
+    if (!rc) {
+        /* As on create, a client owns what it sent, and not what the cluster adds to it. */
+        defaults_apply(call->kind, object);
+        meta_track(call, object, write.subresource);
+    }
+    if (!rc && !*part)
+        rc = admission_run(call, ADMISSION_UPDATE, object);
+    if (!rc && !*part)
+        rc = admission_run(call, ADMISSION_ALLOCATE, object);
+    if (!rc) {
+        meta_update_generation(call->kind, part, object, call->live);
+        rc = check_valid(call, object, part);
+    }
+    if (!rc && strcmp(part, "status") != 0)
+        rc = admission_run(call, ADMISSION_VALID, object);
+    if (rc) {
+        json_decref(write.reply);
+        return rc;
+    }
+    if (!*part)
+        call_warn_of(call, object);
+    write.object = object;
+    write.remove = deletion_due(call->kind, object);
+    if (!write.remove && meta_same(object, call->live))
+        return answer_unchanged(call, &write);
+    return call_commit(call, &write);
+}
+
+int call_check_version(struct api_call *call, const json_t *object, bool *strict)
+{
+    uint64_t wanted = 0;
+    *strict = false;
+    const char *text = json_str_or_empty(object, "metadata", "resourceVersion");
+    if (!*text)
+        return 0;
+    if (!rv_parse(text, &wanted))
+        return call_invalid_field(call, call->request->name, "FieldValueInvalid", "metadata.resourceVersion",
+                                  "Invalid value: \"%.64s\": must be an unsigned integer", text);
+    if (!wanted)
+        return 0;
+    *strict = true;
+    return wanted == call->live_state.rv ? 0 : call_conflict(call, call->request->name, NULL);
+}
+
+/* Unlike other findings, this one names the resource, not the kind. */
+static int refuse_blind(struct api_call *call)
+{
+    struct field_errors errors = {0};
+    field_errors_add(&errors, "FieldValueInvalid", "metadata.resourceVersion",
+                     "Invalid value: 0: must be specified for an update");
+    int rc = call_invalid_other(call, &errors, call->kind->group, call->kind->plural, call->request->name);
+    field_errors_free(&errors);
+    return rc;
+}
+
+int verbs_update(struct api_call *call)
+{
+    json_auto_t *object = NULL;
+    int rc = call_decode_object(call, &object);
+    if (!rc)
+        rc = call_check_identity(call, object, false);
+    if (!rc)
+        rc = call_live(call);
+    const char *uid = json_str_or_empty(object, "metadata", "uid");
+    if (rc == ERR_NOT_FOUND && *uid)
+        rc = call_other_uid(call, uid, "");
+    struct call_write write = {.verb = "update", .subresource = call->request->subresource, .status = 200};
+    if (!rc)
+        rc = call_check_version(call, object, &write.strict);
+    if (!rc && call->kind->conditional && !write.strict)
+        rc = refuse_blind(call);
+    return rc ? rc : call_update_to(call, object, &write);
+}

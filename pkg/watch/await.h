@@ -1,0 +1,20 @@
+/*
+ * Reads that name a version which this node does not have yet: they wait for it, without a thread.
+ */
+#ifndef KATENA_WATCH_AWAIT_H
+#define KATENA_WATCH_AWAIT_H
+
+#include "call/call.h"
+
+struct api_awaits *awaits_new(struct ledger *ledger);
+void awaits_free(struct api_awaits *awaits); /* once it has stopped */
+/* How long a call may wait (for tests). */
+void awaits_set_patience(struct api_awaits *awaits, int64_t patience_us);
+/* Takes a call that failed for a version_ahead, to be handled again when the version is there, or after three
+ * seconds. False: it has waited already, or failed for something else, and stays the caller's. Any thread. */
+bool awaits_add(struct api_awaits *awaits, struct api_call *call);
+void awaits_on_block(struct api_awaits *awaits); /* there is a new head */
+/* Lets all go, and takes no more. */
+void awaits_stop(struct api_awaits *awaits);
+
+#endif

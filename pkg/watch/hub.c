@@ -1,0 +1,222 @@
+/* The hub: takes each block's changes from the ledger and tells the watches. See hub_internal.h. */
+#include "watch/hub_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "watch/await.h"
+
+static struct hub_channel *find_channel(struct api_hub *hub, const char *group, const char *resource)
+{
+    struct hub_channel *channel = hub->channels;
+    while (channel && (strcmp(channel->resource, resource) != 0 || strcmp(channel->group, group) != 0))
+        channel = channel->next;
+    return channel;
+}
+
+/* One per stored resource, whatever the number of its versions. */
+static struct hub_channel *open_channel(struct api_hub *hub, const struct schema_kind *kind)
+{
+    struct hub_channel *channel = find_channel(hub, kind->group, kind->plural);
+    if (channel)
+        return channel;
+    channel = mem_zalloc(sizeof(*channel));
+    channel->group = mem_strdup(kind->group);
+    channel->resource = mem_strdup(kind->plural);
+    channel->next = hub->channels;
+    hub->channels = channel;
+    return channel;
+}
+
+static void close_channel(struct api_hub *hub, struct hub_channel *channel)
+{
+    struct hub_channel **at = &hub->channels;
+    while (*at != channel)
+        at = &(*at)->next;
+    *at = channel->next;
+    hub_window_clear(hub, channel);
+    free(channel->group);
+    free(channel->resource);
+    free(channel);
+}
+
+static void publish_change(struct api_hub *hub, const struct state_change *change, struct hub_position at)
+{
+    struct hub_channel *channel = find_channel(hub, change->object.key.group, change->object.key.resource);
+    if (!channel)
+        return;
+    struct hub_event *event = hub_event_new(hub->server, change, channel->selecting > 0);
+    event->at = at;
+    hub_window_push(hub, channel, event);
+    channel->touched = true;
+}
+
+static void add_waking(struct api_hub *hub, struct api_watch *watch, size_t *count)
+{
+    if (!watch->armed || !watch->wake)
+        return;
+    if (*count == hub->waking_cap) {
+        hub->waking_cap = hub->waking_cap ? 2 * hub->waking_cap : 16;
+        hub->waking = mem_reallocarray(hub->waking, hub->waking_cap, sizeof(struct api_watch *));
+    }
+    watch->armed = false;
+    watch->waking = true;
+    hub->waking[(*count)++] = watch;
+}
+
+/* Marks the watches that have something to read now; due: bookmarks too; all: those that waited for a switch.
+ */
+static size_t collect_waking(struct api_hub *hub, bool due, bool all)
+{
+    size_t count = 0;
+    for (struct hub_channel *channel = hub->channels; channel; channel = channel->next) {
+        bool touched = channel->touched;
+        channel->touched = false;
+        if (!touched && !due)
+            continue;
+        for (struct api_watch *watch = channel->watches; watch; watch = watch->next) {
+            watch->bookmark_due |= due && watch->bookmarks;
+            if (touched || all || watch->bookmark_due)
+                add_waking(hub, watch, &count);
+        }
+    }
+    return count;
+}
+
+/* Calls them without the lock, so that a wake may take locks of its own. */
+static void wake_all(struct api_hub *hub, size_t count)
+{
+    if (!count)
+        return;
+    pthread_mutex_unlock(&hub->lock);
+    for (size_t i = 0; i < count; i++)
+        hub->waking[i]->wake(hub->waking[i]->wake_arg);
+    pthread_mutex_lock(&hub->lock);
+    for (size_t i = 0; i < count; i++)
+        hub->waking[i]->waking = false;
+    pthread_cond_broadcast(&hub->woken);
+}
+
+static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct state_change *changes,
+                     size_t count)
+{
+    (void)height;
+    struct api_hub *hub = arg;
+    int64_t now = clock_mono_us();
+    uint64_t branch = ledger_branch(hub->server->ledger);
+    pthread_mutex_lock(&hub->lock);
+    bool switched = branch != hub->branch;
+    for (size_t i = 0; i < count; i++) {
+        struct hub_position on_branch = {branch, changes[i].object.rv}, between = {branch - 1, i + 1};
+        publish_change(hub, &changes[i], switched ? between : on_branch);
+    }
+    hub->head_rv = head_rv;
+    if (switched) {
+        hub->branch = branch;
+        hub->switch_rv = head_rv;
+    }
+    hub_window_trim(hub, now);
+    /* After a switch many a client knows only positions that are no more. */
+    bool due = switched || now - hub->bookmarked_us >= HUB_BOOKMARK_US;
+    if (due)
+        hub->bookmarked_us = now;
+    wake_all(hub, collect_waking(hub, due, switched));
+    pthread_mutex_unlock(&hub->lock);
+    awaits_on_block(hub->server->awaits);
+}
+
+int hub_start(struct api_server *server, struct err *err)
+{
+    (void)err;
+    struct api_hub *hub = mem_zalloc(sizeof(*hub));
+    hub->server = server;
+    pthread_mutex_init(&hub->lock, NULL);
+    pthread_cond_init(&hub->woken, NULL);
+    hub->bookmarked_us = clock_mono_us();
+    server->hub = hub;
+    ledger_subscribe(server->ledger, on_block, hub);
+    /* Blocks that were made before the subscription are history; those after it are published. A block
+     * between the two lines is both, which does no harm. */
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    uint64_t rv = ops->snapshot_rv(snapshot);
+    ops->snapshot_end(snapshot);
+    pthread_mutex_lock(&hub->lock);
+    if (!hub->branch) {
+        hub->branch = ledger_branch(server->ledger) & ~1ull;
+        hub->head_rv = hub->head_rv < rv ? rv : hub->head_rv;
+    }
+    pthread_mutex_unlock(&hub->lock);
+    return 0;
+}
+
+/* What nobody watched was not kept: a new channel's window begins now. */
+uint64_t hub_attach(struct api_hub *hub, struct api_watch *watch)
+{
+    pthread_mutex_lock(&hub->lock);
+    struct hub_channel *channel = watch->channel = open_channel(hub, watch->kind);
+    uint64_t branch = hub->branch;
+    struct hub_position head = {branch, hub->head_rv};
+    if (!channel->watch_count++)
+        channel->complete_since = channel->old_since = head;
+    if (watch->selects && !channel->selecting++)
+        channel->old_since = head;
+    watch->next = channel->watches;
+    if (watch->next)
+        watch->next->previous = watch;
+    channel->watches = watch;
+    pthread_mutex_unlock(&hub->lock);
+    return branch;
+}
+
+static void detach(struct api_hub *hub, struct hub_channel *channel, struct api_watch *watch)
+{
+    if (watch->previous)
+        watch->previous->next = watch->next;
+    else
+        channel->watches = watch->next;
+    if (watch->next)
+        watch->next->previous = watch->previous;
+    channel->selecting -= watch->selects;
+    if (!--channel->watch_count)
+        close_channel(hub, channel);
+    watch->channel = NULL;
+    watch->hub = NULL;
+}
+
+void api_watch_on_ready(struct api_watch *watch, void (*wake)(void *arg), void *arg)
+{
+    if (!watch->hub)
+        return;
+    pthread_mutex_lock(&watch->hub->lock);
+    watch->wake = wake;
+    watch->wake_arg = arg;
+    pthread_mutex_unlock(&watch->hub->lock);
+}
+
+void hub_watch_detach(struct api_watch *watch)
+{
+    struct api_hub *hub = watch->hub;
+    if (!hub)
+        return;
+    pthread_mutex_lock(&hub->lock);
+    while (watch->waking)
+        pthread_cond_wait(&hub->woken, &hub->lock);
+    detach(hub, watch->channel, watch);
+    pthread_mutex_unlock(&hub->lock);
+}
+
+void hub_stop(struct api_server *server)
+{
+    struct api_hub *hub = server->hub;
+    if (!hub)
+        return;
+    ledger_subscribe(server->ledger, NULL, NULL);
+    /* Whoever reads the watches has stopped before (http_stop, the local clients' ends). */
+    while (hub->channels)
+        detach(hub, hub->channels, hub->channels->watches);
+    pthread_mutex_destroy(&hub->lock);
+    pthread_cond_destroy(&hub->woken);
+    free(hub->waking);
+    free(hub);
+    server->hub = NULL;
+}
