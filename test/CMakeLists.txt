@@ -12,8 +12,7 @@ foreach(program unit_kind_cases unit_object_golden unit_object_kind_addition)
 endforeach()
 
 # Its server has a certificate of a cluster.
-katena_unit_tests(https DEPS pki)
-target_link_libraries(unit_https_client PRIVATE PkgConfig::MICROHTTPD)
+target_link_libraries(unit_https_client PRIVATE katena_pki PkgConfig::MICROHTTPD)
 
 # It says itself which names are generated.
 target_link_options(unit_api_generated PRIVATE -Wl,--wrap=rand_suffix)
