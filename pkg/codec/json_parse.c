@@ -69,25 +69,6 @@ static void skip_space(struct parser *p)
         p->at++;
 }
 
-static void put_utf8(struct buf *out, unsigned long code)
-{
-    if (code < 0x80) {
-        buf_putc(out, (char)code);
-    } else if (code < 0x800) {
-        buf_putc(out, (char)(0xc0 | code >> 6));
-        buf_putc(out, (char)(0x80 | (code & 0x3f)));
-    } else if (code < 0x10000) {
-        buf_putc(out, (char)(0xe0 | code >> 12));
-        buf_putc(out, (char)(0x80 | (code >> 6 & 0x3f)));
-        buf_putc(out, (char)(0x80 | (code & 0x3f)));
-    } else {
-        buf_putc(out, (char)(0xf0 | code >> 18));
-        buf_putc(out, (char)(0x80 | (code >> 12 & 0x3f)));
-        buf_putc(out, (char)(0x80 | (code >> 6 & 0x3f)));
-        buf_putc(out, (char)(0x80 | (code & 0x3f)));
-    }
-}
-
 /* Four hexadecimal digits. */
 static bool parse_hex(struct parser *p, unsigned long *code)
 {
@@ -121,12 +102,12 @@ static bool parse_unicode(struct parser *p)
         if (!parse_hex(p, &low))
             return false;
         if (low >= 0xdc00 && low < 0xe000) {
-            put_utf8(&p->scratch, 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00));
+            utf8_append(&p->scratch, 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00));
             return true;
         }
         p->at = back;
     }
-    put_utf8(&p->scratch, code >= 0xd800 && code < 0xe000 ? 0xfffd : code);
+    utf8_append(&p->scratch, code >= 0xd800 && code < 0xe000 ? 0xfffd : code);
     return true;
 }
 

@@ -69,3 +69,22 @@ bool utf8_is_hidden(uint32_t character)
             return true;
     return false;
 }
+
+void utf8_append(struct buf *out, uint32_t code)
+{
+    if (code < 0x80) {
+        buf_putc(out, (char)code);
+    } else if (code < 0x800) {
+        buf_putc(out, (char)(0xc0 | code >> 6));
+        buf_putc(out, (char)(0x80 | (code & 0x3f)));
+    } else if (code < 0x10000) {
+        buf_putc(out, (char)(0xe0 | code >> 12));
+        buf_putc(out, (char)(0x80 | (code >> 6 & 0x3f)));
+        buf_putc(out, (char)(0x80 | (code & 0x3f)));
+    } else {
+        buf_putc(out, (char)(0xf0 | code >> 18));
+        buf_putc(out, (char)(0x80 | (code >> 12 & 0x3f)));
+        buf_putc(out, (char)(0x80 | (code >> 6 & 0x3f)));
+        buf_putc(out, (char)(0x80 | (code & 0x3f)));
+    }
+}

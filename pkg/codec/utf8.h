@@ -19,6 +19,9 @@ uint32_t utf8_decode(const char *text, size_t len);
  * directions, spaces that are not U+0020. Where Go's %q would escape it, text for a terminal has to. */
 bool utf8_is_hidden(uint32_t character);
 
+/* Appends the character of a code point. */
+void utf8_append(struct buf *out, uint32_t code);
+
 /* Appends text with U+FFFD for each byte that belongs to no character, as Go's encoders write it. */
 void utf8_append_mended(struct buf *out, const char *text, size_t len);
 

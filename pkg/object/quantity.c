@@ -218,24 +218,41 @@ static bool is_all_zero(const char *digits, size_t count)
     return strspn(digits, "0") >= count;
 }
 
+/* The power of two or ten that the suffix stands for. */
+static int suffix_exponent(const struct parts *parts, int *base)
+{
+    int exponent = 0;
+    struct quantity ignored;
+    suffix_parse(parts->suffix, &ignored, base, &exponent);
+    return exponent;
+}
+
+static size_t digit_count(const struct parts *parts)
+{
+    return (parts->integer_len ? parts->integer_len : 1) + parts->fraction_len;
+}
+
+/* Whether Kubernetes reads this text on its fast path, into 64 bits. */
+static bool is_short(const struct parts *parts)
+{
+    int base;
+    int exponent = suffix_exponent(parts, &base);
+    if (base == 2)
+        return !parts->fraction_len && digit_count(parts) + (size_t)(exponent * 3 / 10) + 1 <= 15;
+    return digit_count(parts) <= 18 && exponent - (int)parts->fraction_len >= NANO;
+}
+
 /* Whether Kubernetes keeps this text as it is: it fits its fast path and its exponent is a multiple of 3. */
 static bool is_kept(const struct quantity *q, const struct parts *parts)
 {
-    size_t integer_len = parts->integer_len ? parts->integer_len : 1;
-    size_t digits = integer_len + parts->fraction_len;
+    size_t digits = digit_count(parts);
     int base;
-    int exponent;
-    struct quantity ignored;
-    suffix_parse(parts->suffix, &ignored, &base, &exponent);
-    if (base == 2) {
-        if (parts->fraction_len || digits + (size_t)(exponent * 3 / 10) + 1 > 15)
-            return false;
-        return (q->mantissa >> exponent) & 7;
-    }
-    if (digits > 18 || !parts->integer_len)
+    int exponent = suffix_exponent(parts, &base);
+    if (!is_short(parts))
         return false;
-    int scale = exponent - (int)parts->fraction_len;
-    if (scale < NANO || scale % 3)
+    if (base == 2)
+        return (q->mantissa >> exponent) & 7;
+    if (!parts->integer_len || (exponent - (int)parts->fraction_len) % 3)
         return false;
     size_t from_fraction = parts->fraction_len < 3 ? parts->fraction_len : 3;
     size_t from_integer = 3 - from_fraction;
@@ -378,4 +395,17 @@ bool quantity_canonical(char *out, size_t size, const char *text)
                       (struct quantity){q.negative, q.mantissa, q.exponent,
                                         q.format == BINARY_SI ? DECIMAL_SI : q.format});
     return true;
+}
+
+const char *quantity_decimal(struct quantity_decimal *out, const char *text)
+{
+    struct quantity q;
+    struct parts parts;
+    if (!quantity_parse(&q, &parts, text))
+        return text_split(&parts, text) ? "unable to parse quantity's suffix"
+                                        : "quantities must match the regular expression "
+                                          "'^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
+    quantity_digits digits = (quantity_digits)q.mantissa;
+    *out = (struct quantity_decimal){q.negative ? -digits : digits, q.exponent, !is_short(&parts)};
+    return NULL;
 }

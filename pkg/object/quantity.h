@@ -21,4 +21,14 @@ bool quantity_is_finer(const char *text, int exponent);
 /* The canonical form: "0.5" becomes "500m", "1024Mi" "1Gi". Returns false when text is no quantity. */
 bool quantity_canonical(char *out, size_t size, const char *text);
 
+/* The value as digits * 10^exponent, for reckoning with quantities of any size. */
+__extension__ typedef __int128 quantity_digits;
+struct quantity_decimal {
+    quantity_digits digits;
+    int exponent;
+    bool is_long; /* Kubernetes does not hold it in 64 bits, which it decides by the text */
+};
+/* Returns why text is no quantity, in Kubernetes' words, or NULL. */
+const char *quantity_decimal(struct quantity_decimal *out, const char *text);
+
 #endif
