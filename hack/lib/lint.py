@@ -40,7 +40,7 @@ class Changes:
         if not self.known:
             return
         file = ""
-        for line in run("git", "diff", "-U0", "--no-renames", "--no-color", "--no-ext-diff", release).splitlines():
+        for line in run("git", "diff", "-U0", "--find-renames", "-l0", "--no-color", "--no-ext-diff", release).splitlines():
             if line.startswith("+++ "):
                 file = line[6:]
                 self.lines.setdefault(file, [])
