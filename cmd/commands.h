@@ -5,6 +5,7 @@
 int cmd_server(int argc, char **argv);
 int cmd_kubeconfig(int argc, char **argv);
 int cmd_chain(int argc, char **argv);
+int cmd_manifest(int argc, char **argv);
 int cmd_token(int argc, char **argv);
 int cmd_node(int argc, char **argv);
 int cmd_upgrade(int argc, char **argv);

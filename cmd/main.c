@@ -15,6 +15,7 @@ static const struct command {
     {"upgrade", cmd_upgrade, "see what the programs of the nodes can, and end an upgrade"},
     {"wait", cmd_wait, "wait until a change is irreversible"},
     {"kubeconfig", cmd_kubeconfig, "print the administrator's kubeconfig, or make one for a user"},
+    {"manifest", cmd_manifest, "delete what a file of the manifests folder has made"},
     {"chain", cmd_chain, "read, verify and prove the history of the cluster"},
     {"version", cmd_version, "print the version"},
     {"oci-runtime", cmd_oci_runtime, NULL}, /* for containerd, not for users */

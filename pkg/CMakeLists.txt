@@ -51,4 +51,6 @@ katena_embed(cluster bootstrap_rbac api/bootstrap/rbac.json)
 katena_component(http DEPS request cluster stream LIBS PkgConfig::MICROHTTPD PkgConfig::ZLIB)
 katena_component(api DEPS http merge)
 
-katena_component(node DEPS api peer scheduler controller dns kubelet proxy ingress https)
+katena_component(manifest DEPS client)
+katena_component(helm DEPS client pki)
+katena_component(node DEPS api peer scheduler controller dns kubelet proxy ingress manifest helm https)

@@ -1,11 +1,10 @@
 /* See file.h. */
 #include "base/file.h"
 
-#include "base/hex.h"
+#include "base/fingerprint.h"
 #include "base/mem.h"
 
 #include <fcntl.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -40,10 +39,8 @@ int file_replace(const char *path, const void *data, size_t len, struct err *err
 
 char *file_run_dir(const char *data_dir, const char *part)
 {
-    uint8_t digest[crypto_hash_sha256_BYTES];
-    char hex[17];
-    crypto_hash_sha256(digest, (const uint8_t *)data_dir, strlen(data_dir));
-    hex_encode(hex, digest, sizeof(hex) / 2);
-    return mem_printf("%s/katena-%s-%s", geteuid() ? getenv("XDG_RUNTIME_DIR") ?: "/dev/shm" : "/run", part,
-                      hex);
+    char hex[FINGERPRINT_MAX];
+    fingerprint(hex, data_dir, strlen(data_dir));
+    return mem_printf("%s/katena-%s-%.16s", geteuid() ? getenv("XDG_RUNTIME_DIR") ?: "/dev/shm" : "/run",
+                      part, hex);
 }

@@ -107,7 +107,7 @@ int tool_run(const struct tool_call *call, struct buf *out, struct err *err)
     int output = memfd_create("output", MFD_CLOEXEC), errors = memfd_create("errors", MFD_CLOEXEC);
     int rc = run(call, output, errors, err);
     char block[4096];
-    for (ssize_t n, at = 0; out && !rc && (n = pread(output, block, sizeof(block), at)) > 0; at += n)
+    for (ssize_t n, at = 0; out && (n = pread(output, block, sizeof(block), at)) > 0; at += n)
         buf_append(out, block, (size_t)n);
     if (output >= 0)
         close(output);

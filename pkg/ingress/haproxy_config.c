@@ -4,11 +4,9 @@
  */
 #include "ingress/haproxy_config.h"
 
-#include "base/hex.h"
 #include "base/mem.h"
 #include "codec/json.h"
 
-#include <sodium.h>
 #include <stdio.h>
 
 static const char general[] =
@@ -147,22 +145,20 @@ static json_t *data_files(const struct ingress_plan *plan)
     return files;
 }
 
-void haproxy_config_digest(char out[HAPROXY_DIGEST_MAX], const struct haproxy_setup *setup)
+void haproxy_config_digest(char out[FINGERPRINT_MAX], const struct haproxy_setup *setup)
 {
     buf_auto struct buf text = BUF_INIT;
     json_auto_t *files = data_files(setup->plan);
-    uint8_t digest[HAPROXY_DIGEST_MAX / 2];
     put_proxies(&text, setup, false);
     json_dump_buf(&text, files);
-    crypto_generichash(digest, sizeof(digest), (const uint8_t *)text.data, text.len, NULL, 0);
-    hex_encode(out, digest, sizeof(digest));
+    fingerprint(out, text.data, text.len);
 }
 
 json_t *haproxy_config_files(const struct haproxy_setup *setup, const char *admin)
 {
     buf_auto struct buf text = BUF_INIT;
     json_t *files = data_files(setup->plan);
-    char digest[HAPROXY_DIGEST_MAX];
+    char digest[FINGERPRINT_MAX];
     haproxy_config_digest(digest, setup);
     buf_printf(&text, "global\n  description %s http=%d https=%d\n", digest, setup->ports.http,
                setup->ports.https);

@@ -2,13 +2,12 @@
 #ifndef KATENA_INGRESS_HAPROXY_CONFIG_H
 #define KATENA_INGRESS_HAPROXY_CONFIG_H
 
-#include "base/buf.h"
+#include "base/fingerprint.h"
 #include "ingress/plan.h"
 
 #define HAPROXY_CONFIG "haproxy.cfg"
 #define HAPROXY_DEFAULT_PEM "default.pem"
 #define HAPROXY_ROOT "root" /* an empty directory, which is all that it sees once it runs */
-#define HAPROXY_DIGEST_MAX 33
 
 struct haproxy_ports {
     bool http, https;
@@ -24,11 +23,11 @@ struct haproxy_setup {
 struct haproxy_info {
     int pid; /* 0: there is none */
     struct haproxy_ports ports;
-    char digest[HAPROXY_DIGEST_MAX];
+    char digest[FINGERPRINT_MAX];
 };
 
 /* Differs where setups do in anything but their servers, which are changed while it runs. */
-void haproxy_config_digest(char out[HAPROXY_DIGEST_MAX], const struct haproxy_setup *setup);
+void haproxy_config_digest(char out[FINGERPRINT_MAX], const struct haproxy_setup *setup);
 
 /* The texts of its files by their names, the caller's; those with keys end in .pem. It takes commands at the
  * socket `admin`. */

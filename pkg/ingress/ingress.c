@@ -72,7 +72,7 @@ static bool can_have(struct pass *p, int port, bool has_it)
 static int update(struct pass *p, const struct haproxy_setup *setup, struct err *err)
 {
     struct ingress *in = p->in;
-    char digest[HAPROXY_DIGEST_MAX];
+    char digest[FINGERPRINT_MAX];
     haproxy_config_digest(digest, setup);
     /* Also when it is to be replaced: that may have to wait, or fail. */
     int rc = p->running.pid ? haproxy_set_servers(in->dir, &p->plan, err) : 0;

@@ -8,11 +8,13 @@
 #include "controller/manager.h"
 #include "cri/containerd.h"
 #include "dns/dns.h"
+#include "helm/helm.h"
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/local_volumes.h"
 #include "kubelet/pod_network.h"
 #include "ledger/ledger.h"
+#include "manifest/manifest.h"
 #include "pki/pki.h"
 #include "proxy/proxy.h"
 #include "scheduler/scheduler.h"
@@ -215,6 +217,22 @@ static void start_ingress(struct node *node)
     node->ingress = ingress_start(&options);
 }
 
+/* Files and charts may have objects of any kind, so both act as administrators. */
+static void start_manifests(struct node *node)
+{
+    static const char *const groups[] = {"system:masters", "system:authenticated"};
+    node->manifests_client = api_local_client(node->api, "system:katena:manifests", groups, 2);
+    struct manifests_options manifests = {
+        .client = node->manifests_client, .data_dir = node->data_dir, .node_name = node->name};
+    node->manifests = manifests_start(&manifests);
+    if (node->options.disabled & NODE_HELM)
+        return;
+    node->helm_client = api_local_client(node->api, HELM_USER, groups, 2);
+    struct helm_options helm = {
+        .client = node->helm_client, .data_dir = node->data_dir, .node_name = node->name};
+    node->helm = helm_start(&helm);
+}
+
 static int start_all(struct node *node, struct err *err)
 {
     int rc = node_join_network(node, err);
@@ -230,6 +248,8 @@ static int start_all(struct node *node, struct err *err)
         rc = start_proxy(node, err);
     if (!rc && !node->options.control_plane_only)
         start_ingress(node);
+    if (!rc)
+        start_manifests(node);
     return rc;
 }
 
@@ -280,6 +300,8 @@ static void free_client(struct client *client)
 /* next: who takes the sockets over; NULL: nobody. */
 static void stop(struct node *node, struct node_options *next)
 {
+    helm_stop(node->helm);
+    manifests_stop(node->manifests);
     ingress_stop(node->ingress);
     if (node->proxy)
         proxy_stop(node->proxy);
@@ -299,6 +321,8 @@ static void stop(struct node *node, struct node_options *next)
         dns_stop(node->dns);
     free_client(node->dns_client);
     free_client(node->ingress_client);
+    free_client(node->manifests_client);
+    free_client(node->helm_client);
     free_client(node->proxy_client);
     free_client(node->controller_client);
     free_client(node->scheduler_client);

@@ -3,7 +3,7 @@
  * neighbours.
  *
  *   start: (joining) -> PKI -> ledger -> peers -> API server -> scheduler, controllers -> (DNS ->
- *          containerd -> kubelet -> service proxy -> ingress)
+ *          containerd -> kubelet -> service proxy -> ingress) -> manifests, Helm
  *   stop:  the same backwards; containers, their shims, containerd and haproxy go on running.
  */
 #ifndef KATENA_NODE_NODE_H

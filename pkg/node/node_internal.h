@@ -41,7 +41,7 @@ struct node {
     bool found_chain;          /* it is one that an earlier start left */
     struct api_server *api;
     struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client, *storage_client;
-    struct client *dns_client, *ingress_client;
+    struct client *dns_client, *ingress_client, *manifests_client, *helm_client;
     struct containerd *containerd;
     struct kubelet *kubelet;
     struct api_kubelet_ops kubelet_ops; /* those that the API may use */
@@ -51,6 +51,8 @@ struct node {
     struct proxy *proxy;
     struct dns *dns;
     struct ingress *ingress;
+    struct manifests *manifests;
+    struct helm *helm;
     _Atomic enum node_outcome outcome;
 };
 

@@ -108,6 +108,8 @@ static int translate(const struct local_client *client, const struct kind_set *k
                      const struct client_request *from, struct api_request *to, struct err *err)
 {
     const struct client_resource *resource = &from->resource;
+    /* What is applied is a text that a user has written: in any form, and perhaps with mistakes. */
+    bool applies = from->verb == CLIENT_PATCH && from->patch == CLIENT_PATCH_APPLY;
     *to = (struct api_request){
         .user = client->identity,
         .verb = verbs[from->verb],
@@ -126,12 +128,12 @@ static int translate(const struct local_client *client, const struct kind_set *k
         .force = from->force,
         .grace_period_s = -1,
         .field_manager = from->field_manager ? from->field_manager : client->manager,
-        .field_validation = API_FIELDS_IGNORE,
+        .field_validation = applies ? API_FIELDS_STRICT : API_FIELDS_IGNORE,
         .may_block = true,
     };
     /* In here objects are known in the form in which they are stored. That a kind is not served, or not any
      * more, must not read as if its objects were gone. */
-    if (!to->kind || to->kind->stored)
+    if (!to->kind || (to->kind->stored && !applies))
         return err_set(err, ERR_UNAVAILABLE, "no resource %s in %s/%s", resource->resource,
                        text_or_empty(resource->group), text_or_empty(resource->version));
     return 0;

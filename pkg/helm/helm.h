@@ -1,0 +1,23 @@
+/*
+ * HelmCharts and HelmChartConfigs as k3s has them, carried out by the program `helm` on one of the nodes:
+ * docs/manifests.md. It is no controller of the manager, whose workers must not wait for minutes.
+ */
+#ifndef KATENA_HELM_HELM_H
+#define KATENA_HELM_HELM_H
+
+#include "client/client.h"
+
+#define HELM_USER "system:katena:helm"
+
+struct helm;
+
+struct helm_options {
+    struct client *client; /* borrowed until the stop, and nobody else's */
+    const char *data_dir;
+    const char *node_name;
+};
+
+struct helm *helm_start(const struct helm_options *options);
+void helm_stop(struct helm *h); /* ends a Helm that is at work; NULL is fine */
+
+#endif

@@ -1,0 +1,280 @@
+/* See plan.h. A user's text is always the value of an option, or stands behind "--"; secrets go into files.
+ */
+#include "helm/plan.h"
+
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "client/secret.h"
+#include "codec/json.h"
+
+#include <strings.h>
+
+#define STATIC_URL "https://%{KUBERNETES_API}%/static/"
+#define CA_FILE "ca.crt"
+#define TIMEOUT_US INT64_C(300000000)
+
+struct planning {
+    struct helm_plan *plan;
+    const struct helm_input *in;
+    const json_t *spec;
+    struct buf identity; /* what the digest is of */
+    struct err *err;
+};
+
+#define add_argument(p, ...) json_array_append_new((p)->plan->arguments, json_sprintf(__VA_ARGS__))
+
+static void add_file(struct planning *p, const char *name, const struct buf *bytes)
+{
+    json_object_set_new(p->plan->files, name, json_stringn_nocheck(buf_str(bytes), bytes->len));
+}
+
+/* The HelmChartConfig has the last word. */
+static const json_t *setting(const struct helm_input *in, const char *name)
+{
+    return json_at(in->config, "spec", name) ?: json_at(in->chart, "spec", name);
+}
+
+/* What a reference names; none names nothing. */
+static int get(struct planning *p, const struct client_resource *resource, const json_t *reference,
+               json_t **out)
+{
+    const char *name = json_str(reference, "name");
+    return name ? p->in->get(p->in->arg, resource, name, out, p->err) : 0;
+}
+
+static int member(struct planning *p, struct buf *out, const json_t *secret, const char *key)
+{
+    return secret_bytes(out, secret, key)
+               ? 0
+               : err_set(p->err, ERR_NOT_FOUND, "Secret %s has no key %s", kube_name(secret), key);
+}
+
+/* ---- values ---- */
+
+/* Empties text. */
+static void add_values_file(struct planning *p, struct buf *text)
+{
+    mem_auto char *name = mem_printf("values-%zu.yaml", json_object_size(p->plan->files));
+    if (!text->len)
+        return;
+    add_file(p, name, text);
+    add_argument(p, "--values=%s", name);
+    buf_clear(text);
+}
+
+static int add_secret_values(struct planning *p, const json_t *reference)
+{
+    json_auto_t *secret = NULL;
+    buf_auto struct buf text = BUF_INIT;
+    const json_t *keys = json_at(reference, "keys");
+    bool optional = json_bool_at(reference, "ignoreUpdates");
+    int rc = get(p, &kube_secrets, reference, &secret);
+    if (rc)
+        return rc == ERR_NOT_FOUND && optional ? 0 : rc;
+    if (!optional)
+        buf_puts(&p->identity, json_str_or_empty(secret, "metadata", "resourceVersion"));
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        if (member(p, &text, secret, json_or_empty_(json_array_get(keys, i))) && !optional)
+            return ERR_NOT_FOUND;
+        add_values_file(p, &text);
+    }
+    return 0;
+}
+
+static int add_values(struct planning *p, const json_t *spec)
+{
+    const json_t *secrets = json_at(spec, "valuesSecrets");
+    buf_auto struct buf text = BUF_INIT;
+    int rc = 0;
+    json_put_identity(&p->identity, spec);
+    buf_puts(&text, json_str_or_empty(spec, "valuesContent"));
+    add_values_file(p, &text);
+    if (json_object_size(json_at(spec, "values")))
+        json_dump_buf(&text, json_at(spec, "values"));
+    add_values_file(p, &text);
+    for (size_t i = 0; !rc && i < json_array_size(secrets); i++)
+        rc = add_secret_values(p, json_array_get(secrets, i));
+    return rc;
+}
+
+/* Numbers, true, false and null keep their type. A comma is part of a text, unless that is a list: {a,b}. */
+static void add_set(struct planning *p, const char *key, const json_t *value)
+{
+    const char *text = json_string_value(value);
+    buf_auto struct buf escaped = BUF_INIT;
+    if (!text) {
+        add_argument(p, "--set=%s=%lld", key, (long long)json_integer_value(value));
+        return;
+    }
+    bool typed = !strcasecmp(text, "true") || !strcasecmp(text, "false") || !strcasecmp(text, "null");
+    bool list = *text == '{' && text[strlen(text) - 1] == '}';
+    for (const char *c = text; *c; c++) {
+        if (*c == '\\' && c[1])
+            buf_putc(&escaped, *c++);
+        else if (*c == ',' && !list)
+            buf_putc(&escaped, '\\');
+        buf_putc(&escaped, *c);
+    }
+    add_argument(p, "--set%s=%s=%s", typed ? "" : "-string", key, buf_str(&escaped));
+}
+
+static void add_options(struct planning *p)
+{
+    static const char *const switches[][2] = {{"createNamespace", "create-namespace"},
+                                              {"forceConflicts", "force-conflicts"},
+                                              {"insecureSkipTLSVerify", "insecure-skip-tls-verify"},
+                                              {"plainHTTP", "plain-http"},
+                                              {"takeOwnership", "take-ownership"}};
+    static const char *const texts[][2] = {
+        {"serverSide", "server-side"}, {"timeout", "timeout"}, {"version", "version"}};
+    size_t count;
+    mem_auto const char **keys = json_sorted_keys(json_at(p->spec, "set"), &count);
+    for (size_t i = 0; i < count; i++)
+        add_set(p, keys[i], json_at(p->spec, "set", keys[i]));
+    for (size_t i = 0; i < sizeof(switches) / sizeof(*switches); i++)
+        if (json_is_true(setting(p->in, switches[i][0])))
+            add_argument(p, "--%s", switches[i][1]);
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++)
+        if (setting(p->in, texts[i][0]))
+            add_argument(p, "--%s=%s", texts[i][1], json_or_empty_(setting(p->in, texts[i][0])));
+}
+
+/* ---- where the chart is from ---- */
+
+static int add_authorities(struct planning *p)
+{
+    json_auto_t *map = NULL;
+    buf_auto struct buf text = BUF_INIT;
+    const char *key;
+    const json_t *value;
+    int rc = get(p, &kube_configmaps, json_at(p->spec, "repoCAConfigMap"), &map);
+    buf_puts(&text, json_str_or_empty(p->spec, "repoCA"));
+    json_object_foreach(json_at(map, "data"), key, value) buf_printf(&text, "\n%s", json_or_empty_(value));
+    if (text.len) {
+        add_file(p, CA_FILE, &text);
+        add_argument(p, "--ca-file=" CA_FILE);
+    }
+    return rc;
+}
+
+static int add_registries(struct planning *p)
+{
+    json_auto_t *secret = NULL;
+    buf_auto struct buf text = BUF_INIT;
+    int rc = get(p, &kube_secrets, json_at(p->spec, "dockerRegistrySecret"), &secret);
+    if (!secret)
+        return rc;
+    rc = member(p, &text, secret, ".dockerconfigjson");
+    add_file(p, HELM_REGISTRIES, &text);
+    return rc;
+}
+
+static int add_repository(struct planning *p)
+{
+    json_auto_t *secret = NULL;
+    buf_auto struct buf user = BUF_INIT, password = BUF_INIT, text = BUF_INIT;
+    int rc = get(p, &kube_secrets, json_at(p->spec, "authSecret"), &secret);
+    if (secret)
+        rc = member(p, &user, secret, "username") ?: member(p, &password, secret, "password");
+    if (rc)
+        return rc;
+    json_auto_t *all =
+        json_pack("{s[{ss sO ss ss ss sb sb}]}", "repositories", "name", "repo", "url",
+                  json_at(p->spec, "repo"), "username", buf_str(&user), "password", buf_str(&password),
+                  "caFile", json_at(p->plan->files, CA_FILE) ? CA_FILE : "", "insecure_skip_tls_verify",
+                  json_bool_at(p->spec, "insecureSkipTLSVerify"), "pass_credentials_all",
+                  json_bool_at(p->spec, "authPassCredentials"));
+    if (!all)
+        return err_set(p->err, ERR_INVALID, "the login in Secret %s is not UTF-8", kube_name(secret));
+    json_dump_buf(&text, all);
+    add_file(p, HELM_REPOSITORIES, &text);
+    return 0;
+}
+
+static int add_chart(struct planning *p)
+{
+    const char *chart = json_str_or_empty(p->spec, "chart"), *repo = json_str(p->spec, "repo");
+    const char *content = json_str(p->spec, "chartContent"), *slash = strrchr(chart, '/');
+    buf_auto struct buf archive = BUF_INIT;
+    add_argument(p, "--");
+    add_argument(p, "%s", kube_name(p->in->chart));
+    if (content) {
+        if (!secret_decode(&archive, content))
+            return err_set(p->err, ERR_INVALID, "chartContent is not base64");
+        add_file(p, "chart.tgz", &archive);
+        add_argument(p, "./chart.tgz");
+    } else if (!strncmp(chart, STATIC_URL, strlen(STATIC_URL))) {
+        add_argument(p, "%s/static/%s", p->in->data_dir, chart + strlen(STATIC_URL));
+    } else if (!repo || strstr(chart, "://")) {
+        add_argument(p, "%s", chart);
+    } else {
+        add_argument(p, "repo/%s", slash ? slash + 1 : chart);
+        return add_repository(p);
+    }
+    return 0;
+}
+
+int helm_plan_make(struct helm_plan *plan, const struct helm_input *in, struct err *err)
+{
+    /* Without --reset-values, taking away the last value would leave all as they were. */
+    *plan = (struct helm_plan){.files = json_object(),
+                               .arguments = json_pack("[sss]", "upgrade", "--install", "--reset-values")};
+    struct planning p = {.plan = plan, .in = in, .spec = json_at(in->chart, "spec"), .err = err};
+    add_options(&p);
+    int rc = add_values(&p, p.spec) ?: add_values(&p, json_at(in->config, "spec"));
+    fingerprint(plan->digest, buf_str(&p.identity), p.identity.len);
+    buf_free(&p.identity);
+    return rc ?: add_authorities(&p) ?: add_registries(&p) ?: add_chart(&p);
+}
+
+void helm_plan_free(struct helm_plan *plan)
+{
+    json_decref(plan->files);
+    json_decref(plan->arguments);
+}
+
+/* ---- the release ---- */
+
+int64_t helm_timeout_us(const json_t *chart)
+{
+    int64_t us;
+    return timefmt_duration(json_str_or_empty(chart, "spec", "timeout"), &us) && us > TIMEOUT_US ? us
+                                                                                                 : TIMEOUT_US;
+}
+
+/* Helm also calls a release failed when it was ended in the middle, as by a restart of the node. That is no
+ * reason to uninstall it, with the claims of its volumes. */
+enum helm_repair helm_repair(const struct helm_input *in, const char *state)
+{
+    const char *policy = json_or_empty_(setting(in, "failurePolicy"));
+    if (!strcmp(state, "pending-install") || !strcmp(state, "uninstalling"))
+        return HELM_UNINSTALL;
+    if (!strcmp(state, "pending-upgrade") || !strcmp(state, "pending-rollback"))
+        return HELM_ROLL_BACK;
+    if (strcmp(state, "failed") != 0 || strcmp(kube_condition_status(in->chart, "Failed"), "True") != 0)
+        return HELM_GO_ON;
+    return !strcmp(policy, "abort") ? HELM_LEAVE : !strcmp(policy, "reinstall") ? HELM_UNINSTALL : HELM_GO_ON;
+}
+
+static json_t *condition(const json_t *chart, const char *type, bool holds, const char *reason,
+                         const char *message, int64_t now_us)
+{
+    const char *status = holds ? "True" : "False",
+               *since = json_str(kube_condition(chart, type), "lastTransitionTime");
+    char now[TIMEFMT_MAX];
+    timefmt_seconds(now, now_us / 1000000);
+    return json_pack("{ss ss sI ss ss ss}", "type", type, "status", status, "observedGeneration",
+                     (json_int_t)json_int_or(0, chart, "metadata", "generation"), "lastTransitionTime",
+                     since && !strcmp(kube_condition_status(chart, type), status) ? since : now, "reason",
+                     reason, "message", message);
+}
+
+json_t *helm_status(const json_t *chart, const char *node, const char *reason, const char *message,
+                    const char *digest, int64_t now_us)
+{
+    bool ready = !strcmp(reason, HELM_DEPLOYED), failed = !ready && strcmp(reason, HELM_AT_WORK) != 0;
+    return json_pack("{ss ss* s[oo]}", "node", node, "digest", digest, "conditions",
+                     condition(chart, "Ready", ready, reason, message, now_us),
+                     condition(chart, "Failed", failed, reason, failed ? message : "", now_us));
+}

@@ -1,0 +1,20 @@
+/* Applies what lies in <data-dir>/manifests, at the start and when a file changes: docs/manifests.md. */
+#ifndef KATENA_MANIFEST_MANIFEST_H
+#define KATENA_MANIFEST_MANIFEST_H
+
+#include "client/client.h"
+
+#define MANIFEST_FOLDER "manifests"
+
+struct manifests;
+
+struct manifests_options {
+    struct client *client; /* borrowed until the stop, and nobody else's */
+    const char *data_dir;
+    const char *node_name;
+};
+
+struct manifests *manifests_start(const struct manifests_options *options);
+void manifests_stop(struct manifests *m); /* NULL is fine */
+
+#endif

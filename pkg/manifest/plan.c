@@ -1,0 +1,113 @@
+/* See plan.h. */
+#include "manifest/plan.h"
+
+#include "base/fingerprint.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "codec/yaml.h"
+
+static const char *what_is_wrong(const json_t *object)
+{
+    const json_t *labels = json_at(object, "metadata", "labels"),
+                 *notes = json_at(object, "metadata", "annotations");
+    if (!json_str(object, "apiVersion") || !json_str(object, "kind") || !*kube_name(object))
+        return "needs apiVersion, kind and metadata.name";
+    if ((labels && !json_is_null(labels) && !json_is_object(labels)) ||
+        (notes && !json_is_null(notes) && !json_is_object(notes)))
+        return "has labels or annotations that are no map";
+    return NULL;
+}
+
+/* A copy, since an alias of YAML may stand for the same labels in a selector. What `kubectl get` shows of an
+ * object's life elsewhere is left out. */
+static json_t *marked(const json_t *written, json_t *mark)
+{
+    static const char *const given[] = {"creationTimestamp", "generation", "managedFields", "resourceVersion",
+                                        "uid"};
+    json_t *object = json_deep_copy(written), *metadata = json_at(object, "metadata");
+    char hash[FINGERPRINT_MAX];
+    buf_auto struct buf text = BUF_INIT;
+    for (size_t i = 0; i < sizeof(given) / sizeof(*given); i++)
+        json_object_del(metadata, given[i]);
+    json_put_identity(&text, object);
+    fingerprint(hash, text.data, text.len);
+    json_set_str(mark, "digest", hash);
+    buf_clear(&text);
+    json_dump_buf(&text, mark);
+    json_set_str(json_object_ensure(metadata, "annotations"), MANIFEST_MARK, text.data);
+    fingerprint(hash, json_str(mark, "file"), json_string_length(json_at(mark, "file")));
+    json_set_str(json_object_ensure(metadata, "labels"), MANIFEST_MARK, hash);
+    return object;
+}
+
+json_t *manifest_objects(const struct buf *text, const char *node, const char *file, int64_t modified_us,
+                         struct err *err)
+{
+    char modified[TIMEFMT_MAX];
+    timefmt_micro(modified, modified_us);
+    json_auto_t *mark = json_pack("{ss ss ss}", "node", node, "file", file, "modified", modified);
+    json_auto_t *documents = yaml_parse_all(buf_str(text), text->len, err), *objects = json_array();
+    json_t *one;
+    size_t i;
+    if (!mark)
+        err_set(err, ERR_INVALID, "its name is not UTF-8");
+    if (!mark || !documents)
+        return NULL;
+    json_array_foreach(documents, i, one)
+    {
+        if (json_is_array(json_at(one, "items")) && !*kube_name(one))
+            json_array_extend(objects, json_at(one, "items"));
+        else
+            json_array_append(objects, one);
+    }
+    json_array_foreach(objects, i, one)
+    {
+        if (what_is_wrong(one)) {
+            err_set(err, ERR_INVALID, "object %zu %s", i + 1, what_is_wrong(one));
+            return NULL;
+        }
+        json_array_set_new(objects, i, marked(one, mark));
+    }
+    return json_incref(objects);
+}
+
+json_t *manifest_mark(const json_t *object)
+{
+    const char *text = kube_annotation(object, MANIFEST_MARK);
+    return text ? json_parse(text, strlen(text), NULL) : NULL;
+}
+
+static int compare(const json_t *a, const json_t *b, const char *member)
+{
+    return strcmp(json_str_or_empty(a, member), json_str_or_empty(b, member));
+}
+
+/* A file may always take the place of what it has said itself, also when an older copy of it is put back. */
+enum manifest_verdict manifest_judge(const json_t *ours, const json_t *live)
+{
+    int place = compare(ours, live, "node") ?: compare(ours, live, "file");
+    if (!live || !place)
+        return MANIFEST_APPLIES;
+    int age = compare(ours, live, "modified");
+    bool newer = (age ?: place) > 0, renamed = !age && !compare(ours, live, "node");
+    if (!compare(ours, live, "digest"))
+        return newer || renamed ? MANIFEST_APPLIES : MANIFEST_AGREES;
+    return newer ? MANIFEST_WINS : MANIFEST_LOSES;
+}
+
+json_t *manifest_request(const json_t *object, const json_t *live, enum manifest_verdict verdict,
+                         bool namespaced)
+{
+    json_t *request = json_deep_copy(object), *metadata = json_at(request, "metadata");
+    if (!namespaced)
+        json_object_del(metadata, "namespace");
+    if (live)
+        json_object_set(metadata, "resourceVersion", json_at(live, "metadata", "resourceVersion"));
+    if (verdict == MANIFEST_AGREES) {
+        json_object_set(json_at(metadata, "labels"), MANIFEST_MARK,
+                        json_at(live, "metadata", "labels", MANIFEST_MARK));
+        json_set_str(json_at(metadata, "annotations"), MANIFEST_MARK, kube_annotation(live, MANIFEST_MARK));
+    }
+    return request;
+}

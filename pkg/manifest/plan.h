@@ -1,0 +1,38 @@
+/*
+ * What is in a manifest, and whose text counts. Pure.
+ *
+ * Nodes do not see each other's folders. So an object has a mark that tells from which file it is:
+ * {"node", "file", "modified", "digest"}, as one annotation, which no merge after a partition takes apart.
+ */
+#ifndef KATENA_MANIFEST_PLAN_H
+#define KATENA_MANIFEST_PLAN_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#include <jansson.h>
+
+#define MANIFEST_MARK \
+    "katena.io/manifest" /* the annotation, and a label with the fingerprint of the file's name */
+
+/* The objects of a file, those of Lists too, each with its mark; the caller's. NULL when any is none. */
+json_t *manifest_objects(const struct buf *text, const char *node, const char *file, int64_t modified_us,
+                         struct err *err);
+
+/* The mark of an object, the caller's; NULL: it has none. */
+json_t *manifest_mark(const json_t *object);
+
+enum manifest_verdict {
+    MANIFEST_APPLIES,
+    MANIFEST_AGREES, /* a newer file says the same: its mark stays */
+    MANIFEST_WINS,   /* an older file says something else */
+    MANIFEST_LOSES,  /* a newer one does */
+};
+/* Of two marks; that of the live object may be NULL. */
+enum manifest_verdict manifest_judge(const json_t *ours, const json_t *live);
+
+/* What to send for an object in place of the live one, which may be NULL. The caller's. */
+json_t *manifest_request(const json_t *object, const json_t *live, enum manifest_verdict verdict,
+                         bool namespaced);
+
+#endif

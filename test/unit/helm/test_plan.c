@@ -1,0 +1,70 @@
+/* What Helm is told. What it makes of that, e2e/tests/helmchart.sh sees. */
+#include "json_text.h"
+
+#include "base/mem.h"
+#include "codec/json.h"
+#include "helm/plan.h"
+
+static int get_secret(void *secret, const struct client_resource *resource, const char *name, json_t **out,
+                      struct err *err)
+{
+    *out = json_incref(secret);
+    return secret ? 0 : err_set(err, ERR_NOT_FOUND, "%s %s not found", resource->resource, name);
+}
+
+/* The arguments behind those that are always there, or the error. */
+static void assert_told(const char *spec, json_t *secret, const char *wanted)
+{
+    json_auto_t *chart = jq("{'metadata':{'name':'r'},'spec':{%s}}", spec);
+    const struct helm_input in = {.chart = chart, .data_dir = "/data", .get = get_secret, .arg = secret};
+    buf_auto struct buf text = BUF_INIT;
+    struct helm_plan plan;
+    struct err err;
+    int rc = helm_plan_make(&plan, &in, &err);
+    for (size_t i = 3; i < json_array_size(plan.arguments); i++)
+        buf_printf(&text, "%s%s", text.len ? " " : "", json_or_empty_(json_array_get(plan.arguments, i)));
+    helm_plan_free(&plan);
+    assert_string_equal(rc ? err.message : buf_str(&text), wanted);
+}
+
+static void test_arguments(void **state)
+{
+    json_auto_t *login = jq("{'metadata':{'name':'s'},'data':{'username':'YQ==','password':'Yg=='}}");
+    (void)state;
+    assert_told(
+        "'chart':'oci://a','set':{'a':1,'b':'1','c':'true','d':'x,y\\\\,z','e':'{x,y}'}", NULL,
+        "--set=a=1 --set-string=b=1 --set=c=true --set-string=d=x\\,y\\,z --set-string=e={x,y} -- r oci://a");
+    assert_told("'chart':'stable/a','repo':'https://b','version':'1','repoCA':'c','authSecret':{'name':'s'}",
+                login, "--version=1 --ca-file=ca.crt -- r repo/a");
+    assert_told("'chart':'https://%{KUBERNETES_API}%/static/charts/a.tgz'", NULL,
+                "-- r /data/static/charts/a.tgz");
+    assert_told("'chartContent':'?'", NULL, "chartContent is not base64");
+    assert_told("'valuesSecrets':[{'name':'s','keys':['k']}]", NULL, "secrets s not found");
+    assert_told("'valuesSecrets':[{'name':'s','keys':['k']}]", login, "Secret s has no key k");
+    assert_told("'chart':'oci://a','valuesSecrets':[{'name':'s','keys':['k'],'ignoreUpdates':true}]", NULL,
+                "-- r oci://a");
+}
+
+static enum helm_repair repair(const char *policy, const char *reason, const char *release)
+{
+    json_auto_t *chart = jq("{'spec':{'failurePolicy':'%s'}}", policy);
+    json_object_set_new(chart, "status", helm_status(chart, "node", reason, "", NULL, 0));
+    return helm_repair(&(struct helm_input){.chart = chart}, release);
+}
+
+static void test_a_release_is_uninstalled_only_where_that_is_asked_for(void **state)
+{
+    (void)state;
+    assert_int_equal(repair("", "InstallFailed", "failed"), HELM_GO_ON);
+    assert_int_equal(repair("abort", "InstallFailed", "failed"), HELM_LEAVE);
+    assert_int_equal(repair("reinstall", "InstallFailed", "failed"), HELM_UNINSTALL);
+    assert_int_equal(repair("reinstall", "InstallFailed", "deployed"), HELM_GO_ON);
+    assert_int_equal(repair("reinstall", HELM_AT_WORK, "failed"), HELM_GO_ON);
+    assert_int_equal(repair("reinstall", HELM_AT_WORK, "pending-upgrade"), HELM_ROLL_BACK);
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_arguments),
+    cmocka_unit_test(test_a_release_is_uninstalled_only_where_that_is_asked_for),
+};
+UNIT_MAIN(tests)
