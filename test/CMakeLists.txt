@@ -81,8 +81,14 @@ foreach(first 41 281 521 761) # a thousand together, side by side
   add_test(NAME clustersim_from_${first} COMMAND clustersim --seed ${first} --seeds 240)
   set_tests_properties(clustersim_from_${first} PROPERTIES LABELS "sim;long" TIMEOUT 900)
 endforeach()
+foreach(manner far starved)
+  add_test(NAME clustersim_${manner} COMMAND clustersim --${manner} --seeds 6)
+  set_tests_properties(clustersim_${manner} PROPERTIES LABELS sim TIMEOUT 600)
+  add_test(NAME clustersim_${manner}_more COMMAND clustersim --${manner} --seed 7 --seeds 54)
+  set_tests_properties(clustersim_${manner}_more PROPERTIES LABELS "sim;long" TIMEOUT 900)
+endforeach()
 function(clustersim_mutation name noticed)
-  add_test(NAME clustersim_mutate_${name} COMMAND clustersim --seeds 60 --mutate ${name})
+  add_test(NAME clustersim_mutate_${name} COMMAND clustersim --seeds 60 --mutate ${name} ${ARGN})
   set_tests_properties(clustersim_mutate_${name} PROPERTIES LABELS sim TIMEOUT 300
     PASS_REGULAR_EXPRESSION "violated: ${noticed}")
 endfunction()
@@ -100,6 +106,7 @@ clustersim_mutation(rotten-state "a state is not what its block says")
 clustersim_mutation(stuck-branch "the healed network does not converge")
 clustersim_mutation(lose-tx "a calm network answers late")
 clustersim_mutation(restless "an idle network is not silent")
+clustersim_mutation(impatient "a slow network does not finalize" --far --nodes 3)
 clustersim_mutation(ask-again "the healed network does not converge")
 
 # Clusters that add up votes, and what else needs the library for it.

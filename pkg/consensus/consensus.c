@@ -47,7 +47,7 @@ static int load_head(struct consensus *c, struct err *err)
  * only known once a quorum has said so. */
 static int load_votes(struct consensus *c, const struct consensus_options *options, struct err *err)
 {
-    c->round = round_at(c, options->now_us);
+    c->round = c->started_round = round_at(c, options->now_us);
     c->may_vote = true;
     if (options->record)
         return record_load(c, options->record, options->record_len, err);
@@ -146,6 +146,7 @@ static void step_peer(struct consensus *c, const struct consensus_event *event)
     if (node == NO_NODE || node == c->self || c->nodes[node].up == up)
         return;
     c->nodes[node].up = up;
+    c->nodes[node].distance_us = 0;
     c->peers_up += up ? 1 : -1;
     if (up)
         sync_peer_up(c, node);
@@ -153,6 +154,14 @@ static void step_peer(struct consensus *c, const struct consensus_event *event)
         answers_release(c);
     if (!up)
         sync_peer_down(c, node);
+}
+
+static void step_distance(struct consensus *c, const struct consensus_event *event)
+{
+    uint32_t node = node_find(c, event->peer);
+    if (node != NO_NODE)
+        c->nodes[node].distance_us =
+            event->round_trip_us < DISTANCE_MAX_US ? event->round_trip_us : DISTANCE_MAX_US;
 }
 
 static void message_dispatch(struct consensus *c, uint32_t from, struct message *m)
@@ -229,6 +238,9 @@ static int step_event(struct consensus *c, const struct consensus_event *event, 
     case CONSENSUS_PEER_UP:
     case CONSENSUS_PEER_DOWN:
         step_peer(c, event);
+        return 0;
+    case CONSENSUS_DISTANCE:
+        step_distance(c, event);
         return 0;
     case CONSENSUS_MESSAGE:
         step_message(c, event);

@@ -69,12 +69,13 @@ struct consensus_chain_ops {
 
 struct consensus_settings {
     struct roles_settings roles;
-    int64_t round_us; /* attestations and votes go out once in a round; divides the slot */
-    int64_t turn_us;  /* how long each place in the slot's order waits for those before it */
+    int64_t round_us;         /* attestations and votes go out once in a round; divides the slot */
+    int64_t turn_us;          /* how long each place in the slot's order waits for those before it */
+    uint32_t patience_rounds; /* how long a voter waits for a quorum at most; 0: it goes by the clock alone */
 };
 
-/* Slots of 1 s, rounds of 125 ms, turns of 250 ms. */
-#define CONSENSUS_SETTINGS_DEFAULT ((struct consensus_settings){ROLES_SETTINGS_DEFAULT, 125000, 250000})
+/* Slots of 1 s, rounds of 125 ms, turns of 250 ms, patience for 32 s. */
+#define CONSENSUS_SETTINGS_DEFAULT ((struct consensus_settings){ROLES_SETTINGS_DEFAULT, 125000, 250000, 256})
 
 struct consensus_options {
     const struct block_header *genesis;
@@ -101,6 +102,7 @@ enum consensus_event_type {
     CONSENSUS_PERSIST_FAILED,
     CONSENSUS_PEER_UP,   /* connected to this node: peer (its key) */
     CONSENSUS_PEER_DOWN, /* not any more, or silent for too long: peer */
+    CONSENSUS_DISTANCE,  /* how long a peer usually takes to answer: peer, round_trip_us */
     CONSENSUS_MESSAGE,   /* peer, message (verified; what it owns is consensus' from here on) */
     CONSENSUS_EVALUATED, /* what an update asked to evaluate: proof */
 };
@@ -113,6 +115,7 @@ struct consensus_event {
     bool more;           /* another submission follows at once: they go to the producer together */
     const uint8_t *peer; /* TX_KEY_SIZE bytes */
     struct message *message;
+    int64_t round_trip_us;
     const uint8_t *proof; /* REGISTRY_SEED_PROOF_SIZE bytes: output and proof of a struct vdf_proof */
 };
 

@@ -32,7 +32,8 @@ static void rounds_forget(struct consensus *c)
 {
     if (c->attest_from <= c->round)
         c->attest_from = c->round + 1;
-    c->round = c->seen_round = c->middle_round = 0;
+    c->round = c->seen_round = c->middle_round = c->repeated_round = c->started_round = 0;
+    c->pace = (struct pace){0};
 }
 
 static void clock_ran_back(struct consensus *c)
@@ -64,7 +65,8 @@ void clock_heard(struct consensus *c, int64_t time_us)
         c->others_us = time_us;
 }
 
-bool clock_is_shared(const struct consensus *c)
+bool clock_is_shared(const struct consensus *c, uint64_t round)
 {
-    return c->now_us <= c->others_us + SKEW_US || c->sets[c->head_set]->acting.count == 1;
+    return (int64_t)round * c->settings.round_us <= c->others_us + SKEW_US ||
+           c->sets[c->head_set]->acting.count == 1;
 }

@@ -9,6 +9,7 @@
  *   consensus_produce.c     turns, hand-over, making a block
  *   consensus_forward.c     handing transactions to the producer, and its rejections
  *   consensus_votes.c       attestations, checkpoint votes, what they make final, certificates
+ *   consensus_pace.c        when this node votes, and in which round; how far away the others are
  *   consensus_changes.c     certificates, changes of the validator set
  *   consensus_shares.c      certificates of many validators, whose signatures are added up
  *   consensus_seed.c        the seeds of epochs
@@ -59,8 +60,9 @@
 #define ASK_LATER_US 50000 /* an announced block has that long to come by itself */
 #define LOST_US 200000     /* but for so long after its maker went down it is asked for at once */
 #define MISSING_US 3000000 /* a body that was asked for has that long to come */
-#define UNAVAILABLE_US 5000000 /* a branch whose bodies nobody sends is left alone that long */
-#define RETRY_US 1000000       /* after a failure of the disk */
+#define UNAVAILABLE_US 5000000  /* a branch whose bodies nobody sends is left alone that long */
+#define DISTANCE_MAX_US 4000000 /* a longer round trip makes nobody wait longer */
+#define RETRY_US 1000000        /* after a failure of the disk */
 
 /* ---- the validators at a block ---- */
 
@@ -82,6 +84,8 @@ struct node {
     uint8_t key[TX_KEY_SIZE];
     bool up;
     bool equivocated;
+    int64_t distance_us;  /* its usual round trip; 0: not worth mentioning */
+    uint64_t voted_round; /* the latest in which it has voted for a checkpoint */
     /* The newest block that it said to have, and how far its chain is ours. */
     uint64_t have_height, common_height;
     uint8_t have[HASH_SIZE];
@@ -150,6 +154,14 @@ struct held {
     char *text;
     uint64_t height;
     uint8_t hash[HASH_SIZE];
+};
+
+/* How things stood at this node's newest vote for a checkpoint. */
+struct pace {
+    uint64_t cast_in;       /* the round of the clock; 0: there was none in this life */
+    uint64_t finalized;     /* the round of that checkpoint */
+    uint32_t set;           /* at its target */
+    int64_t grace_until_us; /* votes are waited for that long; 0: no quorum has spoken yet */
 };
 
 struct consensus {
@@ -228,11 +240,14 @@ struct consensus {
 
     /* Voting. */
     struct voter voter;
-    bool may_vote; /* the justified checkpoint is one that others know */
+    struct pace pace;
+    uint64_t started_round; /* no vote up to it: a disk that came from a backup has an old lock */
+    bool may_vote;          /* the justified checkpoint is one that others know */
     bool record_due, record_in_flight_votes;
     bool record_last; /* the last flight was a record */
     uint64_t round;   /* the latest that was begun; others may have begun it first */
     uint64_t seen_round, middle_round;
+    uint64_t repeated_round, repeated_count; /* of saying again what may have been lost */
     /* Up to which round this node may attest, as far as a crash is concerned: what was said in these before
      * is not said again. The record in flight reserves more. */
     uint64_t attest_from, attest_until, record_reserves;
@@ -283,8 +298,8 @@ struct consensus {
 void clock_follow(struct consensus *c, int64_t now_us);
 /* Another one has said something of that time, or has a block of it. */
 void clock_heard(struct consensus *c, int64_t time_us);
-/* Whether that was just now; true of who needs no others. */
-bool clock_is_shared(const struct consensus *c);
+/* Whether that was about as late as a round; true of who needs no others. */
+bool clock_is_shared(const struct consensus *c, uint64_t round);
 
 /* ---- consensus_out.c ---- */
 
@@ -397,6 +412,15 @@ void votes_send(struct consensus *c, uint32_t to, bool all);
 /* Keeps a vote that is new; one that contradicts another of its voter is a proof. */
 bool vote_store(struct consensus *c, const struct vote *vote);
 const struct membership *votes_members_at(void *arg, const struct fork_block *block);
+
+/* ---- consensus_pace.c ---- */
+
+/* Asks for the lock of a checkpoint vote, when one is due. */
+void pace_vote(struct consensus *c);
+/* After how many rounds to repeat oneself: the further the votes are behind the clock, the more. */
+uint64_t pace_beat(const struct consensus *c);
+/* The round trip within which a quorum is, or all who are connected if they are fewer. */
+int64_t pace_distance_us(const struct consensus *c);
 
 /* ---- consensus_changes.c ---- */
 

@@ -113,6 +113,16 @@ static bool handover_is_here(const struct consensus *c)
     return c->handover_known && chain_has(c, c->handover_height, c->handover);
 }
 
+/* A turn. From far away the last block of the slot before takes longer; but some of this one has to be left.
+ */
+static int64_t take_until(const struct consensus *c, uint64_t slot)
+{
+    int64_t turn = c->settings.turn_us, most = c->settings.roles.slot_us - turn;
+    int64_t way = (pace_distance_us(c) + turn) / 2;
+    int64_t arrival = roles_slot_start_us(&c->settings.roles, slot) + (way < most ? way : most);
+    return arrival > c->now_us + turn ? arrival : c->now_us + turn;
+}
+
 /* The producer of a slot goes on where the one before stopped, when that one is still at work. */
 static int64_t grant_at(struct consensus *c, uint64_t slot)
 {
@@ -124,7 +134,7 @@ static int64_t grant_at(struct consensus *c, uint64_t slot)
     if (c->taken_slot != slot && at_work) {
         struct message take = {.type = MESSAGE_TAKE, .slot = slot};
         c->taken_slot = slot;
-        c->take_until_us = c->now_us + c->settings.turn_us;
+        c->take_until_us = take_until(c, slot);
         c->handover_known = false;
         out_send(c, last, &take);
     }
@@ -225,7 +235,8 @@ int64_t produce_at(struct consensus *c)
     int64_t since = oldest_own_since(c);
     if (since == INT64_MAX)
         return INT64_MAX;
-    int64_t at = since + (int64_t)turn * c->settings.turn_us;
+    /* Twice to a producer and back: the first one's slot may have been over. */
+    int64_t at = since + (int64_t)turn * c->settings.turn_us + 2 * pace_distance_us(c);
     return at > c->now_us ? at : c->now_us;
 }
 

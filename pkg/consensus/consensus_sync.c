@@ -313,7 +313,7 @@ void sync_ask_chain(struct consensus *c, uint32_t node)
     memcpy(c->asked, hashes, sizeof(hashes[0]) * message.hash_count);
     c->asked_count = message.hash_count;
     c->asked_of = node;
-    n->asked_until_us = c->now_us + ASK_US;
+    n->asked_until_us = c->now_us + ASK_US + n->distance_us;
     n->progress = false;
     out_send(c, node, &message);
 }

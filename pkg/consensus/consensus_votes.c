@@ -155,7 +155,16 @@ bool vote_store(struct consensus *c, const struct vote *vote)
         c->votes = mem_reallocarray(c->votes, c->vote_cap, sizeof(*c->votes));
     }
     c->votes[c->vote_count++] = *vote;
+    if (vote->round > c->nodes[node].voted_round)
+        c->nodes[node].voted_round = vote->round;
     return true;
+}
+
+/* Cast within so many rounds of the clock; or one of the last of its voter, who may still wait for others. */
+static bool is_recent(const struct consensus *c, const struct vote *vote, uint64_t rounds)
+{
+    return vote->round + rounds >= c->round ||
+           vote->round + 1 >= c->nodes[node_find(c, vote->validator)].voted_round;
 }
 
 /* Without a quorum a vote is of no use once the voters have gone on. */
@@ -167,7 +176,7 @@ void votes_forget(struct consensus *c)
     size_t kept = 0;
     for (size_t i = 0; i < c->vote_count; i++)
         if (vote_matters(c, &c->votes[i]) &&
-            (c->votes[i].round >= before || c->votes[i].round <= justified + 1))
+            (c->votes[i].round <= justified + 1 || is_recent(c, &c->votes[i], ROUNDS_KEPT)))
             c->votes[kept++] = c->votes[i];
     c->vote_count = kept;
 }
@@ -185,25 +194,32 @@ static void finality_changed(struct consensus *c, enum finality_change change)
     tree_finalized(c);
 }
 
+/* The count of old votes is forgotten in each round. A late vote or a late block may yet make a quorum of
+ * them: of those that are like one, or with NULL of all. */
+static void votes_recount(struct consensus *c, const struct vote *like)
+{
+    enum finality_change most = FINALITY_UNCHANGED;
+    for (size_t i = 0; i < c->vote_count; i++) {
+        const struct vote *vote = &c->votes[i];
+        if (vote->round + ROUNDS_KEPT >= c->round || (like && !vote_same_statement(vote, like)))
+            continue;
+        enum finality_change change = finality_vote(c->finality, node_find(c, vote->validator), vote);
+        most = change > most ? change : most;
+    }
+    finality_changed(c, most);
+}
+
 void votes_settle(struct consensus *c)
 {
     if (c->settle_due) {
         c->settle_due = false;
         finality_changed(c, finality_settle(c->finality));
+        votes_recount(c, NULL);
         for (size_t i = 0; i < c->vote_count && !c->settle_due; i++)
             c->settle_due = !fork_choice_find(c->tree, c->votes[i].target);
     }
     if (memcmp(finality_finalized(c->finality)->block, c->final_hash, HASH_SIZE) != 0)
         tree_finalized(c);
-}
-
-/* A late vote may complete a quorum whose other votes were forgotten as being of no use. */
-static void late_vote(struct consensus *c, const struct vote *vote)
-{
-    for (size_t i = 0; i < c->vote_count; i++)
-        if (vote_same_statement(&c->votes[i], vote) && vote_matters(c, &c->votes[i]))
-            finality_changed(c,
-                             finality_vote(c->finality, node_find(c, c->votes[i].validator), &c->votes[i]));
 }
 
 static void checkpoint_vote(struct consensus *c, uint32_t node, const struct vote *vote)
@@ -213,12 +229,14 @@ static void checkpoint_vote(struct consensus *c, uint32_t node, const struct vot
     if (!fork_choice_find(c->tree, vote->target) || !fork_choice_find(c->tree, vote->source))
         c->settle_due = true;
     if (vote->round + ROUNDS_KEPT < c->round)
-        late_vote(c, vote);
+        votes_recount(c, vote);
     else
         finality_changed(c, finality_vote(c->finality, node, vote));
     change_voted(c, vote);
 }
 
+/* It ages from when it came: where all come late, each node would count itself alone, and stay on its branch.
+ */
 static void attestation(struct consensus *c, uint32_t node, const struct vote *vote)
 {
     struct vote *newest = &c->nodes[node].attestation;
@@ -227,7 +245,9 @@ static void attestation(struct consensus *c, uint32_t node, const struct vote *v
     if (newest->kind && newest->round >= vote->round)
         return;
     *newest = *vote;
-    fork_choice_attest(c->tree, node, vote->round, vote->target);
+    uint64_t came = round_at(c, c->now_us);
+    fork_choice_withdraw(c->tree, node);
+    fork_choice_attest(c->tree, node, came > vote->round ? came : vote->round, vote->target);
     c->head_stale = true;
 }
 
@@ -282,34 +302,11 @@ static void attest(struct consensus *c)
     attestation(c, c->self, &vote);
 }
 
-/* A vote costs a write to the disk. While nobody could hear it, it is not worth that. */
-static bool is_heard(const struct consensus *c)
+static bool attestation_is_stale(const struct consensus *c)
 {
-    return c->peers_up || c->sets[c->head_set]->acting.count == 1;
-}
-
-/* Asks for a lock on the checkpoint of this round: the newest block of the head's chain that had half a
- * round's time to reach everybody. */
-static void vote_request(struct consensus *c)
-{
-    const struct checkpoint *justified = finality_justified(c->finality);
-    const struct fork_node *source = fork_choice_find(c->tree, justified->block);
-    const struct fork_node *head = tree_head(c);
-    if (!source || !head || !c->may_vote || !is_heard(c) || !clock_is_shared(c) ||
-        !fork_node_leads_to(source, head))
-        return;
-    int64_t settled = (int64_t)c->round * c->settings.round_us - c->settings.round_us / 2;
-    const struct fork_node *block = fork_node_at_time(head, settled);
-    if (!fork_node_leads_to(source, block))
-        block = source;
-    if ((block == fork_choice_root(c->tree) && !change_waits(c)) ||
-        !membership_has(votes_members_at(c, fork_node_block(block)), c->self))
-        return;
-    struct checkpoint target = {.round = c->round};
-    memcpy(target.block, fork_node_block(block)->hash, HASH_SIZE);
-    struct finality_lock lock;
-    if (voter_request(&c->voter, justified, &target, &lock))
-        c->record_due = true;
+    const struct vote *last = &c->nodes[c->self].attestation;
+    return !last->kind || c->round >= last->round + pace_beat(c) ||
+           memcmp(last->target, c->head.hash, HASH_SIZE) != 0;
 }
 
 /* The lock that the record holds is durable, so the vote may leave. */
@@ -338,10 +335,14 @@ static uint32_t peer_in_turn(const struct consensus *c, uint64_t turn)
     return NO_NODE;
 }
 
-static void votes_collect(const struct consensus *c, struct message *message, uint64_t from, uint64_t to)
+/* Those up to a round, which show what is justified; then the recent ones. */
+static void votes_collect(const struct consensus *c, struct message *message, uint64_t up_to)
 {
     for (size_t i = c->vote_count; i-- > 0 && message->vote_count < MESSAGE_VOTES_MAX;)
-        if (c->votes[i].round >= from && c->votes[i].round <= to)
+        if (c->votes[i].round <= up_to)
+            message->votes[message->vote_count++] = c->votes[i];
+    for (size_t i = c->vote_count; i-- > 0 && message->vote_count < MESSAGE_VOTES_MAX;)
+        if (c->votes[i].round > up_to && is_recent(c, &c->votes[i], ROUNDS_SAID_AGAIN))
             message->votes[message->vote_count++] = c->votes[i];
 }
 
@@ -349,20 +350,18 @@ void votes_send(struct consensus *c, uint32_t to, bool all)
 {
     struct message message = {.type = MESSAGE_VOTES,
                               .votes = mem_calloc(MESSAGE_VOTES_MAX, sizeof(struct vote))};
-    uint64_t recent = c->round > ROUNDS_SAID_AGAIN ? c->round - ROUNDS_SAID_AGAIN : 0;
     uint64_t justified = c->finality ? finality_justified(c->finality)->round + 1 : 0;
     for (uint32_t i = 0; i < c->node_count && message.vote_count < MESSAGE_VOTES_MAX / 2; i++)
         if (c->nodes[i].attestation.kind && c->nodes[i].attestation.round + ATTESTATION_ROUNDS >= c->round)
             message.votes[message.vote_count++] = c->nodes[i].attestation;
-    if (all)
-        votes_collect(c, &message, 0, justified);
-    votes_collect(c, &message, all && justified >= recent ? justified + 1 : recent, UINT64_MAX);
+    votes_collect(c, &message, all ? justified : 0);
     if (message.vote_count)
         out_send(c, to, &message);
     free(message.votes);
 }
 
-/* What was said once may have been lost, so in the middle of each round one peer hears the latest again. */
+/* What was said once may have been lost, so with each beat, in the middle of a round, one peer hears the
+ * latest again. */
 static void say_again(struct consensus *c)
 {
     bool middle = c->now_us - c->round_began_us >= c->settings.round_us / 2;
@@ -370,7 +369,10 @@ static void say_again(struct consensus *c)
         return;
     c->middle_round = c->round;
     sync_have_rest(c);
-    uint32_t peer = peer_in_turn(c, c->round);
+    if (c->round < c->repeated_round + pace_beat(c))
+        return;
+    c->repeated_round = c->round;
+    uint32_t peer = peer_in_turn(c, c->repeated_count++);
     if (peer == NO_NODE)
         return;
     sync_status(c, peer);
@@ -382,7 +384,7 @@ void votes_act(struct consensus *c)
     uint64_t round = round_at(c, c->now_us);
     if (c->alone || !c->tree)
         return;
-    /* Votes of one round have to come within one round: the fastest clock sets the pace. */
+    /* Nobody waits for a slow clock: the fastest one begins the rounds. */
     if (round < c->seen_round)
         round = c->seen_round;
     if (round > c->round) {
@@ -391,11 +393,12 @@ void votes_act(struct consensus *c)
         votes_forget(c);
         c->head_stale = true; /* attestations age */
         if (chain_is_active(c)) {
-            c->attest_due = true;
+            c->attest_due = attestation_is_stale(c);
             attest(c);
-            vote_request(c);
         }
     }
-    if (chain_is_active(c))
-        say_again(c);
+    if (!chain_is_active(c))
+        return;
+    pace_vote(c);
+    say_again(c);
 }

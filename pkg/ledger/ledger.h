@@ -161,6 +161,7 @@ void ledger_attach_peers(struct ledger *ledger, const struct ledger_peer_ops *op
  * thread, which also steps the core when that is free. */
 void ledger_peer_up(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 void ledger_peer_down(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
+void ledger_peer_distance(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], int64_t round_trip_us);
 void ledger_peer_message(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const void *bytes,
                          size_t len);
 

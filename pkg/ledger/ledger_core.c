@@ -183,6 +183,11 @@ static void do_work(struct ledger *ledger, struct work *work)
         ledger->members_changed = true;
         handle(ledger, &event);
         break;
+    case WORK_DISTANCE:
+        event.type = CONSENSUS_DISTANCE;
+        event.round_trip_us = work->round_trip_us;
+        handle(ledger, &event);
+        break;
     case WORK_MESSAGE:
         ledger_note_lack(ledger, work->message);
         event.type = CONSENSUS_MESSAGE;

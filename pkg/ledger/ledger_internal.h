@@ -33,7 +33,15 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-enum work_type { WORK_SUBMIT, WORK_PEER_UP, WORK_PEER_DOWN, WORK_MESSAGE, WORK_EVALUATED, WORK_CALL };
+enum work_type {
+    WORK_SUBMIT,
+    WORK_PEER_UP,
+    WORK_PEER_DOWN,
+    WORK_DISTANCE,
+    WORK_MESSAGE,
+    WORK_EVALUATED,
+    WORK_CALL
+};
 
 /* Something for whoever has the core. A submission lives until it is answered. */
 struct work {
@@ -48,6 +56,7 @@ struct work {
     uint64_t orphan;            /* its block was abandoned before it was answered: its number as an orphan */
     struct work *older, *newer; /* submissions that are not answered */
     uint8_t peer[TX_KEY_SIZE];
+    int64_t round_trip_us;
     struct message *message;
     size_t bytes; /* of the message */
     uint8_t *proof;

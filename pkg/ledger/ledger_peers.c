@@ -35,6 +35,13 @@ void ledger_peer_down(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
     ledger_give(ledger, peer_work(WORK_PEER_DOWN, key));
 }
 
+void ledger_peer_distance(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], int64_t round_trip_us)
+{
+    struct work *work = peer_work(WORK_DISTANCE, key);
+    work->round_trip_us = round_trip_us;
+    ledger_give(ledger, work);
+}
+
 static void blame(struct ledger *ledger, const uint8_t *key, const char *reason)
 {
     pthread_rwlock_rdlock(&ledger->ops_lock);

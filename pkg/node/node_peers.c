@@ -267,12 +267,21 @@ static void on_frame(void *arg, const uint8_t key[PEER_KEY_SIZE], enum peer_chan
     pthread_rwlock_unlock(&p->target_lock);
 }
 
+static void on_distance(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t round_trip_us)
+{
+    struct node_peers *p = arg;
+    pthread_rwlock_rdlock(&p->target_lock);
+    if (p->ledger)
+        ledger_peer_distance(p->ledger, key, round_trip_us);
+    pthread_rwlock_unlock(&p->target_lock);
+}
+
 /* ---- what the ledger sends ---- */
 
 static void send_message(void *arg, const uint8_t *key, const void *bytes, size_t len)
 {
     struct node_peers *p = arg;
-    /* A vote counts in its round, an eighth of a second. The next one says more. */
+    /* Votes are said again while they matter, so they leave a full link to the blocks. */
     if (len && *(const uint8_t *)bytes == MESSAGE_VOTES)
         peers_send_brief(p->peers, key, PEER_CHANNEL_CONSENSUS, bytes, len);
     else
@@ -565,7 +574,8 @@ static int start_peers(struct node_peers *p, struct err *err)
                       .up = on_up,
                       .down = on_down,
                       .frame = on_frame,
-                      .denied = on_denied},
+                      .denied = on_denied,
+                      .distance = on_distance},
     };
     memcpy(options.chain_id, o->record->chain_id, sizeof(options.chain_id));
     memcpy(options.secret_key, o->secret_key, sizeof(options.secret_key));

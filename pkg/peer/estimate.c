@@ -51,3 +51,17 @@ bool estimate_get(const struct estimate *estimate, int64_t *offset_us, int64_t *
     *round_trip_us = estimate->round_trip_us[best];
     return true;
 }
+
+int64_t estimate_usual_us(const struct estimate *estimate)
+{
+    unsigned have = estimate->count < ESTIMATE_SAMPLES ? estimate->count : ESTIMATE_SAMPLES;
+    int64_t usual = 0;
+    for (unsigned i = 0; i < have; i++) {
+        unsigned faster = 0;
+        for (unsigned k = 0; k < have; k++)
+            faster += estimate->round_trip_us[k] < estimate->round_trip_us[i];
+        if (2 * faster < have && estimate->round_trip_us[i] > usual)
+            usual = estimate->round_trip_us[i];
+    }
+    return usual;
+}

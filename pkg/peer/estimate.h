@@ -33,4 +33,7 @@ void estimate_add(struct estimate *estimate, const struct control_stamp *stamp, 
 /* The other clock's time minus ours; false before the first round trip. */
 bool estimate_get(const struct estimate *estimate, int64_t *offset_us, int64_t *round_trip_us);
 
+/* The median of the latest round trips: unlike the fastest, it shows queues and a busy processor. */
+int64_t estimate_usual_us(const struct estimate *estimate);
+
 #endif

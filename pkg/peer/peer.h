@@ -55,6 +55,9 @@ struct peers_callbacks {
     /* Another node, which may be a stranger here, does not take this one as a peer: the reason is what
      * `allowed` gave there. May be NULL. */
     void (*denied)(void *arg, const uint8_t key[PEER_KEY_SIZE], const char *reason);
+    /* With each heartbeat of a peer that is far away or slow, its usual round trip; once 0 when it is no
+     * longer. May be NULL. */
+    void (*distance)(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t round_trip_us);
 };
 
 struct peers_options {

@@ -124,6 +124,7 @@ struct conn {
     struct bucket control_bucket;
     struct buf hello_ours, hello_theirs;
     struct estimate estimate;
+    bool far; /* as it was told last */
     struct frame_reader reader;
     struct outgoing out;          /* by the lock */
     enum control_refusal refusal; /* what one side said to the other; 0: nothing */

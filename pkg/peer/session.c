@@ -19,6 +19,7 @@
 #include <stdio.h>
 
 #define CLOCK_REFUSED 20 /* times the tolerance */
+#define FAR_US 50000     /* a shorter round trip is not worth telling */
 #define CLOCK_WARN_US 60000000
 
 static void session_send(struct conn *conn, struct control *control)
@@ -160,6 +161,16 @@ static void session_report_clock(struct conn *conn)
     peers_unlock(conn->peers);
 }
 
+static void session_report_distance(struct conn *conn)
+{
+    const struct peers_callbacks *callbacks = &conn->peers->callbacks;
+    int64_t usual_us = estimate_usual_us(&conn->estimate);
+    bool was_far = conn->far;
+    conn->far = usual_us >= FAR_US;
+    if (callbacks->distance && (conn->far || was_far))
+        callbacks->distance(callbacks->arg, conn->key, conn->far ? usual_us : 0);
+}
+
 static void session_up(struct conn *conn)
 {
     struct peers *peers = conn->peers;
@@ -182,6 +193,7 @@ static void session_up(struct conn *conn)
              conn->dialed ? "to" : "by", contact_label(contact), conn->remote,
              (double)contact->round_trip_us / 1e3, (double)contact->clock_offset_us / 1e3);
     peers->callbacks.up(peers->callbacks.arg, contact->key);
+    session_report_distance(conn);
     drop_attempts(conn);
     dial_hurry(peers);
     share_all(conn);
@@ -391,6 +403,7 @@ static void on_heartbeat(struct conn *conn, const struct control *control)
     session_report_clock(conn);
     if (session_clock_refused(conn))
         return;
+    session_report_distance(conn);
     if (control->type == CONTROL_HEARTBEAT)
         session_heartbeat(conn, CONTROL_ANSWER);
 }

@@ -50,6 +50,7 @@ enum cluster_mutation {
     MUTATE_LOSE_TX,        /* transactions do not come to the producer once all is healed */
     MUTATE_RESTLESS,       /* a node that has nothing to say repeats where it is */
     MUTATE_ASK_AGAIN,      /* whoever asks for a chain's blocks learns nothing from the answer */
+    MUTATE_IMPATIENT,      /* all vote by the clock, whether the votes of the round before have come or not */
 };
 
 struct cluster_options {
@@ -70,6 +71,8 @@ struct cluster_options {
     int64_t write_min_us, write_max_us;
     uint32_t write_fails; /* of 10,000 writes */
     int64_t skew_max_us;
+    int64_t step_us;  /* what each step of a core takes of a starved processor; 0: nothing */
+    int64_t slowness; /* so many times as long may all take that has a bound */
 };
 
 /* ---- clients ---- */
@@ -107,7 +110,7 @@ struct cluster_packet {
     uint8_t bytes[];
 };
 
-/* An event that waits until the disk is done, where the edge is serial. */
+/* An event that waits for the processor; or for the disk, where the edge is serial. */
 struct cluster_waiting {
     enum consensus_event_type type;
     struct tx *tx;
@@ -135,6 +138,8 @@ struct cluster_node {
     struct cluster_replay *replays; /* of this life */
     size_t replay_count;
     struct consensus_evaluate evaluate; /* what it was asked for last */
+    bool busy;                          /* its processor, until EVENT_FREE */
+    bool tick_waits;
     uint32_t spins;
     int64_t spin_at;
     /* What it has said and made, for the checks; over all lives. */
@@ -164,6 +169,7 @@ struct cluster_link {
     uint32_t epoch;
     bool attempt_scheduled;
     int64_t refused_until;
+    int64_t connected_at; /* both ends know of the newest connection by then */
     struct cluster_direction to[2];
     struct cluster_frame *held[2]; /* lists */
     struct cluster_frame *held_last[2];
@@ -178,6 +184,7 @@ enum cluster_event_type {
     EVENT_WAKE,    /* a node's wake_us */
     EVENT_TICK,    /* a node's batch is complete */
     EVENT_WRITTEN, /* a node's disk is done */
+    EVENT_FREE,    /* a node's processor is done */
     EVENT_SEED,    /* a node has evaluated a delay function */
     EVENT_EDGE,    /* a node looks after its orphans */
     EVENT_RESTART, /* of a node */

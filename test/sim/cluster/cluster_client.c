@@ -126,7 +126,8 @@ uint32_t cluster_submit_tx(struct cluster_world *w, struct cluster_node *node, s
     w->stats.submitted++;
     cluster_trace(w, "node %u is given transaction %u %s: %s %s%s", node->id, index, cluster_short(tx->id),
                   tx->verb, tx->outputs[0].key.name, must_fail ? ", which must fail" : "");
-    cluster_at(w, ANSWER_BOUND_US, (struct cluster_event){.type = EVENT_DEADLINE, .stamp = index});
+    cluster_at(w, w->o.slowness * ANSWER_BOUND_US,
+               (struct cluster_event){.type = EVENT_DEADLINE, .stamp = index});
     cluster_node_submit(w, node, tx, (void *)(uintptr_t)(2 * (uintptr_t)index + 1));
     return index;
 }

@@ -1,5 +1,5 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
- * [--trace | --messages] [--aggregates] [--cost]; see cluster.h. */
+ * [--trace | --messages] [--far] [--starved] [--aggregates] [--cost]; see cluster.h. */
 #include "cluster.h"
 
 #include "base/rand.h"
@@ -18,7 +18,7 @@
 static const char *const mutations[] = {
     "nothing",      "drop-orphans", "report-nothing", "early-durable", "false-have", "lose-have",
     "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",   "rotten-state",
-    "stuck-branch", "lose-tx",      "restless",       "ask-again",
+    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",
 };
 
 struct arguments {
@@ -30,6 +30,7 @@ struct arguments {
     int64_t skew_us; /* at most that in place of what the seed says; -1: as it says */
     int trace;
     bool cost;
+    bool far, starved;
     bool aggregates;
 };
 
@@ -38,7 +39,7 @@ static int usage(const char *program)
     fprintf(stderr,
             "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
             "[--skew-ms N] "
-            "[--trace | --messages] [--aggregates] [--cost]\nmutations:",
+            "[--trace | --messages] [--far] [--starved] [--aggregates] [--cost]\nmutations:",
             program);
     for (size_t i = 1; i < sizeof(mutations) / sizeof(mutations[0]); i++)
         fprintf(stderr, " %s", mutations[i]);
@@ -65,6 +66,10 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->cost = true;
         } else if (strcmp(argv[i], "--aggregates") == 0) {
             a->aggregates = true;
+        } else if (strcmp(argv[i], "--far") == 0) {
+            a->far = true;
+        } else if (strcmp(argv[i], "--starved") == 0) {
+            a->starved = true;
         } else if (i + 1 == argc) {
             return false;
         } else if (strcmp(argv[i], "--seed") == 0) {
@@ -86,6 +91,22 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
         }
     }
     return a->mutation != CLUSTER_NONE && a->nodes <= CLUSTER_NODES_MAX;
+}
+
+/* Votes take longer than a round: by 130 to 600 ms each way, or by processors that make 100 to 300 steps in a
+ * second and disks to match. */
+static void options_slow(struct cluster_options *o, const struct arguments *a, struct cluster_world *dice)
+{
+    o->slowness = 6;
+    o->deep = o->evaluates = false;
+    if (a->far) {
+        o->latency_min_us = cluster_draw_us(dice, 130000, 600000);
+        o->latency_max_us += o->latency_min_us;
+    }
+    if (a->starved) {
+        o->step_us = cluster_draw_us(dice, 3300, 10000);
+        o->write_max_us = 10 * o->step_us;
+    }
 }
 
 /* A world's size and manners come from its seed too. */
@@ -115,6 +136,8 @@ static struct cluster_options options_draw(const struct arguments *a, uint64_t s
     if (o.deep) /* long branches are to be fetched and written in time */
         o.write_max_us = 3000;
     o.trace = a->trace;
+    if (a->far || a->starved)
+        options_slow(&o, a, &dice);
     if (a->aggregates) {
         o.aggregates = o.churn = true;
         o.bare = false;

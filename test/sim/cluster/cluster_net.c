@@ -129,6 +129,7 @@ static void connect_ends(struct cluster_world *w, struct cluster_link *link)
     for (uint32_t end = 0; end < 2; end++)
         end_close(w, link, end, false); /* half open: the old connection is replaced */
     link->epoch++;
+    link->connected_at = w->now + w->o.latency_max_us;
     w->stats.connections++;
     for (uint32_t end = 0; end < 2; end++) {
         held_drop(link, end);
@@ -154,7 +155,8 @@ static void attempt(struct cluster_world *w, struct cluster_link *link)
     link->attempt_scheduled = false;
     if (is_up(link))
         return;
-    if (can_connect(w, link))
+    bool is_on_its_way = w->now <= link->connected_at;
+    if (!is_on_its_way && can_connect(w, link))
         connect_ends(w, link);
     else if (w->nodes[link->a].up || w->nodes[link->b].up)
         attempt_later(w, link);

@@ -189,13 +189,17 @@ static void step(struct cluster_world *w, struct cluster_node *node, struct cons
     blames_do(w, node, &update);
     wake_at(w, node, update.wake_us);
     step_after(w, node, event->type);
+    if (w->o.step_us && !node->busy) {
+        node->busy = true;
+        node_at(w, node, cluster_draw_us(w, 1, 2 * w->o.step_us), EVENT_FREE, node->incarnation);
+    }
 }
 
-/* ---- events, which wait for the disk where the edge is serial ---- */
+/* ---- events, which wait for the processor, and for the disk where the edge is serial ---- */
 
 static bool must_wait(const struct cluster_world *w, const struct cluster_node *node)
 {
-    return w->o.serial_disk && node->writing;
+    return node->busy || (w->o.serial_disk && node->writing);
 }
 
 static void wait_push(struct cluster_node *node, struct cluster_waiting waiting)
@@ -234,6 +238,12 @@ void cluster_node_peer(struct cluster_world *w, struct cluster_node *node, uint3
     }
     cluster_trace(w, "node %u %s node %u", node->id, up ? "is connected to" : "has lost", peer);
     step(w, node, &(struct consensus_event){.type = type, .peer = w->nodes[peer].key});
+    struct consensus_event distance = {.type = CONSENSUS_DISTANCE,
+                                       .peer = w->nodes[peer].key,
+                                       .round_trip_us = w->o.latency_min_us + w->o.latency_max_us +
+                                                        2 * w->o.step_us * w->o.nodes};
+    if (up && w->o.slowness > 1)
+        step(w, node, &distance);
 }
 
 /* Whether these bytes were checked before, by whatever node; notes that they are now. */
@@ -345,30 +355,12 @@ void cluster_node_receive(struct cluster_world *w, struct cluster_node *node, st
     receive(w, node, packet);
 }
 
-/* Those that have waited come in before anything new; one of them may begin the next write. */
-static void waiting_drain(struct cluster_world *w, struct cluster_node *node)
-{
-    size_t done = 0;
-    while (done < node->waiting_count && !must_wait(w, node) && !w->failed) {
-        struct cluster_waiting waiting = node->waiting[done++];
-        if (waiting.type == CONSENSUS_MESSAGE) {
-            receive(w, node, waiting.packet);
-            cluster_packet_drop(waiting.packet);
-        } else if (waiting.type == CONSENSUS_SUBMIT) {
-            cluster_node_submit(w, node, waiting.tx, waiting.token);
-        } else {
-            cluster_node_peer(w, node, waiting.peer, waiting.type == CONSENSUS_PEER_UP);
-        }
-    }
-    node->waiting_count -= done;
-    if (node->waiting_count > 0)
-        memmove(node->waiting, node->waiting + done, node->waiting_count * sizeof(*node->waiting));
-}
-
 static void tick(struct cluster_world *w, struct cluster_node *node)
 {
     if (must_wait(w, node)) {
-        node_at(w, node, 100, EVENT_WAKE, node->wake_stamp);
+        if (!node->tick_waits)
+            wait_push(node, (struct cluster_waiting){.type = CONSENSUS_TICK});
+        node->tick_waits = true;
         return;
     }
     if (w->now - node->spin_at > 1000)
@@ -378,6 +370,29 @@ static void tick(struct cluster_world *w, struct cluster_node *node)
         cluster_fail(w, "node %u spins: it wants to be woken at once, again and again", node->id);
     node->ticks++;
     step(w, node, &(struct consensus_event){.type = CONSENSUS_TICK});
+}
+
+/* Those that have waited come in before anything new; one of them may begin the next write. */
+static void waiting_drain(struct cluster_world *w, struct cluster_node *node)
+{
+    size_t done = 0;
+    while (done < node->waiting_count && !must_wait(w, node) && !w->failed) {
+        struct cluster_waiting waiting = node->waiting[done++];
+        if (waiting.type == CONSENSUS_MESSAGE) {
+            receive(w, node, waiting.packet);
+            cluster_packet_drop(waiting.packet);
+        } else if (waiting.type == CONSENSUS_TICK) {
+            node->tick_waits = false;
+            tick(w, node);
+        } else if (waiting.type == CONSENSUS_SUBMIT) {
+            cluster_node_submit(w, node, waiting.tx, waiting.token);
+        } else {
+            cluster_node_peer(w, node, waiting.peer, waiting.type == CONSENSUS_PEER_UP);
+        }
+    }
+    node->waiting_count -= done;
+    if (node->waiting_count > 0)
+        memmove(node->waiting, node->waiting + done, node->waiting_count * sizeof(*node->waiting));
 }
 
 static void written(struct cluster_world *w, struct cluster_node *node)
@@ -435,6 +450,10 @@ void cluster_node_event(struct cluster_world *w, const struct cluster_event *eve
     case EVENT_WRITTEN:
         written(w, node);
         break;
+    case EVENT_FREE:
+        node->busy = false;
+        waiting_drain(w, node);
+        break;
     case EVENT_SEED:
         evaluated(w, node);
         break;
@@ -486,6 +505,8 @@ void cluster_node_start(struct cluster_world *w, struct cluster_node *node)
         chain_store_options(&node->store, node->secret_key, cluster_local_time(w, node));
     if (w->o.mutation == MUTATE_NO_INDEX)
         blind(&options);
+    if (w->o.mutation == MUTATE_IMPATIENT)
+        options.settings.patience_rounds = 0;
     struct err err;
     node->up = true;
     cluster_trace(w, "node %u starts at block %zu", node->id, node->store.count - 1);
@@ -505,7 +526,7 @@ void cluster_node_stop(struct cluster_world *w, struct cluster_node *node)
     consensus_free(node->core);
     node->core = NULL;
     node->writing = NULL;
-    node->tick_scheduled = node->edge_scheduled = false;
+    node->tick_scheduled = node->edge_scheduled = node->busy = node->tick_waits = false;
     free(node->replays);
     node->replays = NULL;
     node->replay_count = 0;

@@ -116,7 +116,7 @@ static void cut_phase(struct cluster_world *w)
     traffic(w, 3000000, 10);
     if (w->o.churn) /* what is a quorum changes under way */
         return;
-    cluster_run(w, 3000000);
+    cluster_run(w, w->o.slowness * 6000000 - 3000000);
     for (uint32_t i = 0; i < w->o.nodes && !w->failed; i++)
         if (!w->nodes[i].liar && probe[w->group[i]] != CLUSTER_NONE)
             cut_check(w, i, probe[w->group[i]]);
@@ -134,7 +134,7 @@ static void alone_phase(struct cluster_world *w)
     struct cluster_node *node = &w->nodes[lone];
     for (int i = 0; i < 4 && !w->failed && !node->liar && cluster_node_acts(node); i++) {
         uint32_t probe = cluster_submit_create(w, node);
-        traffic(w, ALONE_US, 20);
+        traffic(w, w->o.slowness * ALONE_US, 20);
         if (!w->failed && w->submissions[probe].fate != FATE_INCLUDED)
             cluster_fail(w, "a live node does not answer: transaction %u of node %u, which is alone", probe,
                          lone);
@@ -255,7 +255,7 @@ static void all_up(struct cluster_world *w)
 /* Nobody says, writes or waits for anything. */
 static void idle_check(struct cluster_world *w)
 {
-    cluster_run(w, 4000000);
+    cluster_run(w, w->o.slowness * 4000000);
     uint64_t messages = w->stats.messages, events = w->event_order, writes = 0, writes_now = 0;
     for (uint32_t i = 0; i < w->o.nodes; i++)
         writes += w->nodes[i].writes + w->nodes[i].ticks;
@@ -279,7 +279,7 @@ static void prompt_check(struct cluster_world *w)
         if (!node || !cluster_node_acts(node))
             continue;
         uint32_t probe = cluster_submit_create(w, node);
-        cluster_run(w, PROMPT_US);
+        cluster_run(w, w->o.slowness * PROMPT_US);
         if (!w->failed && w->submissions[probe].fate != FATE_INCLUDED)
             cluster_fail(w, "a calm network answers late: transaction %u of node %u", probe, node->id);
     }
@@ -289,13 +289,13 @@ static void prompt_check(struct cluster_world *w)
 static bool converge_wait(struct cluster_world *w)
 {
     const char *why = "";
-    int64_t began = w->now;
+    int64_t began = w->now, bound = w->o.slowness * CONVERGE_US;
     do
         cluster_run(w, 100000);
-    while (!w->failed && !cluster_is_converged(w, &why) && w->now - began < CONVERGE_US);
+    while (!w->failed && !cluster_is_converged(w, &why) && w->now - began < bound);
     cluster_check_answered(w);
     if (!w->failed && !cluster_is_converged(w, &why))
-        cluster_fail(w, "the healed network does not converge in %d s: %s", CONVERGE_US / 1000000, why);
+        cluster_fail(w, "the healed network does not converge in %d s: %s", (int)(bound / 1000000), why);
     if (!w->failed && w->now - began > w->stats.converged_us)
         w->stats.converged_us = w->now - began;
     return !w->failed;
@@ -398,12 +398,25 @@ static void grow(struct cluster_world *w)
     }
 }
 
+/* Blocks become final while clients go on writing, not only when they have stopped. */
+static void steady_check(struct cluster_world *w)
+{
+    uint32_t probe = cluster_submit_create(w, &w->nodes[0]);
+    int64_t until = w->now + w->o.slowness * PHASE_US;
+    while (!w->failed && !is_probe_final(w, 0, probe) && w->now < until)
+        traffic(w, STEP_US, 50);
+    if (!w->failed && !is_probe_final(w, 0, probe) && w->submissions[probe].fate != FATE_REJECTED)
+        cluster_fail(w, "a slow network does not finalize");
+}
+
 bool cluster_play(struct cluster_world *w)
 {
     cluster_run(w, 1500000);
     if (w->o.bare)
         grow(w);
     w->members_min = w->o.liars ? 3 * w->o.liars + 1 : 3;
+    if (w->o.slowness > 1 && !w->o.churn)
+        steady_check(w);
     unsigned phases = 2 + cluster_draw(w, 2);
     if (w->o.phases)
         phases = w->o.phases;

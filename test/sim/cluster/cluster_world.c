@@ -6,6 +6,7 @@ struct cluster_options cluster_options_default(void)
     return (struct cluster_options){
         .seed = 1,
         .nodes = 5,
+        .slowness = 1,
         .latency_min_us = 200,
         .latency_max_us = 5000,
         .write_min_us = 200,

@@ -222,6 +222,7 @@ static void test_estimate_takes_the_fastest(void **state)
     exchange(&a, &b, &now, 250000, 9000, 20000);
     assert_true(estimate_get(&a, &offset, &round_trip));
     assert_int_equal(round_trip, 600);
+    assert_int_equal(estimate_usual_us(&a), 29000);
     assert_int_equal(offset, 250000);
     assert_true(estimate_get(&b, &offset, &round_trip));
     assert_true(offset < -250000 + 20000 && offset > -250000 - 20000);

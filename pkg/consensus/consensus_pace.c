@@ -1,0 +1,205 @@
+/*
+ * When this node votes, and in which round. See consensus_internal.h; docs/consensus.md tells why it is so.
+ *
+ * The clock says when a round may begin, the votes say when it is over. Only votes from one round to the very
+ * next make something final, so who went on by the clock before the others' votes are here would never cast
+ * such a one. The rounds in which votes are cast may therefore be long past.
+ *
+ * Nothing here bears on safety: whatever is chosen has to pass the voter's lock (finality.h).
+ */
+#include "consensus/consensus_internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define BEAT_ROUNDS_MAX (ATTESTATION_ROUNDS / 2)
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static bool acts(const struct consensus *c, uint32_t node)
+{
+    return membership_has(&c->sets[c->head_set]->acting, node);
+}
+
+static uint32_t quorum_of(const struct consensus *c)
+{
+    return finality_quorum(c->sets[c->head_set]->acting.count, c->chain.byzantine);
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+    const uint64_t *left = a, *right = b;
+    return (*left > *right) - (*left < *right);
+}
+
+/* The least that a quorum of these numbers does not exceed; of fewer, the greatest. Sorts them. */
+static uint64_t least_of_quorum(const struct consensus *c, uint64_t *numbers, uint32_t count)
+{
+    uint32_t quorum = quorum_of(c);
+    qsort(numbers, count, sizeof(*numbers), compare_numbers);
+    return count ? numbers[(count < quorum ? count : quorum) - 1] : 0;
+}
+
+int64_t pace_distance_us(const struct consensus *c)
+{
+    uint64_t distances[REGISTRY_MAX];
+    uint32_t count = 0;
+    bool far = false;
+    for (uint32_t i = 0; i < c->node_count; i++) {
+        if (!acts(c, i) || !node_is_live(c, i))
+            continue;
+        distances[count++] = (uint64_t)c->nodes[i].distance_us;
+        far |= c->nodes[i].distance_us > 0;
+    }
+    return far ? (int64_t)least_of_quorum(c, distances, count) : 0;
+}
+
+uint64_t pace_beat(const struct consensus *c)
+{
+    uint64_t last = later(c->voter.lock.target_round, finality_justified(c->finality)->round);
+    uint64_t beat = c->round > last ? (c->round - last + 1) / 2 : 1;
+    return beat < BEAT_ROUNDS_MAX ? beat : BEAT_ROUNDS_MAX;
+}
+
+/* ---- how a round stands ---- */
+
+struct standing {
+    uint32_t passed;  /* validators that have voted in it, or in a later one */
+    uint32_t awaited; /* connected ones that have not */
+    uint32_t liars;   /* of those that have passed: they count for everything */
+    uint64_t meeting; /* the earliest round that a quorum of those that have passed has not left behind */
+};
+
+static struct standing standing_of(const struct consensus *c, uint64_t round)
+{
+    struct standing s = {0};
+    uint64_t rounds[REGISTRY_MAX];
+    for (uint32_t i = 0; i < c->node_count; i++) {
+        const struct node *n = &c->nodes[i];
+        bool liar = c->chain.byzantine && n->equivocated;
+        if (!acts(c, i))
+            continue;
+        if (liar || n->voted_round >= round)
+            rounds[s.passed++] = liar ? round : n->voted_round;
+        else
+            s.awaited += n->up;
+        s.liars += liar;
+    }
+    s.meeting = least_of_quorum(c, rounds, s.passed);
+    return s;
+}
+
+/* Whether some statement of a round has a quorum if so many more agree. */
+static bool may_succeed(const struct consensus *c, uint64_t round, uint32_t more)
+{
+    for (size_t i = 0; i < c->vote_count; i++) {
+        uint32_t alike = more;
+        for (size_t k = i; k < c->vote_count && c->votes[i].round == round; k++)
+            alike += vote_same_statement(&c->votes[i], &c->votes[k]);
+        if (alike >= quorum_of(c))
+            return true;
+    }
+    return false;
+}
+
+/* ---- the next round; 0: none yet ---- */
+
+/* The newest block that counts in a round had half a round's time to reach everybody. */
+static int64_t settled_us(const struct consensus *c, uint64_t round)
+{
+    return (int64_t)round * c->settings.round_us - c->settings.round_us / 2;
+}
+
+/* The first one in which the head counts. All who have this head come to the same, whenever they got it. */
+static uint64_t round_of_head(const struct consensus *c)
+{
+    uint64_t round = round_at(c, c->head.time_us + c->settings.round_us / 2 - 1) + 1;
+    return round < c->round ? round : c->round;
+}
+
+/* After a vote of which nothing has come so far. Who is ahead of a quorum waits for it, however long that
+ * takes. When a quorum has spoken and does not agree, the others have one round trip to decide it. */
+static uint64_t round_after_open(struct consensus *c)
+{
+    uint64_t last = c->voter.lock.target_round;
+    if (c->round >= c->pace.cast_in + c->settings.patience_rounds)
+        return c->round;
+    struct standing s = standing_of(c, last);
+    if (s.passed < quorum_of(c))
+        return 0;
+    if (!c->pace.grace_until_us)
+        c->pace.grace_until_us = c->now_us + c->settings.round_us / 2 + pace_distance_us(c);
+    if (c->now_us < c->pace.grace_until_us && may_succeed(c, last, s.awaited + s.liars))
+        return 0;
+    if (s.meeting > last)
+        return s.meeting < c->round ? s.meeting : c->round;
+    return c->round > c->pace.cast_in ? last + 1 : 0; /* to disagree is worth one write in a round */
+}
+
+static uint64_t round_wanted(struct consensus *c)
+{
+    uint64_t justified = finality_justified(c->finality)->round;
+    uint64_t finalized = finality_finalized(c->finality)->round;
+    bool is_open = c->pace.cast_in && c->voter.lock.target_round > justified &&
+                   c->pace.finalized == finalized && c->pace.set == c->head_set;
+    if (is_open)
+        return round_after_open(c);
+    return justified > finalized + 1 ? justified + 1 : round_of_head(c);
+}
+
+/* ---- the vote ---- */
+
+/* The block of the head's chain to vote for in a round; NULL: there is none that would be of use. */
+static const struct fork_block *target_in(struct consensus *c, const struct fork_node *source, uint64_t round)
+{
+    const struct fork_node *node = fork_node_at_time(tree_head(c), settled_us(c, round));
+    if (!fork_node_leads_to(source, node))
+        node = source;
+    if (node == fork_choice_root(c->tree) && !change_waits(c))
+        return NULL;
+    const struct fork_block *block = fork_node_block(node);
+    return membership_has(votes_members_at(c, block), c->self) ? block : NULL;
+}
+
+/* A vote costs a write to the disk. While nobody could hear it, it is not worth that. */
+static bool is_heard(const struct consensus *c)
+{
+    return c->peers_up || c->sets[c->head_set]->acting.count == 1;
+}
+
+static void vote_request(struct consensus *c, uint64_t round)
+{
+    const struct checkpoint *justified = finality_justified(c->finality);
+    const struct fork_node *source = fork_choice_find(c->tree, justified->block), *head = tree_head(c);
+    if (!source || !head || !fork_node_leads_to(source, head))
+        return;
+    const struct fork_block *block = target_in(c, source, round);
+    if (!block || block->tag != c->head_set) { /* of earlier validators a quorum may be gone for good */
+        round = later(round, round_of_head(c));
+        block = target_in(c, source, round);
+    }
+    if (!block || !clock_is_shared(c, round))
+        return;
+    struct checkpoint target = {.round = round};
+    struct finality_lock lock;
+    memcpy(target.block, block->hash, HASH_SIZE);
+    if (!voter_request(&c->voter, justified, &target, &lock))
+        return;
+    c->record_due = true;
+    c->pace = (struct pace){
+        .cast_in = c->round, .finalized = finality_finalized(c->finality)->round, .set = block->tag};
+}
+
+void pace_vote(struct consensus *c)
+{
+    uint64_t used = later(c->voter.lock.target_round, finality_justified(c->finality)->round);
+    uint64_t first = later(used, c->started_round) + 1;
+    if (first > c->round || c->voter.waiting || !c->may_vote || !is_heard(c))
+        return;
+    uint64_t round = c->settings.patience_rounds ? round_wanted(c) : c->round;
+    if (round)
+        vote_request(c, later(round, first));
+}
