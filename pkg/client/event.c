@@ -7,6 +7,7 @@
 #include "base/timefmt.h"
 #include "client/event_fold.h"
 #include "client/kube.h"
+#include "client/stack.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
 
@@ -143,7 +144,7 @@ static void event_start(struct event_recorder *r)
     r->fold = event_fold_new();
     pthread_attr_t attr;
     pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, 256 * 1024);
+    pthread_attr_setstacksize(&attr, CLIENT_STACK_SIZE);
     if (pthread_create(&r->thread, &attr, event_thread, r)) {
         log_error(r->component, "cannot start the event thread");
         abort();

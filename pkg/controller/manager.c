@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/stack.h"
 #include "controller/watched.h"
 #include "controller/workqueue.h"
 
@@ -18,7 +19,6 @@
 #define AGAIN_DELAY_US 50000   /* nodes that come or go at once are one look through everything */
 #define AGAIN_PAUSE_US 1000000 /* and one that comes and goes costs one a second at most */
 #define NEVER INT64_MAX
-#define WORKER_STACK (512 * 1024)
 
 /* The garbage collector is for all kinds; the others come with theirs. */
 static const struct controller_type *type_at(size_t index)
@@ -423,7 +423,7 @@ static int start_workers(struct manager *m, struct err *err)
 {
     pthread_attr_t attr;
     pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, WORKER_STACK);
+    pthread_attr_setstacksize(&attr, CLIENT_STACK_SIZE);
     int want = m->options.workers > 0 ? m->options.workers : WORKERS_DEFAULT;
     for (; m->worker_count < want && m->worker_count < WORKERS_MAX; m->worker_count++) {
         if (pthread_create(&m->workers[m->worker_count], &attr, worker_thread, m)) {

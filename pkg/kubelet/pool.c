@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/stack.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -11,7 +12,6 @@
 
 #define THREADS_MAX 256
 #define IDLE_LIMIT_US (5 * INT64_C(1000000))
-#define STACK_SIZE (256 * 1024)
 
 struct pool {
     pthread_mutex_t lock;
@@ -160,7 +160,7 @@ static void spawn_thread(struct pool *pool)
     pthread_t thread;
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_attr_setstacksize(&attributes, STACK_SIZE);
+    pthread_attr_setstacksize(&attributes, CLIENT_STACK_SIZE);
     if (pthread_create(&thread, &attributes, thread_main, pool) == 0)
         pool->threads++;
     else

@@ -12,6 +12,7 @@
 #include "client/away.h"
 #include "client/event.h"
 #include "client/kube.h"
+#include "client/stack.h"
 #include "codec/json.h"
 #include "scheduler/decide.h"
 #include "scheduler/queue.h"
@@ -22,7 +23,6 @@
 #include <time.h>
 
 #define SCHEDULER_NAME "default-scheduler"
-#define THREAD_STACK (512 * 1024)
 #define BATCH_MAX 32 /* pods that are bound at once */
 
 #define RETURNED_AGE_US 2000000 /* beyond the whole seconds of a timestamp, and clocks that differ */
@@ -572,7 +572,7 @@ static int start_thread(struct scheduler *s, struct err *err)
 {
     pthread_attr_t attr;
     pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, THREAD_STACK);
+    pthread_attr_setstacksize(&attr, CLIENT_STACK_SIZE);
     int rc = pthread_create(&s->thread, &attr, scheduler_thread, s);
     pthread_attr_destroy(&attr);
     return rc ? err_set(err, ERR_INTERNAL, "cannot start the scheduler's thread") : 0;
