@@ -127,6 +127,11 @@ static inline bool cel_is_true(struct cel_value value)
 struct cel_value cel_trim(struct cel_value string);
 struct cel_value cel_trim_json(const json_t *string);
 
+/* As many whole characters of a string as fit into len bytes. */
+struct cel_value cel_shorten(struct cel_value string, size_t len);
+
+#define CEL_MESSAGE_MAX (5 * 1024)
+
 /* The result of a messageExpression, which the caller frees; NULL unless it is one short line of text. */
 char *cel_message(struct cel_value value);
 

@@ -91,10 +91,7 @@ static void explain(struct cel__compiler *c, struct err *err)
 
 int cel__refusal(struct err *err, const char *text)
 {
-    size_t len = strnlen(text, ERR_MESSAGE_MAX - 1);
-    while (len && (text[len] & 0xc0) == 0x80)
-        len--;
-    return err_set(err, ERR_INVALID, "%.*s", (int)len, text);
+    return err_set(err, ERR_INVALID, "%.*s", (int)cel_shorten(cel__str(text), ERR_MESSAGE_MAX - 1).len, text);
 }
 
 static const struct cel_program *run_passes(struct cel__compiler *c)

@@ -72,7 +72,7 @@ static struct cel_value eval_selection(const struct frame *f, const struct cel__
         found = cel__find(f->run, &value, from, key);
     cel__charge(f->run, found || !optional || step->op == OP_HAS);
     if (step->op == OP_HAS)
-        return value.kind == CEL_ERROR ? value : cel__bool(found);
+        return found && value.kind == CEL_ERROR ? value : cel__bool(found);
     if (optional)
         return found ? cel__some(f->run, value) : CEL__NONE;
     return found ? value : missing(f->run, from, key);

@@ -111,9 +111,10 @@ static struct cel_value concat_lists(const struct cel__call *call)
 static struct cel_value is_in(const struct cel__call *call)
 {
     struct cel_value value;
-    if (call->args[1].kind == CEL_MAP)
-        return cel__bool(cel__find(call->run, &value, call->args[1], call->args[0]));
-    return cel__bool(cel__index_of(call->run, call->args[1], call->args[0], 0) >= 0);
+    if (call->args[1].kind == CEL_LIST)
+        return cel__bool(cel__index_of(call->run, call->args[1], call->args[0], 0) >= 0);
+    bool found = cel__find(call->run, &value, call->args[1], call->args[0]);
+    return found && value.kind == CEL_ERROR ? value : cel__bool(found);
 }
 
 static struct cel_value size(const struct cel__call *call)

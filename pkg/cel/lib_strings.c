@@ -8,8 +8,6 @@
 #include <ctype.h>
 #include <inttypes.h>
 
-#define MESSAGE_LEN_MAX (5 * 1024)
-
 static struct cel_value part(struct cel_value string, size_t from, size_t to)
 {
     return cel__string(string.text + from, to - from);
@@ -167,17 +165,31 @@ static bool is_space(uint32_t c)
            c == 0x3000;
 }
 
+struct cel_value cel_shorten(struct cel_value string, size_t len)
+{
+    if (string.len <= len)
+        return string;
+    while (len && (string.text[len] & 0xc0) == 0x80)
+        len--;
+    return part(string, 0, len);
+}
+
+static bool is_space_at(struct cel_value string, size_t at)
+{
+    return is_space(utf8_decode(string.text + at, cel__next_character(string, at) - at));
+}
+
 struct cel_value cel_trim(struct cel_value string)
 {
-    size_t from = 0, to = 0;
-    for (size_t at = 0, next; at < string.len; at = next) {
-        next = cel__next_character(string, at);
-        if (is_space(utf8_decode(string.text + at, next - at)))
-            continue;
-        from = to ? from : at;
-        to = next;
+    while (string.len && is_space_at(string, 0))
+        string = part(string, cel__next_character(string, 0), string.len);
+    while (string.len) {
+        struct cel_value shorter = cel_shorten(string, string.len - 1);
+        if (!is_space_at(string, shorter.len))
+            break;
+        string = shorter;
     }
-    return part(string, from, to);
+    return string;
 }
 
 struct cel_value cel_trim_json(const json_t *string)
@@ -190,7 +202,7 @@ char *cel_message(struct cel_value value)
     if (value.kind != CEL_STRING)
         return NULL;
     value = cel_trim(value);
-    bool fits = value.len && value.len <= MESSAGE_LEN_MAX && !memchr(value.text, '\n', value.len);
+    bool fits = value.len && value.len <= CEL_MESSAGE_MAX && !memchr(value.text, '\n', value.len);
     return fits ? mem_strndup(value.text, value.len) : NULL;
 }
 

@@ -71,6 +71,8 @@ static const char *parse_host(struct cel_run *run, struct url *url, const char *
 {
     bool bracketed = *host == '[';
     const char *end = strrchr(host, bracketed ? ']' : ':');
+    if (strchr(host + bracketed, '['))
+        return "invalid IP-literal";
     if (bracketed && !end)
         return "missing ']' in host";
     end = end ? end : host + strlen(host);

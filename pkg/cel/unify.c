@@ -76,7 +76,7 @@ static bool occurs(struct cel_run *run, const struct cel_type *parameter, const 
 }
 
 /* Parameters are made for one compilation, so they may be written to. */
-static bool bind(struct cel__compiler *c, const struct cel_type *parameter, const struct cel_type *type)
+static bool assign(struct cel__compiler *c, const struct cel_type *parameter, const struct cel_type *type)
 {
     if (occurs(c->run, parameter, type))
         return false;
@@ -93,10 +93,10 @@ static bool meet(struct cel__compiler *c, const struct cel_type *parameter, cons
 {
     const struct cel_type *bound = parameter->item;
     if (!bound)
-        return bind(c, parameter, type);
+        return assign(c, parameter, type);
     if (!agree(c, type, bound))
         return false;
-    bind(c, parameter, cel__wider(c->run, type, bound));
+    assign(c, parameter, cel__wider(c->run, type, bound));
     return true;
 }
 

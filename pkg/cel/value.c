@@ -152,8 +152,10 @@ bool cel__find(struct cel_run *run, struct cel_value *out, struct cel_value map,
             *out = *entry;
         return entry;
     }
-    if (key.kind != CEL_STRING)
-        return false;
+    if (key.kind != CEL_STRING) {
+        *out = CEL__NO_OVERLOAD;
+        return map.type;
+    }
     cel__spend(run, key.len / 16);
     if (map.type && map.type->kind == CEL_OBJECT)
         return find_field(run, out, map, key);

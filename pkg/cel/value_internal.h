@@ -95,7 +95,7 @@ void cel__insert(struct cel_run *run, struct cel_value *map, struct cel_value ke
 struct cel_value cel__item(struct cel_run *run, struct cel_value list, size_t index);
 /* Where a map that is not in JSON has the value of a key; NULL: nowhere. */
 struct cel_value *cel__entry(struct cel_run *run, struct cel_value map, struct cel_value key);
-/* Of any map or object. */
+/* Of any map or object. What is found may be an error: a schema allows no keys but strings. */
 bool cel__find(struct cel_run *run, struct cel_value *out, struct cel_value map, struct cel_value key);
 
 /* How a member of a JSON object of that type is read. Both may be NULL. */

@@ -23,4 +23,7 @@ void schema_rules_free(struct schema_rules *rules);
 void schema_rules_validate(struct field_errors *errors, json_t *warnings, const struct schema_rules *rules,
                            const json_t *object, const json_t *old);
 
+/* The message of a rule, or of a validation of a policy: none, or one line. */
+void check_rule_message(struct field_errors *errors, const struct where *at, const json_t *message);
+
 #endif

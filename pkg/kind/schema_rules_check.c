@@ -42,6 +42,14 @@ static bool is_blank(const json_t *text)
     return json_string_length(text) && !cel_trim_json(text).len;
 }
 
+void check_rule_message(struct field_errors *errors, const struct where *at, const json_t *message)
+{
+    if (is_blank(message))
+        error_invalid(errors, at, message, "must be non-empty if specified");
+    else if (has_line_break(cel_trim_json(message)))
+        error_invalid(errors, at, message, "must not contain line breaks");
+}
+
 static void check_form(struct field_errors *errors, const struct where *at, const struct rule *rule)
 {
     static const char *const reasons[] = {"FieldValueDuplicate", "FieldValueForbidden", "FieldValueInvalid",
@@ -51,11 +59,9 @@ static void check_form(struct field_errors *errors, const struct where *at, cons
     struct cel_value test = cel_trim_json(json_at(rule->source, "rule"));
     if (!test.len)
         error_required(errors, AT(at, "rule"), "rule is not specified");
-    else if (is_blank(message))
-        error_invalid(errors, AT(at, "message"), message, "must be non-empty if specified");
-    else if (has_line_break(cel_trim_json(message)))
-        error_invalid(errors, AT(at, "message"), message, "must not contain line breaks");
-    else if (has_line_break(test) && !json_string_length(message))
+    else if (json_string_length(message))
+        check_rule_message(errors, AT(at, "message"), message);
+    else if (has_line_break(test))
         error_required(errors, AT(at, "message"), "message must be specified if rule contains line breaks");
     if (is_blank(json_at(rule->source, "messageExpression")))
         error_required(errors, AT(at, "messageExpression"),

@@ -39,7 +39,7 @@ static bool is_unchanged(struct visit *visit)
 
 static bool has_ended(const struct walk *walk)
 {
-    return walk->run->cancelled || walk->run->cost > CEL_BUDGET;
+    return walk->run->cancelled || walk->run->cost > CEL_BUDGET || walk->errors->more;
 }
 
 /* Its message, or else its text. */
@@ -47,7 +47,7 @@ static char *name_of(const struct rule *rule)
 {
     struct cel_value name =
         cel_trim_json(json_at(rule->source, *text_at(rule->source, "message") ? "message" : "rule"));
-    return mem_strndup(name.text, name.len);
+    return mem_strndup(name.text, cel_shorten(name, CEL_MESSAGE_MAX).len);
 }
 
 /* For a rule that could not be evaluated; takes the detail. */
@@ -118,7 +118,7 @@ static void report_breach(struct walk *walk, struct visit *visit, const struct r
     }
     if (!walk->ratchets || rule->is_transition || !is_unchanged(visit)) {
         add_finding(walk->errors, visit, rule, detail);
-    } else if (walk->warnings) {
+    } else if (walk->warnings && !json_notes_full(walk->warnings)) {
         struct field_errors forgiven = {0};
         add_finding(&forgiven, visit, rule, detail);
         mem_auto char *warning = mem_printf("%s: %s", forgiven.items->field, forgiven.items->message);
