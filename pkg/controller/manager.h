@@ -19,6 +19,7 @@
 
 #include "base/err.h"
 #include "client/client.h"
+#include "controller/readings.h"
 
 struct manager;
 
@@ -28,6 +29,7 @@ struct manager_options {
     const char *node_name; /* this node: alive as long as the process; NULL: none */
     int workers;           /* 0: four */
     int64_t node_grace_us; /* how long another node may be away before it counts as lost; 0: 10 s */
+    struct metrics_source metrics; /* for autoscalers */
 };
 
 /* Starts watches and workers; reconciling begins when every watch has delivered what exists. */

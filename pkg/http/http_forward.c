@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "codec/json.h"
 #include "http/node_link.h"
 
@@ -26,25 +27,14 @@ struct http_forward {
 
 /* ---- what is passed on ---- */
 
-static void put_encoded(struct buf *out, const char *text)
-{
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~";
-    for (const char *p = text; *p; p++) {
-        if (strchr(plain, *p))
-            buf_putc(out, *p);
-        else
-            buf_printf(out, "%%%02X", (unsigned char)*p);
-    }
-}
-
 static enum MHD_Result put_argument(void *cls, enum MHD_ValueKind kind, const char *name, const char *value)
 {
     struct buf *out = cls;
     (void)kind;
     buf_putc(out, memchr(out->data, '?', out->len) ? '&' : '?');
-    put_encoded(out, name);
+    url_put_encoded(out, name);
     buf_putc(out, '=');
-    put_encoded(out, value ? value : "");
+    url_put_encoded(out, value ? value : "");
     return MHD_YES;
 }
 
@@ -52,9 +42,9 @@ static char *make_path(struct http_request *request)
 {
     struct buf path = BUF_INIT;
     buf_puts(&path, "/api/v1/namespaces/");
-    put_encoded(&path, request->route.namespace);
+    url_put_encoded(&path, request->route.namespace);
     buf_puts(&path, "/pods/");
-    put_encoded(&path, request->route.name);
+    url_put_encoded(&path, request->route.name);
     buf_printf(&path, "/%s", request->route.subresource);
     MHD_get_connection_values(request->mhd, MHD_GET_ARGUMENT_KIND, put_argument, &path);
     return buf_steal(&path);
@@ -102,7 +92,7 @@ static void put_identity(struct buf *out, const struct api_identity *who)
     {
         struct buf name buf_auto = BUF_INIT;
         buf_puts(&name, "Impersonate-Extra-");
-        put_encoded(&name, key);
+        url_put_encoded(&name, key);
         json_array_foreach(values, i, value) put_header(out, buf_str(&name), json_or_empty_(value));
     }
 }

@@ -188,6 +188,14 @@ int http_usage_own(struct http_work *work)
     return rc;
 }
 
+int api_http_metrics(struct api_server *server, const char *path, json_t **out, struct err *err)
+{
+    if (strcmp(path, "/apis/metrics.k8s.io/v1beta1/pods") != 0)
+        return err_set(err, ERR_NOT_FOUND, "nothing serves %s", path);
+    *out = json_pack("{so}", "items", gather(server, "pods"));
+    return 0;
+}
+
 bool http_usage_handles(const struct http_request *request)
 {
     return !strcmp(request->kind->group, "metrics.k8s.io");

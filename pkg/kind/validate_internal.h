@@ -80,6 +80,7 @@ void warn_at(json_t *out, const struct where *at, const char *format, ...)
 void warn_of_new_pod(json_t *out, const json_t *pod);
 /* Of what makes Pods from spec.template, when it is new or its spec has changed. */
 void warn_of_template(json_t *out, const json_t *object, const json_t *old);
+void warn_of_template_at(json_t *out, const struct where *at, const json_t *template);
 
 /* Labels, label selectors and metadata. */
 void check_labels(struct field_errors *errors, const struct where *at, const json_t *labels);

@@ -386,6 +386,12 @@ void warn_of_new_pod(json_t *out, const json_t *pod)
     warn_of_profiles(out, NULL, pod, false);
 }
 
+void warn_of_template_at(json_t *out, const struct where *at, const json_t *template)
+{
+    warn_of_pod(out, AT(at, "spec"), json_object_get(template, "spec"));
+    warn_of_profiles(out, at, template, true);
+}
+
 void warn_of_template(json_t *out, const json_t *object, const json_t *old)
 {
     const struct where *spec = AT(NULL, "spec");
@@ -395,8 +401,7 @@ void warn_of_template(json_t *out, const json_t *object, const json_t *old)
     else if (json_int_or(0, object, "metadata", "generation") ==
              json_int_or(0, old, "metadata", "generation"))
         return;
-    warn_of_pod(out, AT(template, "spec"), json_at(object, "spec", "template", "spec"));
-    warn_of_profiles(out, template, json_at(object, "spec", "template"), true);
+    warn_of_template_at(out, template, json_at(object, "spec", "template"));
 }
 
 void warnings_collect(const struct schema_kind *kind, const json_t *object, const json_t *old, json_t *out)

@@ -18,6 +18,7 @@
 #include "pki/pki.h"
 #include "proxy/proxy.h"
 #include "scheduler/scheduler.h"
+#include "http/http.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,6 +76,11 @@ static struct client *make_kubelet_client(struct node *node)
     return api_local_client(node->api, user, groups, 2);
 }
 
+static int get_metrics(void *api, const char *path, json_t **out, struct err *err)
+{
+    return api_http_metrics(api, path, out, err);
+}
+
 static int start_control_loops(struct node *node, struct err *err)
 {
     node->scheduler_client = make_client(node, "system:kube-scheduler");
@@ -84,6 +90,7 @@ static int start_control_loops(struct node *node, struct err *err)
     node->controller_client = make_client(node, "system:kube-controller-manager");
     struct manager_options manager = {.client = node->controller_client,
                                       .ca_pem = pki_ca_cert(node->pki),
+                                      .metrics = {get_metrics, node->api},
                                       .node_name = node->options.control_plane_only ? NULL : node->name,
                                       .node_grace_us = node->options.node_monitor_grace_us};
     return manager_start(&node->manager, &manager, err);

@@ -31,7 +31,7 @@ static void test_kinds_are_sorted_and_whole(void **state)
     for (size_t i = 0; i < registry_count(); i++) {
         const struct schema_kind *kind = registry_at(i);
         if (before) {
-            int order = strcmp(before->group, kind->group);
+            int order = strcmp(before->group, kind->group) ?: strcmp(before->version, kind->version);
             assert_true(order < 0 || (order == 0 && strcmp(before->plural, kind->plural) < 0));
         }
         assert_non_null(schema_field_by_name(kind->message, "apiVersion"));

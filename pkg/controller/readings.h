@@ -1,0 +1,35 @@
+/*
+ * Readings of the metrics APIs. To take one lasts a second, or as long as an adapter likes, so threads of
+ * their own do it, which exist only meanwhile: no controller's worker waits, and all who want the same path
+ * at about the same time share one reading. Any thread.
+ */
+#ifndef KATENA_CONTROLLER_READINGS_H
+#define KATENA_CONTROLLER_READINGS_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdint.h>
+
+struct metrics_source {
+    /* What a GET of this path and query of the API answers, the caller's. May wait, for a bounded time. NULL:
+     * there are no metrics. */
+    int (*get)(void *arg, const char *path, json_t **out, struct err *err);
+    void *arg;
+};
+
+struct readings;
+
+struct readings *readings_new(const struct metrics_source *source, void (*ready)(void *arg, const char *key),
+                              void *arg);
+/* Waits for those under way. */
+void readings_free(struct readings *readings);
+
+/* A reading that came at since_us (monotonic) or later: the answer, or a text that says why there is none.
+ * The reference is the caller's, the value is shared. NULL: it is being taken, and ready will be called with
+ * key. */
+json_t *readings_get(struct readings *readings, const char *path, int64_t since_us, const char *key);
+/* Drops those that came before a time. */
+void readings_forget(struct readings *readings, int64_t before_us);
+
+#endif
