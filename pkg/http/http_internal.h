@@ -16,6 +16,7 @@
  *     http_final.c     answers that wait until a change is final
  *     http_work.c      answers that a thread of their own works out
  *     http_usage.c     one of them: what nodes and pods use
+ *     http_relay.c     answers of other servers; http_proxy.c finds them for the subresource proxy
  *
  * Threads. libmicrohttpd runs a pool of threads, each with its own connections, and calls http_access on
  * them; such a thread never waits for anything but the processor, and never has that for long. A request that
@@ -69,6 +70,7 @@ struct http_connection {
     bool has_identity;     /* … and named somebody */
     struct api_identity identity;
     struct http_sender sender;
+    struct buf uri; /* of its request */
 };
 
 enum http_meeting { HTTP_RUNNING, HTTP_SUSPENDED, HTTP_DONE };
@@ -88,6 +90,7 @@ struct http_request {
     struct http_connection *connection;
     struct MHD_Connection *mhd;
     const char *method; /* libmicrohttpd's, as long as the request */
+    const char *uri;    /* path and query, as they were sent */
     int64_t started_us;
     struct route route;
     struct query query;
@@ -119,6 +122,7 @@ struct http_request {
     struct http_aside *aside; /* being computed on another thread: http_aside.c */
     struct http_job *job;     /* work on a thread of its own: http_upgrade.c, http_logs.c */
     struct http_chain *chain;
+    struct http_relay *relay;
     struct http_work *work;   /* http_work.c */
     struct http_final *final; /* waiting: http_final.c */
     bool final_known;         /* … and the end of it: */
@@ -175,6 +179,8 @@ struct api_http {
     unsigned stream_count; /* without those in_work */
     uint64_t stream_last_id;
     struct http_upgraded *upgraded;
+    int relays;                /* threads of http_relay.c, … */
+    json_t *relays_by_user;    /* … and how many each user has */
     struct http_final *finals; /* waiting; http_final.c has their lock */
     int64_t sweep_us;          /* when young connections are looked at next; 0: never */
 
@@ -221,6 +227,9 @@ void http_request_streams(struct http_request *request);
 
 const char *http_header(struct http_request *request, const char *name);
 const char *http_argument(struct http_request *request, const char *name);
+/* Returns out. */
+#define HTTP_ADDRESS_MAX 64
+const char *http_client_address(struct http_request *request, char out[HTTP_ADDRESS_MAX]);
 
 /* The meeting described above. http_meet_wait returns true when the work is done already; otherwise the
  * connection is suspended, and http_access is called again when it is resumed. */
@@ -379,14 +388,19 @@ int http_upgrade_negotiate(struct http_request *request, enum stream_use use, st
 enum MHD_Result http_upgrade_reply(struct http_request *request, const struct http_upgrade *upgrade,
                                    const char *url);
 
-/* Answers with head, another node's 101, and connects the client to fd, which is closed at the end. head is
- * taken over. */
-enum MHD_Result http_upgrade_relay(struct http_request *request, struct buf *head, int fd);
+/* Answers with the 101 of another server, and connects the client to it. *link is taken as by link_detach. */
+struct link;
+enum MHD_Result http_upgrade_relay(struct http_request *request, struct link **link);
+
+/* ---- http_proxy.c: pods/proxy, services/proxy, nodes/proxy ---- */
+
+bool http_proxy_handles(const struct http_request *request);
+enum MHD_Result http_proxy_run(struct http_request *request);
 
 /* ---- http_tunnel.c ---- */
 
 /* Carries bytes between a TLS session (whose descriptor does not block) and fd until fd ends or the client is
- * gone. Both stay open. */
+ * gone. Both stay open. Without a session, tls_fd has plain bytes, too. */
 void http_tunnel_run(gnutls_session_t session, int tls_fd, int fd);
 
 #endif

@@ -429,8 +429,6 @@ enum MHD_Result http_pod_reply_log(struct http_request *request, int fd)
 enum MHD_Result http_pod_resume(struct http_request *request)
 {
     struct http_job *job = request->job;
-    if (request->upgraded)
-        return MHD_NO;
     if (job->code)
         return http_reply_err(request);
     if (job->forward)

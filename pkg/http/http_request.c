@@ -11,8 +11,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "http/http_relay.h"
 
 #include <ctype.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -26,6 +28,16 @@ const char *http_header(struct http_request *request, const char *name)
 const char *http_argument(struct http_request *request, const char *name)
 {
     return MHD_lookup_connection_value(request->mhd, MHD_GET_ARGUMENT_KIND, name);
+}
+
+const char *http_client_address(struct http_request *request, char out[HTTP_ADDRESS_MAX])
+{
+    const struct sockaddr *from =
+        MHD_get_connection_info(request->mhd, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    socklen_t len = from->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+    if (getnameinfo(from, len, out, HTTP_ADDRESS_MAX, NULL, 0, NI_NUMERICHOST))
+        *out = '\0';
+    return out;
 }
 
 const struct kind_set *http_kinds(struct http_request *request)
@@ -270,6 +282,7 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
     atomic_store(&request->connection->requested, true);
     request->mhd = mhd;
     request->method = method;
+    request->uri = buf_str(&request->connection->uri);
     request->started_us = clock_mono_us();
     request->counted = true;
     atomic_fetch_add(&http->active, 1);
@@ -311,6 +324,10 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
     /* The second and later calls of a request that was suspended: its work is done. */
     if (request->answering)
         return http_answer_send(request);
+    if (request->upgraded)
+        return MHD_NO;
+    if (request->relay)
+        return http_relay_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE && http_katena_handles(request))
         return request->work ? http_work_resume(request) : http_katena_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE)
@@ -333,6 +350,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     metrics_count(&http->metrics, verb, request->status, duration_us);
     http_request_streams(request);
     http_aside_end(request);
+    http_relay_free(request->relay);
     if (request->job)
         http_pod_free(request->job);
     if (request->chain)

@@ -145,7 +145,7 @@ static int negotiate_answer(struct http_request *request)
 int http_resource_prepare(struct http_request *request)
 {
     const struct route *route = &request->route;
-    int code = read_query(request);
+    int code = strcmp(route->subresource, "proxy") ? read_query(request) : 0; /* else it is not for us */
     if (code)
         return code;
     if (!route_verb(route, request->method, request->query.watch, &request->verb))
@@ -157,11 +157,11 @@ int http_resource_prepare(struct http_request *request)
             err_clear(&request->err);
         return code == ERR_NOT_FOUND ? 0 : code;
     }
-    if (!request->kind || route->deep || !scope_fits(request) ||
+    if (!request->kind || (route->deep && !http_proxy_handles(request)) || !scope_fits(request) ||
         (*route->subresource && !schema_subresource_find(request->kind, route->subresource)))
         return unknown_resource(request);
     code = check_method(request);
-    if (code || http_pod_handles(request)) /* logs and streams have forms of their own */
+    if (code || http_pod_handles(request) || http_proxy_handles(request)) /* these have forms of their own */
         return code;
     return negotiate_answer(request);
 }
@@ -304,6 +304,8 @@ enum MHD_Result http_resource_run(struct http_request *request)
         return reply_absent(request);
     if (http_pod_handles(request))
         return http_pod_run(request);
+    if (http_proxy_handles(request))
+        return http_proxy_run(request);
     if (http_usage_handles(request))
         return http_usage_run(request);
     const struct route *route = &request->route;

@@ -78,6 +78,7 @@ static void connection_remove(struct api_http *http, struct http_connection *con
         http->connection_peak = http->connection_count;
     pthread_mutex_unlock(&http->lock);
     api_identity_free(&connection->identity);
+    buf_free(&connection->uri);
     free(connection);
     if (crowd_left)
         mem_trim(); /* some 40 KiB each, which the allocator would keep */
@@ -102,6 +103,17 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **socket_c
         connection_remove(http, *socket_context);
         *socket_context = NULL;
     }
+}
+
+/* The one moment at which it is there as it was sent. */
+static void *on_uri(void *cls, const char *uri, struct MHD_Connection *mhd)
+{
+    (void)cls;
+    struct http_connection *connection =
+        MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    buf_clear(&connection->uri);
+    buf_puts(&connection->uri, uri ? uri : "");
+    return NULL;
 }
 
 /* A NUL in a path or value would end it for us but not for a client: it stays escaped. */
@@ -180,7 +192,8 @@ static int daemon_start(struct api_http *http, struct err *err)
         MHD_OPTION_NOTIFY_CONNECTION, on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, http_completed, http,
         MHD_OPTION_UNESCAPE_CALLBACK, on_unescape, NULL, MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki),
         MHD_OPTION_HTTPS_MEM_CERT, pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_ca_cert(pki),
-        MHD_OPTION_HTTPS_PRIORITIES, TLS_PRIORITIES, MHD_OPTION_END);
+        MHD_OPTION_HTTPS_PRIORITIES, TLS_PRIORITIES, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
+        MHD_OPTION_END);
     return http->daemon ? 0 : err_set(err, ERR_INTERNAL, "the HTTP server does not start");
 }
 
@@ -189,6 +202,7 @@ static void http_free(struct api_http *http)
     if (http->listen_fd >= 0)
         close(http->listen_fd);
     task_pool_free(http->tasks);
+    json_decref(http->relays_by_user);
     pthread_mutex_destroy(&http->lock);
     free(http);
 }
@@ -204,6 +218,7 @@ int api_http_start(struct api_server *server, struct err *err)
     pthread_mutex_init(&http->lock, NULL);
     raise_descriptor_limit();
     http->tasks = task_pool_new();
+    http->relays_by_user = json_object();
     int code = 0;
     if (server->listen_fd)
         http->listen_fd = server->listen_fd;

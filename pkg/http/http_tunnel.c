@@ -23,8 +23,10 @@ struct tunnel {
     struct flow out; /* stream to client */
 };
 
-static bool tls_later(ssize_t rc)
+static bool is_later(const struct tunnel *t, ssize_t rc)
 {
+    if (!t->session)
+        return rc < 0 && (errno == EAGAIN || errno == EINTR);
     return rc == GNUTLS_E_AGAIN || rc == GNUTLS_E_INTERRUPTED || rc == GNUTLS_E_WARNING_ALERT_RECEIVED;
 }
 
@@ -33,13 +35,14 @@ static bool read_client(struct tunnel *t)
 {
     if (t->in.len || t->in.ended)
         return false;
-    ssize_t n = gnutls_record_recv(t->session, t->in.bytes, TUNNEL_BLOCK);
+    ssize_t n = t->session ? gnutls_record_recv(t->session, t->in.bytes, TUNNEL_BLOCK)
+                           : recv(t->tls_fd, t->in.bytes, TUNNEL_BLOCK, 0);
     if (n > 0) {
         t->in.at = 0;
         t->in.len = (size_t)n;
         return true;
     }
-    if (tls_later(n))
+    if (is_later(t, n))
         return false;
     t->in.ended = true;
     return true;
@@ -78,8 +81,9 @@ static bool write_client(struct tunnel *t)
 {
     if (!t->out.len)
         return false;
-    ssize_t n = gnutls_record_send(t->session, t->out.bytes + t->out.at, t->out.len);
-    t->out.stuck = n < 0 && tls_later(n);
+    ssize_t n = t->session ? gnutls_record_send(t->session, t->out.bytes + t->out.at, t->out.len)
+                           : send(t->tls_fd, t->out.bytes + t->out.at, t->out.len, MSG_NOSIGNAL);
+    t->out.stuck = n < 0 && is_later(t, n);
     if (t->out.stuck)
         return false;
     if (n < 0) { /* the client is gone */
@@ -126,6 +130,7 @@ void http_tunnel_run(gnutls_session_t session, int tls_fd, int fd)
         if (!moved)
             wait_for_either(&t);
     }
-    gnutls_bye(session, GNUTLS_SHUT_WR);
+    if (session)
+        gnutls_bye(session, GNUTLS_SHUT_WR);
     shutdown(fd, SHUT_RDWR);
 }

@@ -3,7 +3,7 @@
  * streaming server until either side ends.
  *
  *     client ══ TLS ══ http_tunnel_run ── socket pair ── stream_serve ── runtime
- *                                                     └─ http_forward.c ══ TLS ══ the pod's node
+ *                                                     └─ link.h ══ the pod's node, or a proxied server
  *
  * libmicrohttpd has upgrades of its own, but over TLS it relays them on the connection's thread through
  * whatever its memory pool has left: four bytes at a time (0.9.75; 3 MiB took 12 seconds). So its connection
@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "http/link.h"
 #include "stream/stream.h"
 
 #include <poll.h>
@@ -218,12 +219,15 @@ static enum MHD_Result leave_http(struct http_request *request, struct upgraded 
     return http_meet_wait(request) ? MHD_NO : MHD_YES;
 }
 
-enum MHD_Result http_upgrade_relay(struct http_request *request, struct buf *head, int fd)
+enum MHD_Result http_upgrade_relay(struct http_request *request, struct link **link)
 {
     struct upgraded *u = upgraded_new(request);
-    u->pair[1] = fd;
-    u->head = *head;
-    *head = (struct buf)BUF_INIT;
+    buf_puts(&u->head, buf_str(link_head(*link)));
+    if (link_detach(link, &u->pair[1], &request->err)) {
+        buf_free(&u->head);
+        free(u);
+        return http_reply_err(request);
+    }
     return leave_http(request, u);
 }
 

@@ -13,6 +13,7 @@
 #include "codec/json.h"
 #include "http/node_link.h"
 #include "object/selector.h"
+#include "http/http.h"
 
 #include <string.h>
 
@@ -43,7 +44,7 @@ static int own_usage(struct api_server *server, json_t **out, struct err *err)
 static int usage_elsewhere(const struct question *q, json_t **out, struct err *err)
 {
     char address[NODE_LINK_ADDRESS_MAX];
-    struct node_link *link = NULL;
+    struct link *link = NULL;
     buf_auto struct buf head = BUF_INIT, body = BUF_INIT;
     int status = 0;
     buf_printf(&head, "GET /katena/v1/usage HTTP/1.0\r\nHost: %s\r\n\r\n", q->node);
@@ -51,10 +52,10 @@ static int usage_elsewhere(const struct question *q, json_t **out, struct err *e
     if (!rc)
         rc = node_link_open(&link, q->server, q->node, address, err);
     if (!rc)
-        rc = node_link_ask(link, &head, &status, err);
+        rc = link_ask(link, &head, &status, err);
     if (!rc)
-        rc = node_link_read_body(link, &body, err);
-    node_link_free(link);
+        rc = link_read_body(link, &body, err);
+    link_free(link);
     if (!rc && status != MHD_HTTP_OK)
         rc = err_set(err, ERR_UNAVAILABLE, "status %d", status);
     if (!rc)

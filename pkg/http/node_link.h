@@ -11,34 +11,24 @@
 #ifndef KATENA_HTTP_NODE_LINK_H
 #define KATENA_HTTP_NODE_LINK_H
 
-#include "base/buf.h"
+#include "http/link.h"
 #include "call/shared.h"
 
 #define NODE_LINK_ADDRESS_MAX 320
 
-struct node_link;
+/* The InternalIP of a Node, borrowed; "" when it has none. */
+const char *node_link_ip(const json_t *node);
 
 /* Where the API of a node answers: "HOST:PORT". ERR_NOT_FOUND: no such node; ERR_UNAVAILABLE: it does not
  * say. */
 int node_link_address(char out[NODE_LINK_ADDRESS_MAX], struct api_server *server, const char *node,
                       struct err *err);
 
-/* Connects. ERR_TIMEOUT: nobody answers; ERR_UNAVAILABLE: any other reason. Messages are as client-go words
- * them: "dial tcp 10.0.0.2:6443: connect: connection refused". */
-int node_link_open(struct node_link **out, struct api_server *server, const char *node, const char *address,
+/* What this side shows, good for some minutes. The caller frees both PEM texts. */
+int node_link_certificate(struct api_server *server, char **cert, char **key, struct err *err);
+
+/* As link_open. */
+int node_link_open(struct link **out, struct api_server *server, const char *node, const char *address,
                    struct err *err);
-void node_link_free(struct node_link *link); /* NULL is fine */
-
-/* Sends a request without a body and reads the head of the answer. *status is its status. */
-int node_link_ask(struct node_link *link, const struct buf *request, int *status, struct err *err);
-
-/* The head of the answer, to its empty line. */
-const struct buf *node_link_head(const struct node_link *link);
-
-/* The rest of an answer that is short, such as a Status. */
-int node_link_read_body(struct node_link *link, struct buf *out, struct err *err);
-
-/* Carries bytes between the answer and fd until either side ends; fd stays open. */
-void node_link_run(struct node_link *link, int fd);
 
 #endif

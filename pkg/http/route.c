@@ -136,7 +136,9 @@ void route_parse(struct route *out, const char *path)
     };
     struct parts parts;
     split(&parts, out->storage);
-    if (parts.too_many)
+    /* Behind a proxy, of a node or in a namespace, a path is as deep as its server likes. */
+    if (parts.too_many && strcmp(part_at(&parts, 4), "proxy") != 0 &&
+        strcmp(part_at(&parts, 6), "proxy") != 0)
         return;
     const char *first = part_at(&parts, 0);
     if (parts.count == 0) {
@@ -172,6 +174,8 @@ bool route_verb(const struct route *route, const char *method, bool watching, en
     bool named = *route->name;
     if (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0)
         *verb = (watching && !*route->subresource) || route->watch ? API_WATCH : named ? API_GET : API_LIST;
+    else if (strcmp(method, "OPTIONS") == 0 && strcmp(route->subresource, "proxy") == 0)
+        *verb = API_GET;
     else if (strcmp(method, "POST") == 0)
         *verb = API_CREATE;
     else if (strcmp(method, "PUT") == 0)

@@ -507,7 +507,7 @@ static void test_a_node_shows_who_it_is(void **state)
     (void)state;
     put_node("liar", far.port);
     put_pod(&f, "liar", "{\"nodeName\":\"liar\",\"containers\":[{\"name\":\"a\",\"image\":\"i\"}]}");
-    expect_gateway_error(502, PODS "/liar/log", "has no certificate of node liar");
+    expect_gateway_error(502, PODS "/liar/log", "has no certificate of liar");
 }
 
 /* Two nodes that take each other for the pod's do not pass a request to and fro. */

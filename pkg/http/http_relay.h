@@ -1,0 +1,33 @@
+/*
+ * A request that another server answers: it is passed on with its method, headers and body, and the answer is
+ * passed back as it comes, be it a page, a stream without end, or an upgrade. Redirects are the client's to
+ * follow. What says who the client is (Authorization, Impersonate-*, X-Remote-*) never reaches the server.
+ *
+ * A thread of its own waits for the head of the answer, as long as the client does; the body needs none. One
+ * user has a quarter of these threads at most, and gets 429 beyond.
+ */
+#ifndef KATENA_HTTP_HTTP_RELAY_H
+#define KATENA_HTTP_HTTP_RELAY_H
+
+#include "http/http_internal.h"
+
+/* Borrowed for the call. */
+struct http_relay_to {
+    const char *address; /* "HOST:PORT" */
+    const char *target;  /* path and query, as they are sent */
+    bool tls;
+    const char *ca_pem, *server_name, *cert_pem, *key_pem; /* as in struct link_to */
+    const char *headers; /* further ones, each ending with CR LF; may be NULL */
+    const char *prefix;  /* the path under which clients see the server (rewrite.h); NULL: its own */
+};
+
+/* On the connection's thread, for a request that is authorized. 503 when the server cannot be reached. */
+enum MHD_Result http_relay_run(struct http_request *request, const struct http_relay_to *to);
+/* Again, after a suspension. */
+enum MHD_Result http_relay_resume(struct http_request *request);
+void http_relay_free(struct http_relay *relay); /* NULL is fine */
+
+/* Appends a line of a head, without what would end it early. */
+void http_put_header(struct buf *out, const char *name, const char *value);
+
+#endif

@@ -1,0 +1,49 @@
+/*
+ * A connection to another server, with TLS or without, for one request whose answer is passed on as it comes,
+ * or that leaves HTTP. Who wants an answer for itself takes https/https.h.
+ *
+ * Threads: one at a time. Calls may wait, unless they say otherwise.
+ */
+#ifndef KATENA_HTTP_LINK_H
+#define KATENA_HTTP_LINK_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#include <stdatomic.h>
+
+/* Borrowed until link_open returns. */
+struct link_to {
+    const char *address; /* "HOST:PORT" */
+    bool tls;
+    const char *ca_pem;             /* NULL: anybody is believed */
+    const char *server_name;        /* that its certificate must have */
+    const char *cert_pem, *key_pem; /* of this side; NULL: none */
+};
+
+struct link;
+
+/* ERR_TIMEOUT: nobody answers; ERR_UNAVAILABLE: any other reason. Messages are as client-go words them: "dial
+ * tcp 10.0.0.2:6443: connect: connection refused". An answer is waited for until *left is true; with NULL,
+ * for a minute. */
+int link_open(struct link **out, const struct link_to *to, const atomic_bool *left, struct err *err);
+void link_free(struct link *link); /* NULL is fine */
+
+/* Sends a request and reads the head of the answer. *status is its status. */
+int link_ask(struct link *link, const struct buf *request, int *status, struct err *err);
+/* The head of the answer, to its empty line. */
+const struct buf *link_head(const struct link *link);
+
+/* Appends what has come of the body, without its framing. With wait that is something, or the end; without,
+ * who got nothing waits for link_fd. An error: the answer broke off. */
+int link_read(struct link *link, struct buf *out, bool wait, struct err *err);
+bool link_ended(const struct link *link);
+int link_fd(const struct link *link);
+/* The body of an answer that is short, such as a Status: its first 2 MiB. */
+int link_read_body(struct link *link, struct buf *out, struct err *err);
+
+/* Gives *link away to a thread that carries the bytes behind the head to and from *fd, the caller's, until
+ * either side ends. After a failure it is still the caller's. */
+int link_detach(struct link **link, int *fd, struct err *err);
+
+#endif
