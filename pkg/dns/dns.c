@@ -49,16 +49,22 @@ static void pod_event(void *arg, enum client_event event, const json_t *pod)
 
 /* ---- the sockets ---- */
 
-static int open_socket(int type, int port)
+/* Of the family of the cluster's DNS address alone: the rules keep strangers away only there. */
+static int open_socket(const struct dns *dns, int type, int port)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-    int fd = socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), one = 1;
+    bool six = ip_family_of(dns->address) == IP_V6;
+    /* Family and port are in the same places in both kinds. */
+    union dns_socket_address address = {
+        .six = {.sin6_family = six ? AF_INET6 : AF_INET, .sin6_port = htons((uint16_t)port)}};
+    int fd = socket(address.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), one = 1;
+    if (six)
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof(one));
     if (type == SOCK_STREAM)
         setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
     else
-        setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &one, sizeof(one));
-    if (fd >= 0 && !bind(fd, (struct sockaddr *)&address, sizeof(address)) &&
-        (type == SOCK_DGRAM || !listen(fd, BACKLOG)))
+        setsockopt(fd, six ? IPPROTO_IPV6 : IPPROTO_IP, six ? IPV6_RECVPKTINFO : IP_PKTINFO, &one,
+                   sizeof(one));
+    if (fd >= 0 && !bind(fd, &address.any, sizeof(address)) && (type == SOCK_DGRAM || !listen(fd, BACKLOG)))
         return fd;
     int why = errno;
     if (fd >= 0)
@@ -71,10 +77,11 @@ static int open_socket(int type, int port)
  * what else is wrong. */
 static bool listen_beside(struct dns *dns, int datagrams)
 {
-    struct sockaddr_in address = {.sin_port = 0};
+    union dns_socket_address address = {.six.sin6_port = 0};
     socklen_t size = sizeof(address);
-    bool bound = datagrams >= 0 && !getsockname(datagrams, (struct sockaddr *)&address, &size);
-    int port = bound ? ntohs(address.sin_port) : 0, streams = port ? open_socket(SOCK_STREAM, port) : -1;
+    bool bound = datagrams >= 0 && !getsockname(datagrams, &address.any, &size);
+    int port = bound ? ntohs(address.six.sin6_port) : 0,
+        streams = port ? open_socket(dns, SOCK_STREAM, port) : -1;
     if (streams < 0) {
         if (datagrams >= 0)
             close(datagrams);
@@ -96,7 +103,7 @@ static int listen_somewhere(struct dns *dns, const char *data_dir, struct err *e
     for (const char *p = data_dir; *p; p++)
         h = (h ^ (uint8_t)*p) * 16777619U;
     for (uint32_t i = 0; i < PORT_TRIES; i++)
-        if (listen_beside(dns, open_socket(SOCK_DGRAM, PORT_FIRST + (int)((h + i) % PORT_COUNT))))
+        if (listen_beside(dns, open_socket(dns, SOCK_DGRAM, PORT_FIRST + (int)((h + i) % PORT_COUNT))))
             return 0;
     return err_set_errno(err, "cannot listen for questions of pods for names");
 }

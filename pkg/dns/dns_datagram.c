@@ -11,7 +11,7 @@
 /* Room for the one control message that comes and goes. */
 union control {
     struct cmsghdr head;
-    char bytes[CMSG_SPACE(sizeof(struct in_pktinfo))];
+    char bytes[CMSG_SPACE(sizeof(struct in6_pktinfo))];
 };
 
 static ssize_t receive(int fd, struct dns_client *client, char bytes[QUESTION_MAX])
@@ -27,7 +27,9 @@ static ssize_t receive(int fd, struct dns_client *client, char bytes[QUESTION_MA
     ssize_t n = recvmsg(fd, &message, MSG_DONTWAIT);
     for (struct cmsghdr *c = n < 0 ? NULL : CMSG_FIRSTHDR(&message); c; c = CMSG_NXTHDR(&message, c)) {
         if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO)
-            client->local = ((struct in_pktinfo *)(void *)CMSG_DATA(c))->ipi_spec_dst;
+            client->local.four.ipi_spec_dst = ((struct in_pktinfo *)(void *)CMSG_DATA(c))->ipi_spec_dst;
+        if (c->cmsg_level == IPPROTO_IPV6 && c->cmsg_type == IPV6_PKTINFO)
+            memcpy(&client->local.six, CMSG_DATA(c), sizeof(client->local.six));
     }
     return n;
 }
@@ -49,19 +51,20 @@ void dns_datagram_send(struct dns *dns, const struct dns_client *client, const s
 {
     union control control;
     memset(&control, 0, sizeof(control));
-    struct sockaddr_in to = client->address;
+    union dns_socket_address to = client->address;
+    bool six = to.any.sa_family == AF_INET6;
+    size_t size = six ? sizeof(client->local.six) : sizeof(client->local.four);
     struct iovec part = {bytes->data, bytes->len};
     struct msghdr message = {.msg_name = &to,
                              .msg_namelen = sizeof(to),
                              .msg_iov = &part,
                              .msg_iovlen = 1,
                              .msg_control = &control,
-                             .msg_controllen = sizeof(control)};
-    struct in_pktinfo info = {.ipi_spec_dst = client->local};
-    control.head.cmsg_level = IPPROTO_IP;
-    control.head.cmsg_type = IP_PKTINFO;
-    control.head.cmsg_len = CMSG_LEN(sizeof(info));
-    memcpy(CMSG_DATA(&control.head), &info, sizeof(info));
+                             .msg_controllen = CMSG_SPACE(size)};
+    control.head.cmsg_level = six ? IPPROTO_IPV6 : IPPROTO_IP;
+    control.head.cmsg_type = six ? IPV6_PKTINFO : IP_PKTINFO;
+    control.head.cmsg_len = CMSG_LEN(size);
+    memcpy(CMSG_DATA(&control.head), &client->local, size);
     if (sendmsg(dns->datagrams.fd, &message, MSG_DONTWAIT) < 0)
         return; /* the client asks again */
 }

@@ -33,11 +33,20 @@ struct dns {
 
 /* ---- dns_request.c ---- */
 
+union dns_socket_address {
+    struct sockaddr any;
+    struct sockaddr_in four;
+    struct sockaddr_in6 six;
+};
+
 /* Who has asked. */
 struct dns_client {
     struct dns_connection *connection; /* NULL: over UDP */
-    struct sockaddr_in address;
-    struct in_addr local; /* where the question came to, which the answer has to come from */
+    union dns_socket_address address;
+    union {
+        struct in_pktinfo four;
+        struct in6_pktinfo six;
+    } local; /* where the question came to, which the answer has to come from */
 };
 
 /* Answers a client's bytes, now or when another server has answered. */

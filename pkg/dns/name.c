@@ -1,7 +1,6 @@
 /* See name.h. */
 #include "dns/name.h"
 
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -30,16 +29,10 @@ bool name_within(const char *name, const char *domain)
     return len >= tail && !strcmp(name + len - tail, domain) && (len == tail || name[len - tail - 1] == '.');
 }
 
-bool name_parse_address(struct name_address *out, const char *text)
-{
-    *out = (struct name_address){.family = strchr(text, ':') ? AF_INET6 : AF_INET};
-    return inet_pton(out->family, text, out->bytes) == 1;
-}
-
-void name_of_address(char out[NAME_MAX_SIZE], const struct name_address *address)
+void name_of_address(char out[NAME_MAX_SIZE], const struct ip *address)
 {
     const uint8_t *b = address->bytes;
-    if (address->family == AF_INET) {
+    if (address->family == IP_V4) {
         snprintf(out, NAME_MAX_SIZE, "%u.%u.%u.%u" REVERSE_4, b[3], b[2], b[1], b[0]);
         return;
     }
@@ -51,17 +44,17 @@ void name_of_address(char out[NAME_MAX_SIZE], const struct name_address *address
 }
 
 /* Made again from what was read, the name has to be the same: so there is one spelling of each. */
-static bool is_reverse(const struct name_address *address, const char *name)
+static bool is_reverse(const struct ip *address, const char *name)
 {
     char again[NAME_MAX_SIZE];
     name_of_address(again, address);
     return !strcmp(again, name);
 }
 
-bool name_parse_reverse(struct name_address *out, const char *name)
+bool name_parse_reverse(struct ip *out, const char *name)
 {
     unsigned b[4];
-    *out = (struct name_address){.family = AF_INET};
+    *out = (struct ip){.family = IP_V4, .bits = ip_family_bits(IP_V4)};
     if (sscanf(name, "%3u.%3u.%3u.%3u.", &b[3], &b[2], &b[1], &b[0]) == 4 &&
         name_within(name, &REVERSE_4[1])) {
         for (size_t i = 0; i < 4; i++)
@@ -70,7 +63,7 @@ bool name_parse_reverse(struct name_address *out, const char *name)
     }
     if (strlen(name) != 2 * NIBBLES + sizeof(REVERSE_6) - 2)
         return false;
-    out->family = AF_INET6;
+    *out = (struct ip){.family = IP_V6, .bits = ip_family_bits(IP_V6)};
     for (size_t i = 0; i < NIBBLES; i++) {
         const char *digits = "0123456789abcdef", *digit = strchr(digits, name[2 * i]);
         if (!digit)

@@ -5,6 +5,8 @@
 #ifndef KATENA_DNS_NAME_H
 #define KATENA_DNS_NAME_H
 
+#include "base/ip.h"
+
 #include <ldns/rdata.h>
 
 #include <stdbool.h>
@@ -18,15 +20,8 @@ void name_from_wire(char out[NAME_MAX_SIZE], const ldns_rdf *name);
 /* Whether name is domain, or below it. */
 bool name_within(const char *name, const char *domain);
 
-/* An address, for IPv4 and IPv6 alike. */
-struct name_address {
-    int family; /* AF_INET or AF_INET6 */
-    uint8_t bytes[16];
-};
-bool name_parse_address(struct name_address *out, const char *text);
-
 /* The name under which an address is asked for: "5.0.42.10.in-addr.arpa"; and back, false for any other. */
-void name_of_address(char out[NAME_MAX_SIZE], const struct name_address *address);
-bool name_parse_reverse(struct name_address *out, const char *name);
+void name_of_address(char out[NAME_MAX_SIZE], const struct ip *address);
+bool name_parse_reverse(struct ip *out, const char *name);
 
 #endif

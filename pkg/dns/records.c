@@ -33,19 +33,19 @@ static void add_parent(json_t *records, const char *name)
 
 static void add_address(json_t *records, const char *name, const char *ip)
 {
-    struct name_address address;
+    struct ip address;
     char record[64];
-    if (!name_parse_address(&address, ip))
+    if (!ip_parse(&address, ip))
         return;
-    snprintf(record, sizeof(record), "%s %s", address.family == AF_INET ? "A" : "AAAA", ip);
+    snprintf(record, sizeof(record), "%s %s", address.family == IP_V4 ? "A" : "AAAA", ip);
     add(records, name, record);
 }
 
 static void add_reverse(json_t *records, const char *ip, const char *name)
 {
-    struct name_address address;
+    struct ip address;
     char reverse[NAME_MAX_SIZE];
-    if (!name_parse_address(&address, ip))
+    if (!ip_parse(&address, ip))
         return;
     name_of_address(reverse, &address);
     mem_auto char *record = mem_printf("PTR %s.", name);

@@ -55,12 +55,10 @@ void zone_free(struct zone *z)
 
 void zone_add_network(struct zone *z, const char *cidr)
 {
-    char address[INET6_ADDRSTRLEN];
-    struct zone_network *network = &z->networks[z->network_count];
-    if (z->network_count < ZONE_NETWORKS_MAX &&
-        sscanf(cidr, "%45[0-9a-fA-F.:]/%d", address, &network->bits) == 2 &&
-        name_parse_address(&network->address, address))
-        z->network_count++;
+    struct ip_pair pair;
+    ip_pair_parse_networks(&pair, cidr);
+    for (size_t i = 0; i < pair.count && z->network_count < ZONE_NETWORKS_MAX; i++)
+        z->networks[z->network_count++] = pair.items[i];
 }
 
 static void object_key(char out[KUBE_KEY_MAX + 2], enum zone_kind kind, const json_t *object)
@@ -85,23 +83,15 @@ void zone_remove(struct zone *z, enum zone_kind kind, const json_t *object)
     replace(z, key, NULL);
 }
 
-static bool network_has(const struct zone_network *network, const struct name_address *address)
-{
-    int whole = network->bits / 8, rest = network->bits % 8;
-    const uint8_t *a = network->address.bytes, *b = address->bytes;
-    return network->address.family == address->family && !memcmp(a, b, (size_t)whole) &&
-           (!rest || (a[whole] ^ b[whole]) >> (8 - rest) == 0);
-}
-
 bool zone_owns(const struct zone *z, const char *name)
 {
-    struct name_address address;
+    struct ip address;
     if (name_within(name, CLUSTER_DOMAIN))
         return true;
     if (!name_within(name, "arpa") || !name_parse_reverse(&address, name))
         return false;
     for (size_t i = 0; i < z->network_count; i++)
-        if (network_has(&z->networks[i], &address))
+        if (ip_within(&address, &z->networks[i]))
             return true;
     return json_object_get(z->names, name) != NULL; /* an endpoint outside of the cluster */
 }

@@ -16,17 +16,14 @@
 struct zone {
     json_t *names;   /* name: {object: [record]} */
     json_t *objects; /* object: {name: [record]}, the same arrays */
-    struct zone_network {
-        struct name_address address;
-        int bits;
-    } networks[ZONE_NETWORKS_MAX];
+    struct ip networks[ZONE_NETWORKS_MAX];
     size_t network_count;
 };
 
 void zone_init(struct zone *zone);
 void zone_free(struct zone *zone);
 
-/* Addresses of pods and Services, "10.42.0.0/16", whose names nobody else knows. */
+/* Addresses of pods and Services, a network or one of each family, whose names nobody else knows. */
 void zone_add_network(struct zone *zone, const char *cidr);
 
 enum zone_kind { ZONE_SERVICE, ZONE_SLICE, ZONE_POD };
