@@ -143,9 +143,9 @@ static void note_ports(struct pass *p)
     const char *ports = has->http && has->https ? "80,443" : has->http ? "80" : has->https ? "443" : NULL;
     json_t *nodes = p->world.objects[INGRESS_NODES], *node = json_object_get(nodes, p->in->node),
            *changed = NULL;
-    if (node && strcmp(kube_annotation(node, INGRESS_NODE_ANNOTATION) ?: "", ports ?: "") != 0)
+    if (node && strcmp(kube_annotation(node, NETWORK_INGRESS_PORTS) ?: "", ports ?: "") != 0)
         patch(p, &kube_nodes, NULL, node,
-              json_pack("{s{s{ss?}}}", "metadata", "annotations", INGRESS_NODE_ANNOTATION, ports), &changed);
+              json_pack("{s{s{ss?}}}", "metadata", "annotations", NETWORK_INGRESS_PORTS, ports), &changed);
     if (changed)
         json_object_set_new(nodes, p->in->node, changed);
 }
@@ -222,7 +222,7 @@ static bool has_traces(const struct ingress *in)
     if (in->retry_us || json_object_size(in->carried) || haproxy_look(in->dir, &running, &err) || running.pid)
         return true;
     client_get(in->client, &kube_nodes, NULL, in->node, &node, &err);
-    return kube_annotation(node, INGRESS_NODE_ANNOTATION);
+    return kube_annotation(node, NETWORK_INGRESS_PORTS);
 }
 
 static bool is_needed(const struct ingress *in)

@@ -2,11 +2,12 @@
 #ifndef KATENA_INGRESS_PLAN_H
 #define KATENA_INGRESS_PLAN_H
 
+#include "client/network.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 
 #define INGRESS_CONTROLLER "katena.io/ingress"
-#define INGRESS_NODE_ANNOTATION "katena.io/ingress-ports" /* those on which a node carries them: "80,443" */
 #define INGRESS_SLICE_LABEL "kubernetes.io/service-name"
 #define INGRESS_HTTP_PORT 80
 #define INGRESS_HTTPS_PORT 443

@@ -35,7 +35,7 @@ json_t *ingress_addresses(const struct ingress_world *world, const char **first)
     *first = NULL;
     for (size_t i = 0; i < count; i++) {
         const json_t *node = json_object_get(world->objects[INGRESS_NODES], names[i]);
-        if (!kube_annotation(node, INGRESS_NODE_ANNOTATION) ||
+        if (!kube_annotation(node, NETWORK_INGRESS_PORTS) ||
             strcmp(kube_condition_status(node, "Ready"), "True") != 0)
             continue;
         *first = *first ?: names[i];

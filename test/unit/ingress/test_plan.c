@@ -160,10 +160,10 @@ static void test_addresses_and_ports_of_nodes(void **state)
 {
     const char *first;
     (void)state;
-    put_node("d", "True", INGRESS_NODE_ANNOTATION, "fd00::4");
-    put_node("a", "Unknown", INGRESS_NODE_ANNOTATION, "192.0.2.1");
+    put_node("d", "True", NETWORK_INGRESS_PORTS, "fd00::4");
+    put_node("a", "Unknown", NETWORK_INGRESS_PORTS, "192.0.2.1");
     put_node("b", "True", "other", "192.0.2.2");
-    put_node("c", "True", INGRESS_NODE_ANNOTATION, "192.0.2.3");
+    put_node("c", "True", NETWORK_INGRESS_PORTS, "192.0.2.3");
     json_auto_t *addresses = ingress_addresses(&world, &first);
     assert_json(addresses, "[{'ip':'192.0.2.3'},{'ip':'fd00::4'}]");
     assert_string_equal(first, "c");

@@ -1,0 +1,47 @@
+/*
+ * What objects say about the network, for the components that have to agree on it: kubelet, controllers and
+ * the service proxy. Pure; strings are borrowed from the object.
+ */
+#ifndef KATENA_CLIENT_NETWORK_H
+#define KATENA_CLIENT_NETWORK_H
+
+#include "base/ip.h"
+#include "client/client.h"
+
+/* Of a Node that takes traffic for Services of type LoadBalancer: the TCP ports that it needs itself, each
+ * with what for, as "api=6443,peers=6444". */
+#define NETWORK_BALANCER "katena.io/load-balancer"
+/* Of a Node whose ingress listens: where, as "80,443". */
+#define NETWORK_INGRESS_PORTS "katena.io/ingress-ports"
+/* Of a Node that sends answers back through the node that a connection came by: its Ethernet address. */
+#define NETWORK_LINK "katena.io/link-address"
+/* Of a Service, "true": its pods see the address of a node in place of the client's. */
+#define NETWORK_MASQUERADE "katena.io/masquerade"
+/* The condition of a Service whose load balancer the nodes are. */
+#define NETWORK_BALANCED "katena.io/Balanced"
+
+/* The label of an IPAddress that stands for the address of a Service, and its value. */
+#define NETWORK_MANAGED_BY "ipaddress.kubernetes.io/managed-by"
+#define NETWORK_ALLOCATOR "ipallocator.k8s.io"
+bool network_follows_service(const json_t *ip_address);
+
+extern const struct client_resource kube_networkpolicies, kube_servicecidrs, kube_ipaddresses;
+
+/* The address of a family; NULL: there is none. type: "InternalIP" or "ExternalIP". */
+const char *network_pod_ip(const json_t *pod, enum ip_family family);
+const char *network_service_ip(const json_t *service, enum ip_family family);
+const char *network_node_ip(const json_t *node, const char *type, enum ip_family family);
+
+/* The network of a family in a ServiceCIDR; false: it has none. */
+bool network_range(struct ip *out, const json_t *service_cidr, enum ip_family family);
+
+/* The families of a Service, the primary one first; returns how many. */
+size_t network_service_families(enum ip_family out[IP_FAMILIES], const json_t *service);
+
+/* The ports of a pod's containers and sidecars, in a new array. */
+json_t *network_pod_ports(const json_t *pod);
+
+/* The texts between commas, in a new array; list may be NULL. */
+json_t *network_split(const char *list);
+
+#endif
