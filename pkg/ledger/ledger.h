@@ -224,6 +224,9 @@ struct ledger_kind {
  * Cheap; any thread. */
 bool ledger_owns(struct ledger *ledger, const struct ledger_kind *kind, const void *work, size_t len);
 
+/* Whether the node with this name is live, with a program that does not serve the kind. Any thread. */
+bool ledger_node_lacks(struct ledger *ledger, const char *node, const struct ledger_kind *kind);
+
 /* Whether some node of the cluster does not know a kind and lets a namespace go all the same while objects of
  * it are there: one of the first release, also while it is away. kind NULL: whether there is such a node.
  * Cheap; any thread. */

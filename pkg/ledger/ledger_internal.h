@@ -120,6 +120,7 @@ struct final_waiter {
 
 struct member {
     uint8_t key[TX_KEY_SIZE];
+    char *name;  /* NULL: it is not registered */
     char *kinds; /* that its program serves beside those of the first release (validator/program.h) */
     size_t kind_count;
 };

@@ -14,8 +14,10 @@
 
 static void members_free(struct member *members, size_t count)
 {
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        free(members[i].name);
         free(members[i].kinds);
+    }
     free(members);
 }
 
@@ -82,6 +84,8 @@ static bool read_programs(struct ledger *ledger, struct member *members, size_t 
         bool first = runs_first_release(ledger, &registry[i], member != NULL);
         if (member == members)
             ledger_repeat_program(ledger, &registry[i]);
+        if (member && !member->name)
+            member->name = mem_strdup(registry[i].name);
         if (member && !first)
             note_program(member, &registry[i].program);
         any_first |= first;
@@ -145,6 +149,18 @@ bool ledger_owns(struct ledger *ledger, const struct ledger_kind *kind, const vo
     bool owns = heaviest && !memcmp(heaviest->key, self, TX_KEY_SIZE);
     pthread_rwlock_unlock(&ledger->members_lock);
     return owns;
+}
+
+bool ledger_node_lacks(struct ledger *ledger, const char *node, const struct ledger_kind *kind)
+{
+    bool lacks = false;
+    pthread_rwlock_rdlock(&ledger->members_lock);
+    for (size_t i = 0; i < ledger->member_count; i++) {
+        const struct member *member = &ledger->members[i];
+        lacks |= member->name && !strcmp(member->name, node) && !can_do(ledger, member, kind);
+    }
+    pthread_rwlock_unlock(&ledger->members_lock);
+    return lacks;
 }
 
 bool ledger_overlooks(struct ledger *ledger, const struct ledger_kind *kind)
