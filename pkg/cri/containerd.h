@@ -18,8 +18,10 @@ struct containerd;
 
 struct containerd_options {
     const char *data_dir; /* absolute */
-    const char *pod_cidr; /* of this node: "10.42.0.0/24" */
-    const char *bridge;   /* NULL: "katena0"; one name per node of a host */
+    /* Of this node: "10.42.0.0/24", or one of each family with a comma. NULL: the network is that of plugins
+     * which somebody installs in the usual places. */
+    const char *pod_cidr;
+    const char *bridge; /* NULL: "katena0"; one name per node of a host */
     /* The file with the key of sealed.h: this program is katena, and stands in front of runc (oci_runtime.h).
      * NULL: containerd calls runc itself. */
     const char *seal_key_file;

@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/child.h"
+#include "base/ip.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "cri/oci_runtime.h"
@@ -133,7 +134,7 @@ static int write_runtimes(const struct containerd__paths *paths, const char *sea
 
 /* own: the runtimes are those of write_runtimes. */
 static void config_text(struct buf *out, const struct containerd__paths *paths, const char *data_dir,
-                        bool own)
+                        bool own_network, bool own)
 {
     buf_puts(out, "version = 2\n");
     put_path(out, "root", paths->dir, "/root");
@@ -152,8 +153,9 @@ static void config_text(struct buf *out, const struct containerd__paths *paths, 
                   "  max_container_log_line_size = 16384\n");
     buf_puts(out, CRI_PLUGIN ".registry]\n");
     put_path(out, "  config_path", data_dir, "/registries:/etc/containerd/certs.d");
-    buf_puts(out, CRI_PLUGIN ".cni]\n  bin_dir = \"" CONTAINERD__PLUGINS "\"\n");
-    put_path(out, "  conf_dir", data_dir, "/cni");
+    buf_puts(out, CRI_PLUGIN ".cni]\n");
+    put_path(out, "  bin_dir", own_network ? CONTAINERD__PLUGINS : "/opt/cni/bin", "");
+    put_path(out, "  conf_dir", own_network ? data_dir : "/etc", own_network ? "/cni" : "/cni/net.d");
     buf_printf(out, CRI_PLUGIN ".containerd]\n  snapshotter = \"%s\"\n  default_runtime_name = \"runc\"\n",
                overlay_works(paths) ? "overlayfs" : "native");
     runtime_text(out, OCI_RUNTIME_USUAL, own ? paths->runc : find_runc());
@@ -167,23 +169,31 @@ static void config_text(struct buf *out, const struct containerd__paths *paths, 
  * through a service; portmap serves hostPort. */
 static void cni_text(struct buf *out, const struct containerd_options *options, const char *bridge)
 {
+    json_t *ranges = json_array(), *routes = json_array();
+    char subnet[IP_TEXT_MAX];
+    for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
+        if (!ip_network_of(subnet, options->pod_cidr, family))
+            continue;
+        json_array_append_new(ranges, json_pack("[{s:s}]", "subnet", subnet));
+        json_array_append_new(routes, json_pack("{s:s}", "dst", family == IP_V6 ? "::/0" : "0.0.0.0/0"));
+    }
     json_auto_t *network =
-        json_pack("{s:s, s:s, s:[{s:s, s:s, s:b, s:b, s:b, s:{s:s, s:s+, s:[[{s:s}]], s:[{s:s}]}},"
+        json_pack("{s:s, s:s, s:[{s:s, s:s, s:b, s:b, s:b, s:{s:s, s:s+, s:o, s:o}},"
                   " {s:s, s:{s:b}, s:b}]}",
                   "cniVersion", "0.4.0", "name", "katena", "plugins", "type", "bridge", "bridge", bridge,
                   "isGateway", 1, "ipMasq", 0, "hairpinMode", 1, "ipam", "type", "host-local", "dataDir",
-                  options->data_dir, "/cni/networks", "ranges", "subnet", options->pod_cidr, "routes", "dst",
-                  "0.0.0.0/0", "type", "portmap", "capabilities", "portMappings", 1, "snat", 1);
+                  options->data_dir, "/cni/networks", "ranges", ranges, "routes", routes, "type", "portmap",
+                  "capabilities", "portMappings", 1, "snat", 1);
     json_dump_buf(out, network);
 }
 
 /* A bridge with an address of another network would keep pods from starting. The node has another network
- * only when it has no pods. */
+ * only when it has no pods, or when other plugins take over. */
 static void remove_old_bridge(const char *cni_path, const char *pod_cidr, const char *bridge)
 {
     char *old mem_auto = containerd__read_file(cni_path);
-    char *subnet mem_auto = mem_printf("\"%s\"", pod_cidr);
-    if (old && *old && !strstr(old, subnet))
+    char *subnet mem_auto = pod_cidr ? mem_printf("\"%.*s\"", (int)strcspn(pod_cidr, ","), pod_cidr) : NULL;
+    if (old && *old && (!subnet || !strstr(old, subnet)))
         containerd__remove_bridge(bridge);
 }
 
@@ -204,7 +214,7 @@ int containerd__write_config(const struct containerd__paths *paths, const struct
         rc = write_runtimes(paths, options->seal_key_file, err);
     if (rc)
         return rc;
-    config_text(&config, paths, options->data_dir, options->seal_key_file != NULL);
+    config_text(&config, paths, options->data_dir, options->pod_cidr != NULL, options->seal_key_file != NULL);
     cni_text(&cni, options, bridge);
     remove_old_bridge(cni_path, options->pod_cidr, bridge);
     char *old mem_auto = containerd__read_file(paths->config);

@@ -44,6 +44,12 @@ static bool put_member(struct buf *out, const json_t *pod, const char *path)
     return true;
 }
 
+/* All for a path that ends in "IPs", else the first. */
+static void put_addresses(struct buf *out, const char *addresses, const char *path)
+{
+    buf_append(out, addresses, strstr(path, "IPs") ? strlen(addresses) : strcspn(addresses, ","));
+}
+
 int fields_value(struct buf *out, const struct fields_context *context, const char *path, struct err *err)
 {
     const json_t *pod = context->pod;
@@ -55,9 +61,9 @@ int fields_value(struct buf *out, const struct fields_context *context, const ch
     else if (strcmp(path, "spec.nodeName") == 0 || strcmp(path, "spec.serviceAccountName") == 0)
         buf_puts(out, json_str_or_empty(pod, "spec", path + 5));
     else if (strcmp(path, "status.hostIP") == 0 || strcmp(path, "status.hostIPs") == 0)
-        buf_puts(out, context->host_ip);
+        put_addresses(out, context->host_ip, path);
     else if (strcmp(path, "status.podIP") == 0 || strcmp(path, "status.podIPs") == 0)
-        buf_puts(out, context->pod_ip ? context->pod_ip : "");
+        put_addresses(out, context->pod_ip ? context->pod_ip : "", path);
     else if (!put_member(out, pod, path))
         return err_set(err, ERR_INVALID, "unsupported fieldPath: %s", path);
     return 0;

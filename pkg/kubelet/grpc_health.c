@@ -1,6 +1,8 @@
 /* See grpc_health.h. */
 #include "kubelet/grpc_health.h"
 
+#include "base/ip.h"
+#include "base/mem.h"
 #include "codec/json.h"
 #include "cri/cri.pb-c.h"
 #include "cri/grpc.h"
@@ -45,12 +47,11 @@ static int check(const char *address, const char *service, int64_t timeout_s, st
 int grpc_health(const json_t *action, const json_t *spec, const char *host, int64_t timeout_s,
                 struct err *err)
 {
-    char address[300];
     struct err why;
     int port = 0, rc = http_port(&port, json_object_get(action, "port"), spec, err);
     if (rc)
         return rc;
-    snprintf(address, sizeof(address), "%s:%d", host, port);
+    char *address mem_auto = ip_with_port(host, port);
     rc = tcp_connect(action, spec, host, timeout_s, &why);
     if (rc)
         return err_set(err, rc, "timeout: failed to connect service \"%s\" within %llds: %s", address,

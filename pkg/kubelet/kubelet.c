@@ -214,7 +214,11 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->plugin_dir = choose_plugin_dir(options);
     k->plugin_calls = plugin_calls_new();
     k->node_name = mem_strdup(options->node_name);
-    k->node_address = mem_strdup(options->node_address);
+    k->node_address = mem_strndup(options->node_address, strcspn(options->node_address, ","));
+    k->node_addresses = mem_strdup(options->node_address);
+    k->external_addresses = mem_strdup(options->external_address);
+    k->annotations = json_deep_copy(options->annotations);
+    k->guard = options->guard;
     k->pod_cidr = mem_strdup(options->pod_cidr);
     k->api_endpoint = mem_strdup(options->api_endpoint);
     k->unsafe_sysctls = mem_strdup(options->unsafe_sysctls);
@@ -304,6 +308,9 @@ void kubelet_stop(struct kubelet *k)
     free(k->plugin_dir);
     free(k->node_name);
     free(k->node_address);
+    free(k->node_addresses);
+    free(k->external_addresses);
+    json_decref(k->annotations);
     free(k->pod_cidr);
     free(k->api_endpoint);
     free(k->unsafe_sysctls);

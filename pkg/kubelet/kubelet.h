@@ -16,14 +16,25 @@ struct kubelet;
 struct api_kubelet_ops;
 struct cri_runtime;
 
+/* Asked before a container starts in a pod that has a network of its own, with the pod's addresses; may wait.
+ * After an error the start is tried again later. */
+struct kubelet_guard {
+    int (*ask)(void *arg, const json_t *pod, const char *addresses, struct err *err); /* NULL: nobody is */
+    void *arg;
+};
+
 struct kubelet_options {
     struct client *client;  /* acts as system:node:<name>; outlives the kubelet */
     const char *endpoint;   /* the CRI socket */
     const char *data_dir;   /* absolute; pods and pods-logs lie below it */
     const char *plugin_dir; /* absolute; where plug-ins meet the kubelet. NULL: the usual place */
     const char *node_name;
-    const char *node_address; /* the node's InternalIP */
+    /* Each one, or one of each family with a comma, the primary one first. */
+    const char *node_address;     /* the node's InternalIP */
+    const char *external_address; /* NULL: none */
     const char *pod_cidr;
+    const json_t *annotations; /* further ones for the Node, null for those to remove; may be NULL */
+    struct kubelet_guard guard;
     const char *api_endpoint;   /* "HOST:PORT" by which other nodes reach this one's API; NULL: not told */
     const char *unsafe_sysctls; /* that pods may set, as NEEDS_SYSCTLS of client/needs.h; NULL: none */
     const char *cluster_dns;    /* addresses of the cluster's DNS service, with commas; NULL: none */

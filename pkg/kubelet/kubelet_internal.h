@@ -122,7 +122,7 @@ struct kubelet_pod {
     bool other_handler; /* a RuntimeClass has given the sandbox to something else than runc */
     int sandbox_failures;
     int64_t sandbox_retry_us;
-    char *ip;
+    char *ip, *ips; /* the primary one; all, with a comma */
     bool volumes_ready;
     int volume_failures;
     int64_t volumes_due_us; /* when a token wants to be made anew; wall clock, 0: never */
@@ -159,6 +159,9 @@ struct kubelet {
     struct plugin_calls *plugin_calls;
     struct csi *csi;
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
+    char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
+    json_t *annotations;
+    struct kubelet_guard guard;
     bool seals; /* seal_key is set */
     uint8_t seal_key[SEALED_KEY_SIZE];
     pthread_mutex_t lock;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
+#include "client/network.h"
 #include "codec/json.h"
 #include "kubelet/csi.h"
 #include "kubelet/kubelet_internal.h"
@@ -129,6 +130,15 @@ static json_t *node_conditions(const json_t *node, bool disk_pressure)
     return list;
 }
 
+static void add_addresses(json_t *list, const char *type, const char *addresses)
+{
+    json_auto_t *each = network_split(addresses);
+    json_t *address;
+    size_t i;
+    json_array_foreach(each, i, address)
+        json_array_append_new(list, json_pack("{s:s, s:O}", "type", type, "address", address));
+}
+
 static json_t *node_status(struct kubelet *k, const json_t *node, const struct utsname *host, struct err *err)
 {
     json_t *info = node_info(k, host, err);
@@ -138,9 +148,10 @@ static json_t *node_status(struct kubelet *k, const json_t *node, const struct u
     json_object_set_new(status, "capacity", capacity(k));
     json_object_set_new(status, "allocatable", capacity(k));
     json_object_set_new(status, "conditions", node_conditions(node, k->disk_pressure));
-    json_object_set_new(status, "addresses",
-                        json_pack("[{s:s, s:s}, {s:s, s:s}]", "type", "InternalIP", "address",
-                                  k->node_address, "type", "Hostname", "address", k->node_name));
+    json_t *addresses = json_array_ensure(status, "addresses");
+    add_addresses(addresses, "InternalIP", k->node_addresses);
+    add_addresses(addresses, "ExternalIP", k->external_addresses);
+    add_addresses(addresses, "Hostname", k->node_name);
     const char *colon = k->api_endpoint ? strrchr(k->api_endpoint, ':') : NULL;
     if (colon)
         json_object_set_new(status, "daemonEndpoints",
@@ -179,12 +190,14 @@ static int ensure_node(struct kubelet *k, const struct utsname *host, json_t **n
     json_auto_t *labels = node_labels(k, host);
     json_auto_t *annotations =
         json_pack("{s:s*, s:s?}", ANNOTATION_API, k->api_endpoint, NEEDS_SYSCTLS, k->unsafe_sysctls);
+    json_object_update(annotations, k->annotations);
     int rc = client_get(k->client, &kube_nodes, NULL, k->node_name, node, err);
     if (rc == ERR_NOT_FOUND) {
-        json_auto_t *object =
-            json_pack("{s:s, s:s, s:{s:s, s:O, s:O}, s:{s:s, s:[s]}}", "apiVersion", "v1", "kind", "Node",
-                      "metadata", "name", k->node_name, "labels", labels, "annotations", annotations, "spec",
-                      "podCIDR", k->pod_cidr, "podCIDRs", k->pod_cidr);
+        json_t *networks = network_split(k->pod_cidr);
+        json_auto_t *object = json_pack("{s:s, s:s, s:{s:s, s:O, s:o}, s:{s:O, s:o}}", "apiVersion", "v1",
+                                        "kind", "Node", "metadata", "name", k->node_name, "labels", labels,
+                                        "annotations", missing_of(annotations, NULL), "spec", "podCIDR",
+                                        json_array_get(networks, 0), "podCIDRs", networks);
         return client_create(k->client, &kube_nodes, NULL, object, node, err);
     }
     if (rc)
@@ -255,6 +268,11 @@ int kubelet_register_node(struct kubelet *k, struct err *err)
     json_auto_t *patch = json_pack("{s:o}", "status", status);
     if (!status_differs(node, status))
         return 0;
+    /* They would be merged by their types, of which two can be the same. */
+    if (!kube_equal(json_at(node, "status", "addresses"), json_at(status, "addresses")))
+        json_array_append_new(json_at(status, "addresses"), json_pack("{s:s}", "$patch", "replace"));
+    else
+        json_object_del(status, "addresses");
     rc = client_patch(k->client, &kube_nodes, "status", NULL, k->node_name, CLIENT_PATCH_STRATEGIC, patch,
                       NULL, err);
     if (rc)

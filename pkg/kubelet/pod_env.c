@@ -1,6 +1,7 @@
 /* See pod_env.h. */
 #include "kubelet/pod_env.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -45,7 +46,8 @@ void pod_env_service(json_t *env, const json_t *service)
         char *lower mem_auto = mem_strdup(protocol);
         for (char *p = lower; *p; p++)
             *p = (char)tolower((unsigned char)*p);
-        snprintf(url, sizeof(url), "%s://%s:%s", lower, ip, number);
+        char *address mem_auto = ip_with_port(ip, (int)json_int_or(0, port, "port"));
+        snprintf(url, sizeof(url), "%s://%s", lower, address);
         if (i == 0) {
             set_format(env, prefix, "_SERVICE_PORT", number);
             set_format(env, prefix, "_PORT", url);

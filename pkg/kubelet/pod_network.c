@@ -6,53 +6,70 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
+#include "client/network.h"
 #include "codec/json.h"
 
-#include <arpa/inet.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LEASE_NAMESPACE "kube-node-lease"
-#define NODE_BITS 24
+#define LEASE_NAME_MAX 64
 #define TRIES 8 /* of a change that others race with */
 
 struct claim {
     struct client *client;
     const char *node_name;
     json_t *node; /* NULL as long as there is none */
-    uint32_t cluster;
+    struct ip_pair cluster;
     uint32_t count; /* of networks in the cluster's */
 };
 
 /* What became of the wish for a network. */
 enum outcome { CLAIM_OURS, CLAIM_TAKEN, CLAIM_FAILED };
 
+int pod_network_bits(enum ip_family family)
+{
+    return family == IP_V6 ? 64 : 24;
+}
+
 static int parse_cluster(struct claim *claim, const char *cidr, struct err *err)
 {
-    char address[INET_ADDRSTRLEN];
-    struct in_addr in;
-    int bits = 0, end = 0;
-    if (sscanf(cidr, "%15[0-9.]/%2d%n", address, &bits, &end) != 2 || cidr[end] || bits < 1 ||
-        bits > NODE_BITS || inet_pton(AF_INET, address, &in) != 1)
-        return err_set(err, ERR_INVALID, "\"%s\" is no IPv4 network of /24 or wider", cidr);
-    claim->count = 1u << (NODE_BITS - bits);
-    claim->cluster = ntohl(in.s_addr) & (uint32_t)(0xffffffffULL << (32 - bits));
-    return 0;
+    ip_pair_parse_networks(&claim->cluster, cidr);
+    for (size_t i = 0; i < claim->cluster.count; i++) {
+        const struct ip *network = &claim->cluster.items[i];
+        uint32_t count = ip_part_count(network, pod_network_bits(network->family));
+        claim->count = i && claim->count < count ? claim->count : count;
+    }
+    return claim->count ? 0
+                        : err_set(err, ERR_INVALID, "\"%s\" is no network with room for a node's pods", cidr);
 }
 
+/* That of the first family, which stands for both. */
 static void print_network(char out[POD_NETWORK_MAX], const struct claim *claim, uint32_t index)
 {
-    struct in_addr in = {.s_addr = htonl(claim->cluster + (index << (32 - NODE_BITS)))};
-    char address[INET_ADDRSTRLEN];
-    snprintf(out, POD_NETWORK_MAX, "%s/%d", inet_ntop(AF_INET, &in, address, sizeof(address)), NODE_BITS);
+    const struct ip *cluster = claim->cluster.items;
+    const struct ip network = ip_part(cluster, pod_network_bits(cluster->family), index);
+    ip_print_network(out, &network);
 }
 
-static void lease_name(char out[64], const char *network)
+static void add_second_family(char network[POD_NETWORK_MAX], const struct claim *claim)
 {
-    snprintf(out, 64, "pods-%s", network);
-    *strchr(out, '/') = '-';
+    const struct ip *cluster = claim->cluster.items;
+    struct ip_pair both = {.count = claim->cluster.count};
+    if (both.count < IP_FAMILIES || !ip_parse_network(&both.items[0], network))
+        return;
+    both.items[1] =
+        ip_part(&cluster[1], pod_network_bits(cluster[1].family), ip_part_index(&cluster[0], &both.items[0]));
+    ip_pair_print_networks(network, &both);
+}
+
+static void lease_name(char out[LEASE_NAME_MAX], const char *network)
+{
+    snprintf(out, LEASE_NAME_MAX, "pods-%.50s", network);
+    for (char *at = out; (at = strpbrk(at, "/:"));)
+        *at = '-';
 }
 
 static json_t *own_reference(const struct claim *claim)
@@ -97,7 +114,7 @@ static enum outcome look_at_lease(const struct claim *claim, const char *network
 
 static enum outcome take(const struct claim *claim, const char *network, struct err *err)
 {
-    char name[64];
+    char name[LEASE_NAME_MAX];
     lease_name(name, network);
     json_auto_t *lease =
         json_pack("{s:s, s:s, s:{s:s, s:s, s:o}, s:{s:s}}", "apiVersion", "coordination.k8s.io/v1", "kind",
@@ -160,10 +177,11 @@ static int take_first_free(const struct claim *claim, char out[POD_NETWORK_MAX],
               : err_set(err, ERR_UNAVAILABLE, "no network is left for the pods of node %s", claim->node_name);
 }
 
-static int write_network(struct claim *claim, const char *network, struct err *err)
+static int write_network(struct claim *claim, const char *networks, struct err *err)
 {
-    json_auto_t *patch = json_pack("{s:{s:s}, s:{s:s, s:[s]}}", "metadata", "uid", kube_uid(claim->node),
-                                   "spec", "podCIDR", network, "podCIDRs", network);
+    json_t *list = network_split(networks);
+    json_auto_t *patch = json_pack("{s:{s:s}, s:{s:O, s:o}}", "metadata", "uid", kube_uid(claim->node),
+                                   "spec", "podCIDR", json_array_get(list, 0), "podCIDRs", list);
     return client_patch(claim->client, &kube_nodes, NULL, NULL, claim->node_name, CLIENT_PATCH_MERGE, patch,
                         NULL, err);
 }
@@ -213,13 +231,17 @@ static int claim_once(struct claim *claim, char out[POD_NETWORK_MAX], struct err
     if (!rc && *has) {
         snprintf(out, POD_NETWORK_MAX, "%s", has);
         rc = keep_or_leave(claim, out, &left, err);
+        add_second_family(out, claim);
         if (rc || !left)
             return rc;
         rc = ensure_node(claim, err);
     }
     if (!rc)
         rc = take_first_free(claim, out, err);
-    return rc ? rc : write_network(claim, out, err);
+    if (rc)
+        return rc;
+    add_second_family(out, claim);
+    return write_network(claim, out, err);
 }
 
 int pod_network_claim(char out[POD_NETWORK_MAX], struct client *client, const char *node_name,

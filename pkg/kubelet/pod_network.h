@@ -1,5 +1,6 @@
 /*
- * Which part of the cluster's pod network is this node's: a /24, the first that no other node has.
+ * Which part of the cluster's pod network is this node's: a /24 of IPv4, a /64 of IPv6, the first that no
+ * other node has. With both families, the second part has the number of the first.
  *
  * What a node has taken is a Lease in kube-node-lease named after the network ("pods-10.42.3.0-24"), owned by
  * the Node. Its name makes it the chain's to decide who of two nodes was first: the later create is refused,
@@ -13,9 +14,12 @@
 #define KATENA_KUBELET_POD_NETWORK_H
 
 #include "base/err.h"
+#include "base/ip.h"
 #include "client/client.h"
 
-#define POD_NETWORK_MAX 24 /* "255.255.255.0/24" and a NUL */
+#define POD_NETWORK_MAX IP_PAIR_MAX
+
+int pod_network_bits(enum ip_family family);
 
 /* Finds the node's network or takes one, and registers the Node with it. client may write Leases, and delete
  * and create Nodes. */

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/network.h"
 #include "codec/json.h"
 #include "cri/oci_runtime.h"
 #include "kubelet/csi.h"
@@ -69,6 +70,20 @@ static int choose_handler(struct kubelet_pod *pod, const json_t *object, char **
     return rc;
 }
 
+/* In the order of the node's own, which are those of a pod in the host's network. */
+static char *addresses_of(const struct kubelet *k, const Cri__PodSandboxNetworkStatus *network)
+{
+    if (!network || !*network->ip)
+        return mem_strdup(k->node_addresses);
+    bool primary = ip_family_of(network->ip) == ip_family_of(k->node_address);
+    for (size_t i = 0; i < network->n_additional_ips; i++) {
+        const char *other = network->additional_ips[i]->ip;
+        if (ip_family_of(other) != ip_family_of(network->ip))
+            return mem_printf("%s,%s", primary ? network->ip : other, primary ? other : network->ip);
+    }
+    return mem_strdup(network->ip);
+}
+
 /* Reads the sandbox's state and address. */
 int pod_sandbox_refresh(struct kubelet_pod *pod)
 {
@@ -89,10 +104,11 @@ int pod_sandbox_refresh(struct kubelet_pod *pod)
     pod->other_handler = status && is_other_handler(status->runtime_handler);
     pod->sandbox = ready ? POD_SANDBOX_READY : POD_SANDBOX_NOT_READY;
     if (ready) {
-        const char *ip = status->network && *status->network->ip ? status->network->ip : k->node_address;
         pthread_mutex_lock(&pod->lock);
         free(pod->ip);
-        pod->ip = mem_strdup(ip);
+        free(pod->ips);
+        pod->ips = addresses_of(k, status->network);
+        pod->ip = mem_strndup(pod->ips, strcspn(pod->ips, ","));
         pthread_mutex_unlock(&pod->lock);
     }
     cri_free(response);
@@ -103,15 +119,18 @@ int pod_sandbox_refresh(struct kubelet_pod *pod)
 static void put_names(struct buf *text, const struct kubelet_pod *pod, const json_t *object)
 {
     char *hostname mem_auto = pod_hostname(object), *domain mem_auto = pod_domain(object);
-    const char *ip = pod->ip ? pod->ip : "";
-    buf_puts(
-        text,
-        "# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
-        "fe00::0\tip6-localnet\nfe00::0\tip6-mcastprefix\nfe00::1\tip6-allnodes\nfe00::2\tip6-allrouters\n");
-    if (domain)
-        buf_printf(text, "%s\t%s.%s\t%s\n", ip, hostname, domain, hostname);
-    else
-        buf_printf(text, "%s\t%s\n", ip, hostname);
+    json_auto_t *ips = network_split(pod->ips);
+    buf_puts(text, "# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost "
+                   "ip6-loopback\n"
+                   "fe00::0\tip6-localnet\nfe00::0\tip6-mcastprefix\nfe00::1\tip6-allnodes\nfe00::2\tip6-"
+                   "allrouters\n");
+    for (size_t i = 0; i < json_array_size(ips); i++) {
+        const char *ip = json_string_value(json_array_get(ips, i));
+        if (domain)
+            buf_printf(text, "%s\t%s.%s\t%s\n", ip, hostname, domain, hostname);
+        else
+            buf_printf(text, "%s\t%s\n", ip, hostname);
+    }
 }
 
 static void put_host_names(struct buf *text)
@@ -248,6 +267,14 @@ static int check_needs(const struct kubelet_container *c, const json_t *spec, st
     return unmet ? err_set(err, ERR_INVALID, "the node does not support %s", unmet->what) : 0;
 }
 
+static int ask_guard(const struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    const struct kubelet_guard *guard = &pod->kubelet->guard;
+    return guard->ask && !json_bool_at(object, "spec", "hostNetwork")
+               ? guard->ask(guard->arg, object, pod->ips, err)
+               : 0;
+}
+
 static int check_non_root(const struct kubelet_container *c, const json_t *object, const json_t *spec,
                           const Cri__Image *image, struct err *err)
 {
@@ -310,8 +337,8 @@ struct fields_context pod_fields(const struct kubelet_pod *pod, const json_t *ob
 {
     const struct kubelet *k = pod->kubelet;
     return (struct fields_context){.pod = object,
-                                   .pod_ip = pod->ip,
-                                   .host_ip = k->node_address,
+                                   .pod_ip = pod->ips,
+                                   .host_ip = k->node_addresses,
                                    .node_cpu_milli = k->cpus * INT64_C(1000),
                                    .node_memory_bytes = k->memory_bytes,
                                    .node_storage_bytes = kubelet_storage_bytes(k)};
@@ -443,6 +470,8 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         return;
     }
     rc = check_needs(c, spec, &err);
+    if (rc == 0)
+        rc = ask_guard(c->pod, object, &err);
     if (rc == 0)
         rc = check_non_root(c, object, spec, image->image, &err);
     if (rc == 0)

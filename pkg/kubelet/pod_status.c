@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
+#include "client/network.h"
 #include "codec/json.h"
 #include "kubelet/fields.h"
 #include "kubelet/restart_policy.h"
@@ -314,15 +315,23 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
     return conditions;
 }
 
+static json_t *address_list(const char *addresses)
+{
+    json_t *list = network_split(addresses);
+    for (size_t i = 0; i < json_array_size(list); i++)
+        json_array_set_new(list, i, json_pack("{s:O}", "ip", json_array_get(list, i)));
+    return list;
+}
+
 static void add_addresses(json_t *status, const struct kubelet_pod *pod)
 {
     const char *host = pod->kubelet->node_address;
     json_set_str(status, "hostIP", host);
-    json_object_set_new(status, "hostIPs", json_pack("[{s:s}]", "ip", host));
+    json_object_set_new(status, "hostIPs", address_list(pod->kubelet->node_addresses));
     if (!pod->ip)
         return;
     json_set_str(status, "podIP", pod->ip);
-    json_object_set_new(status, "podIPs", json_pack("[{s:s}]", "ip", pod->ip));
+    json_object_set_new(status, "podIPs", address_list(pod->ips));
 }
 
 /* Why the node does not start the pod; it may have come to be able to since. */

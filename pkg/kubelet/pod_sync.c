@@ -697,6 +697,7 @@ void pod_release(struct task *task)
     free(pod->containers);
     free(pod->sandbox_id);
     free(pod->ip);
+    free(pod->ips);
     free(pod->end_reason);
     free(pod->end_message);
     free(pod->eviction);
