@@ -4,34 +4,25 @@
 #include "base/mem.h"
 #include "call/call.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <stdio.h>
 
 struct api_allocator {
     pthread_mutex_t lock;
     struct api_reserved *reserved; /* copies of what the calls hold */
-    uint32_t network;
-    unsigned prefix;
-    char cidr[32];
+    struct ip_pair networks;
 };
 
 struct api_allocator *allocator_new(const char *cidr, struct err *err)
 {
-    char address[32];
-    struct in_addr parsed;
-    const char *slash = strchr(cidr, '/');
-    int prefix = slash ? atoi(slash + 1) : -1;
-    snprintf(address, sizeof(address), "%.*s", (int)(slash ? slash - cidr : (long)strlen(cidr)), cidr);
-    if (prefix < 8 || prefix > 29 || inet_pton(AF_INET, address, &parsed) != 1) {
-        err_set(err, ERR_BAD_REQUEST, "service network %s is no IPv4 network from /8 to /29", cidr);
+    struct ip_pair networks;
+    if (!ip_pair_parse_networks(&networks, cidr)) {
+        err_set(err, ERR_BAD_REQUEST, "\"%s\" is no network for services", cidr);
         return NULL;
     }
     struct api_allocator *allocator = mem_zalloc(sizeof(*allocator));
     pthread_mutex_init(&allocator->lock, NULL);
-    allocator->prefix = (unsigned)prefix;
-    allocator->network = ntohl(parsed.s_addr) & (0xffffffffu << (32 - prefix));
-    snprintf(allocator->cidr, sizeof(allocator->cidr), "%s", cidr);
+    allocator->networks = networks;
     return allocator;
 }
 
@@ -44,29 +35,9 @@ void allocator_free(struct api_allocator *allocator)
     free(allocator);
 }
 
-uint32_t allocator_size(const struct api_allocator *allocator)
+const struct ip_pair *allocator_networks(const struct api_allocator *allocator)
 {
-    return (1u << (32 - allocator->prefix)) - 2;
-}
-
-const char *allocator_cidr(const struct api_allocator *allocator)
-{
-    return allocator->cidr;
-}
-
-void allocator_address(const struct api_allocator *allocator, uint32_t number, char out[16])
-{
-    struct in_addr address = {.s_addr = htonl(allocator->network + number)};
-    inet_ntop(AF_INET, &address, out, 16);
-}
-
-bool allocator_contains(const struct api_allocator *allocator, const char *text)
-{
-    struct in_addr parsed;
-    if (inet_pton(AF_INET, text, &parsed) != 1)
-        return false;
-    uint32_t offset = ntohl(parsed.s_addr) - allocator->network;
-    return offset >= 1 && offset <= allocator_size(allocator);
+    return &allocator->networks;
 }
 
 static struct api_reserved **find(struct api_reserved **list, const char *term, const char *value)

@@ -6,6 +6,7 @@
 #define KATENA_ADMISSION_ALLOCATE_H
 
 #include "base/err.h"
+#include "base/ip.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -33,11 +34,11 @@ bool allocate_reserve(struct api_server *server, struct api_reserved **list, con
 /* Whether another object than that with own_uid has the term in the chain. */
 bool allocate_taken(struct api_server *server, const char *term, const char *value, const char *own_uid);
 
-/* Whether text is an address of the service network. */
-bool allocator_contains(const struct api_allocator *allocator, const char *text);
-/* How many addresses there are to give, from 1 on. */
-uint32_t allocator_size(const struct api_allocator *allocator);
-const char *allocator_cidr(const struct api_allocator *allocator);
+/* The networks for Services that the cluster was made with. They say which families it has. */
+const struct ip_pair *allocator_networks(const struct api_allocator *allocator);
+
+/* Gives a Service its families and their addresses (allocate_address.c). */
+int allocate_addresses(struct api_call *call, json_t *service);
 
 struct api_allocator *allocator_new(const char *cidr, struct err *err);
 void allocator_free(struct api_allocator *allocator);
@@ -45,7 +46,5 @@ void allocator_free(struct api_allocator *allocator);
 int allocate_service(struct api_call *call, json_t *service);
 /* Ends the reservation of a call: the addresses are in the chain now, or nobody's. */
 void allocate_release(struct api_server *server, struct api_reserved *reserved);
-/* The address with this number in the service network ("10.43.0.1" for 1). */
-void allocator_address(const struct api_allocator *allocator, uint32_t number, char out[16]);
 
 #endif

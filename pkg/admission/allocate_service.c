@@ -1,11 +1,10 @@
-/* What a Service gets from the cluster: cluster IP, node ports, IP family. */
+/* What a Service gets from the cluster: node ports, and addresses (allocate_address.c). */
 #include "admission/allocate.h"
 #include "call/call.h"
 
 #include "base/mem.h"
 #include "base/rand.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 
 #define ALLOCATE_TRIES 512
@@ -21,58 +20,6 @@ static const char *own_uid(const struct api_call *call)
     return json_str_or_empty(call->live, "metadata", "uid");
 }
 
-static void set_addresses(json_t *spec, const char *ip)
-{
-    json_set_str(spec, "clusterIP", ip);
-    json_object_set_new(spec, "clusterIPs", json_pack("[s]", json_str_or_empty(spec, "clusterIP")));
-}
-
-static int choose_ip(struct api_call *call, json_t *service, json_t *spec)
-{
-    struct api_allocator *allocator = call->server->allocator;
-    uint32_t size = allocator_size(allocator);
-    /* The low end is left to addresses that people choose (KEP-3070). */
-    uint32_t low = size / 16 < 16 ? size / 16 : size / 16 > 256 ? 256 : size / 16;
-    for (int i = 0; i < ALLOCATE_TRIES; i++) {
-        char ip[16];
-        allocator_address(allocator, 1 + low + rand_below(size - low), ip);
-        if (allocate_reserve(call->server, &call->reserved, "clusterIP", ip, own_uid(call))) {
-            set_addresses(spec, ip);
-            return 0;
-        }
-    }
-    return err_set(&call->err, ERR_INTERNAL, "failed to allocate a serviceIP: range is full (%s)",
-                   json_str_or_empty(service, "metadata", "name"));
-}
-
-static int take_ip(struct api_call *call, const json_t *service, json_t *spec, const char *ip)
-{
-    struct api_allocator *allocator = call->server->allocator;
-    const char *name = json_str_or_empty(service, "metadata", "name");
-    if (!allocator_contains(allocator, ip))
-        return call_invalid_field(
-            call, name, "FieldValueInvalid", "spec.clusterIPs",
-            "Invalid value: [\"%s\"]: failed to allocate IP %s: the provided IP is not in the "
-            "valid range. The range of valid IPs is %s",
-            ip, ip, allocator_cidr(allocator));
-    if (!allocate_reserve(call->server, &call->reserved, "clusterIP", ip, own_uid(call)))
-        return call_invalid_field(
-            call, name, "FieldValueInvalid", "spec.clusterIPs",
-            "Invalid value: [\"%s\"]: failed to allocate IP %s: provided IP is already allocated", ip, ip);
-    char copy[48];
-    snprintf(copy, sizeof(copy), "%s", ip);
-    set_addresses(spec, copy);
-    return 0;
-}
-
-static void set_family(json_t *spec)
-{
-    if (!json_array_size(json_object_get(spec, "ipFamilies")))
-        json_object_set_new(spec, "ipFamilies", json_pack("[s]", "IPv4"));
-    if (!*json_str_or_empty(spec, "ipFamilyPolicy"))
-        json_set_str(spec, "ipFamilyPolicy", "SingleStack");
-}
-
 static int allocate_ip(struct api_call *call, json_t *service, json_t *spec)
 {
     if (type_is(service, "ExternalName")) {
@@ -81,33 +28,7 @@ static int allocate_ip(struct api_call *call, json_t *service, json_t *spec)
             json_object_del(spec, none[i]);
         return 0;
     }
-    set_family(spec);
-    const char *ip = json_str_or_empty(spec, "clusterIP");
-    const char *first = json_string_value(json_array_get(json_object_get(spec, "clusterIPs"), 0));
-    /* What is no address, or stands only in the list of a new Service, is for validation to refuse. */
-    struct in_addr parsed;
-    if (!*ip && first && !call->live)
-        return 0;
-    if (!*ip && first)
-        ip = first;
-    if (*ip && strcmp(ip, "None") != 0 && inet_pton(AF_INET, ip, &parsed) != 1) {
-        if (!first)
-            json_object_set_new(spec, "clusterIPs", json_pack("[s]", ip));
-        return 0;
-    }
-    const char *live = json_str_or_empty(call->live, "spec", "clusterIP");
-    if (!*ip && *live)
-        ip = live;
-    char wanted[48];
-    snprintf(wanted, sizeof(wanted), "%s", ip);
-    if (!strcmp(wanted, "None") || (*live && !strcmp(wanted, live))) {
-        set_addresses(spec, wanted);
-        return 0;
-    }
-    /* A change of a set address is for validation to refuse. */
-    if (*live && strcmp(live, "None") != 0)
-        return 0;
-    return *wanted ? take_ip(call, service, spec, wanted) : choose_ip(call, service, spec);
+    return allocate_addresses(call, service);
 }
 
 static int64_t node_port_of(const json_t *port)
@@ -163,11 +84,10 @@ static bool reserve_port(struct api_call *call, int64_t node_port)
     return allocate_reserve(call->server, &call->reserved, "nodePort", value, own_uid(call));
 }
 
-static int take_port(struct api_call *call, const json_t *service, const json_t *ports, size_t index,
-                     int64_t node_port)
+/* held: the Service has the number already. */
+static int take_port(struct api_call *call, const json_t *service, const char *field, int64_t node_port,
+                     bool held)
 {
-    char field[64];
-    snprintf(field, sizeof(field), "spec.ports[%zu].nodePort", index);
     const char *name = json_str_or_empty(service, "metadata", "name");
     if (node_port < ALLOCATE_PORT_FIRST || node_port > ALLOCATE_PORT_LAST)
         return call_invalid_field(
@@ -175,7 +95,7 @@ static int take_port(struct api_call *call, const json_t *service, const json_t 
             "Invalid value: %lld: provided port is not in the valid range. The range of valid "
             "ports is %d-%d",
             (long long)node_port, ALLOCATE_PORT_FIRST, ALLOCATE_PORT_LAST);
-    if (live_has(call, node_port) || shared_within(ports, index, node_port) || reserve_port(call, node_port))
+    if (held || reserve_port(call, node_port))
         return 0;
     return call_invalid_field(call, name, "FieldValueInvalid", field,
                               "Invalid value: %lld: provided port is already allocated",
@@ -199,7 +119,8 @@ static int allocate_ports(struct api_call *call, json_t *service, json_t *spec)
 {
     bool wanted = type_is(service, "NodePort") || type_is(service, "LoadBalancer");
     json_t *ports = json_object_get(spec, "ports");
-    if (wanted)
+    bool by_default = wanted && !json_is_false(json_object_get(spec, "allocateLoadBalancerNodePorts"));
+    if (by_default)
         keep_node_ports(call, ports);
     size_t i;
     json_t *port;
@@ -212,7 +133,11 @@ static int allocate_ports(struct api_call *call, json_t *service, json_t *spec)
             continue;
         }
         int64_t number = node_port_of(port);
-        int rc = number ? take_port(call, service, ports, i, number) : choose_port(call, port, "nodePort");
+        if (!number && !by_default)
+            continue;
+        mem_auto char *field = mem_printf("spec.ports[%zu].nodePort", i);
+        bool held = live_has(call, number) || shared_within(ports, i, number);
+        int rc = number ? take_port(call, service, field, number, held) : choose_port(call, port, "nodePort");
         if (rc)
             return rc;
     }
@@ -265,9 +190,12 @@ static void drop_of_other_type(const json_t *live, const json_t *service, json_t
 
 static int allocate_health_port(struct api_call *call, const json_t *service, json_t *spec)
 {
-    if (!is_checked(service) || json_int_or(0, spec, "healthCheckNodePort"))
+    if (!is_checked(service))
         return 0;
+    int64_t asked = json_int_or(0, spec, "healthCheckNodePort");
     int64_t live = json_int_or(0, call->live, "spec", "healthCheckNodePort");
+    if (asked)
+        return asked == live ? 0 : take_port(call, service, "spec.healthCheckNodePort", asked, false);
     if (live)
         json_set_int(spec, "healthCheckNodePort", live);
     return live ? 0 : choose_port(call, spec, "healthCheckNodePort");

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/client.h"
+#include "client/network.h"
 #include "cluster/bootstrap.h"
 #include "object/registry.h"
 #include "object/storage.h"
@@ -210,8 +211,10 @@ static void create_dns_service(struct batch *batch, struct client *client)
 
 static void create_api_service(struct batch *batch)
 {
-    char ip[16];
-    allocator_address(batch->server->allocator, 1, ip);
+    const struct ip *network = allocator_networks(batch->server->allocator)->items;
+    const struct ip first = ip_part(network, ip_family_bits(network->family), 1);
+    char ip[IP_TEXT_MAX];
+    ip_print(ip, &first);
     const json_int_t port = endpoints_port(batch->server);
     json_t *metadata = json_pack("{s:s, s:s, s:{s:s, s:s}}", "name", "kubernetes", "namespace", "default",
                                  "labels", "component", "apiserver", "provider", "kubernetes");
@@ -219,6 +222,15 @@ static void create_api_service(struct batch *batch)
                    json_pack("{s:o, s:{s:s, s:s, s:[{s:s, s:s, s:i, s:I}], s:s}}", "metadata", metadata,
                              "spec", "type", "ClusterIP", "clusterIP", ip, "ports", "name", "https",
                              "protocol", "TCP", "port", 443, "targetPort", port, "sessionAffinity", "None"));
+}
+
+static void create_service_cidr(struct batch *batch)
+{
+    char cidrs[IP_PAIR_MAX];
+    ip_pair_print_networks(cidrs, allocator_networks(batch->server->allocator));
+    create_missing(
+        batch, "networking.k8s.io", "servicecidrs",
+        json_pack("{s{ss} s{so}}", "metadata", "name", "kubernetes", "spec", "cidrs", network_split(cidrs)));
 }
 
 int bootstrap_run(struct api_server *server, struct err *err)
@@ -233,6 +245,7 @@ int bootstrap_run(struct api_server *server, struct err *err)
         rc = create_rbac(&batch, err);
     if (!rc) {
         create_priority_classes(&batch);
+        create_service_cidr(&batch);
         create_api_service(&batch);
         rc = write_missing(&batch, client, err);
     }

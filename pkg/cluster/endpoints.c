@@ -1,6 +1,7 @@
 /* Reads and writes the endpoints of the kubernetes Service. See endpoints.h. */
 #include "cluster/endpoints.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -40,9 +41,9 @@ static void look_at_nodes(struct nodes *nodes, struct api_server *server)
 /* Where other nodes reach it is where its API is. */
 static bool is_at(const struct registry_validator *node, const char *ip)
 {
-    size_t len = strlen(ip);
+    mem_auto char *host = mem_printf(ip_family_of(ip) == IP_V6 ? "[%s]:" : "%s:", ip);
     for (size_t k = 0; k < node->address_count; k++)
-        if (!strncmp(node->addresses[k], ip, len) && node->addresses[k][len] == ':')
+        if (!strncmp(node->addresses[k], host, strlen(host)))
             return true;
     return false;
 }
@@ -148,6 +149,7 @@ static json_t *make_endpoints(const json_t *lists)
 
 static json_t *make_slice(const json_t *list)
 {
+    enum ip_family family = ip_family_of(json_or_empty_(json_array_get(json_at(list, "ips"), 0)));
     json_t *endpoints = json_array();
     size_t i;
     const json_t *ip;
@@ -155,8 +157,8 @@ static json_t *make_slice(const json_t *list)
         endpoints, json_pack("{s:[O], s:{s:b}}", "addresses", ip, "conditions", "ready", 1));
     return json_pack("{s:{s:O, s:s, s:{s:s}}, s:s, s:o, s:o}", "metadata", "name",
                      json_object_get(list, "name"), "namespace", NAMESPACE, "labels",
-                     "kubernetes.io/service-name", SERVICE, "addressType", "IPv4", "endpoints", endpoints,
-                     "ports", make_ports(list));
+                     "kubernetes.io/service-name", SERVICE, "addressType", ip_family_name(family),
+                     "endpoints", endpoints, "ports", make_ports(list));
 }
 
 static json_t *make_slices(const json_t *lists)
@@ -324,7 +326,7 @@ int endpoints_port(const struct api_server *server)
 static const char *own_address(const struct api_server *server)
 {
     const char *address = server->advertise_address;
-    return address && strncmp(address, "127.", 4) != 0 ? address : "";
+    return address && !ip_is_loopback(address) ? address : "";
 }
 
 /* Until there is nothing left to write, or others write all the time. */

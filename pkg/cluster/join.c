@@ -13,7 +13,7 @@
 
 #define CHALLENGE_LIFE_S 120
 #define CHALLENGE_SKEW_S 60 /* of the clocks of two nodes, one of which made what the other checks */
-#define CIDR_CHARS "0123456789abcdefABCDEF.:/"
+#define CIDR_CHARS "0123456789abcdefABCDEF.:/,"
 
 /* ---- challenges ---- */
 

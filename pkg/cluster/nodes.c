@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/hex.h"
+#include "base/ip.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
@@ -187,10 +188,11 @@ json_t *nodes_list(struct api_server *server)
 static void put_server(json_t *value, const struct api_server *server)
 {
     uint8_t hash[PKI_HASH_SIZE];
-    bool anywhere = strcmp(server->bind_address, "0.0.0.0") == 0;
+    bool anywhere = ip_is_any(server->bind_address);
     const char *host =
         anywhere && server->advertise_address ? server->advertise_address : server->bind_address;
-    json_object_set_new(value, "server", json_sprintf("https://%s:%d", host, server->port));
+    mem_auto char *address = ip_with_port(host, server->port);
+    json_object_set_new(value, "server", json_sprintf("https://%s", address));
     if (pki_ca_hash(hash, pki_ca_cert(server->pki), NULL) == 0)
         set_hex(value, "caHash", hash, sizeof(hash));
 }

@@ -56,6 +56,7 @@ static void pod_text(struct buf *out, const json_t *pod)
 {
     uint64_t h = 14695981039346656037ULL;
     h = digest_text(h, json_str_or_empty(pod, "status", "podIP"));
+    h = digest_text(h, json_str_or_empty(json_array_get(json_at(pod, "status", "podIPs"), 1), "ip"));
     h = digest_text(h, json_str_or_empty(pod, "spec", "nodeName"));
     h = digest_text(h, json_str_or_empty(pod, "spec", "hostname"));
     h = digest_text(h, json_str_or_empty(pod, "spec", "subdomain"));

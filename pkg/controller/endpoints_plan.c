@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/network.h"
 #include "codec/json.h"
 
 #include <stdlib.h>
@@ -18,9 +19,9 @@ bool endpoints_wanted(const json_t *service)
            json_object_size(json_at(service, "spec", "selector")) > 0 && !kube_deleting(service);
 }
 
-bool endpoints_has_pod(const json_t *pod, bool include_terminating)
+bool endpoints_has_pod(const json_t *pod, enum ip_family family, bool include_terminating)
 {
-    if (kube_pod_terminal(pod) || !*json_str_or_empty(pod, "status", "podIP"))
+    if (kube_pod_terminal(pod) || !network_pod_ip(pod, family))
         return false;
     return include_terminating || !kube_deleting(pod);
 }
@@ -130,9 +131,9 @@ static void sort_addresses(json_t *offer, const char *name)
     json_object_set_new(offer, name, out);
 }
 
-static json_t *address_of(const json_t *service, const json_t *pod)
+static json_t *address_of(const json_t *service, const json_t *pod, enum ip_family family)
 {
-    json_t *address = json_pack("{ss}", "ip", json_str_or_empty(pod, "status", "podIP"));
+    json_t *address = json_pack("{ss}", "ip", network_pod_ip(pod, family));
     const char *hostname = endpoints_hostname(service, pod);
     if (hostname)
         json_set_str(address, "hostname", hostname);
@@ -163,17 +164,19 @@ static json_t *make_offers(const json_t *service, const json_t *pods)
     bool publish = json_bool_at(service, "spec", "publishNotReadyAddresses");
     bool headless = !strcmp(json_str_or_empty(service, "spec", "clusterIP"), "None");
     bool portless = headless && json_array_size(json_at(service, "spec", "ports")) == 0;
+    enum ip_family families[IP_FAMILIES]; /* Endpoints have the first one only */
+    network_service_families(families, service);
     json_t *offers = json_array();
     size_t i, k;
     json_t *pod, *port;
     json_array_foreach(pods, i, pod)
     {
-        if (!endpoints_has_pod(pod, publish))
+        if (!endpoints_has_pod(pod, families[0], publish))
             continue;
         json_auto_t *ports = endpoints_ports(service, pod);
         if (portless)
             json_array_append_new(ports, json_null());
-        json_auto_t *address = address_of(service, pod);
+        json_auto_t *address = address_of(service, pod, families[0]);
         const char *list = publish || kube_pod_ready(pod) ? "addresses" : "notReadyAddresses";
         json_array_foreach(ports, k, port)
             json_array_append(json_array_ensure(offer_of(offers, port), list), address);

@@ -7,6 +7,8 @@
 #ifndef KATENA_CONTROLLER_ENDPOINTS_PLAN_H
 #define KATENA_CONTROLLER_ENDPOINTS_PLAN_H
 
+#include "base/ip.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -35,7 +37,7 @@ void endpointslice_plan_free(struct endpointslice_plan *plan);
 /* Shared by both. The ports of a service as a pod has them: [{name, port, protocol, appProtocol}]; a port
  * that the pod does not have is left out. */
 json_t *endpoints_ports(const json_t *service, const json_t *pod);
-bool endpoints_has_pod(const json_t *pod, bool include_terminating);
+bool endpoints_has_pod(const json_t *pod, enum ip_family family, bool include_terminating);
 /* The pod's own host name in the service's domain; NULL: none. */
 const char *endpoints_hostname(const json_t *service, const json_t *pod);
 json_t *endpoints_target(const json_t *pod);

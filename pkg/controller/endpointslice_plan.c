@@ -3,14 +3,10 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/network.h"
 #include "codec/json.h"
 
 #include <string.h>
-
-static const char *family_of(const json_t *pod)
-{
-    return strchr(json_str_or_empty(pod, "status", "podIP"), ':') ? "IPv6" : "IPv4";
-}
 
 /* For whom an endpoint is meant first, where the service wants its traffic to stay close; NULL: for all. */
 static json_t *hints_of(const json_t *service, const char *node, const char *zone)
@@ -31,14 +27,15 @@ static json_t *hints_of(const json_t *service, const char *node, const char *zon
     return NULL;
 }
 
-static json_t *endpoint_of(const json_t *service, const json_t *pod, const json_t *zones)
+static json_t *endpoint_of(const json_t *service, const json_t *pod, enum ip_family family,
+                           const json_t *zones)
 {
     bool publish = json_bool_at(service, "spec", "publishNotReadyAddresses");
     bool serving = kube_pod_ready(pod);
     bool terminating = kube_deleting(pod);
-    json_t *endpoint = json_pack("{s[s] s{sb sb sb}}", "addresses", json_str_or_empty(pod, "status", "podIP"),
-                                 "conditions", "ready", publish || (serving && !terminating), "serving",
-                                 serving, "terminating", terminating);
+    json_t *endpoint =
+        json_pack("{s[s] s{sb sb sb}}", "addresses", network_pod_ip(pod, family), "conditions", "ready",
+                  publish || (serving && !terminating), "serving", serving, "terminating", terminating);
     const char *hostname = endpoints_hostname(service, pod);
     if (hostname)
         json_set_str(endpoint, "hostname", hostname);
@@ -92,27 +89,25 @@ static json_t *group_for(json_t *groups, const char *family, json_t *ports)
     return group;
 }
 
-static json_t *make_groups(const json_t *service, const json_t *pods, const json_t *zones)
+static void add_groups(json_t *groups, const json_t *service, enum ip_family family, const json_t *pods,
+                       const json_t *zones)
 {
-    json_t *groups = json_array();
-    size_t i;
+    size_t i, before = json_array_size(groups);
     json_t *pod;
     json_array_foreach(pods, i, pod)
     {
-        if (!endpoints_has_pod(pod, true))
+        if (!endpoints_has_pod(pod, family, true))
             continue;
         json_auto_t *ports = endpoints_ports(service, pod);
-        json_t *group = group_for(groups, family_of(pod), ports);
+        json_t *group = group_for(groups, ip_family_name(family), ports);
         json_object_set_new(json_object_get(group, "endpoints"), kube_uid(pod),
-                            endpoint_of(service, pod, zones));
+                            endpoint_of(service, pod, family, zones));
     }
-    if (json_array_size(groups) == 0) {
+    if (json_array_size(groups) == before) {
         /* A service that nothing is behind still shows one slice, empty. */
-        const char *family = json_string_value(json_array_get(json_at(service, "spec", "ipFamilies"), 0));
         json_auto_t *none = json_array();
-        group_for(groups, family ? family : "IPv4", none);
+        group_for(groups, ip_family_name(family), none);
     }
-    return groups;
 }
 
 static bool slice_in_group(const json_t *slice, const json_t *group)
@@ -205,8 +200,11 @@ void endpointslice_plan(struct endpointslice_plan *out, const json_t *service, c
                         const json_t *slices, const json_t *zones)
 {
     *out = (struct endpointslice_plan){json_array(), json_array(), json_array()};
-    json_auto_t *groups = make_groups(service, pods, zones);
-    size_t i, j;
+    json_auto_t *groups = json_array();
+    enum ip_family families[IP_FAMILIES];
+    size_t i, j, count = network_service_families(families, service);
+    for (i = 0; i < count; i++)
+        add_groups(groups, service, families[i], pods, zones);
     json_t *group, *slice;
     json_array_foreach(groups, i, group) plan_group(out, service, group, slices);
     json_array_foreach(slices, i, slice)

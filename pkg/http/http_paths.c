@@ -2,6 +2,7 @@
  * at once, but for the chain (http_chain.c). */
 #include "http/http_internal.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
@@ -42,12 +43,11 @@ static enum MHD_Result reply_aggregated(struct http_request *request, bool core,
 static bool old_form(struct http_request *request, struct buf *text)
 {
     const struct route *route = &request->route;
-    char address[300];
     switch (route->what) {
     case ROUTE_API_VERSIONS: {
         const struct api_server *server = request->http->server;
         const char *host = server->advertise_address ? server->advertise_address : server->bind_address;
-        snprintf(address, sizeof(address), "%s:%d", host, server->port);
+        mem_auto char *address = ip_with_port(host, server->port);
         discovery_versions(http_kinds(request), text, address);
         return true;
     }
@@ -260,7 +260,8 @@ static enum MHD_Result reply_openid(struct http_request *request)
     const struct api_server *server = request->http->server;
     const char *host = server->advertise_address ? server->advertise_address : server->bind_address;
     json_auto_t *configuration = json_object();
-    mem_auto char *keys = mem_printf("https://%s:%d/openid/v1/jwks", host, server->port);
+    mem_auto char *address = ip_with_port(host, server->port);
+    mem_auto char *keys = mem_printf("https://%s/openid/v1/jwks", address);
     json_set_str(configuration, "issuer", API_TOKEN_ISSUER);
     json_set_str(configuration, "jwks_uri", keys);
     json_array_append_new(json_array_ensure(configuration, "response_types_supported"),

@@ -146,8 +146,10 @@ static int listen_on(struct api_http *http, const char *address, int port, struc
     if (getaddrinfo(address, service, &hints, &info) != 0)
         return err_set(err, ERR_BAD_REQUEST, "bind address \"%s\" is no IP address", address);
     int code = 0;
-    const int one = 1;
+    const int one = 1, zero = 0;
     int fd = socket(info->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd >= 0 && info->ai_family == AF_INET6) /* "::" is both families, whatever the host's default */
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof(zero));
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) != 0 ||
         bind(fd, info->ai_addr, info->ai_addrlen) != 0 || listen(fd, BACKLOG) != 0) {
         code = err_set_errno(err, "listen on %s port %d", address, port);

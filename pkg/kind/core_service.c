@@ -2,6 +2,7 @@
 #include "kind/table_internal.h"
 #include "kind/validate_internal.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "codec/json.h"
 
@@ -195,6 +196,17 @@ static void check_external_ips(struct field_errors *errors, const struct where *
     json_array_foreach(ips, i, ip) check_legacy_ip(errors, AT_INDEX(at, i), json_or_empty_(ip));
 }
 
+static void check_family(struct field_errors *errors, const struct where *at, const json_t *ip,
+                         const char *family)
+{
+    const char *text = json_or_empty_(ip);
+    if (!is_ip(text) || !strcmp(ip_family_name(ip_family_of(text)), family))
+        return;
+    mem_auto char *detail =
+        mem_printf("expected an %s value as indicated by `ipFamilies[%zu]`", family, at->index);
+    error_invalid(errors, at, ip, detail);
+}
+
 /* Findings about a changed address are not said twice. */
 static void check_ips(struct field_errors *errors, const struct where *at, const json_t *spec, bool changed)
 {
@@ -228,8 +240,8 @@ static void check_ips(struct field_errors *errors, const struct where *at, const
             error_not_supported(errors, AT_INDEX(families_at, i), json_or_empty_(value), families);
         else if (i && json_equal(value, json_array_get(list, 0)))
             error_duplicate(errors, AT_INDEX(families_at, i), value);
-        else if (!strcmp(json_or_empty_(value), "IPv6"))
-            error_invalid(errors, AT_INDEX(families_at, i), value, "not configured on this cluster");
+        else
+            check_family(errors, AT_INDEX(cluster, i), json_array_get(ips, i), json_or_empty_(value));
     }
 }
 
@@ -263,6 +275,11 @@ static void check_ips_update(struct field_errors *errors, const struct where *at
 {
     const char *ip = text_at(spec, "clusterIP");
     const char *before = text_at(old, "clusterIP");
+    const json_t *second = json_array_get(json_at(spec, "clusterIPs"), 1);
+    const json_t *second_before = json_array_get(json_at(old, "clusterIPs"), 1);
+    if (second && second_before && !json_equal(second, second_before))
+        error_invalid(errors, AT_INDEX(AT(at, "clusterIPs"), 1), json_at(spec, "clusterIPs"),
+                      "may not change once set");
     if (is_type(spec, "ExternalName") || is_type(old, "ExternalName") || !*before || !strcmp(ip, before))
         return;
     const json_t *ips = json_object_get(spec, "clusterIPs");
@@ -373,10 +390,13 @@ static void warn(json_t *out, const json_t *object, const json_t *old)
 static void terms(struct kind_terms *out, const json_t *object)
 {
     const char *ip = json_str_or_empty(object, "spec", "clusterIP");
+    const char *second = json_string_value(json_array_get(json_at(object, "spec", "clusterIPs"), 1));
     size_t i;
     const json_t *port;
     if (strcmp(ip, "None") != 0)
         kind_terms_add(out, "clusterIP", ip);
+    if (second)
+        kind_terms_add(out, "clusterIP", second);
     json_array_foreach(json_at(object, "spec", "ports"), i, port)
         kind_terms_add_port(out, "nodePort", json_int_or(0, port, "nodePort"));
     kind_terms_add_port(out, "nodePort", json_int_or(0, object, "spec", "healthCheckNodePort"));
@@ -407,6 +427,12 @@ static void release(json_t *object, const struct tx_index_term *term)
     release_port(spec, "healthCheckNodePort", term->value);
 }
 
+/* Each side has listed the nodes that it saw as the load balancer. */
+static bool one_sided(const struct kind_change *change)
+{
+    return change->subresource && !strcmp(change->subresource, "status");
+}
+
 static const char *const exclusive[] = {"clusterIP", "nodePort", NULL};
 
 KIND_RULES(core_service) = {
@@ -420,4 +446,5 @@ KIND_RULES(core_service) = {
     .terms = terms,
     .exclusive = exclusive,
     .release = release,
+    .one_sided = one_sided,
 };

@@ -28,6 +28,8 @@ struct api_fixture {
     json_t *warnings;         /* of the last response */
 };
 
+#define API_SERVICE_CIDR "10.43.0.0/16"
+static const char *api_service_cidr = API_SERVICE_CIDR; /* read when a server starts */
 static const char *const api_masters[] = {"system:masters", "system:authenticated"};
 
 /* The ledger is open. */
@@ -43,7 +45,7 @@ static inline void api_fixture_serve(struct api_fixture *f)
                                   .data_dir = f->dir,
                                   .node_name = "node",
                                   .bind_address = "127.0.0.1",
-                                  .service_cidr = "10.43.0.0/16",
+                                  .service_cidr = api_service_cidr,
                                   .dns_address = f->dns_address,
                                   .advertise_address = "192.0.2.1"};
     if (api_server_start(&f->server, &options, &err))

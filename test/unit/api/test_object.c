@@ -109,26 +109,10 @@ static void test_rv_text(void **state)
     assert_int_equal(rv, 7);
 }
 
-static void test_allocator_network(void **state)
-{
-    (void)state;
-    struct err err = {0};
-    static const char *const bad[] = {"", "10.0.0.0", "10.0.0.0/33", "10.0.0.0/31", "x/16", "10.0.0.0/4"};
-    for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
-        assert_null(allocator_new(bad[i], &err));
-    struct api_allocator *allocator = allocator_new("10.43.7.0/16", &err);
-    char ip[16];
-    allocator_address(allocator, 1, ip);
-    assert_string_equal(ip, "10.43.0.1");
-    allocator_address(allocator, 65534, ip);
-    assert_string_equal(ip, "10.43.255.254");
-    allocator_free(allocator);
-}
-
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_write_escapes), cmocka_unit_test(test_write_smallest_integer),
     cmocka_unit_test(test_placeholder),   cmocka_unit_test(test_labels),
-    cmocka_unit_test(test_rv_text),       cmocka_unit_test(test_allocator_network),
+    cmocka_unit_test(test_rv_text),
 };
 
 UNIT_MAIN(tests)
