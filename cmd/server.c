@@ -5,6 +5,7 @@
 
 #include "base/child.h"
 #include "base/err.h"
+#include "base/ip.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
@@ -12,7 +13,6 @@
 #include "node/node.h"
 #include "pki/pki.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <getopt.h>
 #include <signal.h>
@@ -39,12 +39,14 @@ static const char usage[] =
     "  --bind-address ADDRESS              where the API listens (default 0.0.0.0)\n"
     "  --https-listen-port PORT            port of the API (default 6443)\n"
     "  --advertise-address ADDRESS         the address that others reach this node by\n"
+    "  --node-ip ADDRESS[,ADDRESS]         the node's, of IPv4, IPv6 or both (default: the host's)\n"
+    "  --node-external-ip ADDRESS[,ADDRESS]  where clients outside reach it, such as a router's\n"
     "  --node-name NAME                    default: the host name\n"
     "  --tls-san NAME                      further name or address in the serving certificate; may be "
     "repeated\n"
     "  --write-kubeconfig-name NAME        of cluster, user and context in the kubeconfig (default katena)\n"
-    "  --cluster-cidr CIDR                 addresses of pods (default 10.42.0.0/16, or the cluster's)\n"
-    "  --service-cidr CIDR                 addresses of services (default 10.43.0.0/16, or the cluster's)\n"
+    "  --cluster-cidr CIDR[,CIDR]          addresses of pods (default 10.42.0.0/16, or the cluster's)\n"
+    "  --service-cidr CIDR[,CIDR]          addresses of services (default 10.43.0.0/16, or the cluster's)\n"
     "  --cluster-dns ADDRESS               of the Service that answers pods' questions for names, such as\n"
     "                                      CoreDNS; several with commas (default: the node answers them)\n"
     "  --disable LIST                      what the node does without, with commas: dns, ingress,\n"
@@ -83,6 +85,8 @@ enum {
     OPT_BIND_ADDRESS,
     OPT_PORT,
     OPT_ADVERTISE_ADDRESS,
+    OPT_NODE_IP,
+    OPT_NODE_EXTERNAL_IP,
     OPT_NODE_NAME,
     OPT_TLS_SAN,
     OPT_KUBECONFIG_NAME,
@@ -115,6 +119,8 @@ static const struct option long_options[] = {
     {"bind-address", required_argument, NULL, OPT_BIND_ADDRESS},
     {"https-listen-port", required_argument, NULL, OPT_PORT},
     {"advertise-address", required_argument, NULL, OPT_ADVERTISE_ADDRESS},
+    {"node-ip", required_argument, NULL, OPT_NODE_IP},
+    {"node-external-ip", required_argument, NULL, OPT_NODE_EXTERNAL_IP},
     {"node-name", required_argument, NULL, OPT_NODE_NAME},
     {"tls-san", required_argument, NULL, OPT_TLS_SAN},
     {"write-kubeconfig-name", required_argument, NULL, OPT_KUBECONFIG_NAME},
@@ -218,14 +224,14 @@ static int parse_grace(struct node_options *node, const char *text)
 
 static int parse_cluster_dns(struct node_options *node, const char *text)
 {
-    struct in_addr address;
-    char one[INET_ADDRSTRLEN];
+    struct ip address;
+    char one[IP_TEXT_MAX];
     node->cluster_dns = text;
     for (const char *p = text; p; p = strchr(p, ',') ? strchr(p, ',') + 1 : NULL) {
         snprintf(one, sizeof(one), "%.*s", (int)strcspn(p, ","), p);
-        if (strcspn(p, ",") < sizeof(one) && inet_pton(AF_INET, one, &address) == 1)
+        if (strcspn(p, ",") < sizeof(one) && ip_parse(&address, one))
             continue;
-        fprintf(stderr, "katena: --cluster-dns takes IPv4 addresses, such as 10.43.0.10, not \"%s\"\n", text);
+        fprintf(stderr, "katena: --cluster-dns takes addresses, such as 10.43.0.10, not \"%s\"\n", text);
         return 2;
     }
     return -1;
@@ -291,6 +297,12 @@ static int parse_network_option(struct arguments *arguments, int option)
 {
     struct node_options *node = &arguments->node;
     switch (option) {
+    case OPT_NODE_IP:
+        node->node_ips = optarg;
+        return -1;
+    case OPT_NODE_EXTERNAL_IP:
+        node->external_ips = optarg;
+        return -1;
     case OPT_JOIN:
         node->join = optarg;
         return -1;

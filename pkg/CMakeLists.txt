@@ -37,7 +37,7 @@ include(cri/messages.cmake)
 katena_component(stream DEPS codec LIBS PkgConfig::ZLIB)
 katena_component(dns DEPS client LIBS PkgConfig::LDNS)
 katena_component(kubelet DEPS client cri stream dns https)
-katena_component(proxy DEPS client LIBS PkgConfig::NFTABLES)
+katena_component(proxy DEPS client LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
 katena_component(ingress DEPS client LIBS PkgConfig::OPENSSL)
 
 # The rooms of the API

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/client.h"
+#include "client/network.h"
 #include "controller/manager.h"
 #include "cri/containerd.h"
 #include "dns/dns.h"
@@ -31,9 +32,9 @@
 /* Before the API answers, for whoever waits until it does reads the file then. */
 static int write_kubeconfig(struct node *node, struct err *err)
 {
-    const char *host =
-        strcmp(node->options.bind_address, "0.0.0.0") ? node->options.bind_address : "127.0.0.1";
-    mem_auto char *url = mem_printf("https://%s:%d", host, node->options.port);
+    const char *bind = node->options.bind_address;
+    mem_auto char *address = ip_with_port(ip_is_any(bind) ? "127.0.0.1" : bind, node->options.port);
+    mem_auto char *url = mem_printf("https://%s", address);
     return pki_write_kubeconfig(node->pki, node->kubeconfig, url, node->options.kubeconfig_name, err);
 }
 
@@ -121,12 +122,18 @@ static int claim_pod_network(struct node *node, struct err *err)
     return rc;
 }
 
+/* NULL: pods get their network from somebody else. */
+static const char *own_network(const struct node *node)
+{
+    return node->options.disabled & NODE_NETWORK ? NULL : node->pod_cidr;
+}
+
 static int start_own_containerd(struct node *node, struct err *err)
 {
     char bridge[16];
     node_bridge_name(bridge, node->data_dir);
     char interface[IFNAMSIZ];
-    if (node_network_taken(interface, node->pod_cidr, bridge))
+    if (node_network_taken(interface, own_network(node), bridge))
         return err_set(
             err, ERR_CONFLICT,
             "the pods' network %s is taken: interface %s has an address in it. Choose another with "
@@ -134,7 +141,7 @@ static int start_own_containerd(struct node *node, struct err *err)
             node->pod_cidr, interface);
     char *seal_key_file mem_auto = mem_printf("%s/pki/seal.key", node->data_dir);
     struct containerd_options options = {.data_dir = node->data_dir,
-                                         .pod_cidr = node->pod_cidr,
+                                         .pod_cidr = own_network(node),
                                          .bridge = bridge,
                                          .seal_key_file = seal_key_file};
     return containerd_start(&node->containerd, &options, err);
@@ -144,7 +151,28 @@ static int start_own_containerd(struct node *node, struct err *err)
 static char *api_endpoint(const struct node *node)
 {
     const char *bind = node->options.bind_address;
-    return mem_printf("%s:%d", strcmp(bind, "0.0.0.0") ? bind : node->address, node->options.port);
+    return ip_with_port(ip_is_any(bind) ? node->address : bind, node->options.port);
+}
+
+static int start_runtime(struct node *node, struct err *err)
+{
+    int rc = claim_pod_network(node, err);
+    return rc || node->options.container_runtime_endpoint ? rc : start_own_containerd(node, err);
+}
+
+/* What the Node tells others of its part in load balancing. */
+static json_t *network_annotations(const struct node *node)
+{
+    const struct node_options *o = &node->options;
+    mem_auto char *link = own_network(node) ? node_link_of(node->ips) : NULL;
+    json_t *ports = o->disabled & NODE_LOAD_BALANCER ? json_null()
+                                                     : json_sprintf("api=%d,peers=%d", o->port, o->peer_port);
+    return json_pack("{s:s?, s:o}", NETWORK_LINK, link, NETWORK_BALANCER, ports);
+}
+
+static int guard_pod(void *proxy, const json_t *pod, const char *addresses, struct err *err)
+{
+    return proxy_guard_pod(proxy, pod, addresses, err);
 }
 
 static int start_containers(struct node *node, struct err *err)
@@ -152,21 +180,20 @@ static int start_containers(struct node *node, struct err *err)
     const char *endpoint = node->options.container_runtime_endpoint;
     if (endpoint && !strncmp(endpoint, "unix://", 7))
         endpoint += 7;
-    int rc = claim_pod_network(node, err);
-    if (!rc && !endpoint)
-        rc = start_own_containerd(node, err);
-    if (rc)
-        return rc;
     if (!endpoint)
         endpoint = containerd_endpoint(node->containerd);
     node_import_images(endpoint, node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
     mem_auto char *reached_at = api_endpoint(node);
+    json_auto_t *annotations = network_annotations(node);
     struct kubelet_options options = {.client = node->kubelet_client,
                                       .endpoint = endpoint,
                                       .data_dir = node->data_dir,
                                       .node_name = node->name,
-                                      .node_address = node->address,
+                                      .node_address = node->ips,
+                                      .external_address = node->external_ips,
+                                      .annotations = annotations,
+                                      .guard = {guard_pod, node->proxy},
                                       .pod_cidr = node->pod_cidr,
                                       .api_endpoint = reached_at,
                                       .plugin_dir = node->options.plugin_dir,
@@ -174,7 +201,7 @@ static int start_containers(struct node *node, struct err *err)
                                       .cluster_dns =
                                           node->dns ? node->dns_address : node->options.cluster_dns,
                                       .seal_key = node->containerd ? pki_seal_key(node->pki) : NULL};
-    rc = kubelet_start(&node->kubelet, &options, err);
+    int rc = kubelet_start(&node->kubelet, &options, err);
     if (rc)
         return rc;
     node->kubelet_ops = *kubelet_api_ops();
@@ -197,19 +224,30 @@ static void restore_ports(void *arg)
         containerd_restore_ports(node->containerd);
 }
 
+/* Ways back came with this kind. */
+static bool sends_back(void *arg, const char *name)
+{
+    const struct node *node = arg;
+    const struct ledger_kind kind = {kube_servicecidrs.group, kube_servicecidrs.resource};
+    return !ledger_node_lacks(node->ledger, name, &kind);
+}
+
 static int start_proxy(struct node *node, struct err *err)
 {
     node->proxy_client = make_client(node, "system:kube-proxy");
     struct proxy_options options = {.client = node->proxy_client,
                                     .node_name = node->name,
                                     .data_dir = node->data_dir,
-                                    .pod_cidr = node->pod_cidr,
+                                    .pod_cidr = own_network(node),
                                     .cluster_cidr = node->cluster_cidr,
                                     .service_cidr = node->service_cidr,
                                     .api_port = node->options.port,
                                     .dns_address = node->dns ? node->dns_address : NULL,
                                     .dns_port = node->dns ? dns_port(node->dns) : 0,
+                                    .node_ips = node->ips,
+                                    .policies = !(node->options.disabled & NODE_POLICY),
                                     .rules_lost = restore_ports,
+                                    .sends_back = sends_back,
                                     .arg = node};
     return proxy_start(&node->proxy, &options, err);
 }
@@ -250,9 +288,11 @@ static int start_all(struct node *node, struct err *err)
     if (!rc && !node->options.control_plane_only)
         rc = start_dns(node, err);
     if (!rc && !node->options.control_plane_only)
-        rc = start_containers(node, err);
+        rc = start_runtime(node, err);
     if (!rc && !node->options.control_plane_only)
         rc = start_proxy(node, err);
+    if (!rc && !node->options.control_plane_only)
+        rc = start_containers(node, err);
     if (!rc && !node->options.control_plane_only)
         start_ingress(node);
     if (!rc)
@@ -310,8 +350,6 @@ static void stop(struct node *node, struct node_options *next)
     helm_stop(node->helm);
     manifests_stop(node->manifests);
     ingress_stop(node->ingress);
-    if (node->proxy)
-        proxy_stop(node->proxy);
     if (node->manager)
         manager_stop(node->manager);
     if (node->scheduler)
@@ -321,6 +359,7 @@ static void stop(struct node *node, struct node_options *next)
         api_server_set_kubelet(node->api, NULL, NULL);
         kubelet_stop(node->kubelet);
     }
+    proxy_stop(node->proxy);
     containerd_release(node->containerd);
     if (next)
         next->dns_fd = dns_stop_for_next(node->dns);

@@ -3,7 +3,7 @@
  * neighbours.
  *
  *   start: (joining) -> PKI -> ledger -> peers -> API server -> scheduler, controllers -> (DNS ->
- *          containerd -> kubelet -> service proxy -> ingress) -> manifests, Helm
+ *          containerd -> service proxy -> kubelet -> ingress) -> manifests, Helm
  *   stop:  the same backwards; containers, their shims, containerd and haproxy go on running.
  */
 #ifndef KATENA_NODE_NODE_H
@@ -35,10 +35,13 @@ struct node_options {
     const char *bind_address;      /* "0.0.0.0" */
     const char *advertise_address; /* NULL: the address of the default route, else 127.0.0.1 */
     int port;                      /* 6443 */
-    const char *cluster_cidr;      /* pod addresses; NULL: the cluster's, or "10.42.0.0/16" */
-    const char *service_cidr;      /* NULL: the cluster's, or "10.43.0.0/16" */
-    const char *cluster_dns;       /* addresses that pods ask for names, with commas; NULL: the node */
-    unsigned disabled;             /* of enum node_part */
+    /* These four are one, or one of each family with a comma. */
+    const char *node_ips;     /* NULL: the advertised address, and the host's of the other family */
+    const char *external_ips; /* by which clients outside reach the node; NULL: the same */
+    const char *cluster_cidr; /* pod addresses; NULL: the cluster's, or "10.42.0.0/16" */
+    const char *service_cidr; /* NULL: the cluster's, or "10.43.0.0/16" */
+    const char *cluster_dns;  /* addresses that pods ask for names, with commas; NULL: the node */
+    unsigned disabled;        /* of enum node_part */
     const char *container_runtime_endpoint; /* NULL: a containerd of our own */
     const char *unsafe_sysctls;             /* that pods may set, with commas; NULL: none */
     const char *plugin_dir;                 /* see kubelet.h */

@@ -29,9 +29,10 @@ static void arm_clock(int fd)
     timerfd_settime(fd, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &never, NULL);
 }
 
-static int open_addresses(void)
+static int open_addresses(bool six)
 {
-    struct sockaddr_nl groups = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_IFADDR};
+    struct sockaddr_nl groups = {.nl_family = AF_NETLINK,
+                                 .nl_groups = RTMGRP_IPV4_IFADDR | (six ? RTMGRP_IPV6_IFADDR : 0)};
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
     if (fd >= 0 && bind(fd, (struct sockaddr *)&groups, sizeof(groups)) == 0)
         return fd;
@@ -41,12 +42,12 @@ static int open_addresses(void)
 }
 
 /* What cannot be watched has a descriptor of -1, which poll leaves out. */
-static void open_sources(struct pollfd sources[SOURCES], const sigset_t *ending)
+static void open_sources(struct pollfd sources[SOURCES], const sigset_t *ending, bool six)
 {
     const int fds[SOURCES] = {
         [SIGNALS] = signalfd(-1, ending, SFD_CLOEXEC),
         [CLOCK] = timerfd_create(CLOCK_REALTIME, TFD_CLOEXEC | TFD_NONBLOCK),
-        [ADDRESSES] = open_addresses(),
+        [ADDRESSES] = open_addresses(six),
     };
     for (int i = 0; i < SOURCES; i++)
         sources[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
@@ -86,15 +87,22 @@ static int wait_for_host(struct pollfd sources[SOURCES])
 }
 
 /* A node keeps its address while the host has it, whatever else comes. */
-static bool has_moved(const struct node *node)
+static bool is_replaced(const char *address, enum ip_family family, bool bridges)
 {
     char found[NODE_ADDRESS_MAX];
-    if (!node->follows_host || !node_find_address(found) || !strcmp(found, node->address) ||
-        node_address_lasts(node->address, node->led_out))
+    if (!node_find_address(found, family) || !strcmp(found, address) || node_address_lasts(address, bridges))
         return false;
-    log_info("node", "this host's address is %s now, and was %s: starting again with it", found,
-             node->address);
+    log_info("node", "this host's address is %s now, and was %s: starting again with it", found, address);
     return true;
+}
+
+static bool has_moved(const struct node *node)
+{
+    enum ip_family first = ip_family_of(node->address);
+    const char *comma = strchr(node->ips, ',');
+    return (node->follows_host && is_replaced(node->address, first, node->led_out)) ||
+           (node->second_follows_host &&
+            is_replaced(comma ? comma + 1 : "none", first == IP_V4 ? IP_V6 : IP_V4, true));
 }
 
 static bool is_outdated(struct node *node)
@@ -109,7 +117,7 @@ int node_await(struct node *node, const sigset_t *ending)
 {
     struct pollfd sources[SOURCES];
     int caught = 0;
-    open_sources(sources, ending);
+    open_sources(sources, ending, strchr(node->cluster_cidr, ':') != NULL);
     while (!caught && !is_outdated(node))
         caught = wait_for_host(sources);
     for (int i = 0; i < SOURCES; i++)

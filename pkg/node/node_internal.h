@@ -3,6 +3,7 @@
 #define KATENA_NODE_INTERNAL_H
 
 #include "api/server.h"
+#include "base/ip.h"
 #include "node/node.h"
 #include "node/node_peers.h"
 #include "node/node_record.h"
@@ -22,11 +23,12 @@ struct node {
     char *kubeconfig;
     char name[NODE_NAME_MAX];
     char address[NODE_ADDRESS_MAX];
-    bool follows_host; /* the address is the host's, and not one that somebody named */
-    bool led_out;      /* others could be reached from it */
-    char cluster_cidr[NODE_CIDR_MAX];
-    char service_cidr[NODE_CIDR_MAX];
-    char pod_cidr[NODE_ADDRESS_MAX];
+    bool follows_host;        /* the address is the host's, and not one that somebody named */
+    bool led_out;             /* others could be reached from it */
+    bool second_follows_host; /* as follows_host, of the second family */
+    /* One, or one of each family with a comma; external_ips may be empty. */
+    char ips[IP_PAIR_MAX], external_ips[IP_PAIR_MAX];
+    char cluster_cidr[IP_PAIR_MAX], service_cidr[IP_PAIR_MAX], pod_cidr[IP_PAIR_MAX];
     char service_address[NODE_ADDRESS_MAX];
     char
         dns_address[NODE_ADDRESS_MAX]; /* of the cluster's DNS, which this node answers; empty: it does not */
@@ -61,6 +63,11 @@ struct node {
 int node_join_network(struct node *node, struct err *err);
 void node_leave_network(struct node *node);
 
+/* Finds the address of the API; and, once the node knows its cluster, the networks and all addresses
+ * (node_addresses.c). */
+void node_resolve_address(struct node *node);
+int node_resolve_networks(struct node *node, struct err *err);
+
 /* Waits until it is noted why this node has to end, after which `ended` was called; not for ever. */
 bool node_await_outcome(const struct node *node);
 int node_start_peers(struct node *node, struct err *err);
@@ -84,16 +91,17 @@ int node_rotate_key(void *arg, struct err *err);
 void node_default_name(char out[NODE_NAME_MAX]);
 
 /* The address that this host would use towards others: of the default route's interface, else of the first
- * interface that is up, bridges last, else 127.0.0.1. Sends nothing. */
-void node_default_address(char out[NODE_ADDRESS_MAX]);
+ * interface that is up, bridges last, else that of the loopback. Sends nothing. */
+void node_default_address(char out[NODE_ADDRESS_MAX], enum ip_family family);
 /* The same; false when there is only a bridge's, or none. */
-bool node_find_address(char out[NODE_ADDRESS_MAX]);
+bool node_find_address(char out[NODE_ADDRESS_MAX], enum ip_family family);
 /* Whether the host has the address, and not on the loopback interface, nor, unless bridges count, on a
  * bridge. */
 bool node_address_lasts(const char *address, bool bridges);
 
-/* The first /24 of a cluster CIDR, this node's pods; false when cidr is no IPv4 network of /24 or wider. */
-bool node_pod_cidr(char out[NODE_ADDRESS_MAX], const char *cidr);
+/* The Ethernet address of the one interface that has these addresses; NULL: there is none. The caller frees.
+ */
+char *node_link_of(const char *addresses);
 
 /* An address of a service CIDR: the first is that of the kubernetes Service. False: there are fewer. */
 bool node_service_address(char out[NODE_ADDRESS_MAX], const char *cidr, uint32_t number);

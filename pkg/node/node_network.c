@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
+#include "client/network.h"
 #include "ledger/ledger.h"
 #include "ledger/node_key.h"
 #include "node/node_join.h"
@@ -25,9 +26,6 @@
 #include <unistd.h>
 
 #define ADDRESSES_MAX 40
-#define DEFAULT_CLUSTER_CIDR "10.42.0.0/16"
-#define DEFAULT_SERVICE_CIDR "10.43.0.0/16"
-#define DNS_ADDRESS 10           /* as k3s and others have it */
 #define CATCH_UP_US 1500000      /* a node that was here before can serve what it has */
 #define CATCH_UP_NEW_US 15000000 /* one that is new cannot do anything yet */
 #define CATCH_UP_NEXT_US 500000  /* what it has is from a moment ago, and requests wait */
@@ -97,20 +95,6 @@ static int resolve_name(struct node *node, struct err *err)
     return 0;
 }
 
-static void resolve_address(struct node *node)
-{
-    const struct node_options *options = &node->options;
-    if (options->advertise_address)
-        snprintf(node->address, sizeof(node->address), "%s", options->advertise_address);
-    else if (strcmp(options->bind_address, "0.0.0.0") != 0 && strncmp(options->bind_address, "127.", 4) != 0)
-        snprintf(node->address, sizeof(node->address), "%s", options->bind_address);
-    else
-        node_default_address(node->address);
-    char found[NODE_ADDRESS_MAX];
-    node->led_out = node_find_address(found) && !strcmp(found, node->address);
-    node->follows_host = !options->advertise_address && strcmp(node->address, options->bind_address) != 0;
-}
-
 static bool has_port(const char *address)
 {
     const char *bracket = strrchr(address, ']');
@@ -122,7 +106,7 @@ static bool has_port(const char *address)
 static void resolve_peer_addresses(struct node *node)
 {
     const struct node_options *options = &node->options;
-    const char *bound = strcmp(options->bind_address, "0.0.0.0") != 0 ? options->bind_address : node->address;
+    const char *bound = !ip_is_any(options->bind_address) ? options->bind_address : node->address;
     const char *fallback[] = {options->advertise_address ? options->advertise_address : bound, NULL};
     const char *const *list =
         options->peer_addresses && options->peer_addresses[0] ? options->peer_addresses : fallback;
@@ -137,40 +121,6 @@ static void resolve_peer_addresses(struct node *node)
         node->advertise[n] = node->peer_addresses[n];
     }
     node->advertise[n] = NULL;
-}
-
-static int choose_cidr(char out[NODE_CIDR_MAX], const char *flag, const char *given,
-                       char known[NODE_CIDR_MAX], const char *fallback, struct err *err)
-{
-    if (given && *known && strcmp(given, known) != 0)
-        return err_set(err, ERR_CONFLICT, "the cluster's %s is %s, not %s: leave the option out", flag, known,
-                       given);
-    snprintf(out, NODE_CIDR_MAX, "%s", given ? given : *known ? known : fallback);
-    snprintf(known, NODE_CIDR_MAX, "%s", out);
-    return 0;
-}
-
-static int resolve_networks(struct node *node, struct err *err)
-{
-    const struct node_options *options = &node->options;
-    int rc = choose_cidr(node->cluster_cidr, "--cluster-cidr", options->cluster_cidr,
-                         node->record.cluster_cidr, DEFAULT_CLUSTER_CIDR, err);
-    if (!rc)
-        rc = choose_cidr(node->service_cidr, "--service-cidr", options->service_cidr,
-                         node->record.service_cidr, DEFAULT_SERVICE_CIDR, err);
-    if (rc)
-        return rc;
-    if (!node_pod_cidr(node->pod_cidr, node->cluster_cidr))
-        return err_set(err, ERR_INVALID, "--cluster-cidr takes an IPv4 network of /24 or wider, not \"%s\"",
-                       node->cluster_cidr);
-    if (!node_service_address(node->service_address, node->service_cidr, 1))
-        return err_set(err, ERR_INVALID, "--service-cidr takes an IPv4 network, not \"%s\"",
-                       node->service_cidr);
-    bool answers = !options->cluster_dns && !(options->disabled & NODE_DNS);
-    if (answers && !node_service_address(node->dns_address, node->service_cidr, DNS_ADDRESS))
-        log_warn("node", "the cluster has no DNS: its network for services, %s, has no tenth address",
-                 node->service_cidr);
-    return 0;
 }
 
 /* ---- joining ---- */
@@ -239,7 +189,10 @@ static int open_pki(const struct node *node, struct pki **out, struct err *err)
 {
     const char *addresses[ADDRESSES_MAX + 1] = {node->address, node->name, node->service_address};
     size_t n = 3;
-    if (strcmp(node->options.bind_address, "0.0.0.0") != 0)
+    json_auto_t *outer = network_split(node->external_ips);
+    for (size_t i = 0; i < json_array_size(outer); i++)
+        addresses[n++] = json_string_value(json_array_get(outer, i));
+    if (!ip_is_any(node->options.bind_address))
         addresses[n++] = node->options.bind_address;
     for (const char *const *san = node->options.tls_san; san && *san && n < ADDRESSES_MAX; san++)
         addresses[n++] = *san;
@@ -391,12 +344,13 @@ int node_join_network(struct node *node, struct err *err)
         rc = resolve_name(node, err);
     if (rc)
         return rc;
-    resolve_address(node);
+    node_resolve_address(node);
     resolve_peer_addresses(node);
     bool fresh = *node->record.rotation.token && node->record.rotation.left;
     rc = fresh ? join_with_new_key(node, err) : join(node, err);
     if (!rc)
-        rc = resolve_networks(node, err);
+        rc = node_resolve_networks(node, err);
+    resolve_peer_addresses(node); /* the cluster may be of another family than was guessed */
     if (!rc)
         rc = open_pki(node, &node->pki, err);
     if (!rc)

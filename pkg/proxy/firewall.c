@@ -2,7 +2,9 @@
 #include "proxy/firewall.h"
 
 #include "base/buf.h"
+#include "base/ip.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "codec/json.h"
 #include "proxy/nft.h"
 
@@ -74,31 +76,38 @@ static int list_rules(json_t **out, const char *family, const char *table, struc
     return 0;
 }
 
-static void put_port(struct buf *out, const char *table, const char *name, const char *cidr,
-                     const char *protocol, int port)
+/* The pods' network of a family, if a table for this one ("ip", "ip6", "inet") sees its packets. */
+static bool network_for(char out[IP_TEXT_MAX], const char *table_family, enum ip_family family,
+                        const struct firewall_options *options)
 {
-    if (port)
-        buf_printf(out, "add rule %s %s ip saddr %s %s dport %d accept\n", table, name, cidr, protocol, port);
+    return (!strcmp(table_family, "inet") || !strcmp(table_family, family == IP_V6 ? "ip6" : "ip")) &&
+           ip_network_of(out, options->cluster_cidr, family);
 }
 
-static void put_ports(struct buf *out, const char *table, const char *name,
-                      const struct firewall_options *options)
+static void put_port(struct buf *out, const char *start, const char *cidr, const char *protocol, int port)
 {
-    put_port(out, table, name, options->cluster_cidr, "tcp", options->api_port);
-    put_port(out, table, name, options->cluster_cidr, "udp", options->dns_port);
-    put_port(out, table, name, options->cluster_cidr, "tcp", options->dns_port);
+    if (port)
+        buf_printf(out, "%s saddr %s %s dport %d accept\n", start, cidr, protocol, port);
 }
 
 /* What the chain says. Only what iptables-nft can say, too: it refuses to read a table with anything else. */
-static void put_chain(struct buf *out, const char *table, const char *name, const struct firewall_hook *hook,
-                      const struct firewall_options *options)
+static void put_chain(struct buf *out, const char *table_family, const char *table, const char *name,
+                      const struct firewall_hook *hook, const struct firewall_options *options)
 {
+    char cidr[IP_TEXT_MAX];
     buf_printf(out, "add chain %s %s\nflush chain %s %s\n", table, name, table, name);
-    if (!strcmp(hook->hook, "forward"))
-        buf_printf(out, "add rule %s %s ip saddr %s accept\nadd rule %s %s ip daddr %s accept\n", table, name,
-                   options->cluster_cidr, table, name, options->cluster_cidr);
-    else
-        put_ports(out, table, name, options);
+    for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
+        if (!network_for(cidr, table_family, family, options))
+            continue;
+        mem_auto char *start = mem_printf("add rule %s %s %s", table, name, family == IP_V6 ? "ip6" : "ip");
+        if (!strcmp(hook->hook, "forward")) {
+            buf_printf(out, "%s saddr %s accept\n%s daddr %s accept\n", start, cidr, start, cidr);
+            continue;
+        }
+        put_port(out, start, cidr, "tcp", options->api_port);
+        put_port(out, start, cidr, "udp", options->dns_port);
+        put_port(out, start, cidr, "tcp", options->dns_port);
+    }
 }
 
 /* firewalld refuses by interface, too, so there the jump comes first of all, as its zone for trusted sources
@@ -133,7 +142,7 @@ static int open_chain(const json_t *chain, const struct firewall_hook *hook,
     bool closed =
         firewall_find(&place, rules, base, !strcmp(json_str_or_empty(chain, "policy"), "drop"), own);
     if (closed || (options->renew && json_object_get(rules, own)))
-        put_chain(&commands, buf_str(&table), own, hook, options);
+        put_chain(&commands, family, buf_str(&table), own, hook, options);
     if (closed)
         put_jump(&commands, buf_str(&table), base, &place, own);
     if (commands.len)
@@ -144,13 +153,15 @@ static int open_chain(const json_t *chain, const struct firewall_hook *hook,
     return rc;
 }
 
-/* Whether it is a chain of a firewall for IPv4, and not of a node. */
-static bool is_foreign(const json_t *chain, const struct firewall_hook *hook)
+/* Whether it is a chain of a firewall that pods pass, and not of a node. */
+static bool is_foreign(const json_t *chain, const struct firewall_hook *hook,
+                       const struct firewall_options *options)
 {
+    char cidr[IP_TEXT_MAX];
     const char *family = json_str_or_empty(chain, "family");
     return !strcmp(json_str_or_empty(chain, "hook"), hook->hook) &&
            !strcmp(json_str_or_empty(chain, "type"), "filter") &&
-           (!strcmp(family, "ip") || !strcmp(family, "inet")) &&
+           (network_for(cidr, family, IP_V4, options) || network_for(cidr, family, IP_V6, options)) &&
            strncmp(json_str_or_empty(chain, "table"), "katena-", 7) != 0;
 }
 
@@ -164,7 +175,7 @@ int firewall_open(const struct firewall_options *options, struct err *err)
     {
         const json_t *chain = json_object_get(item, "chain");
         for (size_t k = 0; k < 2; k++)
-            if (chain && is_foreign(chain, &firewall_hooks[k]) &&
+            if (chain && is_foreign(chain, &firewall_hooks[k], options) &&
                 open_chain(chain, &firewall_hooks[k], options, err))
                 rc = err->code;
     }

@@ -20,7 +20,7 @@
 
 struct firewall_options {
     const char *table;        /* the node's own: names the chains */
-    const char *cluster_cidr; /* the addresses of pods */
+    const char *cluster_cidr; /* the addresses of pods, of one family or of both */
     int api_port;             /* 0: none */
     int dns_port;             /* 0: none */
     bool renew;               /* writes the chains again where they are, for they may say something else */
@@ -57,7 +57,7 @@ struct firewall_place {
 bool firewall_find(struct firewall_place *out, const json_t *rules, const char *base, bool policy_drops,
                    const char *own);
 
-/* The same for ip_tables, through iptables-legacy; nothing where the host does not use it. */
+/* The same for ip_tables and ip6_tables, through iptables-legacy; nothing where the host does not use it. */
 int firewall_legacy_open(const struct firewall_options *options, struct err *err);
 int firewall_legacy_close(const char *table, struct err *err);
 

@@ -3,6 +3,7 @@
 #include "proxy/firewall.h"
 
 #include "base/buf.h"
+#include "base/ip.h"
 #include "base/log.h"
 #include "codec/json.h"
 
@@ -11,12 +12,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+static const struct {
+    const char *loaded, *list, *restore;
+} ways[IP_FAMILIES] = {
+    {"/proc/net/ip_tables_names", "iptables-legacy -w 5 -S 2>/dev/null",
+     "iptables-legacy-restore -w 5 --noflush"},
+    {"/proc/net/ip6_tables_names", "ip6tables-legacy -w 5 -S 2>/dev/null",
+     "ip6tables-legacy-restore -w 5 --noflush"},
+};
+
 /* Asking iptables would load the table. The kernel names those that are loaded. */
-static bool in_use(void)
+static bool in_use(enum ip_family family)
 {
     char name[64];
     bool found = false;
-    FILE *names = fopen("/proc/net/ip_tables_names", "re");
+    FILE *names = fopen(ways[family].loaded, "re");
     while (names && !found && fgets(name, sizeof(name), names))
         found = !strcmp(name, "filter\n");
     if (names)
@@ -61,10 +71,10 @@ static void add_rule(json_t *rules, char *line)
 }
 
 /* All rules by their chains. */
-static int list_rules(json_t **rules, struct err *err)
+static int list_rules(json_t **rules, enum ip_family family, struct err *err)
 {
     char line[4096], chain[64];
-    FILE *list = popen("iptables-legacy -w 5 -S 2>/dev/null", "re");
+    FILE *list = popen(ways[family].list, "re");
     if (!list)
         return err_set_errno(err, "run iptables-legacy");
     *rules = json_object();
@@ -81,9 +91,9 @@ static int list_rules(json_t **rules, struct err *err)
 }
 
 /* Lines of iptables-restore, in force together or not at all. */
-static int restore(const struct buf *lines, struct err *err)
+static int restore(const struct buf *lines, enum ip_family family, struct err *err)
 {
-    FILE *out = popen("iptables-legacy-restore -w 5 --noflush", "we");
+    FILE *out = popen(ways[family].restore, "we");
     if (!out)
         return err_set_errno(err, "run iptables-legacy-restore");
     fprintf(out, "*filter\n%sCOMMIT\n", buf_str(lines));
@@ -96,25 +106,25 @@ static void put_port(struct buf *out, const char *own, const char *cidr, const c
         buf_printf(out, "-A %s -s %s -p %s --dport %d -j ACCEPT\n", own, cidr, protocol, port);
 }
 
-static void put_chain(struct buf *out, const char *own, const struct firewall_hook *hook,
+static void put_chain(struct buf *out, const char *own, const char *cidr, const struct firewall_hook *hook,
                       const struct firewall_options *options)
 {
     buf_printf(out, ":%s - [0:0]\n", own);
     if (!strcmp(hook->hook, "forward")) {
-        buf_printf(out, "-A %s -s %s -j ACCEPT\n-A %s -d %s -j ACCEPT\n", own, options->cluster_cidr, own,
-                   options->cluster_cidr);
+        buf_printf(out, "-A %s -s %s -j ACCEPT\n-A %s -d %s -j ACCEPT\n", own, cidr, own, cidr);
         return;
     }
-    put_port(out, own, options->cluster_cidr, "tcp", options->api_port);
-    put_port(out, own, options->cluster_cidr, "udp", options->dns_port);
-    put_port(out, own, options->cluster_cidr, "tcp", options->dns_port);
+    put_port(out, own, cidr, "tcp", options->api_port);
+    put_port(out, own, cidr, "udp", options->dns_port);
+    put_port(out, own, cidr, "tcp", options->dns_port);
 }
 
-int firewall_legacy_open(const struct firewall_options *options, struct err *err)
+static int open_family(enum ip_family family, const char *cidr, const struct firewall_options *options,
+                       struct err *err)
 {
     json_auto_t *rules = NULL;
     struct buf lines buf_auto = BUF_INIT;
-    int rc = in_use() ? list_rules(&rules, err) : 0;
+    int rc = in_use(family) ? list_rules(&rules, family, err) : 0;
     for (size_t k = 0; !rc && rules && k < 2; k++) {
         const struct firewall_hook *hook = &firewall_hooks[k];
         char own[FIREWALL_CHAIN_MAX];
@@ -123,7 +133,7 @@ int firewall_legacy_open(const struct firewall_options *options, struct err *err
         /* The kernel tells of no change of these tables, so what a policy may refuse later counts already. */
         bool closed = firewall_find(&place, rules, hook->legacy, true, own);
         if (closed || (options->renew && json_object_get(rules, own)))
-            put_chain(&lines, own, hook, options);
+            put_chain(&lines, own, cidr, hook, options);
         if (closed && place.rule)
             buf_printf(&lines, "-I %s %lld -j %s\n", place.chain, place.rule, own);
         else if (closed)
@@ -131,7 +141,17 @@ int firewall_legacy_open(const struct firewall_options *options, struct err *err
         if (closed)
             log_info("proxy", "the host's ip_tables let pods through now (chain %s)", own);
     }
-    return !rc && lines.len ? restore(&lines, err) : rc;
+    return !rc && lines.len ? restore(&lines, family, err) : rc;
+}
+
+int firewall_legacy_open(const struct firewall_options *options, struct err *err)
+{
+    char cidr[IP_TEXT_MAX];
+    int rc = 0;
+    for (enum ip_family family = IP_V4; !rc && family <= IP_V6; family++)
+        if (ip_network_of(cidr, options->cluster_cidr, family))
+            rc = open_family(family, cidr, options, err);
+    return rc;
 }
 
 /* Each rule that leads to our chain, and the chain. */
@@ -152,15 +172,21 @@ static void put_removal(struct buf *out, const json_t *rules, const char *own)
         buf_printf(out, "-F %s\n-X %s\n", own, own);
 }
 
-int firewall_legacy_close(const char *table, struct err *err)
+static int close_family(enum ip_family family, const char *table, struct err *err)
 {
     json_auto_t *rules = NULL;
     struct buf lines buf_auto = BUF_INIT;
-    int rc = in_use() ? list_rules(&rules, err) : 0;
+    int rc = in_use(family) ? list_rules(&rules, family, err) : 0;
     for (size_t k = 0; !rc && rules && k < 2; k++) {
         char own[FIREWALL_CHAIN_MAX];
         firewall_chain_name(own, table, &firewall_hooks[k]);
         put_removal(&lines, rules, own);
     }
-    return !rc && lines.len ? restore(&lines, err) : rc;
+    return !rc && lines.len ? restore(&lines, family, err) : rc;
+}
+
+int firewall_legacy_close(const char *table, struct err *err)
+{
+    int rc = close_family(IP_V4, table, err);
+    return rc ? rc : close_family(IP_V6, table, err);
 }

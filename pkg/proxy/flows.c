@@ -3,6 +3,7 @@
 #include "proxy/flows.h"
 
 #include "base/mem.h"
+#include "proxy/host_settings.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -20,7 +21,7 @@
 
 #define ANSWER_SIZE 65536
 #define TUPLE_MAX 128
-#define FLOW_END_MAX 48
+#define FLOW_END_MAX (IP_TEXT_MAX + 8)
 
 struct request {
     struct nlmsghdr head;
@@ -61,18 +62,20 @@ static bool read_value(void *out, size_t size, const struct nlattr *attribute)
 }
 
 /* One end of a UDP flow as "IP . PORT"; false: it is none. */
-static bool read_end(struct in_addr *ip, char out[FLOW_END_MAX], const struct nlattr *tuple, unsigned ip_type,
+static bool read_end(struct ip *ip, char out[FLOW_END_MAX], const struct nlattr *tuple, unsigned ip_type,
                      unsigned port_type)
 {
     uint16_t port;
     uint8_t protocol;
-    char text[INET_ADDRSTRLEN];
+    char text[IP_TEXT_MAX];
+    bool six = ip_type == CTA_IP_V6_SRC || ip_type == CTA_IP_V6_DST;
+    *ip = (struct ip){.family = six ? IP_V6 : IP_V4, .bits = six ? 128 : 32};
     const struct nlattr *addresses = find_in(tuple, CTA_TUPLE_IP), *ports = find_in(tuple, CTA_TUPLE_PROTO);
     if (!read_value(&protocol, sizeof(protocol), find_in(ports, CTA_PROTO_NUM)) || protocol != IPPROTO_UDP ||
-        !read_value(ip, sizeof(*ip), find_in(addresses, ip_type)) ||
+        !read_value(ip->bytes, (size_t)ip->bits / 8, find_in(addresses, ip_type)) ||
         !read_value(&port, sizeof(port), find_in(ports, port_type)))
         return false;
-    snprintf(out, FLOW_END_MAX, "%s . %u", inet_ntop(AF_INET, ip, text, sizeof(text)), ntohs(port));
+    snprintf(out, FLOW_END_MAX, "%s . %u", ip_print(text, ip), ntohs(port));
     return true;
 }
 
@@ -83,20 +86,20 @@ static int send_request(int fd, const struct request *request, struct err *err)
     return n == (ssize_t)request->head.nlmsg_len ? 0 : err_set_errno(err, "ask the kernel about flows");
 }
 
-static struct request request_for(unsigned type, unsigned flags)
+static struct request request_for(enum ip_family family, unsigned type, unsigned flags)
 {
     return (struct request){
         .head = {.nlmsg_len = NLMSG_LENGTH(sizeof(struct nfgenmsg)),
                  .nlmsg_type = (uint16_t)(NFNL_SUBSYS_CTNETLINK << 8 | type),
                  .nlmsg_flags = (uint16_t)(NLM_F_REQUEST | flags)},
-        .message = {.nfgen_family = AF_INET, .version = NFNETLINK_V0},
+        .message = {.nfgen_family = (uint8_t)ip_family_domain(family), .version = NFNETLINK_V0},
     };
 }
 
 /* The entry is named by the tuple of its first packet. One that has gone meanwhile is no matter. */
-static int forget(int fd, const struct nlattr *original, struct err *err)
+static int forget(int fd, enum ip_family family, const struct nlattr *original, struct err *err)
 {
-    struct request request = request_for(IPCTNL_MSG_CT_DELETE, 0);
+    struct request request = request_for(family, IPCTNL_MSG_CT_DELETE, 0);
     if (original->nla_len > sizeof(request.attributes))
         return 0;
     memcpy(request.attributes, original, original->nla_len);
@@ -106,30 +109,22 @@ static int forget(int fd, const struct nlattr *original, struct err *err)
 
 /* What is looked for in the kernel's list. */
 struct search {
+    enum ip_family family;
     const json_t *before, *now;
     struct ifaddrs *here;
     int delete_fd;
 };
 
-static bool is_here(const struct ifaddrs *all, struct in_addr address)
-{
-    for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
-        const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)i->ifa_addr;
-        if (in && in->sin_family == AF_INET && in->sin_addr.s_addr == address.s_addr)
-            return true;
-    }
-    return false;
-}
-
 /* Whether a flow was sent to a service and is answered by none of its endpoints. */
 static bool is_stale(const struct search *search, const struct nlattr *original, const struct nlattr *reply)
 {
-    struct in_addr to, from;
+    struct ip to, from;
+    bool six = search->family == IP_V6;
     char destination[FLOW_END_MAX], endpoint[FLOW_END_MAX];
-    if (!read_end(&to, destination, original, CTA_IP_V4_DST, CTA_PROTO_DST_PORT) ||
-        !read_end(&from, endpoint, reply, CTA_IP_V4_SRC, CTA_PROTO_SRC_PORT))
+    if (!read_end(&to, destination, original, six ? CTA_IP_V6_DST : CTA_IP_V4_DST, CTA_PROTO_DST_PORT) ||
+        !read_end(&from, endpoint, reply, six ? CTA_IP_V6_SRC : CTA_IP_V4_SRC, CTA_PROTO_SRC_PORT))
         return false;
-    const char *names[] = {destination, is_here(search->here, to) ? strchr(destination, ' ') : NULL};
+    const char *names[] = {destination, host_interface(search->here, &to) ? strchr(destination, ' ') : NULL};
     for (size_t i = 0; i < 2 && names[i]; i++) {
         const json_t *endpoints = json_object_get(search->now, names[i]);
         if (endpoints || json_object_get(search->before, names[i]))
@@ -151,13 +146,13 @@ static bool read_packet(const struct search *search, const char *bytes, size_t l
         size_t size = head->nlmsg_len - NLMSG_LENGTH(sizeof(struct nfgenmsg));
         const struct nlattr *original = find(attributes, size, CTA_TUPLE_ORIG);
         if (original && is_stale(search, original, find(attributes, size, CTA_TUPLE_REPLY)) &&
-            forget(search->delete_fd, original, err))
+            forget(search->delete_fd, search->family, original, err))
             return false;
     }
     return true;
 }
 
-int flows_forget(const json_t *before, const json_t *now, struct err *err)
+int flows_forget(enum ip_family family, const json_t *before, const json_t *now, struct err *err)
 {
     if (before ? json_equal(before, now) : json_object_size(now) == 0)
         return 0;
@@ -165,10 +160,10 @@ int flows_forget(const json_t *before, const json_t *now, struct err *err)
     int fds[2]; /* one for the list, one for what is forgotten meanwhile */
     for (int i = 0; i < 2; i++)
         fds[i] = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
-    struct search search = {.before = before, .now = now, .delete_fd = fds[1]};
+    struct search search = {.family = family, .before = before, .now = now, .delete_fd = fds[1]};
     if (fds[0] < 0 || fds[1] < 0 || getifaddrs(&search.here))
         err_set_errno(err, "look for flows");
-    struct request request = request_for(IPCTNL_MSG_CT_GET, NLM_F_DUMP);
+    struct request request = request_for(family, IPCTNL_MSG_CT_GET, NLM_F_DUMP);
     mem_auto char *bytes = mem_alloc(ANSWER_SIZE);
     if (!err->code)
         send_request(fds[0], &request, err);

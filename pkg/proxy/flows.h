@@ -8,12 +8,13 @@
 #define KATENA_PROXY_FLOWS_H
 
 #include "base/err.h"
+#include "base/ip.h"
 
 #include <jansson.h>
 
 /* before and now: {DESTINATION: {"IP . PORT" of each endpoint: …}} of all UDP ports of services, as
  * ruleset_udp_services gives them; before is NULL at the start. Does nothing when they are alike. Needs
  * CAP_NET_ADMIN. */
-int flows_forget(const json_t *before, const json_t *now, struct err *err);
+int flows_forget(enum ip_family family, const json_t *before, const json_t *now, struct err *err);
 
 #endif

@@ -1,33 +1,59 @@
 /*
- * What the proxy knows: services with a virtual address, and the endpoints behind them, cut down to what
- * rules are made of. Pure; the owner brings the lock.
+ * What the proxy knows: the objects of the API, cut down to what rules and routes are made of. Only what is
+ * an address or a port for certain gets in, in one spelling, whatever an object says. Pure; the owner brings
+ * the lock.
+ *
+ * A PAIR is [IPv4, IPv6], with null for what is missing.
  */
 #ifndef KATENA_PROXY_MODEL_H
 #define KATENA_PROXY_MODEL_H
+
+#include "base/ip.h"
 
 #include <jansson.h>
 #include <stdbool.h>
 
 struct proxy_model {
-    /* "ns/name" to {ips: [text], outer: [text], affinity, near, localIn, localOut: bool,
-     *               ports: [{name, protocol, port, nodePort}]}
-     * outer: addresses that others route to this host. near: what reaches a node stays there as long as an
-     * endpoint on it is ready (trafficDistribution: PreferSameNode). localIn, localOut: what comes for an
-     * address of the cluster, or from outside, stays on the node that it reached (internalTrafficPolicy,
-     * externalTrafficPolicy: Local). */
+    /* "ns/name" to {ips: PAIR, ports: [{name, protocol, port, nodePort, withheld}], and
+     *   outer     [addresses] that others route to this host (externalIPs)
+     *   balancer  [addresses] of its load balancer; a port that is withheld is not there
+     *   onNodes   the nodes are that balancer; keeps: they show clients' addresses to pods
+     *   sources   [networks] of the balancer's clients; missing: all
+     *   health    the port at which a balancer asks for this node's endpoints; 0: none
+     *   affinity  for how many seconds a client stays with its endpoint; 0: not at all
+     *   near      what reaches a node stays there as long as an endpoint on it is ready
+     *   localIn, localOut   what comes for the cluster's address, or from outside, always stays there} */
     json_t *services;
-    /* "ns/slice" to {service: "ns/name", ports: [{name, protocol, port}],
-     *                endpoints: [{ip, node, ready: bool, serving: bool}]} */
+    /* "ns/service" to {"ns/slice": {ports, endpoints: [{ip, node, zones, ready, serving}]}} */
     json_t *slices;
+    json_t *slice_services; /* "ns/slice" to "ns/service" */
+    json_t *nodes;          /* name to {pods, inner, outer: PAIR, zone, link, created} */
+    json_t *policies;       /* "ns/name" to {namespace, spec} */
+    json_t *namespaces;     /* name to labels */
+    /* "ns/name" to {uid, namespace, node, labels, ips: PAIR, ports, told}; without those of
+     * hosts' networks and those that have ended. told: the addresses are from the kubelet itself. */
+    json_t *pods;
+
+    /* What has changed since the rules were made. */
+    json_t *stale_services; /* names as members */
+    bool stale_nodes, stale_policies;
 };
 
 void proxy_model_init(struct proxy_model *m);
 void proxy_model_free(struct proxy_model *m);
 
-/* Each takes note of an object as it is now and returns whether anything changed that rules depend on. */
-bool proxy_model_set_service(struct proxy_model *m, const json_t *service);
-bool proxy_model_remove_service(struct proxy_model *m, const json_t *service);
-bool proxy_model_set_slice(struct proxy_model *m, const json_t *slice);
-bool proxy_model_remove_slice(struct proxy_model *m, const json_t *slice);
+/* Takes note of an object as it is now, or that it is gone; returns whether that changes anything here. */
+typedef bool proxy_model_note(struct proxy_model *m, const json_t *object, bool gone);
+proxy_model_note proxy_model_service, proxy_model_slice, proxy_model_node, proxy_model_policy,
+    proxy_model_namespace, proxy_model_pod;
+
+/* Gives a pod its addresses, a text with commas, ahead of its status. False: the pod is not known. */
+bool proxy_model_pod_addresses(struct proxy_model *m, const json_t *pod, const char *addresses);
+
+/* One of the PAIR that is a member of something above; NULL: there is none. */
+const char *proxy_model_ip(const json_t *fact, const char *member, enum ip_family family);
+
+/* Of a port in any object: "tcp", "udp" or "sctp"; NULL for anything else. */
+const char *proxy_model_protocol(const json_t *port);
 
 #endif

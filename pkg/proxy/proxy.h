@@ -1,13 +1,13 @@
 /*
- * The service proxy: makes the virtual addresses of Services reach their ready endpoints, from pods and from
- * this host, by rules in the kernel's nftables, and keeps the routes to the pods of other nodes (routes.h).
- * The table has a name of its own for each node of a host: `ip katena-<hash of the data directory>`.
+ * The node's part of the cluster's network: makes the addresses of Services reach their endpoints, enforces
+ * NetworkPolicies, and keeps the routes to the pods of other nodes. Packets never pass this process: all of
+ * it is rules and routes in the kernel. Its tables have a name of their own for each node of a host: `ip` and
+ * `ip6 katena-<hash of the data directory>`.
  *
- * Watches of Services and EndpointSlices keep a compact model (model.h); a pure function renders it as one
- * ruleset (ruleset.h), and an own thread applies that in one transaction, a few milliseconds after the
- * change so that a burst becomes one, and only if the text differs from what is in force. When somebody else
- * changes the firewall, the thread looks whether the table is still there, and whether the rest of the
- * firewall lets pods through (firewall.h).
+ * Watches keep a compact model (model.h), of which pure functions make rules (ruleset.h) and routes
+ * (routes.h). An own thread sends the differences to the kernel, a few milliseconds after a change, so that a
+ * burst becomes one. When somebody changes the firewall, it looks whether the tables are still there, and
+ * whether the rest of the firewall lets pods through (firewall.h).
  */
 #ifndef KATENA_PROXY_PROXY_H
 #define KATENA_PROXY_PROXY_H
@@ -17,36 +17,44 @@
 
 struct proxy;
 
+/* All that it points to outlives the proxy. Networks and addresses are one, or one of each family with a
+ * comma. */
 struct proxy_options {
-    struct client *client; /* borrowed; outlives the proxy */
+    struct client *client;
     const char *node_name;
-    const char *data_dir;     /* absolute: names the table */
-    const char *pod_cidr;     /* "10.42.0.0/24": of this node; what its pods send out of the cluster is
-                                 masqueraded. NULL: nothing is */
-    const char *cluster_cidr; /* "10.42.0.0/16": addresses of pods; traffic to services from elsewhere is
-                                 masqueraded */
-    const char *service_cidr; /* "10.43.0.0/16"; NULL: no rule for addresses that no service has */
+    const char *node_ips; /* may be NULL */
+    const char *data_dir; /* absolute: names the tables */
+    /* Of this node, "10.42.0.0/24". NULL: the pods' network is somebody else's work, with its routes, and the
+     * masquerading of what leaves it. */
+    const char *pod_cidr;
+    const char *cluster_cidr; /* of all pods; traffic to services from elsewhere is masqueraded */
+    const char *service_cidr; /* NULL: no rule for addresses that no service has */
     int api_port;             /* of this node's API, which pods reach whatever the firewall says; 0: none */
-    const char
-        *dns_address; /* of the cluster's DNS, which this node answers (dns/dns.h); NULL: it does not */
-    int dns_port;     /* where */
-    /* Called on the proxy's thread when rules were removed, for whoever else has made some. May be NULL. */
-    void (*rules_lost)(void *arg);
+    const char *dns_address;  /* of the cluster's DNS, if this node answers it (dns/dns.h) */
+    int dns_port;             /* where */
+    bool policies;            /* NetworkPolicies are enforced */
+    /* Both are called on the proxy's thread, and may be NULL. */
+    void (*rules_lost)(void *arg);                   /* rules were removed: for whoever else has made some */
+    bool (*sends_back)(void *arg, const char *node); /* routes_able_fn of routes.h */
     void *arg;
 };
 
-/* Needs CAP_NET_ADMIN. The rules appear once both watches have delivered what exists. */
+/* Needs CAP_NET_ADMIN. The rules appear once the watches have delivered what exists. */
 int proxy_start(struct proxy **out, const struct proxy_options *options, struct err *err);
 
-/* Ends the watches and the thread; the rules stay, so that a restart of the node interrupts no connection. */
+/* Waits until the policies for a pod of this node with these addresses are in force, so that its containers
+ * never run without. ERR_TIMEOUT: that is not so after some seconds. Any thread. */
+int proxy_guard_pod(struct proxy *proxy, const json_t *pod, const char *addresses, struct err *err);
+
+/* Ends the watches and the thread; rules and routes stay, so that a restart of the node interrupts no
+ * connection. NULL is fine. */
 void proxy_stop(struct proxy *proxy);
 
-/* Removes the table, the chains in others and the routes of the node with this data directory; none is no
- * error.
- */
+/* Removes the tables, the chains in others and the routes of the node with this data directory; none is no
+ * error. */
 int proxy_cleanup(const char *data_dir, struct err *err);
 
-/* The name of a node's table, without the family. */
+/* The name of a node's tables, without the family. */
 #define PROXY_TABLE_MAX 32
 void proxy_table_name(char out[PROXY_TABLE_MAX], const char *data_dir);
 

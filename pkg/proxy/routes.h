@@ -1,52 +1,65 @@
 /*
- * Routes to the pods of other nodes: one per node, its part of the cluster network by way of its InternalIP.
- * That takes no tunnel and no daemon, and asks that nodes share a network (their addresses are neighbours). A
- * node that runs on this host, too, needs none: its bridge is here.
+ * Routes to the pods of other nodes: one per node and family, its part of the cluster network by way of its
+ * InternalIP. That takes no tunnel and no daemon, and asks that nodes share a network (their addresses are
+ * neighbours). A node that runs on this host, too, needs none: its bridge is here.
  *
- * A watch of Nodes says what is wanted; an own thread brings the kernel to it over netlink. Routes are known
- * as ours by their protocol number and metric, so those of others, and of another node on this host, stay
- * alone.
+ * While the nodes are some Service's load balancer, each other node also has a way back (ruleset_return.c): a
+ * routing table with one route, to that node, and a rule that sends there what this node's pods answer with
+ * its mark.
+ *
+ * Routes and rules are known as ours by their protocol number, and by their metric or table, so those of
+ * others, and of another node on this host, stay alone.
  */
 #ifndef KATENA_PROXY_ROUTES_H
 #define KATENA_PROXY_ROUTES_H
 
 #include "base/err.h"
-#include "client/client.h"
-
-#include <netinet/in.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "proxy/ruleset.h"
 
 #define ROUTES_PROTOCOL 0x6b /* of the kernel's rtm_protocol: no registered one */
 
-/* A destination network by way of a gateway; host byte order. */
+enum route_kind {
+    ROUTE_PODS, /* to network by way of gateway */
+    ROUTE_BACK, /* the same in the table for number; the network is all */
+    ROUTE_RULE, /* what comes from network with the mark number takes that table */
+};
+
+/* Has no padding, and is 0 where its kind has nothing. */
 struct route {
-    uint32_t network;
-    int bits;
-    uint32_t gateway;
+    enum route_kind kind;
+    uint32_t number;
+    struct ip network, gateway;
 };
 
-struct routes;
-
-struct routes_options {
-    struct client *client; /* borrowed; outlives the routes */
-    const char *node_name;
-    const char *cluster_cidr; /* no route leads out of it, whatever a Node says */
-    uint32_t metric;          /* differs between the nodes of a host */
+struct routes {
+    struct route *items; /* the owner frees it */
+    size_t count;
 };
 
-/* Needs CAP_NET_ADMIN. */
-int routes_start(struct routes **out, const struct routes_options *options, struct err *err);
+/* ---- routes_plan.c: pure ---- */
 
-/* Ends the watch and the thread; the routes stay, so that a restart interrupts no connection. */
-void routes_stop(struct routes *routes);
+void routes_add(struct routes *routes, const struct route *route);
 
-/* Removes the routes with this metric. */
-int routes_cleanup(uint32_t metric, struct err *err);
+/* Whether a node's program sends answers back. Its Node still says so when it has gone back to an older one.
+ */
+typedef bool routes_able_fn(void *arg, const char *node);
 
-/* The edge to the kernel (routes_netlink.c). set replaces what is there; list gives an array to free. */
-int routes_netlink_set(const struct route *route, uint32_t metric, struct err *err);
-int routes_netlink_remove(const struct route *route, uint32_t metric, struct err *err);
-int routes_netlink_list(uint32_t metric, struct route **out, size_t *count, struct err *err);
+/* The other nodes with which this one has a way back: a new PAIR (model.h) of [{number, pods, link,
+ * gateway}]. able may be NULL. */
+json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_options *options,
+                         routes_able_fn *able, void *arg);
+
+/* What is wanted. No route to pods leads out of the cluster's network, whatever a Node says. */
+struct routes routes_plan(const struct proxy_model *m, const struct ruleset_options *options,
+                          const json_t *ways);
+
+/* Tells of another node that has this one's pods' network, and had it first: two parts of a cut cluster gave
+ * it away twice. NULL: there is none. The caller frees. */
+char *routes_clash(const struct proxy_model *m, const char *node_name);
+
+/* ---- routes.c: the kernel. metric differs between the nodes of a host ---- */
+
+/* Brings the kernel to what is wanted, as far as it takes that. Needs CAP_NET_ADMIN. */
+int routes_apply(const struct routes *wanted, uint32_t metric, struct err *err);
 
 #endif

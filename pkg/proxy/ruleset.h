@@ -1,32 +1,31 @@
 /*
- * The rules for a model, as text for nftables. Pure: equal models give equal texts.
+ * The rules for a model, as parts of a table (table.h); each family has a table. Pure: equal models give
+ * equal parts. Each function returns a new value.
  *
- *     prerouting, output (nat)   destination in map service_ips or node_ports -> goto the port's chain
- *     svc-HASH                   marks what must come back through this host, then dnat to an endpoint, at
- *                                random or (session affinity) by the client's address
- *     own-HASH                   the same with the endpoints of this node (internalTrafficPolicy: Local)
- *     ext-HASH                   what comes from outside goes to this node's endpoints, which see the
- *                                client's address (externalTrafficPolicy: Local)
- *     services (nat)             what is for the cluster's DNS, and for no endpoint, goes to this node's own
- *     postrouting (nat)          masquerades what is marked, and what a pod sends to itself
- *     forward, output (filter)   refuses services that have no endpoint, and addresses of no service
- *     input (filter)             refuses node ports of services that have no endpoint, and keeps others
- *                                away from loopback addresses (local_ports.h)
+ *     ruleset.c           what is always there: the hooks, the maps that lead to services, masquerading, DNS
+ *     ruleset_service.c   the chains and elements of one Service
+ *     ruleset_return.c    the way back of connections that keep their client's address
+ *     ruleset_policy.c    NetworkPolicies
  */
 #ifndef KATENA_PROXY_RULESET_H
 #define KATENA_PROXY_RULESET_H
 
-#include "base/buf.h"
 #include "proxy/model.h"
+#include "proxy/table.h"
 
-#define RULESET_MARK "0x00004000" /* masquerade; the bit that kube-proxy uses too */
+/* Bits of a packet's mark. */
+#define RULESET_MASQUERADE 0x4000U /* the bit that kube-proxy uses too */
+#define RULESET_KEEP 0x1000U       /* not after all, if answers find their way without */
+#define RULESET_VIA 0x0fffU        /* the number of the node through which answers go */
 
+/* Networks are one, or one of each family with a comma between them. */
 struct ruleset_options {
     const char *node_name;
-    const char *table;        /* "katena-0123456789abcdef", of family ip */
-    const char *pod_cidr;     /* of this node; NULL: as cluster_cidr. What its pods send out of the cluster is
-                                 masqueraded */
-    const char *cluster_cidr; /* of all nodes */
+    const char *table; /* "katena-0123abcd" */
+    /* Of this node. What its pods send out of the cluster is masqueraded. NULL: the pods' network is somebody
+     * else's work. */
+    const char *pod_cidr;
+    const char *cluster_cidr; /* of all nodes: says which families there are */
     const char *service_cidr; /* may be NULL */
     /* Port 53 of this address leads to a port of this host, unless a Service with that address has endpoints
      * for it (dns/dns.h). NULL: there is no such address. */
@@ -37,11 +36,26 @@ struct ruleset_options {
     bool bridge_bypasses;
 };
 
-/* Where UDP ports of services are, "IP . PORT" or of node ports " . PORT", each with the endpoints that it
- * leads to ("IP . PORT" as members); the caller's. What the node's own DNS answers is none of them. */
-json_t *ruleset_udp_services(const struct proxy_model *model, const struct ruleset_options *options);
+/* The options for one family. */
+struct ruleset_scope {
+    const struct ruleset_options *options;
+    enum ip_family family;
+    const char *ip;   /* as nftables calls the family: "ip", "ip6" */
+    const char *type; /* and its addresses */
+    char pods[IP_TEXT_MAX], cluster[IP_TEXT_MAX], services[IP_TEXT_MAX]; /* "": none */
+    const char *dns;                                                     /* NULL: none */
+};
+/* False: the cluster does not have the family. options outlives out. */
+bool ruleset_scope(struct ruleset_scope *out, const struct ruleset_options *options, enum ip_family family);
 
-/* Appends the commands that replace the whole table in one transaction. */
-void ruleset_render(struct buf *out, const struct proxy_model *model, const struct ruleset_options *options);
+json_t *ruleset_base(const struct ruleset_scope *scope);
+json_t *ruleset_service(const struct ruleset_scope *scope, const struct proxy_model *m, const char *name);
+json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_model *m);
+/* ways: of routes_ways_back. Replaces the base's empty chain `keep`. */
+json_t *ruleset_return(const struct ruleset_scope *scope, const struct proxy_model *m, const json_t *ways);
+
+/* Where UDP ports of services are, "IP . PORT" or, at all addresses of the host, " . PORT", each with the
+ * endpoints that it leads to ("IP . PORT" as members). What the node's own DNS answers is none of them. */
+json_t *ruleset_udp_services(const struct ruleset_scope *scope, const struct proxy_model *m);
 
 #endif

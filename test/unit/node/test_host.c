@@ -1,20 +1,43 @@
 /* node: what it takes from its host and makes of its options. */
 #include "unit.h"
 
+#include "base/mem.h"
 #include "node/node_internal.h"
 
-static void pod_network_is_the_first_24(void **state)
+static void networks_follow_the_options(void **state)
 {
     (void)state;
-    char cidr[NODE_ADDRESS_MAX];
-    assert_true(node_pod_cidr(cidr, "10.42.0.0/16"));
-    assert_string_equal(cidr, "10.42.0.0/24");
-    assert_true(node_pod_cidr(cidr, "10.7.9.200/24"));
-    assert_string_equal(cidr, "10.7.9.0/24");
-    const char *const bad[] = {"",           "10.42.0.0", "10.42.0.0/", "10.42.0.0/25", "10.42.0.0/x",
-                               "10.42.0/16", "fd00::/64"};
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-        assert_false(node_pod_cidr(cidr, bad[i]));
+    static const struct {
+        const char *pods, *services, *ips, *outcome;
+    } cases[] = {
+        {NULL, NULL, "192.0.2.7", "10.42.0.0/16 10.43.0.0/16 192.0.2.7 10.43.0.10 0.0.0.0"},
+        {NULL, NULL, "FD00::7", "fd00:42::/56 fd00:43::/112 fd00::7 fd00:43::a ::"},
+        {"10.7.9.200/24,fd00:7::/48", NULL, "fd00::7,192.0.2.7",
+         " 10.43.0.0/16,fd00:43::/112 192.0.2.7,fd00::7 "},
+        {"10.42.0.0/25", NULL, NULL, "of /24 or wider"},
+        {"fd00::/65", NULL, NULL, "of /64 or wider"},
+        {"", NULL, NULL, "takes a network"},
+        {"10.42.0.0/", NULL, NULL, "takes a network"},
+        {"10.42.0/16", NULL, NULL, "takes a network"},
+        {"10.42.0.0/16,10.44.0.0/16", NULL, NULL, "one of each family"},
+        {NULL, "10.43.0.0/30", NULL, "from /8 to /29"},
+        {"10.42.0.0/16", "fd00:43::/112", NULL, "the same address families"},
+        {"10.42.0.0/16", NULL, "192.0.2.7,fd00::7", "has no such network"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct err err;
+        mem_auto struct node *n = mem_zalloc(sizeof(*n));
+        n->options = (struct node_options){.bind_address = "0.0.0.0",
+                                           .cluster_cidr = cases[i].pods,
+                                           .service_cidr = cases[i].services,
+                                           .node_ips = cases[i].ips};
+        mem_auto char *outcome = node_resolve_networks(n, &err)
+                                     ? mem_strdup(err.message)
+                                     : mem_printf("%s %s %s %s %s", n->cluster_cidr, n->service_cidr, n->ips,
+                                                  n->dns_address, n->options.bind_address);
+        if (!strstr(outcome, cases[i].outcome))
+            fail_msg("case %zu: %s", i, outcome);
+    }
 }
 
 static void first_service_address_follows_the_network(void **state)
@@ -61,7 +84,7 @@ static void the_default_name_is_a_node_name(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(pod_network_is_the_first_24),
+    cmocka_unit_test(networks_follow_the_options),
     cmocka_unit_test(first_service_address_follows_the_network),
     cmocka_unit_test(bridges_of_two_nodes_differ),
     cmocka_unit_test(a_network_that_an_interface_has_is_taken),

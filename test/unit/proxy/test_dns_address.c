@@ -2,9 +2,7 @@
 #include "net_fixture.h"
 
 #include "codec/json.h"
-#include "proxy/flows.h"
-#include "proxy/nft.h"
-#include "proxy/ruleset.h"
+#include "proxy/rules.h"
 
 #define DNS "10.43.0.10"
 #define PORT 20053
@@ -17,17 +15,13 @@ static const struct ruleset_options options = {.table = "katena-test",
                                                .dns_address = DNS,
                                                .dns_port = PORT};
 
-/* Puts the model in force as the proxy does. *services: of the last time. */
-static void follow(const struct proxy_model *m, json_t **services)
+/* Puts the model in force as the proxy does. */
+static void follow(struct proxy_model *m, struct rules *rules)
 {
-    struct err err = {0};
-    struct buf text buf_auto = BUF_INIT;
-    ruleset_render(&text, m, &options);
-    json_t *now = ruleset_udp_services(m, &options);
-    if (nft_run(buf_str(&text), &err) || flows_forget(*services, now, &err))
+    struct err err;
+    rules_plan(rules, m, NULL);
+    if (rules_apply(rules, &err))
         fail_msg("%s", err.message);
-    json_decref(*services);
-    *services = now;
 }
 
 static int open_datagrams(const char *ip, int port, bool connected)
@@ -46,12 +40,11 @@ static void assert_arrives(int client, int at)
     assert_int_equal(recv(at, &byte, 1, 0), 1);
 }
 
-static void set(struct proxy_model *m, bool (*change)(struct proxy_model *m, const json_t *object),
-                const char *text)
+static void set(struct proxy_model *m, proxy_model_note *note, const char *text, bool gone)
 {
     json_auto_t *object = json_loads(text, 0, NULL);
     assert_non_null(object);
-    change(m, object);
+    note(m, object, gone);
 }
 
 #define META "{\"metadata\":{\"namespace\":\"kube-system\",\"name\":\"kube-dns\""
@@ -70,23 +63,23 @@ static void test_endpoints_come_first(void **state)
     if (!net_isolate())
         skip();
     struct proxy_model m;
-    json_t *services = NULL;
+    struct rules *rules = rules_new(&options);
     proxy_model_init(&m);
-    follow(&m, &services);
+    follow(&m, rules);
     int own = open_datagrams("0.0.0.0", PORT, false), pod = open_datagrams(POD, 5353, false);
     int streams = net_listen("0.0.0.0", PORT), client = open_datagrams(DNS, 53, true);
     assert_arrives(client, own);
     assert_int_equal(net_connect(DNS, 53), 0);
     assert_int_equal(net_connect(DNS, 54), ECONNREFUSED);
-    set(&m, proxy_model_set_service, SERVICE); /* without endpoints, as the node makes it */
-    follow(&m, &services);
+    set(&m, proxy_model_service, SERVICE, false); /* without endpoints, as the node makes it */
+    follow(&m, rules);
     assert_arrives(client, own);
     assert_int_equal(net_connect(DNS, 53), 0);
-    set(&m, proxy_model_set_slice, SLICE);
-    follow(&m, &services);
+    set(&m, proxy_model_slice, SLICE, false);
+    follow(&m, rules);
     assert_arrives(client, pod);
-    set(&m, proxy_model_remove_slice, SLICE);
-    follow(&m, &services);
+    set(&m, proxy_model_slice, SLICE, true);
+    follow(&m, rules);
     assert_arrives(client, own);
     assert_int_equal(net_accepted(streams), 2);
     close(own); /* the node starts again */
@@ -100,7 +93,7 @@ static void test_endpoints_come_first(void **state)
     close(client);
     close(streams);
     close(pod);
-    json_decref(services);
+    rules_free(rules);
     proxy_model_free(&m);
 }
 
@@ -115,8 +108,6 @@ static void test_nodes_of_one_host(void **state)
     static const char *const pods[] = {"10.42.0.2", "10.42.0.3"};
     int own[2], client[2];
     for (int i = 0; i < 2; i++) {
-        struct err err;
-        struct buf text buf_auto = BUF_INIT;
         char table[16], network[24];
         snprintf(table, sizeof(table), "katena-%d", i);
         snprintf(network, sizeof(network), "%s/32", pods[i]);
@@ -124,9 +115,9 @@ static void test_nodes_of_one_host(void **state)
         node.table = table;
         node.pod_cidr = network;
         node.dns_port = PORT + i;
-        ruleset_render(&text, &m, &node);
-        if (nft_run(buf_str(&text), &err))
-            fail_msg("%s", err.message);
+        struct rules *rules = rules_new(&node);
+        follow(&m, rules);
+        rules_free(rules);
         own[i] = open_datagrams("0.0.0.0", PORT + i, false);
     }
     for (int i = 0; i < 2; i++) {

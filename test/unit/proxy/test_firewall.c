@@ -5,7 +5,7 @@
 #include "proxy/firewall.h"
 
 static const struct firewall_options options = {
-    .table = "katena-0123abcd", .cluster_cidr = "10.42.0.0/16", .api_port = 6443};
+    .table = "katena-0123abcd", .cluster_cidr = "10.42.0.0/16,fd00:42::/56", .api_port = 6443};
 
 /* What a command prints; the caller frees. */
 static char *output_of(const char *command)
@@ -156,13 +156,21 @@ static void test_chains_are_renewed(void **state)
                   "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 20053 -j ACCEPT\n");
 }
 
+static void test_second_family(void **state)
+{
+    (void)state;
+    if (!net_isolate())
+        skip();
+    net_run("ip6tables -P FORWARD DROP");
+    check("ip6tables -S", POLICIES("ACCEPT", "DROP") "-N katena-0123abcd\n-A FORWARD -j katena-0123abcd\n"
+                                                     "-A katena-0123abcd -s fd00:42::/56 -j ACCEPT\n"
+                                                     "-A katena-0123abcd -d fd00:42::/56 -j ACCEPT\n");
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_policy_drops),
-    cmocka_unit_test(test_rule_refuses),
-    cmocka_unit_test(test_open_way_is_left_alone),
-    cmocka_unit_test(test_nftables),
-    cmocka_unit_test(test_firewalld),
-    cmocka_unit_test(test_legacy),
-    cmocka_unit_test(test_chains_are_renewed),
+    cmocka_unit_test(test_second_family), cmocka_unit_test(test_policy_drops),
+    cmocka_unit_test(test_rule_refuses),  cmocka_unit_test(test_open_way_is_left_alone),
+    cmocka_unit_test(test_nftables),      cmocka_unit_test(test_firewalld),
+    cmocka_unit_test(test_legacy),        cmocka_unit_test(test_chains_are_renewed),
 };
 UNIT_MAIN(tests)

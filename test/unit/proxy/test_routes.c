@@ -2,9 +2,9 @@
 #include "fake_client.h"
 #include "net_fixture.h"
 
-#include "proxy/routes.h"
+#include "proxy/proxy.h"
 
-#define METRIC 70000
+#define DATA_DIR "/nonexistent"
 
 static struct fake_client *api;
 
@@ -27,23 +27,19 @@ static void remove_node(const char *name)
     assert_int_equal(client_delete(&api->base, &kube_nodes, NULL, name, NULL, NULL), 0);
 }
 
-/* All routes with the metric, as "NETWORK/BITS>GATEWAY" in any order. */
+/* All routes of katena's, as "NETWORK/BITS>GATEWAY" in any order. */
 static bool routes_are(size_t wanted, const char *const *texts)
 {
-    struct err err = {0};
-    struct route *routes = NULL;
-    size_t count, found = 0;
-    if (routes_netlink_list(METRIC, &routes, &count, &err))
-        fail_msg("%s", err.message);
-    for (size_t i = 0; i < count; i++) {
-        char text[64], a[INET_ADDRSTRLEN], b[INET_ADDRSTRLEN];
-        struct in_addr network = {htonl(routes[i].network)}, gateway = {htonl(routes[i].gateway)};
-        snprintf(text, sizeof(text), "%s/%d>%s", inet_ntop(AF_INET, &network, a, sizeof(a)), routes[i].bits,
-                 inet_ntop(AF_INET, &gateway, b, sizeof(b)));
+    char network[64], gateway[64];
+    size_t count = 0, found = 0;
+    FILE *list = popen("ip route show proto 107", "re");
+    assert_non_null(list);
+    for (; fscanf(list, "%63s via %63s%*[^\n]", network, gateway) == 2; count++) {
+        mem_auto char *text = mem_printf("%s>%s", network, gateway);
         for (size_t k = 0; k < wanted; k++)
             found += !strcmp(text, texts[k]);
     }
-    free(routes);
+    pclose(list);
     return count == wanted && found == wanted;
 }
 
@@ -60,15 +56,18 @@ static bool routes_are(size_t wanted, const char *const *texts)
         }                                                           \
     } while (0)
 
-static struct routes *start(void)
+static struct proxy *start(void)
 {
     struct err err = {0};
-    struct routes *routes;
-    struct routes_options options = {
-        .client = &api->base, .node_name = "me", .cluster_cidr = "10.42.0.0/16", .metric = METRIC};
-    if (routes_start(&routes, &options, &err))
+    struct proxy *proxy;
+    struct proxy_options options = {.client = &api->base,
+                                    .node_name = "me",
+                                    .cluster_cidr = "10.42.0.0/16",
+                                    .pod_cidr = "10.42.0.0/24",
+                                    .data_dir = DATA_DIR};
+    if (proxy_start(&proxy, &options, &err))
         fail_msg("%s", err.message);
-    return routes;
+    return proxy;
 }
 
 static void test_routes_follow_nodes(void **state)
@@ -86,7 +85,7 @@ static void test_routes_follow_nodes(void **state)
     put_node("wide", "10.0.0.0/8", "192.0.2.67");
     put_node("bad", "10.42.4.0/24; x", "192.0.2.68");
     put_node("young", "", "192.0.2.69");
-    struct routes *routes = start();
+    struct proxy *proxy = start();
     become("10.42.1.0/24>192.0.2.11");
 
     put_node("b", "10.42.5.0/24", "192.0.2.12");
@@ -96,11 +95,11 @@ static void test_routes_follow_nodes(void **state)
     become("10.42.5.0/24>192.0.2.13");
 
     /* They outlive us, and what changed meanwhile is noticed. */
-    routes_stop(routes);
+    proxy_stop(proxy);
     become("10.42.5.0/24>192.0.2.13");
     remove_node("b");
     put_node("c", "10.42.6.0/24", "192.0.2.14");
-    routes = start();
+    proxy = start();
     become("10.42.6.0/24>192.0.2.14");
 
     /* A node that is no neighbour cannot be reached; the others still can. */
@@ -108,11 +107,11 @@ static void test_routes_follow_nodes(void **state)
     put_node("far", "10.42.7.0/24", "198.51.100.1");
     put_node("d", "10.42.8.0/24", "192.0.2.15");
     become("10.42.6.0/24>192.0.2.14", "10.42.8.0/24>192.0.2.15");
-    routes_stop(routes);
+    proxy_stop(proxy);
 
     struct err err = {0};
-    assert_int_equal(routes_cleanup(METRIC, &err), 0);
-    assert_int_equal(routes_cleanup(METRIC, &err), 0);
+    assert_int_equal(proxy_cleanup(DATA_DIR, &err), 0);
+    assert_int_equal(proxy_cleanup(DATA_DIR, &err), 0);
     become(NULL);
     net_run("ip route show 10.42.9.0/24 | grep -q 192.0.2.99"); /* not ours */
     fake_client_free(api);
@@ -133,10 +132,10 @@ static void test_many_nodes(void **state)
         snprintf(name, sizeof(name), "young%d", i);
         put_node(name, "", "192.0.2.69");
     }
-    struct routes *routes = start();
+    struct proxy *proxy = start();
     become("10.42.1.0/24>192.0.2.11");
-    routes_stop(routes);
-    assert_int_equal(routes_cleanup(METRIC, &err), 0);
+    proxy_stop(proxy);
+    assert_int_equal(proxy_cleanup(DATA_DIR, &err), 0);
     fake_client_free(api);
 }
 

@@ -1,11 +1,12 @@
 /* The rules that a model makes, and that the kernel takes them and they lead where they should. */
+#include "json_text.h"
 #include "net_fixture.h"
 
 #include "codec/json.h"
-#include "proxy/flows.h"
-#include "proxy/nft.h"
 #include "proxy/proxy.h"
-#include "proxy/ruleset.h"
+#include "proxy/rules.h"
+
+#include <time.h>
 
 static json_t *parse(const char *text)
 {
@@ -19,13 +20,13 @@ static json_t *parse(const char *text)
 static bool set_service(struct proxy_model *m, const char *text)
 {
     json_auto_t *service = parse(text);
-    return proxy_model_set_service(m, service);
+    return proxy_model_service(m, service, false);
 }
 
 static bool set_slice(struct proxy_model *m, const char *text)
 {
     json_auto_t *slice = parse(text);
-    return proxy_model_set_slice(m, slice);
+    return proxy_model_slice(m, slice, false);
 }
 
 #define WEB                                                                                        \
@@ -46,10 +47,13 @@ static const struct ruleset_options options = {.table = "katena-test",
                                                .cluster_cidr = "10.42.0.0/16",
                                                .service_cidr = "10.43.0.0/16"};
 
-static char *render(const struct proxy_model *m)
+static char *render(struct proxy_model *m)
 {
     struct buf text = BUF_INIT;
-    ruleset_render(&text, m, &options);
+    struct rules *rules = rules_new(&options);
+    rules_plan(rules, m, NULL);
+    rules_changes(&text, rules);
+    rules_free(rules);
     return buf_steal(&text);
 }
 
@@ -76,7 +80,7 @@ static void test_endpoints_share(void **state)
     assert_has(text, "tcp . 30080 : goto svc-");
     assert_has(text, "numgen random mod 2 map { 0 : 10.42.0.2 . 8080, 1 : 10.42.0.3 . 8080 }");
     assert_has(text, "10.42.0.2 . 10.42.0.2");
-    assert_has(text, "ip saddr != 10.42.0.0/16 meta mark set meta mark or 0x00004000");
+    assert_has(text, "ip saddr != 10.42.0.0/16 meta mark set meta mark or 0x4000");
     assert_has_not(text, "10.42.0.4");
     free(text);
     proxy_model_free(&m);
@@ -108,9 +112,8 @@ static void test_no_endpoint_refuses(void **state)
     set_service(&m, WEB);
     char *text = render(&m);
     assert_has_not(text, "goto");
-    assert_has(text, "set dead_services {\n        type ipv4_addr . inet_proto . inet_service\n"
-                     "        elements = {\n            10.43.0.10 . tcp . 80\n");
-    assert_has(text, "            tcp . 30080\n");
+    assert_has(text, "dead_services { 10.43.0.10 . tcp . 80 }");
+    assert_has(text, "dead_node_ports { tcp . 30080 }");
     free(text);
     proxy_model_free(&m);
 }
@@ -128,22 +131,6 @@ static void test_change_is_noticed_once(void **state)
     assert_true(set_service(&m, "{\"metadata\":{\"namespace\":\"default\",\"name\":\"web\"},"
                                 "\"spec\":{\"clusterIP\":\"None\"}}"));
     assert_int_equal(json_object_size(m.services), 0);
-    proxy_model_free(&m);
-}
-
-static void test_affinity_hashes_client(void **state)
-{
-    (void)state;
-    struct proxy_model m;
-    proxy_model_init(&m);
-    set_service(
-        &m,
-        "{\"metadata\":{\"namespace\":\"default\",\"name\":\"web\"},\"spec\":{\"clusterIP\":\"10.43.0.1\","
-        "\"sessionAffinity\":\"ClientIP\",\"ports\":[{\"name\":\"http\",\"port\":80}]}}");
-    set_slice(&m, SLICE(READY("10.42.0.3") "," READY("10.42.0.2")));
-    char *text = render(&m);
-    assert_has(text, "jhash ip saddr mod 2 seed");
-    free(text);
     proxy_model_free(&m);
 }
 
@@ -167,7 +154,7 @@ static void test_hostile_text_stays_out(void **state)
     json_auto_t *slice = parse(SLICE(READY("10.42.0.2")));
     json_object_set_new(json_object_get(json_object_get(slice, "metadata"), "labels"),
                         "kubernetes.io/service-name", json_string("a\n}flush ruleset\n{"));
-    assert_true(proxy_model_set_slice(&m, slice));
+    assert_true(proxy_model_slice(&m, slice, false));
     text = render(&m);
     assert_has(text, "dnat ip to 10.42.0.2:8080");
     assert_has_not(text, "\n}flush");
@@ -175,19 +162,26 @@ static void test_hostile_text_stays_out(void **state)
     proxy_model_free(&m);
 }
 
-static void apply_as(const struct proxy_model *m, const char *table)
+static void follow(struct proxy_model *m, struct rules *rules)
 {
-    struct err err = {0};
-    struct buf text buf_auto = BUF_INIT;
+    struct err err;
+    rules_plan(rules, m, NULL);
+    if (rules_apply(rules, &err))
+        fail_msg("%s", err.message);
+}
+
+/* As a node does that starts. */
+static void apply_as(struct proxy_model *m, const char *table)
+{
     struct ruleset_options own = options;
     own.table = table;
     own.pod_cidr = "10.42.0.0/24";
-    ruleset_render(&text, m, &own);
-    if (nft_run(buf_str(&text), &err))
-        fail_msg("%s\n%s", err.message, buf_str(&text));
+    struct rules *rules = rules_new(&own);
+    follow(m, rules);
+    rules_free(rules);
 }
 
-static void apply(const struct proxy_model *m)
+static void apply(struct proxy_model *m)
 {
     apply_as(m, options.table);
 }
@@ -201,7 +195,7 @@ static void set_policies(struct proxy_model *m, const char *in, const char *out)
     json_object_set_new(spec, "externalIPs", json_pack("[s]", "192.0.2.9"));
     json_object_set_new(spec, "internalTrafficPolicy", json_string(in));
     json_object_set_new(spec, "externalTrafficPolicy", json_string(out));
-    proxy_model_set_service(m, service);
+    proxy_model_service(m, service, false);
 }
 
 static void test_traffic_stays_on_the_node(void **state)
@@ -216,21 +210,21 @@ static void test_traffic_stays_on_the_node(void **state)
     assert_has(text, "192.0.2.9 . tcp . 80 : goto ext-");
     assert_has(text, "tcp . 30080 : goto ext-");
     /* The client's address stays, so nothing marks what goes to the endpoint. */
-    assert_has(text, "        fib saddr type local goto svc-");
+    assert_has(text, " fib saddr type local goto svc-");
     assert_has(strstr(text, "fib saddr type local goto svc-"),
-               "\n        meta l4proto tcp dnat ip to 10.42.0.2:8080\n");
+               " meta l4proto tcp dnat ip to 10.42.0.2:8080\n");
     free(text);
     set_policies(&m, "Local", "Cluster");
     text = render(&m);
     assert_has(text, "10.43.0.10 . tcp . 80 : goto own-");
     assert_has(text, "192.0.2.9 . tcp . 80 : goto svc-");
-    assert_has(strstr(text, "chain own-"), "dnat ip to 10.42.0.2:8080");
+    assert_has(strstr(text, "rule ip katena-test own-"), "dnat ip to 10.42.0.2:8080");
     free(text);
     set_slice(&m, SLICE(ON("10.42.1.2", "there")));
     set_policies(&m, "Local", "Local");
     text = render(&m);
-    assert_has(text, "elements = {\n            10.43.0.10 . tcp . 80\n"); /* refused */
-    assert_has(text, "        drop\n");
+    assert_has(text, "dead_services { 10.43.0.10 . tcp . 80 }"); /* refused */
+    assert_has(strstr(text, "rule ip katena-test ext-"), " drop\n");
     free(text);
     proxy_model_free(&m);
 }
@@ -244,7 +238,7 @@ static void test_traffic_prefers_the_node(void **state)
     json_auto_t *service = parse(WEB);
     json_object_set_new(json_object_get(service, "spec"), "trafficDistribution",
                         json_string("PreferSameNode"));
-    proxy_model_set_service(&m, service);
+    proxy_model_service(&m, service, false);
     set_slice(&m, SLICE(ON("10.42.0.2", "here") "," ON("10.42.1.2", "there")));
     char *text = render(&m);
     assert_has(text, "dnat ip to 10.42.0.2:8080");
@@ -269,7 +263,7 @@ static void test_services_for_others(void **state)
         assert_true(set_service(&m, WEB));
         json_auto_t *service = parse(WEB);
         json_object_set_new(json_object_get(service, "metadata"), "labels", json_pack("{ss}", labels[i], ""));
-        assert_true(proxy_model_set_service(&m, service));
+        assert_true(proxy_model_service(&m, service, false));
         char *text = render(&m);
         assert_has_not(text, "10.43.0.10");
         assert_has_not(text, "30080");
@@ -289,18 +283,6 @@ static int udp_socket(const char *ip, int port, bool connected)
     return fd;
 }
 
-/* Puts the model in force as the proxy does. *services: of the last time. */
-static void follow(const struct proxy_model *m, json_t **services)
-{
-    struct err err = {0};
-    apply(m);
-    json_t *now = ruleset_udp_services(m, &options);
-    if (flows_forget(*services, now, &err))
-        fail_msg("%s", err.message);
-    json_decref(*services);
-    *services = now;
-}
-
 static void assert_arrives(int from, int at)
 {
     char byte;
@@ -312,42 +294,43 @@ static void assert_arrives(int from, int at)
 static void test_datagrams_find_an_endpoint(struct proxy_model *m)
 {
     json_auto_t *service = parse(WEB), *first = parse(SLICE(READY("10.42.0.2"))),
-                *second = parse(SLICE(READY("10.42.0.3"))), *services = NULL;
+                *second = parse(SLICE(READY("10.42.0.3")));
+    struct rules *rules = rules_new(&options);
     json_t *ports[] = {json_at(service, "spec", "ports"), json_object_get(first, "ports"),
                        json_object_get(second, "ports")};
     for (size_t i = 0; i < 3; i++)
         json_object_set_new(json_array_get(ports[i], 0), "protocol", json_string("UDP"));
     int a = udp_socket("10.42.0.2", 8080, false), b = udp_socket("10.42.0.3", 8080, false);
     int client = udp_socket("10.43.0.10", 80, true), neighbour = udp_socket("10.42.0.1", 30080, true);
-    proxy_model_remove_service(m, service);
-    follow(m, &services);
+    proxy_model_service(m, service, true);
+    follow(m, rules);
     char byte;
     send(client, "0", 1, 0); /* before there is a service; refused, which the next call tells */
     recv(client, &byte, 1, MSG_DONTWAIT);
     int listener = udp_socket("10.42.0.1", 30080, false);
     assert_arrives(neighbour, listener);
     close(listener);
-    proxy_model_set_service(m, service);
-    proxy_model_set_slice(m, first);
-    follow(m, &services);
+    proxy_model_service(m, service, false);
+    proxy_model_slice(m, first, false);
+    follow(m, rules);
     assert_arrives(client, a);
     assert_arrives(neighbour, a);
-    proxy_model_set_slice(m, second);
-    follow(m, &services);
+    proxy_model_slice(m, second, false);
+    follow(m, rules);
     assert_arrives(client, b);
-    proxy_model_remove_slice(m, second); /* the last one goes, and comes back elsewhere */
-    follow(m, &services);
-    proxy_model_set_slice(m, first);
-    follow(m, &services);
+    proxy_model_slice(m, second, true); /* the last one goes, and comes back elsewhere */
+    follow(m, rules);
+    proxy_model_slice(m, first, false);
+    follow(m, rules);
     assert_arrives(client, a);
     assert_arrives(neighbour, a);
     net_run("nft flush ruleset"); /* what begins now is led nowhere, until the rules are back */
     int late = udp_socket("10.43.0.10", 80, true);
     assert_int_equal(send(late, "0", 1, 0), 1);
-    json_decref(services);
-    services = NULL;
-    follow(m, &services);
+    assert_true(rules_lost(rules));
+    follow(m, rules);
     assert_arrives(late, a);
+    rules_free(rules);
     close(late);
     close(neighbour);
     close(client);
@@ -402,7 +385,7 @@ static void test_kernel_leads_connections(void **state)
     /* With affinity one client stays at one endpoint. */
     json_auto_t *sticky = parse(WEB);
     json_object_set_new(json_object_get(sticky, "spec"), "sessionAffinity", json_string("ClientIP"));
-    proxy_model_set_service(&m, sticky);
+    proxy_model_service(&m, sticky, false);
     for (int i = 0; i < 10; i++) {
         apply(&m); /* also when the rules are replaced */
         assert_int_equal(net_connect("10.43.0.10", 80), 0);
@@ -430,10 +413,64 @@ static void test_kernel_leads_connections(void **state)
     proxy_model_free(&m);
 }
 
+static void set_numbered(struct proxy_model *m, int number, int endpoints)
+{
+    /* All have the same external address and port, which must not keep the rules from the kernel. */
+    json_auto_t *service = jq("{'metadata':{'namespace':'n','name':'s%d'},'spec':{'clusterIP':'10.43.%d.%d',"
+                              "'externalIPs':['192.0.2.9'],'ports':[{'port':80}]}}",
+                              number, number / 250, 1 + number % 250);
+    json_auto_t *slice = jq("{'metadata':{'namespace':'n','name':'s%d',"
+                            "'labels':{'kubernetes.io/service-name':'s%d'}},'ports':[{'port':80}]}",
+                            number, number);
+    for (int i = 10 * number; i < 10 * number + endpoints; i++)
+        json_array_append_new(json_array_ensure(slice, "endpoints"),
+                              jq("{'addresses':['10.42.%d.%d'],'nodeName':'there'}", i / 250, 1 + i % 250));
+    proxy_model_service(m, service, false);
+    proxy_model_slice(m, slice, false);
+}
+
+static size_t commands_due(struct proxy_model *m, struct rules *rules)
+{
+    struct buf text buf_auto = BUF_INIT;
+    size_t lines = 0;
+    rules_plan(rules, m, NULL);
+    rules_changes(&text, rules);
+    for (size_t i = 0; i < text.len; i++)
+        lines += text.data[i] == '\n';
+    return lines;
+}
+
+/* Among 500 services with 5,000 endpoints. The time is told, not judged. */
+static void test_only_differences_are_sent(void **state)
+{
+    (void)state;
+    if (!net_isolate())
+        skip();
+    struct proxy_model m;
+    struct rules *rules = rules_new(&options);
+    proxy_model_init(&m);
+    for (int i = 0; i < 500; i++)
+        set_numbered(&m, i, 10);
+    follow(&m, rules);
+    assert_int_equal(commands_due(&m, rules), 0);
+    net_run("nft add chain ip katena-test witness");
+    clock_t start = clock();
+    set_numbered(&m, 7, 9);
+    assert_int_equal(commands_due(&m, rules), 3); /* one chain is emptied, and gets its two rules */
+    assert_int_equal(rules_apply(rules, &(struct err){0}), 0);
+    print_message("one endpoint less: %ld us of a processor\n", (long)(clock() - start));
+    set_numbered(&m, 0, 0);
+    follow(&m, rules);
+    assert_int_equal(net_connect("10.43.0.1", 80), ECONNREFUSED);
+    net_run("nft delete chain ip katena-test witness"); /* a table that is written anew has lost it */
+    rules_free(rules);
+    proxy_model_free(&m);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_endpoints_share),           cmocka_unit_test(test_ending_endpoints_serve_last),
     cmocka_unit_test(test_no_endpoint_refuses),       cmocka_unit_test(test_change_is_noticed_once),
-    cmocka_unit_test(test_affinity_hashes_client),    cmocka_unit_test(test_hostile_text_stays_out),
+    cmocka_unit_test(test_only_differences_are_sent), cmocka_unit_test(test_hostile_text_stays_out),
     cmocka_unit_test(test_traffic_stays_on_the_node), cmocka_unit_test(test_traffic_prefers_the_node),
     cmocka_unit_test(test_services_for_others),       cmocka_unit_test(test_kernel_leads_connections),
 };

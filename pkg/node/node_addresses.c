@@ -1,0 +1,192 @@
+/* The networks of the cluster and the addresses of this node, from options, record and host; see
+ * node_internal.h. */
+#include "node/node_internal.h"
+
+#include "base/log.h"
+#include "kubelet/pod_network.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define DNS_ADDRESS 10 /* as k3s and others have it */
+
+static const char *const default_pods[IP_FAMILIES] = {"10.42.0.0/16", "fd00:42::/56"};
+static const char *const default_services[IP_FAMILIES] = {"10.43.0.0/16", "fd00:43::/112"};
+
+/* The cluster's families, by what is known first. Before a node has joined, that may be a guess. */
+static struct ip_pair families_of(const struct node *node)
+{
+    const struct node_options *o = &node->options;
+    struct ip_pair pair;
+    if (ip_pair_parse_networks(&pair, node->record.cluster_cidr) ||
+        ip_pair_parse_networks(&pair, o->cluster_cidr) || ip_pair_parse_networks(&pair, o->service_cidr) ||
+        ip_pair_parse(&pair, o->node_ips) || ip_pair_parse(&pair, o->advertise_address))
+        return pair;
+    return (struct ip_pair){.items = {{.family = o->join && strchr(o->join, '[') ? IP_V6 : IP_V4}},
+                            .count = 1};
+}
+
+void node_resolve_address(struct node *node)
+{
+    const struct node_options *o = &node->options;
+    enum ip_family family = families_of(node).items[0].family;
+    struct ip_pair given;
+    struct ip address;
+    char found[NODE_ADDRESS_MAX];
+    ip_pair_parse(&given, o->node_ips);
+    const struct ip *named = ip_pair_find(&given, family);
+    bool bound = !ip_is_any(o->bind_address) && !ip_is_loopback(o->bind_address);
+    if (o->advertise_address || bound)
+        snprintf(node->address, sizeof(node->address), "%s",
+                 o->advertise_address ? o->advertise_address : o->bind_address);
+    else if (named)
+        ip_print(node->address, named);
+    else
+        node_default_address(node->address, family);
+    if (ip_parse(&address, node->address))
+        ip_print(node->address, &address);
+    node->led_out = node_find_address(found, family) && !strcmp(found, node->address);
+    node->follows_host =
+        !o->advertise_address && !bound && !named && strcmp(node->address, o->bind_address) != 0;
+}
+
+/* ---- the cluster's networks ---- */
+
+struct choice {
+    const char *flag, *given, *known;
+    const char *const *defaults;
+};
+
+static bool same_families(const struct ip_pair *a, const struct ip_pair *b)
+{
+    return a->count == b->count && a->items[0].family == b->items[0].family;
+}
+
+static int choose_networks(struct ip_pair *out, const struct choice *c, const struct ip_pair *families,
+                           struct err *err)
+{
+    const char *text = c->given ? c->given : c->known;
+    *out = *families;
+    for (size_t i = 0; i < families->count; i++)
+        ip_parse_network(&out->items[i], c->defaults[families->items[i].family]);
+    if (c->given && *c->known && strcmp(c->given, c->known) != 0)
+        return err_set(err, ERR_CONFLICT, "the cluster's %s is %s, not %s: leave the option out", c->flag,
+                       c->known, c->given);
+    if ((c->given || *text) && (strlen(text) >= NODE_CIDR_MAX || !ip_pair_parse_networks(out, text)))
+        return err_set(err, ERR_INVALID,
+                       "%s takes a network, or one of each family, such as %s,%s, not \"%s\"", c->flag,
+                       c->defaults[IP_V4], c->defaults[IP_V6], text);
+    return same_families(out, families)
+               ? 0
+               : err_set(
+                     err, ERR_INVALID,
+                     "--cluster-cidr and --service-cidr need the same address families, in the same order");
+}
+
+static int check_sizes(const struct ip *pods, const struct ip *services, struct err *err)
+{
+    char a[IP_TEXT_MAX];
+    const char *family = ip_family_name(pods->family);
+    int most = ip_family_bits(services->family) - 3;
+    if (pods->bits < 1 || pods->bits > pod_network_bits(pods->family))
+        return err_set(err, ERR_INVALID, "--cluster-cidr takes an %s network of /%d or wider, not \"%s\"",
+                       family, pod_network_bits(pods->family), ip_print_network(a, pods));
+    if (services->bits < 8 || services->bits > most)
+        return err_set(err, ERR_INVALID, "--service-cidr takes an %s network from /8 to /%d, not \"%s\"",
+                       family, most, ip_print_network(a, services));
+    return 0;
+}
+
+/* The record has them as they were given, so that the same options fit at the next start. */
+static void remember(char out[IP_PAIR_MAX], char known[NODE_CIDR_MAX], const char *given,
+                     const struct ip_pair *networks)
+{
+    ip_pair_print_networks(out, networks);
+    if (!*known)
+        snprintf(known, NODE_CIDR_MAX, "%.63s", given ? given : out);
+    snprintf(out, IP_PAIR_MAX, "%s", known);
+}
+
+/* ---- the node's addresses in them ---- */
+
+static int parse_addresses(struct ip_pair *out, const char *flag, const char *text,
+                           const struct ip_pair *families, struct err *err)
+{
+    if (!ip_pair_parse(out, text) && text)
+        return err_set(err, ERR_INVALID,
+                       "%s takes an address, or one of each family with a comma, not \"%s\"", flag, text);
+    for (size_t i = 0; i < out->count; i++)
+        if (!ip_pair_find(families, out->items[i].family))
+            return err_set(err, ERR_INVALID, "%s names an %s address, and the cluster has no such network",
+                           flag, ip_family_name(out->items[i].family));
+    return 0;
+}
+
+static void add_second_ip(struct node *node, struct ip_pair *own, const struct ip_pair *given,
+                          enum ip_family family)
+{
+    const struct ip *named = ip_pair_find(given, family);
+    char found[NODE_ADDRESS_MAX];
+    node->second_follows_host = !named;
+    if (named)
+        own->items[own->count++] = *named;
+    else if (node_find_address(found, family))
+        ip_parse(&own->items[own->count++], found);
+    else
+        log_warn(
+            "node",
+            "this host has no %s address: until it has, other nodes reach its pods only by the other family",
+            ip_family_name(family));
+}
+
+static int resolve_node_ips(struct node *node, const struct ip_pair *families, struct err *err)
+{
+    struct ip_pair given, outer, own = {.count = 1};
+    enum ip_family primary = families->items[0].family;
+    int rc = parse_addresses(&given, "--node-ip", node->options.node_ips, families, err);
+    if (!rc)
+        rc = parse_addresses(&outer, "--node-external-ip", node->options.external_ips, families, err);
+    if (rc)
+        return rc;
+    if (!ip_parse(&own.items[0], node->address) || own.items[0].family != primary)
+        return err_set(err, ERR_INVALID,
+                       "the API needs an %s address, as the cluster's first network has, not \"%s\": see "
+                       "--advertise-address and --bind-address",
+                       ip_family_name(primary), node->address);
+    const struct ip *named = ip_pair_find(&given, primary);
+    if (named)
+        own.items[0] = *named;
+    if (families->count > 1)
+        add_second_ip(node, &own, &given, families->items[1].family);
+    ip_pair_print(node->ips, &own);
+    ip_pair_print(node->external_ips, &outer);
+    return 0;
+}
+
+int node_resolve_networks(struct node *node, struct err *err)
+{
+    struct node_options *o = &node->options;
+    struct node_record *record = &node->record;
+    const struct choice of_pods = {"--cluster-cidr", o->cluster_cidr, record->cluster_cidr, default_pods};
+    const struct choice of_services = {"--service-cidr", o->service_cidr, record->service_cidr,
+                                       default_services};
+    struct ip_pair families = families_of(node), pods, services = {.count = 0};
+    int rc = choose_networks(&pods, &of_pods, &families, err);
+    if (!rc)
+        rc = choose_networks(&services, &of_services, &families, err);
+    for (size_t i = 0; !rc && i < families.count; i++)
+        rc = check_sizes(&pods.items[i], &services.items[i], err);
+    if (rc)
+        return rc;
+    remember(node->cluster_cidr, record->cluster_cidr, o->cluster_cidr, &pods);
+    remember(node->service_cidr, record->service_cidr, o->service_cidr, &services);
+    node_service_address(node->service_address, node->service_cidr, 1);
+    bool answers = !o->cluster_dns && !(o->disabled & NODE_DNS);
+    if (answers && !node_service_address(node->dns_address, node->service_cidr, DNS_ADDRESS))
+        log_warn("node", "the cluster has no DNS: its network for services, %s, has no tenth address",
+                 node->service_cidr);
+    if (ip_pair_find(&families, IP_V6) && ip_is_any(o->bind_address))
+        o->bind_address = "::";
+    node_resolve_address(node);
+    return resolve_node_ips(node, &families, err);
+}

@@ -1,0 +1,32 @@
+/* What the proxy needs of the host's kernel beside rules and routes. What is not allowed here stays as it is.
+ */
+#ifndef KATENA_PROXY_HOST_SETTINGS_H
+#define KATENA_PROXY_HOST_SETTINGS_H
+
+#include "base/ip.h"
+
+struct ifaddrs;
+
+/* The name of the interface among all that has an address; NULL: none has. */
+const char *host_interface(const struct ifaddrs *all, const struct ip *address);
+
+/* Has packets between two ports of a bridge pass the tables of a family (br_netfilter); false: they do not.
+ */
+bool host_filter_bridges(enum ip_family family);
+
+/* An interface stops listening to routers of IPv6 once the host forwards, and the default route ends some
+ * minutes later. Has the one with this address go on listening, if it does. */
+void host_keep_routers(const struct ip *address);
+
+/* Has the check of sources (rp_filter) at the interface with this address of IPv4 know of the ways back
+ * (routes.h): it would drop packets of clients to which the host has another route, or none. */
+void host_trust_ways_back(const struct ip *address);
+
+/* Node ports on 127.0.0.1, where people try a service first. The kernel lets packets of a loopback address
+ * leave the host, and their answers in, only when route_localnet says so. Then others could reach what
+ * listens on loopback, too: the rules keep them away (ruleset.c), and have to be in force before. It is noted
+ * in the data directory that it was off, and only then switched off again. */
+void host_open_loopback(const char *data_dir);
+void host_close_loopback(const char *data_dir);
+
+#endif

@@ -1,0 +1,240 @@
+/* See kernel.h. */
+#include "proxy/kernel.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "client/event.h"
+#include "proxy/firewall.h"
+#include "proxy/health.h"
+#include "proxy/host_settings.h"
+#include "proxy/nft.h"
+#include "proxy/routes.h"
+#include "proxy/rules.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define OLD_TABLE "katena" /* that all nodes used before each had its own */
+
+enum trouble { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, TROUBLES };
+
+struct kernel {
+    const struct proxy_options *options;
+    char table[PROXY_TABLE_MAX];
+    bool families[IP_FAMILIES];
+    struct ip_pair node_ips;
+    struct ruleset_options ruleset;
+    struct firewall_options firewall;
+    struct rules *rules;
+    struct routes routes;
+    json_t *ways, *health_plan;
+    struct health *health;
+    bool routes_due, begun, mended, has_host_ports;
+    char *told[TROUBLES];          /* NULL: there is none */
+    struct event_recorder *events; /* NULL as long as there was nothing to tell */
+};
+
+static uint32_t digest_of(const char *data_dir)
+{
+    uint64_t h = 14695981039346656037ULL;
+    for (const char *p = data_dir; *p; p++)
+        h = (h ^ (uint8_t)*p) * 1099511628211ULL;
+    return (uint32_t)(h ^ (h >> 32));
+}
+
+void proxy_table_name(char out[PROXY_TABLE_MAX], const char *data_dir)
+{
+    snprintf(out, PROXY_TABLE_MAX, "katena-%08" PRIx32, digest_of(data_dir));
+}
+
+/* Of the node's routes: small ones are left to people. */
+static uint32_t metric_of(const char *data_dir)
+{
+    return 0x10000 + (digest_of(data_dir) & 0xffff);
+}
+
+/* Says what is wrong, once; NULL: nothing is. */
+static void tell(struct kernel *k, enum trouble trouble, const char *text)
+{
+    const char *name = k->options->node_name;
+    if (text && (!k->told[trouble] || strcmp(k->told[trouble], text) != 0)) {
+        json_auto_t *node = json_pack("{s{ss ss}}", "metadata", "name", name, "uid", name);
+        log_warn("proxy", "%s", text);
+        if (!k->events)
+            k->events = event_recorder_new(k->options->client, "katena-proxy", name);
+        event_record_kind(k->events, "v1", "Node", node, EVENT_WARNING, "PodNetwork", "%.1000s", text);
+    }
+    free(k->told[trouble]);
+    k->told[trouble] = mem_strdup(text);
+}
+
+void kernel_plan(struct kernel *k, struct proxy_model *m)
+{
+    json_t *ways = routes_ways_back(m, &k->ruleset, k->options->sends_back, k->options->arg);
+    m->stale_nodes |= !json_equal(ways, k->ways);
+    json_decref(k->ways);
+    k->ways = ways;
+    if (m->stale_nodes) {
+        mem_auto char *clash = routes_clash(m, k->options->node_name);
+        tell(k, CLASH, clash);
+        free(k->routes.items);
+        k->routes = routes_plan(m, &k->ruleset, ways);
+        k->routes_due = true;
+    }
+    if (k->ruleset.bridge_bypasses && json_object_size(m->policies))
+        tell(k, BRIDGE,
+             "NetworkPolicies do not hold between pods of this node: the kernel's module "
+             "br_netfilter is missing. Load it, and restart katena");
+    json_decref(k->health_plan);
+    k->health_plan = health_plan(m, k->options->node_name);
+    rules_plan(k->rules, m, ways);
+}
+
+static void apply_routes(struct kernel *k)
+{
+    struct err err;
+    const struct ip *own = ip_pair_find(&k->node_ips, IP_V4);
+    if (own && json_array_size(json_array_get(k->ways, IP_V4)))
+        host_trust_ways_back(own);
+    k->routes_due = routes_apply(&k->routes, metric_of(k->options->data_dir), &err) != 0;
+    tell(k, ROUTES, k->routes_due ? err.message : NULL);
+}
+
+static bool apply_rules(struct kernel *k)
+{
+    struct err err;
+    int rc = rules_apply(k->rules, &err) ? err_wrap(&err, "the rules could not be applied") : 0;
+    tell(k, RULES, rc ? err.message : NULL);
+    if (rc || k->begun)
+        return !rc;
+    k->begun = true;
+    if (rules_remove(OLD_TABLE, &err))
+        log_warn("proxy", "%s", err.message);
+    if (k->families[IP_V4])
+        host_open_loopback(k->options->data_dir);
+    return true;
+}
+
+bool kernel_apply(struct kernel *k)
+{
+    struct err err;
+    if (k->routes_due)
+        apply_routes(k);
+    bool in_force = apply_rules(k);
+    tell(k, HEALTH, health_apply(&k->health, k->health_plan, k->families[IP_V6], &err) ? err.message : NULL);
+    return in_force;
+}
+
+static void open_firewall(struct kernel *k)
+{
+    struct err err = {0};
+    int rc = firewall_open(&k->firewall, &err);
+    if (rc)
+        err_wrap(&err, "the host's firewall may keep pods from the network");
+    tell(k, FIREWALL, rc ? err.message : NULL);
+    k->firewall.renew &= rc != 0;
+}
+
+/* Whether the rules of hostPorts, which CNI's portmap makes, have gone since the last look. */
+static bool host_ports_lost(struct kernel *k)
+{
+    json_auto_t *chain = NULL;
+    mem_auto char *command =
+        mem_printf("list chain %s nat CNI-HOSTPORT-DNAT", k->families[IP_V4] ? "ip" : "ip6");
+    bool had = k->has_host_ports;
+    k->has_host_ports = !nft_list(&chain, command, NULL);
+    return had && !k->has_host_ports;
+}
+
+static bool has_failed(const struct kernel *k)
+{
+    return k->told[RULES] || k->told[ROUTES] || k->told[HEALTH];
+}
+
+bool kernel_mend(struct kernel *k)
+{
+    bool lost = rules_lost(k->rules);
+    if (lost)
+        log_info("proxy", "the rules of services were removed by somebody else and are put back");
+    if (lost || has_failed(k))
+        kernel_apply(k);
+    open_firewall(k);
+    /* What has happened before the first look, nobody knows. */
+    if ((host_ports_lost(k) || lost || !k->mended) && k->options->rules_lost)
+        k->options->rules_lost(k->options->arg);
+    k->mended = true;
+    return !has_failed(k) && !k->told[FIREWALL];
+}
+
+static int prepare_family(struct kernel *k, enum ip_family family, struct err *err)
+{
+    const struct ip *own = ip_pair_find(&k->node_ips, family);
+    mem_auto char *command = mem_printf("add table %s %s", family == IP_V6 ? "ip6" : "ip", k->table);
+    k->families[family] = true;
+    k->ruleset.bridge_bypasses |= !host_filter_bridges(family);
+    if (own && family == IP_V6)
+        host_keep_routers(own);
+    return nft_run(command, err);
+}
+
+int kernel_open(struct kernel **out, const struct proxy_options *options, struct err *err)
+{
+    struct ip_pair clusters;
+    if (!ip_pair_parse_networks(&clusters, options->cluster_cidr))
+        return err_set(err, ERR_INVALID, "\"%s\" is no network", options->cluster_cidr);
+    struct kernel *k = mem_zalloc(sizeof(*k));
+    k->options = options;
+    proxy_table_name(k->table, options->data_dir);
+    ip_pair_parse(&k->node_ips, options->node_ips);
+    k->ruleset = (struct ruleset_options){.table = k->table,
+                                          .node_name = options->node_name,
+                                          .pod_cidr = options->pod_cidr,
+                                          .cluster_cidr = options->cluster_cidr,
+                                          .service_cidr = options->service_cidr,
+                                          .dns_address = options->dns_address,
+                                          .dns_port = options->dns_port};
+    k->firewall = (struct firewall_options){.table = k->table,
+                                            .cluster_cidr = options->cluster_cidr,
+                                            .api_port = options->api_port,
+                                            .dns_port = options->dns_port,
+                                            .renew = true};
+    int rc = 0;
+    for (size_t i = 0; !rc && i < clusters.count; i++)
+        rc = prepare_family(k, clusters.items[i].family, err);
+    if (rc) {
+        free(k);
+        return rc;
+    }
+    k->rules = rules_new(&k->ruleset);
+    *out = k;
+    return 0;
+}
+
+void kernel_close(struct kernel *k)
+{
+    if (!k)
+        return;
+    health_apply(&k->health, NULL, false, NULL);
+    event_recorder_free(k->events);
+    rules_free(k->rules);
+    json_decref(k->ways);
+    json_decref(k->health_plan);
+    free(k->routes.items);
+    for (size_t i = 0; i < TROUBLES; i++)
+        free(k->told[i]);
+    free(k);
+}
+
+int proxy_cleanup(const char *data_dir, struct err *err)
+{
+    char table[PROXY_TABLE_MAX];
+    proxy_table_name(table, data_dir);
+    host_close_loopback(data_dir); /* before the rules go that guard it */
+    int rc = rules_remove(table, err);
+    if (!rc)
+        rc = rules_remove(OLD_TABLE, err);
+    if (!rc)
+        rc = firewall_close(table, err);
+    return rc ? rc : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), err);
+}

@@ -1,0 +1,26 @@
+/*
+ * All that the proxy's thread does to the host: rules, routes, ports for health checks, and the way through
+ * the host's firewall. What fails is told once, in the log and by an event about the Node. One thread.
+ */
+#ifndef KATENA_PROXY_KERNEL_H
+#define KATENA_PROXY_KERNEL_H
+
+#include "proxy/model.h"
+#include "proxy/proxy.h"
+
+struct kernel;
+
+/* Says at once when rules may not be changed. options outlives it. */
+int kernel_open(struct kernel **out, const struct proxy_options *options, struct err *err);
+void kernel_close(struct kernel *k);
+
+/* Takes what it needs of the model, and does nothing yet. */
+void kernel_plan(struct kernel *k, struct proxy_model *model);
+
+/* Carries the plan out; returns whether its rules are in force. */
+bool kernel_apply(struct kernel *k);
+
+/* Puts back what others have removed, and tries again what has failed; false: something still does. */
+bool kernel_mend(struct kernel *k);
+
+#endif

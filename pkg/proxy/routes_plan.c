@@ -1,0 +1,128 @@
+/* Which routes there are to be; see routes.h. */
+#include "proxy/routes.h"
+
+#include "base/mem.h"
+#include "codec/json.h"
+
+#include <string.h>
+
+void routes_add(struct routes *routes, const struct route *route)
+{
+    routes->items = mem_reallocarray(routes->items, routes->count + 1, sizeof(*route));
+    routes->items[routes->count++] = *route;
+}
+
+/* The route to a node's pods; false when there is none to make. */
+static bool route_to(struct route *out, const json_t *node, const struct ip *cluster)
+{
+    const char *gateway = proxy_model_ip(node, "inner", cluster->family);
+    *out = (struct route){.kind = ROUTE_PODS};
+    return ip_parse_network(&out->network, proxy_model_ip(node, "pods", cluster->family)) &&
+           ip_within(&out->network, cluster) && ip_parse(&out->gateway, gateway) && !ip_is_loopback(gateway);
+}
+
+static bool same_pods(const json_t *a, const json_t *b)
+{
+    return json_equal(json_at(a, "pods"), json_at(b, "pods"));
+}
+
+/* A node's number follows from its network, so it stays while others come and go. NULL: it has no way. */
+static json_t *way_through(const json_t *node, const struct ip *cluster)
+{
+    struct route route;
+    if (!json_at(node, "link") || !route_to(&route, node, cluster) ||
+        ip_part_index(cluster, &route.network) >= RULESET_VIA)
+        return NULL;
+    return json_pack("{si ss ss ss}", "number", (int)ip_part_index(cluster, &route.network) + 1, "pods",
+                     proxy_model_ip(node, "pods", cluster->family), "link", json_str(node, "link"), "gateway",
+                     proxy_model_ip(node, "inner", cluster->family));
+}
+
+static bool any_keeps(const struct proxy_model *m)
+{
+    const char *name;
+    json_t *service;
+    json_object_foreach(m->services, name, service)
+    {
+        if (json_bool_at(service, "keeps"))
+            return true;
+    }
+    return false;
+}
+
+json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_options *options,
+                         routes_able_fn *able, void *arg)
+{
+    const json_t *own = json_object_get(m->nodes, options->node_name);
+    json_t *ways = json_pack("[[][]]"), *node;
+    struct ip_pair clusters;
+    const char *name;
+    if (!options->pod_cidr || !any_keeps(m) || !ip_pair_parse_networks(&clusters, options->cluster_cidr))
+        return ways;
+    for (const struct ip *cluster = clusters.items; cluster < clusters.items + clusters.count; cluster++) {
+        json_auto_t *through_here = way_through(own, cluster);
+        json_object_foreach(m->nodes, name, node)
+        {
+            if (through_here && !same_pods(node, own) && (!able || able(arg, name)))
+                json_array_append_new(json_array_get(ways, cluster->family), way_through(node, cluster));
+        }
+    }
+    return ways;
+}
+
+static void add_ways(struct routes *routes, const json_t *ways, const struct ip *own)
+{
+    json_t *way;
+    size_t i;
+    json_array_foreach(json_array_get(ways, own->family), i, way)
+    {
+        uint32_t number = (uint32_t)json_int_or(0, way, "number");
+        struct route back = {.kind = ROUTE_BACK, .number = number, .network.family = own->family};
+        ip_parse(&back.gateway, json_str(way, "gateway"));
+        routes_add(routes, &back);
+        routes_add(routes, &(struct route){.kind = ROUTE_RULE, .number = number, .network = *own});
+    }
+}
+
+struct routes routes_plan(const struct proxy_model *m, const struct ruleset_options *options,
+                          const json_t *ways)
+{
+    const json_t *own = json_object_get(m->nodes, options->node_name);
+    struct routes routes = {.count = 0};
+    struct ip_pair clusters, pods;
+    struct route route;
+    const char *name;
+    json_t *node;
+    if (!ip_pair_parse_networks(&pods, options->pod_cidr) ||
+        !ip_pair_parse_networks(&clusters, options->cluster_cidr))
+        return routes;
+    json_object_foreach(m->nodes, name, node)
+    {
+        for (size_t i = 0; i < clusters.count; i++)
+            if (!same_pods(node, own) && route_to(&route, node, &clusters.items[i]))
+                routes_add(&routes, &route);
+    }
+    for (size_t i = 0; i < pods.count; i++)
+        add_ways(&routes, ways, &pods.items[i]);
+    return routes;
+}
+
+char *routes_clash(const struct proxy_model *m, const char *node_name)
+{
+    const json_t *own = json_object_get(m->nodes, node_name);
+    const char *four = proxy_model_ip(own, "pods", IP_V4), *name;
+    const char *cidr = four ? four : proxy_model_ip(own, "pods", IP_V6);
+    int64_t created = json_int_or(0, own, "created");
+    json_t *node;
+    json_object_foreach(m->nodes, name, node)
+    {
+        int64_t other = json_int_or(0, node, "created");
+        bool earlier = other < created || (other == created && strcmp(name, node_name) < 0);
+        if (cidr && earlier && same_pods(node, own))
+            return mem_printf(
+                "the pods' network %s of this node is also that of node %s, which had it first: "
+                "they cannot reach each other's pods. Drain this node and restart katena on it",
+                cidr, name);
+    }
+    return NULL;
+}

@@ -1,0 +1,33 @@
+/*
+ * The node's tables in the kernel. Keeps the part of each Service (ruleset.h), makes anew only those whose
+ * objects have changed, and sends the kernel only what differs from what it has (table.h). One thread.
+ */
+#ifndef KATENA_PROXY_RULES_H
+#define KATENA_PROXY_RULES_H
+
+#include "base/err.h"
+#include "proxy/ruleset.h"
+
+struct rules;
+
+struct rules *rules_new(const struct ruleset_options *options); /* options outlives it */
+void rules_free(struct rules *rules);                           /* the kernel keeps what it has */
+
+/* Follows a model, of which nothing is stale then. ways: of routes_ways_back, or NULL. Pure. */
+void rules_plan(struct rules *rules, struct proxy_model *model, const json_t *ways);
+
+/* Appends the commands that are still to be sent. Pure. */
+void rules_changes(struct buf *out, const struct rules *rules);
+
+/* Puts the plan in force, each family in one transaction, and has flows forgotten that lead to no endpoint
+ * any more (flows.h). Needs CAP_NET_ADMIN. */
+int rules_apply(struct rules *rules, struct err *err);
+
+/* Whether somebody has removed what was applied, as `nft flush ruleset` does. Then it is to be applied again.
+ */
+bool rules_lost(struct rules *rules);
+
+/* Removes the tables with this name; none is no error. */
+int rules_remove(const char *table, struct err *err);
+
+#endif

@@ -1,0 +1,343 @@
+/*
+ * NetworkPolicies, for the pods of this node; see ruleset.h. Both directions have hooks of their own, so a
+ * packet between two pods needs the consent of both. They come after the translation of Services' addresses.
+ *
+ *     egress, ingress   the pod's address, looked up in a map, leads to its chain
+ *     egress_host       the same for what pods send to their own node. What that sends to them always passes
+ *     pod-HASH          asks each policy that selects the pod, and drops what none has accepted
+ *     policy-HASH       for each rule: whether the other end is in the set peers-HASH, or in a block
+ *     ports-HASH        accepts the rule's ports; those with names are in the set named-HASH, with addresses
+ *
+ * So a pod that comes or goes elsewhere changes only elements of sets. Where no pod of this node is selected,
+ * there is no rule at all.
+ */
+#include "proxy/ruleset.h"
+
+#include "codec/json.h"
+#include "object/selector.h"
+
+#include <string.h>
+
+#define DNS_PORT 53
+
+static const struct direction {
+    const char *type, *name, *peers; /* in a policy's spec */
+    const char *own, *other;         /* ends of a packet */
+    bool out;
+} directions[] = {
+    {"Ingress", "ingress", "from", "daddr", "saddr", false},
+    {"Egress", "egress", "to", "saddr", "daddr", true},
+};
+
+struct work {
+    const struct ruleset_scope *scope;
+    const struct proxy_model *model;
+    const struct direction *direction;
+    json_t *table;
+    json_t *pods, *own; /* by their addresses: all, and those of this node */
+    json_t *dns;        /* the node's DNS in the same form; NULL: it has none */
+    json_t *isolated;   /* address to the chains of the policies that select it */
+    /* The policy at hand. */
+    const char *namespace;
+    json_t *selected;
+    char chain[TABLE_NAME_MAX];
+};
+
+/* ---- who is meant ---- */
+
+/* After a reboot, the status of a pod that has not started yet has an address that is another's by now. */
+static void gather_pods(struct work *w)
+{
+    const char *key;
+    json_t *pod;
+    json_object_foreach(w->model->pods, key, pod)
+    {
+        const char *ip = proxy_model_ip(pod, "ips", w->scope->family);
+        if (!ip || json_bool_at(w->pods, ip, "told"))
+            continue;
+        json_object_set(w->pods, ip, pod);
+        if (!strcmp(json_str_or_empty(pod, "node"), w->scope->options->node_name))
+            json_object_set(w->own, ip, pod);
+    }
+}
+
+/* Policies are written for clusters in which pods answer for names: the node's DNS counts as one of these. */
+static json_t *dns_as_pod(const char *address)
+{
+    return json_pack("{s{ss s{ss}}}", address, "namespace", "kube-system", "labels", "k8s-app", "kube-dns");
+}
+
+/* Adds those of pods that a peer, or a policy's spec, selects. A selector that is none selects nothing. */
+static void select_pods(json_t *out, const struct work *w, json_t *pods, const json_t *peer)
+{
+    const json_t *of_pods = json_at(peer, "podSelector"), *of_namespaces = json_at(peer, "namespaceSelector");
+    struct selector *labels = NULL, *namespaces = NULL;
+    struct err err;
+    const char *ip;
+    json_t *pod;
+    if ((of_pods && selector_from_object(&labels, of_pods, &err)) ||
+        (of_namespaces && selector_from_object(&namespaces, of_namespaces, &err)))
+        pods = NULL;
+    json_object_foreach(pods, ip, pod)
+    {
+        const char *namespace = json_str_or_empty(pod, "namespace");
+        bool there = namespaces
+                         ? selector_matches_labels(namespaces, json_at(w->model->namespaces, namespace))
+                         : !strcmp(namespace, w->namespace);
+        if (there && (!labels || selector_matches_labels(labels, json_at(pod, "labels"))))
+            json_object_set(out, ip, pod);
+    }
+    selector_free(labels);
+    selector_free(namespaces);
+}
+
+/* ---- ports ---- */
+
+/* A name stands for another number at each pod that is the destination. */
+static void add_named_port(const struct work *w, const char *chain, const char *name, const char *protocol)
+{
+    char set[TABLE_NAME_MAX];
+    json_t *pods = w->direction->out ? w->pods : w->selected, *pod, *port;
+    const char *ip;
+    size_t i;
+    table_name(set, "named", "%s/%s", name, protocol);
+    table_set(w->table, set, "%s . inet_service", w->scope->type);
+    table_rule(w->table, chain, "%s daddr . %s dport @%s accept", w->scope->ip, protocol, set);
+    json_object_foreach(pods, ip, pod)
+    {
+        json_array_foreach(json_at(pod, "ports"), i, port)
+        {
+            if (!strcmp(json_str_or_empty(port, "name"), name) &&
+                !strcmp(json_str_or_empty(port, "protocol"), protocol))
+                table_element(w->table, set, NULL, "%s . %d", ip, (int)json_int_or(0, port, "port"));
+        }
+    }
+}
+
+/* The numbers of a port without a name; false: it has none that could be. */
+static bool port_range(const json_t *port, int *first, int *last)
+{
+    *first = (int)json_int_or(0, port, "port");
+    *last = (int)json_int_or(json_at(port, "port") ? *first : UINT16_MAX, port, "endPort");
+    return *first >= 0 && *first <= *last && *last <= UINT16_MAX;
+}
+
+static void add_ports(const struct work *w, const char *chain, const json_t *ports)
+{
+    json_t *port;
+    size_t i;
+    table_chain(w->table, chain, NULL);
+    if (json_array_size(ports) == 0)
+        table_rule(w->table, chain, "accept");
+    json_array_foreach(ports, i, port)
+    {
+        const char *protocol = proxy_model_protocol(port), *name = json_str(port, "port");
+        int first, last;
+        if (!protocol || !port_range(port, &first, &last))
+            continue;
+        if (name)
+            add_named_port(w, chain, name, protocol);
+        else if (first == last)
+            table_rule(w->table, chain, "%s dport %d accept", protocol, first);
+        else
+            table_rule(w->table, chain, "%s dport %d-%d accept", protocol, first, last);
+    }
+}
+
+/* ---- the node's DNS ---- */
+
+static bool in_network(const char *address, const char *network)
+{
+    struct ip a, n;
+    return ip_parse(&a, address) && ip_parse_network(&n, network) && ip_within(&a, &n);
+}
+
+static bool peer_is_dns(const struct work *w, const json_t *peer)
+{
+    const json_t *block = json_at(peer, "ipBlock"), *except;
+    json_auto_t *found = json_object();
+    size_t i;
+    json_array_foreach(json_at(block, "except"), i, except)
+    {
+        if (in_network(w->scope->dns, json_string_value(except)))
+            return false;
+    }
+    if (block)
+        return in_network(w->scope->dns, json_str(block, "cidr"));
+    select_pods(found, w, w->dns, peer);
+    return json_object_size(found) > 0;
+}
+
+static bool port_is_dns(const json_t *port, const char *protocol, const char *name)
+{
+    const char *own = proxy_model_protocol(port), *named = json_str(port, "port");
+    int first, last;
+    if (!own || strcmp(own, protocol) != 0)
+        return false;
+    return named ? !strcmp(named, name)
+                 : port_range(port, &first, &last) && first <= DNS_PORT && DNS_PORT <= last;
+}
+
+/* By the time of the hook a question has the address and port at which the node listens. */
+static void add_dns(const struct work *w, const json_t *rule, const char *protocol, const char *port_name)
+{
+    const json_t *peers = json_at(rule, "to"), *ports = json_at(rule, "ports"), *item;
+    bool peer = json_array_size(peers) == 0, port = json_array_size(ports) == 0;
+    size_t i;
+    json_array_foreach(peers, i, item) peer |= peer_is_dns(w, item);
+    json_array_foreach(ports, i, item) port |= port_is_dns(item, protocol, port_name);
+    if (peer && port)
+        table_rule(w->table, w->chain, "ct original %s daddr %s %s dport %d accept", w->scope->ip,
+                   w->scope->dns, protocol, w->scope->options->dns_port);
+}
+
+/* ---- policies ---- */
+
+static bool put_network(struct buf *out, const struct work *w, const json_t *value)
+{
+    struct ip network;
+    char text[IP_TEXT_MAX];
+    if (!ip_parse_network(&network, json_string_value(value)) || network.family != w->scope->family)
+        return false;
+    buf_printf(out, "%s %s %s ", w->scope->ip, w->direction->other, ip_print_network(text, &network));
+    return true;
+}
+
+/* Its exceptions are rules of a chain, since one rule has room for only some. */
+static void add_block(const struct work *w, const json_t *block, size_t index, const char *ports)
+{
+    struct buf match buf_auto = BUF_INIT;
+    char chain[TABLE_NAME_MAX];
+    json_t *except;
+    size_t i;
+    if (!put_network(&match, w, json_at(block, "cidr")))
+        return;
+    table_name(chain, "block", "%s %zu", ports, index);
+    table_rule(w->table, w->chain, "%sjump %s", buf_str(&match), chain);
+    json_array_foreach(json_at(block, "except"), i, except)
+    {
+        buf_clear(&match);
+        put_network(&match, w, except); /* one that can't be read excepts all */
+        table_rule(w->table, chain, "%sreturn", buf_str(&match));
+    }
+    table_rule(w->table, chain, "goto %s", ports);
+}
+
+static void add_peers(const struct work *w, const json_t *peers, const char *ports)
+{
+    json_auto_t *pods = json_object();
+    char set[TABLE_NAME_MAX];
+    const char *ip;
+    json_t *peer;
+    size_t i;
+    json_array_foreach(peers, i, peer)
+    {
+        if (json_at(peer, "ipBlock"))
+            add_block(w, json_at(peer, "ipBlock"), i, ports);
+        else
+            select_pods(pods, w, w->pods, peer);
+    }
+    table_name(set, "peers", "%s", ports);
+    table_set(w->table, set, "%s", w->scope->type);
+    json_object_foreach(pods, ip, peer) table_element(w->table, set, NULL, "%s", ip);
+    table_rule(w->table, w->chain, "%s %s @%s jump %s", w->scope->ip, w->direction->other, set, ports);
+}
+
+static void add_rule(const struct work *w, const json_t *rule, size_t index)
+{
+    const json_t *peers = json_at(rule, w->direction->peers);
+    char ports[TABLE_NAME_MAX];
+    table_name(ports, "ports", "%s %zu", w->chain, index);
+    add_ports(w, ports, json_at(rule, "ports"));
+    if (json_array_size(peers))
+        add_peers(w, peers, ports);
+    else
+        table_rule(w->table, w->chain, "jump %s", ports);
+    if (w->dns && w->direction->out) {
+        add_dns(w, rule, "udp", "dns");
+        add_dns(w, rule, "tcp", "dns-tcp");
+    }
+}
+
+static void add_policy(struct work *w, const char *name, const json_t *policy)
+{
+    const json_t *spec = json_at(policy, "spec");
+    const char *ip;
+    json_t *item;
+    size_t i;
+    w->namespace = json_str_or_empty(policy, "namespace");
+    json_object_clear(w->selected);
+    json_array_foreach(json_at(spec, "policyTypes"), i, item)
+    {
+        if (!strcmp(json_or_empty_(item), w->direction->type))
+            select_pods(w->selected, w, w->own, spec);
+    }
+    if (json_object_size(w->selected) == 0)
+        return;
+    table_name(w->chain, "policy", "%s %s", name, w->direction->name);
+    table_chain(w->table, w->chain, NULL);
+    json_array_foreach(json_at(spec, w->direction->name), i, item) add_rule(w, item, i);
+    json_object_foreach(w->selected, ip, item)
+        json_array_append_new(json_array_ensure(w->isolated, ip), json_string(w->chain));
+}
+
+/* ---- pods ---- */
+
+static void add_pod(const struct work *w, const char *ip, const json_t *policies)
+{
+    char chain[TABLE_NAME_MAX];
+    json_t *policy;
+    size_t i;
+    table_name(chain, "pod", "%s %s", ip, w->direction->name);
+    table_element(w->table, w->direction->name, chain, "%s", ip);
+    table_rule(w->table, chain, "%s %s %s accept", w->scope->ip, w->direction->other, ip); /* by a Service */
+    json_array_foreach(policies, i, policy) table_rule(w->table, chain, "jump %s", json_or_empty_(policy));
+    table_rule(w->table, chain, "drop");
+}
+
+static void add_hook(const struct work *w, const char *chain, const char *hook)
+{
+    table_chain(w->table, chain, hook);
+    table_rule(w->table, chain, "ct state established,related accept");
+    if (w->scope->family == IP_V6) /* what ARP is to IPv4 */
+        table_rule(w->table, chain,
+                   "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255 accept");
+    table_rule(w->table, chain, "%s %s vmap @%s", w->scope->ip, w->direction->own, w->direction->name);
+}
+
+static void add_direction(struct work *w)
+{
+    const char *key;
+    json_t *value;
+    json_object_clear(w->isolated);
+    json_object_foreach(w->model->policies, key, value) add_policy(w, key, value);
+    if (json_object_size(w->isolated) == 0)
+        return;
+    table_set(w->table, w->direction->name, "%s : verdict", w->scope->type);
+    json_object_foreach(w->isolated, key, value) add_pod(w, key, value);
+    add_hook(w, w->direction->name, "filter hook forward priority 10");
+    if (w->direction->out)
+        add_hook(w, "egress_host", "filter hook input priority 10");
+}
+
+json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_model *m)
+{
+    json_auto_t *pods = json_object(), *own = json_object(), *isolated = json_object(),
+                *selected = json_object();
+    json_auto_t *dns = scope->dns ? dns_as_pod(scope->dns) : NULL;
+    struct work w = {.scope = scope,
+                     .model = m,
+                     .table = json_object(),
+                     .pods = pods,
+                     .own = own,
+                     .dns = dns,
+                     .isolated = isolated,
+                     .selected = selected};
+    if (json_object_size(m->policies))
+        gather_pods(&w);
+    for (size_t i = 0; i < sizeof(directions) / sizeof(*directions); i++) {
+        w.direction = &directions[i];
+        add_direction(&w);
+    }
+    return w.table;
+}

@@ -1,0 +1,322 @@
+/* Policies, load balancers and affinity, by real packets between hosts. Each case runs for both families. */
+#include "fake_client.h"
+#include "hosts_fixture.h"
+
+#define PORT 8080
+#define SERVICE_IP by_family("10.43.0.7", "fd00:43::7")
+
+static struct fake_client *api;
+static struct pollfd listeners[3]; /* of A1, A2 and B1 */
+static char seen[IP_TEXT_MAX];     /* the client of the last visit, as its pod saw it */
+
+static void put_pod(enum host pod, const char *namespace, const char *app, int http)
+{
+    hosts_note(proxy_model_pod,
+               jq("{'metadata':{'namespace':'%s','name':'p%d','labels':{'app':'%s'}},"
+                  "'spec':{'nodeName':'n%d','containers':[{'ports':[{'name':'http','containerPort':%d}]}]},"
+                  "'status':{'podIP':'%s','podIPs':[{},{'ip':'%s'}]}}",
+                  namespace, pod, app, hosts_places[pod].bridge, http, hosts.ips[pod][IP_V4],
+                  hosts.ips[pod][IP_V6]),
+               false);
+    hosts_note(proxy_model_namespace,
+               jq("{'metadata':{'name':'%s','labels':{'name':'%s'}}}", namespace, namespace), false);
+}
+
+/* For A1. */
+static void put_policy(const char *name, const char *type, const char *rules)
+{
+    hosts_note(proxy_model_policy,
+               jq("{'metadata':{'namespace':'one','name':'%s'},'spec':{'policyTypes':['%s'],"
+                  "'podSelector':{'matchLabels':{'app':'db'}},'ingress':[%s],'egress':[%s]}}",
+                  name, type, rules, rules),
+               false);
+    hosts_apply();
+}
+
+/* On both nodes' port 80, of TCP and UDP; 81 was not granted. */
+static void put_service(const char *annotations, const char *spec)
+{
+    hosts_note(proxy_model_service,
+               jq("{'metadata':{'namespace':'one','name':'s','annotations':{%s}},"
+                  "'spec':{%s 'type':'LoadBalancer','clusterIP':'%s',"
+                  "'ports':[{'port':80,'nodePort':30080},{'port':81},{'port':80,'protocol':'UDP'}]},"
+                  "'status':{'conditions':[{'type':'katena.io/Balanced'}],'loadBalancer':{'ingress':["
+                  "{'ip':'%s','ports':[{'port':80},{'port':80,'protocol':'UDP'}]},{'ip':'%s'}]}}}",
+                  annotations, spec, SERVICE_IP, host_ip(NODE_A), host_ip(NODE_B)),
+               false);
+    hosts_apply();
+}
+
+/* more: members of the endpoint; NULL: it is gone. */
+static void put_endpoint(enum host pod, const char *more)
+{
+    hosts_note(proxy_model_slice,
+               jq("{'metadata':{'namespace':'one','name':'s%d',"
+                  "'labels':{'kubernetes.io/"
+                  "service-name':'s'}},'ports':[{'port':8080},{'port':8080,'protocol':'UDP'}],"
+                  "'endpoints':[{%s 'addresses':['%s'],'nodeName':'n%d'}]}",
+                  pod, more ? more : "", host_ip(pod), hosts_places[pod].bridge),
+               !more);
+    hosts_apply();
+}
+
+/* The pod that takes a connection, which needs both ways. */
+static enum host visit(enum host from, const char *ip, int port)
+{
+    struct sockaddr_storage peer = {0};
+    struct ip address;
+    socklen_t len = sizeof(peer);
+    int fd = host_socket(from, SOCK_STREAM, ip, port);
+    assert_int_equal(poll(listeners, 3, HOSTS_PATIENCE_MS), 1);
+    int i = listeners[0].revents ? 0 : listeners[1].revents ? 1 : 2;
+    close(accept(listeners[i].fd, (struct sockaddr *)&peer, &len));
+    close(fd);
+    assert_true(ip_from_socket(&address, (struct sockaddr *)&peer));
+    ip_print(seen, &address);
+    return A1 + i;
+}
+
+static void assert_always(enum host from, enum host pod)
+{
+    for (int i = 0; i < 16; i++)
+        assert_int_equal(visit(from, SERVICE_IP, 80), pod);
+}
+
+static bool arrives(int from, int at, bool expected)
+{
+    char byte;
+    assert_int_equal(send(from, "1", 1, 0), 1);
+    return hosts_ready(at, POLLIN, expected) && recv(at, &byte, 1, 0) == 1;
+}
+
+static void ingress_by_peers(void)
+{
+    assert_passes(A2, host_ip(A1), 1);
+    put_policy("p", "Ingress", "");
+    assert_dropped(A2, host_ip(A1), 1);
+    assert_dropped(B1, host_ip(A1), 1);
+    assert_passes(NODE_A, host_ip(A1), 1);
+    assert_passes(A1, host_ip(B1), 1);
+    put_policy("p", "Ingress", "{'from':[{'podSelector':{'matchLabels':{'app':'web'}}}]}");
+    assert_passes(A2, host_ip(A1), 1);
+    assert_dropped(B1, host_ip(A1), 1);
+    put_policy("q", "Ingress",
+               "{'from':[{'namespaceSelector':{'matchLabels':{'name':'two'}},"
+               "'podSelector':{'matchLabels':{'app':'web'}}}]}");
+    assert_passes(A2, host_ip(A1), 1);
+    assert_passes(B1, host_ip(A1), 1);
+    put_pod(B1, "two", "other", 93);
+    put_service("", "");
+    put_endpoint(A1, "");
+    assert_dropped(B1, host_ip(A1), 1);
+    assert_dropped(B1, SERVICE_IP, 80);
+    assert_int_equal(visit(A2, SERVICE_IP, 80), A1);
+    assert_int_equal(visit(A1, SERVICE_IP, 80), A1);
+    put_pod(A1, "one", "free", 91);
+    hosts_apply();
+    assert_passes(B1, host_ip(A1), 1);
+}
+
+static void ports(void)
+{
+    put_policy("p", "Ingress",
+               "{'ports':[{'port':'http'},{'port':10,'endPort':12},{'port':20},{'protocol':'UDP'},"
+               "{'protocol':'SCTP','port':21}]}");
+    static const int open[] = {91, 10, 12, 20}, closed[] = {92, 9, 13, 21};
+    for (size_t i = 0; i < 4; i++) {
+        assert_passes(A2, host_ip(A1), open[i]);
+        assert_dropped(A2, host_ip(A1), closed[i]);
+    }
+    put_policy("p", "Egress", "{'ports':[{'port':'http'}]}");
+    assert_passes(A1, host_ip(A2), 92);
+    assert_passes(A1, host_ip(B1), 93);
+    assert_dropped(A1, host_ip(B1), 92);
+}
+
+static void egress(void)
+{
+    const char *dns = hosts.options[NODE_A].dns_address;
+    put_policy("p", "Egress", "");
+    host_enter(A1);
+    net_run("ip neigh flush all");
+    assert_passes(B1, host_ip(A1), 1);
+    assert_dropped(A1, host_ip(A2), 1);
+    assert_dropped(A1, host_ip(NODE_A), 1);
+    assert_dropped(A1, host_ip(CLIENT), 1);
+    assert_dropped(A1, dns, 53);
+    put_policy("p", "Egress",
+               "{'to':[{'ipBlock':{'cidr':'10.42.200.0/24','except':['10.42.200.3/32']}},"
+               "{'ipBlock':{'cidr':'fd00:42:0:200::/64','except':['fd00:42:0:200::3/128']}}]},"
+               "{'to':[{'namespaceSelector':{},'podSelector':{'matchLabels':{'k8s-app':'kube-dns'}}}],'ports'"
+               ":[{'port':53}]}");
+    assert_passes(A1, host_ip(CLIENT), 1);
+    assert_passes(A1, host_ip(NODE_A), 1);
+    assert_dropped(A1, host_ip(NODE_B), 1);
+    assert_dropped(A1, host_ip(A2), 53);
+    assert_passes(A1, dns, 53);
+}
+
+static bool never(void *arg, const char *node)
+{
+    (void)arg, (void)node;
+    return false;
+}
+
+static void clients_keep_their_address(void)
+{
+    put_service("", "");
+    put_endpoint(B1, "");
+    for (enum host node = NODE_A; node <= NODE_B; node++) {
+        visit(CLIENT, host_ip(node), 80);
+        assert_string_equal(seen, host_ip(CLIENT));
+    }
+    assert_passes(CLIENT, host_ip(NODE_A), 81);
+    assert_int_equal(poll(listeners, 3, HOSTS_SILENCE_MS), 0); /* the node itself has answered */
+    for (enum host from = NODE_A; from < HOSTS; from++)
+        assert_int_equal(visit(from, host_ip(NODE_A), 80), B1);
+    visit(CLIENT, host_ip(NODE_A), 30080);
+    assert_string_equal(seen, host_ip(NODE_A));
+
+    /* Also where the pod's node has no route to the client. */
+    host_configure(NODE_B, mem_printf("route add unreachable %s", host_ip(CLIENT)));
+    visit(CLIENT, host_ip(NODE_A), 80);
+    host_configure(NODE_B, mem_printf("route del unreachable %s", host_ip(CLIENT)));
+
+    put_service("'katena.io/masquerade':'true'", "");
+    visit(CLIENT, host_ip(NODE_A), 80);
+    assert_string_equal(seen, host_ip(NODE_A));
+    host_enter(NODE_B);
+    net_run("! (ip rule; ip -6 rule) | grep fwmark");
+    hosts.options[NODE_A].sends_back = never; /* the other one has an older program */
+    put_service("", "");
+    visit(CLIENT, host_ip(NODE_A), 80);
+    assert_string_equal(seen, host_ip(NODE_A));
+}
+
+static void source_ranges(void)
+{
+    put_endpoint(A1, "");
+    put_service("", "'loadBalancerSourceRanges':['10.42.200.0/31 ','fd00:42:0:200::/127'],");
+    visit(CLIENT, host_ip(NODE_A), 80);
+    assert_dropped(B1, host_ip(NODE_A), 80);
+    put_service("'service.beta.kubernetes.io/load-balancer-source-ranges':'192.0.2.0/24, 198.51.100.0/24'",
+                "");
+    assert_dropped(CLIENT, host_ip(NODE_A), 80);
+    visit(B1, SERVICE_IP, 80);
+}
+
+static void assert_health(enum host node, const char *status, const char *count)
+{
+    static const char request[] = "GET /healthz HTTP/1.0\r\n\r\n";
+    char answer[1024] = "";
+    int fd = host_socket(CLIENT, SOCK_STREAM, host_ip(node), 31000);
+    assert_true(hosts_ready(fd, POLLOUT, true));
+    fcntl(fd, F_SETFL, 0);
+    assert_true(send(fd, request, strlen(request), 0) > 0 &&
+                recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL) > 0);
+    close(fd);
+    assert_non_null(strstr(answer, status));
+    assert_non_null(strstr(answer, count));
+}
+
+static void local_traffic(void)
+{
+    put_service("", "'externalTrafficPolicy':'Local','healthCheckNodePort':31000,");
+    put_endpoint(B1, "");
+    assert_dropped(CLIENT, host_ip(NODE_A), 80);
+    visit(CLIENT, host_ip(NODE_B), 30080);
+    assert_string_equal(seen, host_ip(CLIENT));
+    assert_health(NODE_A, " 503 ", "\"localEndpoints\":0");
+    assert_health(NODE_B, " 200 ", "\"localEndpoints\":1");
+}
+
+static void affinity(void)
+{
+    put_service("", "'sessionAffinity':'ClientIP',");
+    put_endpoint(B1, "");
+    for (enum host from = A1; from <= B1; from++)
+        visit(from, SERVICE_IP, 80);
+    put_endpoint(A1, "");
+    put_endpoint(A2, "");
+    hosts_stop();
+    hosts_apply();
+    for (enum host from = A1; from <= B1; from++)
+        assert_always(from, B1);
+    put_endpoint(B1, NULL);
+    assert_always(B1, visit(B1, SERVICE_IP, 80));
+    put_service("",
+                "'sessionAffinity':'ClientIP','sessionAffinityConfig':{'clientIP':{'timeoutSeconds':600}},");
+    visit(B1, SERVICE_IP, 80);
+    host_enter(NODE_B);
+    net_run("nft list ruleset | grep -Eq 'expires (10|[5-9])m'");
+}
+
+static void zones(void)
+{
+    put_service("", "");
+    put_endpoint(B1, "'hints':{'forZones':[{'name':'z1'}]},");
+    assert_always(A2, B1);
+    put_endpoint(A1, "'hints':{'forZones':[{'name':'z0'}]},");
+    assert_always(A2, A1);
+    assert_always(NODE_B, B1);
+}
+
+static void datagrams_follow_endpoints(void)
+{
+    int client = host_socket(CLIENT, SOCK_DGRAM, host_ip(NODE_A), 80);
+    put_service("", "");
+    for (enum host pod = A1; pod <= B1; pod++) {
+        int server = host_socket(pod, SOCK_DGRAM, NULL, PORT);
+        put_endpoint(pod, "");
+        assert_true(arrives(client, server, true));
+        put_endpoint(pod, NULL);
+        close(server);
+    }
+    close(client);
+}
+
+static void for_both_families(void (*test)(void))
+{
+    if (!hosts.namespaces[B1] && !hosts_make())
+        skip();
+    api = fake_client_new();
+    for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
+        print_message("%s\n", ip_family_name(family));
+        hosts_begin(family, &api->base);
+        put_pod(A1, "one", "db", 91);
+        put_pod(A2, "one", "web", 92);
+        put_pod(B1, "two", "web", 93);
+        hosts_apply();
+        for (int i = 0; i < 3; i++)
+            listeners[i] =
+                (struct pollfd){.fd = host_socket(A1 + i, SOCK_STREAM, NULL, PORT), .events = POLLIN};
+        test();
+        for (int i = 0; i < 3; i++)
+            close(listeners[i].fd);
+        hosts_end();
+    }
+    fake_client_free(api);
+}
+
+static void run(void **state)
+{
+    for_both_families((void (*)(void)) * state);
+}
+
+#define CASE(test)                                                     \
+    {                                                                  \
+        .name = #test, .test_func = run, .initial_state = (void *)test \
+    }
+
+static const struct CMUnitTest tests[] = {
+    CASE(ingress_by_peers),
+    CASE(ports),
+    CASE(egress),
+    CASE(clients_keep_their_address),
+    CASE(source_ranges),
+    CASE(local_traffic),
+    CASE(affinity),
+    CASE(zones),
+    CASE(datagrams_follow_endpoints),
+};
+UNIT_MAIN(tests)
