@@ -41,7 +41,7 @@ katena_component(proxy DEPS client LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTP
 katena_component(ingress DEPS client LIBS PkgConfig::OPENSSL)
 
 # The rooms of the API
-katena_component(call DEPS client kind ledger pki)
+katena_component(call DEPS client https kind ledger pki)
 katena_component(watch DEPS call)
 katena_component(admission DEPS call)
 katena_component(request DEPS admission watch)

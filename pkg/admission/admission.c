@@ -4,41 +4,62 @@
  */
 #include "admission/admission.h"
 #include "admission/allocate.h"
+#include "admission/match.h"
 
 #define RBAC "rbac.authorization.k8s.io"
-#define BOTH (ADMISSION_CREATE | ADMISSION_UPDATE)
 
-/* In this order. */
-static const struct {
-    unsigned phases;
-    const char *group, *resource; /* resource NULL: all kinds */
-    int (*step)(struct api_call *call, json_t *object);
+enum { FILL = ADMISSION_FILL, MUTATE, ALLOCATE, MADE, VALIDATE };
+enum {
+    CREATE = ADMISSION_CREATE,
+    UPDATE = ADMISSION_UPDATE,
+    DELETE = ADMISSION_DELETE,
+    CONNECT = ADMISSION_CONNECT,
+    ALL = CREATE | UPDATE | DELETE | CONNECT,
+};
+
+/*
+ * In this order. A resource is named as in the rules of webhooks: "pods", "pods/status", with a star for any,
+ * in whichever group. "pods+" is the object and its parts but status. Only a name with a slash is for
+ * actions.
+ */
+static const struct step {
+    unsigned stage, operations;
+    const char *group, *resource;
+    int (*run)(struct api_call *call, json_t *object);
 } steps[] = {
-    {ADMISSION_CREATE, "", NULL, admission_namespace},
-    {ADMISSION_CREATE, "", "pods", admission_limits},
-    {ADMISSION_CREATE, "", "pods", admission_service_account},
-    {ADMISSION_CREATE, "", "pods", admission_pod},
-    {ADMISSION_UPDATE, "", "pods", admission_pod_update},
-    {ADMISSION_CREATE, "", "nodes", admission_node},
-    {ADMISSION_CREATE, "", "persistentvolumes", admission_volume},
-    {ADMISSION_CREATE, "storage.k8s.io", "volumeattributesclasses", admission_attributes_class},
-    {ADMISSION_CREATE, "", "persistentvolumeclaims", admission_claim},
-    {ADMISSION_UPDATE, "", "persistentvolumeclaims", admission_claim_size},
-    {ADMISSION_CREATE, "networking.k8s.io", "ingresses", admission_ingress},
-    {BOTH, "scheduling.k8s.io", "priorityclasses", admission_priority_class},
-    {BOTH, RBAC, "roles", admission_role},
-    {BOTH, RBAC, "clusterroles", admission_role},
-    {BOTH, RBAC, "rolebindings", admission_role_binding},
-    {BOTH, RBAC, "clusterrolebindings", admission_role_binding},
-    {ADMISSION_ALLOCATE, "", "services", allocate_service},
-    {ADMISSION_MADE, "", "pods", admission_pod_direct},
-    {ADMISSION_MADE | ADMISSION_UPDATE, "", "secrets", admission_join_token},
-    {ADMISSION_VALID, "", "pods", admission_limits_valid},
-    {ADMISSION_VALID, "", "persistentvolumeclaims", admission_limits_claim},
-    {ADMISSION_VALID, "", "namespaces", admission_security_namespace},
-    {ADMISSION_VALID, "", "pods", admission_security_pod},
-    {ADMISSION_VALID, "", NULL, admission_security_template},
-    {ADMISSION_VALID, "", NULL, admission_quota},
+    {FILL, CREATE, "", "*", admission_namespace},
+    {FILL, CREATE, "", "pods", admission_limits},
+    {FILL, CREATE, "", "pods", admission_service_account},
+    {FILL, CREATE, "", "pods", admission_pod},
+    {FILL, UPDATE, "", "pods", admission_pod_update},
+    {FILL, CREATE, "", "nodes", admission_node},
+    {FILL, CREATE, "", "persistentvolumes", admission_volume},
+    {FILL, CREATE, "storage.k8s.io", "volumeattributesclasses", admission_attributes_class},
+    {FILL, CREATE, "", "persistentvolumeclaims", admission_claim},
+    {FILL, CREATE, "networking.k8s.io", "ingresses", admission_ingress},
+
+    {MUTATE, ALL, "", "*/*", admission_webhooks_mutate},
+    {MUTATE, CREATE, "", "pods", admission_pod_final},
+    {MUTATE, UPDATE, "", "persistentvolumeclaims", admission_claim_size},
+    {MUTATE, CREATE | UPDATE, "scheduling.k8s.io", "priorityclasses", admission_priority_class},
+    {MUTATE, CREATE | UPDATE, RBAC, "roles", admission_role},
+    {MUTATE, CREATE | UPDATE, RBAC, "clusterroles", admission_role},
+    {MUTATE, CREATE | UPDATE, RBAC, "rolebindings", admission_role_binding},
+    {MUTATE, CREATE | UPDATE, RBAC, "clusterrolebindings", admission_role_binding},
+    {MUTATE, UPDATE, "", "secrets", admission_join_token},
+
+    {ALLOCATE, CREATE | UPDATE, "", "services", allocate_service},
+
+    {MADE, CREATE, "", "pods", admission_pod_direct},
+    {MADE, CREATE, "", "secrets", admission_join_token},
+
+    {VALIDATE, CREATE | UPDATE, "", "pods+", admission_limits_valid},
+    {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
+    {VALIDATE, CREATE | UPDATE, "", "namespaces", admission_security_namespace},
+    {VALIDATE, CREATE | UPDATE, "", "pods+", admission_security_pod},
+    {VALIDATE, CREATE | UPDATE, "", "*+", admission_security_template},
+    {VALIDATE, ALL, "", "*/*", admission_webhooks_validate},
+    {VALIDATE, CREATE | UPDATE, "", "*+", admission_quota},
 };
 
 const char *admission_name(const json_t *object)
@@ -48,13 +69,48 @@ const char *admission_name(const json_t *object)
     return *name ? name : *base ? base : "Unknown";
 }
 
-int admission_run(struct api_call *call, enum admission_phase phase, json_t *object)
+static bool concerns(const struct step *step, const struct api_call *call)
+{
+    const char *name = step->resource, *plural = call->kind->plural,
+               *subresource = call->admission.subresource;
+    size_t len = strcspn(name, "/+");
+    if (*name != '*' &&
+        (strncmp(name, plural, len) != 0 || plural[len] || strcmp(step->group, call->kind->group) != 0))
+        return false;
+    if (name[len] == '/')
+        return match_resource(name, plural, subresource);
+    return !call->admission.action && (name[len] ? strcmp(subresource, "status") != 0 : !*subresource);
+}
+
+int admission_run(struct api_call *call, enum admission_stage stage, json_t *object)
 {
     int rc = 0;
     for (size_t i = 0; !rc && i < sizeof(steps) / sizeof(*steps); i++)
-        if ((steps[i].phases & phase) &&
-            (!steps[i].resource ||
-             (!strcmp(steps[i].resource, call->kind->plural) && !strcmp(steps[i].group, call->kind->group))))
-            rc = steps[i].step(call, object);
+        if (steps[i].stage == stage && (steps[i].operations & call->admission.operation) &&
+            concerns(&steps[i], call))
+            rc = steps[i].run(call, object);
     return rc;
+}
+
+int admission_begin(struct api_call *call, struct call_admission about, json_t *object)
+{
+    call->admission = about;
+    int rc = admission_run(call, ADMISSION_FILL, object);
+    return rc ? rc : admission_run(call, ADMISSION_MUTATE, object);
+}
+
+int admission_of_deletion(struct api_call *call, json_t *options)
+{
+    struct call_admission about = {
+        .operation = ADMISSION_DELETE, .subresource = "", .old = call->live, .options = options};
+    int rc = admission_begin(call, about, NULL);
+    return rc ? rc : admission_run(call, ADMISSION_VALIDATE, NULL);
+}
+
+int admission_of_action(struct api_call *call, enum admission_operation operation, json_t *sent, json_t *old)
+{
+    struct call_admission about = {
+        .operation = operation, .subresource = call->request->subresource, .old = old, .action = true};
+    int rc = admission_begin(call, about, sent);
+    return rc ? rc : admission_run(call, ADMISSION_VALIDATE, sent);
 }

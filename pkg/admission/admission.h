@@ -7,22 +7,34 @@
 
 #include "call/call.h"
 
-enum admission_phase {
-    ADMISSION_CREATE = 1,   /* a new object, as it was sent */
-    ADMISSION_UPDATE = 2,   /* the new version of a whole object */
-    ADMISSION_ALLOCATE = 4, /* either, once defaults are set */
-    ADMISSION_MADE = 8,     /* a new object, once it has its name and uid */
-    ADMISSION_VALID = 16,   /* the last word, also about a part other than status */
+/* In this order; docs/admission.md has more. */
+enum admission_stage {
+    ADMISSION_FILL,   /* what the cluster adds to what was sent; once more when a webhook has changed that */
+    ADMISSION_MUTATE, /* webhooks, and what has to see their work */
+    ADMISSION_ALLOCATE, /* once defaults are set */
+    ADMISSION_MADE,     /* a new object, once it has its name and uid */
+    ADMISSION_VALIDATE, /* the last word */
 };
-int admission_run(struct api_call *call, enum admission_phase phase, json_t *object);
+
+/* Sets call->admission, and runs the first two stages. object is NULL for a deletion. */
+int admission_begin(struct api_call *call, struct call_admission about, json_t *object);
+int admission_run(struct api_call *call, enum admission_stage stage, json_t *object);
+
+/* All of it, for deleting call->live. options may be NULL. */
+int admission_of_deletion(struct api_call *call, json_t *options);
+/* All of it, for what is sent to have something done. old may be NULL. */
+int admission_of_action(struct api_call *call, enum admission_operation operation, json_t *sent, json_t *old);
 
 /* What a refusal calls an object: it may have no name yet. */
 const char *admission_name(const json_t *object);
 
 /* The steps that admission.c lists. */
 int admission_namespace(struct api_call *call, json_t *object);
+int admission_webhooks_mutate(struct api_call *call, json_t *object);
+int admission_webhooks_validate(struct api_call *call, json_t *object);
 int admission_service_account(struct api_call *call, json_t *pod);
 int admission_pod(struct api_call *call, json_t *pod);
+int admission_pod_final(struct api_call *call, json_t *pod);
 int admission_pod_update(struct api_call *call, json_t *pod);
 /* What kubelet would make of a pod that names its node: it failed when there is no room. */
 int admission_pod_direct(struct api_call *call, json_t *pod);

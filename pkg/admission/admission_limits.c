@@ -12,7 +12,7 @@ static int find_ranges(struct api_call *call)
 
 int admission_limits(struct api_call *call, json_t *pod)
 {
-    int rc = find_ranges(call);
+    int rc = call->limit_ranges ? 0 : find_ranges(call);
     size_t i;
     const json_t *range;
     json_array_foreach(call->limit_ranges, i, range) limits_complete(range, pod);

@@ -111,11 +111,18 @@ int admission_pod(struct api_call *call, json_t *pod)
     int rc = admission_runtime_class(call, pod);
     if (rc)
         return rc;
-    apparmor_of_annotations(call, pod, spec);
     add_tolerations(spec);
-    merge_label_keys(pod, spec);
     admission_topology(call, pod);
     return admission_priority(call, pod);
+}
+
+/* What follows from labels and annotations, which webhooks change. */
+int admission_pod_final(struct api_call *call, json_t *pod)
+{
+    json_t *spec = json_object_ensure(pod, "spec");
+    apparmor_of_annotations(call, pod, spec);
+    merge_label_keys(pod, spec);
+    return 0;
 }
 
 /* Who names the node passes the scheduler by, and the node refuses what it has no room for. The chain knows

@@ -97,10 +97,12 @@ static const char *existing_volume(const json_t *spec)
     return NULL;
 }
 
-static void add_token(json_t *spec)
+static void add_token(struct api_request *request, json_t *spec)
 {
-    char suffix[6], name[sizeof(VOLUME_PREFIX) + sizeof(suffix)];
-    rand_suffix(suffix, sizeof(suffix) - 1);
+    char *suffix = request->drawn.volume_suffix,
+         name[sizeof(VOLUME_PREFIX) + sizeof(request->drawn.volume_suffix)];
+    if (!*suffix)
+        rand_suffix(suffix, sizeof(request->drawn.volume_suffix) - 1);
     snprintf(name, sizeof(name), "%s%s", VOLUME_PREFIX, suffix);
     const char *existing = existing_volume(spec);
     const char *volume = existing ? existing : name;
@@ -129,7 +131,7 @@ int admission_service_account(struct api_call *call, json_t *pod)
     if (rc)
         return rc;
     if (wants_token(pod, account))
-        add_token(spec);
+        add_token(call->request, spec);
     json_t *pull = json_object_get(account, "imagePullSecrets");
     if (json_array_size(pull) > 0 && !json_array_size(json_object_get(spec, "imagePullSecrets")))
         json_object_set_new(spec, "imagePullSecrets", json_deep_copy(pull));

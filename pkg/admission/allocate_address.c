@@ -1,10 +1,10 @@
 /* The families and addresses of a Service. What is malformed, or a change of what stays, is left as it is for
  * validation to refuse. */
 #include "admission/allocate.h"
+#include "call/ask.h"
 #include "call/call.h"
 
 #include "base/mem.h"
-#include "base/rand.h"
 #include "call/object_bytes.h"
 #include "client/kube.h"
 #include "client/network.h"
@@ -136,7 +136,7 @@ static bool gives(const struct ip *network, const struct ip *address)
 static bool choose_in(const struct wish *w, const struct ip *network)
 {
     uint32_t size = size_of(network), low = size / 16 > 256 ? 256 : size / 16, high = size - low;
-    uint32_t start = high ? rand_below(high) : 0;
+    uint32_t start = high ? call_draw(w->call, high) : 0;
     char text[IP_TEXT_MAX];
     for (uint32_t i = 0; i < size; i++) {
         struct ip ip = ip_part(network, ip_family_bits(network->family),

@@ -1,9 +1,9 @@
 /* What a Service gets from the cluster: node ports, and addresses (allocate_address.c). */
 #include "admission/allocate.h"
+#include "call/ask.h"
 #include "call/call.h"
 
 #include "base/mem.h"
-#include "base/rand.h"
 
 #include <stdio.h>
 
@@ -106,7 +106,7 @@ static int take_port(struct api_call *call, const json_t *service, const char *f
 static int choose_port(struct api_call *call, json_t *object, const char *member)
 {
     for (int i = 0; i < ALLOCATE_TRIES; i++) {
-        int64_t number = ALLOCATE_PORT_FIRST + rand_below(ALLOCATE_PORT_LAST - ALLOCATE_PORT_FIRST + 1);
+        int64_t number = ALLOCATE_PORT_FIRST + call_draw(call, ALLOCATE_PORT_LAST - ALLOCATE_PORT_FIRST + 1);
         if (reserve_port(call, number)) {
             json_set_int(object, member, number);
             return 0;

@@ -1,6 +1,8 @@
 /* See rooms.h. */
 #include "call/node_events.h"
+#include "call/compiled.h"
 #include "cluster/advertise.h"
+#include "https/pool.h"
 #include "merge/orphans.h"
 #include "request/verbs.h"
 #include "watch/list_count.h"
@@ -23,6 +25,8 @@ int api_verbs_start(struct api_server *server, struct err *err)
     pthread_cond_init(&verbs->idle, NULL);
     server->verbs = verbs;
     server->kinds = kinds_new();
+    server->outside = https_pool_new();
+    server->compiled = compiled_cache_new();
     server->counts = list_counts_new();
     server->awaits = awaits_new(server->ledger);
     server->quotas = quotas_new();
@@ -43,6 +47,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
 void api_verbs_quiesce(struct api_server *server)
 {
     awaits_stop(server->awaits);
+    https_pool_stop(server->outside);
 }
 
 void api_verbs_stop(struct api_server *server)
@@ -61,6 +66,8 @@ void api_verbs_stop(struct api_server *server)
     api_events_stop(server->events);
     server->events = NULL;
     awaits_free(server->awaits);
+    https_pool_free(server->outside);
+    compiled_cache_free(server->compiled);
     quotas_free(server->quotas);
     allocator_free(server->allocator);
     list_counts_free(server->counts);

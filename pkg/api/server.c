@@ -4,6 +4,7 @@
 #include "api/rooms.h"
 #include "base/mem.h"
 #include "http/http.h"
+#include "https/pool.h"
 
 #include <unistd.h>
 
@@ -63,6 +64,11 @@ void api_server_stop(struct api_server *server)
         api_http_stop(server);
     api_verbs_stop(server);
     server_free(server);
+}
+
+void api_server_end_waits(struct api_server *server)
+{
+    https_pool_stop(server->outside);
 }
 
 int api_server_hand_over(struct api_server *server)

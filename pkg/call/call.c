@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "call/ask.h"
 #include "client/kube.h"
 #include "object/quote.h"
 
@@ -207,6 +208,13 @@ int call_invalid_field(struct api_call *call, const char *name, const char *reas
     return rc;
 }
 
+int call_refuse(struct api_call *call, json_t *status)
+{
+    json_decref(call->refusal);
+    call->refusal = json_incref(status);
+    return err_set(&call->err, ERR_FORBIDDEN, "%s", json_str_or_empty(status, "message"));
+}
+
 int call_version_ahead(struct api_call *call, uint64_t wanted, uint64_t head)
 {
     call->version_ahead = wanted;
@@ -269,6 +277,8 @@ void call_free(struct api_call *call)
         call->release(call->server, call->reserved);
     json_decref(call->warnings);
     json_decref(call->causes);
+    json_decref(call->refusal);
+    json_decref(call->parent_object);
     json_decref(call->patch_faults);
     json_decref(call->limit_ranges);
     json_decref(call->quota.names);
@@ -297,6 +307,8 @@ static void call_answer(struct api_call *call, struct api_response *response)
     response->retry_after_s = call->retry_after_s;
     memcpy(response->tx_id, call->tx_id, TX_ID_SIZE);
     call->warnings = NULL;
+    if (!response->retry)
+        api_request_end(call->request);
     call_free(call);
     done(arg, response);
 }
@@ -329,6 +341,10 @@ void call_reply_object(struct api_call *call, int status, json_t *object)
 
 void call_reply_error(struct api_call *call)
 {
+    if (call->refusal) {
+        call_reply_object(call, (int)json_int_or(0, call->refusal, "code"), json_incref(call->refusal));
+        return;
+    }
     struct buf text = BUF_INIT;
     struct api_failure failure = {.err = &call->err,
                                   .group = call_form(call)->group,
@@ -350,6 +366,8 @@ void call_reply_error(struct api_call *call)
 void call_reply_retry(struct api_call *call)
 {
     call->request->tries += !call->more;
+    if (call->more)
+        api_request_advanced(call->request);
     struct api_response *response = mem_zalloc(sizeof(*response));
     response->retry = true;
     call_answer(call, response);

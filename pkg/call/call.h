@@ -5,6 +5,7 @@
  * snapshot, decides, and ends in exactly one of
  *
  *     a negative return with call->err set       api_handle answers with a Status
+ *     ERR_WAITS (ask.h)                           api_handle has it wait, and the request comes again
  *     call_reply_*(call, …) and return 0          answered
  *     call_commit(call, …) and return 0           handed to the ledger, answered when the block is durable
  *
@@ -22,6 +23,24 @@
 #define VERBS_TRIES_MAX 24
 #define VERBS_MANAGER_MAX 128
 
+enum admission_operation {
+    ADMISSION_CREATE = 1,
+    ADMISSION_UPDATE = 2,
+    ADMISSION_DELETE = 4,
+    ADMISSION_CONNECT = 8,
+};
+
+/* What admission is about, beside the object. All is borrowed. */
+struct call_admission {
+    enum admission_operation operation;
+    const char *subresource; /* "": none */
+    json_t *old;             /* that is replaced or deleted; NULL: none */
+    json_t *options;         /* DeleteOptions in the body; NULL: none */
+    bool action;             /* the object is never stored: a Binding, a Scale, a review */
+    bool inner; /* a write that follows from what was admitted: webhooks and policies have had their say */
+    unsigned changes; /* how often webhooks have changed the object */
+};
+
 struct api_call {
     struct api_server *server;
     struct api_request *request;
@@ -33,6 +52,9 @@ struct api_call {
     struct state_snapshot *snapshot; /* NULL until call_snapshot, and again after the call was handed over */
     const struct state_object *parent; /* the namespace, once it was looked up; ends with the snapshot */
     struct state_object parent_state;
+    json_t *parent_object; /* the same, once it was parsed */
+    struct call_admission admission;
+    uint32_t draws; /* see call_draw */
     int64_t now_us;
     char manager[VERBS_MANAGER_MAX + 1]; /* whose fields they become */
     bool dry_run;
@@ -44,6 +66,7 @@ struct api_call {
     uint64_t version_ahead; /* err is that this node does not have this version yet; 0: it is another one */
     int retry_after_s;      /* a failure that passes: when to ask again; 0: never */
     char *message;          /* err's, where it is longer than err can hold */
+    json_t *refusal;        /* the Status to answer with, where somebody else has made it */
     /* What a failure is about, where that is not the object asked for; kind NULL: it is. */
     struct {
         const char *group, *kind;
@@ -123,6 +146,9 @@ void call_about(struct api_call *call, const char *group, const char *kind, cons
 /* One finding. */
 int call_invalid_field(struct api_call *call, const char *name, const char *reason, const char *field,
                        const char *format, ...) __attribute__((format(printf, 5, 6)));
+
+/* Fails with a Status, which has its code and message. */
+int call_refuse(struct api_call *call, json_t *status);
 
 /* 504: a client names a version that this node does not have yet. */
 int call_version_ahead(struct api_call *call, uint64_t wanted, uint64_t head);

@@ -58,6 +58,7 @@ struct api_request {
     const void *body;         /* bytes as received, … */
     size_t body_len;
     const json_t *body_value; /* … or, from the in-process client, a value */
+    json_t *connect; /* the options of an exec or the like, which is only to be admitted; NULL: it is none */
 
     const char *label_selector;
     const char *field_selector;
@@ -90,6 +91,11 @@ struct api_request {
     bool awaited;        /* likewise: it has waited for the version that it names */
     const char *lacking; /* likewise: what the node that a new pod names has not enough of; NULL: nothing */
     char let_go[64];     /* likewise: the uid of the pod for which a disruption budget was asked; "": none */
+    struct api_asked *asked; /* likewise: what webhooks have answered (ask.h), … */
+    struct {
+        char uid[37], name_suffix[6], volume_suffix[6];
+        uint8_t seed[16];
+    } drawn;                 /* … and what was left to chance; zeros: not yet */
     const atomic_bool *left; /* becomes true when nobody waits for the answer any more: work that has written
                                 nothing yet ends; NULL: never */
 };

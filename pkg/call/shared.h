@@ -34,6 +34,8 @@ struct api_server {
 
     struct kinds *kinds;             /* that are served */
     struct api_events *events;       /* call/node_events.h */
+    struct https_pool *outside;      /* call/webhook.h */
+    struct compiled_cache *compiled; /* call/compiled.h */
     struct api_hub *hub;             /* watch/watch.h */
     struct api_awaits *awaits;       /* watch/await.h */
     struct list_counts *counts;      /* watch/list_count.h */

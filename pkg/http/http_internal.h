@@ -256,6 +256,11 @@ enum MHD_Result http_resource_run(struct http_request *request);
 /* Again, after a suspension. */
 enum MHD_Result http_resource_resume(struct http_request *request);
 
+/* ---- http_connect.c ---- */
+
+/* The options of a request that is to be connected with something, the caller's; NULL: it is another one. */
+json_t *http_connect_options(struct http_request *request);
+
 /* ---- http_aside.c: what costs much is computed on other threads than those that serve ---- */
 
 /* Whether the call in request->api may cost much, by what is known of it. */

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "call/ask.h"
 #include "codec/json.h"
 #include "http/http_relay.h"
 
@@ -357,6 +358,8 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
         http_chain_free(request->chain);
     if (request->work)
         http_work_free(request->work);
+    api_request_end(&request->api);
+    json_decref(request->api.connect);
     api_response_free(request->response);
     api_identity_free(&request->own);
     route_free(&request->route);

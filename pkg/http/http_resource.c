@@ -228,6 +228,10 @@ static enum MHD_Result answer(struct http_request *request)
         api_response_free(response);
         return call(request);
     }
+    if (request->api.connect && response->status == MHD_HTTP_OK) {
+        atomic_store(&request->meeting, HTTP_RUNNING);
+        return http_proxy_handles(request) ? http_proxy_run(request) : http_pod_run(request);
+    }
     if (response->list)
         return http_list_reply(request, response);
     if (response->watch)
@@ -302,10 +306,9 @@ enum MHD_Result http_resource_run(struct http_request *request)
 {
     if (!request->kind)
         return reply_absent(request);
-    if (http_pod_handles(request))
+    json_t *options = http_connect_options(request);
+    if (!options && http_pod_handles(request))
         return http_pod_run(request);
-    if (http_proxy_handles(request))
-        return http_proxy_run(request);
     if (http_usage_handles(request))
         return http_usage_run(request);
     const struct route *route = &request->route;
@@ -320,6 +323,7 @@ enum MHD_Result http_resource_run(struct http_request *request)
         .content_type = content_type(request, request->content_type, sizeof(request->content_type)),
         .body = request->body.data,
         .body_len = request->body.len,
+        .connect = options,
         .user_agent = http_header(request, "User-Agent"),
     };
     const char *level = http_header(request, "Katena-Commit");

@@ -71,6 +71,8 @@ int orphan_terms_renew(struct api_call *call, json_t *object, struct replay_deci
             allocate_taken(call->server, terms.items[i].name, terms.items[i].value,
                            json_str_or_empty(object, "metadata", "uid")))
             kind_rules(call->kind)->release(object, &terms.items[i]);
+    call->admission =
+        (struct call_admission){.operation = ADMISSION_UPDATE, .subresource = "", .inner = true};
     int rc = admission_run(call, ADMISSION_ALLOCATE, object);
     if (!rc)
         orphan_terms_differences(before, object, decision);

@@ -347,6 +347,8 @@ static void free_client(struct client *client)
 /* next: who takes the sockets over; NULL: nobody. */
 static void stop(struct node *node, struct node_options *next)
 {
+    if (node->api)
+        api_server_end_waits(node->api);
     helm_stop(node->helm);
     manifests_stop(node->manifests);
     ingress_stop(node->ingress);

@@ -1,6 +1,7 @@
 /* The virtual kinds: questions about who one is and what one may do, answered and never stored. */
 #include "request/verbs.h"
 
+#include "admission/admission.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "request/authn.h"
@@ -184,6 +185,8 @@ int verbs_review(struct api_call *call)
         return err_set(&call->err, ERR_METHOD,
                        "the server does not allow this method on the requested resource");
     int rc = call_decode_object(call, &review);
+    if (!rc)
+        rc = admission_of_action(call, ADMISSION_CREATE, review, NULL);
     if (!rc)
         rc = call_check_identity(call, review, true);
     if (!rc)

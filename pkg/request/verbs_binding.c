@@ -71,6 +71,8 @@ int verbs_binding(struct api_call *call)
     json_auto_t *binding = NULL;
     int rc = call_decode_message(call, "io.k8s.api.core.v1.Binding", "", "v1", "Binding", &binding);
     if (!rc)
+        rc = admission_of_action(call, ADMISSION_CREATE, binding, NULL);
+    if (!rc)
         rc = find_pod(call, binding);
     if (!rc)
         rc = check_binding(call, binding);

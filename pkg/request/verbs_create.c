@@ -42,11 +42,14 @@ static json_t *own_sent(struct api_call *call, json_t *object, const char *subre
 
 int call_create_from(struct api_call *call, json_t *object, const struct call_write *write)
 {
-    call->generated = !*json_str_or_empty(object, "metadata", "name");
     json_auto_t *owned = own_sent(call, object, write->subresource);
-    int rc = admission_run(call, ADMISSION_CREATE, object);
+    int rc = admission_begin(call, (struct call_admission){.operation = ADMISSION_CREATE, .subresource = ""},
+                             object);
+    if (!rc && call->admission.changes)
+        rc = call_check_identity(call, object, call->request->verb == API_CREATE);
     if (rc)
         return rc;
+    call->generated = !*json_str_or_empty(object, "metadata", "name");
     defaults_apply(call->kind, object);
     rc = admission_run(call, ADMISSION_ALLOCATE, object);
     if (!rc)
@@ -60,12 +63,13 @@ int call_create_from(struct api_call *call, json_t *object, const struct call_wr
     call->name = mem_strdup(json_str_or_empty(object, "metadata", "name"));
     rc = call_check_valid(call, object);
     if (!rc)
-        rc = admission_run(call, ADMISSION_VALID, object);
+        rc = admission_run(call, ADMISSION_VALIDATE, object);
     bool taken = false;
     if (!rc)
         rc = find_taken(call, call->name, &taken);
     if (!rc && taken && call->generated && call->request->tries < VERBS_TRIES_MAX) {
-        call_reply_retry(call); /* with another name */
+        *call->request->drawn.name_suffix = '\0';
+        call_reply_retry(call);
         return 0;
     }
     if (!rc && taken)

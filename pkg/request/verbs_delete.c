@@ -4,6 +4,8 @@
  */
 #include "request/verbs.h"
 
+#include "admission/admission.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "call/rv.h"
 
@@ -74,8 +76,10 @@ int delete_decide(struct api_call *call, const struct delete_options *options, e
     const char *why = !rc && rules->immortal ? rules->immortal(call->live) : NULL;
     if (why)
         rc = call_forbidden(call, json_str_or_empty(call->live, "metadata", "name"), "%s", why);
+    /* Time to end is not used up by waiting for a webhook. */
+    int64_t now_us = rules->grace_s ? clock_wall_us() : call->now_us;
     if (!rc)
-        *outcome = deletion_decide(call->kind, call->live, &options->wish, call->now_us, object);
+        *outcome = deletion_decide(call->kind, call->live, &options->wish, now_us, object);
     return rc;
 }
 
@@ -127,8 +131,9 @@ int verbs_delete(struct api_call *call)
     struct delete_options options;
     int rc = delete_options_read(call, &options);
     json_auto_t *body = options.body;
-    (void)body;
     if (!rc)
         rc = call_live_to_delete(call);
+    if (!rc)
+        rc = admission_of_deletion(call, body);
     return rc ? rc : delete_live(call, &options, "delete", "", NULL);
 }

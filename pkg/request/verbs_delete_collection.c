@@ -4,6 +4,8 @@
  */
 #include "request/verbs.h"
 
+#include "admission/admission.h"
+#include "call/ask.h"
 #include "object/selector.h"
 
 #define ROUND_MAX 128              /* outputs of one transaction; below TX_OUTPUTS_MAX */
@@ -15,6 +17,7 @@ struct round {
     struct call_write write;
     struct tx *tx;
     size_t count, bytes;
+    bool waits; /* webhooks are asked about all of its objects at once */
 };
 
 static int parse_selectors(struct api_call *call, struct round *round)
@@ -48,6 +51,15 @@ static int add_one(struct api_call *call, struct round *round, const struct stat
     int rc = delete_decide(call, &round->options, &outcome, &object);
     if (rc || outcome == DELETION_NOTHING)
         return rc;
+    rc = admission_of_deletion(call, round->options.body);
+    if (rc == ERR_WAITS) {
+        round->waits = true;
+        round->count++;
+        round->bytes += state->content_len;
+        return 0;
+    }
+    if (rc)
+        return rc;
     round->write.remove = outcome == DELETION_NOW;
     round->write.object = outcome == DELETION_MARK ? object : NULL;
     if (!round->tx)
@@ -75,7 +87,7 @@ static int collect(struct api_call *call, struct round *round)
             rc = add_one(call, round, &state);
     }
     ops->iter_end(iter);
-    return rc;
+    return !rc && round->waits ? ERR_WAITS : rc;
 }
 
 static int finish(struct api_call *call, struct round *round)

@@ -8,6 +8,7 @@
  */
 #include "request/verbs.h"
 
+#include "admission/admission.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/budget.h"
@@ -170,6 +171,9 @@ int verbs_eviction(struct api_call *call)
     json_auto_t *eviction = NULL;
     int rc =
         call_decode_message(call, "io.k8s.api.policy.v1.Eviction", "policy", "v1", "Eviction", &eviction);
+    call->dry_run |= json_array_size(json_at(eviction, "deleteOptions", "dryRun")) > 0;
+    if (!rc)
+        rc = admission_of_action(call, ADMISSION_CREATE, eviction, NULL);
     const char *name = json_str_or_empty(eviction, "metadata", "name");
     if (!rc && *name && strcmp(name, call->request->name) != 0)
         rc = err_set(&call->err, ERR_BAD_REQUEST, "name in URL does not match name in Eviction object");
@@ -183,8 +187,6 @@ int verbs_eviction(struct api_call *call)
                                      .uid = json_str(sent, "preconditions", "uid"),
                                      .resource_version = json_str(sent, "preconditions", "resourceVersion"),
                                      .mark = tell_pod};
-    if (json_array_size(json_object_get(sent, "dryRun")) > 0)
-        call->dry_run = true;
     bool taken = false;
     rc = delete_check_preconditions(call, &options);
     if (!rc && !goes_freely(call->live))

@@ -1,8 +1,9 @@
 /* api_handle: authorizes a request and hands it to its verb. */
 #include "request/verbs.h"
 
-#include "base/clock.h"
+#include "admission/admission.h"
 #include "base/mem.h"
+#include "call/ask.h"
 #include "object/selector.h"
 #include "watch/await.h"
 
@@ -70,6 +71,16 @@ static verb_fn find_action(const struct api_call *call)
     return sub ? NULL : verbs_review;
 }
 
+/* The edge connects, once this is answered. */
+static int admit_connection(struct api_call *call)
+{
+    call->dry_run = false;
+    int rc = admission_of_action(call, ADMISSION_CONNECT, call->request->connect, NULL);
+    if (!rc)
+        call_reply_object(call, 200, call_success(200));
+    return rc;
+}
+
 static int method_not_supported(struct api_call *call)
 {
     char resource[256];
@@ -89,13 +100,13 @@ static int dispatch(struct api_call *call)
     int rc = call_check_left(call);
     if (!rc)
         rc = api_authorize_request(call->server, call->request, &call->err);
-    if (!rc)
+    if (!rc && !call->request->connect)
         rc = options_check(call);
     if (rc)
         return rc;
     if (call_form(call)->deprecated)
         call_warn(call, "%s", call_form(call)->deprecated);
-    verb_fn fn = find_action(call);
+    verb_fn fn = call->request->connect ? admit_connection : find_action(call);
     if (fn)
         return fn(call);
     const char *subresource = call->request->subresource;
@@ -137,9 +148,11 @@ void api_handle(struct api_server *server, struct api_request *request, api_done
                               .kind = schema_stored(request->kind),
                               .form = request->kind,
                               .dry_run = request->dry_run,
-                              .now_us = clock_wall_us()};
+                              .now_us = api_request_now(request)};
     choose_manager(call);
     int rc = dispatch(call);
+    if (rc == ERR_WAITS)
+        rc = call_wait(call);
     if (rc) {
         assert(rc < 0);
         if (awaits_add(server->awaits, call))

@@ -15,13 +15,13 @@
 #define GENERATED_SUFFIX 5
 #define GENERATED_BASE_MAX (63 - GENERATED_SUFFIX)
 
-static void generate_name(json_t *metadata)
+static void generate_name(json_t *metadata, char suffix[GENERATED_SUFFIX + 1])
 {
     const char *base = json_str_or_empty(metadata, "generateName");
     if (*json_str_or_empty(metadata, "name") || !*base)
         return;
-    char suffix[GENERATED_SUFFIX + 1];
-    rand_suffix(suffix, GENERATED_SUFFIX);
+    if (!*suffix)
+        rand_suffix(suffix, GENERATED_SUFFIX);
     char name[256];
     snprintf(name, sizeof(name), "%.*s%s", GENERATED_BASE_MAX, base, suffix);
     json_set_str(metadata, "name", name);
@@ -49,9 +49,10 @@ int meta_prepare_create(struct api_call *call, json_t *object)
                                           "deletionGracePeriodSeconds"};
     for (size_t i = 0; i < sizeof(cleared) / sizeof(*cleared); i++)
         json_object_del(metadata, cleared[i]);
-    generate_name(metadata);
-    char uid[RAND_UUID_MAX];
-    rand_uuid(uid);
+    generate_name(metadata, call->request->drawn.name_suffix);
+    char *uid = call->request->drawn.uid;
+    if (!*uid)
+        rand_uuid(uid);
     json_set_str(metadata, "uid", uid);
     char now[TIMEFMT_MAX];
     timefmt_seconds(now, call->now_us / 1000000);

@@ -1,6 +1,7 @@
 /* The scale subresource: autoscaling/v1 Scale over spec.replicas of its kind. */
 #include "request/verbs.h"
 
+#include "admission/admission.h"
 #include "object/registry.h"
 #include "object/selector.h"
 
@@ -53,6 +54,22 @@ static int check_scale(struct api_call *call, json_t *scale, bool *strict)
     return !rc && replicas < 0 ? invalid_replicas(call, replicas) : rc;
 }
 
+/* Admission is about the Scale, and may choose another number for object. */
+static int scale_to(struct api_call *call, json_t *object, struct call_write *write)
+{
+    json_auto_t *old = scale_of(call->live), *scale = scale_of(object);
+    int rc = admission_of_action(call, ADMISSION_UPDATE, scale, old);
+    if (rc)
+        return rc;
+    if (call->admission.changes) {
+        json_object_set_new(object, "spec", json_copy(json_object_get(object, "spec")));
+        json_set_int(json_object_ensure(object, "spec"), "replicas",
+                     json_int_or(0, scale, "spec", "replicas"));
+    }
+    write->reply = scale_of(object);
+    return call_update_to(call, object, write);
+}
+
 /* ---- Updates and patches ---- */
 
 static int wanted_scale(struct api_call *call, json_t **out)
@@ -82,8 +99,7 @@ static int write_scale(struct api_call *call)
     json_auto_t *object = json_deep_copy(call->live);
     json_set_int(json_object_ensure(object, "spec"), "replicas",
                  json_integer_value(json_at(scale, "spec", "replicas")));
-    write.reply = scale_of(object);
-    return call_update_to(call, object, &write);
+    return scale_to(call, object, &write);
 }
 
 /* ---- Server-side apply ---- */
@@ -116,8 +132,7 @@ static int apply_scale(struct api_call *call)
     if (rc)
         return rc;
     write.patch = config;
-    write.reply = scale_of(object);
-    return call_update_to(call, object, &write);
+    return scale_to(call, object, &write);
 }
 
 int verbs_scale(struct api_call *call)

@@ -1,6 +1,7 @@
 /* TokenRequest: a signed, bound, expiring token of a service account (KEP-1205). */
 #include "request/verbs.h"
 
+#include "admission/admission.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
 #include "object/registry.h"
@@ -151,6 +152,8 @@ int verbs_token(struct api_call *call)
     int rc = call_decode_message(call, "io.k8s.api.authentication.v1.TokenRequest", "authentication.k8s.io",
                                  "v1", "TokenRequest", &sent);
     struct state_object account;
+    if (!rc)
+        rc = admission_of_action(call, ADMISSION_CREATE, sent, NULL);
     if (!rc)
         rc = check_name(call, sent);
     if (!rc)

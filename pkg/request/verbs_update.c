@@ -34,6 +34,19 @@ static int answer_unchanged(struct api_call *call, const struct call_write *writ
     return 0;
 }
 
+/* A webhook may change no more than a client. */
+static int admit(struct api_call *call, json_t *object, const char *part, bool inner)
+{
+    struct call_admission about = {
+        .operation = ADMISSION_UPDATE, .subresource = part, .old = call->live, .inner = inner};
+    int rc = admission_begin(call, about, object);
+    if (!rc && call->admission.changes)
+        rc = call_check_identity(call, object, false);
+    if (!rc && call->admission.changes)
+        rc = meta_prepare_update(call, object, part);
+    return rc ? rc : admission_run(call, ADMISSION_ALLOCATE, object);
+}
+
 int call_update_to(struct api_call *call, json_t *object, const struct call_write *plan)
 {
     struct call_write write = *plan;
@@ -43,17 +56,14 @@ int call_update_to(struct api_call *call, json_t *object, const struct call_writ
         /* As on create, a client owns what it sent, and not what the cluster adds to it. */
         defaults_apply(call->kind, object);
         meta_track(call, object, write.subresource);
+        rc = admit(call, object, part, call->admission.action);
     }
-    if (!rc && !*part)
-        rc = admission_run(call, ADMISSION_UPDATE, object);
-    if (!rc && !*part)
-        rc = admission_run(call, ADMISSION_ALLOCATE, object);
     if (!rc) {
         meta_update_generation(call->kind, part, object, call->live);
         rc = check_valid(call, object, part);
     }
-    if (!rc && strcmp(part, "status") != 0)
-        rc = admission_run(call, ADMISSION_VALID, object);
+    if (!rc)
+        rc = admission_run(call, ADMISSION_VALIDATE, object);
     if (rc) {
         json_decref(write.reply);
         return rc;

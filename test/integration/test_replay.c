@@ -411,6 +411,25 @@ static void test_what_nodes_looked_like_is_not_brought_back(void **state)
     end();
 }
 
+static void test_no_webhook_is_asked_again(void **state)
+{
+    (void)state;
+    cut(make_bound_pod);
+    patch(&s.winner, "pods", "p", "{'metadata':{'labels':{'a':'winner'}}}");
+    api_do(&s.winner, 201, API_CREATE, "validatingwebhookconfigurations", "", "",
+           "{\"metadata\":{\"name\":\"all\"},\"webhooks\":[{\"name\":\"a.b.c\",\"sideEffects\":\"None\","
+           "\"clientConfig\":{\"service\":{\"namespace\":\"default\",\"name\":\"none\"}},"
+           "\"admissionReviewVersions\":[\"v1\"],\"rules\":[{\"operations\":[\"*\"],"
+           "\"apiGroups\":[\"*\"],\"apiVersions\":[\"*\"],\"resources\":[\"*/*\"]}]}]}");
+    patch(&s.loser, "pods", "p", "{'metadata':{'labels':{'a':'loser','b':'loser'}}}");
+    bring();
+    json_auto_t *p = get("pods", "p");
+    assert_string_equal(json_str_or_empty(p, "metadata", "labels", "b"), "loser");
+    assert_conflicts(1);
+    api_do(&s.winner, 500, API_DELETE, "pods", "default", "p", NULL);
+    end();
+}
+
 static void make_namespace(struct api_fixture *f)
 {
     api_do(f, 201, API_CREATE, "namespaces", "", "", "{\"metadata\":{\"name\":\"ns\"}}");
@@ -589,6 +608,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_pod_is_bound_again),
     cmocka_unit_test(test_a_pod_stays_where_it_is_bound),
     cmocka_unit_test(test_what_nodes_looked_like_is_not_brought_back),
+    cmocka_unit_test(test_no_webhook_is_asked_again),
     cmocka_unit_test(test_a_namespace_that_was_empty_on_one_side),
     cmocka_unit_test(test_a_kubelet_knows_its_pods),
     cmocka_unit_test(test_leases_and_controllers_look_again),

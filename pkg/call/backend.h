@@ -1,0 +1,13 @@
+/* Where the API reaches a Service: at one of its endpoints, so that a node needs no service proxy for that.
+ * Any thread. */
+#ifndef KATENA_CALL_BACKEND_H
+#define KATENA_CALL_BACKEND_H
+
+#include "call/shared.h"
+
+/* "HOST:PORT" of a ready endpoint behind a TCP port of a Service, drawn by lot; the caller's. ERR_NOT_FOUND:
+ * there is no such Service; ERR_INVALID: it has no such port; ERR_UNAVAILABLE: nobody is ready. */
+int backend_address(char **out, struct api_server *server, const char *namespace, const char *name,
+                    int64_t port, struct err *err);
+
+#endif
