@@ -110,6 +110,8 @@ static void ws_read(struct session *s, const char *until)
             return;
         buf_append(&s->in, chunk, (size_t)n);
         ws_parse(s);
+        if (s->close_status) /* the server waits for its client to hang up */
+            return;
     }
 }
 
@@ -361,16 +363,22 @@ static void spdy_talk(struct session *s, const char *const *types, const char *i
     struct spdy_frame frame;
     char chunk[4096];
     spdy_init(&spdy);
-    for (; *types; types++)
-        spdy_open(&spdy, "streamtype", *types);
+    unsigned open = 0; /* a bit for each stream on which something may still come */
+    for (unsigned i = 0; types[i]; i++) {
+        spdy_open(&spdy, "streamtype", types[i]);
+        open |= (unsigned)(strcmp(types[i], "stdin") != 0) << i;
+    }
     if (*input)
         spdy_send(&spdy, 3, input, strlen(input), false);
     assert_int_equal(send(s->fd, spdy.out.data, spdy.out.len, 0), (ssize_t)spdy.out.len);
-    for (ssize_t n; (n = recv(s->fd, chunk, sizeof(chunk), 0)) > 0;) {
+    for (ssize_t n; open && (n = recv(s->fd, chunk, sizeof(chunk), 0)) > 0;) {
         spdy_feed(&spdy, chunk, (size_t)n);
-        for (enum spdy_event event; (event = spdy_next(&spdy, &frame)) != SPDY_NONE;)
+        for (enum spdy_event event; (event = spdy_next(&spdy, &frame)) != SPDY_NONE;) {
             if (event == SPDY_DATA)
                 buf_append(&s->channels[frame.stream / 2], frame.data, frame.len);
+            if (event == SPDY_RESET || (event == SPDY_DATA && frame.fin))
+                open &= ~(1u << frame.stream / 2);
+        }
     }
     spdy_free(&spdy);
 }
