@@ -8,6 +8,7 @@
 #include "kubelet/csi.h"
 #include "kubelet/fs_group.h"
 #include "kubelet/nfs_volume.h"
+#include "kubelet/size_limit.h"
 #include "object/storage.h"
 
 #include <dirent.h>
@@ -95,6 +96,8 @@ static int setup_local(const struct volume_context *context, const struct csi_so
 {
     bool block = !strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block");
     struct stat st;
+    if (size_limit_open(source->volume, err))
+        return err->code;
     if (stat(path, &st) != 0)
         return err_set(err, ERR_INVALID, "path \"%s\" does not exist", path);
     if (block ? !S_ISBLK(st.st_mode) : !S_ISDIR(st.st_mode))

@@ -24,6 +24,23 @@ bool local_volume_wanted(const json_t *claim, const char *node)
 
 /* ---- a new one ---- */
 
+const char *local_volume_limit(const json_t *class)
+{
+    const char *wish = json_str(class, "parameters", "sizeLimit");
+    return wish ? wish : LOCAL_LIMIT_IF_POSSIBLE;
+}
+
+static int check_limit(const char *wish, struct err *err)
+{
+    if (!strcmp(wish, LOCAL_LIMIT_IF_POSSIBLE) || !strcmp(wish, LOCAL_LIMIT_ALWAYS) ||
+        !strcmp(wish, LOCAL_LIMIT_NEVER))
+        return 0;
+    return err_set(err, ERR_INVALID,
+                   "sizeLimit \"%s\" is none of " LOCAL_LIMIT_IF_POSSIBLE ", " LOCAL_LIMIT_ALWAYS
+                   " and " LOCAL_LIMIT_NEVER,
+                   wish);
+}
+
 static int check_claim(const json_t *claim, const json_t *class, struct err *err)
 {
     size_t i;
@@ -41,13 +58,15 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
     }
     json_object_foreach(json_object_get(class, "parameters"), name, value)
     {
+        if (!strcmp(name, "sizeLimit"))
+            continue;
         if (strcmp(name, "nodePath") != 0)
             return err_set(err, ERR_INVALID, "the parameter \"%s\" of the StorageClass is not supported",
                            name);
         if (*json_or_empty_(value) != '/')
             return err_set(err, ERR_INVALID, "nodePath \"%s\" is not absolute", json_or_empty_(value));
     }
-    return 0;
+    return check_limit(local_volume_limit(class), err);
 }
 
 /* Two parts of a cut cluster may each make a volume for one claim. Neither takes the other's name, so both
@@ -67,12 +86,12 @@ static char *directory_of(const json_t *claim, const json_t *class, const char *
     return mem_printf("%s/%.*s", own ? own : root, NAME_MAX, last);
 }
 
-/* The claim may say it, or its class. */
+/* The claim may say it, or its class. A hostPath that is not there would be made, without its limit. */
 static json_t *source_of(const json_t *claim, const json_t *class, const char *path)
 {
     const char *type = kube_annotation(claim, "volumeType");
     type = type ? type : kube_annotation(class, "defaultVolumeType");
-    return type && !strcmp(type, "local")
+    return (type && !strcmp(type, "local")) || !strcmp(local_volume_limit(class), LOCAL_LIMIT_ALWAYS)
                ? json_pack("{s{ss}}", "local", "path", path)
                : json_pack("{s{ss ss}}", "hostPath", "path", path, "type", "DirectoryOrCreate");
 }
@@ -118,7 +137,7 @@ bool local_volume_has_own_directory(const json_t *volume)
     return last && *name && !strncmp(last + 1, name, strlen(name)) && last[1 + strlen(name)] == '_';
 }
 
-/* ---- its end ---- */
+/* ---- its growth, and its end ---- */
 
 static bool is_here(const json_t *volume, const char *node)
 {
@@ -126,6 +145,21 @@ static bool is_here(const json_t *volume, const char *node)
     const char *maker = kube_annotation(volume, STORAGE_MADE_BY);
     return maker && !strcmp(maker, STORAGE_LOCAL) &&
            json_equal(json_at(volume, "spec", "nodeAffinity"), here);
+}
+
+bool local_volume_outgrown(const json_t *claim)
+{
+    const json_t *has = json_at(claim, "status", "capacity");
+    return has && storage_size(json_at(claim, "spec", "resources", "requests")) > storage_size(has);
+}
+
+/* Also where the volume says so much already: the binder of an older release writes that by itself. */
+bool local_volume_grows(const json_t *volume, const json_t *claim, const char *node)
+{
+    return claim && is_here(volume, node) && kube_annotation(volume, STORAGE_LIMITED_BY) &&
+           storage_is_for(volume, claim) &&
+           storage_size(json_at(claim, "spec", "resources", "requests")) >=
+               storage_size(json_at(volume, "spec", "capacity"));
 }
 
 /* Its claim was deleted, and did not only vanish: while histories are merged, one may be away for a moment.

@@ -7,6 +7,12 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+/* The parameter sizeLimit of a class. */
+#define LOCAL_LIMIT_IF_POSSIBLE "IfPossible"
+#define LOCAL_LIMIT_ALWAYS "Always"
+#define LOCAL_LIMIT_NEVER "Never"
+const char *local_volume_limit(const json_t *class);
+
 /* Whether the claim wants a volume that is this node's to make. */
 bool local_volume_wanted(const json_t *claim, const char *node);
 
@@ -19,6 +25,11 @@ const char *local_volume_path(const json_t *volume);
 
 /* Whether that directory is named as local_volume_new does it: who writes a volume by hand could name any. */
 bool local_volume_has_own_directory(const json_t *volume);
+
+/* Whether the claim asks for more than it has. */
+bool local_volume_outgrown(const json_t *claim);
+/* Whether the volume is that claim's, and has a limit that this node is to set to what it asks for. */
+bool local_volume_grows(const json_t *volume, const json_t *claim, const char *node);
 
 enum local_volume_end {
     LOCAL_VOLUME_STAYS,

@@ -11,9 +11,11 @@
 #include "kubelet/claim_volume.h"
 #include "kubelet/local_volume_plan.h"
 #include "kubelet/pool.h"
+#include "kubelet/size_limit.h"
 #include "object/storage.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
 #include <unistd.h>
@@ -52,7 +54,8 @@ static void note(struct local_volumes *l, const json_t *object)
 static void on_claim(void *arg, enum client_event event, const json_t *claim)
 {
     struct local_volumes *l = arg;
-    if (event != CLIENT_SYNCED && event != CLIENT_DELETED && local_volume_wanted(claim, l->node))
+    if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
+        (local_volume_wanted(claim, l->node) || local_volume_outgrown(claim)))
         note(l, claim);
 }
 
@@ -85,16 +88,22 @@ static int check_claim(struct local_volumes *l, const json_t *claim, const json_
     bool has_one = *json_str_or_empty(now, "spec", "volumeName");
     if (!strcmp(kube_uid(now), kube_uid(claim)) && (has_one || !kube_deleting(now)))
         return 0;
-    if (rmdir(local_volume_path(volume)) != 0)
+    mem_auto char *dir = realpath(local_volume_path(volume), NULL);
+    if (!dir || rmdir(dir) != 0)
         return 0; /* what has contents is not new */
     rc = client_delete(l->client, &volumes, NULL, kube_name(volume), NULL, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* The directory comes first: a volume always leads to one. Whoever runs in the pod may write to it. */
-static int make(struct local_volumes *l, const json_t *claim, const json_t *volume, struct err *err)
+static int make(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
+                struct err *err)
 {
-    int rc = volume_make_dirs(local_volume_path(volume), 0777, err);
+    json_auto_t *made = NULL;
+    int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &made, err);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
+    rc = size_limit_make(volume, local_volume_limit(class), err);
     if (!rc)
         rc = client_create(l->client, &volumes, NULL, volume, NULL, err);
     if (rc == ERR_EXISTS)
@@ -108,10 +117,32 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *volu
     return check_claim(l, claim, volume, err);
 }
 
+/* The binder tells the claim once the volume says so. */
+static int grow(struct local_volumes *l, const json_t *claim, struct err *err)
+{
+    const char *name = json_str_or_empty(claim, "spec", "volumeName");
+    const json_t *wanted = json_at(claim, "spec", "resources", "requests");
+    json_auto_t *volume = NULL;
+    int rc = client_get(l->client, &volumes, NULL, name, &volume, err);
+    if (rc || !local_volume_grows(volume, claim, l->node))
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    rc = size_limit_grow(volume, storage_size(wanted), err);
+    if (rc) {
+        event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING,
+                          "VolumeResizeFailed", "%s", err->message);
+        return rc;
+    }
+    json_auto_t *patch =
+        json_pack("{s{s{sO}}}", "spec", "capacity", "storage", json_object_get(wanted, "storage"));
+    return client_patch(l->client, &volumes, NULL, NULL, name, CLIENT_PATCH_MERGE, patch, NULL, err);
+}
+
 static int provision(struct local_volumes *l, const char *namespace, const char *name, struct err *err)
 {
     json_auto_t *claim = NULL, *class = NULL;
     int rc = client_get(l->client, &claims, namespace, name, &claim, err);
+    if (*json_str_or_empty(claim, "spec", "volumeName"))
+        return grow(l, claim, err);
     if (rc || !local_volume_wanted(claim, l->node))
         return rc == ERR_NOT_FOUND ? 0 : rc;
     rc = client_get(l->client, &classes, NULL, storage_class(claim), &class, err);
@@ -119,7 +150,7 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
         return rc;
     json_auto_t *volume = local_volume_new(claim, class, l->root, l->node, err);
     if (volume)
-        return make(l, claim, volume, err);
+        return make(l, claim, class, volume, err);
     tell_failure(l, claim, err); /* until its user changes something */
     return 0;
 }
@@ -131,10 +162,12 @@ static int remove_data(struct local_volumes *l, const json_t *volume, struct err
     const char *path = local_volume_path(volume);
     if (!local_volume_has_own_directory(volume))
         return err_set(err, ERR_INVALID, "%s is no directory of this volume", path);
-    if (access(path, F_OK) != 0 && errno == ENOENT)
+    if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT)
         return 0; /* it was removed before */
     if (claim_volume_used(l->data_dir, path))
         return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
+    if (size_limit_end(volume, err))
+        return err->code;
     if (tree_remove(path) != 0)
         return err_set_errno(err, "remove %s", path);
     log_info("storage", "removed the data of volume %s", kube_name(volume));

@@ -1,7 +1,8 @@
 /*
  * The provisioner of local volumes (rancher.io/local-path): makes a directory on this node for each claim
- * that the scheduler has sent here, with a PersistentVolume that leads to it, and removes it with the volume.
- * Each node does so for itself; what became due while it was away it does when it is back.
+ * that the scheduler has sent here, with a PersistentVolume that leads to it, raises its limit
+ * (size_limit.h), and removes it with the volume. Each node does so for itself; what became due while it was
+ * away it does when it is back.
  *
  * It is driven by watches of claims and volumes, and sleeps while there is nothing to do.
  */

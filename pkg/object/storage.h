@@ -22,6 +22,8 @@
 #define STORAGE_MADE_BY "pv.kubernetes.io/provisioned-by"
 /* On a volume: the uid of the claim that was deleted, whose data nobody wants any more. */
 #define STORAGE_GIVEN_UP "katena.io/claim-deleted"
+/* On a local volume: what keeps it to its size. Without it, nothing does. */
+#define STORAGE_LIMITED_BY "katena.io/size-limit"
 
 /* The provisioner that every node has, and the name of its class. */
 #define STORAGE_LOCAL "rancher.io/local-path"

@@ -1,12 +1,14 @@
 /* Volumes that a node makes: how they look, when their data goes, and whose group they have. */
 #include "json_text.h"
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/fs_group.h"
 #include "kubelet/local_volume_plan.h"
+#include "kubelet/nfs_volume.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -136,7 +138,48 @@ static void test_who_uses_a_directory(void **state)
     assert_int_equal(tree_remove(dir), 0);
 }
 
+/* Not every kernel has NFS, so a script stands in for mount.nfs. */
+static void expect_nfs(const char *script, const char *spec, const char *message)
+{
+    struct err err = {0};
+    char dir[] = "/tmp/katena-unit-XXXXXX";
+    assert_non_null(mkdtemp(dir));
+    mem_auto char *program = mem_printf("%s/mount.nfs", dir), *path = NULL;
+    json_auto_t *holder = jq("%s", spec);
+    assert_int_equal(file_replace(program, script, strlen(script), &err), 0);
+    assert_int_equal(chmod(program, 0700), 0);
+    setenv("PATH", dir, 1);
+    assert_int_not_equal(nfs_volume_setup(&(struct volume_context){.pod_dir = dir}, "v", holder, &path, &err),
+                         0);
+    assert_string_equal(err.message, message);
+    assert_int_equal(tree_remove(dir), 0);
+}
+
+static void test_what_is_asked_of_nfs(void **state)
+{
+    (void)state;
+    const char *complains = "#!/bin/sh\necho \"$1 ${2##*/} $3 $4\" >&2; exit 32";
+    expect_nfs(complains, "{'nfs':{'server':'::1','path':'/a','readOnly':true},'mountOptions':['vers=4']}",
+               "[::1]:/a v -o rw,vers=4,ro");
+    expect_nfs(complains, "{'nfs':{'server':'-f','path':'/a'}}", "\"-f\" is not the name of a server");
+    expect_nfs("#!/bin/sh\n", "{'nfs':{'server':'localhost','path':'/a'}}",
+               "localhost:/a is not mounted yet");
+}
+
+static void test_which_volumes_a_node_enlarges(void **state)
+{
+    (void)state;
+    struct err err = {0};
+    json_auto_t *claim = jq(CLAIM("")), *volume = make(CLAIM(""), "{}", &err);
+    assert_false(local_volume_grows(volume, claim, "node"));
+    json_set_str(json_at(volume, "metadata", "annotations"), "katena.io/size-limit", "btrfs");
+    assert_true(local_volume_grows(volume, claim, "node"));
+    assert_false(local_volume_grows(volume, claim, "other"));
+    assert_null(make(CLAIM(""), "{'parameters':{'sizeLimit':'1Gi'}}", &err));
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_what_is_asked_of_nfs),   cmocka_unit_test(test_which_volumes_a_node_enlarges),
     cmocka_unit_test(test_only_its_own_directory), cmocka_unit_test(test_a_new_volume),
     cmocka_unit_test(test_what_cannot_be_made),    cmocka_unit_test(test_when_data_goes),
     cmocka_unit_test(test_group_of_a_volume),      cmocka_unit_test(test_who_uses_a_directory),
