@@ -1,5 +1,6 @@
 /* katena server: runs a node until SIGINT or SIGTERM, or until another program takes over. */
 #include "commands.h"
+#include "kubelet/pressure_plan.h"
 #include "server.h"
 #include "settings.h"
 
@@ -67,6 +68,8 @@ static const char usage[] =
     "                                      stands for all of theirs; takes programs that are built for it\n"
     "  --container-runtime-endpoint PATH   use this CRI socket instead of an own containerd\n"
     "  --allowed-unsafe-sysctls LIST       what else pods may set, such as net.core.somaxconn,kernel.msg*\n"
+    "  --eviction-hard LIST                when pods are evicted, such as "
+    "memory.available<200Mi,pid.available<500\n"
     "  --kubelet-root-dir DIR              where CSI drivers and device plugins meet the node: "
     "/var/lib/kubelet,\n"
     "                                      or, with another data directory than the usual, kubelet in that\n"
@@ -96,6 +99,7 @@ enum {
     OPT_DISABLE,
     OPT_RUNTIME_ENDPOINT,
     OPT_SYSCTLS,
+    OPT_EVICTION,
     OPT_PLUGIN_DIR,
     OPT_CONTROL_PLANE_ONLY,
     OPT_JOIN,
@@ -130,6 +134,7 @@ static const struct option long_options[] = {
     {"disable", required_argument, NULL, OPT_DISABLE},
     {"container-runtime-endpoint", required_argument, NULL, OPT_RUNTIME_ENDPOINT},
     {"allowed-unsafe-sysctls", required_argument, NULL, OPT_SYSCTLS},
+    {"eviction-hard", required_argument, NULL, OPT_EVICTION},
     {"kubelet-root-dir", required_argument, NULL, OPT_PLUGIN_DIR},
     {"control-plane-only", no_argument, NULL, OPT_CONTROL_PLANE_ONLY},
     {"join", required_argument, NULL, OPT_JOIN},
@@ -331,6 +336,16 @@ static int parse_network_option(struct arguments *arguments, int option)
     }
 }
 
+static int check_eviction(const char *text)
+{
+    struct pressure_threshold thresholds[PRESSURE_KINDS];
+    struct err err;
+    if (!pressure_parse(thresholds, text, &err))
+        return -1;
+    fprintf(stderr, "katena: --eviction-hard: %s\n", err.message);
+    return 2;
+}
+
 /* Returns -1 to go on, else the exit status. */
 static int parse_option(struct arguments *arguments, int option)
 {
@@ -373,6 +388,9 @@ static int parse_option(struct arguments *arguments, int option)
             return -1;
         fputs("katena: --kubelet-root-dir takes an absolute path without a slash at its end\n", stderr);
         return 2;
+    case OPT_EVICTION:
+        node->eviction = optarg;
+        return check_eviction(optarg);
     case OPT_SYSCTLS:
         node->unsafe_sysctls = optarg;
         return -1;

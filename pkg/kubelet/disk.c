@@ -81,11 +81,10 @@ static char *eviction_message(const struct disk_usage *usage, const struct disk_
     return buf_steal(&text);
 }
 
-/* Tells a pod to go; pod_sync.c does it. */
-static void evict(struct kubelet *k, const struct disk_usage *usage, char *message)
+void kubelet_evict(struct kubelet *k, const json_t *object, char *message)
 {
     pthread_mutex_lock(&k->lock);
-    struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(usage->object));
+    struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(object));
     if (pod) {
         pthread_mutex_lock(&pod->lock);
         free(pod->eviction);
@@ -108,7 +107,7 @@ static void evict_worst(struct kubelet *k, const struct disk_state *state)
     }
     const struct disk_usage *worst = disk_usage_worst(usages, count);
     if (worst)
-        evict(k, worst, eviction_message(worst, state));
+        kubelet_evict(k, worst->object, eviction_message(worst, state));
     disk_usage_free(usages, count);
 }
 
@@ -134,7 +133,7 @@ static void enforce_limits(struct kubelet *k)
     for (size_t i = 0; i < count; i++) {
         char *excess = disk_usage_excess(&usages[i]);
         if (excess)
-            evict(k, &usages[i], excess);
+            kubelet_evict(k, usages[i].object, excess);
     }
     disk_usage_free(usages, count);
 }
@@ -162,6 +161,7 @@ int64_t kubelet_check_disk(struct task *task)
     struct kubelet *k = (struct kubelet *)((char *)task - offsetof(struct kubelet, disk_task));
     struct disk_state images, own;
     int64_t now_us = clock_mono_us();
+    kubelet_check_pressure(k);
     if (!k->image_dir)
         find_images(k);
     measure(image_dir(k), &images);

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 /* From here on a pod is part of the system (system-cluster-critical, system-node-critical). */
-#define CRITICAL_PRIORITY 2000000000
 /* Containers can nest directories without end; what is deeper does not count. */
 #define DEPTH_MAX 200
 
@@ -208,27 +207,17 @@ void disk_usage_free(struct disk_usage *usages, size_t count)
     free(usages);
 }
 
-static int64_t priority_of(const struct disk_usage *usage)
+static struct pressure_rank rank_of(const struct disk_usage *usage)
 {
-    return json_int_or(0, usage->object, "spec", "priority");
-}
-
-/* Whether x is to go rather than y. */
-static bool is_worse(const struct disk_usage *x, const struct disk_usage *y)
-{
-    bool x_exceeds = x->bytes > x->request, y_exceeds = y->bytes > y->request;
-    if (x_exceeds != y_exceeds)
-        return x_exceeds;
-    if (priority_of(x) != priority_of(y))
-        return priority_of(x) < priority_of(y);
-    return x->bytes - x->request > y->bytes - y->request;
+    return usage ? (struct pressure_rank){usage->object, usage->bytes - usage->request}
+                 : (struct pressure_rank){0};
 }
 
 const struct disk_usage *disk_usage_worst(const struct disk_usage *usages, size_t count)
 {
     const struct disk_usage *worst = NULL;
     for (size_t i = 0; i < count; i++)
-        if (priority_of(&usages[i]) < CRITICAL_PRIORITY && (!worst || is_worse(&usages[i], worst)))
+        if (pressure_is_worse(rank_of(&usages[i]), rank_of(worst)))
             worst = &usages[i];
     return worst;
 }

@@ -8,6 +8,7 @@
 #include "kubelet/csi.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
+#include "kubelet/static_pods.h"
 #include "kubelet/volume.h"
 #include "kubelet/wakeups.h"
 
@@ -153,6 +154,7 @@ static void on_pod(void *arg, enum client_event event, const json_t *object)
         pod_changed(k, object, event == CLIENT_DELETED);
     wake_deferred(k);
     pthread_mutex_unlock(&k->lock);
+    static_pods_notice(k->static_pods, object);
 }
 
 static void on_config(struct kubelet *k, bool secret, enum client_event event, const json_t *object)
@@ -238,8 +240,10 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->images_used = json_object();
     task_init(&k->rotate_task, kubelet_rotate_logs, NULL);
     task_init(&k->disk_task, kubelet_check_disk, NULL);
+    task_init(&k->pressure_task, kubelet_relieve, NULL);
     task_init(&k->node_task, kubelet_node_task, NULL);
     k->csi = csi_new(k);
+    k->static_pods = static_pods_new(k);
     return k;
 }
 
@@ -248,7 +252,9 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     struct kubelet *k = kubelet_new(options);
     char node_selector[300];
     snprintf(node_selector, sizeof(node_selector), "spec.nodeName=%s", k->node_name);
-    int rc = kubelet_find_abilities(k, err);
+    int rc = pressure_parse(k->thresholds, options->eviction, err);
+    if (rc == 0)
+        rc = kubelet_find_abilities(k, err);
     if (rc == 0)
         rc = kubelet_adopt(k, err);
     if (rc == 0)
@@ -265,6 +271,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
         return rc;
     }
     csi_start(k->csi);
+    static_pods_start(k->static_pods);
     k->watch = client_watch_start(k->client, &kube_pods, NULL, node_selector, on_pod, k);
     kubelet_watch_node(k);
     pool_schedule(k->pool, &k->rotate_task, 0);
@@ -289,6 +296,7 @@ void kubelet_stop(struct kubelet *k)
         pthread_join(k->pleg_thread, NULL);
     pool_stop(k->pool);
     csi_free(k->csi);
+    static_pods_free(k->static_pods);
     plugin_calls_free(k->plugin_calls);
     while (k->log_readers > 0)
         poll(NULL, 0, 10);
@@ -304,6 +312,7 @@ void kubelet_stop(struct kubelet *k)
     pthread_mutex_destroy(&k->lock);
     json_decref(k->images_used);
     free(k->image_dir);
+    free(k->victim);
     free(k->data_dir);
     free(k->plugin_dir);
     free(k->node_name);

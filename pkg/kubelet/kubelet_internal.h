@@ -18,6 +18,7 @@
 #include "kubelet/pod_plan.h"
 #include "kubelet/pod_resize.h"
 #include "kubelet/pool.h"
+#include "kubelet/pressure_plan.h"
 
 #include <jansson.h>
 #include <pthread.h>
@@ -129,8 +130,8 @@ struct kubelet_pod {
     bool ended;
     bool told; /* a former kubelet has said how it ended */
     bool evicted;
-    bool removed;
-    int user_range; /* under kubelet->lock; see user_range.c */
+    atomic_bool removed; /* read by others too */
+    int user_range;      /* under kubelet->lock; see user_range.c */
     bool initialized;
     char *end_reason, *end_message; /* "DeadlineExceeded", … */
     const struct need *unmet;       /* why it is not started here; NULL: it may be */
@@ -158,6 +159,7 @@ struct kubelet {
     char *plugin_dir;
     struct plugin_calls *plugin_calls;
     struct csi *csi;
+    struct static_pods *static_pods;
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
     json_t *annotations;
@@ -175,6 +177,12 @@ struct kubelet {
     int64_t starved_us;     /* disk task: when the disk was last too full, monotonic */
     int64_t measure_due_us; /* disk task: when to look again what pods take, monotonic */
     atomic_bool disk_pressure;
+    struct pressure_threshold thresholds[PRESSURE_KINDS];
+    struct task pressure_task;
+    int64_t short_us[PRESSURE_KINDS]; /* pressure task: when there was last too little, monotonic */
+    char *victim;                     /* pressure task: the uid of the pod that it evicted last, … */
+    int64_t victim_us;                /* … and when */
+    atomic_bool pressure[PRESSURE_KINDS];
     json_t *images_used;   /* under lock: id to when it was last needed, wall clock */
     struct task node_task; /* registers the node again */
     pthread_t pleg_thread;
@@ -202,6 +210,7 @@ json_t *kubelet_pod_object(struct kubelet_pod *pod); /* a new reference; NULL: n
 /* usage.c: the working sets of all containers in bytes, by their ids; *out is the caller's, also on failure
  */
 int usage_memory(struct kubelet *k, json_t **out, struct err *err);
+int64_t usage_node_memory(void);
 
 /* abilities.c */
 int kubelet_find_abilities(struct kubelet *k, struct err *err);
@@ -282,6 +291,12 @@ int64_t kubelet_rotate_logs(struct task *task);
 
 /* disk.c */
 int64_t kubelet_check_disk(struct task *task);
+void kubelet_evict(struct kubelet *k, const json_t *object,
+                   char *message); /* takes the message over; pod_sync.c does it */
+
+/* pressure.c: a look that costs little, and the task that it wakes when memory or process ids are short */
+void kubelet_check_pressure(struct kubelet *k);
+int64_t kubelet_relieve(struct task *task);
 
 /* probe.c: what a program wrote, 1 KiB of it at most, with U+FFFD for U+0000; the caller's. */
 char *probe_output(const Cri__ExecSyncResponse *response);

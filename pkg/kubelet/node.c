@@ -116,16 +116,30 @@ static void add_condition(json_t *list, const json_t *node, const char *type, co
                                     same && since ? since : now, "reason", reason, "message", message));
 }
 
-static json_t *node_conditions(const json_t *node, bool disk_pressure)
+/* Of each pair, the second is for a node under pressure. */
+static const struct {
+    const char *type, *states[2], *messages[2];
+} pressures[] = {
+    {"MemoryPressure",
+     {"SufficientMemory", "InsufficientMemory"},
+     {"sufficient memory available", "insufficient memory available"}},
+    {"DiskPressure", {"NoDiskPressure", "DiskPressure"}, {"no disk pressure", "disk pressure"}},
+    {"PIDPressure",
+     {"SufficientPID", "InsufficientPID"},
+     {"sufficient PID available", "insufficient PID available"}},
+};
+#define PRESSURES (sizeof(pressures) / sizeof(*pressures))
+
+static json_t *node_conditions(const struct kubelet *k, const json_t *node)
 {
+    const bool under[PRESSURES] = {k->pressure[PRESSURE_MEMORY], k->disk_pressure,
+                                   k->pressure[PRESSURE_PIDS]};
     json_t *list = json_array();
-    add_condition(list, node, "MemoryPressure", "False", "KubeletHasSufficientMemory",
-                  "kubelet has sufficient memory available");
-    add_condition(list, node, "DiskPressure", disk_pressure ? "True" : "False",
-                  disk_pressure ? "KubeletHasDiskPressure" : "KubeletHasNoDiskPressure",
-                  disk_pressure ? "kubelet has disk pressure" : "kubelet has no disk pressure");
-    add_condition(list, node, "PIDPressure", "False", "KubeletHasSufficientPID",
-                  "kubelet has sufficient PID available");
+    for (size_t i = 0; i < PRESSURES; i++) {
+        mem_auto char *reason = mem_printf("KubeletHas%s", pressures[i].states[under[i]]);
+        mem_auto char *message = mem_printf("kubelet has %s", pressures[i].messages[under[i]]);
+        add_condition(list, node, pressures[i].type, under[i] ? "True" : "False", reason, message);
+    }
     add_condition(list, node, "Ready", "True", "KubeletReady", "kubelet is posting ready status");
     return list;
 }
@@ -147,7 +161,7 @@ static json_t *node_status(struct kubelet *k, const json_t *node, const struct u
     json_t *status = json_object();
     json_object_set_new(status, "capacity", capacity(k));
     json_object_set_new(status, "allocatable", capacity(k));
-    json_object_set_new(status, "conditions", node_conditions(node, k->disk_pressure));
+    json_object_set_new(status, "conditions", node_conditions(k, node));
     json_t *addresses = json_array_ensure(status, "addresses");
     add_addresses(addresses, "InternalIP", k->node_addresses);
     add_addresses(addresses, "ExternalIP", k->external_addresses);
@@ -241,15 +255,16 @@ static int ensure_lease(struct kubelet *k, const json_t *node, struct err *err)
     return rc == ERR_EXISTS ? 0 : rc;
 }
 
-/* An event where the condition differs from what the node had. */
-static void tell_disk_pressure(struct kubelet *k, const json_t *node)
+/* An event for each condition that differs from what the node had. */
+static void tell_pressures(struct kubelet *k, const json_t *node, const json_t *written)
 {
-    const char *before = kube_condition_status(node, "DiskPressure");
-    bool pressure = k->disk_pressure;
-    const char *reason = pressure ? "NodeHasDiskPressure" : "NodeHasNoDiskPressure";
-    if (strcmp(before, pressure ? "True" : "False") != 0)
-        event_record_kind(k->events, "v1", "Node", node, EVENT_NORMAL, reason, "Node %s status is now: %s",
-                          k->node_name, reason);
+    for (size_t i = 0; i < PRESSURES; i++) {
+        const char *now = kube_condition_status(written, pressures[i].type);
+        mem_auto char *reason = mem_printf("NodeHas%s", pressures[i].states[!strcmp(now, "True")]);
+        if (strcmp(kube_condition_status(node, pressures[i].type), now) != 0)
+            event_record_kind(k->events, "v1", "Node", node, EVENT_NORMAL, reason,
+                              "Node %s status is now: %s", k->node_name, reason);
+    }
 }
 
 int kubelet_register_node(struct kubelet *k, struct err *err)
@@ -277,7 +292,7 @@ int kubelet_register_node(struct kubelet *k, struct err *err)
                       NULL, err);
     if (rc)
         return err_wrap(err, "status of node %s", k->node_name);
-    tell_disk_pressure(k, node);
+    tell_pressures(k, node, patch);
     log_info("kubelet", "node %s is ready", k->node_name);
     return 0;
 }

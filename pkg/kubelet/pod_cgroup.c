@@ -85,6 +85,12 @@ char *pod_cgroup_path(const json_t *pod)
                                : mem_strdup(POD_CGROUP_ROOT);
 }
 
+char *pod_cgroup_pids_file(const json_t *pod, const char *container_id)
+{
+    char *path mem_auto = pod_cgroup_path(pod);
+    return mem_printf(MOUNT "%s%s/%s/pids.current", pod_cgroup_v2() ? "" : "/pids", path, container_id);
+}
+
 static int write_value(const char *dir, const char *file, const char *value, struct err *err)
 {
     char *path mem_auto = mem_printf("%s/%s", dir, file);

@@ -37,6 +37,9 @@ char *pod_cgroup_path(const json_t *pod);
 /* Makes the pod's cgroup, if it has one, and sets its limits. */
 int pod_cgroup_set(const json_t *pod, struct err *err);
 
+/* The file that counts the processes and threads of one of its containers; the caller's. */
+char *pod_cgroup_pids_file(const json_t *pod, const char *container_id);
+
 /* Removes what there is of the pod with this uid, whose containers have ended. */
 void pod_cgroup_remove(const char *uid);
 

@@ -257,7 +257,7 @@ static void end_pod(struct turn *turn, const char *type, const char *reason, con
     event_record(pod->kubelet->events, turn->object, type, reason, "%s", message);
 }
 
-/* What disk.c wants of the pod; returns whether nothing is to stay of it once it has ended. */
+/* What disk.c or pressure.c wants of the pod; returns whether nothing is to stay of it once it has ended. */
 static bool take_orders(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;

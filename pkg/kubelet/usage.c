@@ -44,7 +44,7 @@ static int64_t node_cpu_ns(void)
 }
 
 /* What cannot be taken back without hurting somebody: all memory without what is available. */
-static int64_t node_memory(void)
+int64_t usage_node_memory(void)
 {
     char line[128];
     long long total = 0, available = 0;
@@ -168,9 +168,9 @@ int usage_measure(struct kubelet *k, json_t **out, struct err *err)
     }
     if (!rc) {
         json_t *node = metrics_new("NodeMetrics", json_pack("{s:s}", "name", k->node_name));
-        json_object_set_new(
-            node, "usage",
-            usage_of(after.node_ns - before.node_ns, (after.at_us - before.at_us) * 1000, node_memory()));
+        json_object_set_new(node, "usage",
+                            usage_of(after.node_ns - before.node_ns, (after.at_us - before.at_us) * 1000,
+                                     usage_node_memory()));
         *out = json_pack("{s:[o], s:o}", "nodes", node, "pods", all_pods(k, &before, &after));
     }
     json_decref(before.containers);

@@ -197,6 +197,7 @@ static int start_containers(struct node *node, struct err *err)
                                       .pod_cidr = node->pod_cidr,
                                       .api_endpoint = reached_at,
                                       .plugin_dir = node->options.plugin_dir,
+                                      .eviction = node->options.eviction,
                                       .unsafe_sysctls = node->options.unsafe_sysctls,
                                       .cluster_dns =
                                           node->dns ? node->dns_address : node->options.cluster_dns,

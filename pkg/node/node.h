@@ -44,7 +44,7 @@ struct node_options {
     unsigned disabled;        /* of enum node_part */
     const char *container_runtime_endpoint; /* NULL: a containerd of our own */
     const char *unsafe_sysctls;             /* that pods may set, with commas; NULL: none */
-    const char *plugin_dir;                 /* see kubelet.h */
+    const char *plugin_dir, *eviction;      /* see kubelet.h */
     const char *const *tls_san;             /* further names for the serving certificate, NULL-terminated */
     const char *kubeconfig_name;            /* of cluster, user and context in it; NULL: "katena" */
     int listen_fd, dns_fd;                  /* of node_stop_for_next, which become the node's; 0: none */

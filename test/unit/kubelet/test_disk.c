@@ -8,6 +8,7 @@
 #include "kubelet/disk_policy.h"
 #include "kubelet/disk_usage.h"
 #include "kubelet/kubelet.h"
+#include "kubelet/pressure_plan.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -258,9 +259,24 @@ static int teardown(void **state)
     return rmdir(mount_point);
 }
 
+static void test_thresholds_of_memory_and_processes(void **state)
+{
+    (void)state;
+    static const char *const bad[] = {"memory.available<", "memory.available<-1", "pid.available<100%",
+                                      "pid.available<5%x", "nodefs.available<1"};
+    struct pressure_threshold t[PRESSURE_KINDS];
+    assert_int_equal(pressure_parse(t, "pid.available<0.5%", NULL), 0);
+    assert_int_equal(pressure_least(&t[PRESSURE_PIDS], 1000), 5);
+    assert_int_equal(pressure_least(&t[PRESSURE_MEMORY], INT64_C(8) << 30), 100 << 20);
+    assert_int_equal(pressure_least(&t[PRESSURE_MEMORY], 200 << 20), 10 << 20);
+    for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
+        assert_int_equal(pressure_parse(t, bad[i], NULL), ERR_INVALID);
+}
+
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest pure[] = {cmocka_unit_test(test_policy), cmocka_unit_test(test_limits)};
+    const struct CMUnitTest pure[] = {cmocka_unit_test(test_thresholds_of_memory_and_processes),
+                                      cmocka_unit_test(test_policy), cmocka_unit_test(test_limits)};
     const struct CMUnitTest real[] = {cmocka_unit_test(test_full_volume), cmocka_unit_test(test_full_disk)};
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);

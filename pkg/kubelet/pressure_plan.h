@@ -1,0 +1,33 @@
+/* When a node is short of memory or of process ids, and which pod goes first, for these and for the disk.
+ * Pure. */
+#ifndef KATENA_KUBELET_PRESSURE_PLAN_H
+#define KATENA_KUBELET_PRESSURE_PLAN_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+enum pressure_kind { PRESSURE_MEMORY, PRESSURE_PIDS, PRESSURE_KINDS };
+
+/* What has to be available: the smaller of the two. */
+struct pressure_threshold {
+    int64_t amount;
+    int64_t percent_milli;
+};
+
+/* Reads "memory.available<200Mi,pid.available<10%". What it leaves out, or all for NULL, is as usual. */
+int pressure_parse(struct pressure_threshold out[PRESSURE_KINDS], const char *text, struct err *err);
+int64_t pressure_least(const struct pressure_threshold *threshold, int64_t capacity);
+
+struct pressure_rank {
+    const json_t *pod; /* NULL: none */
+    int64_t beyond;    /* what it takes, less what it has requested */
+};
+
+/* Whether x is to go rather than y: first what takes more than it requested, then by priority, then by how
+ * much more. Critical and static pods never go. */
+bool pressure_is_worse(struct pressure_rank x, struct pressure_rank y);
+
+#endif
