@@ -7,7 +7,7 @@ TOOLS=$BUILD/tools
 
 BUILD_PACKAGES=(
     gcc g++ libc6-dev cmake ninja-build pkg-config python3 libre2-dev
-    libmicrohttpd-dev libgnutls28-dev nettle-dev libjansson-dev libyaml-dev libsodium-dev liblmdb-dev
+    libmicrohttpd-dev libgnutls28-dev nettle-dev libjansson-dev libyaml-dev libsodium-dev liblmdb-dev libnghttp2-dev
     libcurl4-gnutls-dev libprotobuf-c-dev protobuf-c-compiler libnftables-dev zlib1g-dev libgmp-dev libwebsockets-dev libssl-dev libldns-dev libcmocka-dev
 )
 RUN_PACKAGES=(containerd runc containernetworking-plugins iproute2 nftables curl haproxy)

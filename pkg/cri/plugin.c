@@ -77,3 +77,27 @@ int plugin_call(struct plugin_calls *calls, const char *socket, const struct plu
     protobuf_c_message_free_unpacked(message, NULL);
     return rc;
 }
+
+struct stream {
+    const struct plugin_method *method;
+    plugin_stream_fn *fn;
+    void *arg;
+};
+
+static bool on_answer(void *arg, const void *message, size_t len)
+{
+    const struct stream *stream = arg;
+    json_auto_t *answer = message ? plugin_message_read(stream->method->response, message, len) : NULL;
+    return stream->fn(stream->arg, answer);
+}
+
+int plugin_stream(struct plugin_calls *calls, const char *socket, const struct plugin_method *method,
+                  plugin_stream_fn *fn, void *arg, struct err *err)
+{
+    const Plugin__Empty request = PLUGIN__EMPTY__INIT;
+    struct call *call = begin(calls, socket);
+    int rc = grpc_stream(call->channel, method->path, &request.base, on_answer,
+                         &(struct stream){method, fn, arg}, err);
+    end(calls, call);
+    return rc;
+}

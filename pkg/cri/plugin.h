@@ -14,10 +14,13 @@
 #include "cri/plugin.pb-c.h"
 
 #include <jansson.h>
+#include <stdbool.h>
 
 /* plugin_message.c. The results are the caller's. */
 ProtobufCMessage *plugin_message_new(const ProtobufCMessageDescriptor *type, const json_t *value);
 json_t *plugin_message_value(const ProtobufCMessage *message);
+json_t *plugin_message_read(const ProtobufCMessageDescriptor *type, const void *bytes,
+                            size_t len); /* NULL: it is none */
 
 struct plugin_method {
     const char *path; /* "/package.Service/Method" */
@@ -38,5 +41,10 @@ void plugin_calls_free(struct plugin_calls *calls);  /* when there are none */
 /* request may be NULL, and so may out; *out is the caller's. */
 int plugin_call(struct plugin_calls *calls, const char *socket, const struct plugin_method *method,
                 const json_t *request, json_t **out, struct err *err);
+
+/* A stream of answers to an empty request, as grpc_stream has it; fn borrows each. */
+typedef bool plugin_stream_fn(void *arg, const json_t *answer);
+int plugin_stream(struct plugin_calls *calls, const char *socket, const struct plugin_method *method,
+                  plugin_stream_fn *fn, void *arg, struct err *err);
 
 #endif

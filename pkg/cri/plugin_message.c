@@ -123,3 +123,11 @@ json_t *plugin_message_value(const ProtobufCMessage *message)
                                 : get_one(member_at(message, field->offset), field));
     return value;
 }
+
+json_t *plugin_message_read(const ProtobufCMessageDescriptor *type, const void *bytes, size_t len)
+{
+    ProtobufCMessage *message = protobuf_c_message_unpack(type, NULL, len, bytes);
+    json_t *value = plugin_message_value(message);
+    protobuf_c_message_free_unpacked(message, NULL);
+    return value;
+}

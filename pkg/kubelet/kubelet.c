@@ -4,8 +4,10 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "cri/grpc_server.h"
 #include "cri/plugin.h"
 #include "kubelet/csi.h"
+#include "kubelet/devices.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/static_pods.h"
@@ -17,6 +19,8 @@
 #include <string.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
+
+#define PLUGIN_DIR "/var/lib/kubelet"
 
 char *kubelet_pod_dir(const struct kubelet_pod *pod)
 {
@@ -202,8 +206,12 @@ static char *choose_plugin_dir(const struct kubelet_options *options)
 {
     if (options->plugin_dir)
         return mem_strdup(options->plugin_dir);
-    if (!strcmp(options->data_dir, "/var/lib/katena"))
-        return mem_strdup("/var/lib/kubelet");
+    bool usual = !strcmp(options->data_dir, "/var/lib/katena");
+    if (usual && !grpc_server_is_at(PLUGIN_DIR DEVICES_SOCKET))
+        return mem_strdup(PLUGIN_DIR);
+    if (usual)
+        log_warn("kubelet", "another kubelet has " PLUGIN_DIR ": plug-ins are expected in %s/kubelet",
+                 options->data_dir);
     return mem_printf("%s/kubelet", options->data_dir);
 }
 
@@ -258,6 +266,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     if (rc == 0)
         rc = kubelet_adopt(k, err);
     if (rc == 0)
+        k->devices = devices_new(k);
+    if (rc == 0)
         rc = kubelet_register_node(k, err);
     if (rc == 0)
         rc = wakeups_new(&k->wakeups, k->pool, err);
@@ -271,6 +281,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
         return rc;
     }
     csi_start(k->csi);
+    devices_start(k->devices);
     static_pods_start(k->static_pods);
     k->watch = client_watch_start(k->client, &kube_pods, NULL, node_selector, on_pod, k);
     kubelet_watch_node(k);
@@ -296,6 +307,7 @@ void kubelet_stop(struct kubelet *k)
         pthread_join(k->pleg_thread, NULL);
     pool_stop(k->pool);
     csi_free(k->csi);
+    devices_free(k->devices);
     static_pods_free(k->static_pods);
     plugin_calls_free(k->plugin_calls);
     while (k->log_readers > 0)

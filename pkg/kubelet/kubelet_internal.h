@@ -159,6 +159,7 @@ struct kubelet {
     char *plugin_dir;
     struct plugin_calls *plugin_calls;
     struct csi *csi;
+    struct devices *devices;
     struct static_pods *static_pods;
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */

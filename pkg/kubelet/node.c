@@ -12,6 +12,7 @@
 #include "client/network.h"
 #include "codec/json.h"
 #include "kubelet/csi.h"
+#include "kubelet/devices.h"
 #include "kubelet/kubelet_internal.h"
 
 #include <stddef.h>
@@ -161,6 +162,7 @@ static json_t *node_status(struct kubelet *k, const json_t *node, const struct u
     json_t *status = json_object();
     json_object_set_new(status, "capacity", capacity(k));
     json_object_set_new(status, "allocatable", capacity(k));
+    devices_count(k->devices, status);
     json_object_set_new(status, "conditions", node_conditions(k, node));
     json_t *addresses = json_array_ensure(status, "addresses");
     add_addresses(addresses, "InternalIP", k->node_addresses);

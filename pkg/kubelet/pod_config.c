@@ -31,6 +31,30 @@ void pod_mounts_add_device(struct pod_mounts *mounts, const char *host_path, con
     mounts->items[mounts->count - 1].permissions = mem_strdup(permissions);
 }
 
+static void add_unless_taken(struct pod_mounts *mounts, const json_t *item)
+{
+    const char *from = json_str_or_empty(item, "host_path"), *to = json_str_or_empty(item, "container_path");
+    for (size_t i = 0; i < mounts->count; i++)
+        if (!strcmp(mounts->items[i].container_path, to))
+            return;
+    if (json_str(item, "permissions"))
+        pod_mounts_add_device(mounts, from, to, json_str(item, "permissions"));
+    else
+        pod_mounts_add(mounts, from, to, json_bool_at(item, "read_only"));
+}
+
+void pod_config_add_allocations(struct pod_mounts *mounts, json_t *env, const json_t *allocations)
+{
+    size_t i, j;
+    json_t *allocation, *item;
+    json_array_foreach(allocations, i, allocation)
+    {
+        json_object_update_missing(env, json_object_get(allocation, "envs"));
+        json_array_foreach(json_object_get(allocation, "mounts"), j, item) add_unless_taken(mounts, item);
+        json_array_foreach(json_object_get(allocation, "devices"), j, item) add_unless_taken(mounts, item);
+    }
+}
+
 void pod_mounts_free(struct pod_mounts *mounts)
 {
     for (size_t i = 0; i < mounts->count; i++) {
@@ -232,6 +256,22 @@ static void add_container_labels(Cri__ContainerConfig *config, const json_t *pod
     APPEND(config->annotations, config->n_annotations, pod_config__pair(ANNOTATION_RESTARTS, count));
 }
 
+/* What of an allocation is for the runtime itself to read. */
+static void add_for_runtime(Cri__ContainerConfig *config, const json_t *allocation)
+{
+    const char *key;
+    json_t *value;
+    size_t i;
+    json_object_foreach(json_object_get(allocation, "annotations"), key, value)
+        APPEND(config->annotations, config->n_annotations, pod_config__pair(key, json_or_empty_(value)));
+    json_array_foreach(json_object_get(allocation, "cdi_devices"), i, value)
+    {
+        Cri__CdiDevice *device = NEW(Cri__CdiDevice, CRI__CDI_DEVICE__INIT);
+        device->name = mem_strdup(json_str_or_empty(value, "name"));
+        APPEND(config->cdi_devices, config->n_cdi_devices, device);
+    }
+}
+
 static void add_device(Cri__ContainerConfig *config, const struct pod_mount *item)
 {
     Cri__Device *device = NEW(Cri__Device, CRI__DEVICE__INIT);
@@ -286,6 +326,8 @@ Cri__ContainerConfig *pod_config_container(const struct pod_config_context *cont
     config->tty = json_bool_at(spec, "tty");
     add_env(config, container->env, seal_key);
     add_mounts(config, container->mounts, context);
+    for (size_t i = 0; i < json_array_size(container->allocations); i++)
+        add_for_runtime(config, json_array_get(container->allocations, i));
     add_container_labels(config, context->pod, spec, container->restarts);
     config->linux_config = NEW(Cri__LinuxContainerConfig, CRI__LINUX_CONTAINER_CONFIG__INIT);
     config->linux_config->resources = new_resources(context, spec);

@@ -43,6 +43,9 @@ void pod_mounts_add_device(struct pod_mounts *mounts, const char *host_path, con
                            const char *permissions);
 void pod_mounts_free(struct pod_mounts *mounts);
 
+/* Adds what device plugins want a container to have, but for the paths and variables that it has already. */
+void pod_config_add_allocations(struct pod_mounts *mounts, json_t *env, const json_t *allocations);
+
 Cri__PodSandboxConfig *pod_config_sandbox(const struct pod_config_context *context, uint32_t attempt);
 
 struct pod_config_container {
@@ -51,6 +54,7 @@ struct pod_config_container {
     const char *image_user;  /* its USER, which may name a group, too: "1000:2000"; "": none */
     const json_t *env;       /* object of strings */
     const struct pod_mounts *mounts;
+    const json_t *allocations; /* of device plugins; may be NULL */
     uint32_t attempt;
     int restarts;
     const char *target_id;   /* the container whose processes it sees; NULL: none */

@@ -8,6 +8,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/csi.h"
+#include "kubelet/devices.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/volume.h"
@@ -127,6 +128,8 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
     struct err err;
     char *dir mem_auto = kubelet_pod_dir(pod);
     int rc = remove_from_runtime(pod, &err);
+    if (rc == 0)
+        devices_release(pod->kubelet->devices, pod->uid);
     if (rc == 0)
         rc = csi_release(pod->kubelet->csi, pod->uid, dir, &err);
     if (rc == 0)

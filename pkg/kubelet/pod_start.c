@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "cri/oci_runtime.h"
 #include "kubelet/csi.h"
+#include "kubelet/devices.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/pod_config.h"
@@ -369,7 +370,7 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
 {
     struct kubelet_pod *pod = c->pod;
     struct kubelet *k = pod->kubelet;
-    json_auto_t *env = NULL;
+    json_auto_t *env = NULL, *allocations = NULL;
     struct pod_mounts mounts = {0};
     struct fields_context fields = pod_fields(pod, object);
     char *logs mem_auto = kubelet_pod_log_dir(pod);
@@ -387,13 +388,17 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
     if (rc == 0)
         rc = gather_mounts(&mounts, pod, object, spec, env, attempt, err);
     if (rc == 0)
+        rc = devices_allocate(k->devices, c, spec, &allocations, err);
+    if (rc == 0)
         rc = volume_make_dirs(log_dir, 0755, err);
     if (rc == 0) {
+        pod_config_add_allocations(&mounts, env, allocations);
         struct pod_config_container container = {.spec = spec,
                                                  .image = image->image,
                                                  .image_user = image_user,
                                                  .env = env,
                                                  .mounts = &mounts,
+                                                 .allocations = allocations,
                                                  .attempt = attempt,
                                                  .restarts = restarts,
                                                  .target_id = target_id,

@@ -8,6 +8,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/csi.h"
+#include "kubelet/devices.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_status.h"
@@ -584,6 +585,8 @@ static void run_rounds(struct turn *turn)
         refresh(turn);
         wake(turn, pod_resize_apply(pod, turn->object));
         decide(turn, &plan);
+        if (plan.over && !any_running(pod)) /* before the status lets the scheduler give them away */
+            devices_release(pod->kubelet->devices, pod->uid);
         if (!plan.over && grant_resize(turn, &plan))
             continue;
         report_waiting(turn, &plan);

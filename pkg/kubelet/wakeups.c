@@ -106,3 +106,8 @@ int wakeups_on_directory(struct wakeups *w, const char *dir, struct task *task, 
     pool_schedule(w->pool, task, 0);
     return rc;
 }
+
+int wakeups_on_connection(struct wakeups *w, int fd, struct task *task, struct err *err)
+{
+    return wait_for(w, fd, add_source(w, task, -1)) ? 0 : err_set_errno(err, "wait for connections");
+}
