@@ -33,3 +33,6 @@ k delete pods --all
 trap - EXIT
 kill $pid
 wait_equal 60 '0 0' counts
+rm "$DATA_DIR/devices.json"
+node_configure
+k patch "$(k get nodes -o name)" --subresource status -p 'status: {capacity: {test.io/thing: null}, allocatable: {test.io/thing: null}}'

@@ -126,7 +126,9 @@ static void reconcile(struct pass *p, const json_t *pods)
         if (!static_pod_file(pod))
             continue;
         keep_or_delete(p, pod);
-        json_object_del(missing, static_pod_file(pod));
+        /* In other namespaces, anybody may have written the annotation. */
+        if (!strcmp(kube_namespace(json_object_get(missing, static_pod_file(pod))), kube_namespace(pod)))
+            json_object_del(missing, static_pod_file(pod));
     }
     json_object_foreach(missing, file, pod)
     {
