@@ -37,12 +37,12 @@ static void grant(struct kubelet_pod *pod, const json_t *object)
         keep(&pod->containers[i]->granted, asked_by(object, pod->containers[i]));
 }
 
-static bool is_granted(const struct kubelet_pod *pod, const json_t *object)
+bool pod_resize_wanted(const struct kubelet_pod *pod, const json_t *object)
 {
     for (size_t i = 0; i < pod->container_count; i++)
         if (!kube_equal(pod->containers[i]->granted, asked_by(object, pod->containers[i])))
-            return false;
-    return true;
+            return true;
+    return false;
 }
 
 void pod_resize_begin(struct kubelet_pod *pod, const json_t *object)
@@ -94,7 +94,7 @@ bool pod_resize_propose(struct kubelet_pod *pod, const json_t *object)
     pod->resize.refusal = NULL;
     pod->resize.generation = json_int_or(0, object, "metadata", "generation");
     /* Before the chain is asked, so that no pod that leaves meanwhile is missed. */
-    pod->resize.deferred = !is_granted(pod, object);
+    pod->resize.deferred = pod_resize_wanted(pod, object);
     if (!pod->resize.deferred || !check_capacity(pod, object, "memory", k->memory_bytes, 1000) ||
         !check_capacity(pod, object, "cpu", k->cpus * INT64_C(1000), 1))
         return false;
@@ -120,7 +120,7 @@ void pod_resize_withdraw(struct kubelet_pod *pod, const json_t *object, const ch
 
 json_t *pod_resize_granted(const struct kubelet_pod *pod, json_t *object)
 {
-    if (is_granted(pod, object))
+    if (!pod_resize_wanted(pod, object))
         return json_incref(object);
     json_t *copy = pod_size_copy(object);
     for (size_t i = 0; i < pod->container_count; i++) {

@@ -32,6 +32,9 @@ struct pod_resize {
 void pod_resize_begin(struct kubelet_pod *pod, const json_t *object);
 void pod_resize_clear(struct pod_resize *resize);
 
+/* Whether the spec asks for something else than is granted. */
+bool pod_resize_wanted(const struct kubelet_pod *pod, const json_t *object);
+
 /* Grants what the spec asks for, if that is something new and the node is large enough. True: the caller
  * writes the status now, and calls one of the next two. */
 bool pod_resize_propose(struct kubelet_pod *pod, const json_t *object);

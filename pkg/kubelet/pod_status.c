@@ -112,8 +112,10 @@ static void add_size(json_t *status, const struct kubelet_container *c)
     if (c->kind == POD_CONTAINER_EPHEMERAL || !c->granted)
         return;
     if (json_object_get(c->granted, "requests"))
-        json_object_set(status, "allocatedResources", json_object_get(c->granted, "requests"));
-    json_object_set(status, "resources", c->now.state == POD_STATE_RUNNING ? c->now.resources : c->granted);
+        json_object_set_new(status, "allocatedResources",
+                            json_deep_copy(json_object_get(c->granted, "requests")));
+    json_object_set_new(status, "resources",
+                        json_deep_copy(c->now.state == POD_STATE_RUNNING ? c->now.resources : c->granted));
 }
 
 static json_t *container_status(const struct kubelet_container *c, const struct pod_status_context *context,

@@ -541,15 +541,30 @@ static void hurry_kills(struct turn *turn)
     }
 }
 
-/* Grants what the spec asks for, if it fits; true: there is something new to apply. While histories are
- * merged, the spec may be an earlier one for a moment. */
-static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
+/* The watch may be behind what a write has answered, and while histories are merged, a spec may be an earlier
+ * one for a moment. Neither is worth resizing a pod back and forth. */
+static bool read_anew(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
-    if (!client_settled(pod->kubelet->client)) {
+    struct client *client = pod->kubelet->client;
+    json_auto_t *object = NULL;
+    struct err err;
+    if (!client_settled(client) || client_get(client, &kube_pods, pod->namespace, pod->name, &object, &err) ||
+        strcmp(kube_uid(object), pod->uid) != 0) {
         wake(turn, clock_wall_us() + SECOND);
         return false;
     }
+    json_decref(turn->object);
+    turn->object = json_incref(object);
+    return true;
+}
+
+/* Grants what the spec asks for, if it fits; true: there is something new to apply. */
+static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
+{
+    struct kubelet_pod *pod = turn->pod;
+    if (pod_resize_wanted(pod, turn->object) && !read_anew(turn))
+        return false;
     if (!pod_resize_propose(pod, turn->object))
         return false;
     if (!write_status(turn, plan)) {

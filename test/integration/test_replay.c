@@ -584,7 +584,40 @@ static void test_many_orphans(void **state)
     end();
 }
 
+#define ASKS(cpu) "'containers':[{'name':'c','image':'i','resources':{'requests':{'cpu':'" cpu "'}}}]"
+#define GRANTED(cpu)                                                                \
+    "{'status':{'containerStatuses':[{'name':'c','allocatedResources':{'cpu':'" cpu \
+    "'},'resources':{'requests':{'cpu':'1'}}}]}}"
+
+static void make_sized_pod(struct api_fixture *f)
+{
+    make_pod(f);
+    create(f, "pods", "{'metadata':{'name':'sized'},'spec':{'nodeName':'n1'," ASKS("1") "}}");
+    patch(f, "pods/status", "sized", GRANTED("1"));
+}
+
+/* The wish comes back, but not the grant: the other side has given the room away. */
+static void test_a_resize_has_to_fit_again(void **state)
+{
+    (void)state;
+    cut(make_sized_pod);
+    patch(&s.loser, "pods/resize", "sized", "{'spec':{" ASKS("3") "}}");
+    as(&s.loser, "system:node:n1");
+    patch(&s.loser, "pods/status", "sized", GRANTED("3"));
+    patch(&s.winner, "pods", "sized", "{'metadata':{'labels':{'w':'w'}}}");
+    create(&s.winner, "pods", "{'metadata':{'name':'other'},'spec':{'nodeName':'n1'," ASKS("2") "}}");
+    bring();
+    json_auto_t *pod = get("pods", "sized");
+    assert_text("3", json_at(json_array_get(json_at(pod, "spec", "containers"), 0), "resources"), "requests",
+                "cpu");
+    assert_text("1", json_array_get(json_at(pod, "status", "containerStatuses"), 0), "allocatedResources",
+                "cpu");
+    assert_conflicts(0);
+    end();
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_resize_has_to_fit_again),
     cmocka_unit_test(test_both_sides_take_of_a_quota),
     cmocka_unit_test(test_one_side_takes_of_a_quota),
     cmocka_unit_test(test_orphans_are_taken_care_of),
