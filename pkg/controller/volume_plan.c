@@ -2,6 +2,7 @@
 #include "controller/volume_plan.h"
 
 #include "base/mem.h"
+#include "client/csi.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -137,6 +138,16 @@ static void fail(struct volume_plan *out, const char *reason, char *message)
     tell(&out->news, EVENT_WARNING, reason, message);
 }
 
+/* A driver's provisioner removes whatever is released, also when the claim has only lost to another one of
+ * its name in a merge. */
+static void save_from_driver(struct volume_plan *out)
+{
+    out->step = VOLUME_SAVE;
+    tell(&out->news, EVENT_WARNING, "VolumeKept",
+         mem_strdup("The claim is gone without having been deleted, so its data is kept. Set the reclaim "
+                    "policy to Delete again to remove it"));
+}
+
 /* Its claim is gone. What a provisioner has made, that one removes. */
 static void release(struct volume_plan *out, const json_t *volume)
 {
@@ -144,6 +155,7 @@ static void release(struct volume_plan *out, const json_t *volume)
     const char *maker = kube_annotation(volume, STORAGE_MADE_BY);
     const char *given_up = kube_annotation(volume, STORAGE_GIVEN_UP);
     const char *uid = json_str_or_empty(volume, "spec", "claimRef", "uid");
+    bool in_doubt = maker && !strcmp(policy, "Delete") && (!given_up || strcmp(given_up, uid) != 0);
     out->phase = "Released";
     if (!strcmp(policy, "Recycle"))
         fail(out, "VolumeFailedRecycle", mem_strdup("No recycler plugin found for the volume!"));
@@ -152,8 +164,9 @@ static void release(struct volume_plan *out, const json_t *volume)
              mem_printf("error getting deleter volume plugin for volume \"%s\": no deletable volume plugin "
                         "matched",
                         kube_name(volume)));
-    else if (!strcmp(policy, "Delete") && !strcmp(maker, STORAGE_LOCAL) &&
-             (!given_up || strcmp(given_up, uid) != 0))
+    else if (in_doubt && csi_driver_of(volume) && !strcmp(phase_of(volume), "Bound"))
+        save_from_driver(out);
+    else if (in_doubt && !strcmp(maker, STORAGE_LOCAL))
         tell(&out->news, EVENT_WARNING, "VolumeKept",
              mem_strdup(
                  "The claim is gone without having been deleted, so its data is kept. Delete the volume "

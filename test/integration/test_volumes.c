@@ -1,6 +1,7 @@
 /* Claims and volumes: from the first pod to the end of the data, with a node's directory. */
 #include "controllers_fixture.h"
 
+#include "client/csi.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/local_volumes.h"
 
@@ -329,7 +330,65 @@ static void test_a_claim_of_a_pod_that_names_its_node(void **state)
     eventually(exists(&claims, "default", "one-v"));
 }
 
+/* With its claim, of the same name. */
+static void create_of_driver(const char *name)
+{
+    create(&volumes, NULL,
+           jq("{'metadata':{'name':'%s','annotations':{'pv.kubernetes.io/"
+              "provisioned-by':'a.io'}},'spec':{'capacity':{'storage':'1Gi'},'accessModes':['ReadWriteOnce'],"
+              "'persistentVolumeReclaimPolicy':'Delete','csi':{'driver':'a.io','volumeHandle':'%s'}}}",
+              name, name));
+    create_claim(name, ",'storageClassName':''");
+    eventually(in_phase(&volumes, name, "Bound") && in_phase(&claims, name, "Bound"));
+}
+
+static bool is_attached_only_to(const char *node)
+{
+    json_auto_t *all = list(&kube_volumeattachments, NULL, NULL);
+    return json_array_size(all) == 1 &&
+           !strcmp(json_str_or_empty(json_array_get(all, 0), "spec", "nodeName"), node);
+}
+
+static void test_a_volume_moves_to_another_node(void **state)
+{
+    (void)state;
+    create_of_driver("data");
+    create_pod("one", "data");
+    eventually(is_attached_only_to("node"));
+    patch(&kube_nodes, "status", NULL, "node",
+          jq("{'status':{'volumesInUse':['kubernetes.io/csi/a.io^data']}}"));
+    patch(&kube_nodes, NULL, NULL, "node", jq("{'spec':{'unschedulable':true}}"));
+    add_node("other");
+    delete (&kube_pods, "default", "one", NULL);
+    eventually(!exists(&kube_pods, "default", "one"));
+    create_pod("two", "data");
+    eventually(has_event("FailedAttachVolume", "Multi-Attach"));
+    assert_true(is_attached_only_to("node"));
+    patch(&kube_nodes, "status", NULL, "node", jq("{'status':{'volumesInUse':null}}"));
+    eventually(is_attached_only_to("other"));
+}
+
+static void expect_released_with(const char *name, const char *policy)
+{
+    delete (&claims, "default", name, NULL);
+    eventually(in_phase(&volumes, name, "Released"));
+    json_auto_t *volume = get(&volumes, NULL, name);
+    assert_string_equal(json_str_or_empty(volume, "spec", "persistentVolumeReclaimPolicy"), policy);
+}
+
+static void test_a_driver_removes_only_what_was_given_up(void **state)
+{
+    (void)state;
+    create_of_driver("deleted");
+    expect_released_with("deleted", "Delete");
+    create_of_driver("vanished");
+    patch(&claims, NULL, "default", "vanished", jq("{'metadata':{'finalizers':null}}"));
+    expect_released_with("vanished", "Retain");
+}
+
 static const struct CMUnitTest tests[] = {
+    STORAGE_TEST(test_a_volume_moves_to_another_node),
+    STORAGE_TEST(test_a_driver_removes_only_what_was_given_up),
     STORAGE_TEST(test_a_claim_and_its_pods),
     STORAGE_TEST(test_a_claim_for_one_pod),
     STORAGE_TEST(test_a_claim_grows),
