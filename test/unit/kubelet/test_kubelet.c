@@ -453,13 +453,26 @@ static void test_adoption(void **state)
     wait_for("stay", 10, NULL, phase);
 }
 
+static const char *has_logged(const json_t *pod)
+{
+    char *text mem_auto = read_logs(kube_name(pod), "c", false);
+    return text && *text ? "yes" : "no";
+}
+
 /* Whoever looks after a restart finds why the pod ended, and what its program said last. */
 static void test_an_ended_pod_stays_as_it_was_told(void **state)
 {
     (void)state;
-    create_pod("late", "{'restartPolicy':'Never','activeDeadlineSeconds':1,'containers':[" CONTAINER(
+    create_pod("late", "{'restartPolicy':'Never','containers':[" CONTAINER(
                            "c", "trap \\\"echo bye > /dev/termination-log; exit 0\\\" TERM; "
-                                "while :; do sleep 0.05; done") "]}");
+                                "echo set; while :; do sleep 0.05; done") "]}");
+    wait_for("late", 20, "True", ready);
+    wait_for("late", 20, "yes", has_logged);
+    struct err err;
+    json_auto_t *deadline = json_pack("{s:{s:i}}", "spec", "activeDeadlineSeconds", 1);
+    assert_int_equal(client_patch(&api->base, &kube_pods, NULL, "default", "late", CLIENT_PATCH_MERGE,
+                                  deadline, NULL, &err),
+                     0);
     wait_for("late", 20, "Failed", phase);
     wait_for("late", 20, "False", has_sandbox);
     json_auto_t *before = get_pod("late");
