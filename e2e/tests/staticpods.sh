@@ -1,4 +1,5 @@
 # A file of the node is a pod: it follows the file, outlasts a mistake in it, comes back when deleted, and goes with it.
+wait_for 60 node_started
 file=$DATA_DIR/pod-manifests/own.yaml
 pod=own-$(k get nodes -o 'jsonpath={.items[0].metadata.name}')
 write() { # CONTAINER
@@ -9,7 +10,6 @@ metadata: {name: own, namespace: $NS}
 spec: {containers: [{name: $1, image: "katena.local/busybox:1", command: [sh, -c, 'trap exit TERM; echo $1; sleep 1000 & wait']}]}
 Y
 }
-wait_for 60 node_started
 trap 'rm -f "$file"' EXIT
 write one
 wait_equal 60 one k logs "$pod"
