@@ -52,6 +52,7 @@ static const char usage[] =
     "                                      CoreDNS; several with commas (default: the node answers them)\n"
     "  --disable LIST                      what the node does without, with commas: dns, ingress,\n"
     "                                      loadbalancer, storage, metrics, network, policy, helm\n"
+    "  --kube-apiserver-arg NAME=VALUE     token-auth-file, oidc-*, audit-*; may be repeated\n"
     "  --join https://HOST:PORT            become a node of the cluster that HOST is of; several with "
     "commas\n"
     "  --token TOKEN                       for --join: what `katena token create` prints last there;\n"
@@ -92,6 +93,7 @@ enum {
     OPT_NODE_EXTERNAL_IP,
     OPT_NODE_NAME,
     OPT_TLS_SAN,
+    OPT_API_ARG,
     OPT_KUBECONFIG_NAME,
     OPT_CLUSTER_CIDR,
     OPT_SERVICE_CIDR,
@@ -127,6 +129,7 @@ static const struct option long_options[] = {
     {"node-external-ip", required_argument, NULL, OPT_NODE_EXTERNAL_IP},
     {"node-name", required_argument, NULL, OPT_NODE_NAME},
     {"tls-san", required_argument, NULL, OPT_TLS_SAN},
+    {"kube-apiserver-arg", required_argument, NULL, OPT_API_ARG},
     {"write-kubeconfig-name", required_argument, NULL, OPT_KUBECONFIG_NAME},
     {"cluster-cidr", required_argument, NULL, OPT_CLUSTER_CIDR},
     {"service-cidr", required_argument, NULL, OPT_SERVICE_CIDR},
@@ -365,6 +368,8 @@ static int parse_option(struct arguments *arguments, int option)
     case OPT_NODE_NAME:
         node->name = optarg;
         return -1;
+    case OPT_API_ARG:
+        return server_take_api_arg(&arguments->node, optarg);
     case OPT_TLS_SAN:
         return add_option(arguments->tls_san, &arguments->tls_san_count, TLS_SAN_MAX, "--tls-san", optarg);
     case OPT_KUBECONFIG_NAME:

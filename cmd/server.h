@@ -33,4 +33,7 @@ int server_with_options(int argc, char **argv, int (*use)(const struct node_opti
 /* --cluster-reset: returns the exit status. */
 int server_cluster_reset(const char *data_dir);
 
+/* One --kube-apiserver-arg, which is borrowed. -1, or the exit status when it is refused. */
+int server_take_api_arg(struct node_options *node, const char *text);
+
 #endif

@@ -1,8 +1,7 @@
 /*
  * PodSecurity: the labels of a namespace say which of the Pod Security Standards its pods have to keep, and
  * which its users are to be warned of (kubernetes.io: "Pod Security Admission"). A template is only warned
- * of: it is its pods that are refused. The audit labels are checked and do nothing else: the chain has who
- * did what.
+ * of: it is its pods that are refused. The audit labels say what is noted in the audit log.
  */
 #include "admission/admission.h"
 
@@ -69,14 +68,25 @@ static bool same_containers(const json_t *spec, const json_t *live)
     return true;
 }
 
-static void warn_of_spec(struct api_call *call, const json_t *labels, const json_t *spec)
+/* The caller's; NULL: the spec keeps the standard. */
+static char *violations(struct standard standard, const json_t *spec)
 {
     buf_auto struct buf broken = BUF_INIT;
-    struct standard standard = warned(labels);
     pod_security_check(&broken, standard.level, spec, true);
-    if (broken.len)
-        call_warn(call, "would violate PodSecurity \"%s:%s\": %s", pod_security_name(standard.level),
-                  standard.version, buf_str(&broken));
+    if (!broken.len)
+        return NULL;
+    return mem_printf("would violate PodSecurity \"%s:%s\": %s", pod_security_name(standard.level),
+                      standard.version, buf_str(&broken));
+}
+
+static void warn_of_spec(struct api_call *call, const json_t *labels, const json_t *spec)
+{
+    mem_auto char *warning = violations(warned(labels), spec);
+    mem_auto char *note = violations(standard_of(labels, LABEL "audit", LABEL "audit-version"), spec);
+    if (warning)
+        call_warn(call, "%s", warning);
+    if (note)
+        call_annotate(call, LABEL "audit-violations", note);
 }
 
 int admission_security_pod(struct api_call *call, json_t *pod)

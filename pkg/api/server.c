@@ -5,11 +5,14 @@
 #include "base/mem.h"
 #include "http/http.h"
 #include "https/pool.h"
+#include "request/authn.h"
 
 #include <unistd.h>
 
 static void server_free(struct api_server *server)
 {
+    audit_close(server->audit);
+    api_bearers_stop(server);
     if (server->listen_fd)
         close(server->listen_fd);
     pthread_mutex_destroy(&server->kubelet_lock);
@@ -41,7 +44,11 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     pthread_mutex_init(&server->kubelet_lock, NULL);
     pthread_rwlock_init(&server->peers_lock, NULL);
 
-    int code = api_verbs_start(server, err);
+    int code = api_bearers_start(server, &options->authn, err);
+    if (!code)
+        code = audit_open(&server->audit, &options->audit, err);
+    if (!code)
+        code = api_verbs_start(server, err);
     if (!code && server->port > 0) {
         code = api_http_start(server, err);
         if (code)

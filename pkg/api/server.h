@@ -6,6 +6,8 @@
 
 #include "request/handle.h"
 #include "request/local.h"
+#include "audit/audit.h"
+#include "request/authn_options.h"
 
 struct api_options {
     struct ledger *ledger;
@@ -19,6 +21,8 @@ struct api_options {
     const char *dns_address;  /* of the Service kube-dns, which is made when it is missing; NULL: it is not */
     const char *advertise_address;
     int listen_fd; /* what api_server_hand_over gave, which becomes the server's; 0: none */
+    struct authn_options authn;
+    struct audit_options audit;
 };
 
 /* Makes the server; writes bootstrap objects (namespaces, built-in RBAC roles, the kubernetes Service) into

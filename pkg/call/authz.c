@@ -55,3 +55,17 @@ const char *api_verb_name(enum api_verb verb)
                                         "update", "patch", "delete", "deletecollection"};
     return names[verb];
 }
+
+json_t *api_user_info(const struct api_user *user)
+{
+    json_t *info = json_pack("{s:s}", "username", user->name);
+    if (user->uid && *user->uid)
+        json_set_str(info, "uid", user->uid);
+    json_t *groups = json_array();
+    for (size_t i = 0; i < user->group_count; i++)
+        json_array_append_new(groups, json_string(user->groups[i]));
+    json_object_set_new(info, "groups", groups);
+    if (json_object_size(user->extra) > 0)
+        json_object_set_new(info, "extra", json_deep_copy(user->extra));
+    return info;
+}

@@ -261,6 +261,12 @@ void call_warn(struct api_call *call, const char *format, ...)
     free(text);
 }
 
+void call_annotate(struct api_call *call, const char *key, const char *value)
+{
+    if (call->request->annotations)
+        json_set_str(call->request->annotations, key, value);
+}
+
 void call_warn_of(struct api_call *call, const json_t *object)
 {
     json_t *all = call->warnings ? call->warnings : json_array();

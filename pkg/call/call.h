@@ -155,6 +155,8 @@ int call_version_ahead(struct api_call *call, uint64_t wanted, uint64_t head);
 
 void call_add_cause(struct api_call *call, const char *reason, const char *message, const char *field);
 void call_warn(struct api_call *call, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Adds to the request's event in the audit log, if it has one. */
+void call_annotate(struct api_call *call, const char *key, const char *value);
 /* Warns of what is odd about a valid object. */
 void call_warn_of(struct api_call *call, const json_t *object);
 

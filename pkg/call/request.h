@@ -83,6 +83,7 @@ struct api_request {
     enum api_field_validation field_validation;
     const char *dry_run_unknown; /* values that the client gave and nobody knows; NULL: none */
     const char *field_validation_unknown;
+    json_t *annotations;    /* of its event in the audit log, to add to; NULL: it has none */
     const char *user_agent; /* the default field manager is its part before "/" */
 
     bool may_block;      /* the calling thread has nothing else to do: it may make the block itself, which

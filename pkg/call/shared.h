@@ -44,6 +44,8 @@ struct api_server {
     struct api_verbs *verbs;         /* request/verbs.h */
     struct api_orphans *orphans;     /* merge/orphans.h */
     struct api_advertise *advertise; /* cluster/advertise.h */
+    struct api_bearers *bearers;     /* request/authn.h */
+    struct audit *audit;             /* audit/audit.h; NULL: there is no log */
     struct api_http *http;           /* http/http.h */
 
     /* Set by api_server_set_kubelet, read by log and stream requests. */
@@ -65,6 +67,9 @@ struct api_server {
  * "/x"`. The user and groups of attributes are set from user. */
 int api_authorize(struct api_server *server, const struct api_user *user,
                   const struct rbac_attributes *attributes, struct err *err);
+
+/* As a UserInfo of authentication.k8s.io, the caller's. */
+json_t *api_user_info(const struct api_user *user);
 
 /* ---- answers (status.c) ---- */
 

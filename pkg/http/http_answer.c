@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "codec/json_indent.h"
 #include "http/http_gzip.h"
+#include "http/http_audit.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -96,6 +97,7 @@ static void add_retry_after(const struct http_request *request, int status, stru
 enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_Response *response)
 {
     request->status = status;
+    http_audit_head(request, response);
     MHD_add_response_header(response, "Cache-Control",
                             request->lasting ? "public, max-age=86400" : "no-cache, private");
     add_retry_after(request, status, response);
@@ -141,6 +143,7 @@ static void finish(struct http_request *request)
 {
     struct http_answer *answer = &request->answer;
     struct buf *body = &answer->body;
+    http_audit_answer(request);
     if (answer->is_object && !represent_is_plain(&request->represent)) {
         struct buf text = *body;
         *body = (struct buf)BUF_INIT;

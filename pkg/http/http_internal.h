@@ -91,6 +91,8 @@ struct http_request {
     struct MHD_Connection *mhd;
     const char *method; /* libmicrohttpd's, as long as the request */
     const char *uri;    /* path and query, as they were sent */
+    const char *path;   /* without the query, and decoded */
+    char path_verb[16]; /* the method in small letters */
     int64_t started_us;
     struct route route;
     struct query query;
@@ -123,6 +125,7 @@ struct http_request {
     struct http_job *job;     /* work on a thread of its own: http_upgrade.c, http_logs.c */
     struct http_chain *chain;
     struct http_relay *relay;
+    struct http_audit *audit; /* NULL: nothing is recorded of it */
     struct http_work *work;   /* http_work.c */
     struct http_final *final; /* waiting: http_final.c */
     bool final_known;         /* … and the end of it: */
@@ -227,6 +230,8 @@ void http_request_streams(struct http_request *request);
 
 const char *http_header(struct http_request *request, const char *name);
 const char *http_argument(struct http_request *request, const char *name);
+/* Who asks for what, as rules name it; borrowed from the request. The user is "" where nobody is known. */
+struct rbac_attributes http_attributes(struct http_request *request);
 /* Returns out. */
 #define HTTP_ADDRESS_MAX 64
 const char *http_client_address(struct http_request *request, char out[HTTP_ADDRESS_MAX]);

@@ -13,6 +13,7 @@
 #include "call/ask.h"
 #include "codec/json.h"
 #include "http/http_relay.h"
+#include "http/http_audit.h"
 
 #include <ctype.h>
 #include <netdb.h>
@@ -142,9 +143,12 @@ static int authenticate(struct http_request *request)
     const char *token = bearer_token(request);
     if (token) {
         struct err err = {0};
-        if (api_authn_token(request->http->server, token, NULL, 0, clock_wall_us() / 1000000, &request->own,
-                            &err) == 0)
+        int rc = api_authn_bearer(request->http->server, token, NULL, 0, clock_wall_us() / 1000000,
+                                  &request->own, &err);
+        if (!rc)
             return 0;
+        if (rc == ERR_TOO_MANY)
+            return err_set(&request->err, rc, "%s", err.message);
         log_debug("http", "token refused: %s", err.message);
         return err_set(&request->err, ERR_UNAUTHORIZED, "Unauthorized");
     }
@@ -215,6 +219,8 @@ static int impersonate(struct http_request *request)
             identity_copy(&request->own, request->who); /* the connection's own identity stays as it is */
         request->who = &request->own;
         code = authn_impersonate(request->http->server, &request->own, &as, &request->err);
+        if (!code)
+            http_audit_impersonated(request);
     }
     free(as.groups);
     json_decref(as.extra);
@@ -223,31 +229,48 @@ static int impersonate(struct http_request *request)
 
 /* ---- what is asked ---- */
 
-static int authorize_path(struct http_request *request, const char *url)
+struct rbac_attributes http_attributes(struct http_request *request)
 {
-    char verb[16];
-    size_t n = 0;
-    for (const char *p = request->method; *p && n < sizeof(verb) - 1; p++)
-        verb[n++] = (char)tolower((unsigned char)*p);
-    verb[n] = '\0';
+    const struct route *route = &request->route;
     struct api_user user = api_identity_user(request->who);
-    struct rbac_attributes attributes = {.verb = verb,
-                                         .group = "",
-                                         .resource = "",
-                                         .subresource = "",
-                                         .namespace = "",
-                                         .name = "",
-                                         .path = url};
+    struct rbac_attributes a = {
+        user.name ?: "", user.groups, user.group_count, request->path_verb, "", "", "", "", "",
+        request->path};
+    for (size_t i = 0; request->method[i] && i < sizeof(request->path_verb) - 1; i++)
+        request->path_verb[i] = (char)tolower((unsigned char)request->method[i]);
+    if (route->what != ROUTE_RESOURCE)
+        return a;
+    const char *watch =
+        request->kind ? NULL : http_argument(request, "watch"); /* the query is not read yet */
+    enum api_verb verb;
+    if (watch)
+        query_put(&request->query, "watch", watch, NULL);
+    if (route_verb(route, request->method, request->query.watch, &verb))
+        a.verb = api_verb_name(verb);
+    a.group = route->group;
+    a.resource = route->resource;
+    a.subresource = route->subresource;
+    a.namespace = route->namespace;
+    a.name = route->name;
+    a.path = NULL;
+    return a;
+}
+
+static int authorize_path(struct http_request *request)
+{
+    struct api_user user = api_identity_user(request->who);
+    struct rbac_attributes attributes = http_attributes(request);
     return api_authorize(request->http->server, &user, &attributes, &request->err);
 }
 
-static int prepare(struct http_request *request, const char *url)
+static int prepare(struct http_request *request)
 {
     if (atomic_load(&request->http->stopping))
         return err_set(&request->err, ERR_UNAVAILABLE, "the server is shutting down");
     if (request->connection->surplus)
         return err_set(&request->err, ERR_TOO_MANY, "too many connections, please try again later");
     int code = authenticate(request);
+    http_audit_begin(request);
     if (!code && request->who->name && strcmp(request->who->name, AUTHN_ANONYMOUS) != 0)
         atomic_store(&request->connection->named, true);
     if (!code)
@@ -258,7 +281,7 @@ static int prepare(struct http_request *request, const char *url)
         return http_resource_prepare(request);
     if (http_katena_public(request))
         return 0;
-    return authorize_path(request, url);
+    return authorize_path(request);
 }
 
 /* JSON is laid out for whoever asks for it, and for the programs that people read it in. */
@@ -283,6 +306,7 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
     atomic_store(&request->connection->requested, true);
     request->mhd = mhd;
     request->method = method;
+    request->path = url;
     request->uri = buf_str(&request->connection->uri);
     request->started_us = clock_mono_us();
     request->counted = true;
@@ -292,7 +316,7 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
     query_init(&request->query);
     read_pretty(request);
     request->represent.include_object = "Metadata";
-    prepare(request, url); /* what fails is in request->err */
+    prepare(request); /* what fails is in request->err */
     return request;
 }
 
@@ -351,6 +375,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     metrics_count(&http->metrics, verb, request->status, duration_us);
     http_request_streams(request);
     http_aside_end(request);
+    http_audit_end(request);
     http_relay_free(request->relay);
     if (request->job)
         http_pod_free(request->job);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "kind/table.h"
+#include "http/http_audit.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -324,6 +325,7 @@ enum MHD_Result http_resource_run(struct http_request *request)
         .body = request->body.data,
         .body_len = request->body.len,
         .connect = options,
+        .annotations = http_audit_annotations(request),
         .user_agent = http_header(request, "User-Agent"),
     };
     const char *level = http_header(request, "Katena-Commit");

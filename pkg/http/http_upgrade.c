@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "http/link.h"
 #include "stream/stream.h"
+#include "http/http_audit.h"
 
 #include <poll.h>
 #include <string.h>
@@ -211,6 +212,7 @@ static enum MHD_Result leave_http(struct http_request *request, struct upgraded 
     atomic_store(&request->meeting, HTTP_RUNNING);
     request->upgraded = true;
     request->status = MHD_HTTP_SWITCHING_PROTOCOLS;
+    http_audit_head(request, NULL);
     if (start_thread(u) != 0) {
         upgraded_remove(u->http, &u->node);
         upgraded_free(u);

@@ -41,6 +41,8 @@ static int write_kubeconfig(struct node *node, struct err *err)
 static int start_api(struct node *node, struct err *err)
 {
     struct api_options api = {.ledger = node->ledger,
+                              .authn = node->options.authn,
+                              .audit = node->options.audit,
                               .pki = node->pki,
                               .data_dir = node->data_dir,
                               .node_name = node->name,

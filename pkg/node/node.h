@@ -10,6 +10,8 @@
 #define KATENA_NODE_NODE_H
 
 #include "base/err.h"
+#include "audit/audit.h"
+#include "request/authn_options.h"
 
 #include <signal.h>
 #include <stdbool.h>
@@ -63,6 +65,8 @@ struct node_options {
      * of the node, which must not stop it itself. */
     void (*ended)(void *arg);
     void *arg;
+    struct authn_options authn;
+    struct audit_options audit;
 };
 
 enum node_outcome {

@@ -3,6 +3,7 @@
 #define KATENA_REQUEST_AUTHN_H
 
 #include "call/shared.h"
+#include "request/authn_options.h"
 
 #include <gnutls/gnutls.h>
 
@@ -24,6 +25,12 @@ struct api_user api_identity_user(const struct api_identity *identity);
  * success *out is the caller's to free; ERR_UNAUTHORIZED otherwise. now_s is the wall clock. */
 int api_authn_token(struct api_server *server, const char *token, const char *const *audiences,
                     size_t audience_count, int64_t now_s, struct api_identity *out, struct err *err);
+
+/* The same for a bearer token of any sort (authn_bearer.c). ERR_TOO_MANY: it can be told in a moment. */
+int api_authn_bearer(struct api_server *server, const char *token, const char *const *audiences,
+                     size_t audience_count, int64_t now_s, struct api_identity *out, struct err *err);
+int api_bearers_start(struct api_server *server, const struct authn_options *options, struct err *err);
+void api_bearers_stop(struct api_server *server); /* also after a start that failed */
 
 void api_identity_add_group(struct api_identity *identity, const char *group);
 void api_identity_add_extra(struct api_identity *identity, const char *name, const char *value);

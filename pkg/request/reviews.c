@@ -99,26 +99,13 @@ static int review_rules(struct api_call *call, json_t *review)
     return 0;
 }
 
-static json_t *user_info(const struct api_user *user)
-{
-    json_t *info = json_pack("{s:s}", "username", user->name);
-    if (user->uid && *user->uid)
-        json_set_str(info, "uid", user->uid);
-    json_t *groups = json_array();
-    for (size_t i = 0; i < user->group_count; i++)
-        json_array_append_new(groups, json_string(user->groups[i]));
-    json_object_set_new(info, "groups", groups);
-    if (json_object_size(user->extra) > 0)
-        json_object_set_new(info, "extra", json_deep_copy(user->extra));
-    return info;
-}
-
 static int review_whoami(struct api_call *call, json_t *review)
 {
     char now[TIMEFMT_MAX];
     timefmt_seconds(now, call->now_us / 1000000);
     json_object_set_new(review, "metadata", json_pack("{s:s}", "creationTimestamp", now));
-    json_object_set_new(review, "status", json_pack("{s:o}", "userInfo", user_info(&call->request->user)));
+    json_object_set_new(review, "status",
+                        json_pack("{s:o}", "userInfo", api_user_info(&call->request->user)));
     return 0;
 }
 
@@ -135,14 +122,14 @@ static int review_token(struct api_call *call, json_t *review)
     struct api_identity identity;
     struct err err = {0};
     json_t *status = json_object();
-    if (api_authn_token(call->server, token, count ? audiences : NULL, count, call->now_us / 1000000,
-                        &identity, &err)) {
+    if (api_authn_bearer(call->server, token, count ? audiences : NULL, count, call->now_us / 1000000,
+                         &identity, &err)) {
         json_object_set_new(status, "user", json_object());
         json_set_str(status, "error", err.message);
     } else {
         struct api_user user = api_identity_user(&identity);
         json_object_set_new(status, "authenticated", json_true());
-        json_object_set_new(status, "user", user_info(&user));
+        json_object_set_new(status, "user", api_user_info(&user));
         json_object_set(status, "audiences", identity.audiences);
         api_identity_free(&identity);
     }

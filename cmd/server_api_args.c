@@ -1,0 +1,48 @@
+/* --kube-apiserver-arg NAME=VALUE, as k3s has it: those of kube-apiserver's options that mean something here.
+ */
+#include "server.h"
+
+#include <stdio.h>
+#include <string.h>
+
+int server_take_api_arg(struct node_options *node, const char *text)
+{
+    struct oidc_options *oidc = &node->authn.oidc;
+    const struct {
+        const char *name, **value;
+    } known[] = {
+        {"audit-log-maxage", &node->audit.max_age},
+        {"audit-log-maxbackup", &node->audit.max_backup},
+        {"audit-log-maxsize", &node->audit.max_size},
+        {"audit-log-path", &node->audit.path},
+        {"audit-policy-file", &node->audit.policy_file},
+        {"oidc-ca-file", &oidc->ca_file},
+        {"oidc-client-id", &oidc->client_id},
+        {"oidc-groups-claim", &oidc->groups_claim},
+        {"oidc-groups-prefix", &oidc->groups_prefix},
+        {"oidc-issuer-url", &oidc->issuer_url},
+        {"oidc-required-claim", &oidc->required_claims},
+        {"oidc-signing-algs", &oidc->signing_algs},
+        {"oidc-username-claim", &oidc->username_claim},
+        {"oidc-username-prefix", &oidc->username_prefix},
+        {"token-auth-file", &node->authn.token_file},
+    };
+    const char *name = text + strspn(text, "-");
+    size_t len = strcspn(name, "="), count = sizeof(known) / sizeof(*known);
+    for (size_t i = 0; name[len] && i < count; i++) {
+        if (strlen(known[i].name) != len || strncmp(known[i].name, name, len) != 0)
+            continue;
+        if (*known[i].value) {
+            fprintf(stderr, "katena: --kube-apiserver-arg %s may be given once; lists take commas\n",
+                    known[i].name);
+            return 2;
+        }
+        *known[i].value = name + len + 1;
+        return -1;
+    }
+    fprintf(stderr, "katena: --kube-apiserver-arg takes NAME=VALUE with one of these names, not \"%s\":\n",
+            text);
+    for (size_t i = 0; i < count; i++)
+        fprintf(stderr, "  %s\n", known[i].name);
+    return 2;
+}

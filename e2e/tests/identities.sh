@@ -1,0 +1,71 @@
+# Users from a token file and from an OpenID Connect provider, and what the audit log says of them.
+issuer=https://127.0.0.1:18444/files
+url64() { basenc --base64url -w0 | tr -d =; }
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=provider -addext subjectAltName=IP:127.0.0.1 -keyout key -out cert
+modulus=$(openssl rsa -in key -noout -modulus | cut -d= -f2 | basenc --base16 -d | url64)
+echo "{\"issuer\":\"$issuer\",\"jwks_uri\":\"$issuer/keys\"}" >openid-configuration
+echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"1\",\"e\":\"AQAB\",\"n\":\"$modulus\"}]}" >keys
+python3 "$ROOT/e2e/backend.py" 127.0.0.1 18444 cert key >said &
+provider=$!
+trap 'kill $provider || true; members_finish' EXIT
+# id_token CLAIMS [ALGORITHM]
+id_token() {
+    local text
+    text=$(printf '{"alg":"%s","kid":"1"}' "${2:-RS256}" | url64).$(printf '{"iss":"%s",%s}' $issuer "$1" | url64)
+    echo "$text.$(printf %s "$text" | openssl dgst -sha256 -sign key | url64)"
+}
+by() { "$KUBECTL" --kubeconfig /dev/null -s "https://127.0.0.1:$MEMBER_PORT" --insecure-skip-tls-verify --token "$@"; }
+who() { by "$1" auth whoami -o 'jsonpath={.status.userInfo.username} {.status.userInfo.groups[*]}'; }
+
+echo 'opensesame,ali,7,"ops,system:masters"' >tokens
+cat >policy <<EOF
+apiVersion: audit.k8s.io/v1
+kind: Policy
+omitStages: [RequestReceived]
+rules:
+  - {level: RequestResponse, resources: [{resources: [configmaps]}]}
+  - {level: Metadata}
+EOF
+options=(--kube-apiserver-arg={token-auth-file=tokens,audit-policy-file=policy,audit-log-path=audit.log}
+    --kube-apiserver-arg=oidc-{issuer-url=$issuer,client-id=katena,ca-file=cert,username-claim=email}
+    --kube-apiserver-arg=oidc-{groups-claim=teams,groups-prefix=oidc:})
+check_fails "not \"etcd-servers=x\"" "$KATENA" server --data-dir never --control-plane-only --kube-apiserver-arg etcd-servers=x
+wait_for 60 grep -q listening said
+member_start 1 "${options[@]}"
+
+check_equal "$(who opensesame)" "ali ops system:masters system:authenticated"
+claims='"email":"eve@example.com","teams":["dev"],"aud":["katena"],"exp":4000000000'
+good=$(id_token "$claims")
+other=$(id_token "${claims/eve/bob}")
+wait_equal 60 "eve@example.com oidc:dev system:authenticated" who "$good"
+for bad in opensesam "${other%.*}.${good##*.}" "$(id_token "${claims/katena/other}")" "$(id_token "${claims/4000/1000}")" \
+    "$(id_token "$claims"',"email_verified":false')" "$(id_token "$claims" none)"; do
+    check_fails "logged in" by "$bad" get --raw /api
+done
+
+by opensesame create configmap shown --from-literal=colour=green
+by opensesame create secret generic hidden --from-literal=password=x
+by opensesame label namespace default pod-security.kubernetes.io/audit=baseline
+by opensesame run mighty --image=x --privileged
+check_fails Forbidden by opensesame get pod none --as bob
+
+# The provider is out of reach at the next start.
+kill $provider
+member_end 1 TERM
+member_start 1 "${options[@]}"
+check_contains "$(who "$other")" bob@example.com
+
+python3 - <<'EOF'
+import json
+events = [json.loads(line) for line in open("audit.log")]
+about = {event.get("objectRef", {}).get("name"): event for event in events}
+shown, hidden, refused = about["shown"], about["hidden"], about["none"]
+assert {event["stage"] for event in events} == {"ResponseComplete"}
+assert shown["requestObject"]["data"] == shown["responseObject"]["data"] == {"colour": "green"}, shown
+assert shown["verb"] == "create" and shown["sourceIPs"] == ["127.0.0.1"] and shown["annotations"]["katena.io/tx"], shown
+assert hidden["responseStatus"]["code"] == 201 and "password" not in str(hidden), hidden
+assert (refused["user"]["username"], refused["impersonatedUser"]["username"]) == ("ali", "bob"), refused
+assert refused["annotations"]["authorization.k8s.io/decision"] == "forbid", refused
+assert "privileged" in about["mighty"]["annotations"]["pod-security.kubernetes.io/audit-violations"]
+assert any(event.get("responseStatus", {}).get("code") == 401 for event in events)
+EOF

@@ -1,0 +1,20 @@
+/* What the audit log (audit/audit.h) is told of a request. Without one, or at the level None, all of these
+ * return at once. */
+#ifndef KATENA_HTTP_HTTP_AUDIT_H
+#define KATENA_HTTP_HTTP_AUDIT_H
+
+#include "http/http_internal.h"
+
+/* Who asks is known, or that nobody is; impersonation comes later. */
+void http_audit_begin(struct http_request *request);
+/* It goes on as request->who. */
+void http_audit_impersonated(struct http_request *request);
+/* For admission to add to; borrowed. NULL: nothing is recorded. */
+json_t *http_audit_annotations(struct http_request *request);
+/* request->answer is about to take the client's form. On the thread that has the request. */
+void http_audit_answer(struct http_request *request);
+/* The head of the answer leaves; response is NULL for an upgrade. */
+void http_audit_head(struct http_request *request, struct MHD_Response *response);
+void http_audit_end(struct http_request *request);
+
+#endif
