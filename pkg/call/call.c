@@ -183,6 +183,7 @@ int call_invalid_other(struct api_call *call, const struct field_errors *errors,
         call_add_cause(call, errors->items[i].reason, errors->items[i].message, errors->items[i].field);
     call_about(call, group, kind, name);
     free(call->message);
+    free(call->continue_token);
     call->message = field_errors_message(errors, group, kind, name);
     return err_set(&call->err, ERR_INVALID, "%s", call->message);
 }
@@ -357,6 +358,7 @@ void call_reply_error(struct api_call *call)
                                   .kind = call_form(call)->plural,
                                   .name = call->name ? call->name : call->request->name,
                                   .causes = call->causes,
+                                  .continue_token = call->continue_token,
                                   .retry_after_s = call->retry_after_s};
     if (call->subject.kind) {
         failure.group = call->subject.group;

@@ -67,6 +67,7 @@ struct api_call {
     int retry_after_s;      /* a failure that passes: when to ask again; 0: never */
     char *message;          /* err's, where it is longer than err can hold */
     json_t *refusal;        /* the Status to answer with, where somebody else has made it */
+    char *continue_token;   /* with which a list that has expired can go on; NULL: none */
     /* What a failure is about, where that is not the object asked for; kind NULL: it is. */
     struct {
         const char *group, *kind;

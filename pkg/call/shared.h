@@ -79,6 +79,7 @@ struct api_failure {
     const char *message;             /* where err has no room for it */
     const char *group, *kind, *name; /* what it is about */
     const json_t *causes;            /* an array */
+    const char *continue_token;      /* of a list that has expired */
     int retry_after_s;               /* it passes: when to ask again; 0: never */
 };
 /* api_status_text from a failure. Returns the HTTP status. */

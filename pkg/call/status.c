@@ -34,12 +34,12 @@ static const char *reason_of_status(int status)
 }
 
 static void status_dump(struct buf *out, int code, const char *reason, const char *message,
-                        const json_t *details)
+                        const json_t *details, const char *continue_token)
 {
     json_auto_t *status = json_object();
     json_set_str(status, "kind", "Status");
     json_set_str(status, "apiVersion", "v1");
-    json_object_set_new(status, "metadata", json_object());
+    json_object_set_new(status, "metadata", json_pack("{ss*}", "continue", continue_token));
     json_set_str(status, "status", code < 400 ? "Success" : "Failure");
     if (message && *message) {
         /* A message may quote bytes of a client that are no UTF-8; they must not cost the answer. */
@@ -64,7 +64,7 @@ static void status_dump(struct buf *out, int code, const char *reason, const cha
 
 void api_status_text(struct buf *out, int code, const char *message, const json_t *details)
 {
-    status_dump(out, code, reason_of_status(code), message, details);
+    status_dump(out, code, reason_of_status(code), message, details, NULL);
 }
 
 /* Whether the details of a failure say what it is about. They do where apimachinery has a constructor that
@@ -94,6 +94,7 @@ int api_status_of(struct buf *out, const struct api_failure *failure)
     if (failure->retry_after_s)
         json_set_int(details, "retryAfterSeconds", failure->retry_after_s);
     status_dump(out, err_http_status(code), err_reason(code),
-                failure->message ? failure->message : failure->err->message, details);
+                failure->message ? failure->message : failure->err->message, details,
+                failure->continue_token);
     return err_http_status(code);
 }

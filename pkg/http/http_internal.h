@@ -125,6 +125,7 @@ struct http_request {
     struct http_job *job;     /* work on a thread of its own: http_upgrade.c, http_logs.c */
     struct http_chain *chain;
     struct http_relay *relay;
+    struct http_watch_socket *watch_socket;
     struct http_audit *audit; /* NULL: nothing is recorded of it */
     struct http_work *work;   /* http_work.c */
     struct http_final *final; /* waiting: http_final.c */
@@ -336,6 +337,12 @@ enum MHD_Result http_watch_reply(struct http_request *request, struct api_respon
 enum MHD_Result http_watch_nothing(struct http_request *request, const char *group, const char *version,
                                    const char *kind);
 
+/* ---- http_watch_socket.c ---- */
+
+enum MHD_Result http_watch_socket_reply(struct http_request *request, struct api_response *response,
+                                        int64_t until_us);
+void http_watch_socket_free(struct http_watch_socket *watch); /* NULL is fine */
+
 /* ---- http_pump.c ---- */
 
 /* Answers with the bytes of a source, compressed where the client reads that, which is read and freed on
@@ -386,8 +393,9 @@ enum MHD_Result http_pod_reply_log(struct http_request *request, int fd);
 struct http_upgrade {
     bool websocket;
     enum stream_use use;
-    int log_fd;       /* for STREAM_LOG */
-    const int *ports; /* for STREAM_PORTS */
+    int log_fd;                  /* for STREAM_LOG */
+    struct stream_frames frames; /* likewise */
+    const int *ports;            /* for STREAM_PORTS */
     size_t port_count;
     const char *subprotocol;  /* static */
     bool in, out, error, tty; /* what was asked for */

@@ -376,6 +376,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     http_request_streams(request);
     http_aside_end(request);
     http_audit_end(request);
+    http_watch_socket_free(request->watch_socket);
     http_relay_free(request->relay);
     if (request->job)
         http_pod_free(request->job);

@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "kind/table.h"
 #include "http/http_audit.h"
+#include "kind/kind.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -114,8 +115,8 @@ static int check_method(struct http_request *request)
 
 static unsigned offered_forms(const struct http_request *request)
 {
-    if (request->kind->virtual_) /* a question and its answer, with nothing to tabulate */
-        return NEGOTIATE_OBJECT;
+    if (request->kind->virtual_) /* mostly a question and its answer, with nothing to tabulate */
+        return NEGOTIATE_OBJECT | (kind_rules(request->kind)->cells ? NEGOTIATE_TABLE : 0);
     switch (request->verb) {
     case API_LIST:
         return NEGOTIATE_OBJECT | NEGOTIATE_TABLE | NEGOTIATE_PARTIAL_LIST;

@@ -249,6 +249,7 @@ enum MHD_Result http_upgrade_reply(struct http_request *request, const struct ht
         .stderr_url = upgrade->stderr_url,
         .use = upgrade->use,
         .log_fd = upgrade->log_fd,
+        .frames = upgrade->frames,
         .ports = upgrade->ports,
         .port_count = upgrade->port_count,
         .stdin_ = upgrade->in,

@@ -71,6 +71,14 @@ static ssize_t read_events(void *cls, uint64_t position, char *out, size_t max)
     return (ssize_t)n;
 }
 
+static int64_t deadline_us(const struct http_request *request)
+{
+    int64_t timeout_s = request->query.timeout_s;
+    if (timeout_s <= 0)
+        timeout_s = DURATION_MIN_S + rand_below(DURATION_MIN_S);
+    return clock_mono_us() + timeout_s * 1000000;
+}
+
 static void watch_free(void *cls)
 {
     struct http_watch *watch = cls;
@@ -82,12 +90,9 @@ static void watch_free(void *cls)
 
 static enum MHD_Result reply(struct http_request *request, struct http_watch *watch)
 {
-    int64_t timeout_s = request->query.timeout_s;
-    if (timeout_s <= 0)
-        timeout_s = DURATION_MIN_S + rand_below(DURATION_MIN_S);
     watch->represent = request->represent;
     http_request_streams(request);
-    http_stream_open(&watch->stream, request, clock_mono_us() + timeout_s * 1000000);
+    http_stream_open(&watch->stream, request, deadline_us(request));
     if (watch->watch)
         api_watch_on_ready(watch->watch, wake, watch);
     struct MHD_Response *stream =
@@ -98,6 +103,8 @@ static enum MHD_Result reply(struct http_request *request, struct http_watch *wa
 
 enum MHD_Result http_watch_reply(struct http_request *request, struct api_response *response)
 {
+    if (!strcasecmp(http_header(request, "Upgrade") ?: "", "websocket"))
+        return http_watch_socket_reply(request, response, deadline_us(request));
     struct http_watch *watch = mem_zalloc(sizeof(*watch));
     watch->watch = response->watch;
     response->watch = NULL;

@@ -92,7 +92,10 @@ static json_t *table_of(const struct represent *represent, json_t *object, bool 
     if (rv)
         json_set_str(json_at(table, "metadata"), "resourceVersion", rv);
     json_t *rows = json_array();
-    json_array_append_new(rows, row_of(represent, object));
+    json_t *items =
+        represent->kind->virtual_ ? json_object_get(object, "items") : NULL; /* such lists come whole */
+    for (size_t i = 0; i < (items ? json_array_size(items) : 1); i++)
+        json_array_append_new(rows, row_of(represent, items ? json_array_get(items, i) : object));
     json_object_set_new(table, "rows", rows);
     return table;
 }

@@ -118,6 +118,7 @@ int verbs_binding(struct api_call *call);
 int verbs_eviction(struct api_call *call);
 int verbs_token(struct api_call *call);
 int verbs_review(struct api_call *call);
+int verbs_components(struct api_call *call);
 
 /* Applies a patch of the request's type to object, and reads what comes out as shape: *out is the caller's.
  */

@@ -47,14 +47,13 @@ int api_authorize_request(struct api_server *server, const struct api_request *r
 
 typedef int (*verb_fn)(struct api_call *call);
 
-/* What is sent to have something done, and is no object: by its kind, whichever resource takes it. */
+/* What is sent to have something done or told, and is no object: by its kind, whichever resource takes it. */
 static const struct {
     const char *group, *kind;
     verb_fn fn;
 } actions[] = {
-    {"", "Binding", verbs_binding},
-    {"policy", "Eviction", verbs_eviction},
-    {"authentication.k8s.io", "TokenRequest", verbs_token},
+    {"", "Binding", verbs_binding},         {"", "ComponentStatus", verbs_components},
+    {"policy", "Eviction", verbs_eviction}, {"authentication.k8s.io", "TokenRequest", verbs_token},
     {"autoscaling", "Scale", verbs_scale},
 };
 

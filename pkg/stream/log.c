@@ -1,8 +1,10 @@
-/* A log over a WebSocket: each piece that comes is a message, of bytes or of their base64. */
+/* A log over a WebSocket: each piece that comes is a message, of bytes or of their base64. Or, in the same
+ * way, what somebody else has framed. */
 #include "stream/stream_internal.h"
 
 #include "base/mem.h"
 #include "stream/websocket.h"
+#include "base/clock.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -53,21 +55,32 @@ static bool listen_to(int fd, struct websocket_reader *reader, struct buf *out)
     return rc == 0;
 }
 
+/* As poll takes it: 0 when the time is over. */
+static int left_ms(const struct stream_frames *frames)
+{
+    int64_t ms = (frames->until_us - clock_mono_us()) / 1000;
+    return !frames->put ? -1 : ms < 0 ? 0 : ms > INT32_MAX ? INT32_MAX : (int)ms;
+}
+
 void stream__send_log(const struct stream_request *request)
 {
     char *piece mem_auto = mem_alloc(PIECE);
     struct buf out buf_auto = BUF_INIT;
     struct websocket_reader reader = {0};
     bool base64 = strstr(request->subprotocol, "base64") != NULL, going = true;
-    put_piece(&out, base64, "", 0); /* tells the client that the connection stands */
-    while (flush(request->client_fd, &out) && going) {
+    const struct stream_frames *frames = &request->frames;
+    if (!frames->put)
+        put_piece(&out, base64, "", 0); /* tells the client that the connection stands */
+    while (flush(request->client_fd, &out) && going && left_ms(frames)) {
         struct pollfd fds[2] = {{.fd = request->client_fd, .events = POLLIN},
                                 {.fd = request->log_fd, .events = POLLIN}};
-        if (poll(fds, 2, -1) < 0 && errno != EINTR)
+        if (poll(fds, 2, left_ms(frames)) < 0 && errno != EINTR)
             break;
         if (fds[0].revents)
             going = listen_to(request->client_fd, &reader, &out);
-        if (!fds[1].revents)
+        if (fds[1].revents && frames->put)
+            going &= frames->put(frames->arg, &out);
+        if (!fds[1].revents || frames->put)
             continue;
         ssize_t n = read(request->log_fd, piece, PIECE);
         if (n > 0)

@@ -6,6 +6,8 @@
 #ifndef KATENA_STREAM_STREAM_H
 #define KATENA_STREAM_STREAM_H
 
+#include "base/buf.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -13,14 +15,22 @@ enum stream_protocol { STREAM_SPDY, STREAM_WEBSOCKET };
 
 enum stream_use { STREAM_COMMAND /* exec, attach */, STREAM_PORTS, STREAM_LOG };
 
+/* In place of a log's bytes: frames that somebody else makes, whenever log_fd can be read. */
+struct stream_frames {
+    bool (*put)(void *arg, struct buf *out); /* appends them; false: they were the last */
+    void *arg;
+    int64_t until_us; /* monotonic */
+};
+
 struct stream_request {
     enum stream_protocol protocol;
     enum stream_use use;
-    const char *subprotocol; /* as negotiated with the client, e.g. "v5.channel.k8s.io"; "": none */
-    const char *url;         /* of the runtime's streaming server; not for logs */
-    const char *stderr_url;  /* of an attachment to stderr alone, which url then is without; NULL: none */
-    int log_fd;              /* where a log comes from; not closed here */
-    const int *ports;        /* to forward, for WebSocket clients that do not name them in SPDY */
+    const char *subprotocol;     /* as negotiated with the client, e.g. "v5.channel.k8s.io"; "": none */
+    const char *url;             /* of the runtime's streaming server; not for logs */
+    const char *stderr_url;      /* of an attachment to stderr alone, which url then is without; NULL: none */
+    int log_fd;                  /* where a log comes from; not closed here */
+    struct stream_frames frames; /* all zero: none */
+    const int *ports;            /* to forward, for WebSocket clients that do not name them in SPDY */
     size_t port_count;
     /* What was asked for, as the runtime was asked; WebSocket exec and attach only. */
     bool stdin_, stdout_, stderr_, tty;

@@ -21,6 +21,7 @@
 #include <stdio.h>
 
 #define LIST_HOLD_US (5 * 1000 * 1000)
+#define TOKEN_GOOD_S 300 /* from one page to the next: what has changed since is held in memory for each */
 
 struct item {
     struct resource_key key;
@@ -52,13 +53,15 @@ struct api_list {
     bool bounded, paused; /* api_list_allow */
     bool owed;            /* it was paused before an object, which gets its turn now, whatever its size */
     size_t allowed;
-    bool marked, over;     /* over: at the end, but may go back to the mark, … */
-    struct buf mark;       /* … a start, … */
-    int64_t mark_returned; /* … behind so many items */
-    char *next;            /* continue token at the end */
-    char *next_start;      /* where it begins, once that is known */
-    int64_t remaining;     /* behind this page; -1: not told */
-    int64_t token_left;    /* what this page began with, as its token says; -1: not known */
+    bool marked, over;         /* over: at the end, but may go back to the mark, … */
+    struct buf mark;           /* … a start, … */
+    int64_t mark_returned;     /* … behind so many items */
+    char *next;                /* continue token at the end */
+    char *next_start;          /* where it begins, once that is known */
+    int64_t remaining;         /* behind this page; -1: not told */
+    int64_t token_left;        /* what this page began with, as its token says; -1: not known */
+    int64_t opened_s, token_s; /* wall clock: of this page, and of the one before */
+    char *token_start;
     bool continued;
     bool counting; /* what remains, one by one */
 };
@@ -199,11 +202,12 @@ static bool find_next(struct api_list *list, struct item *item, struct buf *out)
 
 /* ---- the end of a page ---- */
 
-static char *make_token(uint64_t rv, const char *start, int64_t left)
+static char *make_token(const struct api_list *list, uint64_t rv, const char *start, int64_t left)
 {
     char digits[RV_TEXT_MAX];
     rv_format(digits, rv);
     json_auto_t *token = json_pack("{s:s, s:s, s:s}", "v", "meta.k8s.io/v1", "rv", digits, "start", start);
+    json_set_int(token, "at", list->opened_s);
     if (left >= 0)
         json_set_int(token, "left", left);
     buf_auto struct buf text = BUF_INIT;
@@ -262,7 +266,7 @@ static void end_page(struct api_list *list)
     if (list->counting && is_whole(list))
         list_count_put(list->server, list->kind, list->namespace, list->rv, list->returned + list->remaining);
     list->counting = false;
-    list->next = make_token(list->rv, list->next_start, list->remaining);
+    list->next = make_token(list, list->rv, list->next_start, list->remaining);
 }
 
 static void end_snapshot(struct api_list *list)
@@ -443,6 +447,7 @@ void api_list_free(struct api_list *list)
     buf_free(&list->mark);
     free(list->namespace);
     free(list->only_name);
+    free(list->token_start);
     free(list->next);
     free(list->next_start);
     kind_set_release(list->kinds);
@@ -474,20 +479,24 @@ static int read_token(struct api_call *call, struct api_list *list, uint64_t *rv
         !rv_parse(json_str_or_empty(value, "rv"), rv))
         return bad_token(call);
     list->token_left = json_int_or(-1, value, "left");
+    list->token_s = json_int_or(list->opened_s, value, "at");
+    list->token_start = mem_strdup(start);
     mem_auto char *namespace = mem_strndup(start, (size_t)(slash - start));
     struct resource_key key = {list->kind->group, list->kind->plural, namespace, slash + 1};
     key_encode(&list->start, &key);
     return 0;
 }
 
-static int expired(struct api_call *call, bool continued)
+/* Who was in the middle of a list is told how to go on from the same key, in the state of head. */
+static int expired(struct api_call *call, const struct api_list *list, uint64_t head)
 {
-    if (continued)
-        return err_set(
-            &call->err, ERR_EXPIRED,
-            "The provided continue parameter is too old to display a consistent list result. You can "
-            "start a new list without the continue parameter.");
-    return err_set(&call->err, ERR_EXPIRED, "The resourceVersion for the provided list is too old.");
+    if (!list->continued)
+        return err_set(&call->err, ERR_EXPIRED, "The resourceVersion for the provided list is too old.");
+    call->continue_token = make_token(list, head, list->token_start, -1);
+    return err_set(&call->err, ERR_EXPIRED,
+                   "The provided continue parameter is too old to display a consistent list result. You can "
+                   "start a new list without the continue parameter, or go on with the token of this answer: "
+                   "the rest then shows a later state than the pages before.");
 }
 
 /* resourceVersion and resourceVersionMatch (API concepts: "Semantics for get and list"). *exact: the list
@@ -527,13 +536,15 @@ static int choose_position(struct api_call *call, struct api_list *list)
     /* What was read on a branch that is abandoned cannot be compared with this one. */
     if (wanted && wanted != head &&
         ledger_position(call->server->ledger, wanted) == LEDGER_POSITION_ABANDONED)
-        return expired(call, continued);
+        return expired(call, list, head);
     if (wanted > head)
-        return continued ? expired(call, true) : call_version_ahead(call, wanted, head);
+        return continued ? expired(call, list, head) : call_version_ahead(call, wanted, head);
+    if (continued && wanted != head && list->token_s < list->opened_s - TOKEN_GOOD_S)
+        return expired(call, list, head);
     if (!exact)
         return 0;
     rc = list_past_read(call->server, list->kind, wanted, head, &list->past, &call->err);
-    return rc == ERR_EXPIRED ? expired(call, continued) : rc;
+    return rc == ERR_EXPIRED ? expired(call, list, head) : rc;
 }
 
 static int parse_selectors(struct api_call *call, struct api_list *list)
@@ -599,6 +610,7 @@ int list_open(struct api_call *call, struct api_list **out)
     list->limit = call->request->limit > 0 ? call->request->limit : 0;
     list->snapshot_us = clock_mono_us();
     list->hold_us = LIST_HOLD_US;
+    list->opened_s = call->now_us / 1000000;
     list->remaining = list->token_left = -1;
     uint64_t told_rv = 0;
     struct list_past told = {0};

@@ -86,6 +86,8 @@ static json_t *list_as(const char *media, const char *query)
                                              : json_loadb(c.body.data, c.body.len, 0, NULL);
     http_disconnect(&c);
     assert_non_null(list);
+    if (json_at(list, "metadata", "continue")) /* it has the time in it */
+        json_set_str(json_at(list, "metadata"), "continue", "a token");
     return list;
 }
 
