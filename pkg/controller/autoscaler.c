@@ -64,7 +64,7 @@ static void autoscaler_event(struct controller *self, const struct watched *kind
     json_t *specs = json_object_ensure(c->specs, kube_namespace(object)),
            *spec = json_object_get(object, "spec");
     if (event != CLIENT_MODIFIED || !json_equal(json_object_get(specs, kube_name(object)), spec)) {
-        json_object_set(specs, kube_name(object), spec);
+        json_object_set_new(specs, kube_name(object), json_deep_copy(spec));
         json_object_del(c->selectors, key);
         controller_add(self, key);
     }
@@ -140,7 +140,7 @@ static bool shares_pods(struct autoscaler_controller *c, const struct autoscaler
         ask_scale(&c->base, kube_namespace(view->autoscaler), spec, NULL, &scale, &err))
         return false;
     pthread_mutex_lock(&c->lock);
-    json_object_set(c->selectors, key, json_at(scale, "status", "selector"));
+    json_object_set_new(c->selectors, key, json_copy(json_at(scale, "status", "selector")));
     pthread_mutex_unlock(&c->lock);
     return selects_any(json_str(scale, "status", "selector"), view->pods);
 }
@@ -150,7 +150,7 @@ static int check_alone(struct autoscaler_controller *c, const struct autoscaler_
     const char *name, *own = kube_name(view->autoscaler);
     json_t *spec;
     pthread_mutex_lock(&c->lock);
-    json_auto_t *others = json_copy(json_object_get(c->specs, kube_namespace(view->autoscaler)));
+    json_auto_t *others = json_deep_copy(json_object_get(c->specs, kube_namespace(view->autoscaler)));
     pthread_mutex_unlock(&c->lock);
     json_object_foreach(others, name, spec)
     {

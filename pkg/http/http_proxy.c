@@ -13,6 +13,7 @@
 #include "codec/json.h"
 #include "http/node_link.h"
 #include "object/registry.h"
+#include "base/ip.h"
 
 #include <arpa/inet.h>
 
@@ -103,7 +104,7 @@ static enum MHD_Result pass_to(const struct proxied *p, const char *ip, int64_t 
     if (*p->rest != '/' && (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD")) &&
         !http_header(request, "Upgrade"))
         return add_slash(p);
-    mem_auto char *address = mem_printf(strchr(ip, ':') ? "[%s]:%d" : "%s:%d", ip, (int)port);
+    mem_auto char *address = ip_with_port(ip, (int)port);
     mem_auto char *target = mem_printf("%s%s", *p->rest == '/' ? "" : "/", p->rest);
     mem_auto char *path = mem_strndup(request->uri, strcspn(request->uri, "?"));
     buf_auto struct buf headers = BUF_INIT;
