@@ -16,7 +16,7 @@ TYPES = {
     name: "SCHEMA_" + name.upper()
     for name in (
         "message string int32 int64 bool double bytes quantity int_or_string time micro_time duration raw "
-        "fields_v1 any strings"
+        "fields_v1 any strings choice"
     ).split()
 }
 SHAPES = {"single": "SCHEMA_SINGLE", "list": "SCHEMA_LIST", "map": "SCHEMA_MAP"}

@@ -7,7 +7,7 @@ endforeach()
 add_test(NAME doors COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/lib/doors.py)
 set_tests_properties(doors PROPERTIES LABELS unit)
 # Only these: a compiler's cache does not know what was compiled with another folder's name.
-foreach(program unit_cel_language unit_kind_cases unit_object_golden unit_object_kind_addition)
+foreach(program unit_cel_language unit_kind_cases unit_object_golden)
   target_compile_definitions(${program} PRIVATE KATENA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 endforeach()
 

@@ -5,6 +5,7 @@
 #include "admission/admission.h"
 #include "admission/allocate.h"
 #include "admission/match.h"
+#include "object/crd.h"
 
 #define RBAC "rbac.authorization.k8s.io"
 
@@ -28,6 +29,7 @@ static const struct step {
     int (*run)(struct api_call *call, json_t *object);
 } steps[] = {
     {FILL, CREATE, "", "*", admission_namespace},
+    {FILL, CREATE, "", "*", admission_custom},
     {FILL, CREATE, "", "pods", admission_limits},
     {FILL, CREATE, "", "pods", admission_service_account},
     {FILL, CREATE, "", "pods", admission_pod},
@@ -47,11 +49,13 @@ static const struct step {
     {MUTATE, CREATE | UPDATE, RBAC, "rolebindings", admission_role_binding},
     {MUTATE, CREATE | UPDATE, RBAC, "clusterrolebindings", admission_role_binding},
     {MUTATE, UPDATE, "", "secrets", admission_join_token},
+    {MUTATE, UPDATE, CRD_GROUP, CRD_RESOURCE, admission_definition},
 
     {ALLOCATE, CREATE | UPDATE, "", "services", allocate_service},
 
     {MADE, CREATE, "", "pods", admission_pod_direct},
     {MADE, CREATE, "", "secrets", admission_join_token},
+    {MADE, CREATE, CRD_GROUP, CRD_RESOURCE, admission_definition},
 
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_limits_valid},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},

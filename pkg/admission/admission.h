@@ -38,6 +38,8 @@ int admission_pod_final(struct api_call *call, json_t *pod);
 int admission_pod_update(struct api_call *call, json_t *pod);
 /* What kubelet would make of a pod that names its node: it failed when there is no room. */
 int admission_pod_direct(struct api_call *call, json_t *pod);
+int admission_definition(struct api_call *call, json_t *definition);
+int admission_custom(struct api_call *call, json_t *object);
 int admission_node(struct api_call *call, json_t *node);
 int admission_volume(struct api_call *call, json_t *volume);
 int admission_attributes_class(struct api_call *call, json_t *class);

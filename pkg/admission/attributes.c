@@ -2,6 +2,7 @@
 #include "admission/attributes.h"
 
 #include "base/mem.h"
+#include "call/custom.h"
 #include "client/kube.h"
 #include "kind/form.h"
 #include "object/decode.h"
@@ -97,6 +98,11 @@ static json_t *options_of(const struct api_call *call)
     return options;
 }
 
+static bool is_of_other_version(const struct schema_kind *kind, const json_t *object)
+{
+    return kind->custom && crd_version_of(kind->custom->crd, object) != kind->custom;
+}
+
 /* Sets a member to an object as clients of that form know it: a new version names the one that it replaces.
  */
 static int show(struct api_call *call, json_t *request, const char *member, const struct schema_kind *form,
@@ -104,11 +110,12 @@ static int show(struct api_call *call, json_t *request, const char *member, cons
 {
     if (!object || call->admission.action)
         return json_object_set(request, member, object ? object : json_null());
-    json_auto_t *copy = json_copy(object);
+    json_auto_t *copy = form->custom ? json_deep_copy(object) : json_copy(object);
     json_t *metadata = json_copy(json_object_get(object, "metadata"));
     json_object_set(metadata, "resourceVersion", json_at(call->admission.old, "metadata", "resourceVersion"));
     json_object_set_new(copy, "metadata", metadata);
-    return json_object_set_new(request, member, form_show(form, copy));
+    int rc = is_of_other_version(form, copy) ? custom_convert(call, form->custom, copy) : 0;
+    return rc ? rc : json_object_set_new(request, member, form_show(form, copy));
 }
 
 int attributes_describe(struct api_call *call, json_t *object, const struct schema_kind *form, json_t **out)
@@ -195,6 +202,10 @@ int attributes_replace(struct api_call *call, json_t *object, const struct schem
     if (decode(call, form, changed, &decoded))
         return ERR_BAD_REQUEST;
     if (!call->admission.action) {
+        int rc =
+            is_of_other_version(call->kind, decoded) ? custom_convert(call, call->kind->custom, decoded) : 0;
+        if (rc)
+            return rc;
         form_store(form, &decoded);
         defaults_apply(call->kind, decoded);
         /* What admission adds belongs to nobody. */

@@ -1,6 +1,7 @@
 /* See rooms.h. */
 #include "call/node_events.h"
 #include "call/compiled.h"
+#include "call/custom_kinds.h"
 #include "cluster/advertise.h"
 #include "https/pool.h"
 #include "merge/orphans.h"
@@ -27,6 +28,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
     server->kinds = kinds_new();
     server->outside = https_pool_new();
     server->compiled = compiled_cache_new();
+    custom_kinds_start(server);
     server->counts = list_counts_new();
     server->awaits = awaits_new(server->ledger);
     server->quotas = quotas_new();
@@ -63,6 +65,7 @@ void api_verbs_stop(struct api_server *server)
         pthread_cond_wait(&verbs->idle, &verbs->lock);
     pthread_mutex_unlock(&verbs->lock);
     hub_stop(server);
+    custom_kinds_stop(server);
     api_events_stop(server->events);
     server->events = NULL;
     awaits_free(server->awaits);

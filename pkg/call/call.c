@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "call/ask.h"
+#include "call/custom.h"
 #include "client/kube.h"
 #include "object/quote.h"
 
@@ -81,7 +82,9 @@ int call_live(struct api_call *call)
         return rc;
     call->live = object_parse(call->server, &call->live_state, &call->err);
     call->has_live = call->live != NULL;
-    return call->live ? 0 : call->err.code;
+    if (!call->live)
+        return call->err.code;
+    return call->kind->custom ? custom_convert_live(call) : 0;
 }
 
 int call_check_left(struct api_call *call)

@@ -78,6 +78,7 @@ struct api_call {
     bool has_live;
     struct state_object live_state; /* points into the snapshot */
     json_t *live;
+    bool live_outdated; /* a custom object that would be stored otherwise now, even if it is not changed */
 
     /* The write in the ledger's hands. */
     struct buf text; /* the object to answer with */

@@ -33,6 +33,7 @@ struct api_server {
     int listen_fd; /* that the server before has handed over, until it is taken; 0: none */
 
     struct kinds *kinds;             /* that are served */
+    struct custom_kinds *customs;    /* call/custom_kinds.h */
     struct api_events *events;       /* call/node_events.h */
     struct https_pool *outside;      /* call/webhook.h */
     struct compiled_cache *compiled; /* call/compiled.h */

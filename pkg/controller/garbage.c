@@ -59,7 +59,7 @@ static const struct schema_kind *kind_of(const struct kind_set *kinds, const cha
                                          const char *kind)
 {
     const struct schema_kind *found = kind_set_by_api_version(kinds, api_version, kind);
-    return found ? schema_stored(found) : NULL;
+    return found ? schema_storage(found) : NULL;
 }
 
 static const struct schema_kind *kind_of_reference(const struct kind_set *kinds, const json_t *ref)
@@ -75,7 +75,7 @@ static struct client_resource resource_of(const struct schema_kind *kind)
 /* An owner in another namespace is none: references reach the own namespace and the cluster. */
 static char *reference_key(struct client *client, const json_t *ref, const char *namespace)
 {
-    char api_version[128];
+    char api_version[256];
     const char *kind = json_str_or_empty(ref, "kind");
     kind_set_auto const struct kind_set *kinds = client_kinds(client);
     const struct schema_kind *schema = kind_of_reference(kinds, ref);
@@ -88,7 +88,7 @@ static char *reference_key(struct client *client, const json_t *ref, const char 
 
 static char *object_key(const struct watched *kind, const json_t *object)
 {
-    char api_version[128];
+    char api_version[256];
     registry_api_version(api_version, sizeof(api_version), kind->kind);
     return mem_printf("%s|%s|%s|%s|%s", api_version, kind->kind->kind, kube_namespace(object),
                       kube_name(object), kube_uid(object));
@@ -455,7 +455,7 @@ static void report_foreign_owner(struct garbage_controller *c, const struct clie
     kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
     const struct schema_kind *kind =
         kind_set_by_resource(kinds, resource->group, resource->version, resource->resource);
-    char api_version[128];
+    char api_version[256];
     if (!kind)
         return; /* it went meanwhile */
     registry_api_version(api_version, sizeof(api_version), kind);

@@ -92,10 +92,10 @@ static bool is_about(const struct controller_type *type, const struct client_res
            !strcmp(type->kind->group, resource->group);
 }
 
-static bool has_controller(const struct client_resource *resource)
+static bool is_read_whole(const struct client_resource *resource)
 {
     for (size_t i = 0; i < type_count(); i++)
-        if (is_about(type_at(i), resource))
+        if (is_about(type_at(i), resource) && !type_at(i)->metadata_only)
             return true;
     return false;
 }
@@ -104,7 +104,7 @@ static bool has_controller(const struct client_resource *resource)
 static struct client_watch *watch_kind(struct manager *m, const struct watched *w, client_watch_fn fn,
                                        void *arg)
 {
-    bool metadata = (w->id == KIND_OTHER && !has_controller(&w->resource)) || w->id == KIND_CONFIGMAP ||
+    bool metadata = (w->id == KIND_OTHER && !is_read_whole(&w->resource)) || w->id == KIND_CONFIGMAP ||
                     w->id == KIND_SECRET || w->id == KIND_EVENT || w->id == KIND_LEASE;
     if (metadata)
         return client_watch_start_metadata(m->options.client, &w->resource, fn, arg);

@@ -38,7 +38,7 @@ struct watched {
     enum kind_id id;
     unsigned number; /* in the order in which they came */
     struct client_resource resource;
-    char api_version[128]; /* "apps/v1" */
+    char api_version[256]; /* "apps/v1" */
     struct client_watch *watch;
     bool synced;
 };
@@ -72,6 +72,7 @@ struct controller_type {
     size_t size;                        /* of its struct, which begins with a struct controller */
     const struct client_resource *kind; /* whose objects its keys are about: nodes that serve it share the
                                            work. NULL: they are about all kinds */
+    bool metadata_only; /* is all that event and again read of its kind, whose objects are large */
     void (*start)(struct controller *self);
     void (*stop)(struct controller *self);
     /* A change, on the dispatcher's thread: queues keys, must not block or call the client. */

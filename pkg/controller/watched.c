@@ -7,7 +7,7 @@
 
 static bool is_watched(const struct schema_kind *kind)
 {
-    return !kind->virtual_ && !kind->stored && schema_has_text(kind->verbs, "watch");
+    return !kind->virtual_ && schema_is_storage(kind) && schema_has_text(kind->verbs, "watch");
 }
 
 static struct watched *watched_new(struct watched_list *list, struct manager *manager,

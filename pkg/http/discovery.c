@@ -11,52 +11,42 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define VERSIONS_MAX 16
-
 struct documents {
     struct discovery_document of[2][2]; /* core or not; v2 or v2beta1 */
 };
 
 /* ---- versions of a group ---- */
 
-/* Kubernetes' version priority: v2, v1, v1beta2, v1beta1, v1alpha1. Positive when a comes first. */
-static int version_rank(const char *version)
+static int compare_versions(const void *a, const void *b)
 {
-    const char *p = version + (*version == 'v');
-    int major = atoi(p);
-    p += strspn(p, "0123456789");
-    int stability = !*p ? 2 : strncmp(p, "beta", 4) == 0 ? 1 : 0;
-    int minor = atoi(p + strcspn(p, "0123456789"));
-    return stability * 1000000 + major * 1000 + minor;
+    return schema_version_order(*(const char *const *)a, *(const char *const *)b);
 }
 
-static size_t versions_of(const struct kind_set *kinds, const char *group, const char *out[VERSIONS_MAX])
+/* The preferred one first. The caller frees the array. */
+static const char **versions_of(const struct kind_set *kinds, const char *group, size_t *count)
 {
+    const char **out = mem_calloc(kind_set_count(kinds), sizeof(*out));
     size_t n = 0;
     for (size_t i = 0; i < kind_set_count(kinds); i++) {
         const struct schema_kind *kind = kind_set_at(kinds, i);
-        bool known = strcmp(kind->group, group) != 0;
-        for (size_t k = 0; k < n; k++)
-            known |= strcmp(out[k], kind->version) == 0;
-        if (known || n == VERSIONS_MAX)
-            continue;
-        size_t at = n++;
-        for (; at > 0 && version_rank(out[at - 1]) < version_rank(kind->version); at--)
-            out[at] = out[at - 1];
-        out[at] = kind->version;
+        if (strcmp(kind->group, group) == 0 && (!n || strcmp(out[n - 1], kind->version) != 0))
+            out[n++] = kind->version;
     }
-    return n;
+    qsort(out, n, sizeof(*out), compare_versions);
+    *count = n;
+    return out;
 }
 
-/* The next group behind `group` in the order of the set; NULL: the first; "" is the core group. */
-static const char *next_group(const struct kind_set *kinds, const char *group)
+/* All groups as the members of an object; "" is the core group. Clients take a name that several groups have
+ * for that of the first, so the built-in ones come before those of custom resources. */
+static json_t *groups_of(const struct kind_set *kinds)
 {
-    for (size_t i = 0; i < kind_set_count(kinds); i++) {
-        const char *candidate = kind_set_at(kinds, i)->group;
-        if (!group || strcmp(candidate, group) > 0)
-            return candidate;
-    }
-    return NULL;
+    const struct kind_set *sets[] = {kind_set_built_in(), kinds};
+    json_t *groups = json_object();
+    for (size_t s = 0; s < 2; s++)
+        for (size_t i = 0; i < kind_set_count(sets[s]); i++)
+            json_object_set_new(groups, kind_set_at(sets[s], i)->group, json_true());
+    return groups;
 }
 
 static json_t *strings_of(const char *const *list)
@@ -118,8 +108,8 @@ static json_t *aggregated_resource(const struct schema_kind *kind)
 
 static json_t *aggregated_group(const struct kind_set *kinds, const char *group)
 {
-    const char *versions[VERSIONS_MAX];
-    size_t n = versions_of(kinds, group, versions);
+    size_t n;
+    mem_auto const char **versions = versions_of(kinds, group, &n);
     json_t *metadata = json_object();
     if (*group)
         json_set_str(metadata, "name", group);
@@ -148,9 +138,14 @@ static void make_aggregated(const struct kind_set *kinds, struct discovery_docum
                             const char *api_version)
 {
     json_t *items = json_array();
-    for (const char *group = next_group(kinds, NULL); group; group = next_group(kinds, group))
+    json_auto_t *names = groups_of(kinds);
+    const char *group;
+    json_t *unused;
+    json_object_foreach(names, group, unused)
+    {
         if (core == !*group)
             json_array_append_new(items, aggregated_group(kinds, group));
+    }
     json_auto_t *list = json_object();
     json_set_str(list, "kind", "APIGroupDiscoveryList");
     json_set_str(list, "apiVersion", api_version);
@@ -212,8 +207,8 @@ static json_t *typed(const char *kind)
 void discovery_versions(const struct kind_set *kinds, struct buf *out, const char *address)
 {
     json_auto_t *versions = typed("APIVersions");
-    const char *core[VERSIONS_MAX];
-    size_t n = versions_of(kinds, "", core);
+    size_t n;
+    mem_auto const char **core = versions_of(kinds, "", &n);
     json_t *list = json_array_ensure(versions, "versions");
     for (size_t i = 0; i < n; i++)
         json_array_append_new(list, json_string(core[i]));
@@ -235,8 +230,8 @@ static json_t *group_version(const char *group, const char *version)
 
 static void fill_group(const struct kind_set *kinds, json_t *out, const char *group)
 {
-    const char *versions[VERSIONS_MAX];
-    size_t n = versions_of(kinds, group, versions);
+    size_t n;
+    mem_auto const char **versions = versions_of(kinds, group, &n);
     json_set_str(out, "name", group);
     json_t *list = json_array_ensure(out, "versions");
     for (size_t i = 0; i < n; i++)
@@ -249,7 +244,11 @@ void discovery_groups(const struct kind_set *kinds, struct buf *out)
 {
     json_auto_t *list = typed("APIGroupList");
     json_t *groups = json_array_ensure(list, "groups");
-    for (const char *group = next_group(kinds, NULL); group; group = next_group(kinds, group)) {
+    json_auto_t *names = groups_of(kinds);
+    const char *group;
+    json_t *unused;
+    json_object_foreach(names, group, unused)
+    {
         if (!*group)
             continue;
         json_t *item = json_object();
@@ -261,8 +260,8 @@ void discovery_groups(const struct kind_set *kinds, struct buf *out)
 
 bool discovery_group(const struct kind_set *kinds, struct buf *out, const char *group)
 {
-    const char *versions[VERSIONS_MAX];
-    if (!*group || !versions_of(kinds, group, versions))
+    json_auto_t *names = groups_of(kinds);
+    if (!*group || !json_object_get(names, group))
         return false;
     json_auto_t *object = typed("APIGroup");
     fill_group(kinds, object, group);
@@ -274,7 +273,7 @@ bool discovery_group(const struct kind_set *kinds, struct buf *out, const char *
  * all versions of a resource. */
 static void set_storage_hash(json_t *item, const struct schema_kind *kind)
 {
-    const struct schema_kind *stored = schema_stored(kind);
+    const struct schema_kind *stored = schema_storage(kind);
     mem_auto char *name = mem_printf("%s/%s/%s", stored->group, stored->version, stored->kind);
     unsigned char digest[32] = {0};
     gnutls_hash_fast(GNUTLS_DIG_SHA256, name, strlen(name), digest);

@@ -6,6 +6,7 @@
 #include "http/http_internal.h"
 
 #include "base/mem.h"
+#include "object/crd.h"
 
 #include <string.h>
 
@@ -50,7 +51,7 @@ bool http_call_costs(struct http_request *request)
     case API_WATCH:
         return false;
     case API_LIST:
-        return lists_past(api);
+        return lists_past(api) || (api->kind->custom && api->kind->custom->crd->webhook);
     case API_DELETE_COLLECTION:
         return true;
     case API_CREATE:

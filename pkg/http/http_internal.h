@@ -333,9 +333,6 @@ void http_final_end_all(struct api_http *http);
 
 enum MHD_Result http_list_reply(struct http_request *request, struct api_response *response);
 enum MHD_Result http_watch_reply(struct http_request *request, struct api_response *response);
-/* A watch of a kind that is not served, and of which there never is anything. */
-enum MHD_Result http_watch_nothing(struct http_request *request, const char *group, const char *version,
-                                   const char *kind);
 
 /* ---- http_watch_socket.c ---- */
 

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "call/ask.h"
+#include "call/custom_kinds.h"
 #include "codec/json.h"
 #include "http/http_relay.h"
 #include "http/http_audit.h"
@@ -44,9 +45,11 @@ const char *http_client_address(struct http_request *request, char out[HTTP_ADDR
 
 const struct kind_set *http_kinds(struct http_request *request)
 {
-    if (!request->kinds)
+    if (!request->kinds) {
+        custom_kinds_await(request->http->server, request->route.group, request->route.resource);
         request->kinds = kinds_now(request->http->server->kinds);
-    return request->kinds;
+    }
+    return kind_set_served(request->kinds);
 }
 
 /* ---- suspension: see http_internal.h ---- */

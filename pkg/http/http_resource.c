@@ -59,39 +59,6 @@ static int unknown_resource(struct http_request *request)
     return err_set(&request->err, ERR_NOT_FOUND, NOT_FOUND_TEXT);
 }
 
-/* Kinds that kubectl lists without having asked whether they are served, and fails when they are not: before
- * it says that it knows no such kind. There are none. */
-static const struct absent {
-    const char *group, *version, *resource, *kind;
-} absent_kinds[] = {
-    {"apiextensions.k8s.io", "v1", "customresourcedefinitions", "CustomResourceDefinition"},
-};
-
-static const struct absent *find_absent(const struct http_request *request)
-{
-    const struct route *route = &request->route;
-    for (size_t i = 0; i < sizeof(absent_kinds) / sizeof(*absent_kinds); i++)
-        if ((request->verb == API_LIST || request->verb == API_WATCH) && !*route->name &&
-            strcmp(route->group, absent_kinds[i].group) == 0 &&
-            strcmp(route->version, absent_kinds[i].version) == 0 &&
-            strcmp(route->resource, absent_kinds[i].resource) == 0)
-            return &absent_kinds[i];
-    return NULL;
-}
-
-static enum MHD_Result reply_absent(struct http_request *request)
-{
-    const struct absent *kind = find_absent(request);
-    if (request->verb == API_WATCH)
-        return http_watch_nothing(request, kind->group, kind->version, kind->kind);
-    struct buf body = BUF_INIT;
-    buf_printf(&body,
-               "{\"kind\":\"%sList\",\"apiVersion\":\"%s%s%s\",\"metadata\":{\"resourceVersion\":\"1\"},"
-               "\"items\":[]}",
-               kind->kind, kind->group, *kind->group ? "/" : "", kind->version);
-    return http_reply(request, MHD_HTTP_OK, "application/json", &body);
-}
-
 /* Whether the path fits the scope of the kind. Lists and watches may leave the namespace out. */
 static bool scope_fits(const struct http_request *request)
 {
@@ -153,12 +120,6 @@ int http_resource_prepare(struct http_request *request)
     if (!route_verb(route, request->method, request->query.watch, &request->verb))
         return err_set(&request->err, ERR_METHOD, METHOD_TEXT);
     request->kind = kind_set_by_resource(http_kinds(request), route->group, route->version, route->resource);
-    if (!request->kind && find_absent(request)) {
-        code = unknown_resource(request);
-        if (code == ERR_NOT_FOUND)
-            err_clear(&request->err);
-        return code == ERR_NOT_FOUND ? 0 : code;
-    }
     if (!request->kind || (route->deep && !http_proxy_handles(request)) || !scope_fits(request) ||
         (*route->subresource && !schema_subresource_find(request->kind, route->subresource)))
         return unknown_resource(request);
@@ -306,8 +267,6 @@ int http_resource_authorize(struct http_request *request)
 
 enum MHD_Result http_resource_run(struct http_request *request)
 {
-    if (!request->kind)
-        return reply_absent(request);
     json_t *options = http_connect_options(request);
     if (!options && http_pod_handles(request))
         return http_pod_run(request);

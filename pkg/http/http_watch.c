@@ -21,7 +21,7 @@ struct http_watch {
     struct buf pending;
     size_t sent; /* of pending */
     bool any;
-    bool last; /* an ERROR event has been written: nothing follows */
+    bool last; /* nothing follows what is pending */
 };
 
 static void wake(void *arg)
@@ -34,14 +34,14 @@ static void wake(void *arg)
 static void fill(struct http_watch *watch, size_t want)
 {
     struct api_watch_event event;
-    while (watch->watch && !watch->last && watch->pending.len < want &&
-           api_watch_next(watch->watch, &event)) {
+    while (!watch->last && watch->pending.len < want && api_watch_next(watch->watch, &event)) {
         watch->represent.now_us = clock_wall_us();
         represent_event(&watch->pending, &watch->represent, !watch->any, event.type, event.json,
                         event.json_len);
         watch->any = true;
         watch->last = strcmp(event.type, "ERROR") == 0;
     }
+    watch->last |= api_watch_ended(watch->watch);
 }
 
 static ssize_t read_events(void *cls, uint64_t position, char *out, size_t max)
@@ -60,7 +60,7 @@ static ssize_t read_events(void *cls, uint64_t position, char *out, size_t max)
         return MHD_CONTENT_READER_END_OF_STREAM;
     if (n == 0) {
         http_stream_wait(&watch->stream);
-        if (watch->watch && api_watch_paused(watch->watch))
+        if (api_watch_paused(watch->watch))
             http_stream_wake(&watch->stream); /* goes on when others have had their turn */
         return 0;
     }
@@ -93,8 +93,7 @@ static enum MHD_Result reply(struct http_request *request, struct http_watch *wa
     watch->represent = request->represent;
     http_request_streams(request);
     http_stream_open(&watch->stream, request, deadline_us(request));
-    if (watch->watch)
-        api_watch_on_ready(watch->watch, wake, watch);
+    api_watch_on_ready(watch->watch, wake, watch);
     struct MHD_Response *stream =
         MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, read_events, watch, watch_free);
     MHD_add_response_header(stream, "Content-Type", represent_watch_content_type(&watch->represent));
@@ -109,18 +108,5 @@ enum MHD_Result http_watch_reply(struct http_request *request, struct api_respon
     watch->watch = response->watch;
     response->watch = NULL;
     api_watch_bound(watch->watch);
-    return reply(request, watch);
-}
-
-enum MHD_Result http_watch_nothing(struct http_request *request, const char *group, const char *version,
-                                   const char *kind)
-{
-    struct http_watch *watch = mem_zalloc(sizeof(*watch));
-    if (request->query.send_initial_events && request->query.allow_bookmarks)
-        buf_printf(
-            &watch->pending,
-            "{\"type\":\"BOOKMARK\",\"object\":{\"kind\":\"%s\",\"apiVersion\":\"%s%s%s\",\"metadata\":{"
-            "\"resourceVersion\":\"1\",\"annotations\":{\"k8s.io/initial-events-end\":\"true\"}}}}\n",
-            kind, group, *group ? "/" : "", version);
     return reply(request, watch);
 }

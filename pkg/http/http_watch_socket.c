@@ -33,7 +33,7 @@ static bool put_events(void *arg, struct buf *out)
     while (out->len < (size_t)HTTP_BLOCK_SIZE) {
         buf_auto struct buf text = BUF_INIT;
         if (!api_watch_next(w->watch, &event))
-            return true;
+            return !api_watch_ended(w->watch);
         w->represent.now_us = clock_wall_us();
         represent_event(&text, &w->represent, !w->any, event.type, event.json, event.json_len);
         websocket_write(out, skipped ? WEBSOCKET_BINARY : WEBSOCKET_TEXT, text.data + skipped,

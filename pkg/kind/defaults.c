@@ -7,6 +7,7 @@
 
 #include "codec/json.h"
 #include "object/arrange.h"
+#include "object/crd.h"
 #include "object/quantity.h"
 
 #include <assert.h>
@@ -155,6 +156,10 @@ static void message_defaults(const struct schema_message *message, json_t *objec
 void defaults_apply(const struct schema_kind *kind, json_t *object)
 {
     const struct kind_rules *rules = kind_rules(kind);
+    if (kind->custom) {
+        structural_default(crd_schema(kind->custom), object);
+        return;
+    }
     message_defaults(kind->message, object);
     if (rules->defaults && json_is_object(object))
         rules->defaults(object);

@@ -4,6 +4,7 @@
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "kind/kind.h"
+#include "object/crd.h"
 
 #include <string.h>
 
@@ -24,6 +25,8 @@ static int64_t grace_left(const json_t *object)
 static bool is_held(const struct schema_kind *kind, const json_t *object)
 {
     const struct kind_rules *rules = kind_rules(kind);
+    if (kind->custom && kind->custom->crd->stands_in)
+        return false; /* no client can see it, or take a finalizer away */
     return json_array_size(json_at(object, "metadata", "finalizers")) > 0 ||
            (rules->held && rules->held(object));
 }
@@ -110,6 +113,9 @@ enum deletion deletion_decide(const struct schema_kind *kind, const json_t *live
         bool changed = shorten(kind, object, wish->grace_s, now_us) || !same_finalizers(object, live);
         return deletion_due(kind, object) ? DELETION_NOW : changed ? DELETION_MARK : DELETION_NOTHING;
     }
+    json_t *metadata = json_object_get(object, "metadata");
+    if (rules->finalizer && !has_finalizer(metadata, rules->finalizer))
+        json_array_append_new(json_array_ensure(metadata, "finalizers"), json_string(rules->finalizer));
     int64_t grace_s = rules->grace_s ? rules->grace_s(object, wish->grace_s) : 0;
     if (!grace_s && !is_held(kind, object))
         return DELETION_NOW;

@@ -69,6 +69,7 @@ struct kind_rules {
     validate_kind *validate; /* beside metadata and enumerated fields */
     bool enumerates;         /* it judges the enumerated fields as well */
     bool strict_texts;       /* none may have U+0000, not even annotations */
+    bool any_finalizers;     /* also names without a domain and a slash */
     validate_kind *status;   /* an update of the subresource status, beside metadata */
     /* Adds texts about a valid object that is hardly meant so. */
     void (*warn)(json_t *out, const json_t *object, const json_t *old);
@@ -90,6 +91,7 @@ struct kind_rules {
     /* Whether more than finalizers holds it, and what puts that into a new object. */
     bool (*held)(const json_t *object);
     void (*hold)(json_t *object);
+    const char *finalizer; /* that a deletion adds, so that a controller can clean up first */
     /* It was marked: what changes beside its metadata. */
     void (*marked)(json_t *object);
     bool leaves_dependents; /* where a deletion does not say what becomes of them: they stay */
@@ -125,10 +127,11 @@ const json_t *kind_pod_template(const struct schema_kind *kind, const json_t *ob
     const struct kind_rules kind_rules_##id
 
 extern const struct kind_rules *const kind__rules[]; /* made from api/ */
+extern const struct kind_rules kind_rules_custom;    /* see custom.h */
 
 static inline const struct kind_rules *kind_rules(const struct schema_kind *kind)
 {
-    return kind__rules[kind->rules];
+    return kind->custom ? &kind_rules_custom : kind__rules[kind->rules];
 }
 
 #endif

@@ -27,7 +27,8 @@ struct field_error {
 struct field_errors {
     struct field_error *items;
     size_t count;
-    size_t more; /* that are not in items */
+    size_t more;      /* that are not in items */
+    json_t *warnings; /* the caller's array, for what is wrong and may stay; may be NULL */
 };
 void field_errors_add(struct field_errors *errors, const char *reason, const char *field, const char *format,
                       ...) __attribute__((format(printf, 4, 5)));

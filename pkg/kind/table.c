@@ -2,6 +2,7 @@
 #include "kind/table_internal.h"
 
 #include "codec/json.h"
+#include "kind/custom.h"
 #include "kind/kind.h"
 
 #include <assert.h>
@@ -139,6 +140,7 @@ json_t *table_cells(const struct schema_kind *kind, const json_t *object, int64_
     const struct schema_column *columns = columns_of(kind, &count);
     json_t *out = json_array();
     for (size_t i = 0; i < count; i++)
-        json_array_append_new(out, evaluate(kind, columns[i].expression, object, now_us));
+        json_array_append_new(out, kind->custom ? custom_cell(&columns[i], object, now_us)
+                                                : evaluate(kind, columns[i].expression, object, now_us));
     return out;
 }

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "kind/custom.h"
 
 #include <string.h>
 
@@ -131,6 +132,10 @@ void validate_object(const struct schema_kind *kind, const json_t *object, const
         check_metadata_update(errors, object, old);
     else if (rules->name && !kind->virtual_)
         check_metadata(errors, kind, object, rules->name);
+    if (!rules->any_finalizers && !kind->virtual_)
+        check_finalizers_qualified(errors, object);
+    if (kind->custom)
+        custom_validate(errors, kind, object, old);
     if (rules->validate)
         rules->validate(errors, object, old);
     for (const char *const *path = kind->immutable; old && path && *path; path++)
@@ -158,6 +163,8 @@ void validate_subresource(const struct schema_kind *kind, const char *subresourc
         validate_scale(errors, object);
     } else if (old) {
         check_metadata_update(errors, object, old);
+        if (kind->custom)
+            custom_validate(errors, kind, object, old);
         if (!strcmp(subresource, "status") && rules->status)
             rules->status(errors, object, old);
         if (part && part->validate)

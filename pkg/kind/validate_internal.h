@@ -93,6 +93,11 @@ void check_node_selector_term(struct field_errors *errors, const struct where *a
 void check_metadata(struct field_errors *errors, const struct schema_kind *kind, const json_t *object,
                     name_check *name);
 void check_metadata_update(struct field_errors *errors, const json_t *object, const json_t *old);
+/* Of an object within a custom one, which need not have a name. */
+void check_embedded_metadata(struct field_errors *errors, const struct where *at, const json_t *metadata);
+/* What most kinds ask of finalizers: a domain and a slash, unless they are Kubernetes' own. */
+bool is_qualified_finalizer(const char *name);
+void check_finalizers_qualified(struct field_errors *errors, const json_t *object);
 void check_template_metadata(struct field_errors *errors, const struct where *at, const json_t *metadata);
 
 /* Pods, and the templates of pods in other kinds. */

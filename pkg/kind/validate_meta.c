@@ -88,19 +88,30 @@ static bool has_text(const json_t *list, const char *text)
     return false;
 }
 
+bool is_qualified_finalizer(const char *name)
+{
+    static const char *const standard[] = {"orphan", "foregroundDeletion", "kubernetes", NULL};
+    return strchr(name, '/') || is_one_of(name, standard);
+}
+
+void check_finalizers_qualified(struct field_errors *errors, const json_t *object)
+{
+    size_t i;
+    json_t *finalizer;
+    json_array_foreach(json_at(object, "metadata", "finalizers"), i, finalizer)
+    {
+        if (!is_qualified_finalizer(json_or_empty_(finalizer)))
+            error_invalid(errors, AT_INDEX(AT(NULL, "metadata.finalizers"), i), finalizer,
+                          "name is neither a standard finalizer name nor is it fully qualified");
+    }
+}
+
 static void check_finalizers(struct field_errors *errors, const struct where *at, const json_t *finalizers)
 {
-    static const char *const unqualified[] = {"orphan", "foregroundDeletion", "kubernetes", NULL};
     size_t i;
     json_t *finalizer;
     json_array_foreach(finalizers, i, finalizer)
-    {
-        const char *text = json_or_empty_(finalizer);
-        check_name(errors, at, text, name_check_label_key);
-        if (!strchr(text, '/') && !is_one_of(text, unqualified))
-            error_invalid_text(errors, AT_INDEX(at, i), text,
-                               "name is neither a standard finalizer name nor is it fully qualified");
-    }
+        check_name(errors, at, json_or_empty_(finalizer), name_check_label_key);
     if (has_text(finalizers, "orphan") && has_text(finalizers, "foregroundDeletion"))
         error_invalid(errors, at, finalizers, "finalizer orphan and foregroundDeletion cannot be both set");
 }
@@ -192,6 +203,15 @@ void check_metadata_update(struct field_errors *errors, const json_t *object, co
         check_immutable(errors, AT(at, fixed[i]), json_object_get(now, fixed[i]),
                         json_object_get(before, fixed[i]), "field is immutable");
     check_common(errors, at, now);
+}
+
+void check_embedded_metadata(struct field_errors *errors, const struct where *at, const json_t *metadata)
+{
+    if (*text_at(metadata, "name"))
+        check_name(errors, AT(at, "name"), text_at(metadata, "name"), name_check_path_segment);
+    if (*text_at(metadata, "namespace"))
+        check_name(errors, AT(at, "namespace"), text_at(metadata, "namespace"), name_check_dns_label);
+    check_common(errors, at, metadata);
 }
 
 void check_template_metadata(struct field_errors *errors, const struct where *at, const json_t *metadata)

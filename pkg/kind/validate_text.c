@@ -54,5 +54,9 @@ void validate_texts(const struct schema_kind *kind, const json_t *object, const 
                     struct field_errors *errors)
 {
     struct texts texts = {errors, !kind || kind_rules(kind)->strict_texts};
-    check(&texts, NULL, object, old);
+    if (kind && kind->custom) /* the rest is only kept and shown */
+        check(&texts, AT(NULL, "metadata"), json_object_get(object, "metadata"),
+              json_object_get(old, "metadata"));
+    else
+        check(&texts, NULL, object, old);
 }

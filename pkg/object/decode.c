@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/crd.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -19,6 +20,8 @@ struct decoder {
 
 static json_t *decode_message(struct decoder *d, const struct decode__frame *frame,
                               const struct schema_message *message, const json_t *value);
+static json_t *decode_field(struct decoder *d, const struct decode__frame *frame,
+                            const struct schema_field *field, const json_t *value);
 
 /* "spec.containers[0].name"; without the indexes when they are not wanted, as Go words type errors. */
 static void put_path(struct buf *out, const struct decode__frame *frame, bool indexes)
@@ -77,9 +80,9 @@ int decode__type_error(const struct decode__frame *frame, const char *what, cons
                    what, short_name(at->owner), buf_str(&path), type);
 }
 
-static void report_unknown(struct decoder *d, const struct decode__frame *frame, const char *name)
+void decode__unknown(json_t *unknown, const struct decode__frame *frame, const char *name)
 {
-    if (!d->unknown)
+    if (!unknown || json_notes_full(unknown))
         return;
     buf_auto struct buf text = BUF_INIT;
     buf_puts(&text, "unknown field \"");
@@ -88,7 +91,7 @@ static void report_unknown(struct decoder *d, const struct decode__frame *frame,
     put_path(&path, frame, true);
     buf_append(&text, buf_str(&path), path.len);
     buf_printf(&text, "%s%s\"", text.len > start ? "." : "", name);
-    json_note(d->unknown, text.data, text.len);
+    json_note(unknown, text.data, text.len);
 }
 
 /* The Go type of a field's list, map or message, for error texts. */
@@ -128,6 +131,8 @@ static json_t *decode_single(struct decoder *d, const struct decode__frame *fram
 {
     if (field->type == SCHEMA_MESSAGE)
         return decode_message(d, frame, field->message, value);
+    if (field->type == SCHEMA_CHOICE)
+        return decode_field(d, frame, schema_choose(field->message, value), value);
     return decode__scalar(frame, field->type, value, d->err);
 }
 
@@ -268,7 +273,7 @@ static json_t *decode_message(struct decoder *d, const struct decode__frame *fra
     {
         const struct schema_member *member = schema_member_find(message, name, strlen(name));
         if (!member) {
-            report_unknown(d, frame, name);
+            decode__unknown(d->unknown, frame, name);
             continue;
         }
         if (json_is_null(item))
@@ -285,11 +290,30 @@ static json_t *decode_message(struct decoder *d, const struct decode__frame *fra
     return assemble(d, message, slots);
 }
 
+json_t *decode__message(const struct decode__frame *frame, const struct schema_message *message,
+                        const json_t *value, bool complete, json_t *unknown, struct err *err)
+{
+    struct decoder d = {.unknown = unknown, .err = err, .complete = complete};
+    return decode_message(&d, frame, message, value);
+}
+
+/* Types are left to validation, which tells all that is wrong at once. */
+static json_t *decode_custom(struct decoder *d, struct crd_version *version, const json_t *value)
+{
+    json_t *out = json_deep_copy(value);
+    enum structural_source source = d->complete ? STRUCTURAL_SENT : STRUCTURAL_APPLIED;
+    if (structural_prune(crd_schema(version), out, source, d->unknown, d->err) >= 0)
+        return out;
+    json_decref(out);
+    return NULL;
+}
+
 static int decode_root(struct decoder *d, const struct schema_message *message, const json_t *value,
                        bool merged, json_t **out)
 {
     struct decode__frame root = {.merged = merged};
-    *out = decode_message(d, &root, message, value);
+    *out = message->custom && json_is_object(value) ? decode_custom(d, message->custom, value)
+                                                    : decode_message(d, &root, message, value);
     return *out ? 0 : ERR_BAD_REQUEST;
 }
 

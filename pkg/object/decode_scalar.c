@@ -21,11 +21,23 @@ static void put_what(char *out, size_t size, const json_t *value)
     snprintf(out, size, "%s%s%s", json_kind_name(value), text.len ? " " : "", buf_str(&text));
 }
 
+static bool is_integral(double real)
+{
+    return real > -9e15 && real < 9e15 && (double)(json_int_t)real == real;
+}
+
+json_t *decode__number(const json_t *value)
+{
+    if (json_is_real(value) && is_integral(json_real_value(value)))
+        return json_integer((json_int_t)json_real_value(value));
+    return json_incref((json_t *)value);
+}
+
 static json_t *decode_int(const struct decode__frame *frame, enum schema_type type, const json_t *value,
                           struct err *err)
 {
     double real = json_real_value(value);
-    bool integral = real > -9e15 && real < 9e15 && (double)(json_int_t)real == real;
+    bool integral = is_integral(real);
     json_int_t number = json_is_real(value) ? (integral ? (json_int_t)real : 0) : json_integer_value(value);
     bool fits = json_is_real(value) ? integral : json_is_integer(value);
     if (type == SCHEMA_INT32)
@@ -166,7 +178,8 @@ json_t *decode__scalar(const struct decode__frame *frame, enum schema_type type,
     case SCHEMA_BOOL:
         return decode_typed(frame, json_is_boolean(value), "bool", value, err);
     case SCHEMA_DOUBLE:
-        return decode_typed(frame, json_is_number(value), "float64", value, err);
+        return json_is_number(value) ? decode__number(value)
+                                     : decode_typed(frame, false, "float64", value, err);
     case SCHEMA_DURATION:
         return decode_typed(frame, json_is_string(value), "v1.Duration", value, err);
     case SCHEMA_FIELDS_V1:

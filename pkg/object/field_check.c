@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "codec/json.h"
+#include "object/crd.h"
 #include "object/field_place.h"
 #include "object/go_value.h"
 #include "object/quote.h"
@@ -13,6 +14,7 @@ struct checking {
     struct buf path;
     struct buf faults; /* a line each */
     size_t count;
+    bool open; /* within a part of a custom object that takes members that are not declared */
 };
 
 static void fault(struct checking *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -68,6 +70,7 @@ static void check_scalar(struct checking *c, enum schema_type type, const json_t
 }
 
 static void check_field(struct checking *c, const struct schema_field *field, const json_t *value);
+static void check_node(struct checking *c, const struct structural *node, const json_t *value);
 
 static void check_message(struct checking *c, const struct schema_message *message, const json_t *value)
 {
@@ -131,7 +134,7 @@ static void fault_identity(struct checking *c, struct field_place place, size_t 
               json_is_null(item) ? "a null element" : "non-map elements");
     } else {
         struct buf keys buf_auto = BUF_INIT;
-        for (const char *const *key = place.field->map_keys; *key; key++) {
+        for (const char *const *key = field_place_keys(place); *key; key++) {
             buf_puts(&keys, keys.len ? " " : "");
             quote_append(&keys, *key);
         }
@@ -157,9 +160,8 @@ static void append_element(struct buf *out, const struct buf *element)
     field_set_each_path(set, append_path, out);
 }
 
-static void check_list(struct checking *c, const struct schema_field *field, const json_t *value)
+static void check_list(struct checking *c, struct field_place place, const json_t *value)
 {
-    struct field_place place = field_place_of(field);
     struct buf element buf_auto = BUF_INIT;
     json_auto_t *seen = json_object();
     size_t len = c->path.len;
@@ -182,7 +184,10 @@ static void check_list(struct checking *c, const struct schema_field *field, con
             return;
         }
         buf_puts(&c->path, buf_str(&readable));
-        check_value(c, field, item);
+        if (place.node)
+            check_node(c, place.node->items, item);
+        else
+            check_value(c, place.field, item);
         leave(c, len);
     }
 }
@@ -192,17 +197,66 @@ static void check_field(struct checking *c, const struct schema_field *field, co
     if (json_is_null(value))
         return;
     if (field->shape == SCHEMA_LIST)
-        check_list(c, field, value);
+        check_list(c, field_place_of(field), value);
     else if (field->shape == SCHEMA_MAP)
         check_map(c, field, value);
     else
         check_value(c, field, value);
 }
 
+/* ---- Custom objects ---- */
+
+static void check_members(struct checking *c, const struct structural *node, const json_t *value)
+{
+    size_t len = c->path.len;
+    bool takes_any = c->open || (!node->properties.count && !node->resource);
+    const char *name;
+    json_t *member;
+    json_object_foreach((json_t *)value, name, member)
+    {
+        const struct structural *inner = structural_member(node, name);
+        bool known = inner || takes_any || structural_is_meta(node, name);
+        buf_printf(&c->path, ".%s", name);
+        if (!known)
+            fault(c, "field not declared in schema");
+        else if (node->resource && !strcmp(name, "metadata") && !json_is_null(member))
+            check_message(c, structural_metadata(), member);
+        else
+            check_node(c, inner, member);
+        leave(c, len);
+        if (!known)
+            return;
+    }
+}
+
+static void check_node(struct checking *c, const struct structural *node, const json_t *value)
+{
+    if (!node || json_is_null(value))
+        return;
+    bool was_open = c->open;
+    c->open |= node->preserves;
+    if (node->type == STRUCTURAL_ARRAY)
+        check_list(c, field_place_of_node(node), value);
+    else if (node->type == STRUCTURAL_STRING)
+        check_scalar(c, SCHEMA_STRING, value);
+    else if (node->type == STRUCTURAL_BOOLEAN)
+        check_scalar(c, SCHEMA_BOOL, value);
+    else if (node->type == STRUCTURAL_INTEGER || node->type == STRUCTURAL_NUMBER)
+        check_scalar(c, SCHEMA_DOUBLE, value);
+    else if (node->type == STRUCTURAL_OBJECT && !json_is_object(value))
+        fault_kind(c, "map", value);
+    else
+        check_members(c, node, value);
+    c->open = was_open;
+}
+
 int field_check(const struct schema_message *message, const json_t *config, struct err *err)
 {
     struct checking c = {.path = BUF_INIT, .faults = BUF_INIT};
-    check_message(&c, message, config);
+    if (message->custom)
+        check_node(&c, crd_schema(message->custom), config);
+    else
+        check_message(&c, message, config);
     int rc = 0;
     if (c.count)
         rc = err_set(err, ERR_UNCLASSIFIED, "%s%s", c.count > 1 ? "errors:\n  " : "", buf_str(&c.faults));

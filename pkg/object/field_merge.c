@@ -37,7 +37,7 @@ static json_t *remove_from_map(struct field_place place, const json_t *value, co
 static json_t *key_fields(struct field_place place, const json_t *item)
 {
     json_t *out = json_object();
-    for (const char *const *key = place.field->map_keys; *key; key++) {
+    for (const char *const *key = field_place_keys(place); *key; key++) {
         json_t *value = json_object_get(item, *key);
         if (value)
             json_object_set_nocheck(out, *key, value);
@@ -99,7 +99,7 @@ json_t *field_walk_remove(const struct schema_message *message, const json_t *va
 
 static struct field_place element_place(struct field_place place, const struct field_set *node)
 {
-    struct field_place at = {FIELD_LEAF, NULL, NULL};
+    struct field_place at = {.shape = FIELD_LEAF};
     if (node->element[0] == 'f' && field_place_is_map(place))
         field_place_member(place, node->element + 2, &at);
     else if (field_place_is_list(place))
@@ -117,8 +117,7 @@ static struct field_set *with_parents(struct field_arena *arena, struct field_pl
     for (uint32_t i = 0; i < set->count; i++) {
         const struct field_set *child = set->children[i];
         struct field_set *copy = with_parents(arena, element_place(place, child), child);
-        bool declared = place.shape == FIELD_STRUCT && child->element[0] == 'f' &&
-                        schema_field_by_name(place.message, child->element + 2);
+        bool declared = child->element[0] == 'f' && field_place_declares(place, child->element + 2);
         if (declared && child->count)
             copy->member = true;
         out->children[i] = copy;
@@ -144,7 +143,7 @@ static json_t *merge_maps(struct field_place place, const json_t *live, const js
     for (int n = 0; n < 2; n++) {
         json_object_foreach((json_t *)(n ? config : live), name, value)
         {
-            struct field_place at = {FIELD_LEAF, NULL, NULL};
+            struct field_place at = {.shape = FIELD_LEAF};
             if (n && json_object_get(live, name))
                 continue;
             field_place_member(place, name, &at);
@@ -288,6 +287,7 @@ static json_t *merge_lists(struct field_place place, const json_t *live, const j
 /* At most one side may be NULL. */
 static json_t *merge(struct field_place place, const json_t *live, const json_t *config)
 {
+    place = field_place_for(field_place_for(place, live), config);
     bool parts = field_value_has_parts(live) || field_value_has_parts(config);
     if (place.shape == FIELD_LEAF || !parts)
         return json_incref((json_t *)(config ? config : live));

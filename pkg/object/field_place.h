@@ -23,12 +23,21 @@ struct field_place {
     enum field_shape shape;
     const struct schema_message *message; /* of a struct, or of the items of a map or a list by key */
     const struct schema_field *field;     /* NULL for the root and for items */
+    const struct structural *node;        /* instead of both, in a custom object */
 };
 
 struct field_place field_place_of_message(const struct schema_message *message);
 struct field_place field_place_of(const struct schema_field *field);
 /* The place of a member of a struct or map. False: the schema has no such field. */
 bool field_place_member(struct field_place place, const char *name, struct field_place *out);
+/* Whether the schema names this member, or only takes it as a map takes any. */
+bool field_place_declares(struct field_place place, const char *name);
+struct field_place field_place_of_node(const struct structural *node);
+/* The place as it is for a value (NULL: absent). A custom object may have anything where its schema says no
+ * type, or said another one before: what has not the shape of its place is owned as one. */
+struct field_place field_place_for(struct field_place place, const json_t *value);
+/* The names of the key fields of a list by key, NULL-terminated. */
+const char *const *field_place_keys(struct field_place place);
 struct field_place field_place_item(struct field_place place);
 bool field_place_is_map(struct field_place place);
 bool field_place_is_list(struct field_place place);

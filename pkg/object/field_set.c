@@ -38,6 +38,21 @@ void *field_arena_alloc(struct field_arena *arena, size_t size)
     return memset(p, 0, size);
 }
 
+const char *field_arena_text(struct field_arena *arena, const char *text)
+{
+    size_t size = text ? strlen(text) + 1 : 0;
+    return text ? memcpy(field_arena_alloc(arena, size), text, size) : NULL;
+}
+
+const char *const *field_arena_texts(struct field_arena *arena, const json_t *array)
+{
+    size_t count = json_array_size(array);
+    const char **texts = count ? field_arena_alloc(arena, (count + 1) * sizeof(*texts)) : NULL;
+    for (size_t i = 0; i < count; i++)
+        texts[i] = field_arena_text(arena, json_or_empty_(json_array_get(array, i)));
+    return texts;
+}
+
 void field_arena_free(struct field_arena *arena)
 {
     while (arena->chunks) {

@@ -29,6 +29,9 @@ struct field_arena {
 };
 #define FIELD_ARENA_ROOM(name, size) _Alignas(16) char name[size]
 void *field_arena_alloc(struct field_arena *arena, size_t size); /* zeroed */
+/* Copies: of a text, or NULL; of an array of texts as a NULL-terminated list, NULL where it has none. */
+const char *field_arena_text(struct field_arena *arena, const char *text);
+const char *const *field_arena_texts(struct field_arena *arena, const json_t *array);
 void field_arena_free(struct field_arena *arena);
 #define field_arena_auto __attribute__((cleanup(field_arena_free)))
 

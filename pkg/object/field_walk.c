@@ -18,6 +18,7 @@ static void walk_set(struct field_arena *arena, struct field_set *set, struct fi
                      const json_t *value, const struct field_path *path)
 {
     struct buf element buf_auto = BUF_INIT;
+    place = field_place_for(place, value);
     if (!field_place_is_map(place) && !field_place_is_list(place)) {
         field_set_insert(arena, set, path);
     } else if (field_place_is_map(place)) {
@@ -31,7 +32,7 @@ static void walk_set(struct field_arena *arena, struct field_set *set, struct fi
             struct field_path here = field_path_member(path, &element, name);
             walk_set(arena, set, at, member, &here);
             bool empty = json_is_null(member) || (json_is_object(member) && !json_object_size(member));
-            if (empty || place.shape == FIELD_MAP)
+            if (empty || !field_place_declares(place, name))
                 field_set_insert(arena, set, &here);
         }
     } else {
@@ -180,6 +181,7 @@ static void compare(struct field_arena *arena, struct field_comparison *out, str
 {
     if (a == b)
         return;
+    place = field_place_for(field_place_for(place, a), b);
     bool parts = field_value_has_parts(a) || field_value_has_parts(b);
     if (place.shape == FIELD_LEAF || !parts) {
         compare_leaf(arena, out, a, b, path);

@@ -2,6 +2,7 @@
 #include "object/kind_set_internal.h"
 
 #include "base/mem.h"
+#include "object/crd.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -36,6 +37,11 @@ void kind_set_release(const struct kind_set *set)
         kind_set__count(set, -1);
 }
 
+const struct kind_set *kind_set_served(const struct kind_set *set)
+{
+    return set->served ? set->served : set;
+}
+
 size_t kind_set_count(const struct kind_set *set)
 {
     return set->kind_count;
@@ -46,27 +52,54 @@ const struct schema_kind *kind_set_at(const struct kind_set *set, size_t index)
     return index < set->kind_count ? set->kinds[index] : NULL;
 }
 
-static bool in_version(const struct schema_kind *kind, const char *group, const char *version)
+/* The index of the first kind of a group, or where it would be. */
+static size_t group_start(const struct kind_set *set, const char *group)
 {
-    return strcmp(kind->group, group) == 0 && (version ? strcmp(kind->version, version) == 0 : !kind->stored);
+    size_t low = 0, high = set->kind_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (strcmp(set->kinds[middle]->group, group) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static bool in_group(const struct kind_set *set, size_t index, const char *group)
+{
+    return index < set->kind_count && strcmp(set->kinds[index]->group, group) == 0;
+}
+
+static bool in_version(const struct schema_kind *kind, const char *version)
+{
+    return version ? strcmp(kind->version, version) == 0 : schema_is_storage(kind);
 }
 
 const struct schema_kind *kind_set_by_resource(const struct kind_set *set, const char *group,
                                                const char *version, const char *plural)
 {
-    for (size_t i = 0; i < set->kind_count; i++)
-        if (strcmp(set->kinds[i]->plural, plural) == 0 && in_version(set->kinds[i], group, version))
+    for (size_t i = group_start(set, group); in_group(set, i, group); i++)
+        if (strcmp(set->kinds[i]->plural, plural) == 0 && in_version(set->kinds[i], version))
             return set->kinds[i];
     return NULL;
 }
 
+/* A definition that is not established may want the name that another one has, or have had it. */
 const struct schema_kind *kind_set_by_kind(const struct kind_set *set, const char *group, const char *version,
                                            const char *kind)
 {
-    for (size_t i = 0; i < set->kind_count; i++)
-        if (strcmp(set->kinds[i]->kind, kind) == 0 && in_version(set->kinds[i], group, version))
-            return set->kinds[i];
-    return NULL;
+    const struct schema_kind *former = NULL;
+    for (size_t i = group_start(set, group); in_group(set, i, group); i++) {
+        const struct schema_kind *found = set->kinds[i];
+        if (strcmp(found->kind, kind) != 0 || !in_version(found, version))
+            continue;
+        if (!found->custom || found->custom->crd->established)
+            return found;
+        if (found->custom->crd->stands_in)
+            former = found;
+    }
+    return former;
 }
 
 const struct schema_kind *kind_set_by_api_version(const struct kind_set *set, const char *api_version,

@@ -1,6 +1,6 @@
 /*
- * The kinds that the API serves at one time, as a value: the built-in ones (registry.h), and those that were
- * made since. A set never changes; when there are other kinds, there is another set (kinds.h).
+ * The kinds that the API serves at one time, as a value: the built-in ones (registry.h), and custom
+ * resources (crd.h). A set never changes; when there are other kinds, there is another set (kinds.h).
  *
  * A set lives as long as somebody has a reference to it, and so do its kinds and messages: whoever keeps a
  * pointer to one of them keeps a reference, too. Looking into a set takes no lock. Any thread.
@@ -25,6 +25,9 @@ static inline void kind_set_auto_release(const struct kind_set **set)
 }
 #define kind_set_auto __attribute__((cleanup(kind_set_auto_release)))
 
+/* The set without its hidden kinds: what clients see. It lives as long as the set. */
+const struct kind_set *kind_set_served(const struct kind_set *set);
+
 /* Kinds in a fixed order (by group, version, plural). */
 size_t kind_set_count(const struct kind_set *set);
 const struct schema_kind *kind_set_at(const struct kind_set *set, size_t index);
@@ -38,7 +41,7 @@ const struct schema_kind *kind_set_by_kind(const struct kind_set *set, const cha
 const struct schema_kind *kind_set_by_api_version(const struct kind_set *set, const char *api_version,
                                                   const char *kind);
 
-/* Any message by its OpenAPI name, e.g. "io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions". */
+/* Any built-in message by its OpenAPI name, e.g. "io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions". */
 const struct schema_message *kind_set_message(const struct kind_set *set, const char *name);
 size_t kind_set_message_count(const struct kind_set *set);
 size_t kind_set_message_place(const struct kind_set *set,

@@ -19,10 +19,11 @@ struct kind_set {
     const struct schema_message *const *messages; /* sorted by name */
     size_t message_count;
     _Atomic(struct kind_set__made *) made;
-    struct kind_addition **additions; /* references, for what is not built in */
-    size_t addition_count;
-    char hash[33];           /* of all of it, in hexadecimal */
-    atomic_llong references; /* see kinds.c for those that are not counted here yet */
+    struct crd **crds; /* references, for what is not built in */
+    size_t crd_count;
+    const struct kind_set *served; /* a reference; NULL: no kind is hidden */
+    char hash[33];                 /* of all of it, in hexadecimal */
+    atomic_llong references;       /* see kinds.c for those that are not counted here yet */
 };
 
 extern struct kind_set kind_set__built_in;

@@ -300,6 +300,14 @@ bool name_check_c_identifier(struct name_faults *faults, const char *value)
     return fine;
 }
 
+bool name_check_kind(struct name_faults *faults, const char *value)
+{
+    buf_auto struct buf lower = BUF_INIT;
+    for (; *value; value++)
+        buf_putc(&lower, (char)(*value >= 'A' && *value <= 'Z' ? *value - 'A' + 'a' : *value));
+    return name_check_dns1035_label(faults, buf_str(&lower));
+}
+
 void name_faults_join(struct buf *out, const struct name_faults *faults, const char *separator)
 {
     for (size_t i = 0; i < faults->count; i++) {

@@ -64,6 +64,9 @@ static void put_definitions(const struct kind_set *kinds, struct buf *out, enum 
     struct writer writer = {out, dialect, false};
     buf_putc(out, '{');
     openapi__messages(kinds, group, version, put_definition, &writer);
+    for (size_t i = 0; i < kind_set_count(kinds); i++)
+        if (is_in(kind_set_at(kinds, i), group, version))
+            openapi__custom(kinds, kind_set_at(kinds, i), dialect, put_path, &writer);
     for (size_t i = 0; openapi__special_name(i); i++) {
         json_auto_t *schema = openapi__special(i, dialect);
         put_member(&writer, openapi__special_name(i), schema);
@@ -111,7 +114,7 @@ void openapi_v3_index(const struct kind_set *kinds, struct buf *out)
         const struct schema_kind *kind = kind_set_at(kinds, i);
         if (before && is_in(kind, before->group, before->version))
             continue;
-        char path[192], api_version[128];
+        char path[320], api_version[256];
         registry_api_version(api_version, sizeof(api_version), kind);
         snprintf(path, sizeof(path), "%s/%s", kind->group[0] ? "apis" : "api", api_version);
         buf_printf(out, "%s\"%s\":{\"serverRelativeURL\":\"/openapi/v3/%s?hash=%s\"}", before ? "," : "",

@@ -24,7 +24,12 @@ typedef void openapi__path_visitor(void *arg, const char *path, json_t *item);
 void openapi__paths(const struct kind_set *kinds, const struct schema_kind *kind,
                     enum openapi__dialect dialect, openapi__path_visitor *visit, void *arg);
 
-/* Calls visit for each message that the kinds of a group version need, or all kinds when group is NULL. */
+/* The same for the definitions of a custom kind and of its list, by their names. Other kinds have none. */
+void openapi__custom(const struct kind_set *kinds, const struct schema_kind *kind,
+                     enum openapi__dialect dialect, openapi__path_visitor *visit, void *arg);
+
+/* Calls visit for each built-in message that the kinds of a group version need, or all kinds when group is
+ * NULL. */
 typedef void openapi__message_visitor(void *arg, const struct schema_message *message);
 void openapi__messages(const struct kind_set *kinds, const char *group, const char *version,
                        openapi__message_visitor *visit, void *arg);

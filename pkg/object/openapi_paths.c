@@ -84,6 +84,8 @@ static const char *const text_types[] = {"application/json", "application/yaml",
 static const char *const patch_types[] = {"application/json-patch+json", "application/merge-patch+json",
                                           "application/strategic-merge-patch+json",
                                           "application/apply-patch+yaml", NULL};
+static const char *const custom_patch_types[] = {
+    "application/json-patch+json", "application/merge-patch+json", "application/apply-patch+yaml", NULL};
 static const char *const any_type[] = {"*/*", NULL};
 
 static bool has_verb(const char *const *list, const char *verb)
@@ -122,7 +124,7 @@ static json_t *content(const char *const *types, const char *message)
 static const struct schema_message *target_message(const struct target *target)
 {
     const struct schema_subresource *sub = target->subresource;
-    if (!sub)
+    if (!sub || (target->kind->custom && !sub->group))
         return target->kind->message;
     return kind_set_message_by_kind(target->kinds, sub->group ? sub->group : target->kind->group,
                                     sub->version ? sub->version : target->kind->version, sub->kind);
@@ -139,10 +141,11 @@ static void put_body(json_t *operation, json_t *parameters, const struct target 
     if (!verb->body)
         return;
     const char *message = verb->body[0] ? verb->body : target_message(target)->name;
-    bool patch = strcmp(verb->name, "patch") == 0;
+    const char *const *types = any_type;
+    if (strcmp(verb->name, "patch") == 0)
+        types = target->kind->custom ? custom_patch_types : patch_types;
     if (target->dialect == OPENAPI__V3) {
-        json_object_set_new(operation, "requestBody",
-                            json_pack("{s:o}", "content", content(patch ? patch_types : any_type, message)));
+        json_object_set_new(operation, "requestBody", json_pack("{s:o}", "content", content(types, message)));
         return;
     }
     json_t *body = json_pack("{s:s,s:s,s:o}", "in", "body", "name", "body", "schema",
@@ -150,7 +153,7 @@ static void put_body(json_t *operation, json_t *parameters, const struct target 
     if (strcmp(verb->method, "delete") != 0)
         json_object_set_new(body, "required", json_true());
     json_array_append_new(parameters, body);
-    json_object_set_new(operation, "consumes", openapi__strings(patch ? patch_types : any_type));
+    json_object_set_new(operation, "consumes", openapi__strings(types));
 }
 
 static const char *answer_message(const struct target *target, const struct verb *verb)
@@ -258,7 +261,7 @@ void openapi__paths(const struct kind_set *kinds, const struct schema_kind *kind
     static const char *const of_collection[] = {"list", "create", "deletecollection", NULL};
     static const char *const of_item[] = {"get", "update", "patch", "delete", NULL};
     static const char *const of_subresource[] = {"get", "create", "update", "patch", "delete", NULL};
-    char api_version[128], base[192], path[256], sub_path[320];
+    char api_version[256], base[320], path[448], sub_path[512];
     registry_api_version(api_version, sizeof(api_version), kind);
     snprintf(base, sizeof(base), "/%s/%s", kind->group[0] ? "apis" : "api", api_version);
 

@@ -213,7 +213,7 @@ static void put_path(void *arg, const char *path, json_t *item)
     protobuf_wire_close(out, named);
 }
 
-static void put_definition(struct buf *out, const char *name, const json_t *schema)
+static void put_definition(void *out, const char *name, json_t *schema)
 {
     size_t named = open_named(out, DEFINITIONS_SCHEMA, name);
     put_schema(out, NAMED_VALUE, schema);
@@ -241,6 +241,8 @@ void openapi_v2_protobuf(const struct kind_set *kinds, struct buf *out)
 
     size_t definitions = protobuf_wire_open(out, DOCUMENT_DEFINITIONS);
     openapi__messages(kinds, NULL, NULL, put_message, out);
+    for (size_t i = 0; i < kind_set_count(kinds); i++)
+        openapi__custom(kinds, kind_set_at(kinds, i), OPENAPI__V2, put_definition, out);
     for (size_t i = 0; openapi__special_name(i); i++) {
         json_auto_t *schema = openapi__special(i, OPENAPI__V2);
         put_definition(out, openapi__special_name(i), schema);

@@ -219,8 +219,8 @@ static void want(struct closure *closure, const struct schema_message *message)
 
 static void want_kind(struct closure *closure, const struct schema_kind *kind)
 {
-    want(closure, kind->message);
-    want(closure, kind->list_message);
+    want(closure, kind->custom ? kind_set_message(closure->kinds, META "ObjectMeta") : kind->message);
+    want(closure, kind->custom ? kind_set_message(closure->kinds, META "ListMeta") : kind->list_message);
     for (size_t i = 0; i < kind->subresource_count; i++) {
         const struct schema_subresource *sub = &kind->subresources[i];
         want(closure, kind_set_message_by_kind(closure->kinds, sub->group ? sub->group : kind->group,

@@ -173,6 +173,17 @@ static json_t *make_message(const struct schema_message *message, const struct p
     return NULL;
 }
 
+/* A schema goes before what stands beside it. */
+static json_t *make_choice(const struct schema_message *choice, const struct pbwire_field *wire,
+                           unsigned depth, struct err *err)
+{
+    json_auto_t *fields = make_message(choice, wire, depth, err);
+    json_t *value = json_object_get(fields, "schema");
+    if (!value)
+        value = json_object_iter_value(json_object_iter(fields));
+    return value || !fields ? json_incref(value) : json_null();
+}
+
 static json_t *make_length_delimited(const struct schema_field *field, const struct pbwire_field *wire,
                                      unsigned depth, struct err *err)
 {
@@ -181,6 +192,8 @@ static json_t *make_length_delimited(const struct schema_field *field, const str
         return make_text(field, wire, err);
     case SCHEMA_MESSAGE:
         return make_message(field->message, wire, depth, err);
+    case SCHEMA_CHOICE:
+        return make_choice(field->message, wire, depth, err);
     case SCHEMA_BYTES:
         return make_bytes(wire);
     case SCHEMA_QUANTITY:
@@ -190,6 +203,7 @@ static json_t *make_length_delimited(const struct schema_field *field, const str
     case SCHEMA_TIME:
     case SCHEMA_MICRO_TIME:
         return make_time(wire, field->type == SCHEMA_MICRO_TIME);
+    case SCHEMA_ANY:
     case SCHEMA_RAW:
     case SCHEMA_FIELDS_V1:
         return make_raw(wire, err);

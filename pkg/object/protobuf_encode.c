@@ -93,12 +93,23 @@ static void put_message(struct buf *out, unsigned number, const struct schema_me
     protobuf_wire_close(out, mark);
 }
 
+static void put_choice(struct buf *out, unsigned number, const struct schema_message *choice,
+                       const json_t *value)
+{
+    json_auto_t *fields = json_pack("{s:b}", "allows", true); /* a schema allows what fits it */
+    json_object_set(fields, schema_choose(choice, value)->name, (json_t *)value);
+    put_message(out, number, choice, fields);
+}
+
 /* One value; NULL stands for the zero value. */
 static void put_value(struct buf *out, const struct schema_field *field, unsigned number, const json_t *value)
 {
     switch ((enum schema_type)field->type) {
     case SCHEMA_MESSAGE:
         put_message(out, number, field->message, value);
+        break;
+    case SCHEMA_CHOICE:
+        put_choice(out, number, field->message, value);
         break;
     case SCHEMA_STRING:
         put_text(out, number, value);
@@ -126,6 +137,7 @@ static void put_value(struct buf *out, const struct schema_field *field, unsigne
     case SCHEMA_MICRO_TIME:
         put_time(out, number, value);
         break;
+    case SCHEMA_ANY:
     case SCHEMA_RAW:
     case SCHEMA_FIELDS_V1:
         put_raw(out, number, value);
@@ -134,8 +146,7 @@ static void put_value(struct buf *out, const struct schema_field *field, unsigne
         put_strings(out, number, value);
         break;
     case SCHEMA_DURATION:
-    case SCHEMA_ANY:
-        break; /* no message of the API has these in protobuf */
+        break; /* no message of the API has this in protobuf */
     }
 }
 

@@ -1,6 +1,9 @@
 /* See schema.h. */
 #include "object/schema.h"
 
+#include "object/crd.h"
+
+#include <stdlib.h>
 #include <string.h>
 
 const struct schema_member *schema_member_find(const struct schema_message *message, const char *name,
@@ -64,4 +67,54 @@ const struct schema_subresource *schema_subresource_find(const struct schema_kin
         if (!strcmp(kind->subresources[i].name, name))
             return &kind->subresources[i];
     return NULL;
+}
+
+const struct schema_kind *schema_storage(const struct schema_kind *kind)
+{
+    return kind->custom ? &kind->custom->crd->storage->kind : schema_stored(kind);
+}
+
+/* Takes a word and the number behind it. */
+static bool take_numbered(const char **text, const char *word, long *number)
+{
+    size_t len = strlen(word);
+    char *end;
+    if (strncmp(*text, word, len) != 0 || !strspn(*text + len, "0123456789"))
+        return false;
+    *number = strtol(*text + len, &end, 10);
+    *text = end;
+    return true;
+}
+
+/* Stability, major and minor number; zeros for a name of another form. */
+static void rank_version(long rank[3], const char *text)
+{
+    if (take_numbered(&text, "v", &rank[1]))
+        rank[0] = take_numbered(&text, "alpha", &rank[2])  ? 1
+                  : take_numbered(&text, "beta", &rank[2]) ? 2
+                                                           : 3;
+    if (*text)
+        rank[0] = rank[1] = rank[2] = 0;
+}
+
+int schema_version_order(const char *a, const char *b)
+{
+    long x[3] = {0}, y[3] = {0};
+    rank_version(x, a);
+    rank_version(y, b);
+    for (size_t i = 0; i < 3; i++)
+        if (x[i] != y[i])
+            return x[i] > y[i] ? -1 : 1;
+    return strcmp(a, b);
+}
+
+const struct schema_field *schema_choose(const struct schema_message *choice, const json_t *value)
+{
+    for (size_t i = 0; i < choice->field_count; i++) {
+        const struct schema_field *field = &choice->fields[i];
+        if (field->shape == SCHEMA_LIST ? json_is_array(value)
+                                        : field->type == SCHEMA_BOOL && json_is_boolean(value))
+            return field;
+    }
+    return schema_field_by_name(choice, "schema");
 }

@@ -1,6 +1,6 @@
 /*
  * Schemas: what a Kubernetes type is, as data. Built-in schemas are compiled from api/ into constant tables;
- * custom resources will make the same structs at run time. Decoding (JSON, YAML, protobuf), defaulting,
+ * those of custom resources are made at run time (crd.h). Decoding (JSON, YAML, protobuf), defaulting,
  * validation, patches, server-side apply, OpenAPI, discovery, table columns and explain all read these.
  */
 #ifndef KATENA_OBJECT_SCHEMA_H
@@ -27,6 +27,7 @@ enum schema_type {
     SCHEMA_FIELDS_V1, /* metav1.FieldsV1 */
     SCHEMA_ANY,       /* any JSON value */
     SCHEMA_STRINGS,   /* a list of strings in JSON, a message of items in protobuf (ExtraValue, Verbs) */
+    SCHEMA_CHOICE,    /* in JSON the value of one field of `message`: see schema_choose */
 };
 
 enum schema_shape { SCHEMA_SINGLE, SCHEMA_LIST, SCHEMA_MAP /* string to type */ };
@@ -40,6 +41,8 @@ enum schema_patch {
     SCHEMA_PATCH_MERGE_RETAIN_KEYS
 };
 
+struct crd_version;
+struct json_t;
 struct schema_message;
 
 struct schema_field {
@@ -82,6 +85,7 @@ struct schema_message {
     const char *group;    /* of a message that carries kind and apiVersion; NULL otherwise */
     const char *version;
     const char *kind;
+    struct crd_version *custom; /* of a custom object, which has a structural schema instead of fields */
 };
 
 /* A column of `kubectl get`, as data: path is an expression that table.c evaluates (docs/adding-a-kind.md).
@@ -129,6 +133,8 @@ struct schema_kind {
     /* Whose objects these are, in a form of its own (kind/form.h); NULL: they are stored as this kind. All
      * paths below are those of the stored form. */
     const struct schema_kind *stored;
+    struct crd_version *custom; /* NULL: it is built in */
+    bool hidden; /* not served to clients, but the node's own components look after its objects */
     const char *group;
     const char *version;
     const char *kind;
@@ -169,6 +175,20 @@ static inline const struct schema_kind *schema_stored(const struct schema_kind *
 {
     return kind->stored ? kind->stored : kind;
 }
+
+/* Among all forms and versions of a resource, the one as which objects are written to the chain. */
+const struct schema_kind *schema_storage(const struct schema_kind *kind);
+
+static inline bool schema_is_storage(const struct schema_kind *kind)
+{
+    return schema_storage(kind) == kind;
+}
+
+/* Negative when clients prefer version a: v2, v1, v2beta1, v1beta2, v1alpha1, then all others by name. */
+int schema_version_order(const char *a, const char *b);
+
+/* The field of a SCHEMA_CHOICE that takes a value: a list, a boolean, or else the message. */
+const struct schema_field *schema_choose(const struct schema_message *choice, const struct json_t *value);
 
 /* Whether a NULL-terminated list, which may be NULL, has the text. */
 bool schema_has_text(const char *const *list, const char *text);

@@ -29,7 +29,7 @@ static bool is_supported(const struct schema_kind *kind, const char *name)
 
 static int unsupported(const struct schema_kind *kind, const char *name, struct err *err)
 {
-    if (kind->field_selectors && kind->field_selectors[0])
+    if (kind->custom || (kind->field_selectors && kind->field_selectors[0]))
         return err_set(err, ERR_BAD_REQUEST, "field label not supported: %s", name);
     mem_auto char *quoted = quote_text(name);
     return err_set(err, ERR_BAD_REQUEST,

@@ -48,7 +48,7 @@ static bool same_content(const json_t *a, const json_t *b)
 
 static json_t *merge_root(struct replay_walk *walk, struct replay_three v)
 {
-    struct replay_place root = {.at = {FIELD_LEAF, NULL, NULL}, .plain = !walk->kind};
+    struct replay_place root = {.at = {.shape = FIELD_LEAF}, .plain = !walk->kind};
     if (walk->kind)
         root.at = field_place_of_message(walk->kind->message);
     return replay_merge(walk, root, v);

@@ -45,7 +45,7 @@ static json_t *merge_whole(struct replay_walk *walk, struct replay_three v)
 static struct replay_place member_place(const struct replay_walk *walk, struct replay_place place,
                                         const char *name)
 {
-    struct replay_place out = {.at = {FIELD_LEAF, NULL, NULL}};
+    struct replay_place out = {.at = {.shape = FIELD_LEAF}};
     if (!walk->kind && !strcmp(buf_str(&walk->pattern), "metadata")) {
         out.at = field_place_of_message(registry_message(OBJECT_META));
         return out;

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "call/custom_kinds.h"
 #include "call/node_events.h"
 #include "object/registry.h"
 #include "state/contents.h"
@@ -188,6 +189,7 @@ static int local_request(struct client *base, const struct client_request *reque
                          struct err *err)
 {
     struct local_client *client = (struct local_client *)base;
+    custom_kinds_await(client->server, request->resource.group, request->resource.resource);
     kind_set_auto const struct kind_set *kinds = kinds_now(client->server->kinds);
     struct api_request translated;
     int rc = translate(client, kinds, request, &translated, err);
@@ -319,7 +321,9 @@ static void local_on_members(struct client *base, client_members_fn fn, void *ar
 
 static struct kinds *local_kinds(struct client *base)
 {
-    return ((struct local_client *)base)->server->kinds;
+    struct api_server *server = ((struct local_client *)base)->server;
+    custom_kinds_await(server, NULL, NULL);
+    return server->kinds;
 }
 
 static const struct client_ops local_ops = {

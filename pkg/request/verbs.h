@@ -81,6 +81,9 @@ struct call_write {
 };
 /* Hands the write to the ledger, or, when it is a dry run, answers at once. */
 int call_commit(struct api_call *call, const struct call_write *write);
+/* The same for an object that is as it shall be stored, and for a custom one, which is not yet. */
+int commit_stored(struct api_call *call, const struct call_write *write);
+int custom_commit(struct api_call *call, const struct call_write *plan);
 /* Its steps, for a transaction of several writes: begin, add for each (with call->live and live_state of that
  * object), end. After a failure of add the caller frees the transaction. */
 struct tx *commit_begin(struct api_call *call, const struct call_write *write);
@@ -105,6 +108,9 @@ int call_check_version(struct api_call *call, const json_t *object, bool *strict
 
 int verbs_get(struct api_call *call);
 int verbs_list(struct api_call *call);
+/* Where a webhook converts custom objects: the answer to a get, which takes the stored text, and a list. */
+void custom_answer(struct api_call *call, struct buf *text);
+int custom_list(struct api_call *call);
 int verbs_watch(struct api_call *call);
 int verbs_create(struct api_call *call);
 int verbs_update(struct api_call *call);

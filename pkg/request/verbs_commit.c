@@ -328,7 +328,7 @@ int commit_end(struct api_call *call, struct tx *tx)
     return 0;
 }
 
-int call_commit(struct api_call *call, const struct call_write *write)
+int commit_stored(struct api_call *call, const struct call_write *write)
 {
     const json_t *named = write->object ? write->object : call->live;
     call->creating = !call->has_live;
@@ -345,4 +345,9 @@ int call_commit(struct api_call *call, const struct call_write *write)
         return rc;
     }
     return commit_end(call, tx);
+}
+
+int call_commit(struct api_call *call, const struct call_write *write)
+{
+    return call->kind->custom ? custom_commit(call, write) : commit_stored(call, write);
 }

@@ -6,6 +6,7 @@
 
 #include "admission/admission.h"
 #include "call/ask.h"
+#include "call/custom.h"
 #include "object/selector.h"
 
 #define ROUND_MAX 128              /* outputs of one transaction; below TX_OUTPUTS_MAX */
@@ -13,6 +14,7 @@
 
 struct round {
     struct selector *labels, *fields;
+    json_t *selected; /* the uids that fields selects; NULL: stored objects tell that */
     struct delete_options options;
     struct call_write write;
     struct tx *tx;
@@ -31,10 +33,29 @@ static int parse_selectors(struct api_call *call, struct round *round)
     return rc;
 }
 
+/* Selectable fields of custom objects are those of the request's version. */
+static int select_shown(struct api_call *call, struct round *round)
+{
+    json_auto_t *objects = NULL;
+    int rc = call_find_all(call, call->kind, &objects);
+    if (!rc)
+        rc = custom_convert_all(call, call->kind->custom, objects);
+    round->selected = json_object();
+    for (size_t i = 0; !rc && i < json_array_size(objects); i++) {
+        const json_t *object = json_array_get(objects, i);
+        if (selector_matches_fields(round->fields, object))
+            json_object_set_new(round->selected, json_str_or_empty(object, "metadata", "uid"), json_true());
+    }
+    return rc;
+}
+
 static bool matches(const struct round *round, const json_t *object)
 {
-    return selector_matches_labels(round->labels, json_at(object, "metadata", "labels")) &&
-           selector_matches_fields(round->fields, object);
+    if (!selector_matches_labels(round->labels, json_at(object, "metadata", "labels")))
+        return false;
+    if (round->selected)
+        return json_object_get(round->selected, json_str_or_empty(object, "metadata", "uid"));
+    return selector_matches_fields(round->fields, object);
 }
 
 /* Adds what deleting the object comes to, if anything. */
@@ -110,8 +131,11 @@ int verbs_delete_collection(struct api_call *call)
     json_t *body = round.options.body;
     if (!rc)
         rc = parse_selectors(call, &round);
+    if (!rc && custom_selects_shown(call))
+        rc = select_shown(call, &round);
     if (!rc)
         rc = collect(call, &round);
+    json_decref(round.selected);
     selector_free(round.labels);
     selector_free(round.fields);
     if (rc)

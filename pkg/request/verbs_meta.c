@@ -30,7 +30,10 @@ static void generate_name(json_t *metadata, char suffix[GENERATED_SUFFIX + 1])
 static void complete(const struct api_call *call, json_t *object)
 {
     const struct kind_rules *rules = kind_rules(call->kind);
-    if (schema_subresource_find(call->kind, "status") && !rules->brings_status)
+    bool has_status = schema_subresource_find(call->kind, "status");
+    if (has_status && call->kind->custom)
+        json_object_del(object, "status");
+    else if (has_status && !rules->brings_status)
         json_object_set_new(object, "status", json_object());
     if (rules->create)
         rules->create(object, call->now_us);
@@ -209,6 +212,8 @@ void meta_update_generation(const struct schema_kind *kind, const char *subresou
     const json_t *metadata = json_object_get(object, "metadata");
     const json_t *live_metadata = json_object_get(live, "metadata");
     bool changed = !same_except(object, live, uncounted);
+    if (kind->custom && !schema_subresource_find(kind, "status"))
+        changed |= !same_member(object, live, "status");
     if (kind_rules(kind)->counts_annotations)
         changed |= !same_member(metadata, live_metadata, "annotations");
     /* A request has counted its mark already; this is for one that was merged. */

@@ -46,12 +46,13 @@ static int apply_patch(struct api_call *call, const struct schema_message *messa
     }
     if (content_is(call, PATCH_MERGE))
         return patch_merge(object, patch, out, &call->err);
-    if (content_is(call, PATCH_STRATEGIC))
+    if (content_is(call, PATCH_STRATEGIC) && !message->custom)
         return patch_strategic(message, object, patch, out, &call->err);
     return err_set(
         &call->err, ERR_MEDIA_TYPE,
         "the body of the request was in an unknown format - accepted media types include: " PATCH_JSON
-        ", " PATCH_MERGE ", " PATCH_STRATEGIC ", " PATCH_APPLY);
+        ", " PATCH_MERGE ", %s" PATCH_APPLY,
+        message->custom ? "" : PATCH_STRATEGIC ", ");
 }
 
 /* What is wrong with the text of operations is told as theirs; so are members that say nothing. */

@@ -2,6 +2,7 @@
 #include "request/verbs.h"
 
 #include "base/mem.h"
+#include "call/custom.h"
 #include "call/rv.h"
 #include "object/quote.h"
 #include "watch/list_past.h"
@@ -54,6 +55,14 @@ static int check_version(struct api_call *call)
     return call_version_ahead(call, wanted, head);
 }
 
+static void answer_stored(struct api_call *call, struct buf *text)
+{
+    if (custom_is_shown(call) && !custom_show(call->kind->custom, text))
+        custom_answer(call, text);
+    else
+        call_reply_text(call, 200, text);
+}
+
 /* Answers with what was seen of the object before a switch of chains, as long as there is nothing newer. */
 static bool answer_told(struct api_call *call, int *rc)
 {
@@ -70,7 +79,7 @@ static bool answer_told(struct api_call *call, int *rc)
         if (past.entries[i].key.len == prefix.len)
             found = &past.entries[i];
     if (found && found->present)
-        call_reply_text(call, 200, &found->text);
+        answer_stored(call, &found->text);
     else if (found)
         *rc = call_not_found(call, call->kind, request->name);
     bool told = found != NULL;
@@ -95,12 +104,14 @@ int verbs_get(struct api_call *call)
         return rc;
     struct buf out = text;
     text = (struct buf)BUF_INIT;
-    call_reply_text(call, 200, &out);
+    answer_stored(call, &out);
     return 0;
 }
 
 int verbs_list(struct api_call *call)
 {
+    if (custom_is_shown(call) && call->kind->custom->crd->webhook)
+        return custom_list(call);
     struct api_list *list = NULL;
     int rc = list_open(call, &list);
     if (rc)

@@ -1,13 +1,42 @@
-/* The scale subresource: autoscaling/v1 Scale over spec.replicas of its kind. */
+/* The scale subresource: autoscaling/v1 Scale over spec.replicas of its kind, or what a custom one has
+ * instead. */
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "object/crd.h"
+#include "object/jsonpath.h"
 #include "object/registry.h"
 #include "object/selector.h"
 
 #define SCALE_MESSAGE "io.k8s.api.autoscaling.v1.Scale"
 
-static json_t *scale_of(const json_t *object)
+static const char *replicas_path(const struct schema_kind *kind)
+{
+    return kind->custom ? kind->custom->spec_replicas : ".spec.replicas";
+}
+
+static void set_replicas(const struct schema_kind *kind, json_t *object, const json_t *scale)
+{
+    jsonpath_set(object, replicas_path(kind), json_integer(json_int_or(0, scale, "spec", "replicas")));
+}
+
+static json_t *status_of(const struct crd_version *custom, const json_t *object)
+{
+    json_t *status = json_object();
+    json_set_int(
+        status, "replicas",
+        json_integer_value(jsonpath_get(object, custom ? custom->status_replicas : ".status.replicas")));
+    buf_auto struct buf selector = BUF_INIT;
+    if (!custom)
+        selector_write(&selector, json_at(object, "spec", "selector"));
+    else if (custom->label_selector)
+        buf_puts(&selector, json_or_empty_(jsonpath_get(object, custom->label_selector)));
+    if (selector.len > 0)
+        json_set_str(status, "selector", buf_str(&selector));
+    return status;
+}
+
+static json_t *scale_of(const struct schema_kind *kind, const json_t *object)
 {
     static const char *const kept[] = {"name", "namespace", "uid", "resourceVersion", "creationTimestamp"};
     json_t *metadata = json_object();
@@ -16,15 +45,10 @@ static json_t *scale_of(const json_t *object)
         if (value)
             json_object_set_new(metadata, kept[i], json_deep_copy(value));
     }
-    json_t *spec = json_object(), *status = json_object();
-    int64_t replicas = json_int_or(0, object, "spec", "replicas");
+    json_t *spec = json_object(), *status = status_of(kind->custom, object);
+    int64_t replicas = json_integer_value(jsonpath_get(object, replicas_path(kind)));
     if (replicas)
         json_set_int(spec, "replicas", replicas);
-    json_set_int(status, "replicas", json_int_or(0, object, "status", "replicas"));
-    buf_auto struct buf selector = BUF_INIT;
-    selector_write(&selector, json_at(object, "spec", "selector"));
-    if (selector.len > 0)
-        json_set_str(status, "selector", buf_str(&selector));
     return json_pack("{s:s, s:s, s:o, s:o, s:o}", "kind", "Scale", "apiVersion", "autoscaling/v1", "metadata",
                      metadata, "spec", spec, "status", status);
 }
@@ -57,16 +81,15 @@ static int check_scale(struct api_call *call, json_t *scale, bool *strict)
 /* Admission is about the Scale, and may choose another number for object. */
 static int scale_to(struct api_call *call, json_t *object, struct call_write *write)
 {
-    json_auto_t *old = scale_of(call->live), *scale = scale_of(object);
+    json_auto_t *old = scale_of(call->kind, call->live), *scale = scale_of(call->kind, object);
     int rc = admission_of_action(call, ADMISSION_UPDATE, scale, old);
     if (rc)
         return rc;
     if (call->admission.changes) {
-        json_object_set_new(object, "spec", json_copy(json_object_get(object, "spec")));
-        json_set_int(json_object_ensure(object, "spec"), "replicas",
-                     json_int_or(0, scale, "spec", "replicas"));
+        json_object_set_new(object, "spec", json_deep_copy(json_object_get(object, "spec")));
+        set_replicas(call->kind, object, scale);
     }
-    write->reply = scale_of(object);
+    write->reply = scale_of(call->kind, object);
     return call_update_to(call, object, write);
 }
 
@@ -81,7 +104,7 @@ static int wanted_scale(struct api_call *call, json_t **out)
     int rc = call_decode_value(call, &patch);
     if (rc)
         return rc;
-    json_auto_t *live = scale_of(call->live);
+    json_auto_t *live = scale_of(call->kind, call->live);
     return verbs_patch_apply(call, &shape, live, patch, out);
 }
 
@@ -97,8 +120,7 @@ static int write_scale(struct api_call *call)
         return rc;
     write.strict = write.strict && !patched;
     json_auto_t *object = json_deep_copy(call->live);
-    json_set_int(json_object_ensure(object, "spec"), "replicas",
-                 json_integer_value(json_at(scale, "spec", "replicas")));
+    set_replicas(call->kind, object, scale);
     return scale_to(call, object, &write);
 }
 
@@ -113,7 +135,7 @@ static json_t *config_of(const struct api_call *call, const json_t *scale)
                                "metadata", "name", call->request->name);
     json_t *replicas = json_at(scale, "spec", "replicas");
     if (replicas)
-        json_object_set(json_object_ensure(config, "spec"), "replicas", replicas);
+        jsonpath_set(config, replicas_path(call->kind), json_incref(replicas));
     return config;
 }
 
@@ -142,7 +164,7 @@ int verbs_scale(struct api_call *call)
     if (rc)
         return rc;
     if (verb == API_GET) {
-        call_reply_object(call, 200, scale_of(call->live));
+        call_reply_object(call, 200, scale_of(call->kind, call->live));
         return 0;
     }
     if (verb == API_PATCH && verbs_patch_is_apply(call))

@@ -10,10 +10,13 @@ static int check_valid(struct api_call *call, const json_t *object, const char *
     int rc = call_check_left(call);
     if (rc)
         return rc;
+    json_auto_t *warnings = errors.warnings = call->kind->custom ? json_array() : NULL;
     if (*subresource)
         validate_subresource(call->kind, subresource, object, call->live, &errors);
     else
         validate_object(call_form(call), object, call->live, &errors);
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        call_warn(call, "%s", json_string_value(json_array_get(warnings, i)));
     if (errors.count > 0)
         rc = call_invalid(call, &errors, call->kind, call->request->name);
     field_errors_free(&errors);
@@ -72,7 +75,7 @@ int call_update_to(struct api_call *call, json_t *object, const struct call_writ
         call_warn_of(call, object);
     write.object = object;
     write.remove = deletion_due(call->kind, object);
-    if (!write.remove && meta_same(object, call->live))
+    if (!write.remove && !call->live_outdated && meta_same(object, call->live))
         return answer_unchanged(call, &write);
     return call_commit(call, &write);
 }

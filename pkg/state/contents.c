@@ -3,10 +3,12 @@
 
 #include <string.h>
 
-/* The first resource at or behind *at, whose prefix becomes *at. */
+/* The resource behind the one whose prefix is *at, or the first; its prefix becomes *at. */
 static bool next_resource(const struct state_store_ops *ops, struct state_snapshot *snapshot, struct buf *at)
 {
     struct state_object object;
+    if (at->len)
+        at->data[at->len - 1] = '\1'; /* behind all that begin with "group" NUL "resource" NUL */
     struct state_iter *iter = ops->iter_begin(snapshot, "", 0, at->len ? at->data : NULL, at->len);
     bool found = ops->iter_next(iter, &object);
     buf_clear(at);
@@ -39,6 +41,13 @@ void state_contents(const struct state_store_ops *ops, struct state_snapshot *sn
         size_t count = count_in(ops, snapshot, &(struct resource_key){group, resource, namespace, ""});
         if (count)
             fn(arg, group, resource, count);
-        at.data[at.len - 1] = '\1'; /* behind all that begin with "group" NUL "resource" NUL */
     }
+}
+
+void state_resources(const struct state_store_ops *ops, struct state_snapshot *snapshot, state_resource_fn fn,
+                     void *arg)
+{
+    buf_auto struct buf at = BUF_INIT;
+    while (next_resource(ops, snapshot, &at))
+        fn(arg, at.data, at.data + strlen(at.data) + 1);
 }

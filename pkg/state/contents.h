@@ -15,4 +15,9 @@ typedef void (*state_contents_fn)(void *arg, const char *group, const char *reso
 void state_contents(const struct state_store_ops *ops, struct state_snapshot *snapshot, const char *namespace,
                     state_contents_fn fn, void *arg);
 
+/* For each resource of which the store has any object. */
+typedef void (*state_resource_fn)(void *arg, const char *group, const char *resource);
+void state_resources(const struct state_store_ops *ops, struct state_snapshot *snapshot, state_resource_fn fn,
+                     void *arg);
+
 #endif

@@ -112,8 +112,9 @@ struct api_watch {
     struct selector *labels, *fields;
     bool selects; /* some selector has to look at the objects */
 
-    struct api_list *initial; /* still to be delivered as ADDED */
-    bool initial_end;         /* and then a bookmark that says so */
+    struct hub_custom *custom; /* NULL: events are given as they are stored */
+    struct api_list *initial;  /* still to be delivered as ADDED */
+    bool initial_end;          /* and then a bookmark that says so */
     bool bookmarks;
     bool ordered;      /* the client goes by the versions that it is given, so they must increase */
     uint64_t given_rv; /* the greatest of them */
@@ -149,6 +150,13 @@ void hub_window_clear(struct api_hub *hub, struct hub_channel *channel);
 void hub_window_trim(struct api_hub *hub, int64_t now_us);
 /* The first event after position; NULL when there is none. Borrowed. */
 struct hub_event *hub_window_after(const struct hub_channel *channel, struct hub_position position);
+
+/* api_watch_next for what is stored, and (hub_custom.c) for a client's watch of custom objects. That takes
+ * over a field selector that is about more than metadata. */
+bool hub_watch_next(struct api_watch *watch, struct api_watch_event *event);
+void hub_custom_begin(struct api_call *call, struct api_watch *watch);
+bool hub_custom_next(struct api_watch *watch, struct api_watch_event *out);
+void hub_custom_end(struct api_watch *watch);
 
 /* Puts a watch into the channel of its kind. Returns the branch that the hub knows. */
 uint64_t hub_attach(struct api_hub *hub, struct api_watch *watch);

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "call/custom.h"
 #include "call/rv.h"
 #include "object/registry.h"
 #include "object/selector.h"
@@ -348,7 +349,7 @@ static void end_event(struct api_watch *watch)
     watch->current = NULL;
 }
 
-bool api_watch_next(struct api_watch *watch, struct api_watch_event *event)
+bool hub_watch_next(struct api_watch *watch, struct api_watch_event *event)
 {
     end_event(watch);
     watch->paused = false;
@@ -364,9 +365,19 @@ bool api_watch_next(struct api_watch *watch, struct api_watch_event *event)
     return given;
 }
 
+bool api_watch_next(struct api_watch *watch, struct api_watch_event *event)
+{
+    return watch->custom ? hub_custom_next(watch, event) : hub_watch_next(watch, event);
+}
+
 void api_watch_bound(struct api_watch *watch)
 {
     watch->bounded = true;
+}
+
+bool api_watch_ended(const struct api_watch *watch)
+{
+    return watch->ended;
 }
 
 bool api_watch_paused(const struct api_watch *watch)
@@ -398,6 +409,7 @@ void api_watch_close(struct api_watch *watch)
 {
     if (!watch)
         return;
+    hub_custom_end(watch);
     hub_watch_detach(watch);
     end_event(watch);
     drop_past(watch);
@@ -457,6 +469,8 @@ static int parse_selectors(struct api_call *call, struct api_watch *watch)
     else if (*request->name)
         watch->only_name = mem_strdup(request->name);
     watch->selects = !selector_empty(watch->labels) || !selector_empty(watch->fields);
+    if (custom_is_shown(call))
+        hub_custom_begin(call, watch);
     return 0;
 }
 
@@ -468,6 +482,8 @@ static int open_initial(struct api_call *call, struct api_watch *watch)
     request.resource_version_match = "NotOlderThan";
     request.continue_token = NULL;
     request.limit = 0;
+    if (custom_selects_shown(call))
+        request.field_selector = NULL;
     request.in_process = true; /* the position is one of the chain */
     struct api_request *original = call->request;
     call->request = &request;

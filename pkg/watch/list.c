@@ -7,6 +7,7 @@
  * reader.
  */
 #include "call/call.h"
+#include "call/custom.h"
 #include "call/rv.h"
 #include "watch/list_count.h"
 #include "watch/list_past.h"
@@ -33,6 +34,7 @@ struct api_list {
     struct api_server *server;
     const struct kind_set *kinds; /* a reference: a list may outlive its request */
     const struct schema_kind *kind;
+    struct crd_version *shown; /* of custom objects; NULL: items are as they are stored */
     struct state_snapshot *snapshot;
     struct state_iter *iter;
     char *namespace; /* "" for all */
@@ -62,6 +64,8 @@ struct api_list {
     int64_t token_left;        /* what this page began with, as its token says; -1: not known */
     int64_t opened_s, token_s; /* wall clock: of this page, and of the one before */
     char *token_start;
+    struct buf *refill; /* list_refill */
+    size_t refill_at, refill_count;
     bool continued;
     bool counting; /* what remains, one by one */
 };
@@ -131,6 +135,8 @@ static void item_open(struct api_list *list, const struct item *item, struct buf
     } else {
         object_show(list->server, &list->ahead, out);
     }
+    if (list->shown)
+        custom_show(list->shown, out);
 }
 
 static bool key_matches(const struct api_list *list, const struct resource_key *key)
@@ -366,8 +372,20 @@ static void renew(struct api_list *list)
     walk_keys(list);
 }
 
+void list_refill(struct api_list *list, struct buf *items, size_t count)
+{
+    assert(!list->snapshot && !list->refill);
+    list->refill = items;
+    list->refill_count = count;
+}
+
 bool api_list_next(struct api_list *list, struct buf *out)
 {
+    if (list->refill_at < list->refill_count) {
+        buf_free(out);
+        *out = list->refill[list->refill_at++];
+        return true;
+    }
     buf_clear(out);
     if (list->snapshot && !list->indexed && clock_mono_us() - list->snapshot_us > list->hold_us)
         renew(list);
@@ -447,6 +465,9 @@ void api_list_free(struct api_list *list)
     buf_free(&list->mark);
     free(list->namespace);
     free(list->only_name);
+    while (list->refill_at < list->refill_count)
+        buf_free(&list->refill[list->refill_at++]);
+    free(list->refill);
     free(list->token_start);
     free(list->next);
     free(list->next_start);
@@ -606,6 +627,7 @@ int list_open(struct api_call *call, struct api_list **out)
     list->server = call->server;
     list->kinds = kind_set_hold(call->kinds);
     list->kind = call->kind;
+    list->shown = custom_is_shown(call) && !call->kind->custom->crd->webhook ? call->kind->custom : NULL;
     list->namespace = mem_strdup(call->kind->namespaced ? call->request->namespace : "");
     list->limit = call->request->limit > 0 ? call->request->limit : 0;
     list->snapshot_us = clock_mono_us();

@@ -103,12 +103,85 @@ static void test_work_goes_on_meanwhile(void **state)
     }
 }
 
+/* ---- by their definitions ---- */
+
+static const struct client_resource definitions = {CRD_GROUP, "v1", CRD_RESOURCE};
+#define DEFINITION "crates.test.katena.io"
+
+static bool has_condition(const char *name, const char *type)
+{
+    json_auto_t *definition = get(&definitions, NULL, name);
+    return !strcmp(kube_condition_status(definition, type), "True");
+}
+
+static void test_a_definition_takes_its_objects_and_theirs_along(void **state)
+{
+    (void)state;
+    create(&definitions, NULL, crates_definition("", ""));
+    create_crate("kube-system", "plain");
+    create(&crates, "default", jq("{'metadata':{'name':'box','finalizers':['hold']}}"));
+    create_owned(&kube_configmaps, "label", "test.katena.io/v2", "Crate", &crates, "box");
+    delete (&definitions, NULL, DEFINITION, NULL);
+    eventually(!exists(&crates, "kube-system", "plain") && has_condition(DEFINITION, "Terminating"));
+    patch(&crates, NULL, "default", "box", jq("{'metadata':{'finalizers':null}}"));
+    eventually(!exists(&definitions, NULL, DEFINITION));
+    eventually(!exists(&kube_configmaps, "default", "label"));
+}
+
+static void test_objects_without_a_definition_go_with_their_namespace(void **state)
+{
+    (void)state;
+    create(&definitions, NULL, crates_definition("", ""));
+    create(&kube_namespaces, NULL, jq("{'metadata':{'name':'store'}}"));
+    create(&crates, "store", jq("{'metadata':{'name':'box','finalizers':['hold']}}"));
+    delete (&definitions, NULL, DEFINITION, NULL);
+    patch(&definitions, NULL, NULL, DEFINITION, jq("{'metadata':{'finalizers':null}}"));
+    delete (&kube_namespaces, NULL, "store", NULL);
+    eventually(!exists(&kube_namespaces, NULL, "store"));
+}
+
+static json_t *definition_named(const char *group, const char *plural)
+{
+    json_t *definition = crates_definition("", "");
+    json_object_set_new(json_at(definition, "metadata"), "name", json_sprintf("%s.%s", plural, group));
+    json_set_str(json_at(definition, "spec"), "group", group);
+    json_set_str(json_at(definition, "spec", "names"), "plural", plural);
+    return definition;
+}
+
+static void test_a_name_is_given_when_it_is_free(void **state)
+{
+    (void)state;
+    create(&definitions, NULL, crates_definition("", ""));
+    create(&definitions, NULL, definition_named("test.katena.io", "boxes"));
+    assert_true(has_condition(DEFINITION, "Established"));
+    assert_false(has_condition("boxes.test.katena.io", "Established"));
+    delete (&definitions, NULL, DEFINITION, NULL);
+    eventually(has_condition("boxes.test.katena.io", "Established"));
+}
+
+static void test_a_built_in_resource_is_nobodys_to_define(void **state)
+{
+    (void)state;
+    const struct client_resource conflicts = {"katena.io", "v1alpha1", "conflicts"};
+    create(&conflicts, "default", jq("{'metadata':{'name':'kept'}}"));
+    create(&definitions, NULL, definition_named("katena.io", "conflicts"));
+    assert_false(has_condition("conflicts.katena.io", "NamesAccepted"));
+    delete (&definitions, NULL, "conflicts.katena.io", NULL);
+    eventually(!exists(&definitions, NULL, "conflicts.katena.io"));
+    assert_true(exists(&conflicts, "default", "kept"));
+}
+
 static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_garbage_of_a_new_kind_is_collected),
     CLUSTER_TEST(test_a_namespace_loses_objects_of_a_new_kind),
     CLUSTER_TEST(test_kinds_that_go_take_nothing_along),
     CLUSTER_TEST(test_owners_are_looked_for_once_their_kind_is_served),
     CLUSTER_TEST(test_work_goes_on_meanwhile),
+    CLUSTER_TEST(test_a_definition_takes_its_objects_and_theirs_along),
+    CLUSTER_TEST(test_objects_without_a_definition_go_with_their_namespace),
+    CLUSTER_TEST(test_a_name_is_given_when_it_is_free),
+    CLUSTER_TEST(test_a_built_in_resource_is_nobodys_to_define),
 };
 
 UNIT_MAIN(tests)

@@ -1,65 +1,44 @@
-/*
- * Kinds that no program has, for tests of sets of kinds: a Crate of test.katena.io, made of data as all
- * additions are. It is stored as v1, and served as v2, too.
- */
+/* A custom resource for tests: the Crate of test.katena.io. It is stored as v1, and served as v2, too. */
 #ifndef KATENA_TEST_CRATES_H
 #define KATENA_TEST_CRATES_H
 
-#include "unit.h"
+#include "json_text.h"
 
-#include "base/mem.h"
-#include "object/kind_addition.h"
+#include "codec/json.h"
+#include "object/crd.h"
+#include "object/crd_status.h"
 
-#define CRATES_META "\"io.k8s.apimachinery.pkg.apis.meta.v1."
-#define CRATES_TYPE(name, more)                                               \
-    "\"" name "\": {\"fields\": [{\"name\": \"kind\", \"type\": \"string\"}," \
-    "{\"name\": \"apiVersion\", \"type\": \"string\"}," more "]}"
-/* A type with metadata and further fields. */
-#define CRATES_OBJECT(name, more)                                                                 \
-    CRATES_TYPE(name, "{\"name\": \"metadata\", \"type\": \"message\", \"message\": " CRATES_META \
-                      "ObjectMeta\"}" more)
-#define CRATES_LIST(name, item)                                                                            \
-    CRATES_TYPE(name,                                                                                      \
-                "{\"name\": \"metadata\", \"type\": \"message\", \"message\": " CRATES_META "ListMeta\"}," \
-                "{\"name\": \"items\", \"type\": \"message\", \"shape\": \"list\", \"message\": \"" item   \
-                "\"}")
-/* A group version: see kind_addition.h. */
-#define CRATES_GROUP(version, types, kinds)                                                               \
-    "{\"group\": \"test.katena.io\", \"version\": \"" version "\", \"prefix\": \"io.katena.test." version \
-    ".\", \"types\": {" types "}, \"kinds\": [" kinds "]}"
-
-/* The types of one version, and the kind with further facts. */
-#define CRATES_TYPES(version)                                             \
-    CRATES_OBJECT("Crate", ", {\"name\": \"size\", \"type\": \"int32\"}") \
-    "," CRATES_LIST("CrateList", "io.katena.test." version ".Crate")
-#define CRATES_KIND(more) \
-    "{\"kind\": \"Crate\", \"plural\": \"crates\", \"singular\": \"crate\", \"namespaced\": true" more "}"
-
-/* groups is JSON text, with commas. */
-static inline int crates_make(struct kind_addition **out, const char *groups, struct err *err)
+/* Its definition, in which both versions have these properties and further members; texts as for jq. */
+static inline json_t *crates_definition(const char *properties, const char *more)
 {
-    mem_auto char *text = mem_printf("{\"groups\": [%s]}", groups);
-    json_error_t error;
-    json_auto_t *data = json_loads(text, 0, &error);
-    if (!data)
-        fail_msg("%s at %d", error.text, error.position);
-    return kind_addition_new(out, data, err);
+    json_t *definition =
+        jq("{'apiVersion':'apiextensions.k8s.io/v1','kind':'CustomResourceDefinition',"
+           "'metadata':{'name':'crates.test.katena.io'},"
+           "'spec':{'group':'test.katena.io','scope':'Namespaced','versions':[],"
+           "'names':{'plural':'crates','singular':'crate','kind':'Crate','listKind':'CrateList'}}}");
+    for (int i = 1; i <= 2; i++)
+        json_array_append_new(json_at(definition, "spec", "versions"),
+                              jq("{'name':'v%d','served':true,'storage':%s,"
+                                 "'schema':{'openAPIV3Schema':{'type':'object','properties':{%s}}}%s%s}",
+                                 i, i == 1 ? "true" : "false", properties, *more ? "," : "", more));
+    return definition;
 }
 
-/* The built-in kinds and crates, in both versions. The caller has the one reference. */
+/* The built-in kinds and such crates. The caller has the one reference. */
+static inline const struct kind_set *crates_set_of(const char *properties)
+{
+    json_auto_t *definition = crates_definition(properties, "");
+    crd_status_update(definition, kind_set_built_in(), 0);
+    struct crd *crates = crd_new(definition, true);
+    assert_non_null(crates);
+    const struct kind_set *set = kind_set_new(&crates, 1);
+    crd_release(crates); /* the set has it */
+    return set;
+}
+
 static inline const struct kind_set *crates_set(void)
 {
-    struct err err = {0};
-    struct kind_addition *crates;
-    const struct kind_set *set = NULL;
-    if (crates_make(&crates,
-                    CRATES_GROUP("v1", CRATES_TYPES("v1"), CRATES_KIND("")) "," CRATES_GROUP(
-                        "v2", CRATES_TYPES("v2"), CRATES_KIND(", \"storedAs\": \"test.katena.io/v1\"")),
-                    &err) ||
-        kind_set_new(&set, &crates, 1, &err))
-        fail_msg("%s", err.message);
-    kind_addition_release(crates); /* the set has it */
-    return set;
+    return crates_set_of("'size':{'type':'integer'}");
 }
 
 #endif

@@ -235,7 +235,7 @@ static void test_discovery(void **state)
     http_ask(&c, "GET", document, NULL, NULL);
     assert_int_equal(c.status, 200);
     assert_non_null(strstr(c.headers.data, "Cache-Control: no-cache"));
-    /* kubectl lists them, served or not. */
+    /* kubectl lists them before it says that it knows no such kind. */
     http_ask(&c, "GET", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", NULL, NULL);
     assert_non_null(
         strstr(c.body.data, "\"CustomResourceDefinitionList\",\"apiVersion\":\"apiextensions.k8s.io/v1\""));

@@ -148,6 +148,8 @@ static json_t *random_value(unsigned *seed, const struct schema_field *field, in
     switch ((enum schema_type)field->type) {
     case SCHEMA_MESSAGE:
         return random_message(seed, field->message, depth);
+    case SCHEMA_CHOICE:
+        return random_value(seed, schema_choose(field->message, NULL), depth);
     case SCHEMA_STRING:
         return random_text(seed);
     case SCHEMA_INT32:
@@ -168,14 +170,14 @@ static json_t *random_value(unsigned *seed, const struct schema_field *field, in
         return json_string("2026-12-18T23:59:59Z");
     case SCHEMA_MICRO_TIME:
         return json_string("2026-12-18T23:59:59.000001Z");
+    case SCHEMA_ANY:
     case SCHEMA_RAW:
     case SCHEMA_FIELDS_V1:
         return random_raw(seed, 2);
     case SCHEMA_STRINGS:
         return json_pack("[o, o]", random_text(seed), random_text(seed));
     case SCHEMA_DURATION:
-    case SCHEMA_ANY:
-        return NULL; /* no message of the API has these in protobuf */
+        return NULL; /* no message of the API has this in protobuf */
     }
     return NULL;
 }

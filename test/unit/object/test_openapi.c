@@ -24,7 +24,7 @@ static void check_refs(const json_t *value, const json_t *schemas, const char *f
     size_t i;
     json_object_foreach((json_t *)value, key, item)
     {
-        if (strcmp(key, "$ref") != 0) {
+        if (strcmp(key, "$ref") != 0 || json_is_object(item)) { /* a schema has a property of that name */
             check_refs(item, schemas, folder);
             continue;
         }

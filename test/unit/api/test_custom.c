@@ -1,0 +1,313 @@
+/* Custom resources as their clients see them. No controller runs here. */
+#include "crates.h"
+#include "http_fixture.h"
+#include "https_server.h"
+
+#include "base/mem.h"
+#include "codec/base64.h"
+#include "object/jsonpath.h"
+
+#include <semaphore.h>
+
+#define DEFINITIONS "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+#define DEFINITION DEFINITIONS "/crates.test.katena.io"
+#define V1 "/apis/test.katena.io/v1/namespaces/default/crates"
+#define V2 "/apis/test.katena.io/v2/namespaces/default/crates"
+#define MERGE "Content-Type: application/merge-patch+json\r\n"
+#define OPERATIONS "Content-Type: application/json-patch+json\r\n"
+#define APPLY "Content-Type: application/apply-patch+yaml\r\n"
+#define PROPERTIES                                                                                 \
+    "'spec':{'type':'object','properties':{'size':{'type':'integer'},'color':{'type':'string'}}}," \
+    "'status':{'type':'object','default':{'ready':0},'properties':{'ready':{'type':'integer'}}}"
+#define MORE                                                                                              \
+    "'subresources':{'status':{},'scale':{'specReplicasPath':'.spec.size','statusReplicasPath':'.status." \
+    "ready'}},"                                                                                           \
+    "'selectableFields':[{'jsonPath':'.spec.color'}],"                                                    \
+    "'additionalPrinterColumns':[{'name':'Size','type':'integer','jsonPath':'.spec.size'}]"
+#define SPEC_OF_V1 "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties"
+
+static struct http_fixture f;
+static json_t *last; /* answer */
+
+/* body may be NULL, and goes over. */
+static void ask(int status, const char *method, const char *path, const char *headers, json_t *body)
+{
+    mem_auto char *text = json_dumps(body, 0);
+    json_decref(body);
+    json_decref(last);
+    last = NULL;
+    last = http_json(&f, status, method, path, headers, text);
+}
+
+static void get(int status, const char *path)
+{
+    ask(status, "GET", path, NULL, NULL);
+}
+
+/* Of the last answer, by a JSONPath; text NULL: nothing is there. */
+static void expect(const char *path, const char *text)
+{
+    const json_t *value = jsonpath_first(last, path);
+    json_auto_t *wanted = text ? jq("%s", text) : NULL;
+    if (value != wanted && !json_equal(value, wanted))
+        fail_msg("%s is not %s in %.2000s", path, text ? text : "missing", json_dumps(last, 0));
+}
+
+static void redefine(int status, const char *path, const char *value)
+{
+    ask(status, "PATCH", DEFINITION, OPERATIONS, jq("[{'op':'add','path':'%s','value':%s}]", path, value));
+}
+
+static void send_get(struct http_client *c, const char *path)
+{
+    mem_auto char *request = mem_printf("GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n", path);
+    http_connect(c, &f, f.admin);
+    assert_true(http_send_text(c, request));
+}
+
+static void watch_begin(struct http_client *c, const char *path)
+{
+    send_get(c, path);
+    assert_true(http_receive_head(c));
+}
+
+/* The next event becomes the last answer. */
+static void watch_next(struct http_client *c, const char *type)
+{
+    while (!strchr(buf_str(&c->body), '\n'))
+        assert_true(http_chunk(c, &c->body));
+    size_t len = strcspn(c->body.data, "\n") + 1;
+    json_decref(last);
+    last = json_loadb(c->body.data, len, 0, NULL);
+    buf_consume(&c->body, len);
+    expect(".type", type);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    http_fixture_open(&f);
+    ask(201, "POST", DEFINITIONS, NULL, crates_definition(PROPERTIES, MORE));
+    ask(201, "POST", V1, NULL,
+        jq("{'metadata':{'name':'a'},'spec':{'size':3,'odd':1},'status':{'ready':7}}"));
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    json_decref(last);
+    last = NULL;
+    http_fixture_close(&f);
+    return 0;
+}
+
+static void test_requests(void **state)
+{
+    (void)state;
+    expect(".spec", "{'size':3}");
+    expect(".status", "{'ready':0}");
+    ask(200, "PATCH", V2 "/a/status", MERGE,
+        jq("{'metadata':{'labels':{'x':'y'}},'spec':{'size':9},'status':{'ready':2}}"));
+    expect(".apiVersion", "'test.katena.io/v2'");
+    expect(".metadata.labels", NULL);
+    expect(".metadata.generation", "1");
+    ask(422, "PATCH", V1 "/a/status", MERGE, jq("{'status':{'ready':'yes'}}"));
+    ask(200, "PATCH", V2 "/a/scale", MERGE, jq("{'spec':{'replicas':4}}"));
+    expect(".status.replicas", "2");
+    ask(200, "GET", V1, "Accept: application/json;as=Table;v=v1;g=meta.k8s.io\r\n", NULL);
+    expect(".rows[0].cells", "['a',4]");
+    expect(".rows[0].object.metadata.generation", "2");
+    ask(415, "PATCH", V1 "/a", "Content-Type: application/strategic-merge-patch+json\r\n", jq("{}"));
+    ask(422, "PUT", V1 "/a", NULL, jq("{'metadata':{'name':'a'}}"));
+    ask(400, "POST", V1 "?fieldValidation=Strict", NULL, jq("{'metadata':{'name':'b'},'odd':1}"));
+    ask(500, "PATCH", V1 "/a?fieldManager=m", APPLY,
+        jq("{'apiVersion':'test.katena.io/v1','kind':'Crate','odd':1}"));
+    assert_non_null(strstr(json_str(last, "message"), ".odd: field not declared in schema"));
+    ask(200, "DELETE", DEFINITION, NULL, NULL);
+    ask(403, "POST", V1, NULL, jq("{'metadata':{'name':'b'}}"));
+}
+
+static void test_stored_objects_follow_the_schema(void **state)
+{
+    (void)state;
+    struct http_client watch;
+    watch_begin(&watch, V1 "?watch=1");
+    watch_next(&watch, "'ADDED'");
+    redefine(200, SPEC_OF_V1, "{'color':{'type':'string','default':'red'}}");
+    assert_false(http_chunk(&watch, &watch.body));
+    http_disconnect(&watch);
+    get(200, V1 "/a");
+    expect(".spec", "{'color':'red'}");
+    get(200, V2 "?fieldSelector=spec.color=red");
+    expect(".items[0].spec", "{'color':'red'}");
+    get(400, V2 "?fieldSelector=spec.size=3");
+    watch_begin(&watch, V2 "?watch=1&fieldSelector=spec.color=red");
+    watch_next(&watch, "'ADDED'");
+    ask(200, "PATCH", V1 "/a", MERGE, jq("{'spec':{'color':'blue'}}"));
+    ask(200, "PATCH", V1 "/a", MERGE, jq("{'spec':{'color':'green'}}"));
+    ask(200, "PATCH", V1 "/a", MERGE, jq("{'spec':{'color':null}}"));
+    watch_next(&watch, "'DELETED'");
+    expect(".object.spec.color", "'red'");
+    watch_next(&watch, "'ADDED'");
+    http_disconnect(&watch);
+}
+
+static void test_migration_to_another_storage_version(void **state)
+{
+    (void)state;
+    json_auto_t *first = json_incref(json_at(last, "metadata", "resourceVersion"));
+    ask(200, "PATCH", V2 "/a", MERGE, jq("{}"));
+    assert_true(json_equal(first, json_at(last, "metadata", "resourceVersion")));
+    ask(200, "PATCH", DEFINITION, OPERATIONS,
+        jq("[{'op':'add','path':'/spec/versions/0/storage','value':false},{'op':'add','path':'/spec/versions/"
+           "1/storage','value':true}]"));
+    expect(".status.storedVersions", "['v1','v2']");
+    ask(200, "PATCH", V2 "/a", MERGE, jq("{}"));
+    assert_false(json_equal(first, json_at(last, "metadata", "resourceVersion")));
+    ask(422, "PATCH", DEFINITION, OPERATIONS, jq("[{'op':'remove','path':'/spec/versions/0'}]"));
+    ask(200, "PATCH", DEFINITION "/status", MERGE, jq("{'status':{'storedVersions':['v2']}}"));
+    ask(200, "PATCH", DEFINITION, OPERATIONS, jq("[{'op':'remove','path':'/spec/versions/0'}]"));
+    get(404, V1 "/a");
+    get(200, V2 "/a");
+    redefine(422, "/spec/scope", "'Cluster'");
+}
+
+static void test_only_served_versions_are_published(void **state)
+{
+    (void)state;
+    redefine(200, "/spec/versions/0/served", "false");
+    get(404, V1);
+    ask(201, "POST", V2, NULL, jq("{'metadata':{'name':'b'}}"));
+    get(200, "/apis/test.katena.io");
+    expect(".versions", "[{'groupVersion':'test.katena.io/v2','version':'v2'}]");
+    get(200, "/openapi/v2");
+    expect(".definitions['io.katena.test.v1.Crate']", NULL);
+    expect(".definitions['io.katena.test.v2.Crate'].properties.spec.properties.size", "{'type':'integer'}");
+    expect(".definitions['io.katena.test.v2.CrateList'].properties.items.items.$ref",
+           "'#/definitions/io.katena.test.v2.Crate'");
+}
+
+/* ---- a webhook, for which the colors of v2 are those of v1 with a capital letter ---- */
+
+static struct https_server converter;
+static sem_t held, released;
+
+static void convert_crate(json_t *crate, const char *api_version)
+{
+    mem_auto char *color = mem_strdup(json_str(crate, "spec", "color"));
+    json_set_str(crate, "apiVersion", api_version);
+    json_set_int(json_at(crate, "metadata"), "generation", 99); /* which is not its to change */
+    if (!color)
+        return;
+    if (!strcmp(color, "renamed"))
+        json_set_str(json_at(crate, "metadata"), "name", "other");
+    if (!strcmp(color, "slow")) {
+        sem_post(&held);
+        sem_wait(&released);
+    }
+    color[0] ^= 'a' ^ 'A';
+    json_set_str(json_at(crate, "spec"), "color", color);
+}
+
+static int convert(struct MHD_Connection *connection, const char *path, const struct buf *body,
+                   struct buf *out)
+{
+    (void)connection, (void)path;
+    json_auto_t *review = json_loadb(body->data, body->len, 0, NULL);
+    json_t *request = json_object_get(review, "request"), *objects = json_object_get(request, "objects");
+    for (size_t i = 0; i < json_array_size(objects); i++)
+        convert_crate(json_array_get(objects, i), json_str(request, "desiredAPIVersion"));
+    json_object_set_new(review, "response",
+                        json_pack("{s:s,s:O,s:{s:s}}", "uid", json_str(request, "uid"), "convertedObjects",
+                                  objects, "result", "status", "Success"));
+    json_dump_buf(out, review);
+    return 200;
+}
+
+static void converter_start(void)
+{
+    buf_auto struct buf ca = BUF_INIT;
+    converter.answer = convert;
+    https_server_start(&converter, f.pki);
+    base64_encode(&ca, pki_ca_cert(f.pki), strlen(pki_ca_cert(f.pki)));
+    mem_auto char *conversion =
+        mem_printf("{'strategy':'Webhook','webhook':{'conversionReviewVersions':['v1'],"
+                   "'clientConfig':{'url':'https://127.0.0.1:%d/','caBundle':'%s'}}}",
+                   converter.port, buf_str(&ca));
+    redefine(200, "/spec/conversion", conversion);
+}
+
+static void test_a_webhook_converts(void **state)
+{
+    (void)state;
+    struct http_client watch;
+    converter_start();
+    watch_begin(&watch, V2 "?watch=1&fieldSelector=spec.color=Red");
+    ask(201, "POST", V2, NULL, jq("{'metadata':{'generateName':'b'},'spec':{'color':'Red'}}"));
+    expect(".spec.color", "'Red'");
+    expect(".metadata.generation", "1");
+    ask(200, "PATCH", V2 "/a?fieldManager=m", APPLY,
+        jq("{'apiVersion':'test.katena.io/"
+           "v2','kind':'Crate','metadata':{'name':'a'},'spec':{'color':'Blue'}}"));
+    get(200, V1 "/a");
+    expect(".spec", "{'size':3,'color':'blue'}");
+    get(200, V2 "/a");
+    expect(".spec", "{'size':3,'color':'Blue'}");
+    get(200, V2 "?fieldSelector=spec.color=Red");
+    expect(".items[0].spec.color", "'Red'");
+    ask(200, "DELETE", V2 "?fieldSelector=spec.color=Red", NULL, NULL);
+    get(200, V2);
+    expect(".items[-1].spec.color", "'Blue'");
+    watch_next(&watch, "'ADDED'");
+    watch_next(&watch, "'DELETED'");
+
+    ask(200, "PATCH", V1 "/a", MERGE, jq("{'spec':{'color':'renamed'}}"));
+    watch_next(&watch, "'ERROR'");
+    http_disconnect(&watch);
+    get(500, V2);
+    assert_non_null(strstr(json_str(last, "message"), "must have the same name: a != other"));
+    https_server_stop(&converter);
+    get(500, V2 "/a");
+    ask(500, "POST", V2, NULL, jq("{'metadata':{'name':'c'}}"));
+    get(200, V1);
+    expect(".items[-1].metadata.name", "'a'");
+}
+
+static void test_a_slow_webhook_holds_up_nobody_else(void **state)
+{
+    (void)state;
+    static const char *const paths[] = {V2 "/a", V2, V2 "?watch=1"};
+    struct http_client waiting[12];
+    size_t count = sizeof(waiting) / sizeof(*waiting);
+    sem_init(&held, 0, 0);
+    sem_init(&released, 0, 0);
+    converter_start();
+    ask(200, "PATCH", V1 "/a", MERGE, jq("{'spec':{'color':'slow'}}"));
+    for (size_t i = 0; i < count; i++) {
+        send_get(&waiting[i], paths[i % 3]);
+        sem_wait(&held);
+    }
+    ask(200, "DELETE", V1 "/a", NULL, NULL);
+    for (size_t i = 1; i < count; i++)
+        http_disconnect(&waiting[i]);
+    for (size_t i = 0; i < count; i++)
+        sem_post(&released);
+    assert_true(http_receive(&waiting[0]));
+    assert_non_null(strstr(buf_str(&waiting[0].body), "Slow"));
+    http_disconnect(&waiting[0]);
+    https_server_stop(&converter);
+}
+
+#define CRATES_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
+
+static const struct CMUnitTest tests[] = {
+    CRATES_TEST(test_requests),
+    CRATES_TEST(test_stored_objects_follow_the_schema),
+    CRATES_TEST(test_migration_to_another_storage_version),
+    CRATES_TEST(test_only_served_versions_are_published),
+    CRATES_TEST(test_a_webhook_converts),
+    CRATES_TEST(test_a_slow_webhook_holds_up_nobody_else),
+};
+
+UNIT_MAIN(tests)
