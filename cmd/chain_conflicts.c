@@ -77,8 +77,9 @@ static void print_conflict(const json_t *conflict)
     printf("    %s%s%s by %s, transaction %.*s: %s\n", json_str_or_empty(conflict, "verb"),
            *subresource ? " of " : "", subresource, buf_str(&user), CHAIN_SHORT_ID,
            json_str_or_empty(conflict, "transaction"),
-           !strcmp(json_str_or_empty(conflict, "outcome"), "Merged") ? "merged, but for"
-                                                                     : "nothing of it was kept");
+           strcmp(json_str_or_empty(conflict, "outcome"), "Merged") != 0 ? "nothing of it was kept"
+           : json_object_get(conflict, "losses")                         ? "merged, but for"
+                                                                         : "merged");
     if (*reason)
         printf("    (%s)\n", reason);
     size_t i;

@@ -71,6 +71,7 @@ struct api_orphans {
     bool unreadable; /* the store did not give an orphan: it is asked again later */
     uint64_t *told;  /* orphans that are done once the conflicts are written */
     size_t told_count;
+    json_t *customs; /* see orphan_misfits_note */
 };
 
 static bool stopping(struct api_orphans *o)
@@ -186,6 +187,7 @@ static void sort_out(struct api_orphans *o, struct trial *trial)
         trial->deletes |= part.policy == ORPHAN_MERGE && part.verb == REPLAY_DELETE;
         trial->takes |= orphan_takes_along(o->server, &part);
         trial->skip_as_is |= orphan_goes_along(o->server, &part, trial->fork_rv) != NULL;
+        orphan_misfits_note(&o->customs, &part, trial->fork_rv);
         orphan_part_close(&part);
     }
     /* A block that brings it as it is ends it as an orphan, and nobody would tell after a crash. */
@@ -549,7 +551,7 @@ static bool keep_versions(struct api_orphans *o)
 static int64_t look(struct api_orphans *o)
 {
     bool soon = keep_versions(o);
-    if (!o->waiting_count && !o->told_count && !any_orphans(o))
+    if (!o->waiting_count && !o->told_count && !orphan_conflicts_untold(o->conflicts) && !any_orphans(o))
         return soon ? LOOK_SOON_US : 0;
     if (!may_sign(o))
         return LOOK_LATE_US;
@@ -557,11 +559,15 @@ static int64_t look(struct api_orphans *o)
     if (o->waiting_count)
         look_again(o);
     take_new(o);
+    if (o->customs && !o->waiting_count && !stopping(o)) {
+        orphan_misfits_tell(o->server, o->conflicts, &o->customs);
+        tell(o);
+    }
     if (!o->waiting_count || o->aliases.count > ALIASES_MAX)
         orphan_aliases_clear(&o->aliases);
     if (soon || o->waiting_count)
         return soon ? LOOK_SOON_US : LOOK_US;
-    return o->unreadable || o->told_count ? LOOK_LATE_US : 0;
+    return o->unreadable || o->told_count || orphan_conflicts_untold(o->conflicts) ? LOOK_LATE_US : 0;
 }
 
 static void *orphans_run(void *arg)
@@ -629,6 +635,7 @@ void orphans_stop(struct api_server *server)
     orphan_aliases_clear(&o->aliases);
     free(o->waiting);
     free(o->told);
+    json_decref(o->customs);
     pthread_mutex_destroy(&o->lock);
     pthread_cond_destroy(&o->cond);
     free(o);

@@ -219,10 +219,10 @@ void orphan_conflict_tell(struct orphan_conflicts *conflicts, const struct orpha
                                           .object = json_deep_copy(object),
                                           .kinds = kind_set_hold(part->kinds),
                                           .kind = part->kind});
+    const char *why = reason ? reason : note;
     log_warn("replay", "%s of %s %s/%s by %s lost %zu field%s%s%s", part->tx->verb,
              part->output->key.resource, part->output->key.namespace, part->output->key.name, part->tx->user,
-             decision->loss_count, decision->loss_count == 1 ? "" : "s", reason ? ": " : "",
-             reason ? reason : "");
+             decision->loss_count, decision->loss_count == 1 ? "" : "s", why ? ": " : "", why ? why : "");
 }
 
 bool orphan_is_conflict(const struct orphan_part *part)

@@ -43,7 +43,7 @@ static void write_message(struct buf *out, const json_t *conflict)
     if (count > 1)
         buf_printf(out, ", and %zu more", count - 1);
     if (merged && reason)
-        buf_printf(out, " (%s)", reason);
+        buf_printf(out, count ? " (%s)" : "%s", reason);
     size_t len = MESSAGE_MAX - strlen(HINT);
     if (out->len > len) {
         while (len > 0 && ((unsigned char)out->data[len] & 0xc0) == 0x80)

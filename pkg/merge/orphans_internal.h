@@ -153,4 +153,11 @@ void orphan_conflict_again(struct orphan_conflicts *conflicts, const json_t *con
 bool orphan_conflicts_write(struct orphan_conflicts *conflicts);
 size_t orphan_conflicts_untold(const struct orphan_conflicts *conflicts);
 
+/* ---- orphans_misfit.c ---- */
+
+/* Notes in *noted, which begins as NULL, the custom resource that a part defines or has an object of. */
+void orphan_misfits_note(json_t **noted, const struct orphan_part *part, uint64_t fork_rv);
+/* Tells of their objects that were written since the fork and do not fit, and frees *noted. */
+void orphan_misfits_tell(struct api_server *server, struct orphan_conflicts *conflicts, json_t **noted);
+
 #endif

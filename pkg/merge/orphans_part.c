@@ -3,6 +3,7 @@
 
 #include "admission/quotas.h"
 #include "blockstore/blockstore.h"
+#include "call/custom_kinds.h"
 
 #include <string.h>
 
@@ -74,6 +75,7 @@ static bool is_deletion(const struct orphan_part *part)
 void orphan_part_open(struct api_server *server, struct orphan_part *part, const struct tx *tx, size_t index)
 {
     const struct tx_output *output = &tx->outputs[index];
+    custom_kinds_await(server, output->key.group, output->key.resource);
     const struct kind_set *kinds = kinds_now(server->kinds);
     *part = (struct orphan_part){
         .tx = tx,

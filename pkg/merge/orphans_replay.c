@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kind/custom.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -181,6 +182,15 @@ static void lose(struct outcome *o, const char *reason)
     lost(o, reason);
 }
 
+/* Fields of versions that only a webhook can convert cannot be compared, and no webhook is asked again. */
+static bool is_of_other_version(const struct outcome *o)
+{
+    const struct crd_version *custom = o->part.kind->custom;
+    return custom && custom->crd->webhook && o->current && o->part.verb != REPLAY_DELETE &&
+           !json_equal(json_object_get(o->part.orphan, "apiVersion"),
+                       json_object_get(o->current, "apiVersion"));
+}
+
 static void decide(struct attempt *a, struct outcome *o)
 {
     if (o->part.policy == ORPHAN_BIND) {
@@ -190,6 +200,10 @@ static void decide(struct attempt *a, struct outcome *o)
     /* Taking away the last finalizer of what is gone by now. */
     if (!o->current && o->part.output->op == TX_OUTPUT_DELETE)
         return;
+    if (is_of_other_version(o)) {
+        lose(o, "the other side has stored the object in another version");
+        return;
+    }
     struct replay_case c = case_of(o);
     replay_decide(&o->decision, &c);
     if (o->decision.outcome == REPLAY_LOST)
@@ -207,7 +221,9 @@ static bool is_valid(struct attempt *a, struct outcome *o, const json_t *object)
     struct field_errors errors = {0};
     if (o->part.verb == REPLAY_DELETE || o->part.policy == ORPHAN_BIND)
         return true;
-    if (!strcmp(subresource, "status") || kind_part(o->part.kind, subresource))
+    if (o->part.kind->custom) /* what was answered stays, whatever the schema has become */
+        check_metadata_update(&errors, object, o->current ? o->current : object);
+    else if (!strcmp(subresource, "status") || kind_part(o->part.kind, subresource))
         validate_subresource(o->part.kind, subresource, object, o->current, &errors);
     else
         validate_object(o->part.kind, object, o->current, &errors);

@@ -1,4 +1,6 @@
-/* What goes with a namespace or an owner that the other side deleted: told, where that side did not know. */
+/* What goes with a namespace, an owner or a definition that the other side deleted: told, where that side did
+ * not know. */
+#include "crates.h"
 #include "replay_sides.h"
 
 static void make(struct api_fixture *f, const char *resource, const char *namespace, const char *text)
@@ -164,6 +166,88 @@ static void test_an_owner_is_named_by_another_group(void **state)
     end();
 }
 
+/* ---- custom objects stay ---- */
+
+#define DEFINITION "crates.test.katena.io"
+
+/* The answer is the caller's. */
+static json_t *ask_crate(struct api_fixture *f, enum client_verb verb, const char *text)
+{
+    struct client *client = api_local_client(f->server, "admin", (const char *const[]){"system:masters"}, 1);
+    json_auto_t *body = text ? jq("%s", text) : NULL;
+    struct client_request request = {.verb = verb,
+                                     .resource = {"test.katena.io", "v1", "crates"},
+                                     .namespace = "default",
+                                     .name = verb == CLIENT_CREATE ? NULL : "box",
+                                     .body = body,
+                                     .patch = CLIENT_PATCH_MERGE};
+    json_t *answer = NULL;
+    struct err err;
+    if (client_do(client, &request, &answer, &err))
+        fail_msg("%s", err.message);
+    api_local_client_free(client);
+    return answer;
+}
+
+static void define_crates(struct api_fixture *f)
+{
+    json_auto_t *definition = crates_definition("'size':{'type':'integer'},'color':{'type':'string'}", "");
+    mem_auto char *text = json_dumps(definition, 0);
+    api_do(f, 201, API_CREATE, CRD_RESOURCE, "", "", text);
+}
+
+static void make_crate(struct api_fixture *f)
+{
+    define_crates(f);
+    json_decref(ask_crate(f, CLIENT_CREATE, "{'metadata':{'name':'box'},'size':1}"));
+}
+
+static void redefine(struct api_fixture *f, const char *path, const char *value)
+{
+    mem_auto char *text = mem_printf("[{\"op\":\"add\",\"path\":\"%s\",\"value\":%s}]", path, value);
+    f->extra.content_type = "application/json-patch+json";
+    api_do(f, 200, API_PATCH, CRD_RESOURCE, "", DEFINITION, text);
+}
+
+static void test_one_side_made_the_schema_stricter(void **state)
+{
+    (void)state;
+    for (int wins = 0; wins < 2; wins++) {
+        cut(make_crate);
+        struct api_fixture *strict = wins ? &s.winner : &s.loser, *other = wins ? &s.loser : &s.winner;
+        redefine(strict, "/spec/versions/0/schema/openAPIV3Schema/properties/size/maximum", "5");
+        json_decref(ask_crate(strict, CLIENT_PATCH, "{'color':'red'}"));
+        json_decref(ask_crate(other, CLIENT_PATCH, "{'size':9}"));
+        heal();
+        json_auto_t *list = await_conflicts(1), *box = ask_crate(&s.winner, CLIENT_GET, NULL);
+        assert_told(json_array_get(list, 0), "box",
+                    "it is kept, but its schema would refuse it now: size: Invalid value: 9: size in body "
+                    "should be less than or equal to 5");
+        assert_int_equal(json_int_or(0, box, "size"), 9);
+        assert_string_equal(json_str_or_empty(box, "color"), "red");
+        end();
+    }
+}
+
+static void test_one_side_deleted_the_definition(void **state)
+{
+    (void)state;
+    for (int wins = 0; wins < 2; wins++) {
+        cut(define_crates);
+        struct api_fixture *deleter = wins ? &s.winner : &s.loser, *other = wins ? &s.loser : &s.winner;
+        api_do(deleter, 200, API_DELETE, CRD_RESOURCE, "", DEFINITION, NULL);
+        redefine(deleter, "/metadata/finalizers", "[]");
+        json_decref(ask_crate(other, CLIENT_CREATE, "{'metadata':{'name':'box'}}"));
+        heal();
+        json_auto_t *list = await_conflicts(1);
+        assert_told(json_array_get(list, 0), "box",
+                    "its definition was deleted; it is kept, and is served when that is there again");
+        define_crates(&s.winner);
+        json_decref(ask_crate(&s.winner, CLIENT_GET, NULL));
+        end();
+    }
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_loser_deleted_the_namespace),
     cmocka_unit_test(test_the_winner_deleted_the_namespace),
@@ -172,6 +256,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_winner_deleted_the_owner),
     cmocka_unit_test(test_both_come_back),
     cmocka_unit_test(test_an_owner_is_named_by_another_group),
+    cmocka_unit_test(test_one_side_made_the_schema_stricter),
+    cmocka_unit_test(test_one_side_deleted_the_definition),
 };
 
 UNIT_MAIN(tests)
