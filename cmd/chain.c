@@ -10,6 +10,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "codec/json.h"
+#include "object/crd.h"
+#include "object/crd_status.h"
 #include "object/registry.h"
 
 #include <ctype.h>
@@ -210,8 +213,42 @@ static bool names_kind(const struct schema_kind *kind, const char *word)
     return false;
 }
 
-/* Fills group and resource from "deploy", "deployments.apps" or a resource that is not built in. */
-static bool resolve_resource(struct chain_filter *filter, const char *word, bool *namespaced)
+/* Takes the kind, if it is the one that is named. group NULL: any. */
+static bool take_kind(struct chain_filter *filter, const struct schema_kind *kind, const char *word,
+                      const char *group)
+{
+    if (!names_kind(kind, word) || (group && strcmp(group, kind->group) != 0))
+        return false;
+    snprintf(filter->group, sizeof(filter->group), "%s", schema_stored(kind)->group);
+    snprintf(filter->resource, sizeof(filter->resource), "%s", kind->plural);
+    filter->cluster_scoped = !kind->namespaced;
+    return true;
+}
+
+static bool take_custom_kind(struct chain_filter *filter, struct blockstore *store, const char *word,
+                             const char *group)
+{
+    const struct state_store_ops *ops = blockstore_ops();
+    buf_auto struct buf prefix = BUF_INIT;
+    key_encode(&prefix, &(struct resource_key){CRD_GROUP, CRD_RESOURCE, NULL, ""});
+    struct state_snapshot *snapshot = ops->snapshot_begin(store);
+    struct state_iter *iter = ops->iter_begin(snapshot, prefix.data, prefix.len, NULL, 0);
+    struct state_object state;
+    bool found = false;
+    while (!found && ops->iter_next(iter, &state)) {
+        json_auto_t *definition = json_parse_stored(state.content, state.content_len, NULL);
+        struct crd *crd = crd_status_established(definition) ? crd_new(definition, true) : NULL;
+        found = crd && take_kind(filter, &crd->storage->kind, word, group);
+        crd_release(crd);
+    }
+    ops->iter_end(iter);
+    ops->snapshot_end(snapshot);
+    return found;
+}
+
+/* Fills group, resource and scope from "deploy", "deployments.apps", or the plural of a kind that is not
+ * known. */
+static bool resolve_resource(struct chain_filter *filter, struct blockstore *store, const char *word)
 {
     char plain[256];
     snprintf(plain, sizeof(plain), "%s", word);
@@ -219,23 +256,19 @@ static bool resolve_resource(struct chain_filter *filter, const char *word, bool
     const char *group = dot ? dot + 1 : NULL;
     if (dot)
         *dot = '\0';
-    for (size_t i = 0; i < registry_count(); i++) {
-        const struct schema_kind *kind = registry_at(i);
-        if (!names_kind(kind, plain) || (group && strcmp(group, kind->group) != 0))
-            continue;
-        snprintf(filter->group, sizeof(filter->group), "%s", schema_stored(kind)->group);
-        snprintf(filter->resource, sizeof(filter->resource), "%s", kind->plural);
-        *namespaced = kind->namespaced;
+    for (size_t i = 0; i < registry_count(); i++)
+        if (take_kind(filter, registry_at(i), plain, group))
+            return true;
+    if (store && take_custom_kind(filter, store, plain, group))
         return true;
-    }
     snprintf(filter->group, sizeof(filter->group), "%s", group ? group : "");
     snprintf(filter->resource, sizeof(filter->resource), "%s", plain);
     filter->any_group = !group;
     return *plain != '\0';
 }
 
-bool chain_filter_parse(struct chain_filter *out, const struct chain_arguments *a, int first_word,
-                        bool need_name)
+bool chain_filter_parse(struct chain_filter *out, struct blockstore *store, const struct chain_arguments *a,
+                        int first_word, bool need_name)
 {
     *out = (struct chain_filter){.any_namespace = !a->namespace};
     char resource[256];
@@ -244,14 +277,12 @@ bool chain_filter_parse(struct chain_filter *out, const struct chain_arguments *
     const char *name = slash ? slash + 1 : a->word_count > first_word + 1 ? a->words[first_word + 1] : "";
     if (slash)
         *slash = '\0';
-    bool namespaced = true;
-    if (!resolve_resource(out, resource, &namespaced) || (need_name && !*name)) {
+    if (!resolve_resource(out, store, resource) || (need_name && !*name)) {
         fputs("katena: name an object, such as deploy/web or deployments.apps web\n", stderr);
         return false;
     }
     snprintf(out->name, sizeof(out->name), "%s", name);
-    out->cluster_scoped = !namespaced;
-    if (!namespaced)
+    if (out->cluster_scoped)
         out->any_namespace = false;
     else if (a->namespace)
         snprintf(out->namespace, sizeof(out->namespace), "%s", a->namespace);

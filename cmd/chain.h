@@ -56,9 +56,10 @@ struct chain_filter {
     bool cluster_scoped;
 };
 
-/* False with a message on standard error when the words are none. need_name: a name has to be there. */
-bool chain_filter_parse(struct chain_filter *out, const struct chain_arguments *a, int first_word,
-                        bool need_name);
+/* False with a message on standard error when the words are none. need_name: a name has to be there.
+ * store, which may be NULL, knows what custom resources are called. */
+bool chain_filter_parse(struct chain_filter *out, struct blockstore *store, const struct chain_arguments *a,
+                        int first_word, bool need_name);
 bool chain_filter_matches(const struct chain_filter *filter, const struct resource_key *key);
 
 /* Names, which others have chosen: one that could pass for more than a name is quoted, as Go's %q does. The

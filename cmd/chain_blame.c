@@ -264,7 +264,7 @@ int chain_blame(struct blockstore *store, const struct chain_arguments *a)
     struct err err = {0};
     if (!arguments.namespace)
         arguments.namespace = "default";
-    if (!chain_filter_parse(&filter, &arguments, 0, true))
+    if (!chain_filter_parse(&filter, store, &arguments, 0, true))
         return 2;
     struct state_snapshot *snapshot = blockstore_ops()->snapshot_begin(store);
     int rc = find_object(snapshot, &filter, &object, &err);

@@ -91,7 +91,7 @@ int chain_log(struct blockstore *store, const struct chain_arguments *a)
 {
     struct log_walk walk = {.arguments = a, .left = a->limit > 0 ? a->limit : LONG_MAX};
     walk.filtered = a->word_count > 0;
-    if (walk.filtered && !chain_filter_parse(&walk.filter, a, 0, false))
+    if (walk.filtered && !chain_filter_parse(&walk.filter, store, a, 0, false))
         return 2;
     struct blockstore_head head;
     struct err err;

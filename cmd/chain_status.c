@@ -92,7 +92,7 @@ bool status_path(struct buf *path, const struct chain_arguments *a)
         buf_printf(path, "/katena/v1/tx/%s", a->words[0]);
         return true;
     }
-    if (!chain_filter_parse(&filter, a, 0, true))
+    if (!chain_filter_parse(&filter, NULL, a, 0, true))
         return false;
     const char *namespace = a->namespace ? a->namespace : "default";
     buf_puts(path, "/katena/v1/tx");
