@@ -1,9 +1,11 @@
 /* See kernel.h. */
 #include "proxy/kernel.h"
 
+#include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/event.h"
+#include "codec/json.h"
 #include "proxy/firewall.h"
 #include "proxy/health.h"
 #include "proxy/host_settings.h"
@@ -17,7 +19,7 @@
 
 #define OLD_TABLE "katena" /* that all nodes used before each had its own */
 
-enum trouble { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, TROUBLES };
+enum trouble { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, TROUBLES };
 
 struct kernel {
     const struct proxy_options *options;
@@ -29,6 +31,7 @@ struct kernel {
     struct rules *rules;
     struct routes routes;
     json_t *ways, *health_plan;
+    json_t *ports, *ports_seen; /* of load balancers here, and those at the last look for other listeners */
     struct health *health;
     bool routes_due, begun, mended, has_host_ports;
     char *told[TROUBLES];          /* NULL: there is none */
@@ -88,6 +91,8 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
              "br_netfilter is missing. Load it, and restart katena");
     json_decref(k->health_plan);
     k->health_plan = health_plan(m, k->options->node_name);
+    json_decref(k->ports);
+    k->ports = proxy_model_balanced_ports(m, k->options->node_name);
     rules_plan(k->rules, m, ways);
 }
 
@@ -147,6 +152,28 @@ static bool host_ports_lost(struct kernel *k)
     return had && !k->has_host_ports;
 }
 
+/* Rules come before sockets: a load balancer's port takes what was meant for a program of the host. */
+static void tell_of_hidden(struct kernel *k)
+{
+    struct buf text buf_auto = BUF_INIT;
+    json_t *item;
+    size_t i;
+    if (json_equal(k->ports, k->ports_seen))
+        return;
+    json_decref(k->ports_seen);
+    k->ports_seen = json_incref(k->ports);
+    json_array_foreach(k->ports, i, item)
+    {
+        int port = (int)json_int_or(0, item, "port");
+        mem_auto char *who = listener_of(port);
+        if (who)
+            buf_printf(&text,
+                       "%sport %d of this node leads to the Service %s, and not to %s, which listens there",
+                       text.len ? "; " : "", port, json_str_or_empty(item, "service"), who);
+    }
+    tell(k, HIDDEN, text.len ? buf_str(&text) : NULL);
+}
+
 static bool has_failed(const struct kernel *k)
 {
     return k->told[RULES] || k->told[ROUTES] || k->told[HEALTH];
@@ -160,6 +187,7 @@ bool kernel_mend(struct kernel *k)
     if (lost || has_failed(k))
         kernel_apply(k);
     open_firewall(k);
+    tell_of_hidden(k);
     /* What has happened before the first look, nobody knows. */
     if ((host_ports_lost(k) || lost || !k->mended) && k->options->rules_lost)
         k->options->rules_lost(k->options->arg);
@@ -220,6 +248,8 @@ void kernel_close(struct kernel *k)
     rules_free(k->rules);
     json_decref(k->ways);
     json_decref(k->health_plan);
+    json_decref(k->ports);
+    json_decref(k->ports_seen);
     free(k->routes.items);
     for (size_t i = 0; i < TROUBLES; i++)
         free(k->told[i]);

@@ -276,6 +276,38 @@ bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)
     return changed;
 }
 
+bool proxy_model_balances(const json_t *service, const json_t *node, enum ip_family family)
+{
+    const json_t *inner = json_array_get(json_at(node, "inner"), family);
+    const json_t *outer = json_array_get(json_at(node, "outer"), family), *ip;
+    size_t i;
+    json_array_foreach(json_at(service, "balancer"), i, ip)
+    {
+        if (json_equal(ip, inner) || json_equal(ip, outer))
+            return json_bool_at(service, "onNodes");
+    }
+    return false;
+}
+
+json_t *proxy_model_balanced_ports(const struct proxy_model *m, const char *node_name)
+{
+    json_t *all = json_array(), *node = json_at(m->nodes, node_name), *service, *port;
+    const char *name;
+    size_t i;
+    json_object_foreach(m->services, name, service)
+    {
+        if (!proxy_model_balances(service, node, IP_V4) && !proxy_model_balances(service, node, IP_V6))
+            continue;
+        json_array_foreach(json_at(service, "ports"), i, port)
+        {
+            if (!json_bool_at(port, "withheld") && !strcmp(json_str_or_empty(port, "protocol"), "tcp"))
+                json_array_append_new(
+                    all, json_pack("{ss si}", "service", name, "port", (int)json_int_or(0, port, "port")));
+        }
+    }
+    return all;
+}
+
 /* ---- what policies are about ---- */
 
 static bool store_for_policies(struct proxy_model *m, json_t *map, const json_t *object, json_t *value)

@@ -53,6 +53,12 @@ bool proxy_model_pod_addresses(struct proxy_model *m, const json_t *pod, const c
 /* One of the PAIR that is a member of something above; NULL: there is none. */
 const char *proxy_model_ip(const json_t *fact, const char *member, enum ip_family family);
 
+/* Whether a node is one of a service's load balancers. */
+bool proxy_model_balances(const json_t *service, const json_t *node, enum ip_family family);
+
+/* The TCP ports at which it is, as a new array of {service, port}. */
+json_t *proxy_model_balanced_ports(const struct proxy_model *m, const char *node_name);
+
 /* Of a port in any object: "tcp", "udp" or "sctp"; NULL for anything else. */
 const char *proxy_model_protocol(const json_t *port);
 

@@ -219,19 +219,11 @@ static void add_balancer_chain(json_t *t, char chain[TABLE_NAME_MAX], const stru
 
 /* ---- what leads there ---- */
 
-/* Whether this node is one of the port's balancers. It is so at all its addresses: the one in the status may
- * be that of a router in front of it. */
+/* A node that is a balancer is so at all its addresses: the one in the status may be that of a router in
+ * front of it. */
 static bool balances(const struct port *p)
 {
-    const json_t *inner = json_array_get(json_at(p->node, "inner"), p->scope->family);
-    const json_t *outer = json_array_get(json_at(p->node, "outer"), p->scope->family), *ip;
-    size_t i;
-    json_array_foreach(json_at(p->service, "balancer"), i, ip)
-    {
-        if (json_equal(ip, inner) || json_equal(ip, outer))
-            return json_bool_at(p->service, "onNodes") && !p->withheld;
-    }
-    return false;
+    return !p->withheld && proxy_model_balances(p->service, p->node, p->scope->family);
 }
 
 /* The addresses in a member of the service lead to a chain; "": they are refused. */
@@ -294,7 +286,7 @@ json_t *ruleset_service(const struct ruleset_scope *scope, const struct proxy_mo
 static void add_flow(json_t *all, const char *ip, int port, json_t *targets)
 {
     mem_auto char *destination = mem_printf("%s . %d", ip, port);
-    json_object_set(all, destination, targets);
+    json_object_set_new(all, destination, json_deep_copy(targets)); /* read without the lock */
 }
 
 static void add_flows(json_t *all, const struct port *p)
