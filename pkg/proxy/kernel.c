@@ -131,6 +131,13 @@ bool kernel_apply(struct kernel *k)
     return in_force;
 }
 
+void kernel_come_first(struct kernel *k)
+{
+    struct err err;
+    if (rules_come_first(k->rules, &err))
+        log_warn("proxy", "%s", err.message);
+}
+
 static void open_firewall(struct kernel *k)
 {
     struct err err = {0};

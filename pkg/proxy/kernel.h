@@ -20,6 +20,9 @@ void kernel_plan(struct kernel *k, struct proxy_model *model);
 /* Carries the plan out; returns whether its rules are in force. */
 bool kernel_apply(struct kernel *k);
 
+/* For when another node of this host may have ended: see rules_come_first. */
+void kernel_come_first(struct kernel *k);
+
 /* Puts back what others have removed, and tries again what has failed; false: something still does. */
 bool kernel_mend(struct kernel *k);
 

@@ -57,6 +57,7 @@ struct proxy {
     size_t synced;              /* sources */
     uint64_t version, in_force; /* of the model, and the one whose rules the kernel has */
     int64_t update_us, mend_us; /* when they are due, of the monotonic clock */
+    bool other_members;         /* than at the last update */
     bool stopping;
 };
 
@@ -106,11 +107,12 @@ static void object_event(void *arg, enum client_event event, const json_t *objec
     pthread_mutex_unlock(&p->lock);
 }
 
-/* A node may have another program now. */
+/* A node may have ended, or have another program now. */
 static void members_event(void *arg)
 {
     struct proxy *p = arg;
     pthread_mutex_lock(&p->lock);
+    p->other_members = true;
     ask(p, &p->update_us, COALESCE_US);
     pthread_mutex_unlock(&p->lock);
 }
@@ -139,10 +141,14 @@ static void watch_next(struct proxy *p)
 static void update(struct proxy *p)
 {
     uint64_t version = p->version;
+    bool other_members = p->other_members || !p->in_force;
+    p->other_members = false;
     p->update_us = NEVER;
     kernel_plan(p->kernel, &p->model);
     pthread_mutex_unlock(&p->lock);
     bool in_force = kernel_apply(p->kernel);
+    if (in_force && other_members)
+        kernel_come_first(p->kernel);
     pthread_mutex_lock(&p->lock);
     ask(p, &p->mend_us, p->in_force ? RETRY_MIN_US : 0);
     if (in_force)

@@ -224,6 +224,30 @@ bool rules_lost(struct rules *r)
     return lost;
 }
 
+/* The kernel asks first who has hooked in last. */
+static void put_hooks_anew(struct buf *out, const struct family *f)
+{
+    static const char in[] = "chain prerouting", own[] = "chain output";
+    json_auto_t *hooks = json_pack("{sO sO}", in, json_at(f->base, in), own, json_at(f->base, own));
+    json_auto_t *none = json_object();
+    table_changes(out, f->name, hooks, none);
+    table_changes(out, f->name, none, hooks);
+}
+
+int rules_come_first(struct rules *r, struct err *err)
+{
+    json_auto_t *items = NULL;
+    struct buf commands buf_auto = BUF_INIT;
+    json_t *item;
+    size_t i, tables = 0;
+    int rc = nft_list(&items, "list tables", err);
+    json_array_foreach(items, i, item) tables +=
+        !strncmp(json_str_or_empty(item, "table", "name"), "katena-", 7);
+    for (i = 0; tables > r->count && i < r->count; i++)
+        put_hooks_anew(&commands, &r->families[i]);
+    return commands.len ? nft_run(buf_str(&commands), err) : rc;
+}
+
 int rules_remove(const char *table, struct err *err)
 {
     json_auto_t *items = NULL;

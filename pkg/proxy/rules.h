@@ -27,6 +27,10 @@ int rules_apply(struct rules *rules, struct err *err);
  */
 bool rules_lost(struct rules *rules);
 
+/* Of several nodes' tables on one host the first one decides, and that of a node which has ended is not kept
+ * up. Puts this node's before the others, if there are any. */
+int rules_come_first(struct rules *rules, struct err *err);
+
 /* Removes the tables with this name; none is no error. */
 int rules_remove(const char *table, struct err *err);
 

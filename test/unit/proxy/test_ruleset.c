@@ -467,11 +467,37 @@ static void test_only_differences_are_sent(void **state)
     proxy_model_free(&m);
 }
 
+/* Another node of the host has ended, and its table leads to an endpoint that is gone. */
+static void test_running_node_comes_first(void **state)
+{
+    (void)state;
+    if (!net_isolate())
+        skip();
+    struct proxy_model m;
+    struct rules *rules = rules_new(&options);
+    int listener = net_listen("10.42.0.3", 8080);
+    proxy_model_init(&m);
+    set_service(&m, WEB);
+    set_slice(&m, SLICE(READY("10.42.0.2")));
+    follow(&m, rules);
+    apply_as(&m, "katena-ended");
+    set_slice(&m, SLICE(READY("10.42.0.3")));
+    follow(&m, rules);
+    assert_int_equal(net_connect("10.43.0.10", 80), ECONNREFUSED);
+    assert_int_equal(rules_come_first(rules, &(struct err){0}), 0);
+    assert_int_equal(net_connect("10.43.0.10", 80), 0);
+    assert_false(rules_lost(rules));
+    close(listener);
+    rules_free(rules);
+    proxy_model_free(&m);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_endpoints_share),           cmocka_unit_test(test_ending_endpoints_serve_last),
-    cmocka_unit_test(test_no_endpoint_refuses),       cmocka_unit_test(test_change_is_noticed_once),
-    cmocka_unit_test(test_only_differences_are_sent), cmocka_unit_test(test_hostile_text_stays_out),
-    cmocka_unit_test(test_traffic_stays_on_the_node), cmocka_unit_test(test_traffic_prefers_the_node),
-    cmocka_unit_test(test_services_for_others),       cmocka_unit_test(test_kernel_leads_connections),
+    cmocka_unit_test(test_running_node_comes_first),    cmocka_unit_test(test_endpoints_share),
+    cmocka_unit_test(test_ending_endpoints_serve_last), cmocka_unit_test(test_no_endpoint_refuses),
+    cmocka_unit_test(test_change_is_noticed_once),      cmocka_unit_test(test_only_differences_are_sent),
+    cmocka_unit_test(test_hostile_text_stays_out),      cmocka_unit_test(test_traffic_stays_on_the_node),
+    cmocka_unit_test(test_traffic_prefers_the_node),    cmocka_unit_test(test_services_for_others),
+    cmocka_unit_test(test_kernel_leads_connections),
 };
 UNIT_MAIN(tests)
