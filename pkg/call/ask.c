@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "client/crew.h"
 
 #include <sodium.h>
 
@@ -59,7 +60,7 @@ static struct inquiry *inquire(struct api_asked *asked, const char *label,
     for (struct inquiry *known = asked->inquiries; known; known = known->next)
         if (!memcmp(known->hash, new.hash, sizeof(new.hash)))
             return known;
-    json_incref(question->config);
+    new.question.config = json_deep_copy(question->config); /* which other threads have, too */
     json_incref(question->review);
     return asked->inquiries = mem_dup(&new, sizeof(new));
 }
@@ -109,6 +110,7 @@ int call_wait(struct api_call *call)
     asked->arg = call->arg;
     asked->open = 1; /* until all have gone out */
     call_free(call);
+    crew_waits();
     for (struct inquiry **at = &asked->inquiries, *inquiry; (inquiry = *at);) {
         if (!inquiry->wanted) {
             drop(at);

@@ -5,6 +5,7 @@
 #include "base/rand.h"
 #include "call/backend.h"
 #include "call/object_bytes.h"
+#include "client/crew.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "https/pool.h"
@@ -135,6 +136,7 @@ int webhook_call(struct api_server *server, const struct webhook_question *quest
     struct waiter waiter = {.response = NULL};
     sem_init(&waiter.answered, 0, 0);
     webhook_send(server, question, wake, &waiter);
+    crew_waits();
     while (sem_wait(&waiter.answered))
         ; /* a signal */
     sem_destroy(&waiter.answered);

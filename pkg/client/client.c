@@ -89,6 +89,11 @@ int client_delete(struct client *client, const struct client_resource *resource,
     return client_do(client, &request, NULL, err);
 }
 
+struct client *client_as(struct client *client, const char *account)
+{
+    return account && client->ops->as ? client->ops->as(client, account) : client;
+}
+
 json_t *client_contents(struct client *client, const char *namespace)
 {
     return client->ops->contents ? client->ops->contents(client, namespace) : json_object();

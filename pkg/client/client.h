@@ -88,6 +88,11 @@ int client_patch(struct client *client, const struct client_resource *resource, 
 int client_delete(struct client *client, const struct client_resource *resource, const char *namespace,
                   const char *name, const json_t *options, struct err *err);
 
+/* A client that reads as this one does, and writes as a service account of kube-system (NULL: as this one,
+ * too). It lives as long as the one that was made first. */
+struct client *client_as(struct client *client, const char *account);
+#define CLIENT_CONTROLLERS "system:katena:controllers" /* a group that only such clients are in */
+
 /* How many objects a namespace has of each resource, "pods." or "jobs.batch", whether this program knows it
  * or not. Without a store to look into: none. */
 json_t *client_contents(struct client *client, const char *namespace);
@@ -158,6 +163,7 @@ struct client_ops {
                    struct err *err);
     /* NULL: request does, for one after the other. */
     void (*request_all)(struct client *client, struct client_call *calls, size_t count);
+    struct client *(*as)(struct client *client, const char *account);  /* NULL: there are no users */
     json_t *(*contents)(struct client *client, const char *namespace); /* NULL: there is no store */
     struct kinds *(*kinds)(struct client *client);                     /* NULL: always the built-in ones */
     struct client_watch *(*watch_start)(struct client *client, const struct client_resource *resource,

@@ -3,7 +3,7 @@
  * priority classes, a class for storage, and the Services of the API itself and of the cluster's DNS. Each
  * start makes what is missing and changes nothing that is there, so an idle restart writes nothing.
  *
- * A first start writes some forty objects, several at once, so that they share blocks.
+ * A first start writes more than a hundred objects, several at once, so that they share blocks.
  */
 #include "call/call.h"
 #include "cluster/endpoints.h"
@@ -175,11 +175,31 @@ static void create_bindings(struct batch *batch, const json_t *list, const char 
     }
 }
 
+/* Each has a role of its own, and may record events. */
+static void add_controllers(json_t *data)
+{
+    const char *account;
+    json_t *rules;
+    json_object_foreach(json_object_get(data, "controllers"), account, rules)
+    {
+        mem_auto char *name = mem_printf("system:controller:%s", account);
+        json_array_append_new(rules, json_pack("{s[ss] s[s] s[sss]}", "apiGroups", "", "events.k8s.io",
+                                               "resources", "events", "verbs", "create", "patch", "update"));
+        json_array_append_new(json_object_get(data, "clusterRoles"),
+                              json_pack("{ss sO}", "name", name, "rules", rules));
+        json_array_append_new(json_object_get(data, "clusterRoleBindings"),
+                              json_pack("{ss ss s[{ss ss ss}]}", "name", name, "role", name, "subjects",
+                                        "kind", "ServiceAccount", "namespace", "kube-system", "name",
+                                        account));
+    }
+}
+
 static int create_rbac(struct batch *batch, struct err *err)
 {
     json_auto_t *data = json_loadb((const char *)bootstrap_rbac, bootstrap_rbac_len, 0, NULL);
     if (!data)
         return err_set(err, ERR_INTERNAL, "api/bootstrap/rbac.json is no JSON");
+    add_controllers(data);
     create_roles(batch, json_object_get(data, "clusterRoles"), "clusterroles");
     create_roles(batch, json_object_get(data, "roles"), "roles");
     create_bindings(batch, json_object_get(data, "clusterRoleBindings"), "clusterrolebindings",

@@ -212,6 +212,7 @@ static int attachment_sync(struct controller *self, const struct sync_in *in, in
 const struct controller_type attachment_controller = {
     .name = "attachdetach",
     .component = "attachdetach-controller",
+    .account = "attachdetach-controller",
     .size = sizeof(struct attachment_controller),
     .kind = &kube_volumeattachments,
     .start = attachment_start,

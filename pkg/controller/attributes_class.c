@@ -72,6 +72,7 @@ static int class_sync(struct controller *self, const struct sync_in *in, int64_t
 
 const struct controller_type attributes_class_controller = {
     .name = "volumeattributesclass-protection",
+    .account = "volumeattributesclass-protection-controller",
     .size = sizeof(struct class_controller),
     .kind = &classes,
     .start = class_start,

@@ -299,6 +299,7 @@ static int autoscaler_sync(struct controller *self, const struct sync_in *in, in
 const struct controller_type autoscaler_controller = {
     .name = "autoscaler",
     .component = "horizontal-pod-autoscaler",
+    .account = "horizontal-pod-autoscaler",
     .size = sizeof(struct autoscaler_controller),
     .kind = &autoscalers,
     .start = autoscaler_start,

@@ -140,6 +140,8 @@ static int balancer_sync(struct controller *self, const struct sync_in *in, int6
 const struct controller_type balancer_controller = {
     .name = "balancer",
     .component = "service-controller",
+    .account = "service-controller",
+    .needs = NEEDS(KIND_SERVICE) | NEEDS(KIND_NODE) | NEEDS(KIND_POD) | NEEDS(KIND_ENDPOINTSLICE),
     .size = sizeof(struct balancer),
     .kind = &kube_servicecidrs,
     .start = balancer_start,

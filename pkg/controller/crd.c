@@ -106,6 +106,7 @@ static int crd_sync(struct controller *self, const struct sync_in *in, int64_t *
 
 const struct controller_type crd_controller = {
     .name = "customresourcedefinition",
+    .account = "crd-controller",
     .size = sizeof(struct controller),
     .kind = &definitions,
     .metadata_only = true,

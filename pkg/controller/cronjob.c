@@ -127,6 +127,7 @@ static int cronjob_sync(struct controller *self, const struct sync_in *in, int64
 const struct controller_type cronjob_controller = {
     .name = "cronjob",
     .component = "cronjob-controller",
+    .account = "cronjob-controller",
     .size = sizeof(struct controller),
     .kind = &cronjobs,
     .event = cronjob_event,

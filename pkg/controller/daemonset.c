@@ -217,6 +217,8 @@ static int daemonset_sync(struct controller *self, const struct sync_in *in, int
 const struct controller_type daemonset_controller = {
     .name = "daemonset",
     .component = "daemonset-controller",
+    .account = "daemon-set-controller",
+    .needs = NEEDS(KIND_POD) | NEEDS(KIND_NODE),
     .size = sizeof(struct daemonset_controller),
     .kind = &daemonsets,
     .start = daemonset_start,

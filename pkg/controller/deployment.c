@@ -196,6 +196,8 @@ static int deployment_sync(struct controller *self, const struct sync_in *in, in
 const struct controller_type deployment_controller = {
     .name = "deployment",
     .component = "deployment-controller",
+    .account = "deployment-controller",
+    .needs = NEEDS(KIND_REPLICASET),
     .size = sizeof(struct adopter),
     .kind = &kube_deployments,
     .start = adopter_start,

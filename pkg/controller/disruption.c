@@ -286,6 +286,8 @@ static int disruption_sync(struct controller *self, const struct sync_in *in, in
 const struct controller_type disruption_controller = {
     .name = "disruption",
     .component = "controllermanager",
+    .account = "disruption-controller",
+    .needs = NEEDS(KIND_POD),
     .size = sizeof(struct disruption_controller),
     .kind = &budgets,
     .start = disruption_start,

@@ -245,21 +245,22 @@ static int write_endpoints(struct controller *self, const json_t *service, const
 static int apply_slices(struct controller *self, const char *namespace, const struct endpointslice_plan *plan,
                         struct err *err)
 {
+    struct client *client = client_as(self->client, "endpointslice-controller");
     size_t i;
     json_t *slice;
     int rc = 0;
     json_array_foreach(plan->create, i, slice)
     {
-        rc = rc ? rc : client_create(self->client, &kube_endpointslices, namespace, slice, NULL, err);
+        rc = rc ? rc : client_create(client, &kube_endpointslices, namespace, slice, NULL, err);
     }
     json_array_foreach(plan->update, i, slice)
     {
-        rc = rc ? rc : client_update(self->client, &kube_endpointslices, NULL, slice, NULL, err);
+        rc = rc ? rc : client_update(client, &kube_endpointslices, NULL, slice, NULL, err);
     }
     json_array_foreach(plan->remove, i, slice)
     {
         if (!rc)
-            rc = client_delete(self->client, &kube_endpointslices, namespace, kube_name(slice), NULL, err);
+            rc = client_delete(client, &kube_endpointslices, namespace, kube_name(slice), NULL, err);
         rc = rc == ERR_NOT_FOUND ? 0 : rc;
     }
     return rc;
@@ -353,6 +354,8 @@ static int endpoints_sync(struct controller *self, const struct sync_in *in, int
 
 const struct controller_type endpoints_controller = {
     .name = "endpoints",
+    .account = "endpoint-controller",
+    .needs = NEEDS(KIND_POD) | NEEDS(KIND_NODE),
     .size = sizeof(struct endpoints_controller),
     .kind = &kube_services,
     .start = endpoints_start,

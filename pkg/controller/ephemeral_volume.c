@@ -72,6 +72,7 @@ static int ephemeral_sync(struct controller *self, const struct sync_in *in, int
 
 const struct controller_type ephemeral_volume_controller = {
     .name = "ephemeral-volume",
+    .account = "ephemeral-volume-controller",
     .size = sizeof(struct controller),
     .kind = &claims, /* which older releases do not make */
     .event = ephemeral_event,

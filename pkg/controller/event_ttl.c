@@ -94,6 +94,7 @@ static int event_ttl_sync(struct controller *self, const struct sync_in *in, int
 
 const struct controller_type event_ttl_controller = {
     .name = "event-ttl",
+    .account = "event-ttl-controller",
     .size = sizeof(struct event_ttl_controller),
     .kind = &kube_events,
     .start = event_ttl_start,

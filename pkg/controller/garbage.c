@@ -218,9 +218,9 @@ typedef int (*dependent_fn)(struct garbage_controller *c, const struct client_re
 static int each_dependent(struct garbage_controller *c, const struct owner_key *owner, json_int_t kinds,
                           dependent_fn fn, void *arg, struct err *err)
 {
-    struct manager *m = c->base.manager;
-    for (size_t i = 0; i < manager_watched_count(m); i++) {
-        const struct watched *w = manager_watched_at(m, i);
+    watched_auto struct watched_copy watched = manager_watched(c->base.manager);
+    for (size_t i = 0; i < watched.count; i++) {
+        const struct watched *w = &watched.items[i];
         if (!(kinds & kind_bit(w)) || w->id == KIND_EVENT || (*owner->namespace && !w->kind->namespaced))
             continue;
         json_auto_t *items = NULL;
@@ -642,6 +642,7 @@ static void garbage_left_out(struct controller *self, const char *key)
 const struct controller_type garbage_controller = {
     .name = "garbage",
     .component = "garbage-collector-controller",
+    .account = "generic-garbage-collector",
     .size = sizeof(struct garbage_controller),
     .start = garbage_start,
     .stop = garbage_stop,

@@ -118,6 +118,8 @@ static int ip_address_sync(struct controller *self, const struct sync_in *in, in
 
 const struct controller_type ip_address_controller = {
     .name = "ip-address",
+    .account = "ip-address-controller",
+    .needs = NEEDS(KIND_SERVICE),
     .size = sizeof(struct ip_address),
     .kind = &kube_ipaddresses,
     .start = ip_address_start,

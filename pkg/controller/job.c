@@ -91,9 +91,9 @@ static int expire(struct controller *self, const json_t *job, struct err *err)
 {
     json_auto_t *options =
         json_pack("{ss s{ss}}", "propagationPolicy", "Foreground", "preconditions", "uid", kube_uid(job));
-    int rc = kube_deleting(job)
-                 ? 0
-                 : client_delete(self->client, &jobs, kube_namespace(job), kube_name(job), options, err);
+    int rc = kube_deleting(job) ? 0
+                                : client_delete(client_as(self->client, "ttl-after-finished-controller"),
+                                                &jobs, kube_namespace(job), kube_name(job), options, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -213,6 +213,8 @@ static int job_sync(struct controller *self, const struct sync_in *in, int64_t *
 const struct controller_type job_controller = {
     .name = "job",
     .component = "job-controller",
+    .account = "job-controller",
+    .needs = NEEDS(KIND_POD),
     .size = sizeof(struct adopter),
     .kind = &jobs,
     .start = adopter_start,

@@ -5,16 +5,16 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "client/stack.h"
+#include "client/crew.h"
 #include "controller/watched.h"
 #include "controller/workqueue.h"
 
-#include <assert.h>
 #include <string.h>
 #include <time.h>
 
 #define WORKERS_DEFAULT 4
-#define WORKERS_MAX 16
+#define KEYS_AT_ONCE_MAX 32 /* of one controller, which wait for webhooks */
+#define PATIENCE_US 2000000 /* with a watch that delivers nothing */
 #define NODE_GRACE_US 10000000LL
 #define AGAIN_DELAY_US 50000   /* nodes that come or go at once are one look through everything */
 #define AGAIN_PAUSE_US 1000000 /* and one that comes and goes costs one a second at most */
@@ -36,18 +36,18 @@ struct manager {
     char *ca_pem;
     char *node_name;
     struct controller **controllers;
+    pthread_mutex_t watched_lock; /* for changing and copying: */
     struct watched_list watched;
     struct kinds_follower follower;
-    pthread_t workers[WORKERS_MAX];
-    int worker_count;
+    struct crew *workers;
     pthread_mutex_t lock; /* everything below */
     pthread_cond_t wake;  /* work, or the end */
     pthread_cond_t idle;  /* a key is done */
-    struct workqueue *queue;
-    unsigned working;     /* threads that are at a key, or tell everything once more */
     bool other_kinds;     /* are served than those that are watched */
-    bool following;       /* the watches are being changed: no work begins */
+    bool following;       /* the watches are being changed */
     size_t unsynced;      /* watches that have not delivered everything yet */
+    uint64_t synced;      /* NEEDS of those that have */
+    int64_t begin_us;     /* no work before: keys fold while what exists is told */
     int64_t again_due_us; /* when to look through everything once more; NEVER: not */
     int64_t again_last_us;
     bool again_runs;
@@ -115,8 +115,8 @@ void controller_add_after(struct controller *self, const char *key, int64_t dela
 {
     struct manager *m = self->manager;
     pthread_mutex_lock(&m->lock);
-    workqueue_add(m->queue, self->id, key, clock_mono_us() + delay_us);
-    if (!m->unsynced)
+    workqueue_add(self->queue, self->id, key, clock_mono_us() + delay_us);
+    if (clock_mono_us() >= m->begin_us)
         pthread_cond_signal(&m->wake);
     pthread_mutex_unlock(&m->lock);
 }
@@ -147,16 +147,20 @@ bool manager_owns(const struct controller *controller, const char *key)
     return client_owns(controller->client, type->kind, work, strlen(work));
 }
 
-size_t manager_watched_count(const struct manager *m)
+struct watched_copy manager_watched(struct manager *m)
 {
-    return m->watched.count;
+    pthread_mutex_lock(&m->watched_lock);
+    struct watched_copy copy = {mem_calloc(m->watched.count, sizeof(struct watched)), m->watched.count,
+                                kind_set_hold(m->watched.kinds)};
+    pthread_mutex_lock(&m->lock);
+    for (size_t i = 0; i < copy.count; i++)
+        copy.items[i] = *m->watched.items[i];
+    pthread_mutex_unlock(&m->lock);
+    pthread_mutex_unlock(&m->watched_lock);
+    return copy;
 }
 
-const struct watched *manager_watched_at(const struct manager *m, size_t index)
-{
-    assert(index < m->watched.count);
-    return m->watched.items[index];
-}
+static void plan_again(struct manager *m);
 
 static void watch_event(void *arg, enum client_event event, const json_t *object)
 {
@@ -172,7 +176,12 @@ static void watch_event(void *arg, enum client_event event, const json_t *object
     pthread_mutex_lock(&m->lock);
     if (!w->synced) {
         w->synced = true;
+        m->synced |= NEEDS(w->id);
+        if (w->passed_over)
+            plan_again(m);
         if (--m->unsynced == 0)
+            m->begin_us = 0;
+        if (clock_mono_us() >= m->begin_us)
             pthread_cond_broadcast(&m->wake);
     }
     pthread_mutex_unlock(&m->lock);
@@ -212,12 +221,14 @@ static void members_changed(void *arg)
 struct telling {
     const struct watched *kind;
     bool told; /* under the manager's lock */
+    _Atomic int64_t heard_us;
 };
 
 static void again_event(void *arg, enum client_event event, const json_t *object)
 {
     struct telling *t = arg;
     struct manager *m = t->kind->manager;
+    t->heard_us = clock_mono_us();
     for (size_t i = 0; event == CLIENT_ADDED && i < type_count(); i++) {
         const struct controller_type *type = type_at(i);
         if (type->again)
@@ -236,11 +247,13 @@ static void again_event(void *arg, enum client_event event, const json_t *object
 /* By a watch beside the one that goes on, so that no change is missed and no list is held in memory. */
 static void tell_kind(struct manager *m, const struct watched *kind)
 {
-    struct telling t = {.kind = kind};
+    struct telling t = {.kind = kind, .heard_us = clock_mono_us()};
     struct client_watch *watch = watch_kind(m, kind, again_event, &t);
     pthread_mutex_lock(&m->lock);
-    while (!t.told && !m->stopping && !m->other_kinds)
-        pthread_cond_wait(&m->idle, &m->lock);
+    while (!t.told && !m->stopping && !m->other_kinds && clock_mono_us() < t.heard_us + PATIENCE_US)
+        wait_until(m, &m->idle, t.heard_us + PATIENCE_US);
+    if (!t.told)
+        plan_again(m); /* the other kinds first */
     pthread_mutex_unlock(&m->lock);
     client_watch_stop(watch);
 }
@@ -250,14 +263,16 @@ static void tell_again(struct manager *m)
 {
     m->again_due_us = NEVER;
     m->again_runs = true;
-    m->working++;
     for (size_t i = 0; i < m->watched.count && !m->stopping && !m->other_kinds; i++) {
+        struct watched *kind = m->watched.items[i];
+        kind->passed_over = !kind->synced;
+        if (kind->passed_over)
+            continue;
         pthread_mutex_unlock(&m->lock);
-        tell_kind(m, m->watched.items[i]);
+        tell_kind(m, kind);
         pthread_mutex_lock(&m->lock);
     }
     m->again_runs = false;
-    m->working--;
     m->again_last_us = clock_mono_us();
     if (m->other_kinds)
         plan_again(m); /* from the start, with those */
@@ -276,7 +291,7 @@ static void kinds_changed(void *arg)
     pthread_mutex_unlock(&m->lock);
 }
 
-/* Lists all kinds that are served now, and ends the watches of others. Nobody works on a key. */
+/* Lists all kinds that are served now, and ends the watches of others. */
 static void update_watched(struct manager *m)
 {
     long unsynced = watched_list_update(&m->watched, m, client_kinds(m->options.client));
@@ -298,13 +313,15 @@ static void start_watches(struct manager *m)
 static void follow_kinds(struct manager *m)
 {
     m->following = true;
-    while (m->working)
+    while (m->again_runs)
         pthread_cond_wait(&m->idle, &m->lock);
     m->other_kinds = false;
     pthread_mutex_unlock(&m->lock);
     unsigned before = m->watched.ever;
+    pthread_mutex_lock(&m->watched_lock);
     update_watched(m);
     start_watches(m);
+    pthread_mutex_unlock(&m->watched_lock);
     pthread_mutex_lock(&m->lock);
     if (m->watched.ever != before)
         plan_again(m); /* what refers to objects of a kind may have come before it */
@@ -314,33 +331,43 @@ static void follow_kinds(struct manager *m)
 
 /* ---- workers ---- */
 
-/* What goes before all keys; false: nothing now. The lock is held, and is released meanwhile. */
-static bool does_first(struct manager *m, int64_t now)
+/* The lock is held. */
+static bool may_work(const struct manager *m, const struct controller *c)
 {
-    if (m->following)
-        pthread_cond_wait(&m->wake, &m->lock);
-    else if (m->other_kinds)
-        follow_kinds(m);
-    else if (!m->unsynced && !m->again_runs && m->again_due_us <= now)
-        tell_again(m);
-    else
-        return false;
-    return true;
+    return (!c->own || c->own->synced) && !(c->type->needs & ~m->synced) && c->working < KEYS_AT_ONCE_MAX;
 }
 
-/* The next key that is due; NULL at the end. The lock is held. */
+/* Whose key is due first, and when; NULL and NEVER: nobody's. The lock is held. */
+static struct controller *whose_turn(const struct manager *m, int64_t *due_us)
+{
+    struct controller *first = NULL;
+    *due_us = NEVER;
+    for (size_t i = 0; i < type_count(); i++) {
+        struct controller *c = m->controllers[i];
+        if (workqueue_due(c->queue) < *due_us && may_work(m, c)) {
+            first = c;
+            *due_us = workqueue_due(c->queue);
+        }
+    }
+    return first;
+}
+
+/* The next key that is due; NULL at the end. The lock is held, and is released meanwhile. */
 static struct work_item *next_item(struct manager *m)
 {
-    while (!m->stopping) {
-        int64_t due = NEVER, now = clock_mono_us();
-        if (does_first(m, now))
-            continue;
-        struct work_item *item = m->unsynced ? NULL : workqueue_take(m->queue, now, &due);
-        if (item)
-            return item;
-        if (!m->unsynced && !m->again_runs && m->again_due_us < due)
-            due = m->again_due_us;
-        wait_until(m, &m->wake, due);
+    while (!m->stopping && !crew_relieved()) {
+        int64_t due, now = clock_mono_us(), again = m->again_runs || m->following ? NEVER : m->again_due_us;
+        struct controller *c = whose_turn(m, &due);
+        if (m->other_kinds && !m->following)
+            follow_kinds(m);
+        else if (now < m->begin_us)
+            wait_until(m, &m->wake, m->begin_us);
+        else if (again <= now)
+            tell_again(m);
+        else if (c && due <= now)
+            return workqueue_take(c->queue, now, &due);
+        else
+            wait_until(m, &m->wake, due < again ? due : again);
     }
     return NULL;
 }
@@ -365,24 +392,23 @@ static void sync_item(struct manager *m, struct work_item *item)
                   "%s %s: %s", c->type->name, item->key, err.message);
     int64_t now = clock_mono_us();
     pthread_mutex_lock(&m->lock);
-    m->working--;
-    workqueue_done(m->queue, item, rc != 0, again_us > 0 ? now + again_us : 0, now);
+    c->working--;
+    workqueue_done(c->queue, item, rc != 0, again_us > 0 ? now + again_us : 0, now);
     pthread_cond_broadcast(&m->idle);
     /* What has just become due may be another worker's. */
     pthread_cond_signal(&m->wake);
 }
 
-static void *worker_thread(void *arg)
+static void work(void *arg)
 {
     struct manager *m = arg;
     pthread_mutex_lock(&m->lock);
     for (struct work_item *item; (item = next_item(m));) {
-        m->working++;
+        m->controllers[item->owner]->working++;
         pthread_mutex_unlock(&m->lock);
         sync_item(m, item); /* returns with the lock held */
     }
     pthread_mutex_unlock(&m->lock);
-    return NULL;
 }
 
 static void make_controllers(struct manager *m)
@@ -391,8 +417,12 @@ static void make_controllers(struct manager *m)
     for (size_t i = 0; i < type_count(); i++) {
         const struct controller_type *type = type_at(i);
         struct controller *c = mem_zalloc(type->size);
-        *c = (struct controller){
-            .type = type, .manager = m, .client = m->options.client, .options = &m->options, .id = (int)i};
+        *c = (struct controller){.type = type,
+                                 .manager = m,
+                                 .client = client_as(m->options.client, type->account),
+                                 .queue = workqueue_new(),
+                                 .options = &m->options,
+                                 .id = (int)i};
         if (type->component)
             c->events = event_recorder_new(c->client, type->component, NULL);
         m->controllers[i] = c;
@@ -419,22 +449,6 @@ static void init_conds(struct manager *m)
     pthread_condattr_destroy(&attr);
 }
 
-static int start_workers(struct manager *m, struct err *err)
-{
-    pthread_attr_t attr;
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, CLIENT_STACK_SIZE);
-    int want = m->options.workers > 0 ? m->options.workers : WORKERS_DEFAULT;
-    for (; m->worker_count < want && m->worker_count < WORKERS_MAX; m->worker_count++) {
-        if (pthread_create(&m->workers[m->worker_count], &attr, worker_thread, m)) {
-            pthread_attr_destroy(&attr);
-            return err_set(err, ERR_INTERNAL, "cannot start a controller thread");
-        }
-    }
-    pthread_attr_destroy(&attr);
-    return 0;
-}
-
 int manager_start(struct manager **out, const struct manager_options *options, struct err *err)
 {
     struct manager *m = mem_zalloc(sizeof(*m));
@@ -445,7 +459,8 @@ int manager_start(struct manager **out, const struct manager_options *options, s
         m->options.node_grace_us = NODE_GRACE_US;
     pthread_mutex_init(&m->lock, NULL);
     init_conds(m);
-    m->queue = workqueue_new();
+    pthread_mutex_init(&m->watched_lock, NULL);
+    m->begin_us = clock_mono_us() + PATIENCE_US;
     m->again_due_us = NEVER;
     make_controllers(m);
     m->follower = (struct kinds_follower){.fn = kinds_changed, .arg = m};
@@ -454,10 +469,10 @@ int manager_start(struct manager **out, const struct manager_options *options, s
     find_own_kinds(m);
     start_watches(m);
     client_on_members(options->client, members_changed, m);
-    int rc = start_workers(m, err);
-    if (rc) {
+    m->workers = crew_start(options->workers > 0 ? options->workers : WORKERS_DEFAULT, work, m);
+    if (!m->workers) {
         manager_stop(m);
-        return rc;
+        return err_set(err, ERR_INTERNAL, "cannot start a controller thread");
     }
     *out = m;
     return 0;
@@ -474,16 +489,16 @@ void manager_stop(struct manager *m)
     pthread_cond_broadcast(&m->wake);
     pthread_cond_broadcast(&m->idle);
     pthread_mutex_unlock(&m->lock);
-    for (int i = 0; i < m->worker_count; i++)
-        pthread_join(m->workers[i], NULL);
+    crew_join(m->workers);
     watched_list_free(&m->watched);
     for (size_t i = 0; i < type_count(); i++) {
         if (type_at(i)->stop)
             type_at(i)->stop(m->controllers[i]);
         event_recorder_free(m->controllers[i]->events);
+        workqueue_free(m->controllers[i]->queue);
         free(m->controllers[i]);
     }
-    workqueue_free(m->queue);
+    pthread_mutex_destroy(&m->watched_lock);
     free(m->controllers);
     pthread_cond_destroy(&m->wake);
     pthread_cond_destroy(&m->idle);
@@ -493,14 +508,21 @@ void manager_stop(struct manager *m)
     free(m);
 }
 
+/* The lock is held. */
+static bool is_idle(const struct manager *m)
+{
+    for (size_t i = 0; i < type_count(); i++)
+        if (!workqueue_idle(m->controllers[i]->queue, clock_mono_us()))
+            return false;
+    return !m->unsynced && !m->again_runs && !m->other_kinds && !m->following && m->again_due_us == NEVER;
+}
+
 bool manager_settle(struct manager *m, int timeout_ms)
 {
     int64_t deadline = clock_mono_us() + timeout_ms * 1000LL;
     bool idle = false;
     pthread_mutex_lock(&m->lock);
-    while (!(idle = !m->unsynced && !m->again_runs && !m->other_kinds && !m->following &&
-                    m->again_due_us == NEVER && workqueue_idle(m->queue, clock_mono_us())) &&
-           clock_mono_us() < deadline)
+    while (!(idle = is_idle(m)) && clock_mono_us() < deadline)
         wait_until(m, &m->idle, clock_mono_us() + 5000);
     pthread_mutex_unlock(&m->lock);
     return idle;

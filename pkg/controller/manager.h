@@ -1,10 +1,13 @@
 /*
  * The controllers of a node: they watch objects and bring the cluster to what the objects ask for.
  *
- * One watch per kind feeds all controllers; their callbacks turn changes into keys in a work queue that
- * folds equal keys and holds delayed ones; a few threads that all controllers share take keys out and
+ * One watch per kind feeds all controllers; their callbacks turn changes into keys in work queues that
+ * fold equal keys and hold delayed ones; a few threads that all controllers share take keys out and
  * reconcile. Keys, not objects, are kept: a reconciler reads what it needs through the client. Nothing runs
  * while nothing changes: there is no polling, and a timer exists only while something is due.
+ *
+ * Controllers do not share one fate. A thread that waits for a webhook is relieved (client/crew.h), and a
+ * kind that cannot be read stops only those that need it.
  *
  * The managers of several nodes divide the keys among themselves (client_owns). Each manager sees all events
  * and keeps what it needs to know of them, and leaves out the work of keys that are another's. When a node
@@ -32,7 +35,7 @@ struct manager_options {
     struct metrics_source metrics; /* for autoscalers */
 };
 
-/* Starts watches and workers; reconciling begins when every watch has delivered what exists. */
+/* Starts watches and workers; a controller begins when the kinds that it needs have been read. */
 int manager_start(struct manager **out, const struct manager_options *options, struct err *err);
 
 /* Ends the watches and the workers after the work at hand, and frees. */

@@ -30,6 +30,8 @@ enum kind_id {
     KIND_STORAGECLASS,
 };
 
+#define NEEDS(id) (UINT64_C(1) << (id))
+
 /* A kind that the manager watches. Those that are built in stay as long as the manager; others go when they
  * are served no more. */
 struct watched {
@@ -41,6 +43,7 @@ struct watched {
     char api_version[256]; /* "apps/v1" */
     struct client_watch *watch;
     bool synced;
+    bool passed_over; /* it was not, when everything was told once more */
 };
 
 /* What every controller begins with. */
@@ -52,6 +55,10 @@ struct controller {
     const struct watched *own; /* the kind that its type is for; NULL: it is for all */
     int id;
     struct event_recorder *events; /* NULL when the type has no component name */
+
+    /* The manager's, under its lock. */
+    struct workqueue *queue;
+    unsigned working; /* threads that are at its keys */
 };
 
 /* What became of making or removing a pod. */
@@ -73,6 +80,11 @@ struct controller_type {
     const struct client_resource *kind; /* whose objects its keys are about: nodes that serve it share the
                                            work. NULL: they are about all kinds */
     bool metadata_only; /* is all that event and again read of its kind, whose objects are large */
+    /* The service account of kube-system as which it writes, with rules in api/bootstrap/rbac.json. NULL: it
+     * writes as the manager. */
+    const char *account;
+    /* NEEDS of the kinds beside its own of which it must have heard all before it decides anything. */
+    uint64_t needs;
     void (*start)(struct controller *self);
     void (*stop)(struct controller *self);
     /* A change, on the dispatcher's thread: queues keys, must not block or call the client. */
@@ -110,9 +122,16 @@ bool manager_owns(const struct controller *controller, const char *key);
 
 enum kind_id kind_id_of(const struct schema_kind *kind);
 
-/* The kinds that are watched, for who works on a key: they stay the same until that is done. */
-size_t manager_watched_count(const struct manager *manager);
-const struct watched *manager_watched_at(const struct manager *manager, size_t index);
+/* The kinds that were watched at one time, for who works on a key: a copy, so that others can come meanwhile.
+ */
+struct watched_copy {
+    struct watched *items;
+    size_t count;
+    const struct kind_set *kinds;
+};
+struct watched_copy manager_watched(struct manager *manager);
+void watched_copy_free(struct watched_copy *copy);
+#define watched_auto __attribute__((cleanup(watched_copy_free)))
 
 extern const struct controller_type garbage_controller;
 /* Those that kind files name: made from api/. */

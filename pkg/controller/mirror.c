@@ -87,6 +87,7 @@ static int mirror_sync(struct controller *self, const struct sync_in *in, int64_
 
 const struct controller_type mirror_controller = {
     .name = "endpointslice-mirroring",
+    .account = "endpointslicemirroring-controller",
     .size = sizeof(struct controller),
     .kind = &kube_endpoints,
     .event = mirror_event,

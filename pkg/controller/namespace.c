@@ -172,9 +172,10 @@ static bool is_left(const struct content *content)
 
 static void delete_known(struct controller *self, const char *namespace, struct content *content)
 {
+    watched_auto struct watched_copy watched = manager_watched(self->manager);
     for (int pods = 1; pods >= 0; pods--) {
-        for (size_t i = 0; i < manager_watched_count(self->manager); i++) {
-            const struct watched *kind = manager_watched_at(self->manager, i);
+        for (size_t i = 0; i < watched.count; i++) {
+            const struct watched *kind = &watched.items[i];
             if (!kind->kind->namespaced || (kind->id == KIND_POD) != pods)
                 continue;
             struct err err = {0};
@@ -217,9 +218,10 @@ static int finalize(struct controller *self, json_t *namespace, struct err *err)
 
 static int has_overlooked(struct controller *self, const char *namespace, bool *has, struct err *err)
 {
+    watched_auto struct watched_copy watched = manager_watched(self->manager);
     int rc = 0;
-    for (size_t i = 0; i < manager_watched_count(self->manager) && !*has && !rc; i++) {
-        const struct watched *kind = manager_watched_at(self->manager, i);
+    for (size_t i = 0; i < watched.count && !*has && !rc; i++) {
+        const struct watched *kind = &watched.items[i];
         json_auto_t *items = NULL;
         if (!kind->kind->namespaced || !client_overlooks(self->client, &kind->resource))
             continue;
@@ -304,9 +306,10 @@ static int delete_left_over(struct controller *self, const struct watched *kind,
 /* The namespace is gone. */
 static int sweep(struct controller *self, const char *namespace, struct err *err)
 {
+    watched_auto struct watched_copy watched = manager_watched(self->manager);
     int rc = 0;
-    for (size_t i = 0; i < manager_watched_count(self->manager) && !rc; i++) {
-        const struct watched *kind = manager_watched_at(self->manager, i);
+    for (size_t i = 0; i < watched.count && !rc; i++) {
+        const struct watched *kind = &watched.items[i];
         if (kind->kind->namespaced)
             rc = delete_left_over(self, kind, namespace, err);
     }
@@ -335,6 +338,7 @@ static int namespace_sync(struct controller *self, const struct sync_in *in, int
 
 const struct controller_type namespace_controller = {
     .name = "namespace",
+    .account = "namespace-controller",
     .size = sizeof(struct namespace_controller),
     .start = namespace_start,
     .stop = namespace_stop,

@@ -198,6 +198,8 @@ static void node_left_out(struct controller *self, const char *key)
 const struct controller_type node_controller = {
     .name = "node",
     .component = "node-controller",
+    .account = "node-controller",
+    .needs = NEEDS(KIND_LEASE),
     .size = sizeof(struct node_controller),
     .kind = &kube_nodes,
     .start = node_start,

@@ -188,6 +188,8 @@ static int pod_gc_sync(struct controller *self, const struct sync_in *in, int64_
 
 const struct controller_type pod_gc_controller = {
     .name = "pod-gc",
+    .account = "pod-garbage-collector",
+    .needs = NEEDS(KIND_NODE),
     .size = sizeof(struct pod_gc_controller),
     .kind = &kube_pods,
     .start = pod_gc_start,

@@ -92,6 +92,8 @@ int replicaset_sync(struct controller *self, const struct sync_in *in, int64_t *
 const struct controller_type replicaset_controller = {
     .name = "replicaset",
     .component = "replicaset-controller",
+    .account = "replicaset-controller",
+    .needs = NEEDS(KIND_POD),
     .size = sizeof(struct adopter),
     .kind = &kube_replicasets,
     .start = adopter_start,

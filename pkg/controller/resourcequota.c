@@ -214,6 +214,7 @@ static int quota_sync(struct controller *self, const struct sync_in *in, int64_t
 
 const struct controller_type resourcequota_controller = {
     .name = "resourcequota",
+    .account = "resourcequota-controller",
     .size = sizeof(struct quota_controller),
     .kind = &quotas,
     .start = quota_start,

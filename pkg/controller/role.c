@@ -70,6 +70,7 @@ static int role_sync(struct controller *self, const struct sync_in *in, int64_t 
 
 const struct controller_type role_controller = {
     .name = "clusterrole-aggregation",
+    .account = "clusterrole-aggregation-controller",
     .size = sizeof(struct role_controller),
     .kind = &clusterroles,
     .start = role_start,

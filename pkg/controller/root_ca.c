@@ -47,6 +47,7 @@ static int root_ca_sync(struct controller *self, const struct sync_in *in, int64
 
 const struct controller_type root_ca_controller = {
     .name = "root-ca",
+    .account = "root-ca-cert-publisher",
     .size = sizeof(struct controller),
     .kind = &kube_configmaps,
     .event = root_ca_event,

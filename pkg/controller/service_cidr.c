@@ -103,6 +103,7 @@ static int service_cidr_sync(struct controller *self, const struct sync_in *in, 
 
 const struct controller_type service_cidr_controller = {
     .name = "service-cidr",
+    .account = "service-cidrs-controller",
     .size = sizeof(struct controller),
     .kind = &kube_servicecidrs,
     .event = service_cidr_event,

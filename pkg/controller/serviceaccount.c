@@ -35,6 +35,7 @@ static int serviceaccount_sync(struct controller *self, const struct sync_in *in
 
 const struct controller_type serviceaccount_controller = {
     .name = "serviceaccount",
+    .account = "service-account-controller",
     .size = sizeof(struct controller),
     .kind = &kube_serviceaccounts,
     .event = serviceaccount_event,

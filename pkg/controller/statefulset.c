@@ -221,6 +221,8 @@ static int statefulset_sync(struct controller *self, const struct sync_in *in, i
 const struct controller_type statefulset_controller = {
     .name = "statefulset",
     .component = "statefulset-controller",
+    .account = "statefulset-controller",
+    .needs = NEEDS(KIND_POD),
     .size = sizeof(struct statefulset_controller),
     .kind = &statefulsets,
     .start = statefulset_start,

@@ -130,6 +130,8 @@ static int taint_sync(struct controller *self, const struct sync_in *in, int64_t
 const struct controller_type taint_controller = {
     .name = "taint-eviction",
     .component = "taint-eviction-controller",
+    .account = "node-controller",
+    .needs = NEEDS(KIND_NODE),
     .size = sizeof(struct taint_controller),
     .kind = &kube_pods,
     .start = taint_start,

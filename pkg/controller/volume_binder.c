@@ -182,6 +182,8 @@ static int binder_sync(struct controller *self, const struct sync_in *in, int64_
 const struct controller_type volume_binder_controller = {
     .name = "volume-binder",
     .component = "persistentvolume-controller",
+    .account = "persistent-volume-binder",
+    .needs = NEEDS(KIND_PERSISTENTVOLUME) | NEEDS(KIND_POD),
     .size = sizeof(struct volume_binder),
     .kind = &kube_claims,
     .start = binder_start,

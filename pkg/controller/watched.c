@@ -79,3 +79,9 @@ void watched_list_free(struct watched_list *list)
     end_all(list->items, list->count);
     kind_set_release(list->kinds);
 }
+
+void watched_copy_free(struct watched_copy *copy)
+{
+    free(copy->items);
+    kind_set_release(copy->kinds);
+}

@@ -168,9 +168,14 @@ void workqueue_add(struct workqueue *q, int owner, const char *key, int64_t due_
     }
 }
 
+int64_t workqueue_due(const struct workqueue *q)
+{
+    return q->heap_count ? q->heap[0]->due_us : NEVER;
+}
+
 struct work_item *workqueue_take(struct workqueue *q, int64_t now_us, int64_t *next_due_us)
 {
-    *next_due_us = q->heap_count ? q->heap[0]->due_us : NEVER;
+    *next_due_us = workqueue_due(q);
     if (*next_due_us > now_us)
         return NULL;
     return &heap_pop(q)->item;

@@ -34,6 +34,9 @@ void workqueue_add(struct workqueue *q, int owner, const char *key, int64_t due_
  * none; then *next_due_us is when one will be (INT64_MAX: never). Equal times come in the order of adding. */
 struct work_item *workqueue_take(struct workqueue *q, int64_t now_us, int64_t *next_due_us);
 
+/* When the earliest key is due; INT64_MAX: there is none. */
+int64_t workqueue_due(const struct workqueue *q);
+
 /* The work is done; item is no longer the caller's. failed: again after the back-off; else again at
  * again_us if that is not 0, and, either way, as soon as it was asked for meanwhile. */
 void workqueue_done(struct workqueue *q, struct work_item *item, bool failed, int64_t again_us,

@@ -255,6 +255,16 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     return k;
 }
 
+/* Admission may refuse for want of a webhook whose pod this very node is to run. */
+static int register_first(struct kubelet *k, struct err *err)
+{
+    int rc = kubelet_register_node(k, err);
+    if (rc != ERR_INTERNAL && rc != ERR_FORBIDDEN && rc != ERR_INVALID && rc != ERR_BAD_REQUEST)
+        return rc;
+    pool_schedule(k->pool, &k->node_task, 0);
+    return 0;
+}
+
 int kubelet_start(struct kubelet **out, const struct kubelet_options *options, struct err *err)
 {
     struct kubelet *k = kubelet_new(options);
@@ -268,7 +278,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     if (rc == 0)
         k->devices = devices_new(k);
     if (rc == 0)
-        rc = kubelet_register_node(k, err);
+        rc = register_first(k, err);
     if (rc == 0)
         rc = wakeups_new(&k->wakeups, k->pool, err);
     if (rc == 0) {

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/crew.h"
 #include "client/stack.h"
 
 #include <assert.h>
@@ -139,9 +140,24 @@ static void run_head(struct pool *pool)
     pthread_cond_broadcast(&pool->settled);
 }
 
+static void spawn_thread(struct pool *pool);
+
+/* Somebody has to be there for what becomes due while this thread waits for a webhook. */
+static void keep_one_free(void *arg)
+{
+    struct pool *pool = arg;
+    pthread_mutex_lock(&pool->lock);
+    if (pool->idle)
+        pthread_cond_signal(&pool->work);
+    else if (pool->threads < THREADS_MAX)
+        spawn_thread(pool);
+    pthread_mutex_unlock(&pool->lock);
+}
+
 static void *thread_main(void *arg)
 {
     struct pool *pool = arg;
+    crew_on_wait(keep_one_free, pool);
     pthread_mutex_lock(&pool->lock);
     while (wait_for_work(pool)) {
         if (pool->head->next && pool->head->next->due_us <= clock_mono_us())

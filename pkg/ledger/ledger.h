@@ -235,6 +235,9 @@ bool ledger_overlooks(struct ledger *ledger, const struct ledger_kind *kind);
 /* The level of the cluster (validator/upgrade.h). Any thread. finish_upgrade raises it, which all nodes have
  * to be able to follow, and waits until that is included; ERR_CONFLICT: it is not lower. */
 uint32_t ledger_level(const struct ledger *ledger);
+/* Whether the programs of all other nodes, also of those that are down, know controllers by their own names.
+ * Cheap; any thread. */
+bool ledger_controllers_known(const struct ledger *ledger);
 int ledger_finish_upgrade(struct ledger *ledger, uint32_t level, struct err *err);
 
 /* The validators' objects. Each call waits until its transaction is included, and signs it with this node's

@@ -213,9 +213,10 @@ struct ledger {
     pthread_rwlock_t members_lock;
     struct member *members; /* live ones, this node included */
     _Atomic size_t member_count;
-    size_t kinds_most;             /* the most kinds that any of them serves */
-    atomic_bool has_first_release; /* there, or away */
-    _Atomic uint32_t level;        /* of the cluster */
+    size_t kinds_most;               /* the most kinds that any of them serves */
+    atomic_bool controllers_unknown; /* to some node: see ledger_controllers_known */
+    atomic_bool has_first_release;   /* there, or away */
+    _Atomic uint32_t level;          /* of the cluster */
 
     pthread_t thread;
     bool thread_started;

@@ -62,6 +62,13 @@ static bool runs_first_release(struct ledger *ledger, const struct registry_vali
     return !says;
 }
 
+/* Of a program other than the first release. Their names came with the webhooks. */
+static bool knows_controllers(const struct registry_validator *v)
+{
+    return !v->program.level ||
+           program_serves(v->program.kinds, "admissionregistration.k8s.io", "mutatingwebhookconfigurations");
+}
+
 static void note_program(struct member *member, const struct program *program)
 {
     member->kinds = mem_strdup(program->kinds);
@@ -76,7 +83,7 @@ static bool read_programs(struct ledger *ledger, struct member *members, size_t 
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
     size_t registered = registry_load(&registry, ops, snapshot);
     ledger->only_member = registered < 2;
-    bool any_first = false;
+    bool any_first = false, unknown = false;
     atomic_store(&ledger->level, upgrade_level(ops, snapshot, NULL));
     ops->snapshot_end(snapshot);
     for (size_t i = 0; i < registered; i++) {
@@ -89,7 +96,9 @@ static bool read_programs(struct ledger *ledger, struct member *members, size_t 
         if (member && !first)
             note_program(member, &registry[i].program);
         any_first |= first;
+        unknown |= member != members && (first || !knows_controllers(&registry[i]));
     }
+    atomic_store(&ledger->controllers_unknown, unknown);
     free(registry);
     return any_first;
 }
@@ -161,6 +170,11 @@ bool ledger_node_lacks(struct ledger *ledger, const char *node, const struct led
     }
     pthread_rwlock_unlock(&ledger->members_lock);
     return lacks;
+}
+
+bool ledger_controllers_known(const struct ledger *ledger)
+{
+    return !atomic_load(&ledger->controllers_unknown);
 }
 
 bool ledger_overlooks(struct ledger *ledger, const struct ledger_kind *kind)

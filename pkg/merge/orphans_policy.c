@@ -20,6 +20,14 @@ static bool user_is(const struct orphan_part *part, const char *user)
     return !strcmp(part->tx->user, user);
 }
 
+static bool by_controller(const struct orphan_part *part)
+{
+    for (size_t i = 0; i < part->tx->group_count; i++)
+        if (!strcmp(part->tx->groups[i], CLIENT_CONTROLLERS))
+            return true;
+    return user_is(part, CONTROLLERS);
+}
+
 static bool changes(const struct orphan_part *part)
 {
     return part->verb == REPLAY_CHANGE;
@@ -58,7 +66,7 @@ enum orphan_policy orphan_policy_of(const struct orphan_part *part)
         return ORPHAN_BIND;
     if (user_is(part, SCHEDULER))
         return changes(part) ? ORPHAN_DROP : ORPHAN_AS_IS;
-    if (user_is(part, CONTROLLERS))
+    if (by_controller(part))
         return is_one_sided(part) ? ORPHAN_DROP : as_is(part);
     /* A node knows best how it and its pods are. */
     if (!strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) || !strcmp(tx->subresource, "status") ||

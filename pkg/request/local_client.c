@@ -104,6 +104,16 @@ static const char *text_or_empty(const char *text)
     return text ? text : "";
 }
 
+/* Controllers read with the manager's rights, as Kubernetes' do from its caches. They write under its name,
+ * too, while an older program may come to replay that: it would take them for users, and bring evictions
+ * back. */
+static struct api_user who_asks(const struct local_client *client, const struct client_request *request)
+{
+    bool reads = request->verb == CLIENT_GET || request->verb == CLIENT_LIST;
+    bool as_parent = client->parent && (reads || !ledger_controllers_known(client->server->ledger));
+    return as_parent ? client->parent->identity : client->identity;
+}
+
 /* kinds is borrowed as long as the request is. */
 static int translate(const struct local_client *client, const struct kind_set *kinds,
                      const struct client_request *from, struct api_request *to, struct err *err)
@@ -112,7 +122,7 @@ static int translate(const struct local_client *client, const struct kind_set *k
     /* What is applied is a text that a user has written: in any form, and perhaps with mistakes. */
     bool applies = from->verb == CLIENT_PATCH && from->patch == CLIENT_PATCH_APPLY;
     *to = (struct api_request){
-        .user = client->identity,
+        .user = who_asks(client, from),
         .verb = verbs[from->verb],
         .kinds = kinds,
         .kind = kind_set_by_resource(kinds, resource->group, resource->version, resource->resource),
@@ -128,7 +138,8 @@ static int translate(const struct local_client *client, const struct kind_set *k
         .dry_run = from->dry_run,
         .force = from->force,
         .grace_period_s = -1,
-        .field_manager = from->field_manager ? from->field_manager : client->manager,
+        .field_manager =
+            from->field_manager ? from->field_manager : (client->parent ? client->parent : client)->manager,
         .field_validation = applies ? API_FIELDS_STRICT : API_FIELDS_IGNORE,
         .may_block = true,
     };
@@ -326,9 +337,31 @@ static struct kinds *local_kinds(struct client *base)
     return server->kinds;
 }
 
+static struct client *local_as(struct client *base, const char *account)
+{
+    static const char *const groups[] = {"system:serviceaccounts", "system:serviceaccounts:kube-system",
+                                         "system:authenticated", CLIENT_CONTROLLERS};
+    struct local_client *client = (struct local_client *)base,
+                        *parent = client->parent ? client->parent : client;
+    mem_auto char *user = mem_printf("system:serviceaccount:kube-system:%s", account);
+    pthread_mutex_lock(&parent->lock);
+    struct local_client **at = &parent->next;
+    while (*at && strcmp((*at)->user, user) != 0)
+        at = &(*at)->next;
+    if (!*at) {
+        *at = (struct local_client *)api_local_client(parent->server, user, groups,
+                                                      sizeof(groups) / sizeof(*groups));
+        (*at)->parent = parent;
+    }
+    client = *at;
+    pthread_mutex_unlock(&parent->lock);
+    return &client->base;
+}
+
 static const struct client_ops local_ops = {
     .request = local_request,
     .request_all = local_request_all,
+    .as = local_as,
     .contents = local_contents,
     .kinds = local_kinds,
     .watch_start = local_watch_start,
@@ -370,6 +403,7 @@ void api_local_client_free(struct client *base)
     struct local_client *client = (struct local_client *)base;
     local_on_members(base, NULL, NULL);
     local_dispatcher_stop(client);
+    api_local_client_free((struct client *)client->next);
     for (size_t i = 0; i < client->identity.group_count; i++)
         free(client->groups[i]);
     free(client->groups);

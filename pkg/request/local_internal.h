@@ -11,6 +11,8 @@ struct local_client {
     char *user, *manager;
     char **groups;
     struct api_user identity;
+    struct local_client *parent; /* of one that client_as has made */
+    struct local_client *next;   /* those of a parent, beginning with its own; under its lock */
 
     /* The dispatcher: one thread for all watches of the client, begun with the first one. */
     pthread_mutex_t lock;

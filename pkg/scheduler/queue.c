@@ -102,6 +102,8 @@ char *queue_take(struct queue *q, int64_t now_us, int64_t *next_us)
     *next_us = INT64_MAX;
     for (size_t i = 0; i < q->count; i++) {
         struct queue_pod *p = q->pods[i];
+        if (p->held)
+            continue;
         if (p->due_us > now_us)
             *next_us = p->due_us < *next_us ? p->due_us : *next_us;
         else if (!best || before(p, best))
@@ -113,6 +115,13 @@ char *queue_take(struct queue *q, int64_t now_us, int64_t *next_us)
     best->due_us = INT64_MAX;
     best->attempts++;
     return mem_strdup(best->key);
+}
+
+void queue_hold(struct queue *q, const char *key, bool held)
+{
+    size_t i = find(q, key);
+    if (i < q->count)
+        q->pods[i]->held = held;
 }
 
 uint64_t queue_group(const struct queue *q, const char *key)

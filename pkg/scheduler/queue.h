@@ -16,6 +16,7 @@ struct queue_pod {
     uint64_t spec; /* digest of what a decision depends on */
     uint64_t group;
     bool claims;
+    bool held; /* a thread is at it */
     int64_t created_us;
     int priority;
     int attempts;   /* without success */
@@ -38,6 +39,9 @@ void queue_remove(struct queue *q, const char *key, const char *uid);
 /* The key of the next pod that is due (a copy, the caller's), which counts as tried; NULL: none, and *next_us
  * is when one will be (INT64_MAX: never). */
 char *queue_take(struct queue *q, int64_t now_us, int64_t *next_us);
+
+/* A pod that is held is not taken, even if it becomes due. */
+void queue_hold(struct queue *q, const char *key, bool held);
 
 /* What the pod is placed together with, by one scheduler: the pods of its controller, or itself alone. 0: no
  * pod has the key. */

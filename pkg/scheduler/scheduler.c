@@ -2,6 +2,9 @@
  * See scheduler.h. The watches' callbacks keep the model and the pending pods under one lock; the thread
  * takes a pod, reads it, and decides under the lock; when no further pod is due, it binds those that have a
  * node, without the lock. A pod counts on its node from the decision on, whenever the watch shows it.
+ *
+ * A thread whose write waits for a webhook is relieved (client/crew.h); its pods are held in the queue
+ * meanwhile.
  */
 #include "scheduler/scheduler.h"
 
@@ -10,9 +13,9 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/away.h"
+#include "client/crew.h"
 #include "client/event.h"
 #include "client/kube.h"
-#include "client/stack.h"
 #include "codec/json.h"
 #include "scheduler/decide.h"
 #include "scheduler/queue.h"
@@ -37,16 +40,30 @@ static const struct client_resource storage_kinds[STORAGE_KINDS] = {
     {"storage.k8s.io", "v1", "csinodes"},       {"storage.k8s.io", "v1", "csistoragecapacities"},
 };
 
+/* Pods that have a node in the model and are about to have it for good. */
+struct binding {
+    char *key;
+    json_t *pod;
+    char *node;
+};
+
+struct batch {
+    struct binding bindings[BATCH_MAX];
+    size_t count;
+};
+
 struct scheduler {
     struct client *client;
     struct event_recorder *events;
     struct client_watch *pod_watch, *node_watch, *namespace_watch, *budget_watch;
     struct client_watch *storage_watches[STORAGE_KINDS];
-    pthread_t thread;
+    struct crew *crew;
     pthread_mutex_t lock; /* everything below */
     pthread_cond_t wake;
     struct sched_model model;
     struct queue pending;
+    struct batch placed;
+    size_t binding; /* pods whose bindings are under way */
     bool pods_synced, nodes_synced, namespaces_synced, budgets_synced;
     atomic_bool stopping;
 };
@@ -301,18 +318,6 @@ static int evict(struct scheduler *s, const char *key, const json_t *preemptor, 
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Pods that have a node in the model and are about to have it for good. */
-struct binding {
-    char *key;
-    json_t *pod;
-    char *node;
-};
-
-struct batch {
-    struct binding bindings[BATCH_MAX];
-    size_t count;
-};
-
 static json_t *binding_object(const struct binding *b)
 {
     return json_pack("{ss ss s{ss ss ss} s{ss ss ss}}", "apiVersion", "v1", "kind", "Binding", "metadata",
@@ -330,6 +335,8 @@ static void finish_binding(struct scheduler *s, const struct binding *b, const s
         event_record_kind(s->events, "v1", "Pod", b->pod, EVENT_WARNING, "FailedScheduling",
                           "running Bind plugin: %s", err->message);
     pthread_mutex_lock(&s->lock);
+    s->binding--;
+    queue_hold(&s->pending, b->key, false);
     if (!err->code) {
         queue_remove(&s->pending, b->key, kube_uid(b->pod));
     } else {
@@ -341,12 +348,19 @@ static void finish_binding(struct scheduler *s, const struct binding *b, const s
 }
 
 /* Pods that were placed one after the other are bound at once: that is one wait for the disk. */
-static void bind_all(struct scheduler *s, struct batch *batch)
+static void bind_all(struct scheduler *s)
 {
-    mem_auto struct client_call *calls = mem_calloc(batch->count, sizeof(*calls));
+    pthread_mutex_lock(&s->lock);
+    struct batch batch = s->placed;
+    s->placed.count = 0;
+    s->binding += batch.count;
+    pthread_mutex_unlock(&s->lock);
+    if (!batch.count)
+        return;
+    mem_auto struct client_call *calls = mem_calloc(batch.count, sizeof(*calls));
     json_auto_t *bodies = json_array();
-    for (size_t i = 0; i < batch->count; i++) {
-        const struct binding *b = &batch->bindings[i];
+    for (size_t i = 0; i < batch.count; i++) {
+        const struct binding *b = &batch.bindings[i];
         json_array_append_new(bodies, binding_object(b));
         calls[i] = (struct client_call){.no_out = true,
                                         .request = {.verb = CLIENT_CREATE,
@@ -356,15 +370,14 @@ static void bind_all(struct scheduler *s, struct batch *batch)
                                                     .name = kube_name(b->pod),
                                                     .body = json_array_get(bodies, i)}};
     }
-    client_do_all(s->client, calls, batch->count);
-    for (size_t i = 0; i < batch->count; i++) {
-        struct binding *b = &batch->bindings[i];
+    client_do_all(s->client, calls, batch.count);
+    for (size_t i = 0; i < batch.count; i++) {
+        struct binding *b = &batch.bindings[i];
         finish_binding(s, b, &calls[i].err);
         free(b->key);
         json_decref(b->pod);
         free(b->node);
     }
-    batch->count = 0;
 }
 
 static void forget(struct scheduler *s, const char *key)
@@ -431,12 +444,13 @@ static void ask_for_volumes(struct scheduler *s, const char *key, const struct s
     pthread_mutex_unlock(&s->lock);
 }
 
-static void carry_out(struct scheduler *s, const char *key, json_t *pod, const struct outcome *o,
-                      struct batch *batch)
+static void carry_out(struct scheduler *s, const char *key, json_t *pod, const struct outcome *o)
 {
     if (o->node) {
-        batch->bindings[batch->count++] =
+        pthread_mutex_lock(&s->lock);
+        s->placed.bindings[s->placed.count++] =
             (struct binding){mem_strdup(key), json_incref(pod), mem_strdup(o->node)};
+        pthread_mutex_unlock(&s->lock);
         return;
     }
     bool stays = false;
@@ -457,11 +471,15 @@ static void carry_out(struct scheduler *s, const char *key, json_t *pod, const s
 /* Pods that are about to be bound may have the claim that only one can have, or the last volume that a node
  * takes. */
 static int look_at_others(struct scheduler *s, const json_t *pod, struct sched_claims *claims,
-                          struct batch *batch, struct err *err)
+                          struct err *err)
 {
     json_auto_t *pods = NULL;
-    if (batch->count)
-        bind_all(s, batch);
+    bind_all(s);
+    pthread_mutex_lock(&s->lock);
+    bool open = s->binding || crew_relieved();
+    pthread_mutex_unlock(&s->lock);
+    if (open)
+        return err_set(err, ERR_UNAVAILABLE, "a binding waits for a webhook");
     int rc = client_list(s->client, &kube_pods, kube_namespace(pod), NULL, NULL, &pods, err);
     sched_claims_note_pods(claims, pod, pods);
     return rc || !claims->limits ? rc : sched_claims_read_mounted(claims, s->client, err);
@@ -478,7 +496,7 @@ static int check_doubt(struct scheduler *s, const json_t *pod, struct err *err)
     return rc || !doubtful ? rc : err_set(err, ERR_UNAVAILABLE, "a node may be back in a moment");
 }
 
-static void schedule(struct scheduler *s, const char *key, struct batch *batch)
+static void schedule(struct scheduler *s, const char *key)
 {
     mem_auto char *parts = mem_strdup(key);
     const char *namespace, *name;
@@ -496,7 +514,7 @@ static void schedule(struct scheduler *s, const char *key, struct batch *batch)
     if (!rc)
         rc = sched_claims_read(&claims, s->client, pod, &err);
     if (!rc && claims && (sched_claims_for_one(claims) || claims->limits))
-        rc = look_at_others(s, pod, claims, batch, &err);
+        rc = look_at_others(s, pod, claims, &err);
     struct outcome outcome = {0};
     pthread_mutex_lock(&s->lock);
     if (rc)
@@ -507,7 +525,7 @@ static void schedule(struct scheduler *s, const char *key, struct batch *batch)
     if (outcome.volume_at)
         ask_for_volumes(s, key, claims, outcome.volume_at);
     else if (!rc)
-        carry_out(s, key, pod, &outcome, batch);
+        carry_out(s, key, pod, &outcome);
     outcome_free(&outcome);
     sched_claims_free(claims);
 }
@@ -532,50 +550,42 @@ static void wait_until(struct scheduler *s, int64_t due_us)
 }
 
 /* Tries one pod. The lock is held, and is released meanwhile. */
-static void try_key(struct scheduler *s, const char *key, struct batch *batch)
+static void try_key(struct scheduler *s, const char *key)
 {
     uint64_t group = queue_group(&s->pending, key);
     bool claims = queue_has_claims(&s->pending, key);
+    queue_hold(&s->pending, key, true);
     pthread_mutex_unlock(&s->lock);
     client_await_settled(s->client, &s->stopping);
     bool ours = is_ours(s, group, claims);
     if (ours)
-        schedule(s, key, batch);
+        schedule(s, key);
     pthread_mutex_lock(&s->lock);
+    queue_hold(&s->pending, key,
+               s->placed.count && !strcmp(s->placed.bindings[s->placed.count - 1].key, key));
     if (!ours)
         queue_leave(&s->pending, key);
 }
 
-static void *scheduler_thread(void *arg)
+static void work(void *arg)
 {
     struct scheduler *s = arg;
-    struct batch batch = {.count = 0};
     pthread_mutex_lock(&s->lock);
-    while (!s->stopping || batch.count) {
+    while (!crew_relieved() && (!s->stopping || s->placed.count)) {
         int64_t due_us;
         mem_auto char *key = next_key(s, &due_us);
         if (key)
-            try_key(s, key, &batch);
-        if (batch.count == BATCH_MAX || (!key && batch.count)) {
+            try_key(s, key);
+        if (s->placed.count == BATCH_MAX || (!key && s->placed.count)) {
             pthread_mutex_unlock(&s->lock);
-            bind_all(s, &batch);
+            bind_all(s);
             pthread_mutex_lock(&s->lock);
         } else if (!key) {
             wait_until(s, due_us);
         }
     }
+    wake(s); /* for the pods that this one has held */
     pthread_mutex_unlock(&s->lock);
-    return NULL;
-}
-
-static int start_thread(struct scheduler *s, struct err *err)
-{
-    pthread_attr_t attr;
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, CLIENT_STACK_SIZE);
-    int rc = pthread_create(&s->thread, &attr, scheduler_thread, s);
-    pthread_attr_destroy(&attr);
-    return rc ? err_set(err, ERR_INTERNAL, "cannot start the scheduler's thread") : 0;
 }
 
 static void scheduler_free(struct scheduler *s)
@@ -600,10 +610,10 @@ int scheduler_start(struct scheduler **out, struct client *client, struct err *e
     pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
     pthread_cond_init(&s->wake, &attr);
     pthread_condattr_destroy(&attr);
-    int rc = start_thread(s, err);
-    if (rc) {
+    s->crew = crew_start(1, work, s);
+    if (!s->crew) {
         scheduler_free(s);
-        return rc;
+        return err_set(err, ERR_INTERNAL, "cannot start the scheduler's thread");
     }
     s->namespace_watch = client_watch_start_metadata(client, &kube_namespaces, namespace_event, s);
     s->budget_watch = client_watch_start(client, &budgets, NULL, NULL, budget_event, s);
@@ -631,6 +641,6 @@ void scheduler_stop(struct scheduler *s)
     s->stopping = true;
     wake(s);
     pthread_mutex_unlock(&s->lock);
-    pthread_join(s->thread, NULL);
+    crew_join(s->crew);
     scheduler_free(s);
 }

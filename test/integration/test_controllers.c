@@ -268,6 +268,7 @@ static int mixed_open(void **state)
     cluster_open(state);
     manager_stop(c.manager);
     mixed_ops = *c.client->ops;
+    mixed_ops.as = NULL; /* all controllers get these */
     mixed_ops.overlooks = leases_overlooked;
     c.client->ops = &mixed_ops;
     has_first_release = true;

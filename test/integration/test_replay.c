@@ -402,6 +402,11 @@ static void test_what_nodes_looked_like_is_not_brought_back(void **state)
     patch(&s.loser, "pods/status", "p",
           "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True','reason':"
           "'DeletionByTaintManager'}]}}");
+    static const char *const groups[] = {CLIENT_CONTROLLERS};
+    s.loser.user = (struct api_user){.name = "system:serviceaccount:kube-system:node-controller",
+                                     .uid = "",
+                                     .groups = groups,
+                                     .group_count = 1};
     api_do(&s.loser, 200, API_DELETE, "pods", "default", "p", NULL);
     bring();
     assert_int_equal(s.dropped, 3);

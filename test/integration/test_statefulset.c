@@ -236,6 +236,7 @@ static void resume_without_second(void)
     static struct client_ops ops; /* the client has it until its end */
     struct err err = {0};
     ops = *c.client->ops;
+    ops.as = NULL; /* all controllers get these */
     ops.liveness = second_is_down;
     c.client->ops = &ops;
     start_manager();

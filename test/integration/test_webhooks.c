@@ -1,4 +1,4 @@
-/* Admission webhooks: a real server, whose path says how it answers. */
+/* Admission webhooks: a real server, whose path says how it answers. And what controllers do not wait for. */
 #include "controllers_fixture.h"
 #include "https_server.h"
 
@@ -23,7 +23,7 @@ static int answer(struct MHD_Connection *connection, const char *path, const str
     json_t *request = json_object_get(review, "request");
     json_set_str(request, "path", path + 1);
     pthread_mutex_lock(&lock);
-    json_array_append(heard, request);
+    json_array_append_new(heard, json_deep_copy(request));
     json_t *response = json_deep_copy(json_object_get(answers, path + 1));
     bool first = json_array_size(heard) == 1;
     pthread_mutex_unlock(&lock);
@@ -270,6 +270,66 @@ static void test_a_webhook_that_never_answers(void **state)
     api_response_free(response);
 }
 
+static void make_set(const char *name, const char *label)
+{
+    create(APPS("replicasets"), "default",
+           jq("{'metadata':{'name':'%s'},'spec':{'selector':{'matchLabels':{'of':'%s'}},"
+              "'template':{'metadata':{'labels':{'of':'%s','is':'%s'}},'spec':" POD_SPEC "}}}",
+              name, name, name, label));
+}
+
+static bool is_ready(const char *name)
+{
+    json_auto_t *set = get(APPS("replicasets"), "default", name);
+    return json_int_or(0, set, "status", "readyReplicas") == 1;
+}
+
+/* More sets wait than there are workers, and the scheduler waits to say that a pod fits nowhere. */
+static void test_who_waits_holds_up_nobody(void **state)
+{
+    (void)state;
+    create(&kube_pods, "default",
+           jq("{'metadata':{'name':'a','labels':{'is':'stuck'}},'spec':{'nodeSelector':{'a':'b'},"
+              "'containers':[{'name':'c','image':'i'}]}}"));
+    hook(VALIDATING, "silent", "'pods/*'", ONLY("stuck"), NULL);
+    hook(VALIDATING, "yes", "'pods'", ONLY("free"), ALLOWS);
+    add_node("node");
+    start_manager();
+    assert_int_equal(scheduler_start(&c.scheduler, c.client, NULL), 0);
+    for (char name[] = "s0"; name[1] < '8'; name[1]++)
+        make_set(name, "stuck");
+    make_set("free", "free");
+    eventually(is_ready("free"));
+    json_auto_t *request = asked("yes");
+    assert_string_equal(json_str(request, "userInfo", "username"),
+                        "system:serviceaccount:kube-system:replicaset-controller");
+}
+
+/* The manager may read the core group and apps alone, and later all. */
+static void test_a_kind_that_cannot_be_read(void **state)
+{
+    (void)state;
+    static const struct client_resource jobs = {"batch", "v1", "jobs"},
+                                        roles = {"rbac.authorization.k8s.io", "v1", "clusterroles"};
+    const char *user = "system:kube-controller-manager";
+    patch(&roles, NULL, NULL, user,
+          jq("{'rules':[{'apiGroups':['','apps'],'resources':['*'],'verbs':['*']}]}"));
+    create(&jobs, "default",
+           jq("{'metadata':{'name':'j'},'spec':{'template':{'spec':{'restartPolicy':'Never',"
+              "'containers':[{'name':'c','image':'i'}]}}}}"));
+    make_set("a", "a");
+    struct manager_options options = {.client = api_local_client(c.api.server, user, NULL, 0)};
+    struct manager *manager;
+    assert_int_equal(manager_start(&manager, &options, NULL), 0);
+    eventually(count(&kube_pods, "default") == 1);
+    delete (APPS("replicasets"), "default", "a", "Background");
+    eventually(count(&kube_pods, "default") == 0);
+    patch(&roles, NULL, NULL, user, jq("{'rules':[{'apiGroups':['*'],'resources':['*'],'verbs':['*']}]}"));
+    eventually(count(&kube_pods, "default") == 1);
+    manager_stop(manager);
+    api_local_client_free(options.client);
+}
+
 static int start(void **state)
 {
     (void)state;
@@ -303,5 +363,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_subresources_and_deletions),
     TEST(test_a_webhook_that_calls_back),
     TEST(test_a_webhook_that_never_answers),
+    TEST(test_who_waits_holds_up_nobody),
+    TEST(test_a_kind_that_cannot_be_read),
 };
 UNIT_MAIN(tests)

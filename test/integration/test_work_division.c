@@ -131,6 +131,7 @@ static void member_open(struct member *m, int index, const char *user)
     m->client = api_local_client(n.api.server, user, api_masters, 2);
     m->real = m->client->ops;
     m->ops = *m->real;
+    m->ops.as = NULL;
     m->ops.request = member_request;
     m->ops.request_all = member_request_all;
     m->ops.owns = member_owns;
