@@ -1,8 +1,9 @@
-"""What extends the API, for the end-to-end tests: admission webhooks.
+"""What extends the API, for the end-to-end tests: admission webhooks, and an aggregated API.
 
 Usage: extension.py ADDRESS DIR
 
-DIR has tls.crt and tls.key. The port is written to DIR/port once it listens.
+DIR has tls.crt and tls.key, and clients.crt if clients need a certificate of that CA.
+The port is written to DIR/port once it listens.
 """
 
 import base64
@@ -40,7 +41,28 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(text)
 
+    def do_GET(self) -> None:
+        if self.path.count("/") == 3:
+            kites = {"name": "kites", "kind": "Kite", "namespaced": True, "verbs": ["create", "list", "watch"]}
+            self.reply(200, {"kind": "APIResourceList", "groupVersion": self.path[6:], "resources": [kites]})
+        elif "watch=true" in self.path:  # one event, and no end
+            event = b'{"type": "ADDED"}\n'
+            self.send_response(200)
+            self.send_header("Transfer-Encoding", "chunked")
+            self.end_headers()
+            self.wfile.write(b"%x\r\n%s\r\n" % (len(event), event))
+            self.close_connection = False
+        elif "/wind" in self.path:
+            self.reply(200, {"items": [{"metricName": "wind", "value": "20"}]})
+        else:
+            user = [self.headers["X-Remote-User"], *self.headers.get_all("X-Remote-Group", [])]
+            kite = {"metadata": {"name": "red"}, "askedBy": user}
+            self.reply(200, {"kind": "KiteList", "apiVersion": "kites.example.com/v1", "items": [kite]})
+
     def do_POST(self) -> None:
+        if self.path.startswith("/apis/"):
+            self.reply(201, self.body())
+            return
         review = self.body()
         request = review.pop("request")
         webhook = {"/sign": sign, "/guard": guard}.get(self.path.split("?")[0])
@@ -52,6 +74,9 @@ def main() -> None:
     folder = Path(sys.argv[2])
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(folder / "tls.crt", folder / "tls.key")
+    if (folder / "clients.crt").exists():
+        tls.verify_mode = ssl.CERT_REQUIRED
+        tls.load_verify_locations(folder / "clients.crt")
     server = ThreadingTCPServer((sys.argv[1], 0), Handler)
     server.socket = tls.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
     (folder / "port").write_text(str(server.server_address[1]))

@@ -1,5 +1,6 @@
 /* See rooms.h. */
 #include "call/node_events.h"
+#include "aggregator/aggregator.h"
 #include "call/compiled.h"
 #include "call/custom_kinds.h"
 #include "cluster/advertise.h"
@@ -58,6 +59,7 @@ void api_verbs_stop(struct api_server *server)
     if (!verbs)
         return;
     api_verbs_quiesce(server);
+    aggregator_stop(server);
     advertise_stop(server);
     orphans_stop(server);
     pthread_mutex_lock(&verbs->lock);

@@ -1,6 +1,7 @@
 /* Start and stop of the API server. */
 #include "api/server.h"
 
+#include "aggregator/aggregator.h"
 #include "api/rooms.h"
 #include "base/mem.h"
 #include "http/http.h"
@@ -49,6 +50,8 @@ int api_server_start(struct api_server **out, const struct api_options *options,
         code = audit_open(&server->audit, &options->audit, err);
     if (!code)
         code = api_verbs_start(server, err);
+    if (!code && options->aggregates)
+        aggregator_start(server);
     if (!code && server->port > 0) {
         code = api_http_start(server, err);
         if (code)

@@ -23,6 +23,7 @@ struct api_options {
     int listen_fd; /* what api_server_hand_over gave, which becomes the server's; 0: none */
     struct authn_options authn;
     struct audit_options audit;
+    bool aggregates; /* APIServices are kept and followed, which writes in the background */
 };
 
 /* Makes the server; writes bootstrap objects (namespaces, built-in RBAC roles, the kubernetes Service) into

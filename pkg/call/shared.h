@@ -49,6 +49,8 @@ struct api_server {
     struct audit *audit;             /* audit/audit.h; NULL: there is no log */
     struct api_http *http;           /* http/http.h */
 
+    struct api_aggregator *aggregator; /* aggregator/aggregator.h; NULL: there is none */
+
     /* Set by api_server_set_kubelet, read by log and stream requests. */
     pthread_mutex_t kubelet_lock;
     const struct api_kubelet_ops *kubelet_ops;

@@ -98,6 +98,7 @@ struct http_request {
     struct query query;
     const struct kind_set *kinds; /* see http_kinds */
     const struct schema_kind *kind;
+    json_t *elsewhere; /* the spec of the APIService whose server answers; NULL: this one does */
     enum api_verb verb;
     struct represent represent;
     const struct api_identity *who; /* the connection's or &own */

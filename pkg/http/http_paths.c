@@ -7,6 +7,7 @@
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "http/discovery.h"
+#include "http/http_aggregate.h"
 #include "object/openapi.h"
 
 #include <gnutls/crypto.h>
@@ -30,6 +31,17 @@ static enum MHD_Result reply_not_found(struct http_request *request)
     return http_reply_err(request);
 }
 
+static enum MHD_Result reply_document(struct http_request *request, const char *type, struct buf *body)
+{
+    unsigned char digest[32] = {0};
+    char etag[67] = "\"";
+    gnutls_hash_fast(GNUTLS_DIG_SHA256, body->data, body->len, digest);
+    for (size_t i = 0; i < sizeof(digest); i++)
+        snprintf(etag + 1 + 2 * i, 3, "%02X", digest[i]);
+    memcpy(etag + 65, "\"", 2);
+    return http_reply_tagged(request, type, etag, body);
+}
+
 /* ---- discovery ---- */
 
 static enum MHD_Result reply_aggregated(struct http_request *request, bool core, enum negotiate_as as)
@@ -37,6 +49,8 @@ static enum MHD_Result reply_aggregated(struct http_request *request, bool core,
     const struct discovery_document *document = discovery_aggregated(http_kinds(request), core, as);
     struct buf body = BUF_INIT;
     buf_append(&body, document->text.data, document->text.len);
+    if (!core && http_aggregate_offers(request, OFFERS_DISCOVERY_LIST, &body))
+        return reply_document(request, discovery_content_type(as), &body);
     return http_reply_tagged(request, discovery_content_type(as), document->etag, &body);
 }
 
@@ -53,9 +67,10 @@ static bool old_form(struct http_request *request, struct buf *text)
     }
     case ROUTE_GROUPS:
         discovery_groups(http_kinds(request), text);
+        http_aggregate_offers(request, OFFERS_GROUP_LIST, text);
         return true;
     case ROUTE_GROUP:
-        return discovery_group(http_kinds(request), text, route->group);
+        return http_aggregate_group(request, text);
     default:
         return discovery_resources(http_kinds(request), text, route->group, route->version);
     }
@@ -160,17 +175,6 @@ static enum MHD_Result reply_version(struct http_request *request)
 }
 
 /* ---- OpenAPI ---- */
-
-static enum MHD_Result reply_document(struct http_request *request, const char *type, struct buf *body)
-{
-    unsigned char digest[32] = {0};
-    char etag[67] = "\"";
-    gnutls_hash_fast(GNUTLS_DIG_SHA256, body->data, body->len, digest);
-    for (size_t i = 0; i < sizeof(digest); i++)
-        snprintf(etag + 1 + 2 * i, 3, "%02X", digest[i]);
-    memcpy(etag + 65, "\"", 2);
-    return http_reply_tagged(request, type, etag, body);
-}
 
 static enum MHD_Result reply_openapi_v2(struct http_request *request)
 {
@@ -314,6 +318,7 @@ enum MHD_Result http_paths_run(struct http_request *request)
         return reply_openapi_v2(request);
     case ROUTE_OPENAPI_V3_INDEX:
         openapi_v3_index(http_kinds(request), &body);
+        http_aggregate_offers(request, OFFERS_OPENAPI_INDEX, &body);
         return reply_document(request, JSON_TYPE, &body);
     case ROUTE_OPENAPI_V3:
         return reply_openapi_v3(request);

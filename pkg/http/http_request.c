@@ -13,6 +13,7 @@
 #include "call/ask.h"
 #include "call/custom_kinds.h"
 #include "codec/json.h"
+#include "http/http_aggregate.h"
 #include "http/http_relay.h"
 #include "http/http_audit.h"
 
@@ -280,8 +281,9 @@ static int prepare(struct http_request *request)
         code = impersonate(request);
     if (code)
         return code;
+    http_aggregate_find(request);
     if (request->route.what == ROUTE_RESOURCE)
-        return http_resource_prepare(request);
+        return request->elsewhere ? http_aggregate_prepare(request) : http_resource_prepare(request);
     if (http_katena_public(request))
         return 0;
     return authorize_path(request);
@@ -327,6 +329,8 @@ static enum MHD_Result run(struct http_request *request)
 {
     if (request->err.code)
         return http_reply_err(request);
+    if (request->elsewhere)
+        return http_aggregate_run(request);
     if (request->route.what == ROUTE_RESOURCE)
         return http_resource_run(request);
     if (http_katena_handles(request))
@@ -389,6 +393,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
         http_work_free(request->work);
     api_request_end(&request->api);
     json_decref(request->api.connect);
+    json_decref(request->elsewhere);
     api_response_free(request->response);
     api_identity_free(&request->own);
     route_free(&request->route);

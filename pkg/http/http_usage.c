@@ -7,6 +7,7 @@
  */
 #include "http/http_internal.h"
 
+#include "aggregator/aggregator.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
@@ -191,6 +192,13 @@ int http_usage_own(struct http_work *work)
 
 int api_http_metrics(struct api_server *server, const char *path, json_t **out, struct err *err)
 {
+    char group[256], version[64];
+    int rest = 0;
+    json_auto_t *spec = sscanf(path, "/apis/%255[^/]/%63[^/]%n", group, version, &rest) == 2
+                            ? aggregator_find(server, group, version)
+                            : NULL;
+    if (spec)
+        return aggregator_get(server, spec, path + rest, out, err);
     if (strcmp(path, "/apis/metrics.k8s.io/v1beta1/pods") != 0)
         return err_set(err, ERR_NOT_FOUND, "nothing serves %s", path);
     *out = json_pack("{so}", "items", gather(server, "pods"));

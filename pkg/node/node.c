@@ -52,6 +52,7 @@ static int start_api(struct node *node, struct err *err)
                               .cluster_cidr = node->cluster_cidr,
                               .dns_address = *node->dns_address ? node->dns_address : NULL,
                               .advertise_address = node->address,
+                              .aggregates = true,
                               .listen_fd = node->options.listen_fd};
     int rc = write_kubeconfig(node, err);
     if (rc)

@@ -40,6 +40,11 @@ const char *pki_serving_key(const struct pki *pki);
 int pki_issue_client(struct pki *pki, const char *user, const char *const *groups, size_t group_count,
                      int64_t lifetime_s, char **cert, char **key, struct err *err);
 
+/* The same for who passes requests on and tells whose they are. *ca is another CA than the cluster's, so that
+ * no user's certificate passes for this one, and the same on all nodes. */
+int pki_issue_front_proxy(struct pki *pki, const char *user, char **ca, char **cert, char **key,
+                          struct err *err);
+
 /* Writes <data-dir>/kubeconfig (mode 0600) for the administrator (system:masters), unless it is there and
  * still valid for this CA and server. Its cluster, user and context have one name, of the characters of
  * PKI_KUBECONFIG_NAME; NULL: "katena". */

@@ -130,10 +130,9 @@ static int set_ca_serial(gnutls_x509_crt_t cert, const struct pki_period *valid)
     return rc < 0 ? rc : set_serial(cert, serial);
 }
 
-int pki_ca_make(gnutls_x509_crt_t *out, gnutls_x509_privkey_t key, const struct pki_period *valid,
-                struct err *err)
+static int make_ca(gnutls_x509_crt_t *out, const char *name, gnutls_x509_privkey_t key,
+                   const struct pki_period *valid, struct err *err)
 {
-    static const char name[] = "katena-ca";
     gnutls_x509_crt_t cert;
     int rc = gnutls_x509_crt_init(&cert);
     if (rc < 0)
@@ -142,7 +141,8 @@ int pki_ca_make(gnutls_x509_crt_t *out, gnutls_x509_privkey_t key, const struct 
     if (rc >= 0)
         rc = set_ca_serial(cert, valid);
     if (rc >= 0)
-        rc = gnutls_x509_crt_set_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, name, sizeof(name) - 1);
+        rc =
+            gnutls_x509_crt_set_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, name, (unsigned)strlen(name));
     if (rc >= 0)
         rc = gnutls_x509_crt_set_basic_constraints(cert, 1, -1);
     if (rc >= 0)
@@ -164,6 +164,31 @@ int pki_ca_make(gnutls_x509_crt_t *out, gnutls_x509_privkey_t key, const struct 
         return code;
     struct buf text = {pem, strlen(pem), 0};
     return pki_cert_import(out, &text, err);
+}
+
+int pki_ca_make(gnutls_x509_crt_t *out, gnutls_x509_privkey_t key, const struct pki_period *valid,
+                struct err *err)
+{
+    return make_ca(out, "katena-ca", key, valid, err);
+}
+
+/* Certificates are chained by the name of their issuer, so one key will do for two CAs. */
+int pki_issue_front_proxy(struct pki *pki, const char *user, char **ca, char **cert, char **key,
+                          struct err *err)
+{
+    struct pki front = {.ca_key = pki->ca_key};
+    struct pki_period valid = {gnutls_x509_crt_get_activation_time(pki->ca),
+                               gnutls_x509_crt_get_expiration_time(pki->ca)};
+    mem_auto char *pem = NULL;
+    int code = make_ca(&front.ca, "katena-front-proxy-ca", front.ca_key, &valid, err);
+    if (code)
+        return code;
+    code = pki_cert_export(front.ca, &pem, err);
+    if (!code)
+        code = pki_issue_client(&front, user, NULL, 0, PKI_CERT_LIFETIME_S, cert, key, err);
+    gnutls_x509_crt_deinit(front.ca);
+    *ca = code ? NULL : mem_strdup(pem);
+    return code;
 }
 
 static int set_subject(gnutls_x509_crt_t cert, const struct pki_subject *subject)

@@ -1,0 +1,66 @@
+# An APIService: its server is found, recognizes the API, hears who asks, and streams.
+# shellcheck source=e2e/extension.sh
+. "$ROOT/e2e/extension.sh"
+discovered() { k get --raw /apis | grep -c "kites.example.com\|external.metrics" || true; }
+trap 'extension_stop; k delete apiservices -l "test=$NS"; wait_equal 60 0 discovered' EXIT
+reason() { k get apiservice "$1" -o 'jsonpath={.status.conditions[0].reason}'; }
+
+# register VERSION GROUP
+register() {
+    k create -f - <<YAML
+apiVersion: apiregistration.k8s.io/v1
+kind: APIService
+metadata: {name: $1.$2, labels: {test: $NS}}
+spec: {version: $1, group: $2, groupPriorityMinimum: 100, versionPriority: 100,
+       service: {namespace: $NS, name: extension}, insecureSkipTLSVerify: true}
+YAML
+}
+trust() { k patch apiservice "$name" -p '{"spec": {"insecureSkipTLSVerify": false, "caBundle": "'"$1"'"}}'; }
+
+name=v1.kites.example.com
+path=/apis/kites.example.com/v1/namespaces/$NS/kites
+wait_equal 60 Local reason v1.apps
+register v1 kites.example.com
+wait_equal 60 ServiceNotFound reason $name
+check_fails ServiceUnavailable k get --raw "$path"
+
+k get -n kube-system configmap extension-apiserver-authentication \
+    -o 'jsonpath={.data.requestheader-client-ca-file}' >"$TEST_DIR/clients.crt"
+extension_start
+k config view --raw -o 'jsonpath={.users[0].user.client-certificate-data}' | base64 -d >admin.crt
+check_fails "unable to get local issuer" openssl verify -CAfile clients.crt admin.crt
+trust ""
+wait_equal 60 FailedDiscoveryCheck reason $name
+check_fails ServiceUnavailable k get --raw "$path"
+trust "$(extension_ca)"
+wait_equal 60 Passed reason $name
+
+check_equal "$(k api-resources --api-group=kites.example.com -o name)" kites.kites.example.com
+check_contains "$(k get --raw /apis/kites.example.com)" '"groupVersion":"kites.example.com/v1"'
+check_fails 'cannot list resource "kites"' k get kites --as ann
+check_equal "$(k get kites --as ann --as-group system:masters -o 'jsonpath={.items[0].askedBy[*]}')" \
+    "ann system:masters system:authenticated"
+check_contains "$(echo '{"colour": "blue"}' | k create --raw "$path" -f -)" blue
+"$KUBECTL" get --raw "$path?watch=true" >events &
+wait_for 60 grep -q ADDED events
+kill $!
+
+# As adapters for autoscalers do.
+register v1beta1 external.metrics.k8s.io
+k create deployment mill --image=katena.local/busybox:1 -- sh -c 'trap exit TERM; sleep 600 & wait'
+k create -f - <<YAML
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: mill}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: mill}
+  maxReplicas: 3
+  metrics: [{type: External, external: {metric: {name: wind}, target: {type: AverageValue, averageValue: 10}}}]
+YAML
+wait_equal 90 2 k get deployment mill -o 'jsonpath={.spec.replicas}'
+
+# As metrics-server does.
+register v1beta1 metrics.k8s.io
+check_contains "$(k get --raw /apis/metrics.k8s.io/v1beta1/nodes)" askedBy
+k delete apiservice v1beta1.metrics.k8s.io
+check_contains "$(k get --raw /apis/metrics.k8s.io/v1beta1/nodes)" NodeMetricsList

@@ -1,0 +1,19 @@
+/* What the rules of APIServices share with the aggregator. Pure. */
+#ifndef KATENA_KIND_API_SERVICE_H
+#define KATENA_KIND_API_SERVICE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define API_SERVICE_METRICS "metrics.k8s.io" /* the one built-in group that another server may take over */
+
+/* Whether no APIService can send a group version elsewhere. */
+bool api_service_stays_local(const char *group, const char *version);
+
+/* Status, reason and message of the condition Available of a local one; the caller's. */
+json_t *api_service_local(void);
+/* Sets that condition, unless it has this reason already: messages differ with each try. Whether it did. */
+bool api_service_set_available(json_t *service, json_t *condition, int64_t now_us);
+
+#endif

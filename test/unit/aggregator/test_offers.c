@@ -1,0 +1,44 @@
+#include "json_text.h"
+
+#include "aggregator/offers.h"
+#include "codec/json.h"
+
+#define OFFER(group, version, of_group, of_version)                                          \
+    "{'spec':{'group':'" group "','version':'" version "','groupPriorityMinimum':" #of_group \
+    ",'versionPriority':" #of_version "}"
+
+static void test_priorities(void **state)
+{
+    (void)state;
+    json_auto_t *list = jq("{'groups':[{'name':'own'}]}");
+    json_auto_t *offers =
+        jq("[%s},%s},%s}]", OFFER("a", "v1", 5, 1), OFFER("b", "v2", 9, 1), OFFER("b", "v1", 1, 2));
+    offers_add(list, OFFERS_GROUP_LIST, offers);
+    const json_t *groups = json_at(list, "groups");
+    assert_int_equal(json_array_size(groups), 3);
+    assert_string_equal(json_str(json_array_get(groups, 1), "preferredVersion", "groupVersion"), "b/v1");
+}
+
+static void test_an_offer_takes_the_place_of_what_is_there(void **state)
+{
+    (void)state;
+    json_auto_t *list =
+        jq("{'items':[{'metadata':{'name':'a'},'versions':[{'version':'v1','resources':[{}]}]}]}");
+    json_auto_t *offers = jq("[%s},%s,'resources':[{'name':'x/scale','kind':'Scale','group':'g'},"
+                             "{'name':'x','kind':'X','verbs':['get']}]}]",
+                             OFFER("a", "v1", 1, 1), OFFER("a", "v2", 1, 1));
+    json_auto_t *wanted =
+        jq("[{'metadata':{'name':'a'},'versions':[{'version':'v1','freshness':'Stale'},"
+           "{'version':'v2','freshness':'Current','resources':[{'resource':'x','scope':'Cluster',"
+           "'singularResource':'','verbs':['get'],'responseKind':{'group':'a','version':'v2','kind':'X'},"
+           "'subresources':[{'subresource':'scale',"
+           "'responseKind':{'group':'g','version':'v2','kind':'Scale'}}]}]}]}]");
+    offers_add(list, OFFERS_DISCOVERY_LIST, offers);
+    assert_true(json_equal(json_at(list, "items"), wanted));
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_priorities),
+    cmocka_unit_test(test_an_offer_takes_the_place_of_what_is_there),
+};
+UNIT_MAIN(tests)
