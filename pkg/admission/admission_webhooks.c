@@ -179,6 +179,20 @@ static int apply(struct api_call *call, json_t *object, const struct schema_kind
     return rc;
 }
 
+/* What it has to say to the client, and to auditors. */
+static void pass_on(struct api_call *call, const struct hook *hook, const struct verdict *verdict)
+{
+    const char *key;
+    const json_t *value;
+    for (size_t i = 0; i < json_array_size(verdict->warnings); i++)
+        call_warn(call, "%s", json_or_empty_(json_array_get(verdict->warnings, i)));
+    json_object_foreach(verdict->annotations, key, value)
+    {
+        mem_auto char *name = mem_printf("%s/%s", hook->source.name, key);
+        call_annotate(call, name, json_or_empty_(value));
+    }
+}
+
 static int consult(struct api_call *call, struct turn *turn, json_t *object)
 {
     const struct schema_kind *form;
@@ -187,8 +201,7 @@ static int consult(struct api_call *call, struct turn *turn, json_t *object)
     int rc = prepare(call, turn->hook, object, &form, &request);
     if (!rc && request)
         rc = ask(call, turn, request, &verdict);
-    for (size_t i = 0; i < json_array_size(verdict.warnings); i++)
-        call_warn(call, "%s", json_or_empty_(json_array_get(verdict.warnings, i)));
+    pass_on(call, turn->hook, &verdict);
     if (verdict.refusal)
         return call_refuse(call, verdict.refusal);
     if (verdict.patch)

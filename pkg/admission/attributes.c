@@ -22,18 +22,37 @@ const char *attributes_name(const struct api_call *call, const json_t *object)
     return *call->request->name ? call->request->name : kube_name(object ? object : call->admission.old);
 }
 
+/* Controllers delete collections over all namespaces, too. */
+static const char *namespace_of(const struct api_call *call)
+{
+    return *call->request->namespace ? call->request->namespace : kube_namespace(call->admission.old);
+}
+
+static int read_namespace(struct api_call *call, const char *name, json_t **out)
+{
+    const struct schema_kind *namespaces = registry_by_resource("", "v1", "namespaces");
+    struct state_object state;
+    int rc = call_find(call, namespaces, "", name, &state);
+    *out = rc ? NULL : object_parse(call->server, &state, &call->err);
+    if (rc != ERR_NOT_FOUND)
+        return *out ? 0 : call->err.code;
+    if (!call->admission.old)
+        return call_not_found(call, namespaces, name);
+    /* What a namespace has left behind must be able to go. */
+    *out =
+        json_pack("{s{ss s{ss}}}", "metadata", "name", name, "labels", "kubernetes.io/metadata.name", name);
+    return 0;
+}
+
 int attributes_namespace(struct api_call *call, const json_t **out)
 {
+    int rc = 0;
+    if (call->kind->namespaced && strcmp(kube_name(call->parent_object), namespace_of(call)) != 0) {
+        json_decref(call->parent_object);
+        rc = read_namespace(call, namespace_of(call), &call->parent_object);
+    }
     *out = call->parent_object;
-    if (*out || !call->kind->namespaced)
-        return 0;
-    int rc = call_find_parent(call);
-    if (rc == ERR_NOT_FOUND)
-        return call_not_found(call, registry_by_resource("", "v1", "namespaces"), call->request->namespace);
-    if (rc)
-        return rc;
-    *out = call->parent_object = object_parse(call->server, call->parent, &call->err);
-    return *out ? 0 : call->err.code;
+    return rc;
 }
 
 /* ---- the description ---- */
@@ -57,18 +76,6 @@ static void set_text(json_t *object, const char *name, const char *text)
 {
     if (text && *text)
         json_set_str(object, name, text);
-}
-
-static json_t *user_of(const struct api_user *user)
-{
-    json_t *info = json_object();
-    set_text(info, "username", user->name);
-    set_text(info, "uid", user->uid);
-    for (size_t i = 0; i < user->group_count; i++)
-        json_array_append_new(json_array_ensure(info, "groups"), json_string(user->groups[i]));
-    if (json_object_size(user->extra))
-        json_object_set_new(info, "extra", json_deep_copy(user->extra));
-    return info;
 }
 
 static json_t *options_of(const struct api_call *call)
@@ -125,11 +132,11 @@ int attributes_describe(struct api_call *call, json_t *object, const struct sche
         json_pack("{s:o, s:o, s:o, s:o, s:s, s:o, s:b, s:o}", "kind", kind_of(call, form), "resource",
                   resource_of(form), "requestKind", kind_of(call, call_form(call)), "requestResource",
                   resource_of(call_form(call)), "operation", attributes_operation(call), "userInfo",
-                  user_of(&call->request->user), "dryRun", call->dry_run, "options", options_of(call));
+                  api_user_info(&call->request->user), "dryRun", call->dry_run, "options", options_of(call));
     set_text(request, "subResource", call->admission.subresource);
     set_text(request, "requestSubResource", call->admission.subresource);
     set_text(request, "name", name);
-    set_text(request, "namespace", call->kind->opens_namespace ? name : call->request->namespace);
+    set_text(request, "namespace", call->kind->opens_namespace ? name : namespace_of(call));
     int rc = show(call, request, "object", form, object);
     if (!rc)
         rc = show(call, request, "oldObject", form, call->admission.old);

@@ -12,7 +12,7 @@ const char *attributes_operation(const struct api_call *call); /* "CREATE", … 
 /* "" while it is still to be generated. */
 const char *attributes_name(const struct api_call *call, const json_t *object);
 
-/* The Namespace that the object is in, borrowed while the call lasts; NULL: its kind has none. */
+/* The Namespace that the object is in, borrowed for the step; NULL: its kind has none. */
 int attributes_namespace(struct api_call *call, const json_t **out);
 
 /* An AdmissionRequest with object and oldObject, and without a uid. It is the caller's, and shares its

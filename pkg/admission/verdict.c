@@ -105,6 +105,7 @@ int verdict_read(struct verdict *out, const struct verdict_source *source, const
     *out = (struct verdict){0};
     if (fault)
         return invalid(err, fault);
+    out->annotations = json_object_get(response, "auditAnnotations");
     out->warnings = read_warnings(json_object_get(response, "warnings"));
     if (!json_bool_at(response, "allowed"))
         out->refusal = read_refusal(source->name, json_object_get(response, "status"));

@@ -107,10 +107,13 @@ static void test_what_was_judged_is_stored(void **state)
     (void)state;
     hook(MUTATING, "b", "'pods'", "", SETS("/spec/containers/-", "{'name':'side','image':'i:1'}"));
     hook(MUTATING, "a", "'pods'", ",'reinvocationPolicy':'IfNeeded'", ALLOWS);
-    hook(VALIDATING, "v", "'pods','services'", "", "{'allowed':true,'warnings':['mind','a\\nb']}");
+    hook(VALIDATING, "v", "'pods','services'", "",
+         "{'allowed':true,'warnings':['mind','a\\nb'],'auditAnnotations':{'k':'x'}}");
+    json_auto_t *annotations = c.api.extra.annotations = json_object();
     json_auto_t *pod =
         ask(201, API_CREATE, "pods", "", jq("{'metadata':{'generateName':'p'},'spec':" POD_SPEC "}"));
     assert_int_equal(json_array_size(c.api.warnings), 1);
+    assert_string_equal(json_str_or_empty(annotations, "v.b.c/k"), "x");
     json_auto_t *judged = asked("a b a v");
     json_object_del(json_at(pod, "metadata"), "resourceVersion");
     assert_true(json_equal(pod, json_at(judged, "object")));
@@ -226,11 +229,13 @@ static void test_subresources_and_deletions(void **state)
     hook(MUTATING, "five", "'*/scale'", "", SETS("/spec/replicas", "5"));
     json_auto_t *scale = ask(200, API_PATCH, "replicationcontrollers/scale", "r", jq("{}"));
     assert_int_equal(json_int_or(0, scale, "spec", "replicas"), 5);
-    hook(VALIDATING, "yes", "'serviceaccounts'", "", ALLOWS);
+    hook(VALIDATING, "yes", "'serviceaccounts'",
+         ",'namespaceSelector':{'matchLabels':{'kubernetes.io/metadata.name':'default'}}", ALLOWS);
+    create(&kube_serviceaccounts, "kube-public", named("u"));
     create(&kube_serviceaccounts, "default", named("t"));
-    expect(200, "", API_DELETE_COLLECTION, "serviceaccounts", "", NULL);
+    api_do(&c.api, 200, API_DELETE_COLLECTION, "serviceaccounts", "", "", NULL);
     json_decref(asked("five yes yes yes"));
-    assert_int_equal(count(&kube_serviceaccounts, "default"), 0);
+    assert_int_equal(count(&kube_serviceaccounts, NULL), 0);
 }
 
 /* It writes the very object that it is asked about, and is asked about that, too. */
