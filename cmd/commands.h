@@ -3,6 +3,9 @@
 #define KATENA_CMD_COMMANDS_H
 
 int cmd_server(int argc, char **argv);
+int cmd_check(int argc, char **argv);
+int cmd_kubectl(int argc, char **argv);
+int cmd_demo(int argc, char **argv);
 int cmd_kubeconfig(int argc, char **argv);
 int cmd_chain(int argc, char **argv);
 int cmd_manifest(int argc, char **argv);

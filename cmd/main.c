@@ -10,6 +10,9 @@ static const struct command {
     const char *summary;
 } commands[] = {
     {"server", cmd_server, "run a node: API server, scheduler, controllers, kubelet"},
+    {"check", cmd_check, "tell what this host lacks for a node, and how to mend it"},
+    {"kubectl", cmd_kubectl, "run kubectl against this host's node"},
+    {"demo", cmd_demo, "deploy a sample application, and fetch a page from it"},
     {"token", cmd_token, "make tokens with which nodes join the cluster"},
     {"node", cmd_node, "list and remove nodes, renew their keys"},
     {"upgrade", cmd_upgrade, "see what the programs of the nodes can, and end an upgrade"},

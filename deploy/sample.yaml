@@ -1,4 +1,4 @@
-# The sample that ./hack/run deploys: two pods that serve a page, and a Service in front of them.
+# The sample that ./hack/run and `katena demo` deploy: two pods that serve a page, and a Service in front of them.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -35,6 +35,13 @@ char *tool_find(const char *name)
     return NULL;
 }
 
+char *tool_find_data(const char *name)
+{
+    mem_auto char *self = mem_strdup(child_program());
+    mem_auto char *path = mem_printf("%s/../share/katena/%s", dirname(self), name);
+    return realpath(path, NULL);
+}
+
 /* In the child: nothing but system calls. */
 static void become(const struct tool_call *call, int output, int errors)
 {

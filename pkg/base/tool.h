@@ -8,6 +8,8 @@
 /* Where a program is: among those that come with katena (../libexec/katena, seen from this program), on the
  * PATH, or in /usr/sbin. The caller frees it; NULL: nowhere. */
 char *tool_find(const char *name);
+/* The same for a file that comes with katena, in ../share/katena. */
+char *tool_find_data(const char *name);
 
 struct tool_call {
     const char *const *argv; /* its path first, NULL-terminated */

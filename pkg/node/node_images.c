@@ -5,9 +5,12 @@
 #include "node/node_internal.h"
 
 #include "base/log.h"
+#include "base/mem.h"
+#include "base/tool.h"
 #include "cri/containerd.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -37,10 +40,22 @@ static void import_archive(const char *endpoint, const char *archive)
     log_info("node", "imported %s", archive);
 }
 
+/* The pods of `katena demo` may come to any node. */
+static void link_sample(const char *dir)
+{
+    mem_auto char *sample = tool_find_data("sample.tar"), *link = mem_printf("%s/katena-sample.tar", dir);
+    if (!sample)
+        return;
+    mkdir(dir, 0700);
+    if (symlink(sample, link) != 0 && errno != EEXIST)
+        log_warn("node", "cannot make %s: %s", link, strerror(errno));
+}
+
 void node_import_images(const char *endpoint, const char *data_dir)
 {
     char dir_path[3072];
     snprintf(dir_path, sizeof(dir_path), "%s/images", data_dir);
+    link_sample(dir_path);
     DIR *dir = opendir(dir_path);
     if (!dir)
         return;

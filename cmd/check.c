@@ -1,0 +1,201 @@
+/* katena check: what this host lacks for the node that it is configured for. It changes nothing: what the
+ * kernel can is tried in network namespaces that go away at once. */
+#include "commands.h"
+#include "server.h"
+
+#include "base/file.h"
+#include "base/listener.h"
+#include "base/mem.h"
+#include "base/tool.h"
+#include "kubelet/disk_usage.h"
+#include "peer/peer.h"
+
+#include <libgen.h>
+#include <linux/magic.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/timex.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#define TRIAL_TIMEOUT_US INT64_C(30000000)
+#define ROOM_MIN_MIB 1024
+#define COUNT(array) (sizeof(array) / sizeof(*(array)))
+
+static const char usage[] =
+    "Tell what this host lacks for a node, and how to mend it.\n\n"
+    "Usage:\n  katena check [OPTION...]\n\n"
+    "It takes the options of `katena server`, and reads the same configuration. It ends with 1 when the\n"
+    "node could not work, and with 2 for a mistake in the configuration.\n";
+
+enum weight { WANTED, NEEDED };
+
+struct check {
+    const struct node_options *node;
+    int failures;
+};
+
+/* One line, and below it the remedy if that is called for. */
+__attribute__((format(printf, 5, 6))) static void tell(struct check *c, bool good, enum weight weight,
+                                                       const char *remedy, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    printf("%-8s ", good ? "ok" : weight == NEEDED ? "FAILED" : "warning");
+    vprintf(format, args);
+    va_end(args);
+    putchar('\n');
+    if (!good)
+        printf("%-8s -> %s\n", "", remedy);
+    c->failures += !good && weight == NEEDED;
+}
+
+static void check_program(struct check *c, const char *name, enum weight weight, const char *remedy)
+{
+    mem_auto char *path = tool_find(name);
+    tell(c, path, weight, remedy, "program %s", name);
+}
+
+static void check_programs(struct check *c)
+{
+    if (!c->node->container_runtime_endpoint) {
+        check_program(c, "containerd", NEEDED, "apt install containerd");
+        check_program(c, "runc", NEEDED, "apt install runc");
+        tell(c, access("/usr/lib/cni/bridge", X_OK) == 0, NEEDED, "apt install containernetworking-plugins",
+             "plugins for the pods' network");
+    }
+    check_program(c, "mkfs.ext4", WANTED, "for volumes of a fixed size: apt install e2fsprogs");
+    if (!(c->node->disabled & NODE_INGRESS))
+        check_program(c, "haproxy", WANTED, "for Ingresses: apt install haproxy");
+}
+
+/* ---- the kernel ---- */
+
+static bool has_controller(const char *name)
+{
+    buf_auto struct buf all = BUF_INIT;
+    mem_auto char *of_v1 = mem_printf("/sys/fs/cgroup/%s/tasks", name);
+    char *rest = NULL;
+    if (file_read(&all, "/sys/fs/cgroup/cgroup.controllers", NULL) || !all.len)
+        return access(of_v1, F_OK) == 0;
+    const char *word = strtok_r(all.data, " \n", &rest);
+    while (word && strcmp(word, name) != 0)
+        word = strtok_r(NULL, " \n", &rest);
+    return word;
+}
+
+static void check_cgroups(struct check *c)
+{
+    static const char *const names[] = {"cpu", "memory", "pids"};
+    for (size_t i = 0; i < COUNT(names); i++) {
+        mem_auto char *remedy = mem_printf(
+            "boot with cgroup_enable=%s (on a Raspberry Pi in /boot/firmware/cmdline.txt)", names[i]);
+        tell(c, has_controller(names[i]), NEEDED, remedy, "cgroup controller %s", names[i]);
+    }
+}
+
+static void check_network(struct check *c)
+{
+    static const char *const trials[][2] = {
+        {"bridges", "ip link add type bridge"},
+        {"veth pairs", "ip link add type veth"},
+        {"nftables with NAT",
+         "nft 'table ip t { chain c { type nat hook postrouting priority 0; masquerade; }; }'"},
+    };
+    const char *const env[] = {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL};
+    for (size_t i = 0; i < COUNT(trials); i++) {
+        mem_auto char *command = mem_printf("unshare --net %s", trials[i][1]);
+        const char *const argv[] = {"/bin/sh", "-c", command, NULL};
+        struct err err = {0};
+        int rc = tool_run(&(struct tool_call){.argv = argv, .env = env, .timeout_us = TRIAL_TIMEOUT_US}, NULL,
+                          &err);
+        tell(c, !rc, NEEDED,
+             "it takes iproute2, nftables, and the modules of the kernel that runs: reboot if that was "
+             "upgraded",
+             "%s%s%s", trials[i][0], rc ? ": " : "", err.message);
+    }
+}
+
+/* ---- ports, disk, clock ---- */
+
+static void check_port(struct check *c, int port, const char *ours, enum weight weight, const char *remedy)
+{
+    mem_auto char *who = listener_of(port);
+    tell(c, !who || !strncmp(who, ours, strlen(ours)), weight, remedy, "port %d is %s%s", port,
+         who ? "taken by " : "free", who ?: "");
+}
+
+static void check_ports(struct check *c)
+{
+    static const char for_ingress[] = "for Ingresses, end that program; or --disable ingress";
+    check_port(c, c->node->port, "katena", NEEDED, "end that program, or set --https-listen-port");
+    check_port(c, c->node->peer_port ?: PEER_PORT, "katena", NEEDED, "end that program, or set --peer-port");
+    if (c->node->control_plane_only || (c->node->disabled & NODE_INGRESS))
+        return;
+    check_port(c, 80, "haproxy", WANTED, for_ingress);
+    check_port(c, 443, "haproxy", WANTED, for_ingress);
+}
+
+static void check_disk(struct check *c)
+{
+    static const char elsewhere[] = "choose a --data-dir on a local disk that can be written to";
+    mem_auto char *copy = mem_strdup(c->node->data_dir);
+    char *there = copy; /* the directory, or that in which it would be made */
+    struct statfs fs = {0};
+    while (statfs(there, &fs) != 0 && strlen(there) > 1)
+        there = dirname(there);
+    long long room = (long long)((uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize >> 20);
+    tell(c, access(there, W_OK | X_OK) == 0, NEEDED, elsewhere, "writing to %s", c->node->data_dir);
+    tell(c, fs.f_type != TMPFS_MAGIC, WANTED, elsewhere, "a file system that outlives a boot");
+    if (!c->node->control_plane_only && !c->node->container_runtime_endpoint)
+        tell(c, fs.f_type != OVERLAYFS_SUPER_MAGIC && fs.f_type != NFS_SUPER_MAGIC, WANTED, elsewhere,
+             "a file system for the layers of images");
+    tell(c, room >= ROOM_MIN_MIB, WANTED, "make room: pods are evicted from a disk that fills up",
+         "%lld MiB are free", room);
+}
+
+static long long mib_below(const char *dir, const char *part)
+{
+    static const atomic_bool never;
+    mem_auto char *path = mem_printf("%s/%s", dir, part);
+    return (disk_usage_below(path, &never) + (1 << 20) - 1) >> 20;
+}
+
+static int check_host(const struct node_options *node)
+{
+    struct check c = {.node = node};
+    const char *dir = node->data_dir;
+    if (!node->control_plane_only) {
+        tell(&c, geteuid() == 0, NEEDED, "pods take root, and so does this check; or --control-plane-only",
+             "root");
+        if (c.failures)
+            return 1;
+        check_programs(&c);
+        check_cgroups(&c);
+        check_network(&c);
+    }
+    if (!(node->disabled & NODE_HELM))
+        check_program(&c, "helm", WANTED,
+                      "for HelmCharts: install katena's package, or put Helm on the PATH");
+    check_ports(&c);
+    check_disk(&c);
+    int clock_state = adjtimex(&(struct timex){.modes = 0});
+    tell(&c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
+         "nodes refuse a clock that is 10 s off: apt install systemd-timesyncd",
+         "a clock that is kept right");
+    if (access(dir, R_OK) == 0)
+        printf(
+            "\nThe node keeps %lld MiB: chain %lld, images and containers %lld, logs %lld, volumes %lld.\n",
+            mib_below(dir, "."), mib_below(dir, "chain"), mib_below(dir, "containerd"),
+            mib_below(dir, "pods-logs"), mib_below(dir, "storage"));
+    return c.failures ? 1 : 0;
+}
+
+int cmd_check(int argc, char **argv)
+{
+    if (argc == 2 && (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h"))) {
+        fputs(usage, stdout);
+        return 0;
+    }
+    return server_with_options(argc, argv, check_host);
+}

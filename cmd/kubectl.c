@@ -1,0 +1,158 @@
+/* katena kubectl and katena demo: the kubectl that comes with the package, pointed at this host's node. */
+#include "commands.h"
+#include "settings.h"
+
+#include "base/mem.h"
+#include "base/tool.h"
+#include "https/https.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define STEP_TIMEOUT_US INT64_C(300000000)
+#define TRIES 60 /* one a second */
+#define PAGE_TIMEOUT_MS 2000
+#define PAGE_MAX 65536
+#define WORDS_MAX 8
+
+static const char demo_usage[] =
+    "Deploy a sample application on this host's node, and fetch a page from it.\n\n"
+    "Usage:\n  katena demo [--delete]\n\n"
+    "Options:\n"
+    "  --delete   remove it again, with its namespace katena-demo\n";
+
+static char *find_kubectl(void)
+{
+    char *program = tool_find("kubectl");
+    if (!program)
+        fputs("katena: there is no kubectl: katena's package brings it, or put it on the PATH\n", stderr);
+    return program;
+}
+
+/* False, with errno: it cannot be read. */
+static bool use_own_kubeconfig(void)
+{
+    static char path[PATH_MAX];
+    if (!*path)
+        snprintf(path, sizeof(path), "%s/kubeconfig", settings_data_dir());
+    return access(path, R_OK) == 0 && setenv("KUBECONFIG", path, 1) == 0;
+}
+
+int cmd_kubectl(int argc, char **argv)
+{
+    mem_auto char *program = find_kubectl();
+    (void)argc;
+    if (!program)
+        return 1;
+    if (!*(getenv("KUBECONFIG") ?: "") && !use_own_kubeconfig() && isatty(STDERR_FILENO))
+        fprintf(stderr, "katena: the node's kubeconfig is not used: %s\n", strerror(errno));
+    execv(program, argv);
+    fprintf(stderr, "katena: cannot start %s: %s\n", program, strerror(errno));
+    return 1;
+}
+
+/* ---- the demo ---- */
+
+struct demo {
+    const char *program;
+    struct buf output; /* of the last command */
+    struct err err;
+};
+
+static int run(struct demo *d, bool shown, const char *const *words)
+{
+    const char *argv[WORDS_MAX] = {d->program, "--namespace=katena-demo"};
+    buf_auto struct buf line = BUF_INIT;
+    for (size_t i = 0; words[i]; i++) {
+        argv[i + 2] = words[i];
+        buf_printf(&line, " %s", words[i]);
+    }
+    if (shown)
+        printf("$ katena kubectl -n katena-demo%s\n", buf_str(&line));
+    fflush(stdout);
+    buf_clear(&d->output);
+    int rc = tool_run(&(struct tool_call){.argv = argv, .timeout_us = STEP_TIMEOUT_US}, &d->output, &d->err);
+    if (shown)
+        puts(buf_str(&d->output));
+    return rc;
+}
+#define show(d, ...) run(d, true, (const char *const[]){__VA_ARGS__, NULL})
+#define ask(d, ...) run(d, false, (const char *const[]){__VA_ARGS__, NULL})
+
+/* It may have been installed a moment ago. */
+static int await_node(struct demo *d)
+{
+    for (int tries = 0; tries < TRIES; tries++) {
+        bool readable = use_own_kubeconfig();
+        if (!readable && errno != ENOENT)
+            return err_set_errno(&d->err, "cannot read the node's kubeconfig, which takes root");
+        if (readable && !ask(d, "get", "--raw=/readyz"))
+            return 0;
+        if (!tries)
+            fputs("Waiting for the node.\n", stderr);
+        sleep(1);
+    }
+    return err_set(&d->err, ERR_UNAVAILABLE,
+                   "the node does not answer: see `katena check` and `journalctl -u katena`");
+}
+
+static int fetch_page(struct demo *d)
+{
+    int rc = ask(d, "get", "service/hello", "--output=jsonpath={.spec.clusterIP}");
+    if (rc)
+        return rc;
+    const char *address = buf_str(&d->output);
+    mem_auto char *url = mem_printf(strchr(address, ':') ? "http://[%s]/" : "http://%s/", address);
+    printf("$ curl %s\n", url);
+    const struct https_request request = {.url = url, .timeout_ms = PAGE_TIMEOUT_MS, .answer_max = PAGE_MAX};
+    https_answer_auto struct https_answer answer = {.status = 0};
+    struct https_client *client = NULL;
+    rc = https_open(&client, &(struct https_options){.plain_too = true}, &d->err);
+    for (int tries = 1; client && (rc = https_do(client, &request, &answer, &d->err)) && tries < TRIES;
+         tries++)
+        sleep(1);
+    https_close(client);
+    fputs(buf_str(&answer.body), stdout);
+    return rc ? err_wrap(&d->err, "the Service does not answer") : 0;
+}
+
+static int deploy(struct demo *d)
+{
+    mem_auto char *sample = tool_find_data("sample.yaml");
+    if (!sample)
+        return err_set(&d->err, ERR_NOT_FOUND,
+                       "the sample comes with the package; in a checkout, ./hack/run shows it");
+    int rc = await_node(d);
+    if (!rc && ask(d, "get", "namespace/katena-demo"))
+        rc = show(d, "create", "namespace", "katena-demo");
+    rc = rc ?: show(d, "apply", "-f", sample);
+    rc = rc ?: show(d, "rollout", "status", "deployment/hello", "--timeout=3m");
+    rc = rc ?: show(d, "get", "pods,services");
+    rc = rc ?: fetch_page(d);
+    if (!rc)
+        puts("\n`katena demo --delete` removes it again.");
+    return rc;
+}
+
+int cmd_demo(int argc, char **argv)
+{
+    bool deletes = argc == 2 && !strcmp(argv[1], "--delete");
+    if (argc > 1 && !deletes) {
+        bool asked = !strcmp(argv[1], "--help") || !strcmp(argv[1], "-h");
+        fputs(demo_usage, asked ? stdout : stderr);
+        return asked ? 0 : 2;
+    }
+    mem_auto char *program = find_kubectl();
+    if (!program)
+        return 1;
+    struct demo d = {.program = program};
+    int rc = deletes ? await_node(&d) ?: show(&d, "delete", "namespace/katena-demo", "--ignore-not-found")
+                     : deploy(&d);
+    buf_free(&d.output);
+    fflush(stdout);
+    if (rc)
+        fprintf(stderr, "katena: %s\n", d.err.message);
+    return rc ? 1 : 0;
+}

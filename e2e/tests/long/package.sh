@@ -1,0 +1,26 @@
+# The package is installed into a root of its own, what it brings works from there, and a purge leaves nothing.
+deb=$(DPKG_DEB_COMPRESSOR_TYPE=none "$ROOT/hack/package" --katena "$KATENA" --kubectl "$KUBECTL" --helm "$HELM" --output out)
+check_contains "$(dpkg-deb --field "$deb" Depends)" libnftables1
+mkdir -p root/var/lib/dpkg
+ln -s usr/lib root/lib
+in_root() { dpkg --root="$TEST_DIR/root" --log=/dev/null --force-depends --force-script-chrootless "$@" >dpkg.log 2>&1 || fail "$(cat dpkg.log)"; }
+in_root --install "$deb"
+katena=$TEST_DIR/root/usr/bin/katena
+test -L root/etc/systemd/system/multi-user.target.wants/katena.service
+check_contains "$(zcat root/usr/share/man/man1/katena-server.1.gz)" 'tls\-san'
+
+echo "what comes along"
+export KATENA_DATA_DIR=$DATA_DIR
+check_contains "$("$katena" demo)" "Hello from a pod"
+"$katena" demo --delete >/dev/null
+check_fails NotFound k get namespace katena-demo
+check_contains "$("$katena" check)" "ok       program helm"
+
+echo "removal"
+mkdir -p root/var/lib/katena
+touch root/var/lib/katena/node.json root/etc/katena/config.yaml
+in_root --remove katena
+test -e root/var/lib/katena/node.json
+in_root --purge katena
+check_equal "$(find root -name '*katena*')" ""
+rm -r out
