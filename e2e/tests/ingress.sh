@@ -37,7 +37,7 @@ reached_at() { k get ingress shop -o 'jsonpath={.status.loadBalancer.ingress[0].
 listener() { ss -Hltnp 'sport = :80' | grep -o 'pid=[0-9]*' | cut -d= -f2 | sort -u || true; }
 
 echo "a port that is taken"
-check_equal "$(listener)" ""
+wait_equal 60 "" listener
 python3 -c 'import socket, signal; s = socket.create_server(("127.0.0.1", 80)); signal.pause()' &
 other=$!
 started+=("$other")

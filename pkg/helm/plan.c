@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
-#include "client/secret.h"
+#include "codec/base64.h"
 #include "codec/json.h"
 
 #include <strings.h>
@@ -45,7 +45,8 @@ static int get(struct planning *p, const struct client_resource *resource, const
 
 static int member(struct planning *p, struct buf *out, const json_t *secret, const char *key)
 {
-    return secret_bytes(out, secret, key)
+    const char *text = json_str(secret, "data", key);
+    return text && base64_decode(out, text)
                ? 0
                : err_set(p->err, ERR_NOT_FOUND, "Secret %s has no key %s", kube_name(secret), key);
 }
@@ -200,7 +201,7 @@ static int add_chart(struct planning *p)
     add_argument(p, "--");
     add_argument(p, "%s", kube_name(p->in->chart));
     if (content) {
-        if (!secret_decode(&archive, content))
+        if (!base64_decode(&archive, content))
             return err_set(p->err, ERR_INVALID, "chartContent is not base64");
         add_file(p, "chart.tgz", &archive);
         add_argument(p, "./chart.tgz");

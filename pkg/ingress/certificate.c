@@ -7,7 +7,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/secret.h"
+#include "codec/base64.h"
+#include "codec/json.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -34,7 +35,7 @@ static BIO *open_member(const json_t *secret, const char *name)
 {
     buf_auto struct buf bytes = BUF_INIT;
     BIO *bio = BIO_new(BIO_s_mem());
-    secret_bytes(&bytes, secret, name);
+    base64_decode(&bytes, json_str_or_empty(secret, "data", name));
     BIO_write(bio, buf_str(&bytes), (int)bytes.len);
     BIO_set_mem_eof_return(bio, 0);
     return bio;

@@ -3,7 +3,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "client/secret.h"
+#include "codec/base64.h"
 #include "codec/json.h"
 #include "kubelet/image_name.h"
 
@@ -19,7 +19,7 @@ static json_t *registries_of(const json_t *secret)
     struct buf text buf_auto = BUF_INIT;
     const char *modern = json_str(secret, "data", ".dockerconfigjson");
     const char *old = json_str(secret, "data", ".dockercfg");
-    if ((!modern && !old) || !secret_decode(&text, modern ? modern : old))
+    if ((!modern && !old) || !base64_decode(&text, modern ? modern : old))
         return NULL;
     json_auto_t *config = json_parse(text.data, text.len, NULL);
     return json_incref(modern ? json_object_get(config, "auths") : config);
@@ -61,7 +61,7 @@ static json_t *credentials_of(const char *registry, const json_t *entry)
     const char *user = json_str_or_empty(entry, "username"), *password = json_str_or_empty(entry, "password");
     struct buf both buf_auto = BUF_INIT;
     const char *auth = json_str_or_empty(entry, "auth");
-    char *colon = *auth && secret_decode(&both, auth) ? strchr(buf_str(&both), ':') : NULL;
+    char *colon = *auth && base64_decode(&both, auth) ? strchr(buf_str(&both), ':') : NULL;
     if (colon) {
         *colon = '\0';
         user = both.data;
