@@ -128,7 +128,7 @@ static void test_nothing_is_served_without_its_middleware(void **state)
 
 static void test_servers_change_without_a_start(void **state)
 {
-    char before[FINGERPRINT_MAX], after[HAPROXY_DIGEST_MAX];
+    char before[FINGERPRINT_MAX], after[FINGERPRINT_MAX];
     const struct haproxy_setup setup = {.plan = &plan};
     (void)state;
     put_ingress("a", 2020, "", RULE("/", WEB));
