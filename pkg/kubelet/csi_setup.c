@@ -4,12 +4,12 @@
 #include "base/mem.h"
 #include "client/csi.h"
 #include "client/kube.h"
+#include "codec/base64.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/volume_source.h"
 
 #include <libgen.h>
-#include <sodium.h>
 #include <string.h>
 
 #define TOKENS "csi.storage.k8s.io/serviceAccount.tokens"
@@ -40,11 +40,9 @@ static void come_again(const struct volume_context *context, int64_t delay_us)
 
 static int add_secret(json_t *secrets, const char *key, const json_t *encoded, struct err *err)
 {
-    size_t len = json_string_length(encoded), got = 0;
-    mem_auto unsigned char *bytes = mem_alloc(len + 1);
-    if (sodium_base642bin(bytes, len, json_or_empty_(encoded), len, NULL, &got, NULL,
-                          sodium_base64_VARIANT_ORIGINAL) != 0 ||
-        memchr(bytes, 0, got) || json_object_set_new(secrets, key, json_stringn((char *)bytes, got)) != 0)
+    buf_auto struct buf text = BUF_INIT;
+    if (!base64_decode(&text, json_or_empty_(encoded)) || strlen(buf_str(&text)) != text.len ||
+        json_object_set_new(secrets, key, json_string(buf_str(&text))) != 0)
         return err_set(err, ERR_INVALID, "the key \"%s\" of the driver's secret is no text", key);
     return 0;
 }
