@@ -62,6 +62,10 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, "", "namespaces", admission_security_namespace},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_security_pod},
     {VALIDATE, CREATE | UPDATE, "", "*+", admission_security_template},
+    {VALIDATE, CREATE | UPDATE, ADMISSION_GROUP, "validatingadmissionpolicies", admission_policy_param_kind},
+    {VALIDATE, CREATE | UPDATE, ADMISSION_GROUP, "validatingadmissionpolicybindings",
+     admission_policy_param_ref},
+    {VALIDATE, ALL, "", "*/*", admission_policies},
     {VALIDATE, ALL, "", "*/*", admission_webhooks_validate},
     {VALIDATE, CREATE | UPDATE, "", "*+", admission_quota},
 };

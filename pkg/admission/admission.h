@@ -62,6 +62,11 @@ int admission_limits(struct api_call *call, json_t *pod);
 int admission_limits_valid(struct api_call *call, json_t *object);
 int admission_limits_claim(struct api_call *call, json_t *claim);
 
+/* ValidatingAdmissionPolicies, and who may name their parameters (policy_params.c). */
+int admission_policies(struct api_call *call, json_t *object);
+int admission_policy_param_kind(struct api_call *call, json_t *policy);
+int admission_policy_param_ref(struct api_call *call, json_t *binding);
+
 /* ResourceQuotas, which have the last word. */
 int admission_quota(struct api_call *call, json_t *object);
 

@@ -2,6 +2,7 @@
 #include "admission/match.h"
 
 #include "admission/attributes.h"
+#include "codec/json_texts.h"
 
 bool match_is_exempt(const struct api_call *call)
 {
@@ -24,14 +25,7 @@ bool match_resource(const char *pattern, const char *resource, const char *subre
 
 static bool lists(const json_t *rule, const char *member, const char *text)
 {
-    size_t i;
-    const json_t *item;
-    json_array_foreach(json_object_get(rule, member), i, item)
-    {
-        if (!strcmp(json_or_empty_(item), text))
-            return true;
-    }
-    return false;
+    return json_has_text(json_object_get(rule, member), text);
 }
 
 static bool covers(const json_t *rule, const char *member, const char *text)

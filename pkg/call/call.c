@@ -39,9 +39,14 @@ int call_find(struct api_call *call, const struct schema_kind *kind, const char 
 
 int call_find_all(struct api_call *call, const struct schema_kind *kind, json_t **out)
 {
+    return call_find_all_in(call, kind, call->request->namespace, out);
+}
+
+int call_find_all_in(struct api_call *call, const struct schema_kind *kind, const char *namespace,
+                     json_t **out)
+{
     const struct state_store_ops *ops = ledger_store_ops(call->server->ledger);
-    struct resource_key prefix = {kind->group, kind->plural,
-                                  kind->namespaced ? call->request->namespace : NULL, ""};
+    struct resource_key prefix = {kind->group, kind->plural, kind->namespaced ? namespace : NULL, ""};
     buf_auto struct buf bytes = BUF_INIT;
     key_encode(&bytes, &prefix);
     struct state_iter *iter = ops->iter_begin(call_snapshot(call), bytes.data, bytes.len, NULL, 0);
@@ -164,7 +169,8 @@ void call_add_cause(struct api_call *call, const char *reason, const char *messa
     if (!call->causes)
         call->causes = json_array();
     json_t *cause = json_object();
-    json_set_str(cause, "reason", reason);
+    if (*reason)
+        json_set_str(cause, "reason", reason);
     json_set_str(cause, "message", message);
     if (field && *field)
         json_set_str(cause, "field", field);

@@ -119,6 +119,8 @@ int call_find(struct api_call *call, const struct schema_kind *kind, const char 
 /* All objects of a kind, in the request's namespace if it has such; *out stays as it is when there are none,
  * which costs one look into the store. The caller owns it. */
 int call_find_all(struct api_call *call, const struct schema_kind *kind, json_t **out);
+int call_find_all_in(struct api_call *call, const struct schema_kind *kind, const char *namespace,
+                     json_t **out);
 /* The same of the namespace that the request names, for all who ask; it is call->parent then. */
 int call_find_parent(struct api_call *call);
 

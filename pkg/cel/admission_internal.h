@@ -39,6 +39,8 @@ struct cel__expression cel__expression(const struct cel__scope *scope, const jso
 /* One member of each item of a list. */
 const struct cel__expression *cel__expressions(const struct cel__scope *scope, const json_t *list,
                                                const char *member, enum cel__wanted wanted);
+/* Compiles the variables of a policy, each knowing those before it, and adds `variables` to the scope. */
+const struct cel__expression *cel__declare_variables(struct cel__scope *scope, const json_t *list);
 
 void cel__bind_request(struct cel_run *run, struct cel_value values[VAR_COUNT],
                        const struct cel_request *request);

@@ -188,7 +188,7 @@ static int compare_requirements(const void *a, const void *b)
 }
 
 /* selector(labelSelector): "app=web,tier in (a,b)" */
-static json_t *cell_selector(const struct table__call *call)
+json_t *table__selector(const struct table__call *call)
 {
     const json_t *labels = json_object_get(call->values[0], "matchLabels");
     const json_t *expressions = json_object_get(call->values[0], "matchExpressions");
@@ -364,7 +364,7 @@ const struct table__function table__common_functions[] = {
     {"or_unknown", cell_or_unknown},
     {"trim", cell_trim},
     {"labels", cell_labels},
-    {"selector", cell_selector},
+    {"selector", table__selector},
     {"containers", cell_containers},
     {"images", cell_images},
     {"controller_of", cell_controller_of},

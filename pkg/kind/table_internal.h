@@ -33,6 +33,9 @@ extern const struct table__function table__node_functions[];
 /* "5m" since an RFC 3339 time; "<unknown>" when there is none. Appends. */
 void table__put_age(struct buf *out, const json_t *time, int64_t now_us);
 
+/* The cell of selector(labelSelector). */
+json_t *table__selector(const struct table__call *call);
+
 /* A cell from what is in text. */
 json_t *table__text(const struct buf *text);
 
