@@ -6,8 +6,10 @@
 #include "admission/allocate.h"
 #include "admission/match.h"
 #include "object/crd.h"
+#include "admission/kubelets.h"
 
 #define RBAC "rbac.authorization.k8s.io"
+#define CERTIFICATES "certificates.k8s.io"
 
 enum { FILL = ADMISSION_FILL, MUTATE, ALLOCATE, MADE, VALIDATE };
 enum {
@@ -30,6 +32,11 @@ static const struct step {
 } steps[] = {
     {FILL, CREATE, "", "*", admission_namespace},
     {FILL, CREATE, "", "*", admission_custom},
+    {FILL, CREATE, "", "pods", admission_kubelet_pod},
+    {FILL, UPDATE, "", "pods/*", admission_kubelet_pod},
+    {FILL, CREATE | UPDATE, "", "nodes/*", admission_kubelet_node},
+    {FILL, CREATE | UPDATE, "coordination.k8s.io", "leases", admission_kubelet_name},
+    {FILL, CREATE | UPDATE, "storage.k8s.io", "csinodes", admission_kubelet_name},
     {FILL, CREATE, "", "pods", admission_limits},
     {FILL, CREATE, "", "pods", admission_service_account},
     {FILL, CREATE, "", "pods", admission_pod},
@@ -50,6 +57,9 @@ static const struct step {
     {MUTATE, CREATE | UPDATE, RBAC, "clusterrolebindings", admission_role_binding},
     {MUTATE, UPDATE, "", "secrets", admission_join_token},
     {MUTATE, UPDATE, CRD_GROUP, CRD_RESOURCE, admission_definition},
+    {MUTATE, CREATE, CERTIFICATES, "certificatesigningrequests", admission_certificate_new},
+    {MUTATE, UPDATE, CERTIFICATES, "certificatesigningrequests/approval", admission_certificate_approval},
+    {MUTATE, UPDATE, CERTIFICATES, "certificatesigningrequests/status", admission_certificate_status},
 
     {ALLOCATE, CREATE | UPDATE, "", "services", allocate_service},
 

@@ -47,6 +47,9 @@ int admission_claim(struct api_call *call, json_t *claim);
 int admission_claim_size(struct api_call *call, json_t *claim);
 int admission_ingress(struct api_call *call, json_t *ingress);
 int admission_priority_class(struct api_call *call, json_t *class);
+int admission_certificate_new(struct api_call *call, json_t *request);
+int admission_certificate_approval(struct api_call *call, json_t *request);
+int admission_certificate_status(struct api_call *call, json_t *request);
 int admission_role(struct api_call *call, json_t *role);
 int admission_role_binding(struct api_call *call, json_t *binding);
 /* Join tokens take a right of their own (join_approval.c). */

@@ -91,3 +91,16 @@ int upgrade_finish(struct api_server *server, struct err *err)
                        buf_str(&names));
     return ledger_finish_upgrade(server->ledger, (uint32_t)json_int_or(0, status, "next"), err);
 }
+
+bool upgrade_all_serve(struct api_server *server, const char *group, const char *resource)
+{
+    json_auto_t *list = nodes_list(server);
+    const json_t *node;
+    size_t i;
+    json_array_foreach(json_object_get(list, "items"), i, node)
+    {
+        if (!json_bool_at(node, "self") && !program_serves(kinds_of(node), group, resource))
+            return false;
+    }
+    return true;
+}

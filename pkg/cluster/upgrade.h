@@ -12,4 +12,7 @@ json_t *upgrade_status(struct api_server *server);
  * finish. */
 int upgrade_finish(struct api_server *server, struct err *err);
 
+/* Whether the programs of all other nodes serve a kind, be they live or not. */
+bool upgrade_all_serve(struct api_server *server, const char *group, const char *resource);
+
 #endif

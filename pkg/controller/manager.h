@@ -23,8 +23,18 @@
 #include "base/err.h"
 #include "client/client.h"
 #include "controller/readings.h"
+#include "base/buf.h"
 
 struct manager;
+
+/* The cluster's CA, for CertificateSigningRequests; read and issue are those of pki/csr.h. All NULL: nothing
+ * is signed. */
+struct certificate_signer {
+    json_t *(*read)(const char *request, struct err *err);
+    int (*issue)(void *arg, const char *request, int64_t lifetime_s, struct buf *out, struct err *err);
+    bool (*confines_kubelets)(void *arg); /* whether every node keeps a kubelet to what is its own */
+    void *arg;
+};
 
 struct manager_options {
     struct client *client; /* borrowed; outlives the manager */
@@ -33,6 +43,7 @@ struct manager_options {
     int workers;           /* 0: four */
     int64_t node_grace_us; /* how long another node may be away before it counts as lost; 0: 10 s */
     struct metrics_source metrics; /* for autoscalers */
+    struct certificate_signer signer;
 };
 
 /* Starts watches and workers; a controller begins when the kinds that it needs have been read. */

@@ -95,6 +95,7 @@ static int start_control_loops(struct node *node, struct err *err)
     struct manager_options manager = {.client = node->controller_client,
                                       .ca_pem = pki_ca_cert(node->pki),
                                       .metrics = {get_metrics, node->api},
+                                      .signer = node_signer(node),
                                       .node_name = node->options.control_plane_only ? NULL : node->name,
                                       .node_grace_us = node->options.node_monitor_grace_us};
     return manager_start(&node->manager, &manager, err);

@@ -8,6 +8,7 @@
 #include "node/node_peers.h"
 #include "node/node_record.h"
 #include "node/state_check.h"
+#include "controller/manager.h"
 
 #include <net/if.h>
 #include <pthread.h>
@@ -115,5 +116,8 @@ void node_bridge_name(char out[16], const char *data_dir);
 /* Imports each archive of <data-dir>/images that changed since it was imported. A broken one is logged and
  * left, so that it keeps no node from starting. */
 void node_import_images(const char *endpoint, const char *data_dir);
+
+/* node_signer.c */
+struct certificate_signer node_signer(struct node *node);
 
 #endif

@@ -2,6 +2,7 @@
 #include "peer/peer_internal.h"
 
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 
 static void tls_configure(SSL_CTX *context)
 {
@@ -17,7 +18,9 @@ bool net_tls_export(struct lws *wsi, uint8_t out[32], const char **why)
     static const char label[] = "EXPORTER-katena-peer-v1";
     SSL *ssl = lws_get_ssl(wsi);
     X509 *cert = ssl ? SSL_get1_peer_certificate(ssl) : NULL;
-    bool verified = cert && SSL_get_verify_result(ssl) == X509_V_OK;
+    /* Users have certificates of the same CA, but never one that is good for a server. */
+    bool verified = cert && SSL_get_verify_result(ssl) == X509_V_OK &&
+                    (X509_get_extended_key_usage(cert) & XKU_SSL_SERVER);
     X509_free(cert);
     *why = "its certificate is not of this cluster";
     if (!verified)

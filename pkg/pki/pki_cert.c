@@ -88,11 +88,9 @@ static int set_key_ids(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer)
     return rc < 0 ? rc : gnutls_x509_crt_set_authority_key_id(cert, id, size);
 }
 
-static int set_common(gnutls_x509_crt_t cert, gnutls_x509_privkey_t key, const struct pki_period *valid)
+static int set_common(gnutls_x509_crt_t cert, const struct pki_period *valid)
 {
     int rc = gnutls_x509_crt_set_version(cert, 3);
-    if (rc >= 0)
-        rc = gnutls_x509_crt_set_key(cert, key);
     if (rc >= 0)
         rc = gnutls_x509_crt_set_activation_time(cert, (time_t)valid->begins_s);
     if (rc >= 0)
@@ -137,7 +135,9 @@ static int make_ca(gnutls_x509_crt_t *out, const char *name, gnutls_x509_privkey
     int rc = gnutls_x509_crt_init(&cert);
     if (rc < 0)
         return pki_gnutls_error(err, "make the CA", rc);
-    rc = set_common(cert, key, valid);
+    rc = set_common(cert, valid);
+    if (rc >= 0)
+        rc = gnutls_x509_crt_set_key(cert, key);
     if (rc >= 0)
         rc = set_ca_serial(cert, valid);
     if (rc >= 0)
@@ -215,9 +215,9 @@ static int set_subject(gnutls_x509_crt_t cert, const struct pki_subject *subject
     return rc;
 }
 
-int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_privkey_t key,
-                  enum pki_purpose purpose, const struct pki_subject *subject, int64_t now_s,
-                  int64_t lifetime_s, struct err *err)
+int pki_cert_make_for(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_pubkey_t key,
+                      enum pki_purpose purpose, const struct pki_subject *subject, int64_t now_s,
+                      int64_t lifetime_s, struct err *err)
 {
     gnutls_x509_crt_t cert;
     int rc = gnutls_x509_crt_init(&cert);
@@ -226,7 +226,9 @@ int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_pri
     const struct pki_period valid = pki_period_from(now_s, lifetime_s);
     uint8_t serial[SERIAL_SIZE];
     rand_bytes(serial, sizeof(serial));
-    rc = set_common(cert, key, &valid);
+    rc = set_common(cert, &valid);
+    if (rc >= 0)
+        rc = gnutls_x509_crt_set_pubkey(cert, key);
     if (rc >= 0)
         rc = set_serial(cert, serial);
     if (rc >= 0)
@@ -249,6 +251,26 @@ int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_pri
     }
     *out = cert;
     return 0;
+}
+
+int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_privkey_t key,
+                  enum pki_purpose purpose, const struct pki_subject *subject, int64_t now_s,
+                  int64_t lifetime_s, struct err *err)
+{
+    gnutls_privkey_t whole = NULL;
+    gnutls_pubkey_t half = NULL;
+    int rc = gnutls_privkey_init(&whole);
+    if (rc >= 0)
+        rc = gnutls_privkey_import_x509(whole, key, 0);
+    if (rc >= 0)
+        rc = gnutls_pubkey_init(&half);
+    if (rc >= 0)
+        rc = gnutls_pubkey_import_privkey(half, whole, 0, 0);
+    rc = rc < 0 ? pki_gnutls_error(err, "make a certificate", rc)
+                : pki_cert_make_for(pki, out, half, purpose, subject, now_s, lifetime_s, err);
+    gnutls_pubkey_deinit(half);
+    gnutls_privkey_deinit(whole);
+    return rc;
 }
 
 int pki_cert_export(gnutls_x509_crt_t cert, char **pem, struct err *err)

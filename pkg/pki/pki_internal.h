@@ -77,6 +77,10 @@ int pki_ca_make(gnutls_x509_crt_t *out, gnutls_x509_privkey_t key, const struct 
 int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_privkey_t key,
                   enum pki_purpose purpose, const struct pki_subject *subject, int64_t now_s,
                   int64_t lifetime_s, struct err *err);
+/* The same for somebody else's key. */
+int pki_cert_make_for(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_pubkey_t key,
+                      enum pki_purpose purpose, const struct pki_subject *subject, int64_t now_s,
+                      int64_t lifetime_s, struct err *err);
 int pki_cert_export(gnutls_x509_crt_t cert, char **pem, struct err *err);
 int pki_cert_import(gnutls_x509_crt_t *out, const struct buf *pem, struct err *err);
 

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "request/authn.h"
+#include "admission/kubelets.h"
 
 #include <stdio.h>
 
@@ -46,6 +47,12 @@ static int decide(struct api_call *call, json_t *review, const struct api_user *
     buf_auto struct buf reason = BUF_INIT;
     bool allowed = rbac_allows(policy, &attributes, &reason);
     rbac_policy_release(policy);
+    if (allowed && !path &&
+        kubelet_authorize(call->server, user, &attributes, json_str(resource, "fieldSelector", "rawSelector"),
+                          NULL)) {
+        allowed = false;
+        buf_clear(&reason);
+    }
     json_t *status = json_pack("{s:b}", "allowed", allowed);
     if (reason.len > 0)
         json_set_str(status, "reason", buf_str(&reason));

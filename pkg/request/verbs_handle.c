@@ -6,6 +6,7 @@
 #include "call/ask.h"
 #include "object/selector.h"
 #include "watch/await.h"
+#include "admission/kubelets.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -42,7 +43,10 @@ int api_authorize_request(struct api_server *server, const struct api_request *r
     /* The namespace of a namespace is itself, so that a Role in it can grant access to it. */
     if (request->kind->opens_namespace)
         attributes.namespace = request->name;
-    return api_authorize(server, &request->user, &attributes, err);
+    int rc = api_authorize(server, &request->user, &attributes, err);
+    return rc || request->in_process
+               ? rc
+               : kubelet_authorize(server, &request->user, &attributes, request->field_selector, err);
 }
 
 typedef int (*verb_fn)(struct api_call *call);

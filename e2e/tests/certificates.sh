@@ -1,0 +1,75 @@
+# CertificateSigningRequests: a user gets a certificate by approval, a kubelet by a bootstrap token, and nobody more.
+trap members_finish EXIT
+member_start 1
+openssl ecparam -name prime256v1 -genkey -noout -out key
+outsider() { "$KUBECTL" --kubeconfig /dev/null -s "https://127.0.0.1:$MEMBER_PORT" --insecure-skip-tls-verify "$@"; }
+# holder NAME ARGS: kubectl with the certificate of a request
+holder() { outsider --client-certificate "$1.crt" --client-key key "${@:2}"; }
+# request NAME SIGNER SUBJECT KUBECTL...
+request() {
+    "${@:4}" create --validate=false -f - <<EOF
+apiVersion: certificates.k8s.io/v1
+kind: CertificateSigningRequest
+metadata: {name: $1}
+spec:
+  signerName: kubernetes.io/$2
+  username: system:node:guest
+  usages: [digital signature, client auth]
+  request: $(openssl req -new -key key -subj "$3" | base64 -w0)
+EOF
+}
+fetch() {
+    mk 1 wait --for=jsonpath='{.status.certificate}' "csr/$1" --timeout=60s
+    mk 1 get csr "$1" -o 'jsonpath={.status.certificate}' | base64 -d >"$1.crt"
+}
+
+check_fails "system:masters group is not allowed" request root kube-apiserver-client /CN=x/O=system:masters mk 1
+request jane kube-apiserver-client /CN=jane/O=dev mk 1
+request boss kube-apiserver-client /CN=boss mk 1
+mk 1 create clusterrolebinding boss --clusterrole=cluster-admin --user=boss
+mk 1 create clusterrole clerk --verb=get,update,patch --resource=csr,csr/approval,csr/status
+mk 1 create clusterrolebinding clerk --clusterrole=clerk --user=clerk
+check_fails "user not permitted to approve" mk 1 certificate approve jane --as clerk
+approved='{"status":{"conditions":[{"type":"Approved","status":"True"}]}}'
+check_fails "user not permitted to sign" mk 1 patch csr jane --subresource=status -p "$approved" --as clerk
+check_fails "may not add a condition" mk 1 patch csr jane --subresource=status -p "$approved"
+mk 1 create clusterrolebinding approver --user=clerk --clusterrole=system:certificates.k8s.io:kube-apiserver-client-approver
+check_fails "its subject may let nodes join" mk 1 certificate approve boss --as clerk
+mk 1 certificate approve jane --as clerk
+fetch jane
+check_equal "$(holder jane auth whoami -o 'jsonpath={.status.userInfo.username} {.status.userInfo.groups[0]}')" "jane dev"
+check_contains "$(openssl x509 -in jane.crt -noout -purpose)" "SSL server : No"
+
+mk 1 -n kube-system create secret generic bootstrap-token-abc123 --type=bootstrap.kubernetes.io/token \
+    --from-literal={token-id=abc123,token-secret=0123456789abcdef,usage-bootstrap-authentication=true}
+for role in system:node-bootstrapper system:certificates.k8s.io:certificatesigningrequests:nodeclient; do
+    mk 1 create clusterrolebinding "$role" --clusterrole="$role" --group=system:bootstrappers
+done
+token=--token=abc123.0123456789abcdef
+check_fails "logged in" outsider --token=abc123.0123456789abcdee get --raw /api
+request member kube-apiserver-client-kubelet /CN=system:node:member-1/O=system:nodes outsider $token
+request guest kube-apiserver-client-kubelet /CN=system:node:guest/O=system:nodes outsider $token
+mk 1 wait --for=condition=Failed csr/member --timeout=60s
+fetch guest
+check_contains "$(mk 1 get csr guest)" system:bootstrap:abc123
+
+# The kubelet reaches its node, and what its pods need.
+register() {
+    printf 'apiVersion: v1\nkind: Node\nmetadata: {name: %s}\nstatus: {allocatable: {pods: 9}}' "$1" |
+        holder guest create --validate=false -f -
+}
+check_fails "name of another node" register other
+register guest
+check_fails "is not allowed to modify" holder guest label node guest node-restriction.kubernetes.io/trusted=yes
+mk 1 create secret generic needed
+check_fails "no relationship" holder guest get secret needed
+mk 1 run own --image=x --overrides='{"spec":{"nodeName":"guest","imagePullSecrets":[{"name":"needed"}]}}'
+holder guest get secret needed
+check_fails "no relationship" holder guest get secrets
+check_fails "no relationship" holder guest get pods
+check_contains "$(holder guest get pods --field-selector spec.nodeName=guest)" own
+check_fails "is not its own" holder guest run spy --image=x --overrides='{"spec":{"nodeName":"member-1"}}'
+mk 1 label pod own app=x --dry-run=client -o json | grep -v resourceVersion >labelled
+check_fails "not allowed to modify app" holder guest replace --raw /api/v1/namespaces/default/pods/own/status -f labelled
+wait_for 60 holder guest create token default --bound-object-kind Pod --bound-object-name own
+check_fails "not bound to a pod" holder guest create token default

@@ -1,0 +1,132 @@
+/* CertificateSigningRequests: who has asked, and who may approve and sign for a signer. */
+#include "admission/admission.h"
+
+#include "admission/join_approval.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "pki/csr.h"
+
+#define CLIENT_SIGNER "kubernetes.io/kube-apiserver-client"
+
+static const char *signer_of(const json_t *request)
+{
+    return json_str_or_empty(request, "spec", "signerName");
+}
+
+int admission_certificate_new(struct api_call *call, json_t *request)
+{
+    static const char *const told[] = {"username", "uid", "groups", "extra"};
+    json_t *spec = json_object_ensure(request, "spec"), *group;
+    struct err err;
+    size_t i;
+    for (i = 0; i < sizeof(told) / sizeof(*told); i++)
+        json_object_del(spec, told[i]);
+    json_object_update_new(spec, api_user_info(&call->request->user));
+    json_auto_t *subject = csr_subject(json_str_or_empty(spec, "request"), &err);
+    if (!subject)
+        return call_invalid_field(call, kube_name(request), "FieldValueInvalid", "spec.request",
+                                  "Invalid value: %s", err.message);
+    json_array_foreach(json_object_get(subject, "groups"), i, group)
+    {
+        if (!strcmp(signer_of(request), CLIENT_SIGNER) && !strcmp(json_or_empty_(group), "system:masters"))
+            return call_forbidden(call, kube_name(request),
+                                  "use of " CLIENT_SIGNER " signer with system:masters group is not allowed");
+    }
+    return 0;
+}
+
+/* The right is to a signer, or to all of its domain. */
+static int check_signer(struct api_call *call, const char *verb)
+{
+    const char *signer = signer_of(call->live);
+    mem_auto char *domain = mem_printf("%.*s/*", (int)strcspn(signer, "/"), signer);
+    const char *const names[] = {signer, domain};
+    for (size_t i = 0; i < 2; i++) {
+        struct rbac_attributes right = {.verb = verb,
+                                        .group = call->kind->group,
+                                        .resource = "signers",
+                                        .subresource = "",
+                                        .namespace = "",
+                                        .name = names[i]};
+        if (call->request->in_process || !api_authorize(call->server, &call->request->user, &right, NULL))
+            return 0;
+    }
+    return call_forbidden(call, call->request->name,
+                          "user not permitted to %s requests with signerName \"%s\"", verb, signer);
+}
+
+static bool admits_nodes(struct api_call *call, const struct api_user *user)
+{
+    struct rbac_attributes right = {.verb = "post",
+                                    .group = "",
+                                    .resource = "",
+                                    .subresource = "",
+                                    .namespace = "",
+                                    .name = "",
+                                    .path = JOIN_TOKENS_PATH};
+    return !api_authorize(call->server, user, &right, NULL);
+}
+
+/* Who lets nodes join can have the cluster's keys. Nobody comes by that through an approval of his own. */
+static int check_escalation(struct api_call *call)
+{
+    struct err err;
+    json_auto_t *subject = csr_subject(json_str_or_empty(call->live, "spec", "request"), &err);
+    size_t count = json_array_size(json_at(subject, "groups"));
+    mem_auto const char **groups = mem_calloc(count + 1, sizeof(*groups));
+    for (size_t i = 0; i < count; i++)
+        groups[i] = json_or_empty_(json_array_get(json_at(subject, "groups"), i));
+    struct api_user user = {
+        .name = json_str_or_empty(subject, "user"), .groups = groups, .group_count = count};
+    if (!admits_nodes(call, &user) || admits_nodes(call, &call->request->user))
+        return 0;
+    return call_forbidden(
+        call, call->request->name,
+        "its subject may let nodes join, so who approves it must be able to post to " JOIN_TOKENS_PATH
+        " as well");
+}
+
+static void date_conditions(const struct api_call *call, json_t *request)
+{
+    char now[TIMEFMT_MAX];
+    size_t i;
+    json_t *condition;
+    timefmt_seconds(now, call->now_us / 1000000);
+    json_array_foreach(json_at(request, "status", "conditions"), i, condition)
+    {
+        const json_t *old = kube_condition(call->live, json_str_or_empty(condition, "type"));
+        const char *since = json_equal(json_at(old, "status"), json_at(condition, "status"))
+                                ? json_str(old, "lastTransitionTime")
+                                : NULL;
+        if (!json_str(condition, "lastUpdateTime"))
+            json_set_str(condition, "lastUpdateTime", now);
+        if (!json_str(condition, "lastTransitionTime"))
+            json_set_str(condition, "lastTransitionTime", since ?: now);
+    }
+}
+
+int admission_certificate_approval(struct api_call *call, json_t *request)
+{
+    int rc = check_signer(call, "approve");
+    bool issued_here =
+        !strncmp(signer_of(call->live), CLIENT_SIGNER, strlen(CLIENT_SIGNER)); /* …-kubelet, too */
+    date_conditions(call, request);
+    if (!rc && issued_here && kube_condition(request, "Approved") && !kube_condition(call->live, "Approved"))
+        rc = check_escalation(call);
+    return rc;
+}
+
+int admission_certificate_status(struct api_call *call, json_t *request)
+{
+    const char *issued = json_str_or_empty(request, "status", "certificate");
+    struct err err;
+    if (kube_equal(json_at(request, "status"), json_at(call->live, "status")))
+        return 0;
+    int rc = check_signer(call, "sign");
+    date_conditions(call, request);
+    if (!rc && *issued && csr_check_issued(issued, &err))
+        rc = call_invalid_field(call, call->request->name, "FieldValueInvalid", "status.certificate",
+                                "Invalid value: \"<certificate data>\": %s", err.message);
+    return rc;
+}

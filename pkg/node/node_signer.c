@@ -1,0 +1,24 @@
+/* The cluster's CA, as the controller of CertificateSigningRequests sees it. */
+#include "node/node_internal.h"
+
+#include "base/clock.h"
+#include "cluster/upgrade.h"
+#include "pki/csr.h"
+
+static int issue(void *arg, const char *request, int64_t lifetime_s, struct buf *out, struct err *err)
+{
+    const struct node *node = arg;
+    return csr_issue(node->pki, request, clock_wall_us() / 1000000, lifetime_s, out, err);
+}
+
+/* Programs that serve these requests do. */
+static bool confines_kubelets(void *arg)
+{
+    const struct node *node = arg;
+    return upgrade_all_serve(node->api, "certificates.k8s.io", "certificatesigningrequests");
+}
+
+struct certificate_signer node_signer(struct node *node)
+{
+    return (struct certificate_signer){csr_subject, issue, confines_kubelets, node};
+}
