@@ -97,6 +97,7 @@ struct api_request {
         char uid[37], name_suffix[6], volume_suffix[6];
         uint8_t seed[16];
     } drawn;                 /* … and what was left to chance; zeros: not yet */
+    bool submitted;          /* set by the thread that has called api_handle: the ledger has the write */
     const atomic_bool *left; /* becomes true when nobody waits for the answer any more: work that has written
                                 nothing yet ends; NULL: never */
 };

@@ -22,6 +22,8 @@
 
 extern const unsigned char bootstrap_rbac[];
 extern const size_t bootstrap_rbac_len;
+extern const unsigned char bootstrap_flowcontrol[];
+extern const size_t bootstrap_flowcontrol_len;
 
 #define RBAC_GROUP "rbac.authorization.k8s.io"
 
@@ -115,6 +117,22 @@ static void create_storage_class(struct batch *batch)
                              "annotations", STORAGE_DEFAULT_CLASS, "true", "defaultVolumeType", "local",
                              "provisioner", STORAGE_LOCAL, "reclaimPolicy", "Delete", "volumeBindingMode",
                              "WaitForFirstConsumer"));
+}
+
+/* api/bootstrap/flowcontrol.json has their specs, by resource and name. */
+static void create_flow_control(struct batch *batch)
+{
+    json_auto_t *data = json_loadb((const char *)bootstrap_flowcontrol, bootstrap_flowcontrol_len, 0, NULL);
+    const char *resource, *name;
+    json_t *specs, *spec;
+    json_object_foreach(data, resource, specs)
+    {
+        json_object_foreach(specs, name, spec)
+        {
+            create_missing(batch, "flowcontrol.apiserver.k8s.io", resource,
+                           json_pack("{s{ss} sO}", "metadata", "name", name, "spec", spec));
+        }
+    }
 }
 
 /* ---- RBAC ---- */
@@ -265,6 +283,7 @@ int bootstrap_run(struct api_server *server, struct err *err)
         rc = create_rbac(&batch, err);
     if (!rc) {
         create_priority_classes(&batch);
+        create_flow_control(&batch);
         create_service_cidr(&batch);
         create_api_service(&batch);
         rc = write_missing(&batch, client, err);

@@ -9,6 +9,7 @@
 #include "codec/json_indent.h"
 #include "http/http_gzip.h"
 #include "http/http_audit.h"
+#include "http/http_fairness.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -98,6 +99,8 @@ enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_
 {
     request->status = status;
     http_audit_head(request, response);
+    http_turn_tell(request, response);
+    http_turn_leave(request);
     MHD_add_response_header(response, "Cache-Control",
                             request->lasting ? "public, max-age=86400" : "no-cache, private");
     add_retry_after(request, status, response);

@@ -70,7 +70,8 @@ struct http_connection {
     bool has_identity;     /* … and named somebody */
     struct api_identity identity;
     struct http_sender sender;
-    struct buf uri; /* of its request */
+    struct buf uri;  /* of its request */
+    unsigned served; /* requests by its thread, at its last one: http_fairness.c */
 };
 
 enum http_meeting { HTTP_RUNNING, HTTP_SUSPENDED, HTTP_DONE };
@@ -126,6 +127,8 @@ struct http_request {
     struct http_job *job;     /* work on a thread of its own: http_upgrade.c, http_logs.c */
     struct http_chain *chain;
     struct http_relay *relay;
+    struct http_turn *turn; /* http_fairness.h; NULL: it is exempt, or has not asked yet */
+    bool in_ledger;         /* it waits for its block, and keeps its seat meanwhile */
     struct http_watch_socket *watch_socket;
     struct http_audit *audit; /* NULL: nothing is recorded of it */
     struct http_work *work;   /* http_work.c */
@@ -162,6 +165,7 @@ struct api_http {
     struct api_server *server;
     struct MHD_Daemon *daemon;
     struct task_pool *tasks;
+    struct http_fairness *fairness;
     void (*on_aside)(
         void *arg); /* tests: called before what costs much is computed, on the thread that does it */
     void *on_aside_arg;
@@ -360,9 +364,10 @@ void http_stream_open(struct http_stream *stream, struct http_request *request, 
 /* After it returns, nobody else touches stream. */
 void http_stream_close(struct http_stream *stream);
 /* A content reader begins with http_stream_begin; when it has nothing to give, it ends with http_stream_wait,
- * which suspends the connection until http_stream_wake. */
+ * which suspends the connection until http_stream_wake; or ends the stream and returns false, when the server
+ * stops. */
 void http_stream_begin(struct http_stream *stream);
-void http_stream_wait(struct http_stream *stream);
+bool http_stream_wait(struct http_stream *stream);
 /* The same, until fd has something to read. */
 void http_stream_wait_source(struct http_stream *stream, int fd);
 void http_stream_wake(struct http_stream *stream);

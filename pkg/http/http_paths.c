@@ -9,6 +9,7 @@
 #include "http/discovery.h"
 #include "http/http_aggregate.h"
 #include "object/openapi.h"
+#include "http/http_fairness.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>
@@ -292,6 +293,7 @@ static enum MHD_Result reply_metrics(struct http_request *request)
     struct buf body = BUF_INIT;
     metrics_write(&http->metrics, &body, watchers, connections, head_rv);
     nodes_metrics(http->server, &body);
+    http_fairness_metrics(http, &body);
     metrics_process(&body);
     return http_reply(request, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", &body);
 }

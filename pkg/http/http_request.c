@@ -16,6 +16,7 @@
 #include "http/http_aggregate.h"
 #include "http/http_relay.h"
 #include "http/http_audit.h"
+#include "http/http_fairness.h"
 
 #include <ctype.h>
 #include <netdb.h>
@@ -338,6 +339,16 @@ static enum MHD_Result run(struct http_request *request)
     return http_paths_run(request);
 }
 
+static enum MHD_Result run_in_turn(struct http_request *request)
+{
+    if (!http_turn_take(request))
+        return MHD_YES;
+    enum MHD_Result result = run(request);
+    if (!request->in_ledger)
+        http_turn_leave(request);
+    return result;
+}
+
 enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *url, const char *method,
                             const char *version, const char *upload, size_t *upload_size, void **request_cls)
 {
@@ -354,6 +365,8 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
         return http_body_take(request, upload, len);
     }
     /* The second and later calls of a request that was suspended: its work is done. */
+    if (request->in_ledger)
+        http_turn_leave(request);
     if (request->answering)
         return http_answer_send(request);
     if (request->upgraded)
@@ -364,7 +377,7 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
         return request->work ? http_work_resume(request) : http_katena_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE)
         return request->chain ? http_chain_resume(request) : http_resource_resume(request);
-    return run(request);
+    return run_in_turn(request);
 }
 
 void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
@@ -382,6 +395,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     metrics_count(&http->metrics, verb, request->status, duration_us);
     http_request_streams(request);
     http_aside_end(request);
+    http_turn_free(request);
     http_audit_end(request);
     http_watch_socket_free(request->watch_socket);
     http_relay_free(request->relay);

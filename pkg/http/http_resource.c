@@ -158,6 +158,7 @@ static enum MHD_Result answer(struct http_request *request);
 
 static enum MHD_Result wait_final(struct http_request *request)
 {
+    request->in_ledger = false;
     atomic_store(&request->meeting, HTTP_RUNNING);
     return http_final_wait(request, request->tx_id, request->query.commit_timeout_us) ? answer(request)
                                                                                       : MHD_YES;
@@ -221,10 +222,12 @@ static enum MHD_Result call(struct http_request *request)
     /* With nobody else to serve, this thread makes the block itself: a hand-over to another processor and
      * back costs more than the block (shared by all writers as soon as there are several). */
     request->api.may_block = atomic_load(&request->http->active) == 1;
+    request->api.submitted = false;
     if (!http_call_costs(request))
         handle(request);
     else if (!http_aside_begin(request, handle, false))
         return http_reply_err(request);
+    request->in_ledger = !request->aside && request->api.submitted;
     return http_meet_wait(request) ? answer(request) : MHD_YES;
 }
 

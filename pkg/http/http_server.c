@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "http/http.h"
+#include "http/http_fairness.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -204,6 +205,7 @@ static void http_free(struct api_http *http)
     if (http->listen_fd >= 0)
         close(http->listen_fd);
     task_pool_free(http->tasks);
+    http_fairness_free(http->fairness);
     json_decref(http->relays_by_user);
     pthread_mutex_destroy(&http->lock);
     free(http);
@@ -220,6 +222,7 @@ int api_http_start(struct api_server *server, struct err *err)
     pthread_mutex_init(&http->lock, NULL);
     raise_descriptor_limit();
     http->tasks = task_pool_new();
+    http->fairness = http_fairness_new();
     http->relays_by_user = json_object();
     int code = 0;
     if (server->listen_fd)

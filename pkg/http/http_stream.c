@@ -86,7 +86,7 @@ void http_stream_begin(struct http_stream *stream)
     atomic_store(&stream->meeting, HTTP_RUNNING);
 }
 
-void http_stream_wait(struct http_stream *stream)
+bool http_stream_wait(struct http_stream *stream)
 {
     /* Counted before `stopping` is read, which is set before the count is: a stop waits for us, or we see it.
      */
@@ -94,13 +94,14 @@ void http_stream_wait(struct http_stream *stream)
     if (atomic_load(&stream->http->stopping)) {
         atomic_fetch_sub(&stream->http->waiting, 1);
         atomic_store(&stream->ended, true);
-        return;
+        return false;
     }
     MHD_suspend_connection(stream->mhd);
     if (atomic_exchange(&stream->meeting, HTTP_SUSPENDED) != HTTP_DONE)
-        return;
+        return true;
     atomic_store(&stream->meeting, HTTP_RUNNING);
     stream_resume(stream);
+    return true;
 }
 
 void http_stream_wait_source(struct http_stream *stream, int fd)

@@ -306,6 +306,7 @@ static int answer_dry_run(struct api_call *call, const struct call_write *write)
 
 int commit_end(struct api_call *call, struct tx *tx)
 {
+    call->request->submitted = true;
     int rc =
         call->quota.names ? quotas_encode(call, tx) : ledger_encode(call->server->ledger, tx, &call->err);
     if (rc) {
