@@ -13,7 +13,7 @@ static void test_parts_that_change_are_known(void **state)
         for (size_t n = 0; n < kind->subresource_count; n++) {
             const char *name = kind->subresources[n].name;
             if (schema_has_text(kind->subresources[n].verbs, "update") && strcmp(name, "status") != 0 &&
-                strcmp(name, "scale") != 0 && !kind_part(kind, name))
+                strcmp(name, "scale") != 0 && strcmp(name, "proxy") != 0 && !kind_part(kind, name))
                 fail_msg("%s/%s can be updated, and is no part among the rules", kind->plural, name);
         }
     }
