@@ -99,6 +99,7 @@ static int certificate_sync(struct controller *self, const struct sync_in *in, i
 
 const struct controller_type certificate_controller = {
     .name = "certificate",
+    .account = "certificate-controller",
     .size = sizeof(struct controller),
     .kind = &requests,
     .event = certificate_event,

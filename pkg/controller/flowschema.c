@@ -69,6 +69,7 @@ static int flowschema_sync(struct controller *self, const struct sync_in *in, in
 
 const struct controller_type flowschema_controller = {
     .name = "flowschema",
+    .account = "flowschema-controller",
     .size = sizeof(struct controller),
     .kind = &schemas,
     .event = flowschema_event,
