@@ -1,6 +1,7 @@
 /* DefaultTolerationSeconds, and the labels that selectors of other pods refer to. */
 #include "admission/admission.h"
 
+#include "admission/counters.h"
 #include "base/mem.h"
 #include "client/needs.h"
 
@@ -135,6 +136,8 @@ int admission_pod_direct(struct api_call *call, json_t *pod)
     json_array_foreach(json_at(pod, "metadata", "ownerReferences"), i, ref) call->may_fail &=
         !json_bool_at(ref, "controller");
     const char *lacking = call->request->lacking;
+    if (!lacking && call->may_fail)
+        lacking = counters_lacking(call, pod, "nodes");
     if (!lacking)
         return 0;
     json_t *status = json_object_ensure(pod, "status");

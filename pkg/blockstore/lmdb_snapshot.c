@@ -193,15 +193,6 @@ static void load(struct state_iter *iter)
     iter->started = true;
 }
 
-static bool has_term(const struct state_iter *iter, const struct state_object *object)
-{
-    struct tx_index_term term;
-    for (size_t at = 0; state_term_next(object, &at, &term);)
-        if (!strcmp(term.name, iter->term) && !strcmp(term.value, iter->value_text))
-            return true;
-    return false;
-}
-
 /* The overlay's next entry that this walk could meet; NULL: no more. */
 static const struct overlay_entry *next_entry(const struct state_iter *iter)
 {
@@ -233,7 +224,7 @@ static bool iter_next(struct state_iter *iter, struct state_object *out)
         } else if (record_of(out, &iter->value, NULL) < 0) {
             return false;
         }
-        if (!iter->term || has_term(iter, out))
+        if (!iter->term || state_has_term(out, iter->term, iter->value_text))
             return true;
     }
 }

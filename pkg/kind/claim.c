@@ -3,6 +3,7 @@
 
 #include "codec/json.h"
 #include "object/pod_size.h"
+#include "object/pod_resources.h"
 #include "object/quantity.h"
 
 #include <string.h>
@@ -70,12 +71,19 @@ static struct amounts pod_amounts(const json_t *spec)
     return running;
 }
 
+/* NULL: it has none yet, or has ended. */
+static const char *node_in_use(const json_t *pod)
+{
+    const char *name = json_str_or_empty(pod, "spec", "nodeName");
+    const char *phase = json_str_or_empty(pod, "status", "phase");
+    return *name && strcmp(phase, "Succeeded") != 0 && strcmp(phase, "Failed") != 0 ? name : NULL;
+}
+
 bool pod_claim(const json_t *pod, struct tx_claim *out)
 {
     *out = (struct tx_claim){0};
-    const char *node = json_str_or_empty(pod, "spec", "nodeName");
-    const char *phase = json_str_or_empty(pod, "status", "phase");
-    if (!*node || !strcmp(phase, "Succeeded") || !strcmp(phase, "Failed"))
+    const char *node = node_in_use(pod);
+    if (!node)
         return false;
     json_auto_t *granted = pod_sized(pod, POD_SIZE_GRANTED);
     struct amounts a = pod_amounts(json_object_get(granted, "spec"));
@@ -98,4 +106,85 @@ bool node_claim(const json_t *node, struct tx_claim *out)
     if (pods)
         quantity_value(pods, &out->pods);
     return true;
+}
+
+/* ---- counters ---- */
+
+const struct kind_take *kind_takes_find(const struct kind_takes *takes, const struct kind_take *like)
+{
+    for (size_t i = 0; i < takes->count; i++) {
+        const struct kind_take *take = &takes->items[i];
+        if (!strcmp(take->name, like->name) && !strcmp(take->object, like->object) &&
+            !strcmp(take->resource, like->resource))
+            return take;
+    }
+    return NULL;
+}
+
+static bool has_room_for(const struct kind_takes *takes, const struct kind_take *take)
+{
+    return takes->count < KIND_TAKES_MAX && !kind_takes_find(takes, take);
+}
+
+/* What the whole pod needs of each resource that a list names, in whole units. */
+static void take_of_node(struct kind_takes *out, const json_t *spec, json_t *list)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(list, name, value)
+    {
+        struct kind_take take = {.resource = "nodes",
+                                 .object = json_str_or_empty(spec, "nodeName"),
+                                 .name = name,
+                                 .term = "node",
+                                 .mention = name};
+        if (!strcmp(name, "cpu") || !strcmp(name, "memory") || !has_room_for(out, &take))
+            continue;
+        int64_t milli = pod_resources_total(spec, "requests", name), overhead = 0;
+        quantity_milli(json_str_or_empty(spec, "overhead", name), &overhead);
+        milli = quantity_sum(milli > 0 ? milli : 0, overhead);
+        take.amount = milli / 1000 + (milli % 1000 > 0);
+        if (take.amount > 0)
+            out->items[out->count++] = take;
+    }
+}
+
+void pod_takes(struct kind_takes *out, const json_t *pod)
+{
+    const json_t *spec = json_object_get(pod, "spec"), *item;
+    size_t i;
+    if (!node_in_use(pod))
+        return;
+    json_array_foreach(json_object_get(spec, "containers"), i, item)
+        take_of_node(out, spec, json_at(item, "resources", "requests"));
+    json_array_foreach(json_object_get(spec, "initContainers"), i, item)
+        take_of_node(out, spec, json_at(item, "resources", "requests"));
+    take_of_node(out, spec, json_at(spec, "resources", "requests"));
+    take_of_node(out, spec, json_object_get(spec, "overhead"));
+    json_array_foreach(json_object_get(spec, "volumes"), i, item)
+    {
+        const char *claim = json_str_or_empty(item, "persistentVolumeClaim", "claimName");
+        struct kind_take take = {.resource = "persistentvolumeclaims",
+                                 .object = claim,
+                                 .name = "ReadWriteOncePod",
+                                 .amount = 1,
+                                 .mention = claim};
+        if (*claim && has_room_for(out, &take))
+            out->items[out->count++] = take;
+    }
+}
+
+/* What a node does not name may be the whole cluster's: Kubernetes' kubelet lets such pods in, too. */
+int64_t node_offers(const json_t *node, const char *name)
+{
+    int64_t amount;
+    const char *text = json_str(node, "status", "allocatable", name);
+    return text && quantity_value(text, &amount) ? amount : -1;
+}
+
+/* ReadWriteOncePod goes with no other mode. */
+int64_t volume_claim_offers(const json_t *claim, const char *name)
+{
+    return strcmp(json_or_empty_(json_array_get(json_at(claim, "spec", "accessModes"), 0)), name) == 0 ? 1
+                                                                                                       : -1;
 }

@@ -108,4 +108,5 @@ KIND_RULES(core_node) = {
     .enumerates = true,
     .cells = table__node_functions,
     .claim = node_claim,
+    .offers = node_offers,
 };

@@ -2,6 +2,7 @@
 #include "kind/validate_storage.h"
 
 #include "codec/json.h"
+#include "kind/claim.h"
 #include "object/quantity.h"
 #include "object/storage.h"
 
@@ -137,4 +138,5 @@ KIND_RULES(core_persistent_volume_claim) = {
     .validate = validate,
     .enumerates = true,
     .cells = cells,
+    .offers = volume_claim_offers,
 };

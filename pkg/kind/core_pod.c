@@ -444,6 +444,7 @@ KIND_RULES(core_pod) = {
     .terms = terms,
     .indexed = {"spec.nodeName", "node"},
     .claim = pod_claim,
+    .takes = pod_takes,
     .one_sided = one_sided,
     .forget_given = forget_given,
     .stay_apart = true, /* a Pod is its containers */

@@ -47,6 +47,21 @@ void kind_terms_add_port(struct kind_terms *terms, const char *name, int64_t por
 /* Those of an object: its owners, and what its kind has. */
 void kind_terms_collect(struct kind_terms *terms, const struct schema_kind *kind, const json_t *object);
 
+/* So much of something that another object has: a claim on its counter (state/counter.h). */
+struct kind_take {
+    const char *resource, *object; /* of the core group; in the taker's namespace, if it has one */
+    const char *name;
+    int64_t amount;
+    const char
+        *term; /* all who take of the object have its name as this term; NULL: they are in its namespace */
+    const char *mention; /* stands in the text of all who take the same */
+};
+#define KIND_TAKES_MAX 64
+struct kind_takes {
+    struct kind_take items[KIND_TAKES_MAX];
+    size_t count;
+};
+
 struct table__function;
 
 struct kind_rules {
@@ -108,6 +123,10 @@ struct kind_rules {
     void (*release)(json_t *object, const struct tx_index_term *term);
     /* What it takes of a node, or, of a node, what it has. False, with an empty claim: nothing. */
     bool (*claim)(const json_t *object, struct tx_claim *out);
+    /* Adds what it takes of other objects, each thing once; texts are borrowed from it. */
+    void (*takes)(struct kind_takes *out, const json_t *object);
+    /* How much of something it has for others to take; negative: that is not counted. */
+    int64_t (*offers)(const json_t *object, const char *name);
 
     /* ---- after a partition ---- */
 

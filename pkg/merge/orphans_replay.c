@@ -245,11 +245,22 @@ static const char *verb_of(const struct attempt *a, const struct outcome *o)
     return creates && o->current ? "apply" : a->original->verb;
 }
 
+/* At most one form of an original comes into the chain, however often it was rebased. */
+static struct tx *rebased_begin(struct attempt *a, const struct call_write *write)
+{
+    static const uint8_t none[TX_ID_SIZE];
+    const struct tx *from = a->original;
+    bool again = memcmp(from->original, none, TX_ID_SIZE) != 0;
+    struct tx *tx = commit_begin(&a->call, write);
+    memcpy(tx->original, again ? from->original : from->id, TX_ID_SIZE);
+    return tx;
+}
+
 static void add_write(struct attempt *a, struct outcome *o, json_t *object, bool remove)
 {
     struct call_write write = {
         .verb = verb_of(a, o), .subresource = a->request.subresource, .remove = remove, .object = object};
-    struct tx *tx = a->tx ? a->tx : commit_begin(&a->call, &write);
+    struct tx *tx = a->tx ? a->tx : rebased_begin(a, &write);
     if (commit_add(&a->call, &write, tx)) {
         lose(o, a->call.err.message);
         if (!a->tx)
@@ -312,13 +323,8 @@ static void replay_part(struct attempt *a, size_t index)
 
 /* ---- what came of it ---- */
 
-/* At most one form of an original comes into the chain, however often it was rebased. */
 static int submit(struct attempt *a, struct err *err)
 {
-    static const uint8_t none[TX_ID_SIZE];
-    const struct tx *from = a->original;
-    bool again = memcmp(from->original, none, TX_ID_SIZE) != 0;
-    memcpy(a->tx->original, again ? from->original : from->id, TX_ID_SIZE);
     call_snapshot_end(&a->call);
     struct tx *tx = a->tx;
     a->tx = NULL;

@@ -8,10 +8,12 @@
 
 #include "admission/admission.h"
 #include "admission/quotas.h"
+#include "admission/counters.h"
 #include "base/mem.h"
 #include "codec/json_plain.h"
 #include "object/quote.h"
 
+#include <sodium.h>
 #include <stdio.h>
 
 /* A longer intent is cut to its short facts: the chain is no place for a second copy of a large patch. */
@@ -128,6 +130,17 @@ static int add_claim(struct api_call *call, struct tx *tx, const json_t *object,
     return rc;
 }
 
+/* The output borrows terms and texts. */
+static int add_terms(struct api_call *call, const struct tx *tx, const json_t *object,
+                     struct tx_output *output, struct kind_terms *terms, struct counter_texts *texts)
+{
+    kind_terms_collect(terms, call->kind, object);
+    int rc = counters_claim(call, object, !sodium_is_zero(tx->original, TX_ID_SIZE), terms, texts);
+    output->terms = terms->items;
+    output->term_count = terms->count;
+    return rc;
+}
+
 static void add_direct(struct api_call *call, struct tx *tx)
 {
     struct tx_input input = {.kind = TX_INPUT_DIRECT, .key = call->live_state.key};
@@ -160,6 +173,7 @@ int commit_add(struct api_call *call, const struct call_write *write, struct tx 
     const char *uid = json_str_or_empty(named, "metadata", "uid");
     bool sealed = call->kind->sealed;
     struct kind_terms terms;
+    struct counter_texts texts;
     struct tx_output output = {
         .op = write->remove ? TX_OUTPUT_DELETE : TX_OUTPUT_PUT, .key = key, .uid = uid};
     buf_auto struct buf ciphertext = BUF_INIT;
@@ -170,11 +184,6 @@ int commit_add(struct api_call *call, const struct call_write *write, struct tx 
             object_seal(call->server, &key, call->text.data, call->text.len, &ciphertext);
         output.content = (const uint8_t *)(sealed ? ciphertext.data : call->text.data);
         output.content_len = sealed ? ciphertext.len : call->text.len;
-        if (!write->remove) {
-            kind_terms_collect(&terms, call->kind, object);
-            output.terms = terms.items;
-            output.term_count = terms.count;
-        }
     }
     if (call->has_live) {
         output.lock = write->remove ? NULL : call->live_state.lock;
@@ -182,6 +191,8 @@ int commit_add(struct api_call *call, const struct call_write *write, struct tx 
         add_direct(call, tx);
     }
     int rc = call->has_live ? 0 : add_namespace(call, tx, &key);
+    if (!rc && object && !write->remove)
+        rc = add_terms(call, tx, object, &output, &terms, &texts);
     if (!rc && object && !write->remove)
         rc = add_claim(call, tx, object, &output);
     if (rc)

@@ -109,3 +109,12 @@ bool state_term_next(const struct state_object *object, size_t *pos, struct tx_i
     *pos = (size_t)(value_end + 1 - (const char *)object->terms);
     return true;
 }
+
+bool state_has_term(const struct state_object *object, const char *name, const char *value)
+{
+    struct tx_index_term term;
+    for (size_t pos = 0; state_term_next(object, &pos, &term);)
+        if (strcmp(term.name, name) == 0 && strcmp(term.value, value) == 0)
+            return true;
+    return false;
+}

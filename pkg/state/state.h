@@ -58,6 +58,10 @@ void state_view_begin(struct state_view *view, int64_t time_us);
 int state_view_get(struct state_view *view, const struct resource_key *key, struct state_object *out,
                    struct err *err);
 
+/* Each object with an index term at this point of the block, in no order. fn must not use the view. */
+void state_view_each(struct state_view *view, const struct tx_index_term *term,
+                     void (*fn)(void *arg, const struct state_object *object), void *arg);
+
 /* The sum of the claims on a node at this point of the block. */
 int state_view_claimed(struct state_view *view, const char *node, struct tx_claim *out, struct err *err);
 

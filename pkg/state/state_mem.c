@@ -311,15 +311,6 @@ static struct state_iter *iter_index(struct state_snapshot *snapshot, const char
     return iter;
 }
 
-static bool has_term(const struct state_object *object, const char *name, const char *value)
-{
-    struct tx_index_term term;
-    for (size_t pos = 0; state_term_next(object, &pos, &term);)
-        if (strcmp(term.name, name) == 0 && strcmp(term.value, value) == 0)
-            return true;
-    return false;
-}
-
 static bool iter_next(struct state_iter *iter, struct state_object *out)
 {
     const struct state_mem *mem = iter->snapshot->mem;
@@ -331,7 +322,7 @@ static bool iter_next(struct state_iter *iter, struct state_object *out)
         bool is_last = iter->after && bytes_compare(e->key, e->key_len, iter->next.data, iter->next.len) == 0;
         if (is_last || !entry_read(e, iter->snapshot->generation, out))
             continue;
-        if (iter->term && !has_term(out, iter->term, iter->value))
+        if (iter->term && !state_has_term(out, iter->term, iter->value))
             continue;
         buf_clear(&iter->next);
         buf_append(&iter->next, e->key, e->key_len);

@@ -127,6 +127,24 @@ int state_view_get(struct state_view *view, const struct resource_key *key, stru
     return 0;
 }
 
+void state_view_each(struct state_view *view, const struct tx_index_term *term,
+                     void (*fn)(void *arg, const struct state_object *object), void *arg)
+{
+    buf_auto struct buf key = BUF_INIT;
+    struct state_object object;
+    struct state_iter *iter = view->ops->iter_index(view->snapshot, term->name, term->value);
+    while (view->ops->iter_next(iter, &object)) {
+        buf_clear(&key);
+        key_encode(&key, &object.key);
+        if (bytemap_get(&view->slot_map, key.data, key.len) == BYTEMAP_NONE)
+            fn(arg, &object);
+    }
+    view->ops->iter_end(iter);
+    for (size_t i = 0; i < view->slot_count; i++)
+        if (view->slots[i]->present && state_has_term(&view->slots[i]->object, term->name, term->value))
+            fn(arg, &view->slots[i]->object);
+}
+
 static struct total *total_get(struct state_view *view, const char *node, struct err *err)
 {
     size_t len = strlen(node);

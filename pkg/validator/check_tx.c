@@ -2,6 +2,8 @@
 #include "validator/validator_internal.h"
 
 #include "chain/script.h"
+#include "state/counter.h"
+#include "validator/upgrade.h"
 #include "chain/tx_batch.h"
 
 #include <inttypes.h>
@@ -262,9 +264,44 @@ static int check_claim(struct validator *v, const struct tx *tx, size_t index, c
         what = "pods";
     if (!what)
         return 0;
+    /* What was answered on the other side of a cut stays. */
+    uint32_t level;
+    rc = upgrade_level_at(v->view, &level, err);
+    if (rc || (level >= PROGRAM_LEVEL_COUNTERS && !sodium_is_zero(tx->original, TX_ID_SIZE)))
+        return rc;
     return err_set(err, ERR_CONFLICT,
                    "Operation cannot be fulfilled on pods \"%s\": node \"%s\" has not enough %s",
                    output->key.name, claim->node, what);
+}
+
+/* As with claims on nodes, what earlier outputs of the transaction replace is not subtracted. */
+static bool is_within_limit(struct validator *v, const struct tx *tx, size_t index,
+                            const struct counter_claim *claim)
+{
+    int64_t sum = counter_held(v->view, claim, &tx->outputs[index].key);
+    for (size_t i = 0; i <= index; i++)
+        for (size_t k = 0; k < tx->outputs[i].term_count; k++)
+            counter_add_term(&sum, claim, &tx->outputs[i].terms[k]);
+    return sum <= claim->limit;
+}
+
+/* This program keeps the limits in its own blocks at any level. Those of others need to only when all can. */
+static int check_counters(struct validator *v, const struct tx *tx, size_t index, struct err *err)
+{
+    const struct tx_output *output = &tx->outputs[index];
+    for (size_t i = 0; i < output->term_count; i++) {
+        struct counter_claim claim;
+        uint32_t level;
+        if (!counter_claim_read(&claim, &output->terms[i]) || claim.limit == COUNTER_NO_LIMIT ||
+            is_within_limit(v, tx, index, &claim))
+            continue;
+        int rc = upgrade_level_at(v->view, &level, err);
+        if (rc || (v->checks_block && level < PROGRAM_LEVEL_COUNTERS))
+            return rc;
+        return err_set(err, ERR_STALE, "others have taken the %s that \"%s\" claims", claim.name,
+                       output->key.name);
+    }
+    return 0;
 }
 
 static int check_output(struct validator *v, const struct tx *tx, size_t index, struct err *err)
@@ -281,6 +318,8 @@ static int check_output(struct validator *v, const struct tx *tx, size_t index, 
     if (!exists && input)
         return not_found(&output->key, err);
     rc = exists ? check_change(v, tx, output, input, &old, err) : check_create(v, tx, index, err);
+    if (!rc)
+        rc = check_counters(v, tx, index, err);
     return rc ? rc : check_claim(v, tx, index, exists ? &old : NULL, err);
 }
 

@@ -19,7 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PROGRAM_LEVEL 1 /* of this program */
+#define PROGRAM_LEVEL 2          /* of this program */
+#define PROGRAM_LEVEL_COUNTERS 2 /* limits of counters bind blocks, and rebased claims need not fit */
 #define PROGRAM_VERSION_MAX 32
 #define PROGRAM_KINDS_MAX 2048
 

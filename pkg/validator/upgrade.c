@@ -13,6 +13,13 @@ bool upgrade_is_key(const struct resource_key *key)
     return key_compare(key, &upgrade_key) == 0;
 }
 
+static uint32_t level_of(const struct state_object *object)
+{
+    json_auto_t *value = json_parse_without_nul(object->content, object->content_len, NULL);
+    int64_t level = json_int_or(0, value, "level");
+    return level < 0 || level > INT32_MAX ? 0 : (uint32_t)level;
+}
+
 uint32_t upgrade_level(const struct state_store_ops *ops, struct state_snapshot *snapshot,
                        uint8_t before[TX_ID_SIZE])
 {
@@ -21,9 +28,15 @@ uint32_t upgrade_level(const struct state_store_ops *ops, struct state_snapshot 
         return 0;
     if (before)
         memcpy(before, object.tx_id, TX_ID_SIZE);
-    json_auto_t *value = json_parse_without_nul(object.content, object.content_len, NULL);
-    int64_t level = json_int_or(0, value, "level");
-    return level < 0 || level > INT32_MAX ? 0 : (uint32_t)level;
+    return level_of(&object);
+}
+
+int upgrade_level_at(struct state_view *view, uint32_t *level, struct err *err)
+{
+    struct state_object object;
+    int rc = state_view_get(view, &upgrade_key, &object, err);
+    *level = rc ? 0 : level_of(&object);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 struct tx *upgrade_tx(uint32_t level, uint32_t from, const uint8_t before[TX_ID_SIZE])

@@ -2,6 +2,9 @@
 #include "unit.h"
 
 #include "chain/script.h"
+#include "state/counter.h"
+#include "validator/upgrade.h"
+#include "validator/validator_internal.h"
 #include "validator_fixture.h"
 
 static struct validator_fixture f;
@@ -244,6 +247,108 @@ static void test_claims_of_one_transaction_add_up(void **state)
     check(tx, ERR_CONFLICT, NULL);
 }
 
+static void level_raise(uint32_t level)
+{
+    struct tx *tx = upgrade_tx(level, 0, NULL);
+    memcpy(tx->chain_id, f.chain.id, TX_ID_SIZE);
+    tx_fixture_sign(&f.tx, tx);
+    check(tx, 0, NULL);
+}
+
+/* The same as the rebased form of another one. Takes it. */
+static struct tx *rebased(struct tx *original)
+{
+    struct tx *tx = tx_fixture_new(&f.tx, original->verb);
+    memcpy(tx->original, original->id, TX_ID_SIZE);
+    tx_add_input(tx, &original->inputs[0]);
+    tx_add_output(tx, &original->outputs[0]);
+    tx_fixture_sign(&f.tx, tx);
+    tx_free(original);
+    return tx;
+}
+
+static void test_a_rebased_claim_need_not_fit(void **state)
+{
+    (void)state;
+    node_put("create", NULL, 1000);
+    check(pod_claim("create", "a", NULL, 600, "n"), 0, NULL);
+    check(rebased(pod_claim("create", "b", NULL, 600, "n")), ERR_CONFLICT, NULL);
+    level_raise(2);
+    check(rebased(pod_claim("create", "b", NULL, 600, "n")), 0, NULL);
+    check(pod_claim("create", "c", NULL, 1, "n"), ERR_CONFLICT, NULL);
+}
+
+/* A ConfigMap for each letter of names, each with an amount of the counter "c". */
+static struct tx *holders(const char *names, const uint8_t *old, const char *amount)
+{
+    const struct tx_index_term terms[] = {{COUNTER_TERM, "c"}, {COUNTER_AMOUNT_TERM, amount}};
+    struct tx *tx = tx_fixture_new(&f.tx, old ? "update" : "create");
+    if (old)
+        tx_fixture_input(tx, TX_INPUT_DIRECT, CM(names), old);
+    else
+        tx_fixture_input(tx, TX_INPUT_INDIRECT, tx_fixture_key_of("namespaces", "", "default"), ns_id);
+    for (; *names; names++) {
+        const char name[] = {*names, 0};
+        struct tx_output output = {.op = TX_OUTPUT_PUT,
+                                   .key = CM(name),
+                                   .encoding = TX_CONTENT_PLAIN,
+                                   .content = (const uint8_t *)"{}",
+                                   .content_len = 2,
+                                   .terms = terms,
+                                   .term_count = 2};
+        tx_add_output(tx, &output);
+    }
+    tx_fixture_sign(&f.tx, tx);
+    return tx;
+}
+
+static void test_counters(void **state)
+{
+    (void)state;
+    uint8_t a_id[TX_ID_SIZE];
+    check(holders("ab", NULL, "c gpu 3 4"), ERR_STALE, "others have taken the gpu that \"b\" claims");
+    check(holders("a", NULL, "c gpu 3 4"), 0, NULL);
+    memcpy(a_id, f.kept[0]->id, TX_ID_SIZE);
+    check(holders("b", NULL, "c gpu 2 4"), ERR_STALE, NULL);
+    validator_fixture_commit(&f);
+    check(holders("b", NULL, "c gpu 2 4"), ERR_STALE, NULL);
+    check(holders("x", NULL, "c fpga 4 4"), 0, NULL);
+    /* What is replaced counts neither for its own object, nor for later ones of the block. */
+    check(holders("a", a_id, "c gpu 2 4"), 0, NULL);
+    check(holders("b", NULL, "c gpu 2 4"), 0, NULL);
+    /* Without a limit anything holds, and counts. */
+    check(holders("de", NULL, "c gpu 9223372036854775807"), 0, NULL);
+    check(holders("g", NULL, "c gpu 1 1000"), ERR_STALE, NULL);
+}
+
+static void test_counters_bind_blocks_from_their_level_on(void **state)
+{
+    (void)state;
+    f.v->checks_block = true;
+    check(holders("a", NULL, "c gpu 2 1"), 0, NULL);
+    level_raise(2);
+    check(holders("b", NULL, "c gpu 1 2"), ERR_STALE, NULL);
+}
+
+static void test_a_claim_has_one_form(void **state)
+{
+    (void)state;
+    static const char *const wrong[] = {"c",
+                                        "c n",
+                                        "c n 0",
+                                        "c n -1",
+                                        "c n 01",
+                                        "c n +1",
+                                        "c n 1 ",
+                                        "c  1",
+                                        "c n 1 -1",
+                                        "c n 1 2 3",
+                                        "c n 9223372036854775808"};
+    struct counter_claim claim;
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++)
+        assert_false(counter_claim_read(&claim, &(struct tx_index_term){COUNTER_AMOUNT_TERM, wrong[i]}));
+}
+
 static struct tx *by_user(const char *user, const char *verb, const char *sub, struct resource_key key,
                           const uint8_t *old)
 {
@@ -387,6 +492,10 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_shape, setup, teardown),
     cmocka_unit_test_setup_teardown(test_parent_in_same_transaction, setup, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_of_a_refused_one_stays, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_rebased_claim_need_not_fit, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_counters, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_counters_bind_blocks_from_their_level_on, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_claim_has_one_form, setup, teardown),
     cmocka_unit_test_setup_teardown(test_claims, setup, teardown),
     cmocka_unit_test_setup_teardown(test_claims_of_one_transaction_add_up, setup, teardown),
     cmocka_unit_test_setup_teardown(test_rbac_at_the_place, setup, teardown),

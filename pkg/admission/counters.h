@@ -1,0 +1,28 @@
+/*
+ * What a written object takes of others (kind_rules.takes), as claims on their counters (state/counter.h).
+ *
+ * A claim that is new or larger carries a limit, which the chain keeps: of two writes that both saw the last
+ * unit free, on whichever nodes, one is stale and is handled again. Objects that an earlier program wrote
+ * take without a claim. The limit is less by that, so nothing has to be written anew at an upgrade.
+ */
+#ifndef KATENA_ADMISSION_COUNTERS_H
+#define KATENA_ADMISSION_COUNTERS_H
+
+#include "kind/kind.h"
+
+struct api_call;
+
+/* What the terms point to, by their place. */
+struct counter_texts {
+    char values[TX_INDEX_TERMS_MAX][TX_TERM_VALUE_MAX + 1];
+};
+
+/* Adds the claims of the object that a call writes to its terms, as far as there is room. ERR_CONFLICT in
+ * call->err: there is not enough; but what is replayed was answered already, and has no limits. */
+int counters_claim(struct api_call *call, const json_t *object, bool replayed, struct kind_terms *terms,
+                   struct counter_texts *texts);
+
+/* The name of something that objects of a resource have not enough of for it, borrowed from it; or NULL. */
+const char *counters_lacking(struct api_call *call, const json_t *object, const char *resource);
+
+#endif
