@@ -74,7 +74,8 @@ netsim_mutation(restless "an idle network goes on talking")
 file(GLOB clustersim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/sim/cluster/*.c)
 add_executable(clustersim ${clustersim_sources})
 target_include_directories(clustersim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
-target_link_libraries(clustersim PRIVATE katena_consensus m)
+target_link_libraries(clustersim PRIVATE katena_consensus m ${CMAKE_DL_LIBS})
+set_target_properties(clustersim PROPERTIES ENABLE_EXPORTS ON) # for the cores of earlier releases
 add_test(NAME clustersim COMMAND clustersim --seeds 40 --random 8)
 set_tests_properties(clustersim PROPERTIES LABELS sim TIMEOUT 600)
 foreach(first 41 281 521 761) # a thousand together, side by side
@@ -108,6 +109,18 @@ clustersim_mutation(lose-tx "a calm network answers late")
 clustersim_mutation(restless "an idle network is not silent")
 clustersim_mutation(impatient "a slow network does not finalize" --far --nodes 3)
 clustersim_mutation(ask-again "the healed network does not converge")
+foreach(release FIRST NEWEST)
+  string(TOLOWER clustersim_mixed_${release} name)
+  set(mixed ${CMAKE_CURRENT_SOURCE_DIR}/sim/cluster/mixed.sh $<TARGET_FILE:clustersim> ${release})
+  add_test(NAME ${name} COMMAND ${mixed} --seeds 12)
+  set_tests_properties(${name} PROPERTIES LABELS sim TIMEOUT 600)
+  add_test(NAME ${name}_more COMMAND ${mixed} --seed 13 --seeds 48)
+  set_tests_properties(${name}_more PROPERTIES LABELS "sim;long" TIMEOUT 900)
+endforeach()
+add_test(NAME clustersim_mutate_early-level
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sim/cluster/mixed.sh $<TARGET_FILE:clustersim> FIRST --seeds 60 --mutate early-level)
+set_tests_properties(clustersim_mutate_early-level PROPERTIES LABELS sim TIMEOUT 300
+  PASS_REGULAR_EXPRESSION "violated: an honest node is blamed.*others have taken")
 
 # Clusters that add up votes, and what else needs the library for it.
 if(KATENA_BLS)

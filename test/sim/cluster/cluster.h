@@ -51,9 +51,23 @@ enum cluster_mutation {
     MUTATE_RESTLESS,       /* a node that has nothing to say repeats where it is */
     MUTATE_ASK_AGAIN,      /* whoever asks for a chain's blocks learns nothing from the answer */
     MUTATE_IMPATIENT,      /* all vote by the clock, whether the votes of the round before have come or not */
+    MUTATE_EARLY_LEVEL,    /* the upgrade is finished while nodes run the program before */
 };
 
+/* The core of a program: this one's, or that of an earlier release (mixed.sh). */
+struct cluster_program {
+    typeof(consensus_new) *new;
+    typeof(consensus_free) *free;
+    typeof(consensus_step) *step;
+    typeof(consensus_pending) *pending;
+    typeof(consensus_final_height) *final_height;
+    typeof(consensus_is_switching) *is_switching;
+    typeof(consensus_validators) *validators;
+};
+extern const struct cluster_program cluster_this_program;
+
 struct cluster_options {
+    const struct cluster_program *earlier; /* which most nodes begin with; NULL: all have this one */
     uint64_t seed;
     uint32_t nodes;
     uint32_t liars;
@@ -128,6 +142,7 @@ struct cluster_node {
     uint32_t incarnation;
     int64_t skew;
     struct chain_store store;
+    const struct cluster_program *program;
     struct consensus *core;
     uint64_t wake_stamp; /* of the wake event that counts */
     bool tick_scheduled, edge_scheduled;
@@ -214,6 +229,7 @@ struct cluster_seed {
 struct cluster_stats {
     uint64_t submitted, included, rejected, lost, messages, bytes, blocks, crashes, switches, orphans;
     uint64_t replayed, reported, write_failures, connections, blames, joins, leaves, lies, seeds;
+    uint64_t upgrades, ways_back;
     uint64_t late; /* refused, and in the chain in the end */
     int64_t converged_us, answer_us_max, answer_us_sum;
 };
@@ -330,6 +346,14 @@ void cluster_churn(struct cluster_world *w);
 /* A transaction by one node that lets another one join or leave. */
 void cluster_change(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who);
 bool cluster_change_is_over(const struct cluster_node *node); /* nobody is joining or leaving */
+
+/* Mixed versions. The library stays loaded; false, with a message: it can't be. */
+bool cluster_program_load(struct cluster_program *out, const char *library);
+void cluster_mix(struct cluster_world *w); /* now and then a node changes its program, or claims something */
+void cluster_upgrade_all(struct cluster_world *w);
+void cluster_upgrade_finish(struct cluster_world *w);
+void cluster_claim(struct cluster_world *w, struct cluster_node *node, const char *counter);
+void cluster_check_counter(struct cluster_world *w, const char *counter); /* all is given out, and no more */
 
 /* Liars: what a liar sends in place of what its core wants; the packet is borrowed. */
 void cluster_lie(struct cluster_world *w, struct cluster_node *node, const uint8_t *to, const void *bytes,

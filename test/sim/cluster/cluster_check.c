@@ -12,7 +12,7 @@ bool cluster_has_tx(const struct cluster_node *node, const uint8_t tx_id[TX_ID_S
 bool cluster_is_final_at(const struct cluster_node *node, const uint8_t tx_id[TX_ID_SIZE])
 {
     uint32_t height = bytemap_get(&node->store.txs, tx_id, TX_ID_SIZE);
-    return height != BYTEMAP_NONE && height <= consensus_final_height(node->core);
+    return height != BYTEMAP_NONE && height <= node->program->final_height(node->core);
 }
 
 /* ---- blocks and states ---- */
@@ -114,7 +114,7 @@ static void final_add(struct cluster_world *w, const uint8_t hash[HASH_SIZE])
 /* Whatever any honest node has finalized lies on one chain. */
 void cluster_check_final(struct cluster_world *w, struct cluster_node *node)
 {
-    uint64_t final = consensus_final_height(node->core);
+    uint64_t final = node->program->final_height(node->core);
     if (node->liar || final <= node->final_height)
         return;
     if (final >= node->store.count) {
@@ -225,7 +225,7 @@ static bool is_on_disk(const struct cluster_node *node, const uint8_t tx_id[TX_I
 static bool has_live_peer(struct cluster_world *w, const struct cluster_node *node)
 {
     struct consensus_validator validators[CLUSTER_NODES_MAX];
-    size_t count = consensus_validators(node->core, validators, CLUSTER_NODES_MAX);
+    size_t count = node->program->validators(node->core, validators, CLUSTER_NODES_MAX);
     for (size_t i = 0; i < count; i++) {
         uint32_t peer = cluster_node_of_key(w, validators[i].key);
         if (validators[i].live && peer != CLUSTER_NONE && peer != node->id &&
@@ -316,11 +316,11 @@ static bool node_is_settled(const struct cluster_world *w, const struct cluster_
     const char *reason = NULL;
     if (!node->up)
         reason = "a node is down";
-    else if (consensus_pending(node->core) > 0)
+    else if (node->program->pending(node->core) > 0)
         reason = "transactions are pending";
     else if (node->store.orphan_count > 0)
         reason = "orphans are not taken care of";
-    else if (consensus_final_height(node->core) != head->height)
+    else if (node->program->final_height(node->core) != head->height)
         reason = "the head is not final";
     else if (memcmp(head->hash, chain_store_head(&w->nodes[0].store)->header.hash, HASH_SIZE) != 0)
         reason = "heads differ";

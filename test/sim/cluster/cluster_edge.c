@@ -169,7 +169,7 @@ static void orphan_settle(struct cluster_world *w, struct cluster_node *node, st
 
 void cluster_edge(struct cluster_world *w, struct cluster_node *node)
 {
-    if (consensus_is_switching(node->core))
+    if (node->program->is_switching(node->core))
         return;
     for (size_t i = 0; i < node->store.orphan_count && node->up && !w->failed; i++) {
         const struct chain_store_orphan *orphan = &node->store.orphans[i];

@@ -1,5 +1,5 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
- * [--trace | --messages] [--far] [--starved] [--aggregates] [--cost]; see cluster.h. */
+ * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--aggregates] [--cost]; see cluster.h. */
 #include "cluster.h"
 
 #include "base/rand.h"
@@ -18,7 +18,7 @@
 static const char *const mutations[] = {
     "nothing",      "drop-orphans", "report-nothing", "early-durable", "false-have", "lose-have",
     "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",   "rotten-state",
-    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",
+    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",  "early-level",
 };
 
 struct arguments {
@@ -31,16 +31,18 @@ struct arguments {
     int trace;
     bool cost;
     bool far, starved;
+    struct cluster_program earlier; /* zeros: none */
     bool aggregates;
 };
 
 static int usage(const char *program)
 {
-    fprintf(stderr,
-            "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
-            "[--skew-ms N] "
-            "[--trace | --messages] [--far] [--starved] [--aggregates] [--cost]\nmutations:",
-            program);
+    fprintf(
+        stderr,
+        "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
+        "[--skew-ms N] "
+        "[--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--aggregates] [--cost]\nmutations:",
+        program);
     for (size_t i = 1; i < sizeof(mutations) / sizeof(mutations[0]); i++)
         fprintf(stderr, " %s", mutations[i]);
     fputc('\n', stderr);
@@ -84,6 +86,9 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->phases = (uint32_t)strtoul(argv[++i], NULL, 10);
         } else if (strcmp(argv[i], "--skew-ms") == 0) {
             a->skew_us = 1000 * strtoll(argv[++i], NULL, 10);
+        } else if (strcmp(argv[i], "--earlier") == 0) {
+            if (!cluster_program_load(&a->earlier, argv[++i]))
+                return false;
         } else if (strcmp(argv[i], "--mutate") == 0) {
             a->mutation = mutation_find(argv[++i]);
         } else {
@@ -136,6 +141,11 @@ static struct cluster_options options_draw(const struct arguments *a, uint64_t s
     if (o.deep) /* long branches are to be fetched and written in time */
         o.write_max_us = 3000;
     o.trace = a->trace;
+    if (a->earlier.step) { /* two nodes of the first release may never find where deep branches part */
+        o.earlier = &a->earlier;
+        o.deep = o.evaluates = false;
+        o.liars = 0;
+    }
     if (a->far || a->starved)
         options_slow(&o, a, &dice);
     if (a->aggregates) {
@@ -163,6 +173,8 @@ static void total_add(struct cluster_stats *total, const struct cluster_stats *s
     total->leaves += s->leaves;
     total->lies += s->lies;
     total->seeds += s->seeds;
+    total->upgrades += s->upgrades;
+    total->ways_back += s->ways_back;
     total->late += s->late;
     total->answer_us_sum += s->answer_us_sum;
     if (s->answer_us_max > total->answer_us_max)
@@ -181,6 +193,8 @@ static void total_print(const struct cluster_stats *t, uint64_t worlds)
         (uintmax_t)t->lost, (uintmax_t)t->blocks, (uintmax_t)t->messages, (uintmax_t)t->crashes,
         (uintmax_t)t->switches, (uintmax_t)t->orphans, (uintmax_t)t->reported, (uintmax_t)t->joins,
         (uintmax_t)t->leaves, (uintmax_t)t->lies, (uintmax_t)t->seeds);
+    if (t->upgrades)
+        printf("%ju upgrades of a node, %ju ways back\n", (uintmax_t)t->upgrades, (uintmax_t)t->ways_back);
     uint64_t answered = t->included + t->rejected;
     printf("%ju refused transactions are in the chain: a part that was cut off had included them\n",
            (uintmax_t)t->late);

@@ -22,7 +22,7 @@ uint32_t cluster_node_of_key(const struct cluster_world *w, const uint8_t key[TX
 static bool is_among(const struct cluster_node *node, bool must_act)
 {
     struct consensus_validator validators[CLUSTER_NODES_MAX];
-    size_t count = consensus_validators(node->core, validators, CLUSTER_NODES_MAX);
+    size_t count = node->program->validators(node->core, validators, CLUSTER_NODES_MAX);
     for (size_t i = 0; i < count; i++)
         if (memcmp(validators[i].key, node->key, TX_KEY_SIZE) == 0)
             return validators[i].acting || !must_act;
@@ -154,12 +154,12 @@ static void wake_at(struct cluster_world *w, struct cluster_node *node, int64_t 
 static void step_after(struct cluster_world *w, struct cluster_node *node, enum consensus_event_type type)
 {
     bool batch = type == CONSENSUS_SUBMIT || type == CONSENSUS_PERSISTED || type == CONSENSUS_PERSIST_FAILED;
-    if (batch && !node->tick_scheduled && !node->writing && consensus_pending(node->core) > 0) {
+    if (batch && !node->tick_scheduled && !node->writing && node->program->pending(node->core) > 0) {
         node->tick_scheduled = true;
         node_at(w, node, 1 + cluster_draw(w, 150), EVENT_TICK, node->incarnation);
     }
     cluster_check_final(w, node);
-    if (node->store.orphan_count > 0 && !node->edge_scheduled && !consensus_is_switching(node->core)) {
+    if (node->store.orphan_count > 0 && !node->edge_scheduled && !node->program->is_switching(node->core)) {
         node->edge_scheduled = true;
         node_at(w, node, 100 + cluster_draw(w, 2000), EVENT_EDGE, node->incarnation);
     }
@@ -171,7 +171,7 @@ static void step(struct cluster_world *w, struct cluster_node *node, struct cons
     struct err err = {0};
     event->now_us = cluster_local_time(w, node);
     int64_t began = w->o.verify_each ? cpu_ns() : 0;
-    int rc = consensus_step(node->core, event, &update, &err);
+    int rc = node->program->step(node->core, event, &update, &err);
     if (w->o.verify_each)
         node->cpu_ns += cpu_ns() - began;
     if (rc)
@@ -510,7 +510,7 @@ void cluster_node_start(struct cluster_world *w, struct cluster_node *node)
     struct err err;
     node->up = true;
     cluster_trace(w, "node %u starts at block %zu", node->id, node->store.count - 1);
-    if (consensus_new(&node->core, &options, &err) != 0) {
+    if (node->program->new (&node->core, &options, &err) != 0) {
         cluster_fail(w, "node %u cannot start: %s", node->id, err.message);
         node->up = false;
         return;
@@ -523,7 +523,7 @@ void cluster_node_stop(struct cluster_world *w, struct cluster_node *node)
 {
     (void)w;
     waiting_free(node);
-    consensus_free(node->core);
+    node->program->free(node->core);
     node->core = NULL;
     node->writing = NULL;
     node->tick_scheduled = node->edge_scheduled = node->busy = node->tick_waits = false;

@@ -80,7 +80,7 @@ static bool is_probe_final(const struct cluster_world *w, uint32_t node, uint32_
 static void cut_check(struct cluster_world *w, uint32_t node, uint32_t probe)
 {
     struct consensus_validator validators[CLUSTER_NODES_MAX];
-    size_t count = consensus_validators(w->nodes[node].core, validators, CLUSTER_NODES_MAX);
+    size_t count = w->nodes[node].program->validators(w->nodes[node].core, validators, CLUSTER_NODES_MAX);
     uint32_t acting = 0, there = 0, honest = 0;
     for (size_t i = 0; i < count; i++) {
         uint32_t other = cluster_node_of_key(w, validators[i].key);
@@ -182,6 +182,8 @@ static void trouble(struct cluster_world *w, enum phase phase)
         uint32_t a = cluster_draw(w, w->o.nodes), b = cluster_draw(w, w->o.nodes);
         if (phase == PHASE_CHAOS && a != b && cluster_draw(w, 3) == 0)
             cluster_reset(w, cluster_link(w, a, b));
+        if (w->o.earlier)
+            cluster_mix(w);
         traffic(w, STEP_US, 50);
     }
 }
@@ -330,7 +332,7 @@ static bool join_by_snapshot(struct cluster_world *w)
     struct cluster_node *node = draw_up(w), *by = draw_up(w);
     struct consensus_validator validators[CLUSTER_NODES_MAX];
     if (!node || !by || node == by || !cluster_node_is_validator(by) || !cluster_node_is_validator(node) ||
-        consensus_validators(by->core, validators, CLUSTER_NODES_MAX) < 3)
+        by->program->validators(by->core, validators, CLUSTER_NODES_MAX) < 3)
         return true;
     cluster_crash(w, node, -1);
     cluster_run(w, NOTICE_US); /* its old key is gone for everybody */
@@ -342,6 +344,35 @@ static bool join_by_snapshot(struct cluster_world *w)
     cluster_run(w, 1000000);
     cluster_change(w, by, node);
     return converge_wait(w);
+}
+
+/* Nodes change their programs on both sides of a cut, and while the sides merge. */
+static void mixed_phase(struct cluster_world *w)
+{
+    cluster_trace(w, "phase: programs change in a cut");
+    if (w->o.mutation == MUTATE_EARLY_LEVEL)
+        cluster_upgrade_finish(w);
+    for (uint32_t i = 0; i < w->o.nodes; i++)
+        w->group[i] = cluster_draw(w, 2);
+    cut(w);
+    trouble(w, PHASE_CALM);
+    cluster_heal(w);
+    trouble(w, PHASE_CALM);
+    all_up(w);
+}
+
+/* The last nodes get this program, the upgrade is finished, and all race for a counter. */
+static bool upgrade_end(struct cluster_world *w)
+{
+    cluster_upgrade_all(w);
+    cluster_upgrade_finish(w);
+    if (!converge_wait(w))
+        return false;
+    for (uint32_t i = 0; i < 2 * w->o.nodes; i++)
+        cluster_claim(w, &w->nodes[i % w->o.nodes], "finished");
+    if (converge_wait(w))
+        cluster_check_counter(w, "finished");
+    return !w->failed;
 }
 
 static void converge(struct cluster_world *w)
@@ -357,6 +388,8 @@ static void converge(struct cluster_world *w)
         return;
     cluster_trace(w, "the network has converged");
     cluster_check_settled(w);
+    if (w->o.earlier && !upgrade_end(w))
+        return;
     if (cluster_draw(w, 2) && !(w->o.bare ? join_by_snapshot(w) : replace_one(w)))
         return;
     if (!w->failed && w->o.liars == 0 && w->o.skew_max_us == 0 && w->o.mutation != MUTATE_FORGED_VOTES)
@@ -426,6 +459,8 @@ bool cluster_play(struct cluster_world *w)
         all_up(w);
         traffic(w, 1000000, 20);
     }
+    if (w->o.earlier && !w->failed)
+        mixed_phase(w);
     if (w->o.deep && !w->failed) {
         deep_phase(w);
         cluster_check_answered(w);

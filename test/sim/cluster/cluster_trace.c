@@ -27,7 +27,7 @@ void cluster_trace(const struct cluster_world *w, const char *format, ...)
 static void count_acting(const struct cluster_node *node, uint32_t *acting, uint32_t *proven)
 {
     struct consensus_validator validators[CLUSTER_NODES_MAX];
-    size_t count = node->up ? consensus_validators(node->core, validators, CLUSTER_NODES_MAX) : 0;
+    size_t count = node->up ? node->program->validators(node->core, validators, CLUSTER_NODES_MAX) : 0;
     *acting = *proven = 0;
     for (size_t i = 0; i < count; i++) {
         *acting += validators[i].acting;
@@ -47,7 +47,7 @@ static void trace_nodes(const struct cluster_world *w)
             w, "node %u%s%s: head %ju %s, final %ju, %zu pending, %zu orphans, %u acting, %u proven to lie",
             i, node->up ? "" : " (down)", node->liar ? " (lies)" : "", (uintmax_t)head->height,
             cluster_short(head->hash), (uintmax_t)node->final_height,
-            node->up ? consensus_pending(node->core) : 0, node->store.orphan_count, acting, proven);
+            node->up ? node->program->pending(node->core) : 0, node->store.orphan_count, acting, proven);
     }
 }
 

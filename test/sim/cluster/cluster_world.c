@@ -105,6 +105,7 @@ static void node_make(struct cluster_world *w, uint32_t id)
 {
     struct cluster_node *node = &w->nodes[id];
     node->id = id;
+    node->program = w->o.earlier && cluster_draw(w, 3) ? w->o.earlier : &cluster_this_program;
     node->liar = id >= w->o.nodes - w->o.liars;
     node->asks_from_head = w->o.deep && id % 2 == 0;
     cluster_key_make(w, node);
