@@ -133,6 +133,7 @@ struct http_request {
     struct http_audit *audit; /* NULL: nothing is recorded of it */
     struct http_work *work;   /* http_work.c */
     struct http_final *final; /* waiting: http_final.c */
+    bool final_again;         /* the write is final: this wait is for its newer version */
     bool final_known;         /* … and the end of it: */
     int final_code;           /* 0, or an error whose text is in err */
     bool has_tx;              /* for the headers Katena-Tx and Katena-Height */

@@ -156,12 +156,24 @@ static bool must_wait(struct http_request *request)
 
 static enum MHD_Result answer(struct http_request *request);
 
-static enum MHD_Result wait_final(struct http_request *request)
+static enum MHD_Result wait_final(struct http_request *request, const uint8_t tx_id[TX_ID_SIZE])
 {
     request->in_ledger = false;
     atomic_store(&request->meeting, HTTP_RUNNING);
-    return http_final_wait(request, request->tx_id, request->query.commit_timeout_us) ? answer(request)
-                                                                                      : MHD_YES;
+    return http_final_wait(request, tx_id, request->query.commit_timeout_us) ? answer(request) : MHD_YES;
+}
+
+/* A newer version of the same is waited for once, so that an update can name the answered one. */
+static enum MHD_Result reply_final(struct http_request *request)
+{
+    struct api_response *response = request->response;
+    uint8_t again[TX_ID_SIZE];
+    if (!api_response_settle(request->http->server, response, again) && !request->final_again) {
+        request->final_again = true;
+        return wait_final(request, again);
+    }
+    request->tx_height = response->height;
+    return http_reply_object(request, response->status, &response->body);
 }
 
 /* The change stands, but not yet, or no longer, for good: the client has to know both. */
@@ -201,13 +213,11 @@ static enum MHD_Result answer(struct http_request *request)
     if (response->watch)
         return http_watch_reply(request, response);
     if (must_wait(request))
-        return wait_final(request);
-    if (request->final_code)
+        return wait_final(request, request->tx_id);
+    if (request->final_code && !request->final_again)
         return reply_not_final(request);
-    if (request->final_known) {
-        api_response_settle(request->http->server, response);
-        request->tx_height = response->height;
-    }
+    if (request->final_known)
+        return reply_final(request);
     return http_reply_object(request, response->status, &response->body);
 }
 

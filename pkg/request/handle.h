@@ -14,8 +14,9 @@ void api_handle(struct api_server *server, struct api_request *request, api_done
 void api_response_free(struct api_response *response);
 
 /* Of a write that is irreversible by now: height, version and body become those of the object as it stands in
- * the chain for good. */
-void api_response_settle(struct api_server *server, struct api_response *response);
+ * the chain for good. False: the object was written again as it is, by the transaction `again`, which is not
+ * final yet; once it is, another call gives the newer version. */
+bool api_response_settle(struct api_server *server, struct api_response *response, uint8_t again[TX_ID_SIZE]);
 
 /* api_authorize for a request for a resource, whose body need not be there yet. */
 int api_authorize_request(struct api_server *server, const struct api_request *request, struct err *err);

@@ -108,7 +108,8 @@ static void test_the_answer_names_what_stays(void **state)
     struct api_response *answer = write_apart("{'w':'w'}", "{'l':'l'}");
     cluster_link_all(cluster, LOSER, true);
     await_rest();
-    api_response_settle(api[LOSER].server, answer);
+    uint8_t again[TX_ID_SIZE];
+    api_response_settle(api[LOSER].server, answer, again);
     json_auto_t *config = config_at(WINNER);
     json_auto_t *answered = json_loadb(buf_str(&answer->body), answer->body.len, 0, NULL);
     assert_true(json_equal(answered, config));
@@ -116,6 +117,32 @@ static void test_the_answer_names_what_stays(void **state)
     assert_string_equal(json_str_or_empty(answered, "data", "l"), "l");
     api_response_free(answer);
     assert_conflicts(0);
+}
+
+static bool is_settled(struct cluster *c, void *answer)
+{
+    uint8_t again[TX_ID_SIZE];
+    (void)c;
+    return api_response_settle(api[WINNER].server, answer, again);
+}
+
+/* Two changes, of which the second takes the first back, give the same content a newer version. */
+static void test_the_answer_names_no_version_that_may_go(void **state)
+{
+    (void)state;
+    struct api_response *answer = patch(WINNER, "{'a':null}");
+    uint64_t first = answer->rv;
+    assert_true(cluster_wait(winner_is_final, cluster, NULL));
+    cluster_link_all(cluster, WINNER, false);
+    api_response_free(patch(WINNER, "{'a':'2'}"));
+    api_response_free(patch(WINNER, "{'a':null}"));
+    assert_false(is_settled(cluster, answer));
+    assert_int_equal(answer->rv, first);
+    cluster_link_all(cluster, WINNER, true);
+    await_rest();
+    assert_true(cluster_wait(is_settled, cluster, answer));
+    assert_true(answer->rv > first);
+    api_response_free(answer);
 }
 
 struct waiter {
@@ -297,6 +324,7 @@ static void test_what_is_refused_is_not_told(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_the_answer_names_what_stays, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_the_answer_names_no_version_that_may_go, setup, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_of_it_stays, setup, teardown),
     cmocka_unit_test_setup_teardown(test_some_of_it_stays, setup, teardown),
     cmocka_unit_test_setup_teardown(test_versions_do_not_run_back, setup, teardown),
