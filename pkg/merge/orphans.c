@@ -9,6 +9,7 @@
 #include "validator/registry.h"
 
 #include <errno.h>
+#include <sodium.h>
 #include <time.h>
 
 #define BATCH_MAX 256 /* submitted together */
@@ -18,6 +19,7 @@
 #define LOOK_LATE_US 2000000 /* when the chain does not know this node, or the disk fails */
 #define TAKE_OVER_US 2000000 /* the signer of an orphan does not answer */
 #define JOIN_US 60000000     /* tried for so long */
+#define IN_ORDER_US 60000000 /* an earlier change of the same object is waited for so long */
 #define ALIASES_MAX 4096
 
 /* An orphan that is not done. */
@@ -25,6 +27,8 @@ struct waiting {
     uint64_t number;
     uint8_t id[TX_ID_SIZE];
     uint8_t signer[TX_KEY_SIZE];
+    uint8_t subject[HASH_SIZE]; /* see subject_of */
+    int64_t time_us;            /* of the transaction */
     bool own;
     bool merged;      /* a rebased form is in the chain: only what it lost may have to be told */
     int64_t since_us; /* clock_mono_us */
@@ -107,9 +111,20 @@ static void tell(struct api_orphans *o)
 
 /* ---- what is put off ---- */
 
+/* The same for all that one node accepted for one object. */
+static void subject_of(uint8_t out[HASH_SIZE], const struct tx *tx)
+{
+    buf_auto struct buf bytes = BUF_INIT;
+    buf_append(&bytes, tx->node_key, TX_KEY_SIZE);
+    key_encode(&bytes, &tx->outputs[0].key);
+    hash_content(out, bytes.data, bytes.len);
+}
+
 static void put_off(struct api_orphans *o, const struct trial *trial, int64_t since_us)
 {
     struct waiting item = {.number = trial->number, .merged = trial->merged, .since_us = since_us};
+    item.time_us = trial->tx->time_us;
+    subject_of(item.subject, trial->tx);
     memcpy(item.id, trial->tx->id, TX_ID_SIZE);
     memcpy(item.signer, trial->tx->node_key, TX_KEY_SIZE);
     item.own = !memcmp(item.signer, ledger_node_public(o->server->ledger), TX_KEY_SIZE);
@@ -145,6 +160,24 @@ static bool depends(struct api_orphans *o, const struct tx *tx)
     for (size_t i = 0; i < tx->input_count; i++)
         if (is_to_come(o, tx->inputs[i].tx_id))
             return true;
+    return false;
+}
+
+/* Whether an earlier change of its node to the same object is put off. The inputs do not tell: one of
+ * somebody else may stand between the two, and be done. Replayed first, a client's later value would lose to
+ * the old one. A rebased form has the time of its replay, which says nothing of the client's order. */
+static bool overtakes(struct api_orphans *o, const struct tx *tx)
+{
+    uint8_t subject[HASH_SIZE];
+    if (!sodium_is_zero(tx->original, TX_ID_SIZE))
+        return false;
+    subject_of(subject, tx);
+    for (size_t i = 0; i < o->waiting_count; i++) {
+        const struct waiting *item = &o->waiting[i];
+        if (item->time_us < tx->time_us && !memcmp(item->subject, subject, HASH_SIZE) &&
+            clock_mono_us() - item->since_us < IN_ORDER_US && is_to_come(o, item->id))
+            return true;
+    }
     return false;
 }
 
@@ -367,6 +400,8 @@ static bool take_care(struct api_orphans *o, struct trial *trial, int64_t since_
         return false;
     if (!takes && !is_own(o, trial->tx))
         return trial->lets_go;
+    if (overtakes(o, trial->tx))
+        return false;
     rc = orphan_replay(o->server, &o->aliases, o->conflicts, trial->tx, trial->fork_rv, err);
     if (rc == ERR_INCLUDED)
         err_clear(err); /* another node was faster */

@@ -192,6 +192,52 @@ static void test_some_of_it_stays(void **state)
     api_response_free(answer);
 }
 
+/* ---- order ---- */
+
+/* The object as it is once more, on the loser's branch, from a node that will not replay it. */
+static void write_as_other(const char *user)
+{
+    static const char *const groups[] = {"system:masters"};
+    const struct state_store_ops *ops = ledger_store_ops(api[LOSER].ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(api[LOSER].ledger));
+    struct tx_input input = {.kind = TX_INPUT_DIRECT, .key = {"", "configmaps", "default", "c"}};
+    struct state_object now;
+    struct err err;
+    assert_int_equal(ops->get(snapshot, &input.key, &now, &err), 0);
+    memcpy(input.tx_id, now.tx_id, TX_ID_SIZE);
+    struct tx *tx = tx_new();
+    tx_set_user(tx, user, groups, 1);
+    tx_set_verb(tx, "update", "");
+    tx_add_input(tx, &input);
+    tx_add_output(tx, &(struct tx_output){.op = TX_OUTPUT_PUT,
+                                          .key = input.key,
+                                          .uid = now.uid,
+                                          .encoding = now.encoding,
+                                          .content = now.content,
+                                          .content_len = now.content_len,
+                                          .rv_offset = now.rv_offset});
+    ops->snapshot_end(snapshot);
+    assert_int_equal(ledger_encode(cluster->nodes[1].ledger, tx, &err), 0);
+    assert_int_equal(tx_sign(tx, cluster->nodes[1].ledger->secret_key, &err), 0);
+    assert_int_equal(ledger_submit_wait(api[LOSER].ledger, tx, NULL, &err), 0);
+}
+
+/* The first waits for what it is built on; what the second is built on is dropped at once. */
+static void test_changes_of_one_client_keep_their_order(void **state)
+{
+    (void)state;
+    cluster_link_all(cluster, LOSER, false);
+    write_as_other("somebody");
+    api_response_free(patch(LOSER, "{'a':'2'}"));
+    write_as_other("system:kube-scheduler");
+    api_response_free(write_apart("{'w':'w'}", "{'a':'3'}"));
+    cluster_link_all(cluster, LOSER, true);
+    await_rest();
+    json_auto_t *config = config_at(WINNER);
+    assert_string_equal(json_str_or_empty(config, "data", "a"), "3");
+    assert_conflicts(0);
+}
+
 /* ---- versions ---- */
 
 static uint64_t version(const json_t *object)
@@ -327,6 +373,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_the_answer_names_no_version_that_may_go, setup, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_of_it_stays, setup, teardown),
     cmocka_unit_test_setup_teardown(test_some_of_it_stays, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_changes_of_one_client_keep_their_order, setup, teardown),
     cmocka_unit_test_setup_teardown(test_versions_do_not_run_back, setup, teardown),
     cmocka_unit_test_setup_teardown(test_versions_do_not_run_back_in_a_start, setup, teardown),
     cmocka_unit_test_setup_teardown(test_what_is_refused_is_not_told, setup, teardown),
