@@ -559,6 +559,10 @@ int hub_watch(struct api_call *call, struct api_watch **out)
     }
     watch->announced = watch->position;
     watch->given_rv = watch->ahead ? 0 : watch->position.rv;
+    /* A switch tells its deletions at the position before it; a list of that position may have had newer
+     * objects. */
+    if (watch->given_rv && ledger_branch(hub->server->ledger) % 2)
+        watch->given_rv++;
     *out = watch;
     return 0;
 }

@@ -306,6 +306,31 @@ static void test_versions_do_not_run_back_in_a_start(void **state)
     api_response_free(answer);
 }
 
+/* While a switch is not told, a list shows an object that is newer than the list's position. */
+static void test_no_deletion_is_older_than_what_was_listed(void **state)
+{
+    (void)state;
+    struct api_watch_event event;
+    api_response_free(write_apart("{'w':'w'}", "{'l':'l'}"));
+    atomic_store(&api[LOSER].ledger->versions_later, true);
+    cluster_link_all(cluster, LOSER, true);
+    assert_true(cluster_wait(cluster_agrees, cluster, NULL));
+    struct api_response *answer = patch(LOSER, "{'a':'2'}");
+    json_auto_t *list = api_ok(&api[LOSER], 200, API_LIST, "configmaps", "default", "", NULL);
+    api[LOSER].extra.resource_version = json_str(list, "metadata", "resourceVersion");
+    api[LOSER].extra.allow_bookmarks = true;
+    struct api_response *watching = api_ask(&api[LOSER], API_WATCH, "configmaps", "default", "", NULL);
+    api_do(&api[LOSER], 200, API_DELETE, "configmaps", "default", "c", NULL);
+    ledger_keep_versions(api[LOSER].ledger, true);
+    await_rest();
+    while (api_watch_next(watching->watch, &event) && strcmp(event.type, "ERROR") != 0) {
+        json_auto_t *object = json_loadb(event.json, event.json_len, 0, NULL);
+        assert_true(strcmp(event.type, "DELETED") != 0 || version(object) >= answer->rv);
+    }
+    api_response_free(watching);
+    api_response_free(answer);
+}
+
 /* ---- what was never answered ---- */
 
 /* Nothing comes through, and the loser does not notice; the others begin anew with it. */
@@ -376,6 +401,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_changes_of_one_client_keep_their_order, setup, teardown),
     cmocka_unit_test_setup_teardown(test_versions_do_not_run_back, setup, teardown),
     cmocka_unit_test_setup_teardown(test_versions_do_not_run_back_in_a_start, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_no_deletion_is_older_than_what_was_listed, setup, teardown),
     cmocka_unit_test_setup_teardown(test_what_is_refused_is_not_told, setup, teardown),
 };
 
