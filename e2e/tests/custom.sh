@@ -45,6 +45,7 @@ check_contains "$(k explain crates.spec.size)" "How many bottles fit."
 check_contains "$(k explain crates.spec.size --output=plaintext-openapiv2)" "How many bottles fit."
 check_fails "should be less than or equal to 9" k scale cra/first --replicas=10
 "$TOOLS/kubectl-1.20" -n "$NS" apply --dry-run=client -f crates.yaml # which validates by OpenAPI v2
+k create --dry-run=server -f "$ROOT/crd"
 
 echo "a built-in kind keeps its short name"
 check_fails 'deployments.apps "first" not found' k get deploy first
