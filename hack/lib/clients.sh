@@ -32,3 +32,11 @@ clients_install() {
             die "the npm package @kubernetes/client-node could not be had"
     fi
 }
+
+# operator_install: build/tools/kopf/bin/kopf, a framework for operators, for a long test.
+operator_install() {
+    [ ! -x "$TOOLS/kopf/bin/kopf" ] || return 0
+    install_packages python3-venv
+    step "installing kopf"
+    { python3 -m venv "$TOOLS/kopf" && "$TOOLS/kopf/bin/pip" install -q kopf==1.45.2; } || die "kopf could not be had"
+}
