@@ -20,14 +20,24 @@
 #define STEPS_PER_FINDING 20
 #define BYTES_PER_STEP 16
 
+struct work {
+    int64_t steps;  /* that are left */
+    int64_t values; /* that were held against a schema */
+};
+
 struct checking {
     struct field_errors *errors;
     const struct where *root; /* is blamed for alternatives that do not fit */
-    int64_t *steps;           /* that are left */
+    struct work *work;
 };
 
 static void check(const struct checking *c, const struct where *at, const struct structural *node,
                   const json_t *value, const json_t *old);
+
+static bool is_spent(const struct checking *c)
+{
+    return c->work->steps <= 0;
+}
 
 /* ---- findings ---- */
 
@@ -97,7 +107,7 @@ static void check_text(const struct checking *c, const struct where *at,
     const char *text = json_string_value(value);
     size_t len = json_string_length(value);
     int64_t characters = 0;
-    *c->steps -= (int64_t)(len / BYTES_PER_STEP);
+    c->work->steps -= (int64_t)(len / BYTES_PER_STEP);
     for (size_t i = 0; i < len; i++)
         characters += (text[i] & 0xc0) != 0x80;
     if (characters > limits->length.max)
@@ -157,7 +167,7 @@ static void check_enumerated(const struct checking *c, const struct where *at, c
     json_t *allowed;
     json_array_foreach(values, i, allowed)
     {
-        --*c->steps;
+        --c->work->steps;
         if (json_is_number(value) && json_is_number(allowed) ? !compare_numbers(value, allowed)
                                                              : json_equal(value, allowed))
             return;
@@ -171,7 +181,7 @@ static void check_enumerated(const struct checking *c, const struct where *at, c
         buf_puts(&text, i ? ", " : ": supported values: ");
         quote_append(&text, json_is_string(allowed) ? json_string_value(allowed) : buf_str(&plain));
     }
-    *c->steps -= (int64_t)text.len;
+    c->work->steps -= (int64_t)text.len;
     mem_auto char *path = path_text(at, "<nil>");
     field_errors_add(c->errors, "FieldValueNotSupported", path, "Unsupported value: %s", buf_str(&text));
 }
@@ -189,18 +199,20 @@ static void check_count(const struct checking *c, const struct where *at, struct
 
 /* ---- alternatives ---- */
 
-/* How many of them the value fits; *nearest is the one among the others with the fewest findings. */
+/* How many of them the value fits; *nearest is the one among the others that got furthest into it. */
 static size_t count_fitting(const struct checking *c, const struct where *at, struct structural_list list,
                             const json_t *value, const struct structural **nearest)
 {
-    size_t fitting = 0, fewest = SIZE_MAX;
-    for (size_t i = 0; i<list.count && * c->steps> 0; i++) {
+    size_t fitting = 0;
+    int64_t furthest = 0;
+    for (size_t i = 0; i < list.count && !is_spent(c); i++) {
         struct field_errors found = {0};
-        check(&(struct checking){&found, c->root, c->steps}, at, &list.nodes[i], value, NULL);
-        *c->steps -= (int64_t)(found.count + found.more) * STEPS_PER_FINDING;
+        int64_t before = c->work->values;
+        check(&(struct checking){&found, c->root, c->work}, at, &list.nodes[i], value, NULL);
+        c->work->steps -= (int64_t)(found.count + found.more) * STEPS_PER_FINDING;
         fitting += !found.count;
-        if (found.count && found.count < fewest) {
-            fewest = found.count;
+        if (found.count && c->work->values - before > furthest) {
+            furthest = c->work->values - before;
             *nearest = &list.nodes[i];
         }
         field_errors_free(&found);
@@ -347,7 +359,7 @@ static void check_object(const struct checking *c, const struct where *at, const
         check(c, AT(at, name), structural_member(node, name), value, json_object_get(old, name));
     }
     for (const char *const *key = node->limits ? node->limits->required : NULL; key && *key;
-         key++, --*c->steps)
+         key++, --c->work->steps)
         if (!json_object_get(object, *key))
             error_required(c->errors, AT(at, *key), "");
     if (node->resource && at)
@@ -358,9 +370,10 @@ static void check_object(const struct checking *c, const struct where *at, const
 static void check(const struct checking *c, const struct where *at, const struct structural *node,
                   const json_t *value, const json_t *old)
 {
-    if (--*c->steps <= 0 || !node || (old && at && json_equal(value, old)))
+    if (--c->work->steps <= 0 || !node || (old && at && json_equal(value, old)))
         return;
     const struct structural_limits *limits = node->limits;
+    c->work->values++;
     if (!has_type(node, value))
         wrong_type(c, at, structural_type_name(node->type),
                    json_is_null(value) ? "null" : structural_type_name(type_of(value)));
@@ -381,9 +394,9 @@ static void check(const struct checking *c, const struct where *at, const struct
 void custom_check_value(struct field_errors *errors, const struct where *at, const struct structural *node,
                         const json_t *value, const json_t *old)
 {
-    int64_t steps = STEPS_MAX;
-    check(&(struct checking){errors, at, &steps}, at, node, value, old);
-    if (steps <= 0)
+    struct work work = {.steps = STEPS_MAX};
+    check(&(struct checking){errors, at, &work}, at, node, value, old);
+    if (work.steps <= 0)
         error_forbidden(errors, at ? at : AT(NULL, "<nil>"),
                         "holding the value against its schema takes too long");
 }

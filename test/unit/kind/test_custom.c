@@ -168,6 +168,21 @@ static void test_items_may_stay_as_they_were_where_keys_tell_them(void **state)
                  "a[0]: Invalid value: 9: a[0] in body should be less than or equal to 5");
 }
 
+static void test_the_nearest_alternative_is_explained(void **state)
+{
+    (void)state;
+    json_auto_t *schema =
+        jq("{'oneOf':[{'required':['x']},{'properties':{'a':{'minimum':5},'b':{'minimum':5}}}]}");
+    json_auto_t *value = jq("{'a':1,'b':1}");
+    struct structural *node = structural_new(schema);
+    struct field_errors errors = {0};
+    custom_check_value(&errors, NULL, node, value, NULL);
+    assert_int_equal(errors.count, 3);
+    assert_string_equal(errors.items[1].field, "a");
+    field_errors_free(&errors);
+    structural_free(node);
+}
+
 static void test_formats(void **state)
 {
     (void)state;
@@ -311,6 +326,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_defaults_stop_before_they_take_all_memory),
     cmocka_unit_test(test_findings),
     cmocka_unit_test(test_items_may_stay_as_they_were_where_keys_tell_them),
+    cmocka_unit_test(test_the_nearest_alternative_is_explained),
     cmocka_unit_test(test_formats),
     cmocka_unit_test(test_owners),
     cmocka_unit_test(test_paths_of_columns),
