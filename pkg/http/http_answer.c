@@ -146,6 +146,8 @@ static void finish(struct http_request *request)
 {
     struct http_answer *answer = &request->answer;
     struct buf *body = &answer->body;
+    if (answer->make)
+        answer->make(request, body);
     http_audit_answer(request);
     if (answer->is_object && !represent_is_plain(&request->represent)) {
         struct buf text = *body;
@@ -165,6 +167,8 @@ static void finish(struct http_request *request)
 static bool finish_costs(struct http_request *request)
 {
     const struct http_answer *answer = &request->answer;
+    if (answer->make)
+        return true;
     return answer->body.len > HTTP_BLOCK_SIZE &&
            ((answer->is_object && !represent_is_plain(&request->represent)) ||
             (request->query.pretty && is_json(answer)) || http_reads_gzip(request));
@@ -224,16 +228,31 @@ enum MHD_Result http_reply(struct http_request *request, int status, const char 
     return answer(request);
 }
 
+static bool is_known(struct http_request *request, const char *tag)
+{
+    const char *known = http_header(request, "If-None-Match");
+    return known && strcmp(known, tag) == 0;
+}
+
 enum MHD_Result http_reply_tagged(struct http_request *request, const char *content_type, const char *tag,
                                   struct buf *body)
 {
-    const char *known = http_header(request, "If-None-Match");
-    bool same = known && strcmp(known, tag) == 0;
+    bool same = is_known(request, tag);
     if (same)
         buf_free(body);
     request->answer = (struct http_answer){.status = same ? MHD_HTTP_NOT_MODIFIED : MHD_HTTP_OK,
                                            .content_type = content_type,
                                            .body = take(body)};
+    snprintf(request->answer.tag, sizeof(request->answer.tag), "%s", tag);
+    return answer(request);
+}
+
+enum MHD_Result http_reply_made(struct http_request *request, const char *content_type, const char *tag,
+                                void (*make)(struct http_request *request, struct buf *body))
+{
+    if (is_known(request, tag))
+        return http_reply_tagged(request, content_type, tag, &(struct buf)BUF_INIT);
+    request->answer = (struct http_answer){.status = MHD_HTTP_OK, .content_type = content_type, .make = make};
     snprintf(request->answer.tag, sizeof(request->answer.tag), "%s", tag);
     return answer(request);
 }

@@ -46,6 +46,8 @@ static size_t stored_size(const struct http_request *request)
 bool http_call_costs(struct http_request *request)
 {
     const struct api_request *api = &request->api;
+    if (api->body_len && api->kind->custom && !crd_is_compiled(api->kind->custom))
+        return true;
     switch (api->verb) {
     case API_GET:
     case API_WATCH:

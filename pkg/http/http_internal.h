@@ -76,6 +76,8 @@ struct http_connection {
 
 enum http_meeting { HTTP_RUNNING, HTTP_SUSPENDED, HTTP_DONE };
 
+struct http_request;
+
 /* An answer on its way out: http_answer.c. */
 struct http_answer {
     int status;
@@ -84,6 +86,7 @@ struct http_answer {
     struct buf body;
     bool is_object; /* the body is JSON as the verbs write it, and has to take the form that was asked for */
     bool packed;
+    void (*make)(struct http_request *request, struct buf *body); /* NULL: the body is there */
 };
 
 struct http_request {
@@ -214,6 +217,10 @@ enum MHD_Result http_reply_err(struct http_request *request);
 /* What a client may keep, and ask for again by its tag: 304 when it has it already. */
 enum MHD_Result http_reply_tagged(struct http_request *request, const char *content_type, const char *tag,
                                   struct buf *body);
+/* The same for what costs much to make: that is done beside the connection's thread, and only if it is sent.
+ */
+enum MHD_Result http_reply_made(struct http_request *request, const char *content_type, const char *tag,
+                                void (*make)(struct http_request *request, struct buf *body));
 /* Again, after a suspension. */
 enum MHD_Result http_answer_send(struct http_request *request);
 /* Queues a response of libmicrohttpd with the headers that all answers have, and releases it. */

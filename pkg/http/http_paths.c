@@ -177,18 +177,33 @@ static enum MHD_Result reply_version(struct http_request *request)
 
 /* ---- OpenAPI ---- */
 
+static void make_openapi(struct http_request *request, struct buf *body)
+{
+    if (request->route.what == ROUTE_OPENAPI_V3)
+        openapi_v3(http_kinds(request), body, request->route.group, request->route.version);
+    else if (strcmp(request->answer.content_type, JSON_TYPE) == 0)
+        openapi_v2(http_kinds(request), body);
+    else
+        openapi_v2_protobuf(http_kinds(request), body);
+}
+
+/* With custom resources a document has many megabytes, so its tag is that of what it is made of. */
+static enum MHD_Result reply_openapi(struct http_request *request, const char *type)
+{
+    buf_auto struct buf hash = BUF_INIT;
+    openapi_hash(http_kinds(request), &hash);
+    mem_auto char *tag =
+        mem_printf("\"%.56s-%s\"", buf_str(&hash), strcmp(type, JSON_TYPE) == 0 ? "json" : "proto");
+    return http_reply_made(request, type, tag, make_openapi);
+}
+
 static enum MHD_Result reply_openapi_v2(struct http_request *request)
 {
     struct negotiate_result form;
-    struct buf body = BUF_INIT;
-    if (negotiate(http_header(request, "Accept"), NEGOTIATE_JSON | NEGOTIATE_OPENAPI_PROTOBUF,
-                  NEGOTIATE_OBJECT, &form) &&
-        form.media == NEGOTIATE_OPENAPI_PROTOBUF) {
-        openapi_v2_protobuf(http_kinds(request), &body);
-        return reply_document(request, OPENAPI_V2_PROTOBUF_TYPE, &body);
-    }
-    openapi_v2(http_kinds(request), &body);
-    return reply_document(request, JSON_TYPE, &body);
+    bool protobuf = negotiate(http_header(request, "Accept"), NEGOTIATE_JSON | NEGOTIATE_OPENAPI_PROTOBUF,
+                              NEGOTIATE_OBJECT, &form) &&
+                    form.media == NEGOTIATE_OPENAPI_PROTOBUF;
+    return reply_openapi(request, protobuf ? OPENAPI_V2_PROTOBUF_TYPE : JSON_TYPE);
 }
 
 /* The index names the documents by their hash: under such a URL they do not change, and kubectl, which asks
@@ -204,17 +219,14 @@ static bool names_current_hash(struct http_request *request)
 static enum MHD_Result reply_openapi_v3(struct http_request *request)
 {
     struct negotiate_result form;
-    struct buf body = BUF_INIT;
     if (!negotiate(http_header(request, "Accept"), NEGOTIATE_JSON, NEGOTIATE_OBJECT, &form)) {
         err_set(&request->err, ERR_NOT_ACCEPTABLE, "only the following media types are accepted: " JSON_TYPE);
         return http_reply_err(request);
     }
-    if (!openapi_v3(http_kinds(request), &body, request->route.group, request->route.version)) {
-        buf_free(&body);
+    if (!openapi_v3_has(http_kinds(request), request->route.group, request->route.version))
         return reply_not_found(request);
-    }
     request->lasting = names_current_hash(request);
-    return reply_document(request, JSON_TYPE, &body);
+    return reply_openapi(request, JSON_TYPE);
 }
 
 /* ---- the rest ---- */

@@ -83,6 +83,8 @@ json_t *crd_source(const struct crd_version *version);
 /* Its tree, and its rules, of which a program has one type. They live as long as the definition. */
 const struct structural *crd_schema(struct crd_version *version);
 const void *crd_rules(struct crd_version *version, const struct crd_rules_type *type);
+/* Whether both are made, so that asking for them costs nothing. */
+bool crd_is_compiled(const struct crd_version *version);
 
 /* Makes an object one of this version as it is defined now: apiVersion, kind, no unknown members, defaults.
  * Returns whether that changed it. */

@@ -72,6 +72,11 @@ const void *crd_rules(struct crd_version *version, const struct crd_rules_type *
     return version->_rules;
 }
 
+bool crd_is_compiled(const struct crd_version *version)
+{
+    return atomic_load(&version->_tree) && atomic_load(&version->_rules_type);
+}
+
 bool crd_fit(struct crd_version *version, json_t *object)
 {
     const struct schema_kind *kind = &version->kind;

@@ -83,12 +83,17 @@ void openapi_v2(const struct kind_set *kinds, struct buf *out)
     buf_puts(out, ",\"securityDefinitions\":" SECURITY ",\"security\":[{\"BearerToken\":[]}]}");
 }
 
+bool openapi_v3_has(const struct kind_set *kinds, const char *group, const char *version)
+{
+    for (size_t i = 0; i < kind_set_count(kinds); i++)
+        if (is_in(kind_set_at(kinds, i), group, version))
+            return true;
+    return false;
+}
+
 bool openapi_v3(const struct kind_set *kinds, struct buf *out, const char *group, const char *version)
 {
-    bool known = false;
-    for (size_t i = 0; i < kind_set_count(kinds); i++)
-        known = known || is_in(kind_set_at(kinds, i), group, version);
-    if (!known)
+    if (!openapi_v3_has(kinds, group, version))
         return false;
     buf_puts(out, "{\"openapi\":\"3.0.0\",\"info\":" INFO ",\"paths\":");
     put_paths(kinds, out, OPENAPI__V3, group, version);

@@ -19,6 +19,7 @@ void openapi_hash(const struct kind_set *kinds, struct buf *out);
 
 /* GET /openapi/v3/apis/apps/v1; group "" is core. False when there is no such group version. */
 bool openapi_v3(const struct kind_set *kinds, struct buf *out, const char *group, const char *version);
+bool openapi_v3_has(const struct kind_set *kinds, const char *group, const char *version);
 
 /* The v2 document as gnostic's protobuf (com.github.proto-openapi.spec.v2@v1.0+protobuf), which kubectl up
  * to 1.26 asks for. The answer's content type must be OPENAPI_V2_PROTOBUF_TYPE: the one that is asked for has

@@ -45,7 +45,6 @@ static void publish(json_t *schema, bool root, enum openapi__dialect dialect)
     json_t *property;
     if (!json_is_object(schema))
         return;
-    json_object_del(schema, "$schema");
     if (dialect == OPENAPI__V2)
         narrow_to_v2(schema);
     else if (json_bool_at(schema, X_INT_OR_STRING) && !json_object_get(schema, "anyOf"))
