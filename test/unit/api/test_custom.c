@@ -210,6 +210,17 @@ static void convert_crate(json_t *crate, const char *api_version)
     json_set_str(json_at(crate, "spec"), "color", color);
 }
 
+/* As a webhook of admission: what is Red becomes Pink. */
+static json_t *admit(const json_t *request)
+{
+    static const char patch[] = "[{\"op\":\"test\",\"path\":\"/spec/color\",\"value\":\"Red\"},"
+                                "{\"op\":\"add\",\"path\":\"/spec/color\",\"value\":\"Pink\"}]";
+    buf_auto struct buf text = BUF_INIT;
+    base64_encode(&text, patch, strlen(patch));
+    return json_pack("{s:s,s:b,s:s,s:s}", "uid", json_str(request, "uid"), "allowed", true, "patchType",
+                     "JSONPatch", "patch", buf_str(&text));
+}
+
 static int convert(struct MHD_Connection *connection, const char *path, const struct buf *body,
                    struct buf *out)
 {
@@ -219,8 +230,9 @@ static int convert(struct MHD_Connection *connection, const char *path, const st
     for (size_t i = 0; i < json_array_size(objects); i++)
         convert_crate(json_array_get(objects, i), json_str(request, "desiredAPIVersion"));
     json_object_set_new(review, "response",
-                        json_pack("{s:s,s:O,s:{s:s}}", "uid", json_str(request, "uid"), "convertedObjects",
-                                  objects, "result", "status", "Success"));
+                        !objects ? admit(request)
+                                 : json_pack("{s:s,s:O,s:{s:s}}", "uid", json_str(request, "uid"),
+                                             "convertedObjects", objects, "result", "status", "Success"));
     json_dump_buf(out, review);
     return 200;
 }
@@ -274,6 +286,21 @@ static void test_a_webhook_converts(void **state)
     expect(".items[-1].metadata.name", "'a'");
 }
 
+static void test_admission_gets_the_version_that_it_asks_for(void **state)
+{
+    (void)state;
+    converter_start();
+    mem_auto char *config = json_dumps(json_at(last, "spec", "conversion", "webhook", "clientConfig"), 0);
+    ask(201, "POST", "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations", NULL,
+        jq("{'metadata':{'name':'m'},'webhooks':[{'name':'m.test.katena.io','clientConfig':%s,"
+           "'sideEffects':'None','admissionReviewVersions':['v1'],'rules':[{'operations':['*'],"
+           "'apiGroups':['test.katena.io'],'apiVersions':['v2'],'resources':['crates']}]}]}",
+           config));
+    ask(200, "PATCH", V1 "/a", MERGE, jq("{'spec':{'color':'red'}}"));
+    expect(".spec.color", "'pink'");
+    https_server_stop(&converter);
+}
+
 static void test_a_slow_webhook_holds_up_nobody_else(void **state)
 {
     (void)state;
@@ -307,6 +334,7 @@ static const struct CMUnitTest tests[] = {
     CRATES_TEST(test_migration_to_another_storage_version),
     CRATES_TEST(test_only_served_versions_are_published),
     CRATES_TEST(test_a_webhook_converts),
+    CRATES_TEST(test_admission_gets_the_version_that_it_asks_for),
     CRATES_TEST(test_a_slow_webhook_holds_up_nobody_else),
 };
 
