@@ -181,21 +181,30 @@ static void set_limits(struct seats *seats, const json_t *object, int64_t all_sh
         json_int_or(0, queuing, "handSize") * json_int_or(0, queuing, "queueLengthLimit");
 }
 
+/* All levels count as gone, until they get limits again. Those that were gone before, and are empty, are
+ * freed. */
+static void lift_limits(struct seats *seats)
+{
+    struct seats_level *level = TAILQ_FIRST(&seats->levels), *next;
+    TAILQ_INIT(&seats->levels);
+    for (; level; level = next) {
+        next = TAILQ_NEXT(level, link);
+        if (!level->limited && !level->taken) {
+            level_free(level);
+            continue;
+        }
+        level->limited = false;
+        level->nominal = level->lendable = 0;
+        TAILQ_INSERT_TAIL(&seats->levels, level, link);
+    }
+}
+
 void seats_configure(struct seats *seats, const json_t *levels)
 {
     int64_t shares = 0;
     size_t i;
     const json_t *object;
-    for (struct seats_level *level = TAILQ_FIRST(&seats->levels), *next; level; level = next) {
-        next = TAILQ_NEXT(level, link);
-        if (level->limited || level->taken) {
-            level->limited = false;
-            level->nominal = level->lendable = 0;
-            continue;
-        }
-        TAILQ_REMOVE(&seats->levels, level, link);
-        level_free(level);
-    }
+    lift_limits(seats);
     json_array_foreach(levels, i, object) shares +=
         json_int_or(0, limits_of(object), "nominalConcurrencyShares");
     json_array_foreach(levels, i, object) set_limits(seats, object, MAX(shares, 1));

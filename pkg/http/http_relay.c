@@ -77,7 +77,7 @@ static void write_request(struct http_relay *relay, const struct http_relay_to *
         buf_printf(out, is_visible(*p) ? "%c" : "%%%02X", (unsigned char)*p);
     buf_printf(out, " HTTP/1.1\r\nConnection: %s\r\n%s", relay->upgrade ? "Upgrade" : "close",
                to->headers ?: "");
-    if (relay->upgrade)
+    if (upgrade && relay->upgrade)
         http_put_header(out, "Upgrade", upgrade);
     http_put_header(out, "Host", relay->rewrite.hosts[1]);
     http_put_header(out, "X-Forwarded-For", http_client_address(request, client));
