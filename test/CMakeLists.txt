@@ -34,6 +34,13 @@ foreach(source ${integration_sources})
   set_tests_properties(${program} PROPERTIES LABELS integration TIMEOUT 300)
 endforeach()
 
+# What the thread sanitizer looks at.
+get_property(threaded DIRECTORY PROPERTY TESTS)
+list(FILTER threaded INCLUDE REGEX
+  "^(unit_(ledger|blockstore|api|call|https|controller|client|stream|peer|node)_|integration_webhooks)")
+set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
+add_custom_target(threads_tests DEPENDS ${threaded})
+
 # The simulator: the core under a virtual clock.
 file(GLOB sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/sim/*.c)
 if(sim_sources)
