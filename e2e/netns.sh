@@ -116,7 +116,8 @@ net_acting() {
     net_nodes "$1" | jq '[.items[] | select(.phase == "Acting" and .live)] | length'
 }
 
-net_node_start() {
+# net_spawn_member I OPTION...: net_spawn, with a token for one that has yet to join.
+net_spawn_member() {
     local i=$1
     shift
     if [ "$i" != 1 ] && [ ! -e "$(net_dir "$i")/chain" ]; then
@@ -125,7 +126,11 @@ net_node_start() {
         set -- --join https://10.99.0.1:6443 --token "$token" "$@"
     fi
     net_spawn "$i" "$@"
-    net_wait_ready "$i"
+}
+
+net_node_start() {
+    net_spawn_member "$@"
+    net_wait_ready "$1"
 }
 
 # Only nodes of one group reach each other; a node that is named nowhere reaches nobody.

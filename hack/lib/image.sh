@@ -1,19 +1,21 @@
 # Small container images out of Debian packages, for samples and tests: no registry is needed.
 
 # image_pack TAR NAME:TAG ROOTFS COMMAND...: packs a root file system as an archive that
-# `ctr images import` reads (the format of `docker save`). Its user is that of the variable IMAGE_USER.
+# `ctr images import` reads (the format of `docker save`). Its user is that of the variable IMAGE_USER, its entry
+# point that of IMAGE_ENTRYPOINT.
 image_pack() {
     local tar=$1 name=$2 rootfs=$3 work layer_sum config_sum
     shift 3
     work=$(mktemp -d)
     tar --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 -C "$rootfs" -cf "$work/layer.tar" .
     layer_sum=$(sha256sum "$work/layer.tar" | cut -d' ' -f1)
-    python3 - "$layer_sum" "${IMAGE_USER:-}" "$@" >"$work/config.json" <<'PY'
+    python3 - "$layer_sum" "${IMAGE_USER:-}" "${IMAGE_ENTRYPOINT:-}" "$@" >"$work/config.json" <<'PY'
 import json, platform, sys
 machine = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
 print(json.dumps({
     "architecture": machine, "os": "linux",
-    "config": {"User": sys.argv[2], "Cmd": sys.argv[3:], "Env": ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]},
+    "config": {"User": sys.argv[2], "Entrypoint": sys.argv[3].split() or None, "Cmd": sys.argv[4:],
+               "Env": ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]},
     "rootfs": {"type": "layers", "diff_ids": ["sha256:" + sys.argv[1]]},
     "history": [{"created_by": "katena"}]}))
 PY
