@@ -27,6 +27,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
     pthread_cond_init(&verbs->idle, NULL);
     server->verbs = verbs;
     server->kinds = kinds_new();
+    server->own_outside = https_pool_new();
     server->outside = https_pool_new();
     server->compiled = compiled_cache_new();
     custom_kinds_start(server);
@@ -50,6 +51,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
 void api_verbs_quiesce(struct api_server *server)
 {
     awaits_stop(server->awaits);
+    https_pool_stop(server->own_outside);
     https_pool_stop(server->outside);
 }
 
@@ -71,6 +73,7 @@ void api_verbs_stop(struct api_server *server)
     api_events_stop(server->events);
     server->events = NULL;
     awaits_free(server->awaits);
+    https_pool_free(server->own_outside);
     https_pool_free(server->outside);
     compiled_cache_free(server->compiled);
     quotas_free(server->quotas);

@@ -78,7 +78,7 @@ void api_server_stop(struct api_server *server)
 
 void api_server_end_waits(struct api_server *server)
 {
-    https_pool_stop(server->outside);
+    https_pool_stop(server->own_outside);
 }
 
 int api_server_hand_over(struct api_server *server)

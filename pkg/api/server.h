@@ -30,8 +30,8 @@ struct api_options {
  * an empty ledger. With a port it listens before it returns. */
 int api_server_start(struct api_server **out, const struct api_options *options, struct err *err);
 void api_server_stop(struct api_server *server); /* ends connections, frees */
-/* From now on no request waits for a webhook: those that need one get 503, and are told to come again. Before
- * in-process clients are stopped, which would take as long as their slowest webhook. */
+/* From now on no in-process client waits for a webhook: what needs one gets 503. Before they are
+ * stopped, which would take as long as their slowest webhook. */
 void api_server_end_waits(struct api_server *server);
 
 /* Before the stop of a server that another one follows on, perhaps in another process: answers what has come,

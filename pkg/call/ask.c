@@ -76,6 +76,7 @@ int call_ask(struct api_call *call, const char *label, const struct webhook_ques
     }
     struct inquiry *inquiry = inquire(request->asked, label, question);
     inquiry->wanted = true;
+    inquiry->question.own = request->in_process;
     *response = inquiry->response;
     return inquiry->code ? err_set(err, inquiry->code, "%s", inquiry->failure ? inquiry->failure : "") : 0;
 }

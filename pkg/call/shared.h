@@ -35,6 +35,7 @@ struct api_server {
     struct kinds *kinds;             /* that are served */
     struct custom_kinds *customs;    /* call/custom_kinds.h */
     struct api_events *events;       /* call/node_events.h */
+    struct https_pool *own_outside;  /* call/webhook.h, for in-process clients: it stops first */
     struct https_pool *outside;      /* call/webhook.h */
     struct compiled_cache *compiled; /* call/compiled.h */
     struct api_hub *hub;             /* watch/watch.h */

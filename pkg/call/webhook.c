@@ -97,7 +97,8 @@ static int post(struct api_server *server, const struct webhook_question *questi
                                     .body = &body,
                                     .timeout_ms = question->timeout_s * 1000LL,
                                     .answer_max = question->answer_max};
-    return https_pool_send(server->outside, &options, &request, on_answer, asking, err);
+    return https_pool_send(question->own ? server->own_outside : server->outside, &options, &request,
+                           on_answer, asking, err);
 }
 
 void webhook_send(struct api_server *server, const struct webhook_question *question, webhook_done_fn done,

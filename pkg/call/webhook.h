@@ -15,6 +15,7 @@ struct webhook_question {
     json_t *review; /* kind, apiVersion and request; the request's uid is set here */
     int timeout_s;
     size_t answer_max; /* bytes */
+    bool own;          /* an in-process client asks */
 };
 
 /* response is the member of that name, and the callee's; NULL with an error. Must not block. */

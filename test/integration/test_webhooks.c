@@ -263,6 +263,7 @@ static void test_a_webhook_that_never_answers(void **state)
                                   .subresource = "",
                                   .namespace = "default",
                                   .name = "",
+                                  .in_process = true,
                                   .body_value = body};
     api_handle(c.api.server, &request, api_waiting_done, &waiting);
     expect(201, "", API_CREATE, "configmaps", "", named("b"));
@@ -273,6 +274,9 @@ static void test_a_webhook_that_never_answers(void **state)
     struct api_response *response = api_run(c.api.server, &request);
     assert_int_equal(response->status, 503);
     api_response_free(response);
+    /* Users are served until the port is handed over. */
+    hook(VALIDATING, "still", "'configmaps'", ONLY("c"), ALLOWS);
+    expect(201, "", API_CREATE, "configmaps", "", named("c"));
 }
 
 static void make_set(const char *name, const char *label)
