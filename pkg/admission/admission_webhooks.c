@@ -140,8 +140,10 @@ static int ask(struct api_call *call, struct turn *turn, json_t *request, struct
         json_pack("{s:s, s:s+, s:O}", "kind", "AdmissionReview", "apiVersion", "admission.k8s.io/",
                   hook->source.beta ? "v1beta1" : "v1", "request", request);
     int64_t timeout_s = json_int_or(0, hook->spec, "timeoutSeconds");
-    struct webhook_question question = {json_object_get(hook->spec, "clientConfig"), review,
-                                        timeout_s > 0 ? (int)timeout_s : 1, ANSWER_MAX};
+    struct webhook_question question = {.config = json_object_get(hook->spec, "clientConfig"),
+                                        .review = review,
+                                        .timeout_s = timeout_s > 0 ? (int)timeout_s : 1,
+                                        .answer_max = ANSWER_MAX};
     json_t *response;
     struct err why;
     int rc = call_ask(call, label, &question, &response, &why);

@@ -75,7 +75,7 @@ static void on_keys(void *arg, struct https_answer *answer, const struct err *er
     /* Only who fetches changes o->keys. */
     if (!json_equal(keys, o->keys) && file_replace(o->path, text.data, text.len, &failure))
         log_warn("oidc", "%s", failure.message);
-    end_fetch(o, keys, NULL);
+    end_fetch(o, keys, "");
 }
 
 static void on_configuration(void *arg, struct https_answer *answer, const struct err *err)
