@@ -18,7 +18,7 @@ struct actors {
     char dirs[2][96];
 };
 
-static struct client *client_as(struct api_fixture *side, const char *user)
+static struct client *side_client_of(struct api_fixture *side, const char *user)
 {
     static const char *const groups[] = {"system:authenticated"};
     return api_local_client(side->server, user, groups, 1);
@@ -28,9 +28,9 @@ static struct client *client_as(struct api_fixture *side, const char *user)
 static void begin(struct actors *a, struct api_fixture *side, const char *nodes)
 {
     struct err err = {0};
-    *a = (struct actors){.controller_client = client_as(side, "system:kube-controller-manager"),
-                         .scheduler_client = client_as(side, "system:kube-scheduler"),
-                         .storage_client = client_as(side, "system:kube-local-volumes")};
+    *a = (struct actors){.controller_client = side_client_of(side, "system:kube-controller-manager"),
+                         .scheduler_client = side_client_of(side, "system:kube-scheduler"),
+                         .storage_client = side_client_of(side, "system:kube-local-volumes")};
     struct manager_options options = {
         .client = a->controller_client, .ca_pem = "CA", .node_name = "a", .node_grace_us = TIMEOUT_US};
     assert_int_equal(manager_start(&a->manager, &options, &err), 0);
