@@ -247,24 +247,29 @@ it printed: $output"; fi
     check_contains "$output" "$expected"
 }
 
+# pause_after TRIES: longer each time, since a kubectl takes a tenth of a second of what the awaited work needs.
+pause_after() {
+    sleep "0.$(($1 < 7 ? $1 : 7))"
+}
+
 # wait_for SECONDS COMMAND...: until the command succeeds.
 wait_for() {
-    local deadline=$((SECONDS + $1))
+    local deadline=$((SECONDS + $1)) tries=0
     shift
     until "$@" >/dev/null 2>&1; do
         [ $SECONDS -lt $deadline ] || fail "this did not come true in time: $*"
-        sleep 0.1
+        pause_after $((++tries))
     done
 }
 
 # wait_equal SECONDS WANTED COMMAND...: until the command prints exactly WANTED.
 wait_equal() {
-    local deadline=$((SECONDS + $1)) wanted=$2 got
+    local deadline=$((SECONDS + $1)) wanted=$2 got tries=0
     shift 2
     until got=$("$@" 2>&1) && [ "$got" = "$wanted" ]; do
         [ $SECONDS -lt $deadline ] || fail "not in time: $*
 wanted: $wanted
 got:    $got"
-        sleep 0.1
+        pause_after $((++tries))
     done
 }
