@@ -35,9 +35,7 @@ KATENA=$PWD/early member_start 3
 mk 3 create configmap early
 clock_ahead 0
 member_end 2 TERM
-# What it takes while still alone comes over only with a next write (docs/consensus.md).
-live() { mkatena 3 node list -o json | jq -r '.items[] | select(.name == "member-1") | .live'; }
-wait_equal 30 true live
+wait_for 60 write 1 # a block to go over to (docs/consensus.md), which takes its vote
 wait_for 30 write 3
 early() { mkatena 1 chain log configmaps/early --oneline | wc -l; }
 wait_equal 30 1 early
