@@ -17,6 +17,7 @@ net_end 3 KILL
 echo "the others prune what follows"
 # Blocks go in whole segments, the first of which is 1 MiB, when all are older than twice the retention and a checkpoint
 # is past them, as there is at the end of a node.
+nk 1 create configmap missed >/dev/null # still fits into the first
 head -c 700000 /dev/zero | tr '\0' x >filler
 nk 1 create configmap filler-1 --from-file=filler >/dev/null
 nk 1 create configmap filler-2 --from-file=filler >/dev/null

@@ -8,10 +8,12 @@ KINDS=configmaps,controllerrevisions,deployments,endpoints,endpointslices,leases
 KINDS+=,rolebindings,roles,clusterrolebindings,clusterroles,secrets,serviceaccounts,services,conflicts
 
 old_start() { KATENA=$first_release member_start 1; }
-# All but the built-in roles and the Service of the cluster's DNS, which each program brings up to date.
+# All but the built-in roles, the Service of the cluster's DNS and the ConfigMap for extension servers, which each program
+# brings up to date.
 objects() {
     mk 1 get "$KINDS" -A -o json --show-managed-fields 2>/dev/null |
         jq -S '.items | map(select(.metadata.labels["kubernetes.io/bootstrapping"] != "rbac-defaults" and .metadata.name != "kube-dns")) |
+            map(select(.metadata.name != "extension-apiserver-authentication")) |
             sort_by(.kind, .metadata.namespace, .metadata.name)[]'
 }
 all_ready() { [ "$(mk 1 get deployments web -o 'jsonpath={.status.observedGeneration} {.status.replicas}')" = "1 2" ]; }
