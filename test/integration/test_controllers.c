@@ -246,7 +246,7 @@ static void test_namespace_waits_for_kinds_that_only_others_know(void **state)
     put_unknown("create", TX_OUTPUT_PUT, "extra", tx_id);
     delete (&kube_namespaces, NULL, "extra", NULL);
     eventually(namespace_has("extra", "things.example.com has 1 resource instances"));
-    assert_int_equal(count(&kube_configmaps, "extra"), 0);
+    eventually(count(&kube_configmaps, "extra") == 0);
     put_unknown("delete", TX_OUTPUT_DELETE, "extra", tx_id);
     patch(&kube_namespaces, NULL, NULL, "extra", jq("{'metadata':{'labels':{'look':'again'}}}"));
     eventually(namespace_is_gone("extra"));
