@@ -213,8 +213,10 @@ static void refresh(struct turn *turn)
         }
     }
     bool due = pod->volumes_due_us && clock_wall_us() >= pod->volumes_due_us;
+    /* A volume that has failed has not said when it is due. */
+    bool failed = pod->volume_failures && !kube_deleting(turn->object);
     if (pod->sandbox == POD_SANDBOX_READY && turn->object && !turn->gone &&
-        (volumes || due || !pod->volumes_ready))
+        (volumes || due || failed || !pod->volumes_ready))
         prepare_volumes(turn);
 }
 
