@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
+#include "client/crew.h"
 #include "client/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -15,6 +16,7 @@
 
 void csi__turn_begin(struct csi *csi, const char *name)
 {
+    crew_waits(); /* for the turn, and then for a driver */
     pthread_mutex_lock(&csi->lock);
     while (json_object_get(csi->turns, name))
         pthread_cond_wait(&csi->turn_ended, &csi->lock);

@@ -142,7 +142,7 @@ static void run_head(struct pool *pool)
 
 static void spawn_thread(struct pool *pool);
 
-/* Somebody has to be there for what becomes due while this thread waits for a webhook. */
+/* Somebody has to be there for what becomes due while this thread waits for another program. */
 static void keep_one_free(void *arg)
 {
     struct pool *pool = arg;
