@@ -41,7 +41,16 @@ struct work {
     const char *namespace;
     json_t *selected;
     char chain[TABLE_NAME_MAX];
+    struct buf *rules; /* of that chain */
 };
+
+/* table_rule copies the chain, so rules whose number a user chooses are gathered as lines first. */
+static void add_chain(const struct work *w, const char *chain, const struct buf *lines)
+{
+    table_chain(w->table, chain, NULL);
+    if (lines->len)
+        table_rule(w->table, chain, "%.*s", (int)lines->len - 1, lines->data);
+}
 
 /* ---- who is meant ---- */
 
@@ -94,7 +103,7 @@ static void select_pods(json_t *out, const struct work *w, json_t *pods, const j
 /* ---- ports ---- */
 
 /* A name stands for another number at each pod that is the destination. */
-static void add_named_port(const struct work *w, const char *chain, const char *name, const char *protocol)
+static void add_named_port(const struct work *w, struct buf *rules, const char *name, const char *protocol)
 {
     char set[TABLE_NAME_MAX];
     json_t *pods = w->direction->out ? w->pods : w->selected, *pod, *port;
@@ -102,7 +111,7 @@ static void add_named_port(const struct work *w, const char *chain, const char *
     size_t i;
     table_name(set, "named", "%s/%s", name, protocol);
     table_set(w->table, set, "%s . inet_service", w->scope->type);
-    table_rule(w->table, chain, "%s daddr . %s dport @%s accept", w->scope->ip, protocol, set);
+    buf_printf(rules, "%s daddr . %s dport @%s accept\n", w->scope->ip, protocol, set);
     json_object_foreach(pods, ip, pod)
     {
         json_array_foreach(json_at(pod, "ports"), i, port)
@@ -126,9 +135,9 @@ static void add_ports(const struct work *w, const char *chain, const json_t *por
 {
     json_t *port;
     size_t i;
-    table_chain(w->table, chain, NULL);
+    struct buf rules buf_auto = BUF_INIT;
     if (json_array_size(ports) == 0)
-        table_rule(w->table, chain, "accept");
+        buf_puts(&rules, "accept\n");
     json_array_foreach(ports, i, port)
     {
         const char *protocol = proxy_model_protocol(port), *name = json_str(port, "port");
@@ -136,12 +145,13 @@ static void add_ports(const struct work *w, const char *chain, const json_t *por
         if (!protocol || !port_range(port, &first, &last))
             continue;
         if (name)
-            add_named_port(w, chain, name, protocol);
+            add_named_port(w, &rules, name, protocol);
         else if (first == last)
-            table_rule(w->table, chain, "%s dport %d accept", protocol, first);
+            buf_printf(&rules, "%s dport %d accept\n", protocol, first);
         else
-            table_rule(w->table, chain, "%s dport %d-%d accept", protocol, first, last);
+            buf_printf(&rules, "%s dport %d-%d accept\n", protocol, first, last);
     }
+    add_chain(w, chain, &rules);
 }
 
 /* ---- the node's DNS ---- */
@@ -187,8 +197,8 @@ static void add_dns(const struct work *w, const json_t *rule, const char *protoc
     json_array_foreach(peers, i, item) peer |= peer_is_dns(w, item);
     json_array_foreach(ports, i, item) port |= port_is_dns(item, protocol, port_name);
     if (peer && port)
-        table_rule(w->table, w->chain, "ct original %s daddr %s %s dport %d accept", w->scope->ip,
-                   w->scope->dns, protocol, w->scope->options->dns_port);
+        buf_printf(w->rules, "ct original %s daddr %s %s dport %d accept\n", w->scope->ip, w->scope->dns,
+                   protocol, w->scope->options->dns_port);
 }
 
 /* ---- policies ---- */
@@ -206,21 +216,21 @@ static bool put_network(struct buf *out, const struct work *w, const json_t *val
 /* Its exceptions are rules of a chain, since one rule has room for only some. */
 static void add_block(const struct work *w, const json_t *block, size_t index, const char *ports)
 {
-    struct buf match buf_auto = BUF_INIT;
+    buf_auto struct buf match = BUF_INIT, rules = BUF_INIT;
     char chain[TABLE_NAME_MAX];
     json_t *except;
     size_t i;
     if (!put_network(&match, w, json_at(block, "cidr")))
         return;
     table_name(chain, "block", "%s %zu", ports, index);
-    table_rule(w->table, w->chain, "%sjump %s", buf_str(&match), chain);
+    buf_printf(w->rules, "%sjump %s\n", buf_str(&match), chain);
     json_array_foreach(json_at(block, "except"), i, except)
     {
-        buf_clear(&match);
-        put_network(&match, w, except); /* one that can't be read excepts all */
-        table_rule(w->table, chain, "%sreturn", buf_str(&match));
+        put_network(&rules, w, except); /* one that can't be read excepts all */
+        buf_puts(&rules, "return\n");
     }
-    table_rule(w->table, chain, "goto %s", ports);
+    buf_printf(&rules, "goto %s\n", ports);
+    add_chain(w, chain, &rules);
 }
 
 static void add_peers(const struct work *w, const json_t *peers, const char *ports)
@@ -240,7 +250,7 @@ static void add_peers(const struct work *w, const json_t *peers, const char *por
     table_name(set, "peers", "%s", ports);
     table_set(w->table, set, "%s", w->scope->type);
     json_object_foreach(pods, ip, peer) table_element(w->table, set, NULL, "%s", ip);
-    table_rule(w->table, w->chain, "%s %s @%s jump %s", w->scope->ip, w->direction->other, set, ports);
+    buf_printf(w->rules, "%s %s @%s jump %s\n", w->scope->ip, w->direction->other, set, ports);
 }
 
 static void add_rule(const struct work *w, const json_t *rule, size_t index)
@@ -252,7 +262,7 @@ static void add_rule(const struct work *w, const json_t *rule, size_t index)
     if (json_array_size(peers))
         add_peers(w, peers, ports);
     else
-        table_rule(w->table, w->chain, "jump %s", ports);
+        buf_printf(w->rules, "jump %s\n", ports);
     if (w->dns && w->direction->out) {
         add_dns(w, rule, "udp", "dns");
         add_dns(w, rule, "tcp", "dns-tcp");
@@ -275,8 +285,9 @@ static void add_policy(struct work *w, const char *name, const json_t *policy)
     if (json_object_size(w->selected) == 0)
         return;
     table_name(w->chain, "policy", "%s %s", name, w->direction->name);
-    table_chain(w->table, w->chain, NULL);
+    buf_clear(w->rules);
     json_array_foreach(json_at(spec, w->direction->name), i, item) add_rule(w, item, i);
+    add_chain(w, w->chain, w->rules);
     json_object_foreach(w->selected, ip, item)
         json_array_append_new(json_array_ensure(w->isolated, ip), json_string(w->chain));
 }
@@ -325,6 +336,7 @@ json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_m
     json_auto_t *pods = json_object(), *own = json_object(), *isolated = json_object(),
                 *selected = json_object();
     json_auto_t *dns = scope->dns ? dns_as_pod(scope->dns) : NULL;
+    struct buf rules buf_auto = BUF_INIT;
     struct work w = {.scope = scope,
                      .model = m,
                      .table = json_object(),
@@ -332,7 +344,8 @@ json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_m
                      .own = own,
                      .dns = dns,
                      .isolated = isolated,
-                     .selected = selected};
+                     .selected = selected,
+                     .rules = &rules};
     if (json_object_size(m->policies))
         gather_pods(&w);
     for (size_t i = 0; i < sizeof(directions) / sizeof(*directions); i++) {

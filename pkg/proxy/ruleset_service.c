@@ -203,16 +203,17 @@ static void add_balancer_chain(json_t *t, char chain[TABLE_NAME_MAX], const stru
 {
     json_t *sources = json_object_get(p->service, "sources"), *source;
     size_t i;
+    struct buf rules buf_auto = BUF_INIT; /* table_rule would copy the chain for each */
     name_chain(chain, "lb", p);
     if (json_bool_at(p->service, "keeps"))
         table_rule(t, chain, "fib saddr type != local meta mark set meta mark or %#x", RULESET_KEEP);
     json_array_foreach(sources, i, source)
     {
         if (ip_family_of(json_or_empty_(source)) == p->scope->family)
-            table_rule(t, chain, "%s saddr %s goto %s", p->scope->ip, json_or_empty_(source), next);
+            buf_printf(&rules, "%s saddr %s goto %s\n", p->scope->ip, json_or_empty_(source), next);
     }
     if (sources)
-        table_rule(t, chain, "drop");
+        table_rule(t, chain, "%sdrop", buf_str(&rules));
     else
         table_rule(t, chain, "goto %s", next);
 }
