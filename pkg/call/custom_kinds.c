@@ -9,6 +9,7 @@
 #include "object/crd_status.h"
 #include "object/registry.h"
 #include "state/contents.h"
+#include "validator/registry.h"
 
 #define STAND_IN_US (600 * 1000000LL) /* at least: nothing wakes to end one */
 
@@ -82,13 +83,19 @@ static void entry_free(struct custom_kinds *c, struct entry *entry)
     free(entry->name);
 }
 
+/* The chain keeps records of its own in katena's group, which are of no kind. */
+static bool is_reserved(const char *group, const char *resource)
+{
+    return !strcmp(group, REGISTRY_GROUP) || registry_by_resource(group, NULL, resource);
+}
+
 static void define(struct custom_kinds *c, struct entry *entry, const json_t *object, bool established)
 {
     unsigned char hash[CRD_HASH_SIZE];
     if (entry->crd)
         crd_hash(hash, object, established);
-    if (registry_by_resource(json_str_or_empty(object, "spec", "group"), NULL,
-                             json_str_or_empty(object, "spec", "names", "plural")))
+    if (is_reserved(json_str_or_empty(object, "spec", "group"),
+                    json_str_or_empty(object, "spec", "names", "plural")))
         replace(c, entry, NULL);
     else if (!entry->crd || memcmp(hash, entry->crd->hash, sizeof(hash)) != 0)
         replace(c, entry, crd_new(object, established));
@@ -156,7 +163,7 @@ static void look_for_strays(void *arg, const char *group, const char *resource)
 {
     struct custom_kinds *c = arg;
     mem_auto char *name = mem_printf("%s.%s", resource, group);
-    struct entry *entry = registry_by_resource(group, NULL, resource) ? NULL : entry_of(c, name);
+    struct entry *entry = is_reserved(group, resource) ? NULL : entry_of(c, name);
     if (!entry || entry->seen)
         return;
     struct state_object state;

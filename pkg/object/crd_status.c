@@ -71,6 +71,8 @@ static void collect_taken(struct judging *j, const json_t *spec, const struct ki
 {
     const char *group = json_str_or_empty(spec, "group"),
                *plural = json_str_or_empty(spec, "names", "plural");
+    if (!strcmp(group, "katena.io")) /* any of its resources may hold the chain's own records */
+        json_object_set_new(j->resources, plural, json_true());
     for (size_t i = 0; i < kind_set_count(kinds); i++) {
         const struct schema_kind *kind = kind_set_at(kinds, i);
         if (strcmp(kind->group, group) != 0 ||

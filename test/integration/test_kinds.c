@@ -172,6 +172,17 @@ static void test_a_built_in_resource_is_nobodys_to_define(void **state)
     assert_true(exists(&conflicts, "default", "kept"));
 }
 
+static void test_the_records_of_the_chain_are_nobodys_to_define(void **state)
+{
+    (void)state;
+    create(&definitions, NULL, definition_named("katena.io", "upgrades"));
+    assert_false(has_condition("upgrades.katena.io", "Established"));
+    kind_set_auto const struct kind_set *kinds = client_kinds(c.client);
+    assert_null(kind_set_by_resource(kinds, "katena.io", NULL, "upgrades"));
+    delete (&definitions, NULL, "upgrades.katena.io", NULL);
+    eventually(!exists(&definitions, NULL, "upgrades.katena.io"));
+}
+
 static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_garbage_of_a_new_kind_is_collected),
     CLUSTER_TEST(test_a_namespace_loses_objects_of_a_new_kind),
@@ -182,6 +193,7 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_objects_without_a_definition_go_with_their_namespace),
     CLUSTER_TEST(test_a_name_is_given_when_it_is_free),
     CLUSTER_TEST(test_a_built_in_resource_is_nobodys_to_define),
+    CLUSTER_TEST(test_the_records_of_the_chain_are_nobodys_to_define),
 };
 
 UNIT_MAIN(tests)
