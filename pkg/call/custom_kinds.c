@@ -239,6 +239,18 @@ static void grant_names(struct custom_kinds *c, struct entry *entry, json_t *tak
         atomic_store(&entry->crd->unsettled, !entry->settled || (names[0] && !granted));
 }
 
+/* A status may claim one of these, too: clients can write it. */
+static json_t *built_in_names(void)
+{
+    json_t *names = json_object();
+    for (size_t i = 0; i < kind_set_count(kind_set_built_in()); i++) {
+        const struct schema_kind *kind = kind_set_at(kind_set_built_in(), i);
+        mem_auto char *name = mem_printf("%s/%s", kind->group, kind->kind);
+        json_object_set_new(names, name, json_true());
+    }
+    return names;
+}
+
 static void run_round(struct custom_kinds *c)
 {
     ledger_await_switch(c->server->ledger);
@@ -246,7 +258,7 @@ static void run_round(struct custom_kinds *c)
     read_entries(c);
     if (c->count)
         qsort(c->entries, c->count, sizeof(*c->entries), compare_seniority);
-    json_auto_t *taken = json_object();
+    json_auto_t *taken = built_in_names();
     mem_auto struct crd **crds = mem_calloc(c->count + 1, sizeof(*crds));
     size_t count = 0;
     for (size_t i = 0; i < c->count; i++) {

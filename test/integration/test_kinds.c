@@ -183,6 +183,25 @@ static void test_the_records_of_the_chain_are_nobodys_to_define(void **state)
     eventually(!exists(&definitions, NULL, "upgrades.katena.io"));
 }
 
+static void test_a_status_takes_no_built_in_kind(void **state)
+{
+    (void)state;
+    const char *name = "crates.networking.k8s.io";
+    json_t *definition = definition_named("networking.k8s.io", "crates");
+    json_set_str(json_object_ensure(json_at(definition, "metadata"), "annotations"), CRD_APPROVAL,
+                 "unapproved");
+    json_set_str(json_at(definition, "spec", "names"), "kind", "Ingress");
+    json_auto_t *names = json_deep_copy(json_at(definition, "spec", "names"));
+    create(&definitions, NULL, definition);
+    json_t *claim = jq("{'status':{'conditions':[{'type':'NamesAccepted','status':'True'},"
+                       "{'type':'Established','status':'True'}]}}");
+    json_object_set(json_at(claim, "status"), "acceptedNames", names);
+    patch(&definitions, "status", NULL, name, claim);
+    kind_set_auto const struct kind_set *kinds = client_kinds(c.client);
+    assert_null(kind_set_by_kind(kinds, "networking.k8s.io", "v1", "Ingress")->custom);
+    eventually(!has_condition(name, "Established"));
+}
+
 static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_garbage_of_a_new_kind_is_collected),
     CLUSTER_TEST(test_a_namespace_loses_objects_of_a_new_kind),
@@ -194,6 +213,7 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_a_name_is_given_when_it_is_free),
     CLUSTER_TEST(test_a_built_in_resource_is_nobodys_to_define),
     CLUSTER_TEST(test_the_records_of_the_chain_are_nobodys_to_define),
+    CLUSTER_TEST(test_a_status_takes_no_built_in_kind),
 };
 
 UNIT_MAIN(tests)
