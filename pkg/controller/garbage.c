@@ -429,6 +429,29 @@ static int sync_waiting(struct garbage_controller *c, const char *key, const str
     return remove_finalizer(c, resource, object, FINALIZER_FOREGROUND, err);
 }
 
+/* Whether an owner that is no object of its custom kind is one of another definition of the group: that may
+ * have had the kind's name, on the other side of a partition. */
+static int lives_displaced(struct garbage_controller *c, const struct schema_kind *kind,
+                           const struct owner_key *owner, bool *lives, struct err *err)
+{
+    kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
+    *lives = false;
+    for (size_t i = 0; kind->custom && !*lives && i < kind_set_count(kinds); i++) {
+        const struct schema_kind *other = kind_set_at(kinds, i);
+        if (other == kind || !other->custom || !schema_is_storage(other) ||
+            strcmp(other->group, kind->group) != 0 || (other->namespaced && !*owner->namespace))
+            continue;
+        struct client_resource resource = resource_of(other);
+        json_auto_t *object = NULL;
+        int rc = client_get(c->base.client, &resource, other->namespaced ? owner->namespace : NULL,
+                            owner->name, &object, err);
+        if (rc && rc != ERR_NOT_FOUND)
+            return rc;
+        *lives = !rc && !strcmp(kube_uid(object), owner->uid);
+    }
+    return 0;
+}
+
 /* Whether an owner reference of an object leads to nothing. */
 static int reference_dangles(struct garbage_controller *c, const json_t *ref, const char *namespace,
                              bool *dangles, struct err *err)
@@ -444,8 +467,12 @@ static int reference_dangles(struct garbage_controller *c, const json_t *ref, co
                         json_str_or_empty(ref, "name"), &owner, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
-    *dangles = rc || strcmp(kube_uid(owner), json_str_or_empty(ref, "uid")) != 0;
-    return 0;
+    struct owner_key key = {
+        .namespace = namespace, .name = json_str_or_empty(ref, "name"), .uid = json_str_or_empty(ref, "uid")};
+    bool lives = !rc && !strcmp(kube_uid(owner), key.uid);
+    rc = lives ? 0 : lives_displaced(c, kind, &key, &lives, err);
+    *dangles = !lives;
+    return rc;
 }
 
 /* Tells why an object goes, or its reference has no effect: the owner is in another namespace. */
@@ -553,7 +580,10 @@ static int sync_gone(struct garbage_controller *c, const struct schema_kind *kin
                      struct err *err)
 {
     bool lives;
-    int rc = lives_elsewhere(c, kind, owner, &lives, err);
+    int rc = lives_displaced(c, kind, owner, &lives, err);
+    if (rc || lives)
+        return rc;
+    rc = lives_elsewhere(c, kind, owner, &lives, err);
     if (rc)
         return rc;
     json_int_t number = number_of(c, owner->uid);

@@ -202,6 +202,24 @@ static void test_a_status_takes_no_built_in_kind(void **state)
     eventually(!has_condition(name, "Established"));
 }
 
+static void test_an_owner_lives_though_its_kind_is_anothers(void **state)
+{
+    (void)state;
+    serve(crates_set());
+    create_crate("default", "box");
+    create_owned(&kube_configmaps, "label", "test.katena.io/v1", "Crate", &crates, "box");
+    json_auto_t *older = definition_named("test.katena.io", "boxes"), *younger = crates_definition("", "");
+    crd_status_update(older, kind_set_built_in(), 0);
+    struct crd *both[] = {crd_new(older, true), crd_new(younger, false)};
+    serve(kind_set_new(both, 2));
+    crd_release(both[0]);
+    crd_release(both[1]);
+    assert_true(manager_settle(c.manager, 20000));
+    assert_true(exists(&kube_configmaps, "default", "label"));
+    delete (&crates, "default", "box", NULL);
+    eventually(!exists(&kube_configmaps, "default", "label"));
+}
+
 static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_garbage_of_a_new_kind_is_collected),
     CLUSTER_TEST(test_a_namespace_loses_objects_of_a_new_kind),
@@ -214,6 +232,7 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_a_built_in_resource_is_nobodys_to_define),
     CLUSTER_TEST(test_the_records_of_the_chain_are_nobodys_to_define),
     CLUSTER_TEST(test_a_status_takes_no_built_in_kind),
+    CLUSTER_TEST(test_an_owner_lives_though_its_kind_is_anothers),
 };
 
 UNIT_MAIN(tests)
