@@ -35,20 +35,32 @@ static json_t *read_object(struct api_server *server, const struct resource_key 
 
 /* ---- owners ---- */
 
+static bool stays_as(struct api_server *server, const struct schema_kind *kind, const json_t *reference,
+                     const char *namespace)
+{
+    struct resource_key key = {kind->group, kind->plural, kind->namespaced ? namespace : "",
+                               json_str_or_empty(reference, "name")};
+    json_auto_t *owner = read_object(server, &key);
+    return !strcmp(kube_uid(owner), json_str_or_empty(reference, "uid")) &&
+           !(kube_deleting(owner) && kube_has_finalizer(owner, "foregroundDeletion"));
+}
+
 static bool owner_goes(struct api_server *server, const json_t *reference, const char *namespace)
 {
     const char *api_version = json_str_or_empty(reference, "apiVersion");
     kind_set_auto const struct kind_set *kinds = kinds_now(server->kinds);
     const struct schema_kind *kind =
         kind_set_by_api_version(kinds, api_version, json_str_or_empty(reference, "kind"));
-    if (!kind)
+    if (!kind || stays_as(server, schema_stored(kind), reference, namespace))
         return false;
-    kind = schema_stored(kind);
-    struct resource_key key = {kind->group, kind->plural, kind->namespaced ? namespace : "",
-                               json_str_or_empty(reference, "name")};
-    json_auto_t *owner = read_object(server, &key);
-    return strcmp(kube_uid(owner), json_str_or_empty(reference, "uid")) != 0 ||
-           (kube_deleting(owner) && kube_has_finalizer(owner, "foregroundDeletion"));
+    /* On its side of the cut, another definition may have had the kind's name. */
+    for (size_t i = 0; kind->custom && i < kind_set_count(kinds); i++) {
+        const struct schema_kind *other = kind_set_at(kinds, i);
+        if (other->custom && schema_is_storage(other) && !strcmp(other->group, kind->group) &&
+            stays_as(server, other, reference, namespace))
+            return false;
+    }
+    return true;
 }
 
 /* As the garbage collector sees it: it has owners, and none of them stays. */

@@ -248,6 +248,26 @@ static void test_one_side_deleted_the_definition(void **state)
     }
 }
 
+static void test_both_sides_defined_the_kind_of_an_owner(void **state)
+{
+    (void)state;
+    cut(make_shop);
+    json_auto_t *older = crates_definition("", "");
+    json_set_str(json_at(older, "metadata"), "name", "boxes.test.katena.io");
+    json_set_str(json_at(older, "spec", "names"), "plural", "boxes");
+    mem_auto char *text = json_dumps(older, 0);
+    api_do(&s.winner, 201, API_CREATE, CRD_RESOURCE, "", "", text);
+    make_crate(&s.loser);
+    json_auto_t *box = ask_crate(&s.loser, CLIENT_GET, NULL);
+    mem_auto char *label = mem_printf("{'metadata':{'name':'label','ownerReferences':[{'kind':'Crate',"
+                                      "'apiVersion':'test.katena.io/v1','name':'box','uid':'%s'}]}}",
+                                      json_str_or_empty(box, "metadata", "uid"));
+    make(&s.loser, "configmaps", "default", label);
+    heal();
+    json_decref(get("configmaps", "label"));
+    end();
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_loser_deleted_the_namespace),
     cmocka_unit_test(test_the_winner_deleted_the_namespace),
@@ -258,6 +278,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_an_owner_is_named_by_another_group),
     cmocka_unit_test(test_one_side_made_the_schema_stricter),
     cmocka_unit_test(test_one_side_deleted_the_definition),
+    cmocka_unit_test(test_both_sides_defined_the_kind_of_an_owner),
 };
 
 UNIT_MAIN(tests)
