@@ -249,6 +249,9 @@ int64_t helm_timeout_us(const json_t *chart)
 enum helm_repair helm_repair(const struct helm_input *in, const char *state)
 {
     const char *policy = json_or_empty_(setting(in, "failurePolicy"));
+    /* What it was to take over would go with it. Helm refuses to go on, which the status tells. */
+    if (!strcmp(state, "pending-install") && json_is_true(setting(in, "takeOwnership")))
+        return HELM_GO_ON;
     if (!strcmp(state, "pending-install") || !strcmp(state, "uninstalling"))
         return HELM_UNINSTALL;
     if (!strcmp(state, "pending-upgrade") || !strcmp(state, "pending-rollback"))

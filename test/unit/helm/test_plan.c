@@ -61,6 +61,9 @@ static void test_a_release_is_uninstalled_only_where_that_is_asked_for(void **st
     assert_int_equal(repair("reinstall", "InstallFailed", "deployed"), HELM_GO_ON);
     assert_int_equal(repair("reinstall", HELM_AT_WORK, "failed"), HELM_GO_ON);
     assert_int_equal(repair("reinstall", HELM_AT_WORK, "pending-upgrade"), HELM_ROLL_BACK);
+    assert_int_equal(repair("", HELM_AT_WORK, "pending-install"), HELM_UNINSTALL);
+    json_auto_t *adopting = jq("{'spec':{'takeOwnership':true}}");
+    assert_int_equal(helm_repair(&(struct helm_input){.chart = adopting}, "pending-install"), HELM_GO_ON);
 }
 
 static const struct CMUnitTest tests[] = {
