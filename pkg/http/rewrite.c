@@ -11,6 +11,7 @@
 #define SPACE " \t\r\n\f"
 #define URL_ATTRIBUTES "action,background,cite,data,formaction,href,longdesc,manifest,poster,src"
 #define TEXT_ELEMENTS "script,style,textarea,title" /* what looks like a tag in them is none */
+#define GROWN_MAX (4u << 20)                        /* links behind it stay as they are */
 
 /* The absolute path that a URL names on the server; NULL: none. */
 static const char *own_path(const struct rewrite *rewrite, const char *url)
@@ -59,7 +60,7 @@ static const char *copy_attribute(struct buf *out, const struct rewrite *rewrite
     const char *quote = *p == '"' ? "\"" : *p == '\'' ? "'" : NULL;
     p = copy(out, p, quote != NULL);
     mem_auto char *value = mem_strndup(p, strcspn(p, quote ? quote : SPACE ">"));
-    if (framing_lists(URL_ATTRIBUTES, name))
+    if (out->len < GROWN_MAX && framing_lists(URL_ATTRIBUTES, name))
         rewrite_url(out, rewrite, value);
     else
         buf_puts(out, value);
