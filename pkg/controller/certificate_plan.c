@@ -65,22 +65,38 @@ static bool is_reserved(const json_t *name)
            strcmp(json_or_empty_(name), "system:authenticated") != 0;
 }
 
-const char *certificate_refusal(const json_t *request, const json_t *subject)
+/* Names reach other nodes and aggregated servers in headers, which would make another name of this one. */
+static bool has_control(const json_t *name)
+{
+    for (const char *p = json_or_empty_(name); *p; p++)
+        if ((unsigned char)*p < ' ' || *p == 0x7f)
+            return true;
+    return false;
+}
+
+static bool some_name(const json_t *subject, bool (*holds)(const json_t *name))
 {
     const json_t *groups = json_object_get(subject, "groups");
+    for (size_t i = 0; i < json_array_size(groups); i++)
+        if (holds(json_array_get(groups, i)))
+            return true;
+    return holds(json_object_get(subject, "user"));
+}
+
+const char *certificate_refusal(const json_t *request, const json_t *subject)
+{
     if (is_for(request, KUBELET_SERVING))
         return "a server certificate of the cluster's CA would pass for one of its nodes, so none is issued";
     if (!is_for_clients(json_at(request, "spec", "usages")))
         return "usages must have client auth, and beside it only digital signature and key encipherment";
     if (json_bool_at(subject, "alternativeNames"))
         return "subjectAltNames are not allowed";
+    if (some_name(subject, has_control))
+        return "the subject must have no control characters";
     if (is_for(request, KUBELET_CLIENT))
         return certificate_node(subject) ? NULL
                                          : "the subject must be CN=" NODE_PREFIX "NAME, O=system:nodes";
-    bool reserved = is_reserved(json_object_get(subject, "user"));
-    for (size_t i = 0; i < json_array_size(groups); i++)
-        reserved |= is_reserved(json_array_get(groups, i));
-    if (reserved)
+    if (some_name(subject, is_reserved))
         return "users and groups that begin with system: are the cluster's own";
     return *json_str_or_empty(subject, "user") ? NULL : "the subject has no common name";
 }

@@ -25,6 +25,8 @@ static void test_only_clients_with_names_of_their_own_get_one(void **state)
         {CLIENT "-kubelet", "digital signature", "'user':'system:node:','groups':['system:nodes']", false},
         {CLIENT "-kubelet", "digital signature", "'user':'system:node:a','groups':['system:nodes','x']",
          false},
+        {CLIENT, "key encipherment", "'user':'jane','groups':['\\tsystem:masters']", false},
+        {CLIENT "-kubelet", "key encipherment", "'user':'system:node:a\\t','groups':['system:nodes']", false},
         {"kubelet-serving", "digital signature", "'user':'jane'", false},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
