@@ -27,7 +27,7 @@ API_ROOMS = ["admission", "api", "call", "cluster", "http", "merge", "request", 
 
 def run(*command: str | Path) -> str:
     """What a command prints, whatever it ends with: linters that find something fail."""
-    return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False).stdout
+    return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, errors="replace", check=False).stdout
 
 
 class Changes:
