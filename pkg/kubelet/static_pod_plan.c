@@ -15,6 +15,10 @@
 
 const char *static_pod_file(const json_t *pod)
 {
+    /* A template that was copied from a static pod has its annotations, too. */
+    const json_t *owner = kube_controller(pod);
+    if (owner && strcmp(json_str_or_empty(owner, "kind"), "Node") != 0)
+        return NULL;
     return kube_annotation(pod, ANNOTATION_FILE);
 }
 
