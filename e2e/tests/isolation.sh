@@ -103,7 +103,9 @@ pod() {
 {
     pod strict 'securityContext: {supplementalGroupsPolicy: Strict}'
     echo ---
-    pod labelled 'securityContext: {seLinuxOptions: {level: "s0:c1"}}'
+    pod labelled 'securityContext: {seLinuxOptions: {type: web_t}}'
+    echo ---
+    pod levelled 'securityContext: {seLinuxOptions: {level: "s0:c1"}}'
 } | k apply -f -
 check_fails 'pods "none" is forbidden: pod rejected: RuntimeClass "nope" not found' k apply -f <(pod none 'runtimeClassName: nope')
 scheduled() {
@@ -111,6 +113,7 @@ scheduled() {
 }
 wait_for 10 sh -c "$KUBECTL -n $NS get pod strict labelled -o yaml | grep -q 'support SELinux'"
 check_contains "$(scheduled labelled)" "Pending 0/1 nodes are available: 1 node(s) didn't support SELinux."
+wait_equal 60 levelled k get events --field-selector reason=SELinuxLevelNotApplied -o 'jsonpath={.items[0].involvedObject.name}'
 check_contains "$(k events --for pod/strict)" "didn't support the supplementalGroupsPolicy Strict"
 cat <<Y | k apply -f -
 apiVersion: apps/v1

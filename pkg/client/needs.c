@@ -72,11 +72,13 @@ static bool needs_apparmor(const json_t *pod)
 }
 
 /* The type spc_t frees from what SELinux forbids, so nothing is lost without it; likewise for a container
- * that is privileged. */
+ * that is privileged. With a level alone, Kubernetes' conformance has pods run on any node: the kubelet
+ * warns. */
 static bool is_labelled(const json_t *owner)
 {
     const json_t *options = json_at(owner, "securityContext", "seLinuxOptions");
-    return json_object_size(options) > 0 && strcmp(json_str_or_empty(options, "type"), "spc_t") != 0 &&
+    size_t levels = json_object_get(options, "level") != NULL;
+    return json_object_size(options) > levels && strcmp(json_str_or_empty(options, "type"), "spc_t") != 0 &&
            !json_bool_at(owner, "securityContext", "privileged");
 }
 

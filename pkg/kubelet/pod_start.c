@@ -493,6 +493,10 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     }
     shift_instances(c, id, attempt);
     container_event(c, object, EVENT_NORMAL, "Created", "Container created");
+    if (json_at(spec, "securityContext", "seLinuxOptions", "level") ||
+        json_at(object, "spec", "securityContext", "seLinuxOptions", "level"))
+        container_event(c, object, EVENT_WARNING, "SELinuxLevelNotApplied",
+                        "The container runs without its SELinux level: the node has no support for SELinux");
     rc = k->rt->ops->start_container(k->rt, id, &err);
     container_set_wait(c, NULL, NULL);
     c->start_failures = 0;

@@ -41,7 +41,8 @@ static void test_what_any_node_does(void **state)
            "'seccompProfile':{'type':'RuntimeDefault'},'sysctls':[{'name':'net.ipv4.tcp_rmem'},"
            "{'name':'net/ipv4/"
            "ping_group_range'}]},'containers':[{'volumeMounts':[{'recursiveReadOnly':'IfPossible'}],"
-           "'securityContext':{'privileged':true,'seLinuxOptions':{'level':'s0'}}},"
+           "'securityContext':{'privileged':true,'seLinuxOptions':{'type':'web_t'}}},"
+           "{'securityContext':{'seLinuxOptions':{'level':'s0'}}},"
            "{'securityContext':{'seLinuxOptions':{'type':'spc_t','level':'s0'}}}]}",
            "", "", "");
 }
@@ -80,7 +81,8 @@ static void test_what_some_nodes_do(void **state)
 static void test_what_no_node_does(void **state)
 {
     (void)state;
-    expect("{'securityContext':{'seLinuxOptions':{'level':'s0:c1'}}}", "SELinux", "SELinux", "SELinux");
+    expect("{'securityContext':{'seLinuxOptions':{'type':'web_t','level':'s0:c1'}}}", "SELinux", "SELinux",
+           "SELinux");
     expect("{'os':{'name':'windows'}}", "PodOSNotSupported", "PodOSNotSupported", "PodOSNotSupported");
     expect("{'containers':[{'securityContext':{'windowsOptions':{'runAsUserName':'a'}}}]}",
            "PodOSNotSupported", "PodOSNotSupported", "PodOSNotSupported");
