@@ -18,6 +18,7 @@ static void requirement_clear(struct requirement *r)
 {
     free(r->key);
     free(r->field);
+    free(r->otherwise);
     for (size_t i = 0; i < r->value_count; i++)
         free(r->values[i]);
     free(r->values);

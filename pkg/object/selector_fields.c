@@ -99,10 +99,12 @@ static int term_add(struct selector *selector, const char *all, char *term, cons
         return rc;
     if (!is_supported(kind, term))
         return unsupported(kind, term, err);
-    const char *alias = alias_path(kind, term), *path = alias ? alias : term;
+    const char *alias = alias_path(kind, term), *bar = alias ? strchr(alias, '|') : NULL;
+    mem_auto char *path = bar ? mem_strndup(alias, (size_t)(bar - alias)) : mem_strdup(alias ? alias : term);
     struct requirement *r = selector_add(selector, term, op);
     requirement_add_value(r, buf_str(&plain));
     r->field = path_split(path);
+    r->otherwise = bar ? path_split(bar + 1) : NULL;
     r->missing = zero_text(kind, path);
     return 0;
 }
@@ -141,11 +143,18 @@ int selector_parse_fields(struct selector **out, const char *text, const struct 
     return 0;
 }
 
+static const json_t *field_at(const json_t *at, const char *names)
+{
+    for (const char *name = names; *name && at; name += strlen(name) + 1)
+        at = json_object_get(at, name);
+    return at;
+}
+
 static bool field_matches(const struct requirement *r, const json_t *object)
 {
-    const json_t *at = object;
-    for (const char *name = r->field; *name && at; name += strlen(name) + 1)
-        at = json_object_get(at, name);
+    const json_t *at = field_at(object, r->field);
+    if (!at && r->otherwise)
+        at = field_at(object, r->otherwise);
     char number[24];
     const char *value = r->missing;
     if (json_is_string(at)) {

@@ -22,6 +22,7 @@ struct requirement {
     char **values; /* unique */
     size_t value_count;
     char *field;         /* of a field selector: the member names, each ended by NUL, the list by another */
+    char *otherwise;     /* likewise: what counts where that is absent; NULL: nothing */
     const char *missing; /* of a field selector: what an absent field counts as; static */
 };
 

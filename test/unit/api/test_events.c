@@ -139,6 +139,8 @@ static void test_both_forms_are_listed_and_selected(void **state)
     expect_selected(EVENTS "?fieldSelector=reportingController%3Dexample.com/c,type%3DNormal", 1);
     expect_selected(EVENTS "?fieldSelector=reason%3DPulled", 1);
     expect_selected(CORE "?fieldSelector=reportingComponent%3Dexample.com/c", 1);
+    expect_selected(CORE "?fieldSelector=source%3Dexample.com/c", 1);
+    expect_selected(CORE "?fieldSelector=source%3Dkubelet", 1);
     http_expect_status(http_json(&f, 400, "GET", EVENTS "?fieldSelector=involvedObject.name%3Dp", NULL, NULL),
                        "BadRequest", "field label not supported: involvedObject.name");
     json_decref(http_json(&f, 200, "DELETE", EVENTS "?fieldSelector=regarding.name%3Dp", NULL, NULL));
