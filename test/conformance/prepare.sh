@@ -62,8 +62,9 @@ conformance_images() {
     root=$work/tools
     image_rootfs_busybox "$root"
     rootfs_add "$root" bash wget
-    ln -sf bash "$root/bin/sh"
+    install -D "$root/bin/bash" "$root/usr/bin/sh" # first on the PATH; one test wants the words of busybox's /bin/sh
     pack busybox:1.37.0-1 sh
+    ln -sf bash "$root/bin/sh"
     rootfs_add "$root" dig nslookup getent curl nc.openbsd ip ss
     pack jessie-dnsutils:1.7 sh
     install -t "$root" "$CONFORMANCE/agnhost" "$source"/agnhost/porter/localhost.{crt,key} "$source"/nautilus/html/*
