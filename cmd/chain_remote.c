@@ -1,5 +1,5 @@
 /*
- * katena chain by a kubeconfig: the node itself runs the command (pkg/api/http_chain.c), and what it prints
+ * katena chain by a kubeconfig: the node itself runs the command (http/http_chain.c), and what it prints
  * is printed here.
  */
 #include "chain.h"
