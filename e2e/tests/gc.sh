@@ -16,3 +16,10 @@ wait_equal 60 "" k get pods -o name
 "$KUBECTL" delete namespace "$NS-gone" --timeout=60s
 check_fails "not found" "$KUBECTL" get namespace "$NS-gone"
 check_equal "$("$KUBECTL" get configmaps,deployments,pods -A -o name | grep -c "$NS-gone" || true)" 0
+
+echo "what has another owner outlives a deletion in the foreground"
+reference() { k create configmap "$1" -o json | jq -c '{apiVersion, kind, name: .metadata.name, uid: .metadata.uid, blockOwnerDeletion: true}'; }
+k create configmap of-both
+k patch configmap of-both -p "{\"metadata\": {\"ownerReferences\": [$(reference leaves), $(reference remains)]}}"
+k delete configmap leaves --cascade=foreground --timeout=60s
+check_equal "$(k get configmap of-both -o 'jsonpath={.metadata.ownerReferences[*].name}')" remains

@@ -367,6 +367,14 @@ struct waiting_for {
     bool blocked;
 };
 
+static int set_owners(struct garbage_controller *c, const struct client_resource *resource, json_t *object,
+                      json_t *references, struct err *err)
+{
+    json_t *patch = json_pack("{s{ss ss* sO}}", "metadata", "uid", kube_uid(object), "resourceVersion",
+                              json_str(object, "metadata", "resourceVersion"), "ownerReferences", references);
+    return patch_object(c, resource, object, patch, err);
+}
+
 /* Of two that would wait for each other, the dependent lets go. */
 static int open_circle(struct garbage_controller *c, const struct client_resource *resource, json_t *object,
                        const struct owner_key *owner, struct err *err)
@@ -376,18 +384,41 @@ static int open_circle(struct garbage_controller *c, const struct client_resourc
     if (rc || !closed)
         return rc;
     json_object_set_new(holding_reference(object, owner), "blockOwnerDeletion", json_false());
-    return patch_object(c, resource, object,
-                        json_pack("{s{ss ss* sO}}", "metadata", "uid", kube_uid(object), "resourceVersion",
-                                  json_str(object, "metadata", "resourceVersion"), "ownerReferences",
-                                  json_at(object, "metadata", "ownerReferences")),
-                        err);
+    return set_owners(c, resource, object, json_at(object, "metadata", "ownerReferences"), err);
+}
+
+static int reference_dangles(struct garbage_controller *c, const json_t *ref, const char *namespace,
+                             bool *dangles, struct err *err);
+
+/* A dependent that has another owner stays, and loses only this one. */
+static int leave_to_others(struct garbage_controller *c, const struct client_resource *resource,
+                           json_t *object, const struct owner_key *owner, bool *left, struct err *err)
+{
+    json_auto_t *others = json_array();
+    size_t i;
+    json_t *ref;
+    json_array_foreach(json_at(object, "metadata", "ownerReferences"), i, ref)
+    {
+        bool goes = !strcmp(json_str_or_empty(ref, "uid"), owner->uid);
+        int rc = goes ? 0 : reference_dangles(c, ref, kube_namespace(object), &goes, err);
+        if (rc)
+            return rc;
+        if (!goes)
+            json_array_append(others, ref);
+    }
+    *left = json_array_size(others) > 0;
+    return *left ? set_owners(c, resource, object, others, err) : 0;
 }
 
 static int delete_blocking(struct garbage_controller *c, const struct client_resource *resource,
                            json_t *object, void *arg, struct err *err)
 {
     struct waiting_for *w = arg;
-    int rc = holding_reference(object, w->owner) ? open_circle(c, resource, object, w->owner, err) : 0;
+    bool left = false;
+    int rc = kube_deleting(object) ? 0 : leave_to_others(c, resource, object, w->owner, &left, err);
+    if (rc || left)
+        return rc;
+    rc = holding_reference(object, w->owner) ? open_circle(c, resource, object, w->owner, err) : 0;
     if (rc)
         return rc;
     w->blocked |= holding_reference(object, w->owner) != NULL;
@@ -539,11 +570,8 @@ static int collect_dependent(struct garbage_controller *c, const struct client_r
     }
     if (json_array_size(solid) == json_array_size(references))
         return 0;
-    if (json_array_size(solid) > 0) {
-        json_t *patch = json_pack("{s{ss ss* sO}}", "metadata", "uid", kube_uid(object), "resourceVersion",
-                                  json_str(object, "metadata", "resourceVersion"), "ownerReferences", solid);
-        return patch_object(c, resource, object, patch, err);
-    }
+    if (json_array_size(solid) > 0)
+        return set_owners(c, resource, object, solid, err);
     const char *policy = kube_has_finalizer(object, FINALIZER_ORPHAN)       ? "Orphan"
                          : kube_has_finalizer(object, FINALIZER_FOREGROUND) ? "Foreground"
                                                                             : "Background";
