@@ -40,7 +40,7 @@ k patch sts web -p '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":2}}}
 k set env sts/web COLOR=green
 k rollout status sts/web --timeout=60s
 check_equal "$(colors)" "web-0= web-1= web-2=green "
-k patch sts web -p '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'
+k patch sts web -p '{"spec":{"updateStrategy":{"rollingUpdate":null}}}' # a type alone, as charts write it
 k rollout status sts/web --timeout=60s
 check_equal "$(colors)" "web-0=green web-1=green web-2=green "
 check_equal "$(k rollout history sts/web | grep -c '^[0-9]')" 2

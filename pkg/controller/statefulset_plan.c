@@ -61,8 +61,7 @@ static int64_t first_updated(const json_t *set)
     const json_t *rolling = json_at(set, "spec", "updateStrategy", "rollingUpdate");
     if (!rolls(set))
         return first_number(set);
-    return first_number(set) + (rolling ? json_int_or(0, rolling, "partition")
-                                        : json_int_or(0, set, "status", "currentReplicas"));
+    return first_number(set) + json_int_or(0, rolling, "partition");
 }
 
 /* The set with the template that a revision keeps. */
