@@ -64,7 +64,7 @@ ProtobufCMessage *plugin_message_new(const ProtobufCMessageDescriptor *type, con
 {
     ProtobufCMessage *message = mem_alloc(type->sizeof_message);
     protobuf_c_message_init(type, message);
-    for (const ProtobufCFieldDescriptor *field = type->fields; field < type->fields + type->n_fields;
+    for (const ProtobufCFieldDescriptor *field = type->fields; field && field < type->fields + type->n_fields;
          field++) {
         json_t *member = json_object_get(value, field->name);
         if (member && field->label == PROTOBUF_C_LABEL_REPEATED)
@@ -116,7 +116,8 @@ json_t *plugin_message_value(const ProtobufCMessage *message)
         return NULL;
     const ProtobufCMessageDescriptor *type = message->descriptor;
     json_t *value = json_object();
-    for (const ProtobufCFieldDescriptor *field = type->fields; field < type->fields + type->n_fields; field++)
+    for (const ProtobufCFieldDescriptor *field = type->fields; field && field < type->fields + type->n_fields;
+         field++)
         json_object_set_new(value, field->name,
                             field->label == PROTOBUF_C_LABEL_REPEATED
                                 ? get_many(message, field)
