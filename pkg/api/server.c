@@ -5,6 +5,7 @@
 #include "api/rooms.h"
 #include "base/mem.h"
 #include "http/http.h"
+#include "http/http_neighbours.h"
 #include "https/pool.h"
 #include "request/authn.h"
 
@@ -13,6 +14,7 @@
 static void server_free(struct api_server *server)
 {
     audit_close(server->audit);
+    neighbours_free(server->neighbours);
     api_bearers_stop(server);
     if (server->listen_fd)
         close(server->listen_fd);
@@ -40,6 +42,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->cluster_cidr = mem_strdup(options->cluster_cidr ? options->cluster_cidr : "10.42.0.0/16");
     server->dns_address = mem_strdup(options->dns_address);
     server->advertise_address = mem_strdup(options->advertise_address);
+    server->neighbours = neighbours_new(server->node_name, http_neighbours_dial, server);
     server->port = options->port;
     server->listen_fd = options->listen_fd;
     pthread_mutex_init(&server->kubelet_lock, NULL);
@@ -79,6 +82,7 @@ void api_server_stop(struct api_server *server)
 void api_server_end_waits(struct api_server *server)
 {
     https_pool_stop(server->own_outside);
+    neighbours_interrupt(server->neighbours);
 }
 
 int api_server_hand_over(struct api_server *server)
@@ -92,6 +96,11 @@ void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_
     server->kubelet_ops = ops;
     server->kubelet = kubelet;
     pthread_mutex_unlock(&server->kubelet_lock);
+}
+
+struct neighbours *api_server_neighbours(struct api_server *server)
+{
+    return server->neighbours;
 }
 
 struct kinds *api_server_kinds(struct api_server *server)

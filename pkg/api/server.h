@@ -46,6 +46,10 @@ void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_
 struct peers;
 void api_server_set_peers(struct api_server *server, struct peers *peers);
 
+/* The way to other nodes (blob/neighbours.h). It lives as long as the server, and api_server_end_waits
+ * interrupts it. */
+struct neighbours *api_server_neighbours(struct api_server *server);
+
 /* The kinds that are served: whoever makes others publishes a set here (kinds_publish). */
 struct kinds *api_server_kinds(struct api_server *server);
 

@@ -14,6 +14,7 @@
 #include "call/custom_kinds.h"
 #include "codec/json.h"
 #include "http/http_aggregate.h"
+#include "http/http_neighbours.h"
 #include "http/http_relay.h"
 #include "http/http_audit.h"
 #include "http/http_fairness.h"
@@ -334,6 +335,8 @@ static enum MHD_Result run(struct http_request *request)
         return http_aggregate_run(request);
     if (request->route.what == ROUTE_RESOURCE)
         return http_resource_run(request);
+    if (request->route.what == ROUTE_NEIGHBOURS)
+        return http_neighbours_run(request);
     if (http_katena_handles(request))
         return http_katena_run(request);
     return http_paths_run(request);

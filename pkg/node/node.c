@@ -4,6 +4,7 @@
 #include "api/server.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "blob/blob.h"
 #include "client/client.h"
 #include "client/network.h"
 #include "controller/manager.h"
@@ -61,6 +62,8 @@ static int start_api(struct node *node, struct err *err)
     rc = api_server_start(&node->api, &api, err);
     if (rc)
         return rc;
+    node->neighbours = api_server_neighbours(node->api);
+    node->blobs = blobs_new(node->data_dir, node->neighbours);
     api_server_set_peers(node->api, node_peers_handle(node->peers));
     api_server_on_rotate(node->api, node_rotate_key, node);
     return 0;
@@ -381,6 +384,7 @@ static void stop(struct node *node, struct node_options *next)
     free_client(node->scheduler_client);
     free_client(node->kubelet_client);
     free_client(node->storage_client);
+    blobs_free(node->blobs);
     if (node->api) {
         if (next)
             next->listen_fd = api_server_hand_over(node->api);

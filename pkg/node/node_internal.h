@@ -43,6 +43,8 @@ struct node {
     bool has_others;           /* there were other nodes when this one was started */
     bool found_chain;          /* it is one that an earlier start left */
     struct api_server *api;
+    struct neighbours *neighbours; /* the API's */
+    struct blobs *blobs;
     struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client, *storage_client;
     struct client *dns_client, *ingress_client, *manifests_client, *helm_client;
     struct containerd *containerd;

@@ -1,0 +1,55 @@
+/*
+ * A folder that a pod has written, as a stream of bytes, and back (docs/blobs.md).
+ *
+ * Kept are owners, modes, times of modification, extended attributes (so ACLs and capabilities), symbolic and
+ * hard links, holes, pipes, sockets and device nodes, and all of that of the folder itself. Neither direction
+ * follows a link or enters another mount, whatever the stream says and whatever a pod does meanwhile.
+ *
+ * The same folder gives the same bytes. A pack says where it ends, and not a byte more is read: several can
+ * follow each other. It has no checksum; blobs and TLS have. Any thread; the calls block.
+ */
+#ifndef KATENA_PACK_PACK_H
+#define KATENA_PACK_PACK_H
+
+#include "pack/flow.h"
+
+#include <sys/stat.h>
+
+#define PACK_DEPTH_MAX 256
+
+/* For who keeps the contents of large files elsewhere: the pack has a note of theirs instead. */
+struct pack_elsewhere {
+    uint64_t from_size;
+    int (*put)(void *arg, int fd, const struct stat *st, struct buf *note, struct err *err);
+    int (*get)(void *arg, int fd, const struct buf *note, struct err *err); /* the file has its size */
+    void *arg;
+};
+
+struct pack_options {
+    bool compress; /* packing: by zstd */
+    /* Packing: the folder is the upper one of an overlay. Unpacking: it is the mounted root of a container,
+     * from which goes what whiteouts and opaque directories hide. */
+    bool layer;
+    bool durable;       /* unpacking: all is on the disk when it returns */
+    uint64_t max_bytes; /* unpacking: of contents, and 512 for each entry; 0: what the disk takes */
+    const struct pack_elsewhere *elsewhere; /* may be NULL */
+};
+
+/* What changes meanwhile is packed as it is met: freeze the pod for the state of one moment. A mount point is
+ * left out. ERR_TOO_LARGE: deeper than PACK_DEPTH_MAX. ERR_INVALID: a layer that refers to those below it
+ * (redirect_dir, metacopy). options may be NULL. */
+int pack_folder(const char *folder, struct sink to, const struct pack_options *options, struct err *err);
+
+/* Into a folder that exists. What is there stays, unless the pack has its name; a mount point of such a name
+ * is ERR_CONFLICT. After a failure a part is there. ERR_CORRUPT: it is no pack. ERR_TOO_LARGE: max_bytes. */
+int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err);
+
+/* Calls fn for the pieces of a file's first size bytes that are not all zeros, in order. They begin at
+ * multiples of PACK_PIECE, and only the last is shorter. */
+#define PACK_PIECE ((size_t)256 * 1024)
+typedef int (*pack_piece_fn)(void *arg, uint64_t offset, const char *data, size_t len, struct err *err);
+int pack_read_pieces(int fd, uint64_t size, pack_piece_fn fn, void *arg, struct err *err);
+/* Writes one into a new file that has its size, leaving holes for blocks of zeros. */
+int pack_write_piece(int fd, uint64_t offset, const char *data, size_t len, struct err *err);
+
+#endif

@@ -1,0 +1,57 @@
+/*
+ * The form of a pack, in the numbers and texts of flow.h:
+ *
+ *     pack    PACK_MAGIC, and the entry of the folder, whose name is empty
+ *     entry   kind, mode, owner, group, seconds, nanoseconds, size or device; name, attributes, text
+ *             behind that of a directory: its entries by their names, and the kind ENTRY_END alone
+ *             behind that of a plain file: its pieces, and the length 0 alone
+ *     piece   length, offset; its bytes as a text, compressed if that is shorter than the length
+ *
+ * A name is one step, never a path, so each file is reached from the descriptor of its directory.
+ */
+#ifndef KATENA_PACK_INTERNAL_H
+#define KATENA_PACK_INTERNAL_H
+
+#include "pack/pack.h"
+
+#define PACK_MAGIC "katpack1"
+#define PACK_ATTRIBUTES_MAX ((size_t)256 * 1024)
+#define PACK_NOTE_MAX ((size_t)256 * 1024 * 1024)
+#define PACK_OVERLAY "trusted.overlay."
+
+enum entry_kind {
+    ENTRY_END,
+    ENTRY_PLAIN,  /* the text is the target of a symbolic link */
+    ENTRY_LINKED, /* a further name of the file whose path is the text */
+    ENTRY_NOTED,  /* a file whose contents are elsewhere; the text is the note */
+    ENTRY_OPAQUE, /* a directory of a layer that hides those below */
+};
+
+struct entry {
+    uint64_t kind, mode, owner, group, seconds, nanoseconds, size;
+    struct buf name, text;
+    struct buf attributes; /* texts: name, value, name, … */
+};
+
+void entry_put(struct buf *out, const struct entry *e);
+int entry_read(struct entry *e, struct source from, struct err *err);
+void entry_free(struct entry *e);
+#define entry_auto __attribute__((cleanup(entry_free)))
+bool entry_is_whiteout(const struct entry *e);
+
+/* fd may be one of O_PATH, also of a symbolic link. */
+int entry_describe(struct entry *e, int fd, const struct stat *st, bool layer, struct err *err);
+int entry_apply(const struct entry *e, int fd, struct err *err);
+
+/* The one way down: what has this name in dir, with O_PATH. -1 with errno EXDEV: something is mounted there;
+ * EINVAL: the name is no step. */
+int pack__step(int dir, const char *name, struct stat *st);
+bool pack__is_step(const char *name);
+
+/* A path that leads to what a descriptor has, whatever has become of its name. */
+struct fd_path {
+    char text[32];
+};
+struct fd_path pack__path(int fd);
+
+#endif

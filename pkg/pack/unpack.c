@@ -1,0 +1,188 @@
+/* From a stream to a folder. Nothing that is there is written to, but for directories: it goes, and its name
+ * is made anew. */
+#include "pack/pack_internal.h"
+
+#include "base/mem.h"
+#include "base/tree_remove.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#define ENTRY_COST 512
+
+struct unpacking {
+    struct pack_options options;
+    struct source from;
+    int top;
+    uint64_t bytes;
+    struct buf stored;
+    char *piece;
+    ZSTD_DCtx *zstd;
+    bool named; /* the error says which entry it is about */
+};
+
+static int count(struct unpacking *u, uint64_t bytes, struct err *err)
+{
+    u->bytes += bytes;
+    if (!u->options.max_bytes || u->bytes <= u->options.max_bytes)
+        return 0;
+    return err_set(err, ERR_TOO_LARGE, "the pack has more than %ju bytes", (uintmax_t)u->options.max_bytes);
+}
+
+static int take_piece(struct unpacking *u, int fd, uint64_t size, uint64_t len, struct err *err)
+{
+    uint64_t offset;
+    int rc = flow_read_number(u->from, &offset, err);
+    if (!rc && (len > PACK_PIECE || offset > size || len > size - offset))
+        rc = err_set(err, ERR_CORRUPT, "the pack has contents outside of their file");
+    rc = rc ?: count(u, len, err);
+    rc = rc ?: flow_read_text(u->from, &u->stored, len, err);
+    if (rc || u->stored.len == len)
+        return rc ?: pack_write_piece(fd, offset, u->stored.data, len, err);
+    if (!u->piece) {
+        u->zstd = ZSTD_createDCtx();
+        u->piece = mem_alloc(PACK_PIECE);
+    }
+    if (!u->zstd || ZSTD_decompressDCtx(u->zstd, u->piece, len, u->stored.data, u->stored.len) != len)
+        return err_set(err, ERR_CORRUPT, "the pack has damaged contents");
+    return pack_write_piece(fd, offset, u->piece, len, err);
+}
+
+static int take_contents(struct unpacking *u, int fd, const struct entry *e, struct err *err)
+{
+    const struct pack_elsewhere *elsewhere = u->options.elsewhere;
+    if (e->kind == ENTRY_NOTED)
+        return elsewhere ? elsewhere->get(elsewhere->arg, fd, &e->text, err)
+                         : err_set(err, ERR_CORRUPT, "its contents are not in the pack");
+    for (;;) {
+        uint64_t len;
+        int rc = flow_read_number(u->from, &len, err);
+        if (!rc && len)
+            rc = take_piece(u, fd, e->size, len, err);
+        if (rc || !len)
+            return rc;
+    }
+}
+
+static int make_file(struct unpacking *u, int dir, const struct entry *e, struct err *err)
+{
+    flow_auto_fd int fd = openat(dir, buf_str(&e->name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0 || ftruncate(fd, (off_t)e->size) != 0)
+        return err_set_errno(err, "create");
+    return take_contents(u, fd, e, err) ?: entry_apply(e, fd, err);
+}
+
+/* Step by step: a symbolic link on the way is no directory. */
+static int make_further_name(struct unpacking *u, int dir, const struct entry *e, struct err *err)
+{
+    mem_auto char *path = mem_strdup(buf_str(&e->text));
+    char *rest = path, *step = strsep(&rest, "/");
+    flow_auto_fd int at = fcntl(u->top, F_DUPFD_CLOEXEC, 0);
+    for (; rest && at >= 0; step = strsep(&rest, "/")) {
+        struct stat st;
+        int below = pack__step(at, step, &st);
+        flow_close(&at);
+        at = below;
+    }
+    if (at < 0 || linkat(at, step, dir, buf_str(&e->name), 0) != 0)
+        return err_set_errno(err, "link to %.200s", buf_str(&e->text));
+    return 0;
+}
+
+static int make_room(int dir, const struct entry *e, struct err *err)
+{
+    struct stat st;
+    flow_auto_fd int there = pack__step(dir, buf_str(&e->name), &st);
+    if (there < 0 && errno == EXDEV)
+        return err_set(err, ERR_CONFLICT, "something is mounted there");
+    if (there < 0)
+        return errno == ENOENT ? 0 : err_set_errno(err, "open");
+    if (S_ISDIR(st.st_mode) && S_ISDIR(e->mode) && e->kind != ENTRY_OPAQUE)
+        return 0;
+    struct fd_path above = pack__path(dir);
+    mem_auto char *path = mem_printf("%s/%s", above.text, buf_str(&e->name));
+    return tree_remove(path) == 0 ? 0 : err_set_errno(err, "remove");
+}
+
+static bool make_node(int dir, const struct entry *e)
+{
+    const char *name = buf_str(&e->name);
+    if (S_ISDIR(e->mode))
+        return mkdirat(dir, name, 0700) == 0 || errno == EEXIST;
+    if (S_ISLNK(e->mode))
+        return symlinkat(buf_str(&e->text), dir, name) == 0;
+    return mknodat(dir, name, e->mode & S_IFMT, e->size) == 0;
+}
+
+static int fill_directory(struct unpacking *u, int dir, const struct entry *own, int depth, struct err *err);
+
+static int take_entry(struct unpacking *u, int dir, const struct entry *e, int depth, struct err *err)
+{
+    if (!pack__is_step(buf_str(&e->name)))
+        return err_set(err, ERR_CORRUPT, "that is no name of a file");
+    int rc = count(u, ENTRY_COST + e->attributes.len, err) ?: make_room(dir, e, err);
+    if (rc || (u->options.layer && entry_is_whiteout(e)))
+        return rc;
+    if (e->kind == ENTRY_LINKED)
+        return make_further_name(u, dir, e, err);
+    if (S_ISREG(e->mode))
+        return make_file(u, dir, e, err);
+    struct stat st;
+    flow_auto_fd int fd = make_node(dir, e) ? pack__step(dir, buf_str(&e->name), &st) : -1;
+    if (fd < 0)
+        return err_set_errno(err, "create");
+    if ((st.st_mode & S_IFMT) != (e->mode & S_IFMT))
+        return err_set(err, ERR_CONFLICT, "something else has taken its place");
+    return S_ISDIR(e->mode) ? fill_directory(u, fd, e, depth + 1, err) : entry_apply(e, fd, err);
+}
+
+/* What is its own comes last: new entries would change its time, and inherit its ACL. */
+static int fill_directory(struct unpacking *u, int dir, const struct entry *own, int depth, struct err *err)
+{
+    if (depth > PACK_DEPTH_MAX)
+        return err_set(err, ERR_CORRUPT, "the pack is too deep");
+    for (;;) {
+        entry_auto struct entry e = {0};
+        int rc = entry_read(&e, u->from, err);
+        if (rc || e.kind == ENTRY_END)
+            return rc ?: entry_apply(own, dir, err);
+        rc = take_entry(u, dir, &e, depth, err);
+        if (!rc)
+            continue;
+        if (err && !u->named)
+            err_wrap(err, "\"%s\"", buf_str(&e.name));
+        u->named = true;
+        return rc;
+    }
+}
+
+static int take_top(struct unpacking *u, struct err *err)
+{
+    char magic[sizeof(PACK_MAGIC)] = "";
+    entry_auto struct entry e = {0};
+    int rc = u->from.read(u->from.arg, magic, strlen(PACK_MAGIC), err);
+    if (!rc && !strcmp(magic, PACK_MAGIC))
+        rc = entry_read(&e, u->from, err);
+    if (!rc && !S_ISDIR(e.mode))
+        rc = err_set(err, ERR_CORRUPT, "it is no pack that this program knows");
+    return rc ?: fill_directory(u, u->top, &e, 0, err);
+}
+
+int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err)
+{
+    flow_auto_fd int top = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct unpacking u = {.from = from, .top = top};
+    if (options)
+        u.options = *options;
+    int rc = top < 0 ? err_set_errno(err, "open") : take_top(&u, err);
+    if (!rc && u.options.durable && syncfs(top) != 0)
+        rc = err_set_errno(err, "sync");
+    if (rc && err)
+        err_wrap(err, "unpack into %s", folder);
+    ZSTD_freeDCtx(u.zstd);
+    free(u.piece);
+    buf_free(&u.stored);
+    return rc;
+}
