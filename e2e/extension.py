@@ -10,6 +10,7 @@ import base64
 import json
 import ssl
 import sys
+import time
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from socketserver import ThreadingTCPServer
@@ -25,6 +26,13 @@ def sign(request: dict[str, Any]) -> dict[str, Any]:
 def guard(request: dict[str, Any]) -> dict[str, Any]:
     command = request["object"]["command"]
     return {"allowed": "rm" not in command, "status": {"code": 403, "message": "no " + " ".join(command)}}
+
+
+def slow(request: dict[str, Any]) -> dict[str, Any]:
+    with Path(sys.argv[2], "asked").open("a") as asked:
+        print(request["name"], file=asked)
+    time.sleep(3)
+    return {"allowed": True}
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -65,7 +73,7 @@ class Handler(BaseHTTPRequestHandler):
             return
         review = self.body()
         request = review.pop("request")
-        webhook = {"/sign": sign, "/guard": guard}.get(self.path.split("?")[0])
+        webhook = {"/sign": sign, "/guard": guard, "/slow": slow}.get(self.path.split("?")[0])
         if webhook:  # any other never answers
             self.reply(200, {**review, "response": {"uid": request["uid"], **webhook(request)}})
 

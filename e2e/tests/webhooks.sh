@@ -35,5 +35,14 @@ check_contains "$("$KATENA" chain log -n "$NS")" system:serviceaccount:kube-syst
 check_equal "$(k exec deployment/web -- echo hello)" hello
 check_fails 'admission webhook "guard.example.com" denied the request: no rm x' k exec deployment/web -- rm x
 
+echo "another program takes over, and a request that is at a webhook is not made to come again"
+webhook Validating slow CREATE resourcequotas 30
+k create quota patient &
+creating=$!
+wait_for 60 test -s asked
+node_configure
+wait $creating
+check_equal "$(cat asked)" patient
+
 k delete endpointslice extension
 check_fails 'no endpoints available for service "extension"' k create configmap b

@@ -79,6 +79,11 @@ void api_server_stop(struct api_server *server)
     server_free(server);
 }
 
+void api_server_await_lull(struct api_server *server)
+{
+    https_pool_await_lull(server->outside, 30 * 1000 * 1000);
+}
+
 void api_server_end_waits(struct api_server *server)
 {
     https_pool_stop(server->own_outside);

@@ -30,6 +30,8 @@ struct api_options {
  * an empty ledger. With a port it listens before it returns. */
 int api_server_start(struct api_server **out, const struct api_options *options, struct err *err);
 void api_server_stop(struct api_server *server); /* ends connections, frees */
+/* Serves on until no user waits for a webhook, at most for as long as one may take. */
+void api_server_await_lull(struct api_server *server);
 /* From now on no in-process client waits for a webhook: what needs one gets 503. Before they are
  * stopped, which would take as long as their slowest webhook. */
 void api_server_end_waits(struct api_server *server);

@@ -41,9 +41,10 @@ struct lane {
 
 struct https_pool {
     pthread_mutex_t lock;
-    pthread_cond_t ended; /* a thread has */
+    pthread_cond_t ended; /* a thread has, or the last request */
     struct lane *lanes;
     unsigned threads;
+    size_t requests; /* of all lanes, until their `done` has returned, which may send the next */
     bool stopping;
 };
 
@@ -89,6 +90,10 @@ static void finish(struct lane *lane, struct exchange *exchange, bool stopping)
     https_answer_free(&exchange->answer);
     buf_free(&exchange->body);
     free(exchange);
+    pthread_mutex_lock(&lane->pool->lock);
+    if (--lane->pool->requests == 0)
+        pthread_cond_broadcast(&lane->pool->ended);
+    pthread_mutex_unlock(&lane->pool->lock);
 }
 
 static void move_bytes(struct lane *lane)
@@ -219,6 +224,7 @@ static void put(struct lane *lane, struct https_request request, https_done_fn d
         request.body = &exchange->body;
     }
     https__begin(&exchange->transfer, curl_easy_init(), lane->client, &request, &exchange->answer);
+    lane->pool->requests++;
     lane->count++;
     lane->bytes += exchange->body.len;
     append(&lane->arrived, exchange);
@@ -249,6 +255,16 @@ struct https_pool *https_pool_new(void)
     pthread_mutex_init(&pool->lock, NULL);
     pthread_cond_init(&pool->ended, NULL);
     return pool;
+}
+
+void https_pool_await_lull(struct https_pool *pool, int64_t timeout_us)
+{
+    int64_t until = clock_mono_us() + timeout_us;
+    const struct timespec at = {.tv_sec = until / 1000000, .tv_nsec = until % 1000000 * 1000};
+    pthread_mutex_lock(&pool->lock);
+    while (pool->requests && !pthread_cond_clockwait(&pool->ended, &pool->lock, CLOCK_MONOTONIC, &at))
+        ;
+    pthread_mutex_unlock(&pool->lock);
 }
 
 void https_pool_stop(struct https_pool *pool)

@@ -20,6 +20,8 @@
 struct https_pool;
 
 struct https_pool *https_pool_new(void);
+/* Returns at a moment when no request is under way, or after that time. */
+void https_pool_await_lull(struct https_pool *pool, int64_t timeout_us);
 /* Ends all requests with ERR_GONE and takes no more; returns when nobody is called any more. */
 void https_pool_stop(struct https_pool *pool);
 void https_pool_free(struct https_pool *pool); /* stops it, too */

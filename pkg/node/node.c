@@ -410,6 +410,7 @@ void node_stop(struct node *node)
 
 void node_stop_for_next(struct node *node, struct node_options *next)
 {
+    api_server_await_lull(node->api);
     stop(node, next);
 }
 
