@@ -12,6 +12,8 @@ int cmd_manifest(int argc, char **argv);
 int cmd_token(int argc, char **argv);
 int cmd_node(int argc, char **argv);
 int cmd_upgrade(int argc, char **argv);
+int cmd_backup(int argc, char **argv);
+int cmd_restore(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
 int cmd_version(int argc, char **argv);
 int cmd_takes_port(int argc, char **argv);  /* for the program before: see server_replace.c */

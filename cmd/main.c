@@ -16,6 +16,8 @@ static const struct command {
     {"token", cmd_token, "make tokens with which nodes join the cluster"},
     {"node", cmd_node, "list and remove nodes, renew their keys"},
     {"upgrade", cmd_upgrade, "see what the programs of the nodes can, and end an upgrade"},
+    {"backup", cmd_backup, "see and check what the backup has, and bring it up to date"},
+    {"restore", cmd_restore, "bring a node back from its backup"},
     {"wait", cmd_wait, "wait until a change is irreversible"},
     {"kubeconfig", cmd_kubeconfig, "print the administrator's kubeconfig, or make one for a user"},
     {"manifest", cmd_manifest, "delete what a file of the manifests folder has made"},

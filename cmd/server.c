@@ -61,6 +61,15 @@ static const char usage[] =
     "  --peer-port PORT                    where other nodes connect to this one (default 6444)\n"
     "  --peer-address HOST[:PORT]          where they reach it, when that is another place; may be repeated\n"
     "  --retention DURATION                how long history is kept, such as 24h (the default) or 7d\n"
+    "  --backup PLACE                      back up all the time: to a folder, or to s3://BUCKET/PREFIX\n"
+    "  --backup-key KEY                    that seals it, from `katena backup key`; or none\n"
+    "  --backup-keep DURATION              how far it reaches back (default 30d)\n"
+    "  --backup-data-every DURATION        how often volumes and images are copied (default 15m)\n"
+    "  --backup-s3-endpoint URL            the S3 server\n"
+    "  --backup-s3-region NAME             default us-east-1\n"
+    "  --backup-s3-access-key ID           who logs in there\n"
+    "  --backup-s3-secret-key SECRET       and by what; keys belong in the configuration file\n"
+    "  --backup-s3-ca FILE                 who vouches for it (default: the host's CAs)\n"
     "  --node-monitor-grace-period DURATION  how long a node may be out of reach before it counts as lost\n"
     "                                      (default 10s)\n"
     "  --byzantine                         first start only: nodes may lie, so finality takes more than two\n"
@@ -110,6 +119,7 @@ enum {
     OPT_PEER_PORT,
     OPT_PEER_ADDRESS,
     OPT_RETENTION,
+    OPT_BACKUP,
     OPT_GRACE,
     OPT_BYZANTINE,
     OPT_AGGREGATE_VOTES,
@@ -119,6 +129,7 @@ enum {
     OPT_HELP,
 };
 
+#define BACKUP_OPTION(name, member) {name, required_argument, NULL, OPT_BACKUP},
 static const struct option long_options[] = {
     {"config", required_argument, NULL, OPT_CONFIG},
     {"data-dir", required_argument, NULL, OPT_DATA_DIR},
@@ -153,7 +164,7 @@ static const struct option long_options[] = {
     {"cleanup", no_argument, NULL, OPT_CLEANUP},
     {"debug", no_argument, NULL, OPT_DEBUG},
     {"help", no_argument, NULL, OPT_HELP},
-    {NULL, 0, NULL, 0},
+    BACKUP_OPTIONS(BACKUP_OPTION){NULL, 0, NULL, 0},
 };
 
 struct arguments {
@@ -414,7 +425,7 @@ static int parse_option(struct arguments *arguments, int option)
     case OPT_HELP:
         fputs(usage, stdout);
         return 0;
-    default: /* --config, which has been read */
+    default: /* --config, which has been read; the backup's, which are read together */
         return -1;
     }
 }
@@ -453,6 +464,11 @@ static int parse_arguments(struct arguments *arguments, int argc, char **argv)
         fputs(
             "katena: a token is for joining a cluster: name one of its nodes with --join https://HOST:6443\n",
             stderr);
+        return 2;
+    }
+    struct err err;
+    if (server_take_backup(&arguments->node.backup, arguments->settings, &err)) {
+        fprintf(stderr, "katena: %s\n", err.message);
         return 2;
     }
     arguments->node.tls_san = arguments->tls_san;

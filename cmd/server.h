@@ -30,6 +30,9 @@ enum server_next server_settings_allow(enum server_next next, const json_t *befo
 /* server.c. Reads the options as a node would, and has them used. Returns the exit status. */
 int server_with_options(int argc, char **argv, int (*use)(const struct node_options *options));
 
+/* backup.c. The options of the backup, whose texts are those of the settings. */
+int server_take_backup(struct backup_options *out, const json_t *settings, struct err *err);
+
 /* --cluster-reset: returns the exit status. */
 int server_cluster_reset(const char *data_dir);
 

@@ -44,3 +44,11 @@ operator_install() {
     step "installing kopf"
     { python3 -m venv "$TOOLS/kopf" && "$TOOLS/kopf/bin/pip" install -q kopf==1.45.2; } || die "kopf could not be had"
 }
+
+# A database and an S3 server for long/lost. Debian's rclone serves no S3; without micromamba, RCLONE names one.
+lost_install() {
+    install_packages sqlite3
+    if [ ! -x "${RCLONE:-$TOOLS/rclone/bin/rclone}" ] && command -v micromamba >/dev/null; then
+        micromamba create -y -q -p "$TOOLS/rclone" -c conda-forge rclone
+    fi
+}

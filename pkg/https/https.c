@@ -161,6 +161,20 @@ static void set_client(CURL *curl, const struct https_client *client)
     curl_easy_setopt(curl, CURLOPT_SSLKEY, client->key.path);
 }
 
+static void set_signer(CURL *curl, const struct https_signer *signer)
+{
+    mem_auto char *scope = mem_printf("aws:amz:%s:%s", signer->region, signer->service);
+    curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, scope);
+    curl_easy_setopt(curl, CURLOPT_USERNAME, signer->access_key);
+    curl_easy_setopt(curl, CURLOPT_PASSWORD, signer->secret_key);
+}
+
+static int is_given_up(void *flag, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+{
+    (void)to_get, (void)got, (void)to_send, (void)sent;
+    return atomic_load((atomic_bool *)flag);
+}
+
 static void set_request(struct transfer *transfer, const struct https_request *request)
 {
     CURL *curl = transfer->curl;
@@ -171,9 +185,18 @@ static void set_request(struct transfer *transfer, const struct https_request *r
         transfer->connect_to = curl_slist_append(NULL, rule);
     }
     if (request->body) {
-        transfer->headers = curl_slist_append(transfer->headers, "Expect:"); /* not a round trip more */
+        /* Not a round trip more. But libcurl 7.88 would sign the header that it does not send. */
+        if (!request->signer)
+            transfer->headers = curl_slist_append(transfer->headers, "Expect:");
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, buf_str(request->body));
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)request->body->len);
+    }
+    if (request->signer)
+        set_signer(curl, request->signer);
+    if (request->give_up) {
+        curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+        curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, is_given_up);
+        curl_easy_setopt(curl, CURLOPT_XFERINFODATA, request->give_up);
     }
     curl_easy_setopt(curl, CURLOPT_URL, request->url);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);

@@ -10,6 +10,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 
+#include <stdatomic.h>
+
 enum https_trust {
     HTTPS_TRUST_NAME,   /* a certificate of the CA for the host of the URL */
     HTTPS_TRUST_CA,     /* any certificate of the CA */
@@ -30,6 +32,11 @@ struct https_options {
     bool by_proxy;  /* that the environment names */
 };
 
+/* AWS Signature Version 4. The parts of the URL's query have to be in the order of their names. */
+struct https_signer {
+    const char *region, *service, *access_key, *secret_key;
+};
+
 struct https_request {
     const char *method; /* NULL: GET, or POST with a body */
     const char *url;
@@ -44,6 +51,8 @@ struct https_request {
      * request. May be NULL. */
     bool (*sink)(void *arg, const char *bytes, size_t len);
     void *sink_arg;
+    const struct https_signer *signer; /* NULL: none */
+    const atomic_bool *give_up;        /* ends the request within a second of being set; may be NULL */
 };
 
 /* As much of it as has come. */

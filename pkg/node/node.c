@@ -2,6 +2,8 @@
 #include "node/node_internal.h"
 
 #include "api/server.h"
+#include "backup/backup.h"
+#include "backup/restore.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "blob/blob.h"
@@ -14,6 +16,7 @@
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/local_volumes.h"
+#include "kubelet/pod_freeze.h"
 #include "kubelet/pod_network.h"
 #include "ledger/ledger.h"
 #include "manifest/manifest.h"
@@ -182,13 +185,18 @@ static int guard_pod(void *proxy, const json_t *pod, const char *addresses, stru
     return proxy_guard_pod(proxy, pod, addresses, err);
 }
 
-static int start_containers(struct node *node, struct err *err)
+static const char *runtime_socket(const struct node *node)
 {
     const char *endpoint = node->options.container_runtime_endpoint;
-    if (endpoint && !strncmp(endpoint, "unix://", 7))
-        endpoint += 7;
     if (!endpoint)
-        endpoint = containerd_endpoint(node->containerd);
+        return containerd_endpoint(node->containerd);
+    return strncmp(endpoint, "unix://", 7) != 0 ? endpoint : endpoint + 7;
+}
+
+static int start_containers(struct node *node, struct err *err)
+{
+    const char *endpoint = runtime_socket(node);
+    pod_thaw_left(node->data_dir);
     node_import_images(endpoint, node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
     mem_auto char *reached_at = api_endpoint(node);
@@ -270,6 +278,22 @@ static void start_ingress(struct node *node)
     node->ingress = ingress_start(&options);
 }
 
+/* It reads the store itself, so no role would keep anything from it. */
+static void start_backup(struct node *node)
+{
+    static const char *const groups[] = {"system:masters", "system:authenticated"};
+    if (!backup_concerns(&node->options.backup, node->data_dir))
+        return;
+    node->backup_client = api_local_client(node->api, "system:katena:backup", groups, 2);
+    struct backup_setup setup = {.options = &node->options.backup,
+                                 .ledger = node->ledger,
+                                 .client = node->backup_client,
+                                 .data_dir = node->data_dir,
+                                 .node_name = node->name,
+                                 .runtime = node->kubelet ? runtime_socket(node) : NULL};
+    node->backup = backup_start(&setup);
+}
+
 /* Files and charts may have objects of any kind, so both act as administrators. */
 static void start_manifests(struct node *node)
 {
@@ -288,7 +312,7 @@ static void start_manifests(struct node *node)
 
 static int start_all(struct node *node, struct err *err)
 {
-    int rc = node_join_network(node, err);
+    int rc = restore_check_finished(node->options.data_dir, err) ?: node_join_network(node, err);
     if (!rc)
         rc = start_api(node, err);
     if (!rc)
@@ -303,6 +327,8 @@ static int start_all(struct node *node, struct err *err)
         rc = start_containers(node, err);
     if (!rc && !node->options.control_plane_only)
         start_ingress(node);
+    if (!rc)
+        start_backup(node);
     if (!rc)
         start_manifests(node);
     return rc;
@@ -359,6 +385,7 @@ static void stop(struct node *node, struct node_options *next)
         api_server_end_waits(node->api);
     helm_stop(node->helm);
     manifests_stop(node->manifests);
+    backup_stop(node->backup);
     ingress_stop(node->ingress);
     if (node->manager)
         manager_stop(node->manager);
@@ -379,6 +406,7 @@ static void stop(struct node *node, struct node_options *next)
     free_client(node->ingress_client);
     free_client(node->manifests_client);
     free_client(node->helm_client);
+    free_client(node->backup_client);
     free_client(node->proxy_client);
     free_client(node->controller_client);
     free_client(node->scheduler_client);
@@ -397,6 +425,7 @@ static void stop(struct node *node, struct node_options *next)
     if (node->options.dns_fd)
         close(node->options.dns_fd);
     node_leave_network(node);
+    backup_free(node->backup);
     free(node->kubeconfig);
     free(node->data_dir);
     free(node);
@@ -430,6 +459,7 @@ int node_cleanup(const char *data_dir, struct err *err)
     if (!path)
         return err_set_errno(err, "cannot use the data directory %s", data_dir);
     ingress_cleanup(path);
+    pod_thaw_left(path);
     int rc = containerd_stop_all(path, err);
     return rc ? rc : proxy_cleanup(path, err);
 }

@@ -9,6 +9,7 @@
 #ifndef KATENA_NODE_NODE_H
 #define KATENA_NODE_NODE_H
 
+#include "backup/options.h"
 #include "base/err.h"
 #include "audit/audit.h"
 #include "request/authn_options.h"
@@ -65,6 +66,7 @@ struct node_options {
      * of the node, which must not stop it itself. */
     void (*ended)(void *arg);
     void *arg;
+    struct backup_options backup; /* its texts outlive the node */
     struct authn_options authn;
     struct audit_options audit;
 };

@@ -57,6 +57,8 @@ struct node {
     struct dns *dns;
     struct ingress *ingress;
     struct manifests *manifests;
+    struct backup *backup;
+    struct client *backup_client;
     struct helm *helm;
     _Atomic enum node_outcome outcome;
 };

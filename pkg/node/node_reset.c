@@ -47,6 +47,19 @@ static int replace_chain(struct ledger_reset *reset, struct node_record *record,
     return node_record_save(record, data_dir, err);
 }
 
+int node_reset_record(const char *data_dir, const uint8_t chain_id[HASH_SIZE], struct err *err)
+{
+    struct node_record record;
+    int rc = node_record_load(&record, data_dir, err);
+    if (rc)
+        return rc;
+    forget_cluster(&record);
+    record.damaged = false;
+    record.has_chain = true;
+    memcpy(record.chain_id, chain_id, sizeof(record.chain_id));
+    return node_record_save(&record, data_dir, err);
+}
+
 static int reset_in(const char *data_dir, struct node_reset_report *report, struct err *err)
 {
     struct node_record record;

@@ -18,4 +18,7 @@ struct node_reset_report {
 int node_reset(const char *data_dir, struct node_reset_report *report, struct err *err);
 void node_reset_report_free(struct node_reset_report *report);
 
+/* Makes a restored node.json that of the only member of a new chain. */
+int node_reset_record(const char *data_dir, const uint8_t chain_id[HASH_SIZE], struct err *err);
+
 #endif

@@ -1,0 +1,130 @@
+# A shop's only box is lost while its database writes. An empty one gets objects, data and images from a real S3 server.
+. "$ROOT/e2e/netns.sh"
+. "$ROOT/hack/lib/image.sh"
+rclone=${RCLONE:-$TOOLS/rclone/bin/rclone}
+[ -x "$rclone" ] || fail "there is no S3 server: name an rclone of 1.65 or later in RCLONE"
+trap 'kill "${s3:-}" || true; net_finish' EXIT
+NET_OPTIONS=()
+net_begin 1
+
+start_s3() {
+    net_enter 1
+    "${ENTER[@]}" "$rclone" serve s3 buckets --config /dev/null --cache-dir s3-cache --addr 127.0.0.1:9000 --auth-key shop,opensesame >>s3.log 2>&1 &
+    s3=$!
+    wait_for 60 in_net 1 curl -s http://127.0.0.1:9000/
+}
+katena() { in_net 1 "$KATENA" "$@" --data-dir "$(net_dir 1)"; }
+sql() { nk 1 exec db -- sqlite3 -cmd '.timeout 60000' /data/shop.db "$1"; }
+lose() {
+    net_end 1 KILL
+    katena server --cleanup
+    rm -rf --one-file-system "$(net_dir 1)"
+}
+
+export no_proxy=127.0.0.1,10.99.0.1 KATENA_CONFIG=$TEST_DIR/config.yaml
+cat >"$KATENA_CONFIG" <<YAML
+backup: s3://shops/high-street
+backup-key: "$("$KATENA" backup key)"
+backup-s3-endpoint: http://127.0.0.1:9000
+backup-s3-access-key: shop
+backup-s3-secret-key: opensesame
+YAML
+mkdir -p buckets/shops rootfs "$(net_dir 1)/images"
+start_s3
+tar -xOf "$ROOT/build/images/busybox.tar" layer.tar | tar -xC rootfs
+{ command -v sqlite3 && ldd "$(command -v sqlite3)" | grep -o '/[^ ]*'; } | xargs cp -L --parents -t rootfs
+image_pack "$(net_dir 1)/images/sqlite.tar" katena.local/sqlite:1 rootfs /bin/sh
+net_spawn 1
+net_wait_ready 1
+
+# Each sale is one transaction over two databases on two volumes.
+nk 1 apply -f - <<'YAML'
+apiVersion: v1
+kind: List
+items:
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: &claim {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: till}, spec: *claim}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: dump}, spec: *claim}
+- apiVersion: v1
+  kind: Pod
+  metadata: {name: db}
+  spec:
+    containers:
+    - name: c
+      image: katena.local/sqlite:1
+      command:
+      - sh
+      - -c
+      - |
+        while sleep 0.02; do
+          [ ! -e /tmp/open ] || sqlite3 /data/shop.db "attach '/till/till.db' as t; begin;
+            insert into sales(item) values (hex(randomblob(99))); update till set sold = sold + 1; commit"
+        done
+      volumeMounts: [{name: data, mountPath: /data}, {name: till, mountPath: /till}]
+    volumes: [{name: data, persistentVolumeClaim: {claimName: data}}, {name: till, persistentVolumeClaim: {claimName: till}}]
+- apiVersion: v1
+  kind: Pod
+  metadata: {name: dumps}
+  spec:
+    containers:
+    - name: c
+      image: katena.local/sqlite:1
+      command: [sleep, "9999"]
+      env: [{name: KATENA_BACKUP_COMMAND, value: '[ ! -e /tmp/broken ] && echo dumped >/dump/file'}]
+      volumeMounts: [{name: dump, mountPath: /dump}]
+    volumes: [{name: dump, persistentVolumeClaim: {claimName: dump}}]
+YAML
+nk 1 wait --for=condition=Ready pod/db pod/dumps --timeout=180s
+sql "attach '/till/till.db' as t; create table sales(id integer primary key, item); create table t.till(sold);
+     insert into sales(item) select hex(randomblob(99)) from generate_series(1, 20000); insert into till values (20000)"
+nk 1 exec db -- touch /tmp/open
+wait_equal 60 1 sql "select count(*) > 20000 from sales"
+katena backup now
+
+echo "what fails is told"
+check_fails SignatureDoesNotMatch katena backup status --backup-s3-secret-key wrong
+nk 1 exec dumps -- touch /tmp/broken
+check_fails "KATENA_BACKUP_COMMAND of pod default/dumps" katena backup now
+nk 1 exec dumps -- rm /tmp/broken
+kill "$s3" && wait "$s3" || true
+nk 1 create configmap meanwhile
+check_fails "connection refused" katena backup now
+nk 1 wait --for=condition=BackupLate node/node1
+(mkdir -p buckets/shops/high-street/node1/runs && cd "$_" && seq -f '00-%g' 1100 | xargs touch) # lists have pages
+start_s3
+
+sold=$(sql "select count(*) from sales")
+katena backup now
+moment=$(date -u +%FT%T.%6NZ)
+rows=$(sql "select * from sales where id <= $sold" | sha256sum)
+sql "delete from sales"
+katena backup now
+check_contains "$(katena backup verify)" "volumes 3, images 1"
+
+echo "a restore that is broken off starts no node, and is repeated"
+lose
+mv buckets/shops/high-street/node1/chunks chunks
+check_fails "is missing" katena restore --backup "$TEST_DIR/buckets/shops/high-street"
+check_fails "is not finished" katena server
+mv chunks buckets/shops/high-street/node1/
+katena restore --at "$moment"
+check_equal "$(cat "$(net_dir 1)"/storage/*_dump/file)" dumped
+net_spawn 1
+net_wait_ready 1
+wait_equal 180 ok sql "pragma integrity_check"
+check_equal "$(sql "select * from sales where id <= $sold" | sha256sum)" "$rows"
+check_equal "$(sql "attach '/till/till.db' as t; select count(*) - (select sold from till) from sales")" 0
+nk 1 get configmap meanwhile
+
+echo "what is older than backup-keep goes"
+oldest() { katena backup status | awk '/oldest moment/ {print $1}'; }
+starts() { grep -c "server: ready" node1.log; }
+echo "backup-keep: 1s" >>"$KATENA_CONFIG"
+until [[ $(oldest) > $moment ]]; do
+    count=$(starts)
+    [ "$count" -lt 20 ] || fail "nothing is pruned"
+    kill -USR2 "$(net_pid 1)"
+    wait_equal 60 $((count + 1)) starts
+    katena backup now
+done
+katena backup verify

@@ -1,0 +1,284 @@
+/* See backup.h. */
+#include "backup/backup.h"
+
+#include "backup/journal.h"
+#include "backup/point.h"
+#include "backup/round_internal.h"
+#include "backup/run.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "base/worker.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "pack/flow.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define CONDITION "BackupLate"
+#define SOCKET \
+    "backup.sock" /* stays when the node ends, and so tells the next start that there was a backup */
+#define DONE "done"
+#define MINUTE_US INT64_C(60000000)
+#define PRUNE_US (1440 * MINUTE_US)
+#define LAST_CHANGES_S 3
+
+enum part { OBJECTS, DATA, PARTS };
+
+struct backup {
+    struct backup_setup setup;
+    struct journal *journal;
+    struct worker worker;
+    struct cri_runtime *runtime;
+    atomic_bool give_up;
+
+    /* The worker's. */
+    struct vault vault;
+    int64_t round_us, prune_us, retry_us;
+
+    pthread_mutex_t lock; /* for what follows, and for the condition */
+    struct {
+        int64_t since_us; /* it fails; 0: it does not */
+        bool tried, late;
+        struct err why;
+    } parts[PARTS];
+};
+
+/* ---- the condition ---- */
+
+static void patch_condition(const struct backup_setup *s, json_t *condition)
+{
+    json_auto_t *patch = json_pack("{s{s[O]}}", "status", "conditions", condition);
+    struct err err;
+    int rc = client_patch(s->client, &kube_nodes, "status", NULL, s->node_name, CLIENT_PATCH_STRATEGIC, patch,
+                          NULL, &err);
+    if (rc && rc != ERR_NOT_FOUND)
+        log_warn("backup", "cannot write the condition " CONDITION ": %s", err.message);
+}
+
+/* Only when its status changes: it is a change to be backed up itself. */
+static void show(struct backup *b)
+{
+    const struct err *late = b->parts[OBJECTS].late ? &b->parts[OBJECTS].why
+                             : b->parts[DATA].late  ? &b->parts[DATA].why
+                                                    : NULL;
+    const char *status = late ? "True" : "False";
+    json_auto_t *node = NULL;
+    char now[TIMEFMT_MAX];
+    struct err err;
+    if (client_get(b->setup.client, &kube_nodes, NULL, b->setup.node_name, &node, &err) ||
+        !strcmp(kube_condition_status(node, CONDITION), status))
+        return;
+    timefmt_seconds(now, clock_wall_us() / 1000000);
+    json_t *message = json_string(late ? late->message : "the backup follows the changes");
+    json_auto_t *condition = json_pack("{ss ss ss so? ss ss}", "type", CONDITION, "status", status, "reason",
+                                       late ? "BackupFails" : "BackupFollows", "message", message,
+                                       "lastHeartbeatTime", now, "lastTransitionTime", now);
+    patch_condition(&b->setup, condition);
+}
+
+/* What has worked before, and nobody waits for, may fail for a minute. */
+static void note(struct backup *b, enum part which, const struct err *failure, bool awaited)
+{
+    static const char *const names[] = {"objects", "volumes and images"};
+    int64_t now_us = clock_mono_us();
+    if (b->give_up)
+        return;
+    pthread_mutex_lock(&b->lock);
+    typeof(*b->parts) *part = &b->parts[which];
+    if (failure && !part->since_us)
+        log_warn("backup", "%s are not backed up: %s", names[which], failure->message);
+    if (!failure && (part->since_us || !part->tried))
+        log_info("backup", "%s are backed up to %s", names[which], b->setup.options->target);
+    if (failure)
+        part->why = *failure;
+    part->since_us = failure ? part->since_us ?: now_us : 0;
+    part->late = failure && (part->late || awaited || !part->tried || now_us - part->since_us >= MINUTE_US);
+    part->tried = true;
+    show(b);
+    pthread_mutex_unlock(&b->lock);
+}
+
+static void on_journal(void *backup, const struct err *failure)
+{
+    note(backup, OBJECTS, failure, false);
+}
+
+/* ---- rounds ---- */
+
+/* The point before is read each time, since the disk may be another one now. */
+static int make_point(struct backup *b, struct round *round, struct err *err)
+{
+    json_auto_t *before = NULL, *stored = json_object();
+    int64_t before_us;
+    int rc = point_load(&b->vault, INT64_MAX, &before, &before_us, err);
+    if ((rc && rc != ERR_CORRUPT) || chunks_list(&b->vault, stored, err))
+        return err->code;
+    json_auto_t *point = json_deep_copy(before) ?: json_object();
+    round->chunks = (struct chunks){.vault = &b->vault, .stored = stored};
+    round->point = point;
+    round_folders(round);
+    if (b->runtime) {
+        round_images(round);
+        round_volumes(round);
+    }
+    if (json_equal(point, before))
+        return 0;
+    json_auto_t *still = json_object();
+    if (chunks_list(&b->vault, still, err))
+        return err->code;
+    size_t found = json_object_size(still);
+    json_object_update(still, stored);
+    if (json_object_size(still) > found)
+        return err_set(err, ERR_CONFLICT, "files of the backup have vanished while it was written");
+    int64_t now_us = journal_time(b->journal);
+    return vault_put_json(&b->vault, vault_numbered(POINTS, MAX(now_us, before_us + 1)).text, point, err);
+}
+
+static void prune(struct backup *b, struct round *round)
+{
+    int64_t keep_us = b->setup.options->keep_us;
+    struct err err;
+    if (clock_mono_us() < b->prune_us)
+        return;
+    b->prune_us = clock_mono_us() + MIN(keep_us, PRUNE_US);
+    if (runs_prune(&b->vault, keep_us, &err) || points_prune(&b->vault, keep_us, &err)) {
+        err_wrap(&err, "cannot remove what is older than backup-keep");
+        log_warn("backup", "%s", err.message);
+        round_failed(round, &err);
+    }
+}
+
+/* Pruning needs no room, and is the way out when the target is full. */
+static int make_round(struct backup *b, struct err *err)
+{
+    struct round round = {.setup = &b->setup, .runtime = b->runtime, .stop_fd = b->worker.stop_fd};
+    if (journal_claim(&b->setup, &b->vault, err))
+        return err->code;
+    if (make_point(b, &round, err))
+        round_failed(&round, err);
+    if (journal_sync(b->journal, 0, err))
+        round_failed(&round, err);
+    prune(b, &round);
+    *err = round.failure;
+    return err->code;
+}
+
+static int64_t pass(void *arg)
+{
+    struct backup *b = arg;
+    flow_auto_fd int asker = b->worker.fd < 0 ? -1 : accept4(b->worker.fd, NULL, NULL, SOCK_CLOEXEC);
+    int64_t early_us = b->round_us - clock_mono_us(), every_us = b->setup.options->every_us;
+    struct err err;
+    if (asker < 0 && early_us > 0)
+        return early_us;
+    int rc = make_round(b, &err);
+    note(b, DATA, rc ? &err : NULL, asker >= 0);
+    const char *answer = rc ? err.message : DONE;
+    if (asker >= 0)
+        send(asker, answer, strlen(answer), MSG_NOSIGNAL);
+    b->retry_us = rc ? worker_backoff(b->retry_us, MIN(MINUTE_US, every_us), every_us) : 0;
+    b->round_us = clock_mono_us() + (b->retry_us ?: every_us);
+    mem_trim();
+    return 0;
+}
+
+/* ---- being asked ---- */
+
+/* By way of a descriptor, since the path of a socket has to be short. -1, and errno: it failed. */
+static int open_socket(const char *data_dir, bool listens)
+{
+    flow_auto_fd int dir = open(data_dir, O_PATH | O_CLOEXEC);
+    flow_auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | (listens ? SOCK_NONBLOCK : 0), 0);
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    const struct sockaddr *any = (const struct sockaddr *)&address;
+    snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" SOCKET, dir);
+    if (listens)
+        unlink(address.sun_path);
+    bool failed = listens ? bind(fd, any, sizeof(address)) || chmod(address.sun_path, 0600) || listen(fd, 8)
+                          : connect(fd, any, sizeof(address));
+    return failed ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
+}
+
+int backup_now(const char *data_dir, struct err *err)
+{
+    flow_auto_fd int fd = open_socket(data_dir, false);
+    char answer[ERR_MESSAGE_MAX] = "";
+    if (fd < 0)
+        return err_set_errno(err, "no node with a backup answers in %s", data_dir);
+    if (recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL) <= 0)
+        return err_set(err, ERR_UNAVAILABLE, "the node has ended before its backup was whole");
+    return strcmp(answer, DONE) != 0 ? err_set(err, ERR_UNAVAILABLE, "%s", answer) : 0;
+}
+
+/* ---- start and end ---- */
+
+bool backup_concerns(const struct backup_options *options, const char *data_dir)
+{
+    mem_auto char *path = mem_printf("%s/" SOCKET, data_dir);
+    return options->target || !access(path, F_OK);
+}
+
+static void switch_off(const struct backup_setup *setup)
+{
+    mem_auto char *path = mem_printf("%s/" SOCKET, setup->data_dir);
+    json_auto_t *none = json_pack("{ss ss}", "type", CONDITION, "$patch", "delete");
+    patch_condition(setup, none);
+    unlink(path);
+}
+
+struct backup *backup_start(const struct backup_setup *setup)
+{
+    if (!setup->options->target) {
+        switch_off(setup);
+        return NULL;
+    }
+    struct backup *b = mem_zalloc(sizeof(*b));
+    b->setup = *setup;
+    b->runtime = setup->runtime ? cri_connect(setup->runtime) : NULL;
+    b->round_us = clock_mono_us() + MIN(MINUTE_US, setup->options->every_us); /* pods start first */
+    pthread_mutex_init(&b->lock, NULL);
+    vault_open(&b->vault, setup->options, setup->node_name, &b->give_up);
+    b->journal = journal_start(&b->setup, &b->give_up, on_journal, b);
+    worker_init(&b->worker, pass, b);
+    b->worker.fd = open_socket(setup->data_dir, true);
+    if (b->worker.fd < 0)
+        log_warn("backup", "`katena backup now` will not be heard: %s", strerror(errno));
+    worker_start(&b->worker, "backup-data");
+    return b;
+}
+
+void backup_stop(struct backup *b)
+{
+    struct err err;
+    if (!b)
+        return;
+    if (journal_sync(b->journal, LAST_CHANGES_S, &err))
+        log_warn("backup", "the last changes are not backed up: %s", err.message);
+    b->give_up = true;
+    if (b->runtime)
+        cri_abort(b->runtime);
+    worker_stop(&b->worker);
+    journal_stop(b->journal);
+}
+
+void backup_free(struct backup *b)
+{
+    if (!b)
+        return;
+    journal_free(b->journal);
+    flow_close(&b->worker.fd);
+    worker_free(&b->worker);
+    vault_close(&b->vault);
+    if (b->runtime)
+        cri_disconnect(b->runtime);
+    pthread_mutex_destroy(&b->lock);
+    free(b);
+}

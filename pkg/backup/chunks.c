@@ -1,0 +1,203 @@
+/* See chunks.h. */
+#include "backup/chunks.h"
+
+#include "base/clock.h"
+#include "base/hex.h"
+
+#include <sodium.h>
+#include <string.h>
+#include <sys/param.h>
+
+/* Half a MiB on average: the least, and then until so many bits of the rolling hash are zero. */
+#define CHUNK_MIN (256u << 10)
+#define CUT_BITS 18
+#define CHUNK_MAX (2u << 20)
+
+/* In sixteen folders: few to list, and none too large for FAT. */
+static struct vault_name file_of(const char *chunk)
+{
+    struct vault_name name;
+    snprintf(name.text, sizeof(name.text), "chunks/%.1s/%.40s", chunk, chunk);
+    return name;
+}
+
+int chunks_list(struct vault *vault, json_t *names, struct err *err)
+{
+    int rc = 0;
+    for (const char *digit = "0123456789abcdef"; *digit && !rc; digit++) {
+        char folder[16];
+        snprintf(folder, sizeof(folder), "chunks/%c", *digit);
+        rc = vault_list(vault, folder, names, err);
+    }
+    return rc;
+}
+
+/* ---- writing ---- */
+
+void chunks_begin(struct chunk_writer *w, struct chunks *to)
+{
+    *w = (struct chunk_writer){.to = to};
+    randombytes_buf_deterministic(w->gear, sizeof(w->gear), to->vault->chunk_key);
+}
+
+void chunk_writer_free(struct chunk_writer *w)
+{
+    buf_free(&w->chunk);
+    buf_free(&w->ids);
+}
+
+static int store(struct chunks *to, const void *bytes, size_t len, uint8_t id[CHUNK_ID_SIZE], struct err *err)
+{
+    char name[CHUNK_NAME_MAX];
+    crypto_generichash(id, CHUNK_ID_SIZE, bytes, len, to->vault->chunk_key, BACKUP_KEY_SIZE);
+    hex_encode(name, id, CHUNK_ID_SIZE);
+    if (to->deadline_us && clock_mono_us() > to->deadline_us)
+        return err_set(err, ERR_TIMEOUT, "it takes too long");
+    if (json_object_get(to->stored, name))
+        return vault_may_go_on(to->vault, err);
+    if (to->spool)
+        return spool_add(to->spool, bytes, len, err);
+    int rc = vault_put(to->vault, file_of(name).text, bytes, len, err);
+    if (!rc)
+        json_object_set_new(to->stored, name, json_true());
+    return rc;
+}
+
+static int end_chunk(struct chunk_writer *w, struct err *err)
+{
+    uint8_t id[CHUNK_ID_SIZE];
+    int rc = store(w->to, w->chunk.data, w->chunk.len, id, err);
+    buf_append(&w->ids, id, sizeof(id));
+    buf_clear(&w->chunk);
+    w->rolling = 0;
+    return rc;
+}
+
+/* How many of the bytes end the chunk at hand; 0: it goes on behind them. */
+static size_t find_cut(struct chunk_writer *w, const uint8_t *bytes, size_t len)
+{
+    size_t have = w->chunk.len;
+    uint64_t rolling = w->rolling;
+    for (size_t i = have < CHUNK_MIN ? CHUNK_MIN - have : 0; i < len; i++) {
+        rolling = (rolling << 1) + w->gear[bytes[i]];
+        if (!(rolling >> (64 - CUT_BITS)) || have + i + 1 == CHUNK_MAX)
+            return i + 1;
+    }
+    w->rolling = rolling;
+    return 0;
+}
+
+int chunks_write(void *writer, const void *bytes, size_t len, struct err *err)
+{
+    struct chunk_writer *w = writer;
+    const uint8_t *next = bytes;
+    for (size_t cut; (cut = find_cut(w, next, len)); next += cut, len -= cut) {
+        buf_append(&w->chunk, next, cut);
+        int rc = end_chunk(w, err);
+        if (rc)
+            return rc;
+    }
+    buf_append(&w->chunk, next, len);
+    return 0;
+}
+
+static int store_spooled(void *chunks, const void *bytes, size_t len, struct err *err)
+{
+    uint8_t id[CHUNK_ID_SIZE];
+    return store(chunks, bytes, len, id, err);
+}
+
+int chunks_unspool(struct chunks *chunks, struct spool *spool, struct err *err)
+{
+    return spool_read(spool, store_spooled, chunks, err);
+}
+
+int chunks_finish(struct chunk_writer *w, char stream[CHUNK_NAME_MAX], struct err *err)
+{
+    uint8_t id[CHUNK_ID_SIZE];
+    int rc = w->chunk.len ? end_chunk(w, err) : 0;
+    if (!rc)
+        rc = store(w->to, buf_str(&w->ids), w->ids.len, id, err);
+    if (!rc)
+        hex_encode(stream, id, sizeof(id));
+    return rc;
+}
+
+/* ---- reading ---- */
+
+int chunks_open(struct chunk_reader *r, struct vault *vault, const char *stream, struct err *err)
+{
+    *r = (struct chunk_reader){.vault = vault};
+    return vault_get(vault, file_of(stream).text, &r->ids, err);
+}
+
+void chunk_reader_free(struct chunk_reader *r)
+{
+    buf_free(&r->chunk);
+    buf_free(&r->ids);
+}
+
+static bool next_name(struct chunk_reader *r, char name[CHUNK_NAME_MAX])
+{
+    if (r->next + CHUNK_ID_SIZE > r->ids.len)
+        return false;
+    hex_encode(name, (const uint8_t *)r->ids.data + r->next, CHUNK_ID_SIZE);
+    r->next += CHUNK_ID_SIZE;
+    return true;
+}
+
+int chunks_next(struct chunk_reader *r, struct err *err)
+{
+    char name[CHUNK_NAME_MAX];
+    buf_clear(&r->chunk);
+    r->taken = 0;
+    return next_name(r, name) ? vault_get(r->vault, file_of(name).text, &r->chunk, err) : 0;
+}
+
+int chunks_read(void *reader, void *out, size_t len, struct err *err)
+{
+    struct chunk_reader *r = reader;
+    for (size_t done = 0, n; done < len; done += n, r->taken += n) {
+        int rc = r->taken == r->chunk.len ? chunks_next(r, err) : 0;
+        if (rc || !r->chunk.len)
+            return rc ?: err_set(err, ERR_CORRUPT, "a stream of the backup ends too early");
+        n = MIN(len - done, r->chunk.len - r->taken);
+        memcpy((char *)out + done, r->chunk.data + r->taken, n);
+    }
+    return 0;
+}
+
+int chunks_check(struct vault *vault, const char *chunk, struct err *err)
+{
+    buf_auto struct buf bytes = BUF_INIT;
+    return vault_get(vault, file_of(chunk).text, &bytes, err);
+}
+
+/* ---- forgetting ---- */
+
+int chunks_mark(struct vault *vault, const char *stream, json_t *used, struct err *err)
+{
+    if (json_object_get(used, stream))
+        return 0;
+    chunk_reader_auto struct chunk_reader reader;
+    int rc = chunks_open(&reader, vault, stream, err);
+    json_object_set_new(used, stream, json_true());
+    for (char name[CHUNK_NAME_MAX]; !rc && next_name(&reader, name);)
+        json_object_set_new(used, name, json_true());
+    return rc;
+}
+
+int chunks_sweep(struct vault *vault, const json_t *used, struct err *err)
+{
+    json_auto_t *stored = json_object();
+    uint8_t id[CHUNK_ID_SIZE];
+    const char *name;
+    json_t *value;
+    int rc = chunks_list(vault, stored, err);
+    json_object_foreach(stored, name, value)
+    {
+        if (!rc && hex_decode(id, sizeof(id), name) && !json_object_get(used, name))
+            rc = vault_remove(vault, file_of(name).text, err);
+    }
+    return rc;
+}

@@ -1,0 +1,166 @@
+/* See copy.h. */
+#include "backup/copy.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "codec/json.h"
+#include "pack/pack.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#define LARGE (256u << 10)
+/* Writing to a mapped page changes a file's time only once until the kernel has written the page out. */
+#define SETTLED_S 120
+
+/* ---- files ---- */
+
+struct stretches {
+    struct chunk_writer *writer;
+    struct buf *text;
+    uint64_t start, end; /* of the one at hand */
+};
+
+static void end_stretch(struct stretches *s)
+{
+    if (s->end > s->start)
+        buf_printf(s->text, " %" PRIu64 " %" PRIu64, s->start, s->end - s->start);
+}
+
+static int take_piece(void *arg, uint64_t offset, const char *data, size_t len, struct err *err)
+{
+    struct stretches *s = arg;
+    if (offset != s->end) {
+        end_stretch(s);
+        s->start = offset;
+    }
+    s->end = offset + len;
+    return chunks_write(s->writer, data, len, err);
+}
+
+int copy_file(struct chunks *to, int fd, uint64_t size, struct buf *text, struct err *err)
+{
+    chunk_writer_auto struct chunk_writer writer;
+    buf_auto struct buf places = BUF_INIT;
+    struct stretches stretches = {.writer = &writer, .text = &places};
+    char stream[CHUNK_NAME_MAX];
+    chunks_begin(&writer, to);
+    int rc = pack_read_pieces(fd, size, take_piece, &stretches, err) ?: chunks_finish(&writer, stream, err);
+    end_stretch(&stretches);
+    if (!rc)
+        buf_printf(text, "%s%s", stream, buf_str(&places));
+    return rc;
+}
+
+static char *stream_of(const char *text)
+{
+    return mem_strndup(text, strcspn(text, " "));
+}
+
+int copy_file_back(struct vault *vault, const char *text, int fd, struct err *err)
+{
+    mem_auto char *stream = stream_of(text), *piece = mem_alloc(PACK_PIECE);
+    chunk_reader_auto struct chunk_reader reader;
+    int rc = chunks_open(&reader, vault, stream, err);
+    for (char *next = strchrnul(text, ' '); !rc && *next;) {
+        uint64_t offset = strtoull(next, &next, 10), left = strtoull(next, &next, 10);
+        if (!left)
+            return err_set(err, ERR_CORRUPT, "a file of the backup cannot be read");
+        for (size_t n; !rc && (n = MIN(left, PACK_PIECE)); offset += n, left -= n)
+            rc = chunks_read(&reader, piece, n, err) ?: pack_write_piece(fd, offset, piece, n, err);
+    }
+    return rc;
+}
+
+int copy_file_mark(struct vault *vault, const char *text, json_t *used, struct err *err)
+{
+    mem_auto char *stream = stream_of(text);
+    return chunks_mark(vault, stream, used, err);
+}
+
+/* ---- folders ---- */
+
+struct packing {
+    struct chunks *to;
+    json_t *before, *index;
+};
+
+static int put_large(void *arg, int fd, const struct stat *st, struct buf *note, struct err *err)
+{
+    struct packing *p = arg;
+    mem_auto char *stamp = mem_printf("%ju %jd %jd.%ld", (uintmax_t)st->st_ino, (intmax_t)st->st_size,
+                                      (intmax_t)st->st_ctime, st->st_ctim.tv_nsec);
+    bool settled = clock_wall_us() / 1000000 - st->st_ctime > SETTLED_S;
+    const char *known = json_str(p->before, stamp);
+    if (known)
+        buf_puts(note, known);
+    int rc = known ? 0 : copy_file(p->to, fd, (uint64_t)st->st_size, note, err);
+    /* In any case: the index also tells which streams the pack needs. */
+    json_set_str(p->index, settled && !json_object_get(p->index, stamp) ? stamp : buf_str(note),
+                 buf_str(note));
+    return rc;
+}
+
+static int put_index(struct chunks *to, const json_t *index, char stream[CHUNK_NAME_MAX], struct err *err)
+{
+    chunk_writer_auto struct chunk_writer writer;
+    buf_auto struct buf text = BUF_INIT;
+    chunks_begin(&writer, to);
+    json_dump_buf(&text, index);
+    return chunks_write(&writer, text.data, text.len, err) ?: chunks_finish(&writer, stream, err);
+}
+
+int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **copy, struct err *err)
+{
+    json_auto_t *before = *index;
+    struct packing packing = {to, before, *index = json_object()};
+    const struct pack_elsewhere large = {.from_size = LARGE, .put = put_large, .arg = &packing};
+    chunk_writer_auto struct chunk_writer writer;
+    char pack[CHUNK_NAME_MAX], listed[CHUNK_NAME_MAX];
+    chunks_begin(&writer, to);
+    int rc = pack_folder(path, (struct sink){chunks_write, &writer},
+                         &(struct pack_options){.elsewhere = &large}, err);
+    if (!rc)
+        rc = chunks_finish(&writer, pack, err) ?: put_index(to, *index, listed, err);
+    *copy = rc ? NULL : json_pack("{ss ss}", "pack", pack, "index", listed);
+    return rc;
+}
+
+int copy_folder_index(struct vault *vault, const json_t *copy, json_t **index, struct err *err)
+{
+    chunk_reader_auto struct chunk_reader reader;
+    buf_auto struct buf text = BUF_INIT;
+    int rc = chunks_open(&reader, vault, json_str_or_empty(copy, "index"), err);
+    while (!rc && !(rc = chunks_next(&reader, err)) && reader.chunk.len)
+        buf_append(&text, reader.chunk.data, reader.chunk.len);
+    *index = rc ? NULL : json_parse_stored(buf_str(&text), text.len, err);
+    return rc || *index ? rc : ERR_CORRUPT;
+}
+
+static int get_large(void *vault, int fd, const struct buf *note, struct err *err)
+{
+    mem_auto char *text = mem_strndup(buf_str(note), note->len);
+    return copy_file_back(vault, text, fd, err);
+}
+
+int copy_folder_back(struct vault *vault, const json_t *copy, const char *path, struct err *err)
+{
+    const struct pack_elsewhere large = {.get = get_large, .arg = vault};
+    const struct pack_options options = {.durable = true, .elsewhere = &large};
+    chunk_reader_auto struct chunk_reader reader;
+    int rc = chunks_open(&reader, vault, json_str_or_empty(copy, "pack"), err);
+    return rc ? rc : pack_unpack(path, (struct source){chunks_read, &reader}, &options, err);
+}
+
+int copy_folder_mark(struct vault *vault, const json_t *copy, json_t *used, struct err *err)
+{
+    json_auto_t *index = NULL;
+    const char *listed = json_str_or_empty(copy, "index"), *stamp;
+    json_t *text;
+    int rc = chunks_mark(vault, json_str_or_empty(copy, "pack"), used, err);
+    if (rc || json_object_get(used, listed))
+        return rc;
+    rc = chunks_mark(vault, listed, used, err) ?: copy_folder_index(vault, copy, &index, err);
+    json_object_foreach(index, stamp, text) rc = rc ?: copy_file_mark(vault, json_or_empty_(text), used, err);
+    return rc;
+}

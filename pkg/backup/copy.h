@@ -1,0 +1,28 @@
+/*
+ * Files and folders as streams (chunks.h).
+ *
+ * A file is described by a text: "STREAM", then " OFFSET LENGTH" for each stretch that is no hole.
+ * A folder is {"pack": STREAM, "index": STREAM}. The pack (pack/pack.h) has such texts in place of large
+ * files; the index has them by inode, size and time of change, so that a file which stays as it is is read
+ * once.
+ *
+ * One thread. Results are the caller's.
+ */
+#ifndef KATENA_BACKUP_COPY_H
+#define KATENA_BACKUP_COPY_H
+
+#include "backup/chunks.h"
+
+int copy_file(struct chunks *to, int fd, uint64_t size, struct buf *text, struct err *err);
+/* Into a new file that has its size. */
+int copy_file_back(struct vault *vault, const char *text, int fd, struct err *err);
+int copy_file_mark(struct vault *vault, const char *text, json_t *used, struct err *err);
+
+/* *index is that of an earlier copy, or NULL, and becomes this one's. */
+int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **copy, struct err *err);
+int copy_folder_index(struct vault *vault, const json_t *copy, json_t **index, struct err *err);
+/* Into a folder that is there; durable. */
+int copy_folder_back(struct vault *vault, const json_t *copy, const char *path, struct err *err);
+int copy_folder_mark(struct vault *vault, const json_t *copy, json_t *used, struct err *err);
+
+#endif

@@ -1,0 +1,33 @@
+/*
+ * Writes the runs (run.h) of a node: a base at its start and each day on which something changes, and between
+ * these the changes, some seconds' worth at a time. While the target is away they wait in memory; when they
+ * become too many they are dropped, and a new base follows.
+ *
+ * It has a thread; any other may call.
+ */
+#ifndef KATENA_BACKUP_JOURNAL_H
+#define KATENA_BACKUP_JOURNAL_H
+
+#include "backup/backup.h"
+
+struct journal;
+
+/* What is passed in outlives it. told is called on its thread after each attempt; failure NULL: it went well.
+ */
+typedef void (*journal_told_fn)(void *arg, const struct err *failure);
+struct journal *journal_start(const struct backup_setup *setup, const atomic_bool *give_up,
+                              journal_told_fn told, void *arg);
+
+/* Waits until the target has all changes so far. timeout_s 0: however long. */
+int journal_sync(struct journal *journal, int timeout_s, struct err *err);
+
+/* vault_claim for the node's cluster. */
+int journal_claim(const struct backup_setup *setup, struct vault *vault, struct err *err);
+
+/* Now, but later than all that the backup has, whatever the clock says. */
+int64_t journal_time(struct journal *journal);
+
+void journal_stop(struct journal *journal);
+void journal_free(struct journal *journal); /* when the ledger's subscriptions have ended */
+
+#endif

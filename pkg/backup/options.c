@@ -1,0 +1,68 @@
+/* See options.h. */
+#include "backup/options.h"
+
+#include "base/hex.h"
+#include "base/timefmt.h"
+
+#include <string.h>
+
+/* What needs no escaping in a URL. */
+#define S3_PATH "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./"
+
+static bool begins(const char *text, const char *with)
+{
+    return text && !strncmp(text, with, strlen(with));
+}
+
+static int check_s3(const struct backup_options *o, struct err *err)
+{
+    const char *path = o->target + strlen(BACKUP_S3);
+    if (!*path || *path == '/' || path[strspn(path, S3_PATH)] || strstr(path, "//") || strstr(path, "/."))
+        return err_set(err, ERR_INVALID,
+                       "backup takes s3://BUCKET/PREFIX of letters, digits and -_./, not \"%s\"", o->target);
+    if (!begins(o->endpoint, "https://") && !begins(o->endpoint, "http://"))
+        return err_set(err, ERR_INVALID,
+                       "a backup to S3 needs backup-s3-endpoint, such as https://s3.example");
+    if (!o->access_key || !o->secret_key)
+        return err_set(err, ERR_INVALID,
+                       "a backup to S3 needs backup-s3-access-key and backup-s3-secret-key");
+    return 0;
+}
+
+/* "none" is the key that everybody knows, so there is one format. */
+static int read_key(struct backup_options *o, struct err *err)
+{
+    memset(o->key_bytes, 0, sizeof(o->key_bytes));
+    if (o->key && (!strcmp(o->key, "none") || hex_decode(o->key_bytes, sizeof(o->key_bytes), o->key)))
+        return 0;
+    return err_set(err, ERR_INVALID,
+                   "a backup has the cluster's keys in it, so it needs backup-key: the 64 digits of `katena "
+                   "backup key`, "
+                   "or \"none\" if whoever can read the backup may have the cluster");
+}
+
+static int read_duration(int64_t *out, const char *name, const char *text, struct err *err)
+{
+    if (timefmt_duration(text, out) && *out >= 1000000)
+        return 0;
+    return err_set(err, ERR_INVALID, "%s takes a duration of a second at least, such as 1h or 7d, not \"%s\"",
+                   name, text);
+}
+
+int backup_options_check(struct backup_options *o, struct err *err)
+{
+    if (!o->target)
+        return o->key || o->endpoint
+                   ? err_set(err, ERR_INVALID, "the option backup is missing: it says where the backup lies")
+                   : 0;
+    if (*o->target != '/' && !begins(o->target, BACKUP_S3))
+        return err_set(err, ERR_INVALID,
+                       "backup takes the absolute path of a folder, or s3://BUCKET/PREFIX, not \"%s\"",
+                       o->target);
+    int rc = *o->target == '/' ? 0 : check_s3(o, err);
+    if (!rc)
+        rc = read_key(o, err);
+    if (!rc)
+        rc = read_duration(&o->keep_us, "backup-keep", o->keep ?: "30d", err);
+    return rc ? rc : read_duration(&o->every_us, "backup-data-every", o->every ?: "15m", err);
+}

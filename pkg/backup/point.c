@@ -1,0 +1,57 @@
+/* See point.h. */
+#include "backup/point.h"
+
+#include "backup/copy.h"
+#include "codec/json.h"
+
+const char *const point_folders[] = {"manifests", "registries", "pod-manifests", NULL};
+
+int point_load(struct vault *vault, int64_t at_us, json_t **point, int64_t *time_us, struct err *err)
+{
+    numbers_auto struct numbers times = {0};
+    int rc = vault_numbers(vault, POINTS, &times, err);
+    *point = NULL;
+    *time_us = numbers_until(&times, at_us);
+    return rc || !*time_us ? rc : vault_get_json(vault, vault_numbered(POINTS, *time_us).text, point, err);
+}
+
+static int mark(struct vault *vault, const json_t *point, json_t *used, struct err *err)
+{
+    const char *name;
+    json_t *copy;
+    int rc = 0;
+    json_object_foreach(json_at(point, "volumes"), name, copy) rc =
+        rc ?: copy_folder_mark(vault, copy, used, err);
+    json_object_foreach(json_at(point, "folders"), name, copy) rc =
+        rc ?: copy_folder_mark(vault, copy, used, err);
+    json_object_foreach(json_at(point, "images"), name, copy) rc =
+        rc ?: copy_file_mark(vault, json_str_or_empty(copy, "file"), used, err);
+    return rc;
+}
+
+int point_verify(struct vault *vault, const json_t *point, struct err *err)
+{
+    json_auto_t *used = json_object();
+    const char *chunk;
+    json_t *value;
+    int rc = mark(vault, point, used, err);
+    json_object_foreach(used, chunk, value) rc = rc ?: chunks_check(vault, chunk, err);
+    return rc;
+}
+
+int points_prune(struct vault *vault, int64_t keep_us, struct err *err)
+{
+    numbers_auto struct numbers times = {0};
+    json_auto_t *used = json_object();
+    int rc = vault_numbers(vault, POINTS, &times, err);
+    size_t expired = numbers_expired(&times, keep_us);
+    for (size_t i = 0; !rc && i < times.count; i++) {
+        const struct vault_name name = vault_numbered(POINTS, times.at[i]);
+        json_auto_t *point = NULL;
+        if (i < expired)
+            rc = vault_remove(vault, name.text, err);
+        else
+            rc = vault_get_json(vault, name.text, &point, err) ?: mark(vault, point, used, err);
+    }
+    return rc || !times.count ? rc : chunks_sweep(vault, used, err);
+}

@@ -1,0 +1,209 @@
+/* See restore.h. The mark of an unfinished restore has the paths that it may have written to as its members.
+ */
+#include "backup/restore.h"
+
+#include "backup/copy.h"
+#include "backup/point.h"
+#include "backup/volumes_plan.h"
+#include "base/file.h"
+#include "base/fingerprint.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "base/tree_remove.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "kubelet/local_volume_plan.h"
+#include "kubelet/size_limit.h"
+#include "kubelet/volume.h"
+#include "object/storage.h"
+#include "pack/flow.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#define MARK "%s/restoring.json"
+
+static const char *const of_a_node[] = {"chain", "pki", "node.json", NULL};
+
+/* The node's volumes as they were at the moment; the caller's. */
+static json_t *find_volumes(const struct restore *r, const json_t *point)
+{
+    json_auto_t *node = NULL;
+    json_t *volumes = json_array();
+    size_t count;
+    mem_auto struct state_object *all = moment_objects(&r->moment, &count);
+    for (const struct state_object *o = all; o < all + count && !*o->key.group; o++) { /* nodes come first */
+        if (!strcmp(o->key.resource, "nodes") && !strcmp(o->key.name, r->vault->node))
+            node = json_parse_stored(o->content, o->content_len, NULL);
+        if (strcmp(o->key.resource, "persistentvolumes") != 0)
+            continue;
+        json_auto_t *volume = json_parse_stored(o->content, o->content_len, NULL);
+        bool ours = json_at(point, "volumes", o->key.name) || local_volume_has_own_directory(volume);
+        if (ours && backup_volume_is_on(volume, node))
+            json_array_append(volumes, volume);
+    }
+    return volumes;
+}
+
+/* ---- making room ---- */
+
+/* Whether a path has nothing, or an empty folder. clear: what is there is removed for that; a mount point
+ * stays. */
+static bool is_free(const char *path, bool clear)
+{
+    DIR *dir = opendir(path);
+    if (!dir)
+        return errno == ENOENT || (clear && !unlink(path));
+    bool empty = true;
+    for (const struct dirent *entry; empty && (entry = readdir(dir));) {
+        const char *name = entry->d_name;
+        mem_auto char *inside = mem_printf("%s/%s", path, name);
+        empty = !strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found") ||
+                (clear && !tree_remove(inside));
+    }
+    closedir(dir);
+    return empty;
+}
+
+static void add_paths(json_t *paths, const char *data_dir, const char *const *names)
+{
+    for (; *names; names++) {
+        mem_auto char *path = mem_printf("%s/%s", data_dir, *names);
+        json_object_set_new(paths, path, json_true());
+    }
+}
+
+static int sync_all(const char *data_dir, struct err *err)
+{
+    flow_auto_fd int fd = open(data_dir, O_RDONLY | O_CLOEXEC);
+    return fd < 0 || syncfs(fd) != 0 ? err_set_errno(err, "cannot write %s", data_dir) : 0;
+}
+
+static int take_places(const struct restore *r, const json_t *volumes, struct err *err)
+{
+    mem_auto char *mark = mem_printf(MARK, r->data_dir);
+    buf_auto struct buf text = BUF_INIT;
+    json_auto_t *begun = file_read(&text, mark, NULL) ? NULL : json_parse(buf_str(&text), text.len, NULL);
+    json_auto_t *paths = json_copy(begun) ?: json_object();
+    const char *path;
+    json_t *each;
+    size_t i;
+    add_paths(paths, r->data_dir, of_a_node);
+    add_paths(paths, r->data_dir, point_folders);
+    json_array_foreach(volumes, i, each) json_object_set_new(paths, local_volume_path(each), json_true());
+    json_object_foreach(paths, path, each)
+    {
+        if (!is_free(path, json_object_get(begun, path)))
+            return err_set(err, ERR_EXISTS,
+                           "%s is not empty, and a restore overwrites nothing: stop katena, run `katena "
+                           "server --cleanup`, and move it away, or the whole data directory",
+                           path);
+    }
+    buf_clear(&text);
+    json_dump_buf(&text, paths);
+    int rc = access(r->data_dir, F_OK) != 0 ? volume_make_dirs(r->data_dir, 0700, err) : 0;
+    if (!rc)
+        rc = file_replace(mark, text.data, text.len, err);
+    return rc ? rc : sync_all(r->data_dir, err);
+}
+
+/* ---- data ---- */
+
+static int make_volume(json_t *volume, struct err *err)
+{
+    const char *way = kube_annotation(volume, STORAGE_LIMITED_BY);
+    const char *wish = !way                        ? LOCAL_LIMIT_NEVER
+                       : strcmp(way, "image") != 0 ? LOCAL_LIMIT_IF_POSSIBLE
+                                                   : LOCAL_LIMIT_ALWAYS;
+    if (!local_volume_has_own_directory(volume))
+        return volume_make_dirs(local_volume_path(volume), 0755, err);
+    return size_limit_make(volume, wish, err) ?: size_limit_open(volume, err);
+}
+
+static int bring_volume(const struct restore *r, json_t *volume, const json_t *copy, struct err *err)
+{
+    const json_t *claim = json_at(volume, "spec", "claimRef");
+    char time[TIMEFMT_MAX];
+    int rc = make_volume(volume, err);
+    mem_auto char *path = realpath(local_volume_path(volume), NULL);
+    if (!rc && copy)
+        rc = copy_folder_back(r->vault, copy, path ?: local_volume_path(volume), err);
+    if (rc)
+        return err_wrap(err, "volume %s", kube_name(volume));
+    timefmt_seconds(time, json_int_or(0, copy, "time") / 1000000);
+    fprintf(r->report, "volume of %s/%s: %s%s\n", json_str_or_empty(claim, "namespace"),
+            json_str_or_empty(claim, "name"),
+            copy ? "as it was at " : "EMPTY, the backup has no copy of it from before that moment",
+            copy ? time : "");
+    return 0;
+}
+
+/* As an archive that the node imports at its start. */
+static int bring_image(const struct restore *r, const char *id, const json_t *image, struct err *err)
+{
+    char name[FINGERPRINT_MAX];
+    fingerprint(name, id, strlen(id));
+    mem_auto char *dir = mem_printf("%s/images", r->data_dir),
+                  *path = mem_printf("%s/restored-%.16s.tar", dir, name);
+    if (volume_make_dirs(dir, 0700, err))
+        return err->code;
+    flow_auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0 || ftruncate(fd, json_int_or(0, image, "size")) != 0)
+        return err_set_errno(err, "cannot write %s", path);
+    int rc = copy_file_back(r->vault, json_str_or_empty(image, "file"), fd, err);
+    bool lost = rc == ERR_CORRUPT || rc == ERR_NOT_FOUND; /* a registry may have it */
+    if (rc)
+        unlink(path);
+    fprintf(r->report, "image %s%s%s\n",
+            json_object_iter_key(json_object_iter(json_at(image, "names"))) ?: id, rc ? ": LEFT OUT, " : "",
+            rc ? err->message : "");
+    return lost ? 0 : rc;
+}
+
+static int bring_folder(const struct restore *r, const char *name, const json_t *copy, struct err *err)
+{
+    mem_auto char *path = mem_printf("%s/%s", r->data_dir, name);
+    return copy ? volume_make_dirs(path, 0700, err) ?: copy_folder_back(r->vault, copy, path, err) : 0;
+}
+
+int restore_data(struct restore *r, struct err *err)
+{
+    json_auto_t *point = NULL;
+    int64_t point_us;
+    int rc = moment_load(&r->moment, r->vault, r->at_us, err)
+                 ?: point_load(r->vault, r->at_us, &point, &point_us, err);
+    if (rc)
+        return rc;
+    json_auto_t *volumes = find_volumes(r, point);
+    const char *id;
+    json_t *each;
+    size_t i;
+    rc = take_places(r, volumes, err);
+    json_array_foreach(volumes, i, each) rc =
+        rc ?: bring_volume(r, each, json_at(point, "volumes", kube_name(each)), err);
+    json_object_foreach(json_at(point, "images"), id, each) rc = rc ?: bring_image(r, id, each, err);
+    for (const char *const *name = point_folders; *name && !rc; name++)
+        rc = bring_folder(r, *name, json_at(point, "folders", *name), err);
+    return rc;
+}
+
+int restore_finish(struct restore *r, struct err *err)
+{
+    mem_auto char *mark = mem_printf(MARK, r->data_dir);
+    int rc = sync_all(r->data_dir, err);
+    if (!rc && unlink(mark) != 0)
+        rc = err_set_errno(err, "cannot remove %s", mark);
+    return rc ? rc : sync_all(r->data_dir, err);
+}
+
+int restore_check_finished(const char *data_dir, struct err *err)
+{
+    mem_auto char *mark = mem_printf(MARK, data_dir);
+    return access(mark, F_OK) != 0
+               ? 0
+               : err_set(err, ERR_CONFLICT,
+                         "a restore into %s is not finished: wait for it, or run `katena restore` again",
+                         data_dir);
+}

@@ -1,0 +1,33 @@
+/*
+ * From a backup to a data directory. Nothing that was there before is overwritten; a restore that was broken
+ * off can be repeated, and until then no node starts on what it has left.
+ *
+ * One thread. Errors are for the user.
+ */
+#ifndef KATENA_BACKUP_RESTORE_H
+#define KATENA_BACKUP_RESTORE_H
+
+#include "backup/run.h"
+
+#include <stdio.h>
+
+struct restore {
+    struct vault *vault;
+    const char *data_dir;
+    int64_t at_us;
+    FILE *report; /* is told what comes back */
+
+    struct moment moment; /* from restore_data on; the caller's to free, whatever is returned */
+};
+
+/* Volumes, images and the folders of the data directory. */
+int restore_data(struct restore *restore, struct err *err);
+/* Then, unless the node is to join a cluster that lives: the keys, node.json as it was, and a new chain that
+ * begins with the objects, and has no member yet. */
+int restore_cluster(struct restore *restore, uint8_t chain_id[HASH_SIZE], struct err *err);
+int restore_finish(struct restore *restore, struct err *err);
+
+/* For a node that starts. ERR_CONFLICT: a restore has begun there, and is not finished. */
+int restore_check_finished(const char *data_dir, struct err *err);
+
+#endif

@@ -1,0 +1,149 @@
+/* See run.h. */
+#include "backup/run.h"
+
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "chain/wire.h"
+#include "codec/json.h"
+#include "state/record.h"
+
+#define PARTS "objects"
+
+void run_put_entry(struct buf *part, int64_t time_us, bool deleted, const struct state_object *object)
+{
+    buf_auto struct buf record = BUF_INIT;
+    struct state_object told = *object;
+    if (deleted)
+        told.content_len = 0;
+    state_record_encode(&record, &told);
+    wire_put_u64(part, (uint64_t)time_us);
+    wire_put_u8(part, deleted);
+    wire_put_bytes(part, record.data, record.len);
+}
+
+struct vault_name run_part_name(int64_t run, int64_t number)
+{
+    return vault_numbered(vault_numbered(PARTS, run).text, number);
+}
+
+/* ---- reading ---- */
+
+void moment_free(struct moment *moment)
+{
+    json_decref(moment->head);
+    json_decref(moment->records);
+}
+
+int moment_apply(struct moment *moment, const void *part, size_t len, int64_t until_us, struct err *err)
+{
+    for (struct wire_reader in = wire_reader(part, len); !wire_done(&in);) {
+        buf_auto struct buf key = BUF_INIT;
+        struct state_object object;
+        size_t size;
+        int64_t time_us = (int64_t)wire_get_u64(&in);
+        bool deleted = wire_get_u8(&in);
+        const void *record = wire_get_bytes(&in, TARGET_FILE_MAX, &size);
+        if (in.bad || !state_record_decode(&object, record, size))
+            return err_set(err, ERR_CORRUPT, "an object of the backup cannot be read");
+        if (time_us > until_us)
+            return 1;
+        key_encode(&key, &object.key);
+        if (deleted)
+            json_object_deln(moment->records, key.data, key.len);
+        else
+            json_object_setn_new_nocheck(moment->records, key.data, key.len,
+                                         json_stringn_nocheck(record, size));
+        moment->time_us = time_us > moment->time_us ? time_us : moment->time_us;
+        moment->rv = object.rv > moment->rv ? object.rv : moment->rv;
+    }
+    return 0;
+}
+
+/* Damage tells the newest moment that it has spared. */
+static int way_out(int rc, int64_t whole_us, struct err *err)
+{
+    char time[TIMEFMT_MAX];
+    timefmt_micro(time, whole_us);
+    return rc == ERR_CORRUPT || rc == ERR_NOT_FOUND
+               ? err_wrap(err, "nothing later than --at %s can be read", time)
+               : rc;
+}
+
+static int read_parts(struct moment *moment, struct vault *vault, int64_t run, int64_t at_us, struct err *err)
+{
+    numbers_auto struct numbers parts = {0};
+    buf_auto struct buf part = BUF_INIT;
+    int rc = vault_numbers(vault, vault_numbered(PARTS, run).text, &parts, err);
+    int64_t base = json_int_or(0, moment->head, "base"), last = numbers_until(&parts, INT64_MAX);
+    for (int64_t n = 1; !rc && (n <= base || (n <= last && moment->time_us < at_us)); n++) {
+        rc = vault_get(vault, run_part_name(run, n).text, &part, err);
+        if (rc)
+            return way_out(rc, n <= base ? run - 1 : moment->time_us, err);
+        rc = moment_apply(moment, part.data, part.len, at_us, err);
+    }
+    return rc < 0 ? rc : 0;
+}
+
+int moment_load(struct moment *out, struct vault *vault, int64_t at_us, struct err *err)
+{
+    numbers_auto struct numbers runs = {0};
+    char first[TIMEFMT_MAX];
+    *out = (struct moment){.records = json_object()};
+    int rc = vault_numbers(vault, RUN_HEADS, &runs, err);
+    if (rc || !runs.count)
+        return rc ?: err_set(err, ERR_NOT_FOUND, "there is no backup of %s", vault->node);
+    int64_t run = out->time_us = numbers_until(&runs, at_us);
+    timefmt_micro(first, runs.at[0]);
+    if (!run)
+        return err_set(err, ERR_NOT_FOUND, "the backup of %s reaches back to %s only", vault->node, first);
+    rc = vault_get_json(vault, vault_numbered(RUN_HEADS, run).text, &out->head, err);
+    out->rv = (uint64_t)json_int_or(0, out->head, "rv");
+    return rc ? rc : read_parts(out, vault, run, at_us, err);
+}
+
+static int by_key(const void *a, const void *b)
+{
+    return key_compare(&((const struct state_object *)a)->key, &((const struct state_object *)b)->key);
+}
+
+struct state_object *moment_objects(const struct moment *moment, size_t *count)
+{
+    struct state_object *all = mem_calloc(json_object_size(moment->records) + 1, sizeof(*all));
+    const char *key;
+    json_t *record;
+    *count = 0;
+    json_object_foreach(moment->records, key, record)
+    {
+        state_record_decode(&all[(*count)++], json_string_value(record), json_string_length(record));
+    }
+    qsort(all, *count, sizeof(*all), by_key);
+    return all;
+}
+
+/* ---- forgetting ---- */
+
+/* The head first: a run that has one is whole. */
+static int remove_run(struct vault *vault, int64_t run, struct err *err)
+{
+    numbers_auto struct numbers parts = {0};
+    int rc = vault_remove(vault, vault_numbered(RUN_HEADS, run).text, err);
+    if (!rc)
+        rc = vault_numbers(vault, vault_numbered(PARTS, run).text, &parts, err);
+    for (size_t i = 0; !rc && i < parts.count; i++)
+        rc = vault_remove(vault, run_part_name(run, parts.at[i]).text, err);
+    return rc;
+}
+
+int runs_prune(struct vault *vault, int64_t keep_us, struct err *err)
+{
+    numbers_auto struct numbers whole = {0}, begun = {0};
+    int rc = vault_numbers(vault, RUN_HEADS, &whole, err) ?: vault_numbers(vault, PARTS, &begun, err);
+    if (rc || !whole.count)
+        return rc;
+    int64_t oldest = whole.at[numbers_expired(&whole, keep_us)], newest = whole.at[whole.count - 1];
+    /* One behind the newest may be under way. */
+    for (size_t i = 0; !rc && i < begun.count && begun.at[i] < newest; i++)
+        if (begun.at[i] < oldest || numbers_until(&whole, begun.at[i]) != begun.at[i])
+            rc = remove_run(vault, begun.at[i], err);
+    return rc;
+}

@@ -1,0 +1,68 @@
+/*
+ * The backup of one node: the files below its name in a target, each compressed and sealed.
+ *
+ *   cluster          whose it is
+ *   runs/, objects/  the objects and the keys (run.h)
+ *   points/          what volumes and images there were at a time (point.h)
+ *   chunks/          their bytes (chunks.h)
+ *
+ *   file = format u8 | nonce 24 | XChaCha20-Poly1305 of (length u32 | zlib), bound to NODE/NAME
+ *
+ * So nothing is decoded that was not written with the key, under that very name.
+ * Threads: one at a time; calls block. ERR_CORRUPT: damaged, or of another key.
+ */
+#ifndef KATENA_BACKUP_VAULT_H
+#define KATENA_BACKUP_VAULT_H
+
+#include "backup/target.h"
+
+struct vault {
+    struct target *target;
+    const char *node;
+    const atomic_bool *give_up; /* may be NULL */
+    uint8_t seal_key[BACKUP_KEY_SIZE], chunk_key[BACKUP_KEY_SIZE];
+};
+
+/* Nothing is asked yet. What is passed in outlives the vault. */
+void vault_open(struct vault *vault, const struct backup_options *options, const char *node,
+                const atomic_bool *give_up);
+void vault_close(struct vault *vault);
+
+/* ERR_UNAVAILABLE once give_up is set, as from all calls below. */
+int vault_may_go_on(const struct vault *vault, struct err *err);
+
+int vault_put(struct vault *vault, const char *name, const void *bytes, size_t len, struct err *err);
+int vault_get(struct vault *vault, const char *name, struct buf *out,
+              struct err *err); /* empties out first */
+int vault_put_json(struct vault *vault, const char *name, const json_t *value, struct err *err);
+int vault_get_json(struct vault *vault, const char *name, json_t **out, struct err *err);
+int vault_remove(struct vault *vault, const char *name, struct err *err);
+int vault_list(struct vault *vault, const char *folder, json_t *names, struct err *err);
+
+/* Before anything is written: ERR_CONFLICT when it is another cluster's. A box that was installed anew must
+ * not bury what it is to be restored from. */
+int vault_claim(struct vault *vault, const char *cluster, struct err *err);
+
+/* ---- files that are named by a time or a count ---- */
+
+struct vault_name {
+    char text[80];
+};
+struct vault_name vault_numbered(const char *folder, int64_t number);
+
+struct numbers {
+    int64_t *at; /* ascending; owned */
+    size_t count;
+};
+void numbers_free(struct numbers *numbers);
+#define numbers_auto __attribute__((cleanup(numbers_free)))
+int vault_numbers(struct vault *vault, const char *folder, struct numbers *out, struct err *err);
+
+/* The greatest that is not above limit; 0: none. */
+int64_t numbers_until(const struct numbers *numbers, int64_t limit);
+
+/* How many of the oldest times are not needed for any moment within keep_us. That is counted from the last
+ * but one, so that neither a year switched off nor one start with a wrong clock empties a backup. */
+size_t numbers_expired(const struct numbers *times, int64_t keep_us);
+
+#endif

@@ -1,0 +1,23 @@
+/*
+ * Stops all processes of some pods for a moment, by the freezer of their containers' cgroups: what is read of
+ * their volumes then is what a kill would have left. Several may hold one pod at once; it runs when none
+ * does.
+ *
+ * Any thread; the calls block.
+ */
+#ifndef KATENA_KUBELET_POD_FREEZE_H
+#define KATENA_KUBELET_POD_FREEZE_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+
+/* Freezes the containers that the statuses of an array of pods name. *held is for pod_thaw, which frees it,
+ * and NULL after a failure, on which nothing stays frozen. */
+int pod_freeze(const char *data_dir, const json_t *pods, json_t **held, struct err *err);
+void pod_thaw(const char *data_dir, json_t *held); /* NULL is fine */
+
+/* At the start of a node: thaws what a process that was killed has left frozen. */
+void pod_thaw_left(const char *data_dir);
+
+#endif
