@@ -51,7 +51,8 @@ static const char usage[] =
     "  --cluster-dns ADDRESS               of the Service that answers pods' questions for names, such as\n"
     "                                      CoreDNS; several with commas (default: the node answers them)\n"
     "  --disable LIST                      what the node does without, with commas: dns, ingress,\n"
-    "                                      loadbalancer, storage, metrics, network, policy, helm\n"
+    "                                      loadbalancer, storage, metrics, network, policy, helm,\n"
+    "                                      image-sharing\n"
     "  --kube-apiserver-arg NAME=VALUE     token-auth-file, oidc-*, audit-*; may be repeated\n"
     "  --join https://HOST:PORT            become a node of the cluster that HOST is of; several with "
     "commas\n"
@@ -270,6 +271,7 @@ static const struct {
     {"network", "flannel", NODE_NETWORK},
     {"policy", "network-policy", NODE_POLICY},
     {"helm", "helm-controller", NODE_HELM},
+    {"image-sharing", "embedded-registry", NODE_IMAGE_SHARING},
 };
 
 /* Returns false for a name that is none of them. */

@@ -16,6 +16,7 @@ struct tool_call {
     const char *const *env;  /* all that it gets, NULL-terminated; NULL: ours */
     const char *dir;         /* where it runs; NULL: where we do */
     int64_t timeout_us;
+    int input_fd;  /* what it reads; 0: nothing */
     int cancel_fd; /* it is ended when this can be read; 0: none */
 };
 

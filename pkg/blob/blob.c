@@ -73,16 +73,10 @@ char *blob__path(const struct blobs *b, const char *shelf, const char *name, con
 
 /* ---- writing ---- */
 
-static bool sync_path(const char *path)
-{
-    flow_auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
-    return fd >= 0 && fsync(fd) == 0;
-}
-
 static bool make_directory(const char *path)
 {
     mem_auto char *above = mem_printf("%s/..", path);
-    return mkdir(path, 0700) == 0 ? sync_path(above) : errno == EEXIST;
+    return mkdir(path, 0700) == 0 ? flow_sync(above) : errno == EEXIST;
 }
 
 /* The chain is on the same disk, and comes first. */
@@ -176,7 +170,7 @@ int blob_end(struct blob_writer *w, struct blob *out, struct err *err)
     *out = name_by(&w->hash, w->size);
     mem_auto char *path = blob__path(w->blobs, w->shelf, out->digest, "");
     mem_auto char *dir = blob__path(w->blobs, w->shelf, "", "");
-    bool there = fsync(w->fd) == 0 && rename(w->path, path) == 0 && sync_path(dir);
+    bool there = fsync(w->fd) == 0 && rename(w->path, path) == 0 && flow_sync(dir);
     int rc = there ? 0 : err_set_errno(err, "write %s", path);
     blob_abandon(w);
     return rc;
@@ -206,7 +200,7 @@ int blob_commit(struct blobs *b, const char *shelf, const struct blob *list, siz
         if (blob_has(b, shelf, &list[i]))
             continue;
         mem_auto char *part = blob__path(b, shelf, list[i].digest, BLOB_PART);
-        if (!sync_path(part))
+        if (!flow_sync(part))
             return err_set_errno(err, "write %s", part);
         any = true;
     }
@@ -217,7 +211,7 @@ int blob_commit(struct blobs *b, const char *shelf, const struct blob *list, siz
             return err_set_errno(err, "write %s", path);
     }
     mem_auto char *dir = blob__path(b, shelf, "", "");
-    return !any || sync_path(dir) ? 0 : err_set_errno(err, "write %s", dir);
+    return !any || flow_sync(dir) ? 0 : err_set_errno(err, "write %s", dir);
 }
 
 /* ---- reading ---- */

@@ -45,6 +45,11 @@ void neighbours_interrupt(struct neighbours *n)
         n->interrupted = true;
 }
 
+bool neighbours_interrupted(struct neighbours *n)
+{
+    return n->interrupted;
+}
+
 void neighbours_free(struct neighbours *n)
 {
     if (!n)
@@ -132,12 +137,17 @@ int neighbours_write_json(struct sink answer, const json_t *value, struct err *e
     return answer.write(answer.arg, out.data, out.len, err);
 }
 
-int neighbours_linger(struct sink answer, int ms, struct err *err)
+bool neighbours_stays(struct sink answer, int ms)
 {
     assert(answer.write == write_frame);
     struct answer *a = answer.arg;
-    neighbours__wait(a->n, a->fd, 0, ms, NULL);
-    return write_frame(a, "", 0, err);
+    return neighbours__wait(a->n, a->fd, 0, ms, NULL) == ERR_TIMEOUT;
+}
+
+int neighbours_linger(struct sink answer, int ms, struct err *err)
+{
+    neighbours_stays(answer, ms);
+    return answer.write(answer.arg, "", 0, err);
 }
 
 static void answer_free(struct answer *a)

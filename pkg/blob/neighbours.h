@@ -20,6 +20,7 @@ struct neighbours *neighbours_new(const char *own_name, neighbours_dial_fn dial,
 /* From now on all that waits for another node fails. Before those who ask and serve are stopped. */
 void neighbours_interrupt(struct neighbours *n); /* NULL is fine */
 void neighbours_free(struct neighbours *n);      /* NULL is fine; no service is left */
+bool neighbours_interrupted(struct neighbours *n);
 
 /* ---- answering ---- */
 
@@ -32,6 +33,8 @@ void neighbours_withdraw(struct neighbours *n, const char *service); /* waits fo
 int neighbours_write_json(struct sink answer, const json_t *value, struct err *err);
 /* For a service that waits: sleeps, and tells that the work goes on. Fails as soon as nobody listens. */
 int neighbours_linger(struct sink answer, int ms, struct err *err);
+/* The same without a word, for one who asked and does not read: whether it is still there after so long. */
+bool neighbours_stays(struct sink answer, int ms);
 
 /* For the API: begins an answer, without waiting. *fd is the caller's. */
 int neighbours_answer(struct neighbours *n, const char *service, const json_t *question, int *fd,

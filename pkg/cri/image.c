@@ -9,7 +9,7 @@
 #include <sodium.h>
 #include <stdio.h>
 
-#define BLOCK 512
+#define BLOCK IMAGE_TAR_BLOCK
 
 /* The pause program, built from pause/pause.c. */
 __asm__(".section .rodata\n"
@@ -45,6 +45,11 @@ static void tar_header(struct buf *out, const char *name, unsigned mode, char ty
         sum += ((const unsigned char *)&h)[i];
     snprintf(h.checksum, sizeof(h.checksum), "%06o", sum & 0777777);
     buf_append(out, &h, sizeof(h));
+}
+
+void image_tar_header(struct buf *out, const char *name, uint64_t size)
+{
+    tar_header(out, name, 0644, '0', NULL, 0, size);
 }
 
 static void tar_file(struct buf *out, const char *name, unsigned mode, const void *data, size_t len)

@@ -35,6 +35,11 @@ void image_archive(struct buf *out, const struct image *image);
  * cannot be read has none. */
 json_t *image_archive_names(const char *path);
 
+/* For who writes a tar piece by piece: the block before a file, whose name has less than 100 bytes. */
+#define IMAGE_TAR_BLOCK 512
+#define IMAGE_TAR_FILE_MAX ((UINT64_C(1) << 33) - 1)
+void image_tar_header(struct buf *out, const char *name, uint64_t size);
+
 /* The archive of the sandbox image. */
 void image_pause_archive(struct buf *out, const char *name);
 

@@ -33,13 +33,16 @@ char *image_name_repository(const char *name)
         *tag = '\0';
     size_t first = strcspn(out, "/");
     bool has_host = out[first] && (strcspn(out, ".:") < first || strncmp(out, "localhost/", 10) == 0);
-    return has_host ? mem_strdup(out) : mem_printf("docker.io/%s%s", out[first] ? "" : "library/", out);
+    bool hub = !strncmp(out, "docker.io/", 10) || !strncmp(out, "index.docker.io/", 16);
+    const char *path = hub ? out + first + 1 : out;
+    return has_host && !hub ? mem_strdup(out)
+                            : mem_printf("docker.io/%s%s", strchr(path, '/') ? "" : "library/", path);
 }
 
 char *image_name_full(const char *name)
 {
     char *repository mem_auto = image_name_repository(name);
-    const char *slash = strrchr(name, '/'), *behind = strpbrk(slash ? slash : name, ":@");
+    const char *slash = strrchr(name, '/'), *behind = strchr(name, '@') ?: strchr(slash ? slash : name, ':');
     return mem_printf("%s%s", repository, behind ? behind : ":latest");
 }
 

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "cri/grpc_server.h"
 #include "cri/plugin.h"
+#include "image/images.h"
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
 #include "kubelet/kubelet_internal.h"
@@ -246,6 +247,8 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
         k->memory_bytes = (int64_t)info.totalram * info.mem_unit;
     pthread_mutex_init(&k->lock, NULL);
     k->images_used = json_object();
+    k->images = images_new(&(struct images_options){k->rt, options->endpoint, k->data_dir, k->node_name,
+                                                    options->seal_key, options->sharing});
     task_init(&k->rotate_task, kubelet_rotate_logs, NULL);
     task_init(&k->disk_task, kubelet_check_disk, NULL);
     task_init(&k->pressure_task, kubelet_relieve, NULL);
@@ -330,6 +333,7 @@ void kubelet_stop(struct kubelet *k)
     wakeups_free(k->wakeups);
     pool_free(k->pool);
     event_recorder_free(k->events);
+    images_free(k->images);
     cri_disconnect(k->rt);
     pthread_mutex_destroy(&k->lock);
     json_decref(k->images_used);

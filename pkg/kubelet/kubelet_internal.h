@@ -184,6 +184,7 @@ struct kubelet {
     char *victim;                     /* pressure task: the uid of the pod that it evicted last, … */
     int64_t victim_us;                /* … and when */
     atomic_bool pressure[PRESSURE_KINDS];
+    struct images *images; /* image/images.h */
     json_t *images_used;   /* under lock: id to when it was last needed, wall clock */
     struct task node_task; /* registers the node again */
     pthread_t pleg_thread;

@@ -3,8 +3,10 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "image/images.h"
 #include "kubelet/image_name.h"
 #include "kubelet/pull_credentials.h"
 
@@ -56,23 +58,38 @@ static json_t *pull_secrets(struct kubelet *k, const json_t *pod)
     return secrets;
 }
 
-/* With each of the credentials for the image, until one of them will do; without any when there are none. */
-static int pull(struct kubelet *k, const json_t *pod, const char *image, struct err *err)
+static json_t *logins_for(struct kubelet *k, const json_t *pod, const char *image)
 {
     json_auto_t *secrets = pull_secrets(k, pod);
-    json_auto_t *credentials = pull_credentials(secrets, image);
-    size_t i;
-    json_t *item;
-    int rc = ERR_NOT_FOUND;
-    if (json_array_size(credentials) == 0)
-        return k->rt->ops->pull_image(k->rt, image, NULL, err);
-    json_array_foreach(credentials, i, item)
-    {
-        struct cri_login login = {json_str_or_empty(item, "username"), json_str_or_empty(item, "password")};
-        rc = k->rt->ops->pull_image(k->rt, image, &login, err);
-        if (rc == 0)
-            break;
-    }
+    return pull_credentials(secrets, image);
+}
+
+/* Secrets are read only for an image that needs one. */
+static bool may_use(struct kubelet *k, const json_t *pod, const char *image, const Cri__Image *present)
+{
+    mem_auto char *name = image_name_full(image), *repository = image_name_repository(image);
+    if (images_permit(k->images, &(struct image_wish){image, name, repository, NULL}, present))
+        return true;
+    json_auto_t *logins = logins_for(k, pod, image);
+    return images_permit(k->images, &(struct image_wish){image, name, repository, logins}, present);
+}
+
+static int pull(struct kubelet *k, const json_t *pod, const char *image, struct err *err)
+{
+    mem_auto char *name = image_name_full(image), *repository = image_name_repository(image);
+    json_auto_t *logins = logins_for(k, pod, image);
+    struct image_outcome outcome;
+    char then[TIMEFMT_MAX];
+    int rc = images_pull(k->images, &(struct image_wish){image, name, repository, logins}, &outcome, err);
+    timefmt_seconds(then, outcome.unasked_us / 1000000);
+    if (!rc && outcome.unasked_us)
+        event_record(k->events, pod, EVENT_WARNING, "RegistryUnreachable",
+                     "Using image \"%s\" as node %s has it from %s: %.600s", image, outcome.from, then,
+                     err->message);
+    else if (!rc && outcome.bytes)
+        event_record(k->events, pod, EVENT_NORMAL, "PulledFromNode",
+                     "%ju bytes of image \"%s\" came from node %s", (uintmax_t)outcome.bytes, image,
+                     outcome.from);
     return rc;
 }
 
@@ -137,7 +154,7 @@ static int ensure(struct kubelet_container *c, const json_t *object, const json_
         return rc;
     }
     bool present = (*status)->image != NULL;
-    if (present && strcmp(policy, "Always") != 0) {
+    if (present && strcmp(policy, "Always") != 0 && may_use(k, object, image, (*status)->image)) {
         container_event(c, object, EVENT_NORMAL, "Pulled",
                         "Container image \"%s\" already present on machine and can be accessed by the pod",
                         image);

@@ -95,6 +95,8 @@ json_t *pull_credentials(const json_t *secrets, const char *image)
         {
             char *registry mem_auto = normal_registry(name);
             json_t *found = covers(registry, repository) ? credentials_of(registry, entry) : NULL;
+            if (found && json_str(secret, "metadata", "uid"))
+                json_set_str(found, "secret", json_str(secret, "metadata", "uid"));
             if (found)
                 insert(out, found);
         }

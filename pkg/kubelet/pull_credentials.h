@@ -11,7 +11,7 @@
 #include <jansson.h>
 
 /* Those of an array of Secrets that are for the image, the most specific first: an array of
- * {"registry", "username", "password"}, the caller's. What cannot be read is left out. */
+ * {"registry", "username", "password", "secret": its uid}, the caller's. What cannot be read is left out. */
 json_t *pull_credentials(const json_t *secrets, const char *image);
 
 #endif

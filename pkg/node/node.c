@@ -13,6 +13,7 @@
 #include "cri/containerd.h"
 #include "dns/dns.h"
 #include "helm/helm.h"
+#include "image/images.h"
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/local_volumes.h"
@@ -201,22 +202,24 @@ static int start_containers(struct node *node, struct err *err)
     node->kubelet_client = make_kubelet_client(node);
     mem_auto char *reached_at = api_endpoint(node);
     json_auto_t *annotations = network_annotations(node);
-    struct kubelet_options options = {.client = node->kubelet_client,
-                                      .endpoint = endpoint,
-                                      .data_dir = node->data_dir,
-                                      .node_name = node->name,
-                                      .node_address = node->ips,
-                                      .external_address = node->external_ips,
-                                      .annotations = annotations,
-                                      .guard = {guard_pod, node->proxy},
-                                      .pod_cidr = node->pod_cidr,
-                                      .api_endpoint = reached_at,
-                                      .plugin_dir = node->options.plugin_dir,
-                                      .eviction = node->options.eviction,
-                                      .unsafe_sysctls = node->options.unsafe_sysctls,
-                                      .cluster_dns =
-                                          node->dns ? node->dns_address : node->options.cluster_dns,
-                                      .seal_key = node->containerd ? pki_seal_key(node->pki) : NULL};
+    const struct images_sharing sharing = {node->neighbours, node->blobs, node->scheduler_client};
+    struct kubelet_options options = {
+        .client = node->kubelet_client,
+        .endpoint = endpoint,
+        .sharing = node->containerd && !(node->options.disabled & NODE_IMAGE_SHARING) ? &sharing : NULL,
+        .data_dir = node->data_dir,
+        .node_name = node->name,
+        .node_address = node->ips,
+        .external_address = node->external_ips,
+        .annotations = annotations,
+        .guard = {guard_pod, node->proxy},
+        .pod_cidr = node->pod_cidr,
+        .api_endpoint = reached_at,
+        .plugin_dir = node->options.plugin_dir,
+        .eviction = node->options.eviction,
+        .unsafe_sysctls = node->options.unsafe_sysctls,
+        .cluster_dns = node->dns ? node->dns_address : node->options.cluster_dns,
+        .seal_key = node->containerd ? pki_seal_key(node->pki) : NULL};
     int rc = kubelet_start(&node->kubelet, &options, err);
     if (rc)
         return rc;

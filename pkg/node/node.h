@@ -30,6 +30,7 @@ enum node_part {
     NODE_NETWORK = 1 << 5,       /* gives pods their network */
     NODE_POLICY = 1 << 6,        /* enforces NetworkPolicies */
     NODE_HELM = 1 << 7,          /* carries out HelmCharts */
+    NODE_IMAGE_SHARING = 1 << 8, /* images from and to other nodes */
 };
 
 struct node_options {

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "image/image_plan.h"
 #include "kubelet/image_name.h"
 #include "kubelet/pull_credentials.h"
 
@@ -38,7 +39,7 @@ static void test_full_names(void **state)
     expect_full("grafana/grafana:1", "docker.io/grafana/grafana:1");
     expect_full("registry:5000/a", "registry:5000/a:latest");
     expect_full("registry:5000/a@sha256:00", "registry:5000/a@sha256:00");
-    expect_full("ghcr.io/a/b:1@sha256:00", "ghcr.io/a/b:1@sha256:00");
+    expect_full("ghcr.io/a/b:1@sha256:00", "ghcr.io/a/b@sha256:00");
 }
 
 static void expect_problem(const char *name, const char *wanted)
@@ -107,13 +108,48 @@ static void test_credentials(void **state)
     expect_credentials(secrets, "quay.io/a/b", "");
 }
 
+static void test_one_image_has_one_name(void **state)
+{
+    (void)state;
+    expect_repository("docker.io/nginx", "docker.io/library/nginx");
+    expect_repository("index.docker.io/shop/web:1", "docker.io/shop/web");
+}
+
+static void add_pull(json_t *pulls, const char *id, const char *proof)
+{
+    json_auto_t *pull = json_pack("{ss ss ss* ss* s[s*]}", "name", "r/a:1", "repository", "r/a", "id", id,
+                                  "digest", id, "proofs", proof);
+    image_pulls_add(pulls, pull);
+}
+
+static void test_who_may_use_what_was_pulled(void **state)
+{
+    (void)state;
+    json_auto_t *pulls = json_array(), *ann = json_pack("[s]", "ann");
+    const struct image_use by_tag = {"r/a:1", "r/a", "old", true}, by_id = {"old", "", "old", false},
+                           imported = {"r/b:1", "r/b", "old", true};
+    assert_true(image_pulls_permit(pulls, &by_tag, NULL));
+    add_pull(pulls, NULL, NULL);
+    assert_false(image_pulls_permit(pulls, &by_tag, ann));
+    assert_null(image_pulls_find(pulls, "r/a:1"));
+    add_pull(pulls, "old", "ann");
+    add_pull(pulls, "old", "bob");
+    add_pull(pulls, "new", IMAGE_ANYBODY);
+    assert_true(image_pulls_permit(pulls, &by_tag, ann));
+    assert_true(image_pulls_permit(pulls, &by_id, ann));
+    assert_false(image_pulls_permit(pulls, &by_id, NULL));
+    assert_true(image_pulls_permit(pulls, &imported, NULL));
+    assert_string_equal(json_str(image_pulls_find(pulls, "r/a:1"), "id"), "new");
+    assert_string_equal(json_str(image_pulls_find(pulls, "r/a@old"), "id"), "old");
+    assert_null(image_pulls_find(pulls, "r/b@old"));
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_repositories),
-        cmocka_unit_test(test_full_names),
-        cmocka_unit_test(test_problems_of_names),
-        cmocka_unit_test(test_credentials),
+        cmocka_unit_test(test_repositories),           cmocka_unit_test(test_full_names),
+        cmocka_unit_test(test_problems_of_names),      cmocka_unit_test(test_credentials),
+        cmocka_unit_test(test_one_image_has_one_name), cmocka_unit_test(test_who_may_use_what_was_pulled),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);

@@ -1,0 +1,69 @@
+/* Which nodes have an image. They are asked, some at once, so that a pull writes nothing into the chain. */
+#include "image/images_internal.h"
+
+#include "codec/json.h"
+
+#define AT_ONCE 16
+#define PATIENCE_S 10
+
+int image_offer_serve(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct images *images = arg;
+    json_auto_t *pull = image_record_find(images, json_str_or_empty(question, "name"));
+    json_auto_t *content = image_content(images, json_str_or_empty(pull, "digest"));
+    if (!content || strcmp(json_str_or_empty(question, "machine"), images->machine) != 0)
+        return err_set(err, ERR_NOT_FOUND, "the image is not here");
+    json_object_del(pull, "unasked");
+    json_auto_t *offer = json_pack("{sO sO}", "pull", pull, "content", content);
+    return neighbours_write_json(answer, offer, err);
+}
+
+struct inquiry {
+    struct images *images;
+    const char *node, *name;
+    json_t *offer;
+    pthread_t thread;
+    bool runs;
+};
+
+static void *inquire(void *arg)
+{
+    struct inquiry *q = arg;
+    json_auto_t *question = json_pack("{ss ss}", "name", q->name, "machine", q->images->machine);
+    neighbours_ask_json(q->images->sharing.neighbours, q->node, IMAGE_OFFER_SERVICE, question, PATIENCE_S,
+                        &q->offer, NULL);
+    return NULL;
+}
+
+/* What a tag means is the neighbour's word; what a digest means is not. */
+static void add_offer(json_t *offers, const struct inquiry *q)
+{
+    const char *digest = json_str(q->offer, "content", "root", "digest"), *at = strchr(q->name, '@');
+    if (!digest || !json_str(q->offer, "pull", "id") || (at && strcmp(at + 1, digest) != 0))
+        return;
+    size_t place = 0;
+    while (place < json_array_size(offers) && json_int_or(0, json_array_get(offers, place), "pull", "time") >=
+                                                  json_int_or(0, q->offer, "pull", "time"))
+        place++;
+    json_set_str(q->offer, "node", q->node);
+    json_array_insert(offers, place, q->offer);
+}
+
+json_t *image_offers(struct images *images, const json_t *nodes, const char *name)
+{
+    json_t *offers = json_array();
+    for (size_t first = 0; first < json_array_size(nodes) && !json_array_size(offers); first += AT_ONCE) {
+        struct inquiry all[AT_ONCE];
+        for (size_t i = 0; i < AT_ONCE; i++) {
+            const char *node = json_string_value(json_array_get(nodes, first + i));
+            all[i] = (struct inquiry){.images = images, .node = node, .name = name};
+            all[i].runs = node && !pthread_create(&all[i].thread, NULL, inquire, &all[i]);
+        }
+        for (size_t i = 0; i < AT_ONCE; i++) {
+            if (all[i].runs && !pthread_join(all[i].thread, NULL))
+                add_offer(offers, &all[i]);
+            json_decref(all[i].offer);
+        }
+    }
+    return offers;
+}

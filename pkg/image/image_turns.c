@@ -1,0 +1,97 @@
+/*
+ * Nodes that want one image at once would each find that no other has it. So they take turns, which one of
+ * them gives out. A turn lasts as long as its connection; who gets none goes on without, and at worst an
+ * image is fetched twice.
+ */
+#include "image/images_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+
+#define LOOK_S 1
+#define PATIENCE_S 20
+#define GIVERS_TRIED 4
+#define TURN_MAX_US (INT64_C(30) * 60 * 1000000) /* as long as a pull may take */
+
+bool image_turn_take(struct images *images, const char *key, int wait_s)
+{
+    struct timespec until;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += wait_s;
+    pthread_mutex_lock(&images->lock);
+    while (json_object_get(images->turns, key) &&
+           !pthread_cond_timedwait(&images->turn_over, &images->lock, &until))
+        ;
+    bool taken = !json_object_get(images->turns, key);
+    json_object_set_new(images->turns, key, json_true());
+    pthread_mutex_unlock(&images->lock);
+    return taken;
+}
+
+void image_turn_leave(struct images *images, const char *key)
+{
+    pthread_mutex_lock(&images->lock);
+    json_object_del(images->turns, key);
+    pthread_cond_broadcast(&images->turn_over);
+    pthread_mutex_unlock(&images->lock);
+}
+
+json_t *image_nodes(struct images *images, const char *key)
+{
+    json_auto_t *all = NULL, *by_lot = json_object();
+    struct err err;
+    size_t i, count;
+    json_t *node, *names = json_array();
+    client_list(images->sharing.client, &kube_nodes, NULL, NULL, NULL, &all, &err);
+    json_array_foreach(all, i, node)
+    {
+        mem_auto char *both = mem_printf("%s %s", key, kube_name(node));
+        struct blob lot = blob_of(both, strlen(both));
+        if (client_liveness(images->sharing.client, kube_name(node)) == CLIENT_LIVE)
+            json_set_str(by_lot, lot.digest, kube_name(node));
+    }
+    mem_auto const char **lots = json_sorted_keys(by_lot, &count);
+    for (i = 0; i < count; i++)
+        json_array_append(names, json_object_get(by_lot, lots[i]));
+    return names;
+}
+
+struct neighbours_call *image_turn_ask(struct images *images, const json_t *nodes, const char *key,
+                                       bool *waited)
+{
+    json_auto_t *question = json_pack("{ss ss}", "key", key, "node", images->node);
+    for (size_t i = 0; i < json_array_size(nodes) && i < GIVERS_TRIED; i++) {
+        struct neighbours_call *call = NULL;
+        json_auto_t *answer = NULL;
+        const char *giver = json_string_value(json_array_get(nodes, i));
+        int rc = neighbours_ask(images->sharing.neighbours, giver, IMAGE_TURN_SERVICE, question, PATIENCE_S,
+                                &call, NULL);
+        rc = rc ?: neighbours_read_json(neighbours_source(call), &answer, NULL);
+        *waited = json_bool_at(answer, "waited");
+        if (!rc)
+            return call;
+        neighbours_hang_up(call);
+    }
+    return NULL;
+}
+
+/* A node that loses its power closes no connection, but the peers notice. */
+int image_turn_serve(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct images *images = arg;
+    mem_auto char *key = mem_printf("cluster/%s", json_str_or_empty(question, "key"));
+    bool waited = false;
+    for (; !image_turn_take(images, key, waited ? LOOK_S : 0); waited = true)
+        if (neighbours_linger(answer, 0, err))
+            return err->code;
+    json_auto_t *word = json_pack("{sb}", "waited", waited);
+    int rc = neighbours_write_json(answer, word, err);
+    int64_t until_us = clock_mono_us() + TURN_MAX_US;
+    while (!rc && neighbours_stays(answer, LOOK_S * 1000) && clock_mono_us() < until_us &&
+           client_liveness(images->sharing.client, json_str_or_empty(question, "node")) != CLIENT_DOWN)
+        ;
+    image_turn_leave(images, key);
+    return rc;
+}
