@@ -46,6 +46,19 @@ const char *contact_label(const struct contact *contact)
     return contact->name[0] ? contact->name : key_label(contact->key);
 }
 
+bool contact_is_direct(const struct contact *contact)
+{
+    return contact->conn && !contact->conn->relay;
+}
+
+bool book_misses(const struct peers *peers)
+{
+    for (const struct contact *contact = peers->contacts; contact; contact = contact->next)
+        if (!contact_is_direct(contact))
+            return true;
+    return false;
+}
+
 /* ---- routes ---- */
 
 static struct route *route_find(const struct peers *peers, const char *text)
@@ -87,7 +100,7 @@ struct route *route_add(struct peers *peers, const char *text, struct contact *c
         peers->route_count++;
     }
     /* Hearsay does not take an address from the node that answered there. */
-    if (contact && (!route->contact || source == ROUTE_LEARNED))
+    if (contact && (!route->contact || source & (ROUTE_LEARNED | ROUTE_HEARD)))
         route->contact = contact;
     route->sources |= source;
     peers_unlock(peers);
@@ -177,13 +190,14 @@ static void contact_forget(struct peers *peers, struct contact **at)
         if (route->contact != contact)
             continue;
         route->contact = NULL;
-        route->sources &= ROUTE_SEED;
+        route->sources &= ROUTE_SEED | ROUTE_HINT;
     }
     routes_prune(peers);
     *at = contact->next;
     peers->contact_count--;
     peers_unlock(peers);
     free(contact);
+    tunnel_tell_ways(peers);
 }
 
 static bool contact_in_use(const struct peers *peers, const struct contact *contact)

@@ -45,6 +45,10 @@ void conn_free(struct conn *conn)
     frame_reader_free(&conn->reader);
     buf_free(&conn->hello_ours);
     buf_free(&conn->hello_theirs);
+    buf_free(&conn->reaches);
+    if (conn->relay)
+        SSL_free(conn->relay->tls);
+    free(conn->relay);
     free(conn);
 }
 
@@ -82,6 +86,8 @@ static void conn_retire(struct conn *conn, const char *reason)
     if (contact && !contact->conn && conn->refusal != REFUSAL_DUPLICATE)
         snprintf(contact->last_error, sizeof(contact->last_error), "%s", reason);
     peers_unlock(peers);
+    if (was_up)
+        tunnel_down(conn);
     if (atomic_load(&peers->stopping))
         return;
     if (was_up)
@@ -172,10 +178,12 @@ static void conn_frame(struct conn *conn, const struct frame *frame)
             conn_fault(conn, "it floods with control frames");
         else
             session_control(conn, frame->bytes, frame->len);
-        return;
+    } else if (frame->channel >= CHANNEL_RELAY) {
+        tunnel_received(conn, frame);
+    } else {
+        peers->callbacks.frame(peers->callbacks.arg, conn->key, (enum peer_channel)frame->channel,
+                               frame->bytes, frame->len);
     }
-    peers->callbacks.frame(peers->callbacks.arg, conn->key, (enum peer_channel)frame->channel, frame->bytes,
-                           frame->len);
 }
 
 /* Two nodes that do not know each other both say so, and each is to hear the other. */
@@ -224,23 +232,30 @@ void conn_received(struct conn *conn, const uint8_t *bytes, size_t len)
     peers_unlock(peers);
 }
 
+size_t conn_take(struct conn *conn, uint8_t *bytes, size_t size, bool *more)
+{
+    uint64_t frames = 0;
+    peers_lock(conn->peers);
+    size_t n = outgoing_fill(&conn->out, bytes, size, &frames);
+    *more = !outgoing_empty(&conn->out);
+    if (conn->contact) {
+        conn->contact->bytes_out += n;
+        conn->contact->frames_out += frames;
+    }
+    peers_unlock(conn->peers);
+    if (n)
+        conn->last_out_us = clock_mono_us();
+    return n;
+}
+
 int conn_writable(struct conn *conn)
 {
-    struct peers *peers = conn->peers;
-    uint8_t *staging = peers->staging + LWS_PRE;
+    uint8_t *staging = conn->peers->staging + LWS_PRE;
     for (unsigned pieces = 0; pieces < WRITE_PIECES_MAX; pieces++) {
-        uint64_t frames = 0;
-        peers_lock(peers);
-        size_t n = outgoing_fill(&conn->out, staging, PIECE_MAX, &frames);
-        bool more = !outgoing_empty(&conn->out);
-        if (conn->contact) {
-            conn->contact->bytes_out += n;
-            conn->contact->frames_out += frames;
-        }
-        peers_unlock(peers);
+        bool more;
+        size_t n = conn_take(conn, staging, PIECE_MAX, &more);
         if (!n)
             return 0;
-        conn->last_out_us = clock_mono_us();
         if (lws_write(conn->wsi, staging, n, LWS_WRITE_BINARY) < (int)n)
             return -1;
         if (!more)

@@ -17,6 +17,7 @@
 #define BUSY_US 50000          /* another address of the same node is being tried */
 #define HURRY_US 1000000       /* between two hurries */
 #define HURRY_SYN_US 100000    /* an attempt this old lost its first packet */
+#define RELAYED_US 30000000    /* between attempts at a node that has long been reached by way of another */
 #define LOG_AGAIN_US 60000000
 
 static uint32_t random_32(void)
@@ -26,12 +27,17 @@ static uint32_t random_32(void)
     return value;
 }
 
+static bool route_is_bypassed(const struct route *route)
+{
+    return route->contact && route->contact->conn && route->contact->conn->relay;
+}
+
 /* An attempt that failed: kept for the list, and logged when it is news. */
 static void route_note(struct peers *peers, struct route *route, const char *text)
 {
     int64_t now = clock_mono_us();
     bool news = strcmp(route->last_error, text) != 0;
-    if ((news && now - route->logged_us > LOG_AGAIN_US / 6) || now - route->logged_us > LOG_AGAIN_US) {
+    if (!route_is_bypassed(route) && now - route->logged_us > (news ? LOG_AGAIN_US / 6 : LOG_AGAIN_US)) {
         log_info("peer", "cannot reach %s: %s", route->text, text);
         route->logged_us = now;
     }
@@ -45,6 +51,8 @@ static void route_pause(struct route *route, int64_t least_us)
 {
     int64_t now = clock_mono_us();
     int64_t pause = backoff_next(&route->backoff, now, random_32());
+    if (route_is_bypassed(route) && now - route->contact->conn->up_us > BACKOFF_EARLY_US)
+        least_us = RELAYED_US;
     route->due_us = now + (pause > least_us ? pause : least_us);
     route->resolved.count = 0;
 }
@@ -102,13 +110,14 @@ void dial_hurry(struct peers *peers)
     }
 }
 
-/* Whether the node behind a route is being tried by another route. */
+/* Whether the node behind a route is being tried by another route. Where it was just heard does not wait for
+ * places at which nobody answers. */
 static bool route_busy(const struct peers *peers, const struct route *route)
 {
     if (!route->contact)
         return false;
     for (const struct conn *conn = peers->conns; conn; conn = conn->next) {
-        if (conn->state >= CONN_UP)
+        if (conn->state >= CONN_UP || (route->sources & ROUTE_HEARD && conn->dialed && !conn->reached))
             continue;
         if (conn->contact == route->contact || (conn->route && conn->route->contact == route->contact))
             return true;
@@ -121,8 +130,10 @@ static int64_t route_ready(struct peers *peers, struct route *route, int64_t now
 {
     struct contact *contact = route->contact;
     const char *reason;
-    if (route->self || route->conn || (contact && contact->conn))
+    if (route->self || route->conn || (contact && contact_is_direct(contact)))
         return INT64_MAX; /* its end makes it due */
+    if (route->sources == ROUTE_HINT && !book_misses(peers))
+        return INT64_MAX;
     if (route->due_us > now_us)
         return route->due_us;
     if (peers->conn_count >= CONNS_MAX || route_busy(peers, route))

@@ -22,6 +22,9 @@
 #define FRAME_CONTROL_MAX (64u << 10)     /* a frame of channel 0 */
 #define FRAME_UNKNOWN_PEER_MAX (8u << 10) /* of channel 0, while the peer has not proved who it is */
 
+/* Behind the users' channels, and with frames as small as channel 0. */
+enum tunnel_channel { CHANNEL_RELAY = 3, CHANNEL_STREAMS = 4, CHANNEL_PACKETS = 5 };
+
 /* Writes a header; returns its length. len is below 2^28. */
 size_t frame_header(uint8_t out[FRAME_HEADER_MAX], uint8_t channel, size_t len);
 
@@ -40,7 +43,8 @@ enum frame_fault {
 
 /* Zeroed: at the start of a stream, of a peer that has not proved who it is. */
 struct frame_reader {
-    bool known; /* all channels and sizes are allowed */
+    bool known;   /* all channels and sizes are allowed */
+    bool tunnels; /* those of the tunnel are among them */
     uint8_t header[FRAME_HEADER_MAX];
     size_t header_len;
     bool in_payload;

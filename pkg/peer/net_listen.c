@@ -45,14 +45,14 @@ static void name_text(const struct sockaddr_storage *name, char *host, size_t si
         memmove(host, host + sizeof(mapped) - 1, strlen(host) - sizeof(mapped) + 2);
 }
 
-static int bound_port(int fd)
+int net_own_end(int fd, char host[RESOLVE_TEXT_MAX])
 {
     struct sockaddr_storage name = {0};
     socklen_t len = sizeof(name);
-    char host[RESOLVE_TEXT_MAX];
     int port = 0;
+    *host = '\0';
     if (getsockname(fd, (struct sockaddr *)&name, &len) == 0)
-        name_text(&name, host, sizeof(host), &port);
+        name_text(&name, host, RESOLVE_TEXT_MAX, &port);
     return port;
 }
 
@@ -76,7 +76,8 @@ int net_listen(struct peers *peers, struct err *err)
     freeaddrinfo(list);
     if (peers->listen_fd < 0)
         return err_set_errno(err, "listen for peers on %s port %s", host ? host : "*", port);
-    peers->port = bound_port(peers->listen_fd);
+    char bound[RESOLVE_TEXT_MAX];
+    peers->port = net_own_end(peers->listen_fd, bound);
     return 0;
 }
 

@@ -7,11 +7,14 @@
 #include <linux/sockios.h>
 #include <linux/tcp.h> /* knows more of struct tcp_info than the C library's */
 #include <netinet/in.h>
+#include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #define PROTOCOL "katena-peer"
 #define BACKLOG_LEAST 4096 /* less than that is no backlog */
+#define BULK_US 2000000    /* for so long, what lies in the kernel may be the tunnel's */
+#define SOURCES_MAX 32     /* in one turn of the loop */
 
 /* What libwebsockets has to say repeats what our own reasons say, and strangers can provoke it. */
 static void lws_log(int level, const char *line)
@@ -66,6 +69,16 @@ static void on_wake(struct peers *peers)
             net_flush(conn);
     }
     net_tick(peers); /* a name may have been looked up */
+}
+
+/* One at a time: each may end others. */
+static void on_sources(const struct peers *peers)
+{
+    struct epoll_event event;
+    for (int i = 0; i < SOURCES_MAX && epoll_wait(peers->sources_fd, &event, 1, 0) == 1; i++) {
+        struct net_source *source = event.data.ptr;
+        source->ready(source);
+    }
 }
 
 static int on_received(struct lws *wsi, struct conn *conn, const uint8_t *bytes, size_t len)
@@ -138,7 +151,10 @@ static int callback(struct lws *wsi, enum lws_callback_reasons reason, void *use
         return 0;
     case LWS_CALLBACK_RAW_RX_FILE:
         peers = lws_context_user(lws_get_context(wsi));
-        net_accept(peers);
+        if (lws_get_socket_fd(wsi) == peers->sources_fd)
+            on_sources(peers);
+        else
+            net_accept(peers);
         return 0;
     default:
         conn = wsi ? lws_get_opaque_user_data(wsi) : NULL;
@@ -197,9 +213,22 @@ void net_adopt(struct conn *conn, int fd)
     net_rearm(peers);
 }
 
+bool net_watch(struct peers *peers, struct net_source *source, uint32_t events)
+{
+    struct epoll_event event = {.events = events, .data.ptr = source};
+    return epoll_ctl(peers->sources_fd, EPOLL_CTL_ADD, source->fd, &event) == 0;
+}
+
+void net_unwatch(struct peers *peers, const struct net_source *source)
+{
+    epoll_ctl(peers->sources_fd, EPOLL_CTL_DEL, source->fd, NULL);
+}
+
 void net_want_write(struct conn *conn)
 {
-    if (conn->wsi)
+    if (conn->relay)
+        relay_conn_flush(conn);
+    else if (conn->wsi)
         lws_callback_on_writable(conn->wsi);
 }
 
@@ -208,16 +237,18 @@ void net_want_write(struct conn *conn)
 void net_flush(struct conn *conn)
 {
     peers_lock(conn->peers);
-    bool waits = conn->open && conn->wsi && !outgoing_empty(&conn->out);
+    bool waits = conn->open && (conn->wsi || conn->relay) && !outgoing_empty(&conn->out);
     peers_unlock(conn->peers);
-    if (waits && (lws_send_pipe_choked(conn->wsi) || conn_writable(conn)))
+    if (waits && (conn->relay || lws_send_pipe_choked(conn->wsi) || conn_writable(conn)))
         net_want_write(conn);
 }
 
 void net_kill(struct conn *conn)
 {
     conn->deadline_us = clock_mono_us() + LINGER_US; /* should libwebsockets set another timeout meanwhile */
-    if (conn->wsi && !conn->setting_up)
+    if (conn->relay)
+        relay_conn_kill(conn);
+    else if (conn->wsi && !conn->setting_up)
         lws_set_timeout(conn->wsi, PENDING_TIMEOUT_KILLED_BY_PARENT, LWS_TO_KILL_ASYNC);
 }
 
@@ -226,6 +257,8 @@ int64_t net_silence_us(const struct conn *conn)
     struct tcp_info info;
     socklen_t size = sizeof(info);
     int waiting = 0;
+    if (conn->relay) /* what the hub has sent may not be read yet */
+        return net_silence_us(conn->relay->hub) ? INT64_MAX : 0;
     if (!conn->wsi)
         return INT64_MAX;
     int fd = lws_get_socket_fd(conn->wsi);
@@ -236,14 +269,17 @@ int64_t net_silence_us(const struct conn *conn)
     return info.tcpi_last_data_recv * INT64_C(1000);
 }
 
+/* What the tunnel carries does not count, or pods could keep votes from being sent. */
 int64_t net_backlog_us(const struct conn *conn)
 {
     struct tcp_info info;
     socklen_t size = sizeof(info);
     int unsent = 0;
-    if (ioctl(conn->fd, SIOCOUTQNSD, &unsent) != 0)
+    if (conn->relay) /* there, frames wait only behind a full window */
+        return conn->out.channels[PEER_CHANNEL_CONSENSUS].bytes < BACKLOG_LEAST ? 0 : INT64_MAX;
+    if (clock_mono_us() - conn->bulk_us > BULK_US && ioctl(conn->fd, SIOCOUTQNSD, &unsent) != 0)
         return 0;
-    int64_t waiting = unsent + (int64_t)conn->out.waiting;
+    int64_t waiting = unsent + (int64_t)(conn->out.waiting - outgoing_tunneled(&conn->out));
     if (waiting < BACKLOG_LEAST || getsockopt(conn->fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
         !info.tcpi_delivery_rate)
         return 0;
@@ -279,27 +315,35 @@ void net_rearm(struct peers *peers)
         timer_set(peers, 0);
 }
 
+static int64_t earlier(int64_t a_us, int64_t b_us)
+{
+    return a_us < b_us ? a_us : b_us;
+}
+
 /* What an end makes due, net_rearm notes: the next turn sees it. */
 void net_tick(struct peers *peers)
 {
     int64_t now = clock_mono_us();
     peers->hurried = false;
     int64_t next = dial_tick(peers, now);
+    next = earlier(next, search_tick(peers, now));
+    next = earlier(next, relay_tick(peers, now));
     for (struct conn *conn = peers->conns, *following; conn; conn = following) {
         following = conn->next;
-        int64_t due = conn_tick(conn, now);
-        next = due < next ? due : next;
+        next = earlier(next, conn_tick(conn, now));
     }
     timer_set(peers, peers->hurried ? now : next);
 }
 
 /* ---- the context ---- */
 
-static int listener_adopt(struct peers *peers, struct err *err)
+/* libwebsockets closes it. */
+static int descriptor_adopt(struct peers *peers, int descriptor, struct err *err)
 {
-    lws_sock_file_fd_type fd = {.filefd = peers->listen_fd};
-    if (!lws_adopt_descriptor_vhost(peers->vhost, LWS_ADOPT_RAW_FILE_DESC, fd, PROTOCOL, NULL))
-        return err_set(err, ERR_INTERNAL, "cannot watch the listening socket");
+    lws_sock_file_fd_type fd = {.filefd = descriptor};
+    if (descriptor < 0 ||
+        !lws_adopt_descriptor_vhost(peers->vhost, LWS_ADOPT_RAW_FILE_DESC, fd, PROTOCOL, NULL))
+        return err_set(err, ERR_INTERNAL, "cannot watch the peers' sockets");
     return 0;
 }
 
@@ -335,13 +379,22 @@ int net_open(struct peers *peers, struct err *err)
     if (!peers->context)
         return err_set(err, ERR_INTERNAL, "libwebsockets cannot be started");
     peers->vhost = lws_get_vhost_by_name(peers->context, PROTOCOL);
-    return listener_adopt(peers, err);
+    int rc = descriptor_adopt(peers, peers->listen_fd, err);
+    if (rc)
+        return rc;
+    peers->sources_fd = epoll_create1(EPOLL_CLOEXEC);
+    return descriptor_adopt(peers, peers->sources_fd, err);
 }
 
 void net_close(struct peers *peers)
 {
     if (!peers->context)
         return;
+    search_end(peers);
+    for (struct conn *conn = peers->conns; conn; conn = conn->next)
+        if (conn->state == CONN_UP) /* with what it carries */
+            conn_close(conn, "this node ends");
+    relay_sweep(peers);
     lws_sul_cancel(&peers->timer);
     lws_context_destroy(peers->context);
     peers->context = NULL;

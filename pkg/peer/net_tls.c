@@ -13,10 +13,10 @@ static void tls_configure(SSL_CTX *context)
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
 }
 
-bool net_tls_export(struct lws *wsi, uint8_t out[32], const char **why)
+bool net_tls_export(const struct conn *conn, uint8_t out[32], const char **why)
 {
     static const char label[] = "EXPORTER-katena-peer-v1";
-    SSL *ssl = lws_get_ssl(wsi);
+    SSL *ssl = conn->relay ? conn->relay->tls : lws_get_ssl(conn->wsi);
     X509 *cert = ssl ? SSL_get1_peer_certificate(ssl) : NULL;
     /* Users have certificates of the same CA, but never one that is good for a server. */
     bool verified = cert && SSL_get_verify_result(ssl) == X509_V_OK &&

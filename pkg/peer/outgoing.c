@@ -35,33 +35,60 @@ static void channel_grow(struct outgoing_channel *channel)
     channel->first = 0;
 }
 
+size_t outgoing_tunneled(const struct outgoing *out)
+{
+    size_t bytes = 0;
+    for (size_t i = CHANNEL_RELAY; i < OUTGOING_CHANNELS; i++)
+        bytes += out->channels[i].bytes;
+    return bytes;
+}
+
 bool outgoing_push(struct outgoing *out, struct parcel *parcel)
 {
     struct outgoing_channel *channel = &out->channels[parcel->channel];
+    size_t tunneled = outgoing_tunneled(out);
+    size_t waiting = parcel->channel >= CHANNEL_RELAY ? tunneled : out->waiting - tunneled;
     if (channel->count == OUTGOING_FRAMES_MAX)
         return false;
-    if (parcel->channel != PEER_CHANNEL_CONTROL && out->waiting + parcel->len > OUTGOING_MAX)
+    if (parcel->channel != PEER_CHANNEL_CONTROL && waiting + parcel->len > OUTGOING_MAX)
         return false;
     if (channel->count == channel->cap)
         channel_grow(channel);
     atomic_fetch_add(&parcel->references, 1);
     channel->ring[(channel->first + channel->count++) % channel->cap] = parcel;
     out->waiting += parcel->len;
+    channel->bytes += parcel->len;
+    if (channel->turn < out->turn) /* who was idle has saved nothing up */
+        channel->turn = out->turn;
     return true;
+}
+
+static struct outgoing_channel *next_channel(struct outgoing *out)
+{
+    struct outgoing_channel *next = NULL;
+    for (size_t i = 0; i < OUTGOING_CHANNELS; i++) {
+        struct outgoing_channel *channel = &out->channels[i];
+        if (channel->count && i < PEER_CHANNEL_SYNC)
+            return channel;
+        if (channel->count && (!next || channel->turn < next->turn))
+            next = channel;
+    }
+    if (next)
+        out->turn = next->turn;
+    return next;
 }
 
 static struct parcel *outgoing_pop(struct outgoing *out)
 {
-    for (size_t i = 0; i < OUTGOING_CHANNELS; i++) {
-        struct outgoing_channel *channel = &out->channels[i];
-        if (!channel->count)
-            continue;
-        struct parcel *parcel = channel->ring[channel->first];
-        channel->first = (channel->first + 1) % channel->cap;
-        channel->count--;
-        return parcel;
-    }
-    return NULL;
+    struct outgoing_channel *channel = next_channel(out);
+    if (!channel)
+        return NULL;
+    struct parcel *parcel = channel->ring[channel->first];
+    channel->first = (channel->first + 1) % channel->cap;
+    channel->count--;
+    channel->bytes -= parcel->len;
+    channel->turn += parcel->len;
+    return parcel;
 }
 
 size_t outgoing_fill(struct outgoing *out, uint8_t *bytes, size_t size, uint64_t *frames)

@@ -1,7 +1,8 @@
 /*
  * Frames on their way out of one connection: a bounded queue for each channel. A lower channel goes first, so
  * that heartbeats and blocks do not wait behind a snapshot; within a channel frames keep their order, and a
- * frame that has begun is finished. Not locked: the owner does that.
+ * frame that has begun is finished. The channels from that of snapshots on share what is left, by bytes. Not
+ * locked: the owner does that.
  */
 #ifndef KATENA_PEER_OUTGOING_H
 #define KATENA_PEER_OUTGOING_H
@@ -14,9 +15,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define OUTGOING_MAX (64u << 20)  /* bytes that may wait */
+#define OUTGOING_MAX (64u << 20)  /* bytes that may wait, and as many of the tunnel */
 #define OUTGOING_FRAMES_MAX 65536 /* frames that may wait on a channel */
-#define OUTGOING_CHANNELS (PEER_CHANNEL_SYNC + 1)
+#define OUTGOING_CHANNELS (CHANNEL_PACKETS + 1)
 
 /* A frame with its header; shared by the connections that it is for. */
 struct parcel {
@@ -33,6 +34,8 @@ void parcel_release(struct parcel *parcel);
 struct outgoing_channel {
     struct parcel **ring;
     size_t cap, first, count;
+    size_t bytes;  /* in the ring */
+    uint64_t turn; /* grows with what it sends: of those that share, the lowest is next */
 };
 
 struct outgoing {
@@ -40,6 +43,7 @@ struct outgoing {
     size_t waiting;         /* bytes, with what is left of the current frame */
     struct parcel *current; /* begun and not finished */
     size_t at;              /* how much of it is out */
+    uint64_t turn;          /* of the latest frame of those that share */
 };
 
 /* Takes a reference of its own; false, and no change, when the queue is full. A control frame always fits. */
@@ -52,6 +56,9 @@ static inline bool outgoing_empty(const struct outgoing *out)
 {
     return out->waiting == 0;
 }
+
+/* Of waiting, what is the tunnel's. */
+size_t outgoing_tunneled(const struct outgoing *out);
 
 /* Lets go of what has not begun. */
 void outgoing_drop(struct outgoing *out);

@@ -60,7 +60,7 @@ void peers_warn(struct peers *peers, const char *format, ...)
 
 /* ---- commands ---- */
 
-static void command_add(struct peers *peers, struct command *command)
+void peers_command(struct peers *peers, struct command *command)
 {
     peers_lock(peers);
     *peers->commands_tail = command;
@@ -120,6 +120,9 @@ void peers_run_commands(struct peers *peers)
         case COMMAND_RECHECK:
             book_recheck(peers);
             break;
+        case COMMAND_STREAM:
+            stream_open(peers, command->node.name, command->fd);
+            break;
         case COMMAND_BLAME:
             command_blame(peers, command);
             break;
@@ -138,14 +141,14 @@ void peers_learn(struct peers *peers, const uint8_t key[PEER_KEY_SIZE], const ch
     snprintf(node->name, sizeof(node->name), "%s", name ? name : "");
     for (size_t i = 0; i < count && node->address_count < CONTROL_ADDRESSES_MAX; i++)
         snprintf(node->addresses[node->address_count++], PEER_ADDRESS_MAX, "%s", addresses[i]);
-    command_add(peers, command);
+    peers_command(peers, command);
 }
 
 void peers_recheck(struct peers *peers)
 {
     struct command *command = mem_zalloc(sizeof(*command));
     command->type = COMMAND_RECHECK;
-    command_add(peers, command);
+    peers_command(peers, command);
 }
 
 void peers_require_program(struct peers *peers, bool required)
@@ -161,7 +164,7 @@ void peers_blame(struct peers *peers, const uint8_t key[PEER_KEY_SIZE], bool pro
     memcpy(command->node.key, key, PEER_KEY_SIZE);
     command->proof = proof;
     snprintf(command->reason, sizeof(command->reason), "%s", reason);
-    command_add(peers, command);
+    peers_command(peers, command);
 }
 
 /* ---- sending ---- */
@@ -266,12 +269,16 @@ static void peers_free(struct peers *peers)
     SSL_CTX_free(peers->client_tls);
     for (struct command *command = peers->commands, *next; command; command = next) {
         next = command->next;
+        if (command->type == COMMAND_STREAM)
+            close(command->fd);
         free(command);
     }
     book_free(peers);
     pthread_mutex_destroy(&peers->lock);
+    pthread_mutex_destroy(&peers->listener_lock);
     sodium_memzero(peers->secret_key, sizeof(peers->secret_key));
     free(peers->bind_address);
+    free(peers->node_address);
     free(peers->ca_file);
     free(peers->cert_file);
     free(peers->key_file);
@@ -283,6 +290,8 @@ static void take_options(struct peers *peers, const struct peers_options *option
     peers->callbacks = options->callbacks;
     peers->bind_address = mem_strdup(options->bind_address);
     peers->port = options->port;
+    peers->searches = options->searches;
+    peers->node_address = mem_strdup(options->node_address);
     peers->ca_file = mem_strdup(options->ca_file);
     peers->cert_file = mem_strdup(options->cert_file);
     peers->key_file = mem_strdup(options->key_file);
@@ -311,6 +320,10 @@ static int take_addresses(struct peers *peers, const struct peers_options *optio
             return err_set(err, ERR_INVALID, "\"%s\" is no HOST:PORT address", options->seeds[i]);
         route_add(peers, options->seeds[i], NULL, ROUTE_SEED);
     }
+    for (size_t i = 0; options->hints && options->hints[i]; i++)
+        route_add(peers, options->hints[i], NULL, ROUTE_HINT);
+    if (options->api_address)
+        address_parse(&peers->api, options->api_address);
     return 0;
 }
 
@@ -330,6 +343,7 @@ int peers_start(struct peers **out, const struct peers_options *options, struct 
 {
     struct peers *peers = mem_zalloc(sizeof(*peers));
     pthread_mutex_init(&peers->lock, NULL);
+    pthread_mutex_init(&peers->listener_lock, NULL);
     peers->commands_tail = &peers->commands;
     take_options(peers, options);
     peers->resolver = resolver_open(resolver_wake, peers);

@@ -19,6 +19,9 @@
  * HOST:PORT is looked up again at every attempt, all A and AAAA records. Attempts back off up to 1 s, and up
  * to 5 s when an address has not answered for five minutes.
  *
+ * A node that misses others also calls for them by multicast. Two that cannot reach each other connect by way
+ * of a third; see tunnel.h for what else nodes carry that are no neighbours.
+ *
  * One thread of its own runs libwebsockets' loop; callbacks come on it and must not block for long.
  * Everything else may be called from any thread.
  */
@@ -71,6 +74,10 @@ struct peers_options {
     const char *const *seeds;     /* HOST:PORT addresses to try, NULL-terminated */
     int64_t heartbeat_us;         /* 0: 1 s; silence of three means down */
     int64_t clock_tolerance_us;   /* 0: 500 ms; beyond it is reported, beyond twenty times refused */
+    const char *const *hints;     /* as seeds, but tried only while a node is missed */
+    bool searches;                /* for missed nodes, by multicast */
+    const char *node_address;     /* at which neighbours reach its pods; NULL: it takes no part in tunnels */
+    const char *api_address;      /* HOST:PORT in digits, for tunnel_connect of others; may be NULL */
     struct peers_callbacks callbacks;
 };
 
@@ -107,11 +114,15 @@ void peers_require_program(struct peers *peers, bool required);
 /* A peer broke the rules: its score rises; with proof, or often, it is closed and refused for a while. */
 void peers_blame(struct peers *peers, const uint8_t key[PEER_KEY_SIZE], bool proof, const char *reason);
 
+/* How the pods and the API of a node are reached, as of the latest connection. */
+enum peer_way { PEER_WAY_UNKNOWN, PEER_WAY_DIRECT, PEER_WAY_TUNNEL };
+
 struct peer_info {
     uint8_t key[PEER_KEY_SIZE];
     char name[PEER_NAME_MAX];
     char address[PEER_ADDRESS_MAX];
     bool connected;
+    enum peer_way way;
     bool says_program;       /* see peers_say_program */
     int64_t since_us;        /* wall clock: of the connection, or of its end */
     int64_t clock_offset_us; /* of its clock against ours */

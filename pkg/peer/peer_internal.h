@@ -6,6 +6,9 @@
  *   conn.c      the life of one connection: bytes in, bytes out, silence, the end
  *   session.c   the handshake, heartbeats and addresses: what control frames mean
  *   dial.c      which address to try when
+ *   search.c    calling for lost nodes by multicast
+ *   relay.c, relay_conn.c: connections by way of a third node
+ *   tunnel.c, tunnel_stream.c: packets, and connections to the API, of nodes that are no neighbours
  *   report.c    what users and operators are told
  *   net_loop.c  libwebsockets' context, its callbacks and its timer
  *   net_listen.c, net_tls.c: the listening socket, TLS
@@ -25,6 +28,8 @@
 #include "peer/peer.h"
 #include "peer/resolve.h"
 #include "peer/score.h"
+#include "peer/tunnel.h"
+#include "peer/tunnel_frame.h"
 
 #include <libwebsockets.h>
 #include <openssl/ssl.h>
@@ -50,8 +55,16 @@
 #define ROUTE_SEED 1u
 #define ROUTE_LEARNED 2u /* from the chain */
 #define ROUTE_CLAIMED 4u /* by the node itself, or by another peer */
+#define ROUTE_HEARD 8u   /* in a beacon */
+#define ROUTE_HINT 16u
 
 struct conn;
+
+/* A descriptor that the loop watches; the first member of what waits for it. */
+struct net_source {
+    int fd;
+    void (*ready)(struct net_source *source);
+};
 
 struct contact {
     struct contact *next;
@@ -66,6 +79,10 @@ struct contact {
     uint64_t bytes_in, bytes_out, frames_in, frames_out;
     uint64_t connected; /* how often */
     int64_t clock_warned_us;
+    enum peer_way way;
+    int64_t heard_us;     /* the time in its latest beacon */
+    int64_t relay_due_us; /* monotonic: of an attempt by way of a hub; 0: there is none to make */
+    bool relay_tried;     /* since it was connected last */
     char last_error[CONTROL_REASON_MAX];
 };
 
@@ -94,6 +111,15 @@ enum conn_state {
     CONN_WAITING,  /* theirs holds: for READY */
     CONN_UP,
     CONN_CLOSING,
+};
+
+/* What a connection by way of a hub has in place of a socket. */
+struct relay {
+    struct conn *hub;           /* NULL: it has ended, and goes with the next sweep */
+    uint8_t key[PEER_KEY_SIZE]; /* of the other end, as the hub says */
+    uint64_t stream;
+    SSL *tls;
+    size_t sent, got; /* without a credit for it yet */
 };
 
 struct conn {
@@ -129,14 +155,22 @@ struct conn {
     struct outgoing out;          /* by the lock */
     enum control_refusal refusal; /* what one side said to the other; 0: nothing */
     char error[CONTROL_REASON_MAX];
+
+    struct relay *relay; /* NULL: it is direct */
+    struct buf reaches;  /* the keys of those to whom the other side passes frames on */
+    struct stream *streams;
+    size_t stream_count;
+    bool near;       /* the other side is a neighbour, as far as this one sees */
+    int64_t bulk_us; /* by the lock: when the tunnel queued a large frame last */
 };
 
-enum command_type { COMMAND_LEARN, COMMAND_RECHECK, COMMAND_BLAME };
+enum command_type { COMMAND_LEARN, COMMAND_RECHECK, COMMAND_BLAME, COMMAND_STREAM };
 
 struct command {
     struct command *next;
     enum command_type type;
-    struct control_node node; /* LEARN; BLAME: its key */
+    struct control_node node; /* LEARN; BLAME: its key; STREAM: its name */
+    int fd;                   /* STREAM; owned */
     bool proof;
     char reason[CONTROL_REASON_MAX];
 };
@@ -150,12 +184,16 @@ struct peers {
     struct control_node self;
     uint64_t instance;
     int64_t heartbeat_us, clock_tolerance_us;
+    bool searches;
+    char *node_address;
+    struct address api;
 
     pthread_t thread;
     atomic_bool stopping;
     atomic_bool requires_program; /* peers_require_program */
     atomic_bool woken;
     int listen_fd;
+    int sources_fd; /* an epoll of net_sources */
     struct lws_context *context;
     struct lws_vhost *vhost;
     SSL_CTX *client_tls;
@@ -163,6 +201,9 @@ struct peers {
     bool hurried;   /* the loop's: something became due */
     bool unflushed; /* the loop's: something was queued in a callback */
     struct resolver *resolver;
+
+    pthread_mutex_t listener_lock; /* held during its calls, and taken before the lock */
+    struct tunnel_listener listener;
 
     pthread_mutex_t lock;
     struct command *commands, **commands_tail; /* by the lock */
@@ -175,7 +216,8 @@ struct peers {
 
     struct conn *conns; /* the loop's alone, as all below */
     size_t conn_count;
-    int64_t hurry_us; /* when all addresses were made due */
+    struct search *search; /* NULL: nobody is missed */
+    int64_t hurry_us;      /* when all addresses were made due */
     struct bucket log_bucket;
     uint64_t log_dropped;
     uint8_t staging[LWS_PRE + PIECE_MAX];
@@ -185,6 +227,7 @@ struct peers {
 
 void peers_wake(struct peers *peers);
 bool peers_in_loop(const struct peers *peers);
+void peers_command(struct peers *peers, struct command *command); /* takes it over */
 /* What other threads left. */
 void peers_run_commands(struct peers *peers);
 /* A warning that others can provoke: at most a few a minute. */
@@ -208,6 +251,9 @@ struct contact *contact_get(struct peers *peers, const uint8_t key[PEER_KEY_SIZE
 /* Name, or the beginning of the key. In a static buffer of the calling thread. */
 const char *contact_label(const struct contact *contact);
 const char *key_label(const uint8_t key[PEER_KEY_SIZE]);
+/* Whether it is connected, and not by way of another node; and whether any node is not. */
+bool contact_is_direct(const struct contact *contact);
+bool book_misses(const struct peers *peers);
 
 struct route *route_add(struct peers *peers, const char *text, struct contact *contact, unsigned source);
 /* The addresses of a node from one source are these and no others. */
@@ -235,6 +281,8 @@ void conn_refuse(struct conn *conn, enum control_refusal refusal, const char *fo
 /* The other side broke the rules of the protocol. */
 void conn_fault(struct conn *conn, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void conn_received(struct conn *conn, const uint8_t *bytes, size_t len);
+/* Fills bytes with what is to be sent next, which counts as sent. */
+size_t conn_take(struct conn *conn, uint8_t *bytes, size_t size, bool *more);
 int conn_writable(struct conn *conn); /* nonzero: close */
 /* Deadlines, silence, heartbeats; returns when to look again (monotonic). */
 int64_t conn_tick(struct conn *conn, int64_t now_us);
@@ -259,20 +307,58 @@ void dial_ended(struct conn *conn, bool was_up);
 void dial_hurry(struct peers *peers);
 void dial_answered(struct conn *conn); /* the other end has proved its key */
 
+/* ---- search.c ---- */
+
+int64_t search_tick(struct peers *peers, int64_t now_us);
+void search_end(struct peers *peers);
+
+/* ---- tunnel.c, tunnel_stream.c ---- */
+
+void tunnel_up(struct conn *conn);
+void tunnel_down(struct conn *conn);
+void tunnel_received(struct conn *conn, const struct frame *outer);
+void tunnel_tell_ways(struct peers *peers);
+/* Queues a frame. A connection that has no room for it is closed, but not within this call. */
+void tunnel_send(struct conn *conn, const struct tunnel_frame *frame);
+/* The same unless so many bytes wait; nothing is closed. */
+bool tunnel_offer(struct conn *conn, const struct tunnel_frame *frame, size_t waiting_max);
+/* The connection to a node that is no neighbour, or NULL. Other threads need the lock. */
+struct conn *tunnel_to(const struct peers *peers, const char *node);
+
+void stream_open(struct peers *peers, const char *node, int fd); /* takes fd */
+void stream_received(struct conn *conn, const struct tunnel_frame *frame);
+void streams_end(struct conn *conn);
+
+/* ---- relay.c, relay_conn.c ---- */
+
+void relay_hub_up(struct conn *hub);
+void relay_hub_down(struct conn *hub);
+void relay_received(struct conn *conn, const struct tunnel_frame *frame);
+int64_t relay_tick(struct peers *peers, int64_t now_us);
+void relay_sweep(struct peers *peers); /* frees the connections that have ended */
+
+void relay_conn_open(struct conn *hub, const uint8_t key[PEER_KEY_SIZE], uint64_t stream, bool dialed);
+void relay_conn_received(struct conn *conn, const struct tunnel_frame *frame);
+void relay_conn_flush(struct conn *conn);
+void relay_conn_kill(struct conn *conn);
+
 /* ---- net_*.c ---- */
 
 int net_listen(struct peers *peers, struct err *err);
 void net_accept(struct peers *peers);
+int net_own_end(int fd, char host[RESOLVE_TEXT_MAX]); /* returns the port */
 int net_tls_open(struct peers *peers, struct err *err);
 void net_tls_serve(struct peers *peers, SSL_CTX *context);
 void net_tls_verdict(struct conn *conn, X509_STORE_CTX *store);
 /* 32 bytes that only the two ends of this TLS session know; false: it is not as it must be, *why says. */
-bool net_tls_export(struct lws *wsi, uint8_t out[32], const char **why);
+bool net_tls_export(const struct conn *conn, uint8_t out[32], const char **why);
 int net_open(struct peers *peers, struct err *err);
 void net_close(struct peers *peers);
 void net_dial(struct conn *conn, const char *host, int port); /* conn_close follows on failure */
 void net_adopt(struct conn *conn, int fd);
 void net_tune(const struct peers *peers, int fd);
+bool net_watch(struct peers *peers, struct net_source *source, uint32_t events); /* of epoll */
+void net_unwatch(struct peers *peers, const struct net_source *source);
 void net_want_write(struct conn *conn);
 void net_flush(struct conn *conn);
 void net_kill(struct conn *conn);

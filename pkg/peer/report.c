@@ -10,6 +10,7 @@ static void info_of_contact(const struct contact *contact, struct peer_info *inf
     *info = (struct peer_info){
         .connected = contact->conn != NULL,
         .says_program = contact->conn && contact->says_program,
+        .way = contact->way,
         .since_us = contact->since_us,
         .clock_offset_us = contact->clock_offset_us,
         .round_trip_us = contact->round_trip_us,
@@ -69,7 +70,7 @@ size_t peers_list(struct peers *peers, struct peer_info *out, size_t max)
         count++;
     }
     for (const struct route *route = peers->routes; route; route = route->next) {
-        if (route->contact || route->self)
+        if (route->contact || route->self || route->sources == ROUTE_HINT)
             continue;
         if (count < max)
             info_of_route(route, &out[count]);

@@ -22,6 +22,9 @@
 #define FAR_US 50000     /* a shorter round trip is not worth telling */
 #define CLOCK_WARN_US 60000000
 
+/* The beginning of the nonce of a node that has the tunnel's channels. For other programs it is chance. */
+static const char tunnel_mark[] = "tunnel1";
+
 static void session_send(struct conn *conn, struct control *control)
 {
     control->stamp = estimate_stamp(&conn->estimate, clock_wall_us(), clock_mono_us());
@@ -34,7 +37,7 @@ void session_open(struct conn *conn)
     const char *why = "";
     uint8_t exported[32];
     conn->open = true;
-    if (!net_tls_export(conn->wsi, exported, &why)) {
+    if (!net_tls_export(conn, exported, &why)) {
         conn_close(conn, "%s", why);
         return;
     }
@@ -47,6 +50,8 @@ void session_open(struct conn *conn)
     };
     memcpy(hello.chain_id, peers->chain_id, sizeof(hello.chain_id));
     rand_bytes(hello.nonce, sizeof(hello.nonce));
+    if (peers->node_address)
+        memcpy(hello.nonce, tunnel_mark, sizeof(tunnel_mark));
     control_encode(&conn->hello_ours, &hello);
     conn->state = CONN_GREETING;
     conn_send(conn, &hello);
@@ -60,7 +65,7 @@ static bool session_statement(struct conn *conn, bool of_dialer, struct buf *out
     static const char context[] = "katena peer v1";
     const char *why;
     uint8_t exported[32];
-    if (!net_tls_export(conn->wsi, exported, &why))
+    if (!net_tls_export(conn, exported, &why))
         return false;
     const struct buf *dialer = conn->dialed ? &conn->hello_ours : &conn->hello_theirs;
     const struct buf *other = conn->dialed ? &conn->hello_theirs : &conn->hello_ours;
@@ -177,6 +182,8 @@ static void session_up(struct conn *conn)
     struct contact *contact = conn->contact;
     if (contact->conn)
         conn_refuse(contact->conn, REFUSAL_DUPLICATE, "a newer connection takes its place");
+    if (conn->state == CONN_CLOSING) /* it went by way of that one */
+        return;
     conn->reader.known = true;
     conn->up_us = clock_mono_us();
     peers_lock(peers);
@@ -194,7 +201,9 @@ static void session_up(struct conn *conn)
              (double)contact->round_trip_us / 1e3, (double)contact->clock_offset_us / 1e3);
     peers->callbacks.up(peers->callbacks.arg, contact->key);
     session_report_distance(conn);
-    drop_attempts(conn);
+    tunnel_up(conn);
+    if (!conn->relay)
+        drop_attempts(conn);
     dial_hurry(peers);
     share_all(conn);
     share_one(peers, contact);
@@ -208,12 +217,14 @@ static bool session_preferred(const struct conn *conn)
     if (old) {
         if (old->instance != conn->instance)
             return true; /* the node has started anew */
+        if (old->relay && !conn->relay)
+            return true;
         return !conn->other_live && clock_mono_us() - old->up_us > STALE_US;
     }
     if (conn->dialed)
         return true;
     for (const struct conn *ours = conn->peers->conns; ours; ours = ours->next)
-        if (ours->dialed && ours->state >= CONN_PROVING && ours->state < CONN_UP &&
+        if (ours->dialed && !ours->relay && ours->state >= CONN_PROVING && ours->state < CONN_UP &&
             memcmp(ours->key, conn->key, PEER_KEY_SIZE) == 0)
             return false; /* of two, the one that the lower key opened */
     return true;
@@ -331,6 +342,7 @@ static void on_hello(struct conn *conn, const struct control *hello, const uint8
     buf_append(&conn->hello_theirs, bytes, len);
     memcpy(conn->key, hello->self.key, PEER_KEY_SIZE);
     conn->instance = hello->instance;
+    conn->reader.tunnels = peers->node_address && !memcmp(hello->nonce, tunnel_mark, sizeof(tunnel_mark));
     estimate_add(&conn->estimate, &hello->stamp, clock_wall_us(), clock_mono_us());
     session_prove(conn);
 }

@@ -223,6 +223,8 @@ struct peer_node_options {
     uint8_t chain;
     const char *bind; /* NULL: 127.0.0.1 */
     bool advertise;   /* from the second start on, when the port is known */
+    bool tunnels;
+    const char *api;
 };
 
 static inline int peer_node_start(struct peer_node *node, struct peer_authority *authority,
@@ -243,6 +245,8 @@ static inline int peer_node_start(struct peer_node *node, struct peer_authority 
         .name = node->name,
         .advertise = more->advertise ? advertise : NULL,
         .seeds = more->seeds,
+        .node_address = more->tunnels ? "127.0.0.1" : NULL,
+        .api_address = more->api,
         .heartbeat_us = more->heartbeat_us ? more->heartbeat_us : 500000,
         .callbacks = {node, peer_node_allowed, peer_node_up, peer_node_down, peer_node_frame,
                       peer_node_on_denied},

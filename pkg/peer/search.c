@@ -1,0 +1,109 @@
+/*
+ * Looking for lost nodes on the host's links. Two that have lost each other both miss somebody, so only who
+ * does so calls and listens: a whole cluster has no socket for it.
+ */
+#include "peer/peer_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/multicast.h"
+#include "peer/beacon.h"
+
+#include <stdio.h>
+#include <sys/epoll.h>
+
+#define FIRST_US 300000 /* mostly the known addresses have answered by then */
+#define EARLY_US 1000000
+#define LATE_US 30000000 /* who comes back calls by itself */
+#define TURN_MAX 32
+#define CHECKS_PER_S 100.0
+
+struct search {
+    struct net_source source;
+    struct peers *peers;
+    struct multicast multicast;
+    int64_t since_us, due_us;
+    struct bucket checks;
+};
+
+static void hear(struct search *search, const struct multicast_datagram *in)
+{
+    struct peers *peers = search->peers;
+    struct beacon beacon;
+    if (!beacon_decode(&beacon, in->bytes, in->len, clock_wall_us()))
+        return;
+    struct contact *contact = contact_find(peers, beacon.key);
+    if (!contact || contact_is_direct(contact) || beacon.wall_us <= contact->heard_us ||
+        !bucket_take(&search->checks, CHECKS_PER_S, CHECKS_PER_S, clock_mono_us()) ||
+        !beacon_holds(&beacon, in->bytes, in->len, peers->chain_id))
+        return;
+    struct control_node node = {.address_count = 1};
+    snprintf(node.addresses[0], PEER_ADDRESS_MAX, "%s", beacon.address);
+    contact->heard_us = beacon.wall_us;
+    routes_replace(peers, contact, &node, ROUTE_HEARD);
+    routes_hurry(peers, contact, clock_mono_us());
+    net_rearm(peers);
+}
+
+static void on_ready(struct net_source *source)
+{
+    struct search *search = (struct search *)source;
+    struct multicast_datagram in;
+    for (int i = 0; i < TURN_MAX && multicast_receive(&search->multicast, &in); i++)
+        hear(search, &in);
+}
+
+/* With one time on all links, so that who hears several takes the first. */
+static void call(struct search *search)
+{
+    struct peers *peers = search->peers;
+    struct multicast *m = &search->multicast;
+    struct beacon beacon = {.wall_us = clock_wall_us()};
+    memcpy(beacon.key, peers->self.key, PEER_KEY_SIZE);
+    multicast_follow(m, peers->bind_address);
+    for (size_t i = 0; i < m->count; i++) {
+        char host[IP_TEXT_MAX];
+        buf_auto struct buf bytes = BUF_INIT;
+        mem_auto char *address = ip_with_port(ip_print(host, &m->links[i].address), peers->port);
+        beacon.address = address;
+        beacon_encode(&bytes, &beacon, peers->chain_id, peers->secret_key);
+        multicast_send(m, &m->links[i], NULL, bytes.data, bytes.len);
+    }
+}
+
+static struct search *search_begin(struct peers *peers, int64_t now_us)
+{
+    static const struct multicast_group group = {{"239.255.64.44", "ff12::6444"}, PEER_PORT, 1, NULL};
+    struct search *search = mem_alloc(sizeof(*search));
+    *search = (struct search){.peers = peers, .since_us = now_us, .due_us = now_us + FIRST_US};
+    multicast_open(&search->multicast, &group);
+    search->source = (struct net_source){search->multicast.fd, on_ready};
+    net_watch(peers, &search->source, EPOLLIN);
+    return search;
+}
+
+void search_end(struct peers *peers)
+{
+    if (!peers->search)
+        return;
+    net_unwatch(peers, &peers->search->source);
+    multicast_close(&peers->search->multicast);
+    free(peers->search);
+    peers->search = NULL;
+}
+
+int64_t search_tick(struct peers *peers, int64_t now_us)
+{
+    if (!peers->searches || !book_misses(peers)) {
+        search_end(peers);
+        return INT64_MAX;
+    }
+    if (!peers->search)
+        peers->search = search_begin(peers, now_us);
+    struct search *search = peers->search;
+    if (now_us >= search->due_us) {
+        call(search);
+        search->due_us = now_us + (now_us - search->since_us < BACKOFF_EARLY_US ? EARLY_US : LATE_US);
+    }
+    return search->due_us;
+}
