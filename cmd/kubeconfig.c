@@ -2,6 +2,8 @@
 #include "commands.h"
 #include "settings.h"
 
+#include "base/file.h"
+#include "base/mem.h"
 #include "base/timefmt.h"
 #include "pki/pki.h"
 
@@ -19,6 +21,7 @@ static const char usage[] =
     "  katena kubeconfig                        the administrator's\n"
     "  katena kubeconfig --user NAME >FILE      a new one for NAME, who may do what RBAC grants\n\n"
     "Options:\n"
+    "  --remote         for another machine: with the node's address, and a second context with NODE.local\n"
     "  --user NAME      whom it is for\n"
     "  --group GROUP    which group the user belongs to; may be given several times\n"
     "  --ttl DURATION   how long it is good, such as 30d (default 365d); it cannot be taken back before\n"
@@ -30,36 +33,34 @@ struct arguments {
     const char *groups[GROUPS_MAX];
     size_t group_count;
     int64_t ttl_us;
+    bool remote;
 };
 
-static int print_file(const char *path)
+static int read_own(struct buf *out, const char *data_dir, struct err *err)
 {
-    FILE *file = fopen(path, "r");
-    if (!file) {
-        fprintf(stderr, "katena: cannot read %s: %s\n", path, strerror(errno));
-        if (errno == ENOENT)
-            fputs("Start the node first (katena server), or name its data with --data-dir.\n", stderr);
-        return 1;
-    }
-    char block[4096];
-    for (size_t n; (n = fread(block, 1, sizeof(block), file)) > 0;)
-        fwrite(block, 1, n, stdout);
-    fclose(file);
-    return 0;
+    mem_auto char *path = mem_printf("%s/kubeconfig", data_dir);
+    if (!file_read(out, path, err))
+        return 0;
+    return err_set(err, errno == ENOENT ? ERR_NOT_FOUND : ERR_IO, "cannot read %s: %s", path,
+                   strerror(errno));
 }
 
-static int print_new(const struct arguments *a)
+static int print(const struct arguments *a)
 {
     struct err err = {0};
-    buf_auto struct buf text = BUF_INIT;
-    if (pki_user_kubeconfig(a->data_dir, a->user, a->groups, a->group_count, a->ttl_us / 1000000, &text,
-                            &err)) {
+    buf_auto struct buf text = BUF_INIT, remote = BUF_INIT;
+    int rc = a->user ? pki_user_kubeconfig(a->data_dir, a->user, a->groups, a->group_count,
+                                           a->ttl_us / 1000000, &text, &err)
+                     : read_own(&text, a->data_dir, &err);
+    if (!rc && a->remote)
+        rc = pki_remote_kubeconfig(&remote, a->data_dir, buf_str(&text), &err);
+    if (rc) {
         fprintf(stderr, "katena: %s\n", err.message);
-        if (err.code == ERR_NOT_FOUND)
+        if (rc == ERR_NOT_FOUND)
             fputs("Start the node first (katena server), or name its data with --data-dir.\n", stderr);
         return 1;
     }
-    fwrite(text.data, 1, text.len, stdout);
+    fputs(buf_str(a->remote ? &remote : &text), stdout);
     return 0;
 }
 
@@ -69,6 +70,9 @@ static int take(struct arguments *a, int option)
     switch (option) {
     case 'd':
         a->data_dir = optarg;
+        return 0;
+    case 'r':
+        a->remote = true;
         return 0;
     case 'u':
         a->user = optarg;
@@ -93,10 +97,13 @@ static int take(struct arguments *a, int option)
 
 int cmd_kubeconfig(int argc, char **argv)
 {
-    static const struct option options[] = {
-        {"data-dir", required_argument, NULL, 'd'}, {"user", required_argument, NULL, 'u'},
-        {"group", required_argument, NULL, 'g'},    {"ttl", required_argument, NULL, 't'},
-        {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0}};
+    static const struct option options[] = {{"data-dir", required_argument, NULL, 'd'},
+                                            {"user", required_argument, NULL, 'u'},
+                                            {"group", required_argument, NULL, 'g'},
+                                            {"ttl", required_argument, NULL, 't'},
+                                            {"remote", no_argument, NULL, 'r'},
+                                            {"help", no_argument, NULL, 'h'},
+                                            {NULL, 0, NULL, 0}};
     struct arguments a = {.ttl_us = TTL_DEFAULT_US};
     for (int c; (c = getopt_long(argc, argv, "h", options, NULL)) != -1;) {
         if (c == 'h') {
@@ -120,9 +127,5 @@ int cmd_kubeconfig(int argc, char **argv)
         return 2;
     }
     a.data_dir = a.data_dir ?: settings_data_dir();
-    if (a.user)
-        return print_new(&a);
-    char path[4096];
-    snprintf(path, sizeof(path), "%s/kubeconfig", a.data_dir);
-    return print_file(path);
+    return print(&a);
 }

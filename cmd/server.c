@@ -52,7 +52,7 @@ static const char usage[] =
     "                                      CoreDNS; several with commas (default: the node answers them)\n"
     "  --disable LIST                      what the node does without, with commas: dns, ingress,\n"
     "                                      loadbalancer, storage, metrics, network, policy, helm,\n"
-    "                                      image-sharing\n"
+    "                                      image-sharing, multicast, tunnel\n"
     "  --kube-apiserver-arg NAME=VALUE     token-auth-file, oidc-*, audit-*; may be repeated\n"
     "  --join https://HOST:PORT            become a node of the cluster that HOST is of; several with "
     "commas\n"
@@ -272,6 +272,8 @@ static const struct {
     {"policy", "network-policy", NODE_POLICY},
     {"helm", "helm-controller", NODE_HELM},
     {"image-sharing", "embedded-registry", NODE_IMAGE_SHARING},
+    {"multicast", "multicast", NODE_MULTICAST},
+    {"tunnel", "tunnel", NODE_TUNNEL},
 };
 
 /* Returns false for a name that is none of them. */
@@ -513,6 +515,7 @@ static void on_ended(void *arg)
 struct ending {
     enum node_outcome outcome;
     enum server_next next; /* another program */
+    bool at_once;          /* the same node again, for which requests wait */
 };
 
 static enum server_next find_next(const struct arguments *arguments)
@@ -526,7 +529,7 @@ static struct ending await_end(struct node *node, const struct arguments *argume
 {
     for (;;) {
         int caught = node_await(node, signals);
-        struct ending end = {caught ? node_outcome(node) : NODE_AGAIN, SERVER_NEXT_NONE};
+        struct ending end = {.outcome = caught ? node_outcome(node) : NODE_AGAIN, .at_once = !caught};
         if (caught == SIGUSR2 && end.outcome == NODE_RUNS) {
             end.next = find_next(arguments);
             if (end.next == SERVER_NEXT_NONE)
@@ -545,7 +548,7 @@ static int run_once(struct arguments *arguments, const sigset_t *signals, struct
     struct err err;
     struct node *node = NULL;
     const struct timespec at_once = {0};
-    *end = (struct ending){NODE_RUNS, SERVER_NEXT_NONE};
+    *end = (struct ending){.outcome = NODE_RUNS, .next = SERVER_NEXT_NONE};
     int rc = node_start(&node, options, &err);
     options->listen_fd = options->dns_fd = 0;
     if (rc) {
@@ -558,7 +561,7 @@ static int run_once(struct arguments *arguments, const sigset_t *signals, struct
     }
     log_info("server", "ready; export KUBECONFIG=%s", node_kubeconfig(node));
     *end = await_end(node, arguments, signals);
-    if (end->next == SERVER_NEXT_TAKES_PORT)
+    if (end->next == SERVER_NEXT_TAKES_PORT || end->at_once)
         node_stop_for_next(node, options);
     else
         node_stop(node);

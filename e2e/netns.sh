@@ -35,6 +35,18 @@ net_begin() {
     done
 }
 
+# net_behind_router I: node I is 192.168.1.10, behind a router that has its place on the switch and lets nothing in.
+net_behind_router() {
+    local node=$NET_SWITCH-$1 router=$NET_SWITCH-router$1
+    ip netns add "$router"
+    ip -n "$node" link set eth0 netns "$router"
+    printf '%s\n' "addr add 10.99.0.$1/24 dev eth0" "link set eth0 up" "link add lan type veth peer name eth0 netns $node" \
+        "addr add 192.168.1.1/24 dev lan" "link set lan up" | ip -n "$router" -batch -
+    printf '%s\n' "addr add 192.168.1.10/24 dev eth0" "link set eth0 up" "route add default via 192.168.1.1" | ip -n "$node" -batch -
+    in_net "router$1" sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
+    in_net "router$1" nft 'table ip router { chain out { type nat hook postrouting priority 100; oifname eth0 masquerade; }; }'
+}
+
 # Images for a node that runs containers.
 net_node_prepare() {
     mkdir -p "$(net_dir "$1")/images"
@@ -58,6 +70,35 @@ nk() {
     local i=$1
     shift
     "$KUBECTL" --kubeconfig "$(net_config "$i")" "$@"
+}
+
+# nk_inside I ARGS: the same for a node that listens at all addresses, whose kubeconfig names 127.0.0.1.
+nk_inside() {
+    in_net "$1" "$KUBECTL" --kubeconfig "$(net_config "$1")" "${@:2}"
+}
+
+# net_who_pod NAME I: the manifest of a pod on node I that tells clients their address, at /cgi-bin/who.
+net_who_pod() {
+    cat <<YAML
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: $1, labels: {app: $1}}
+spec:
+  nodeName: node$2
+  containers:
+  - name: c
+    image: katena.local/busybox:1
+    command:
+    - sh
+    - -c
+    - |
+      mkdir -p /www/cgi-bin
+      printf '#!/bin/sh\nprintf "Content-Type: text/plain\\\\n\\\\n"\necho \$REMOTE_ADDR\n' >/www/cgi-bin/who
+      chmod +x /www/cgi-bin/who
+      echo "$1 serves"
+      exec httpd -f -p 0.0.0.0:80 -h /www
+YAML
 }
 
 net_ready() {
@@ -185,6 +226,7 @@ net_finish() {
                 >>"$TEST_DIR/node$i.log" 2>&1 || true
         ip link del "ke2e$i" 2>/dev/null || true
         ip netns del "$NET_SWITCH-$i" 2>/dev/null || true
+        ip netns del "$NET_SWITCH-router$i" 2>/dev/null || true
     done
     nft delete table bridge $NET_SWITCH 2>/dev/null || true
     ip link del $NET_SWITCH 2>/dev/null || true

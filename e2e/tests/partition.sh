@@ -3,6 +3,7 @@
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/history/history.sh"
 trap net_finish EXIT
+NET_OPTIONS+=(--disable tunnel) # a link that is cut is not bypassed
 net_begin 3
 for i in 1 2 3; do net_node_start "$i"; done
 history_begin --walk

@@ -105,6 +105,7 @@ static void put_peer(json_t *node, const struct peer_info *peer)
     if (!peer)
         return;
     json_set_int(node, "faults", peer->faults);
+    set_bool(node, "tunnel", peer->way == PEER_WAY_TUNNEL);
     if (peer->connected) {
         json_set_int(node, "clockOffsetUs", peer->clock_offset_us);
         json_set_int(node, "roundTripUs", peer->round_trip_us);

@@ -228,6 +228,7 @@ static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
                                                               .tls = true,
                                                               .ca_pem = pki_ca_cert(server->pki),
                                                               .server_name = p->name,
+                                                              .node = p->name,
                                                               .cert_pem = cert,
                                                               .key_pem = key});
 }

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "http/framing.h"
-#include "http/link.h"
+#include "http/node_link.h"
 #include "http/rewrite.h"
 
 #include <strings.h>
@@ -19,9 +19,10 @@ struct http_relay {
     struct http_request *request;
     struct http_stream waiting; /* notices that the client hangs up, while … */
     bool asking;                /* … the thread is at work */
-    json_t *texts;              /* own those of the next two */
+    json_t *texts;              /* own those of the next three */
     struct link_to to;
     struct rewrite rewrite;
+    const char *node;
     bool upgrade;     /* the client asks for one */
     struct buf asked; /* head and body */
     struct link *link;
@@ -112,6 +113,7 @@ static void *ask_main(void *arg)
     struct http_relay *relay = arg;
     struct err err = {0};
     pthread_setname_np(pthread_self(), "http-relay");
+    relay->to.fd = relay->node ? node_link_socket(relay->request->http->server, relay->node) : 0;
     int rc = link_open(&relay->link, &relay->to, &relay->waiting.ended, &err);
     if (!rc)
         rc = link_ask(relay->link, &relay->asked, &relay->status, &err);
@@ -167,6 +169,7 @@ enum MHD_Result http_relay_run(struct http_request *request, const struct http_r
                                  .key_pem = keep(relay, to->key_pem)};
     relay->rewrite = (struct rewrite){keep(relay, to->prefix),
                                       {relay->to.address, http_header(request, "Host") ?: relay->to.address}};
+    relay->node = keep(relay, to->node);
     write_request(relay, to);
     http_request_streams(request);
     http_stream_open(&relay->waiting, request, 0);

@@ -15,6 +15,7 @@
 struct http_relay_to {
     const char *address; /* "HOST:PORT" */
     const char *target;  /* path and query, as they are sent */
+    const char *node;    /* whose API it is, if any's: the way may be the tunnel */
     bool tls;
     const char *ca_pem, *server_name, *cert_pem, *key_pem; /* as in struct link_to */
     const char *headers; /* further ones, each ending with CR LF; may be NULL */

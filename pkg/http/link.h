@@ -15,6 +15,7 @@
 /* Borrowed until link_open returns. */
 struct link_to {
     const char *address; /* "HOST:PORT" */
+    int fd;              /* a socket that leads there, which becomes the link's in any case; 0: none */
     bool tls;
     const char *ca_pem;             /* NULL: anybody is believed */
     const char *server_name;        /* that its certificate must have */

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "http/http_internal.h"
 #include "object/registry.h"
+#include "peer/tunnel.h"
 #include "pki/pki.h"
 
 #include <stdio.h>
@@ -54,16 +55,27 @@ int node_link_certificate(struct api_server *server, char **cert, char **key, st
     return pki_issue_client(server->pki, PROXY_USER, groups, 1, CERTIFICATE_S, cert, key, err);
 }
 
+int node_link_socket(struct api_server *server, const char *node)
+{
+    pthread_rwlock_rdlock(&server->peers_lock);
+    int fd = server->peers ? tunnel_connect(server->peers, node) : -1;
+    pthread_rwlock_unlock(&server->peers_lock);
+    return fd < 0 ? 0 : fd;
+}
+
 int node_link_open(struct link **out, struct api_server *server, const char *node, const char *address,
                    struct err *err)
 {
     mem_auto char *cert = NULL, *key = NULL;
     int rc = node_link_certificate(server, &cert, &key, err);
+    if (rc)
+        return rc;
     struct link_to to = {.address = address,
+                         .fd = node_link_socket(server, node),
                          .tls = true,
                          .ca_pem = pki_ca_cert(server->pki),
                          .server_name = node,
                          .cert_pem = cert,
                          .key_pem = key};
-    return rc ? rc : link_open(out, &to, NULL, err);
+    return link_open(out, &to, NULL, err);
 }

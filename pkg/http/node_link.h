@@ -27,6 +27,9 @@ int node_link_address(char out[NODE_LINK_ADDRESS_MAX], struct api_server *server
 /* What this side shows, good for some minutes. The caller frees both PEM texts. */
 int node_link_certificate(struct api_server *server, char **cert, char **key, struct err *err);
 
+/* The fd of struct link_to: through the tunnel to a node that is no neighbour, else 0. Does not wait. */
+int node_link_socket(struct api_server *server, const char *node);
+
 /* As link_open. */
 int node_link_open(struct link **out, struct api_server *server, const char *node, const char *address,
                    struct err *err);

@@ -34,12 +34,23 @@
 #define OUTCOME_LOOK_US (10 * 1000)
 #define OUTCOME_LOOKS 1000 /* who has not noted it by then never will */
 
+/* Where other machines find the API, for `katena kubeconfig --remote`. A node starts without that, too. */
+static void note_servers(const struct node *node)
+{
+    mem_auto char *address = ip_with_port(node->address, node->options.port);
+    mem_auto char *name = *node->local_name ? ip_with_port(node->local_name, node->options.port) : NULL;
+    struct err err;
+    if (pki_note_servers(node->data_dir, address, name, &err))
+        log_warn("node", "%s", err.message);
+}
+
 /* Before the API answers, for whoever waits until it does reads the file then. */
 static int write_kubeconfig(struct node *node, struct err *err)
 {
     const char *bind = node->options.bind_address;
     mem_auto char *address = ip_with_port(ip_is_any(bind) ? "127.0.0.1" : bind, node->options.port);
     mem_auto char *url = mem_printf("https://%s", address);
+    note_servers(node);
     return pki_write_kubeconfig(node->pki, node->kubeconfig, url, node->options.kubeconfig_name, err);
 }
 
@@ -267,8 +278,13 @@ static int start_proxy(struct node *node, struct err *err)
                                     .policies = !(node->options.disabled & NODE_POLICY),
                                     .rules_lost = restore_ports,
                                     .sends_back = sends_back,
+                                    .far_nodes = node_far_nodes,
+                                    .send_packet = node_send_packet,
                                     .arg = node};
-    return proxy_start(&node->proxy, &options, err);
+    int rc = proxy_start(&node->proxy, &options, err);
+    if (!rc)
+        node_tunnel_start(node);
+    return rc;
 }
 
 static void start_ingress(struct node *node)
@@ -399,6 +415,7 @@ static void stop(struct node *node, struct node_options *next)
         api_server_set_kubelet(node->api, NULL, NULL);
         kubelet_stop(node->kubelet);
     }
+    node_tunnel_stop(node);
     proxy_stop(node->proxy);
     containerd_release(node->containerd);
     if (next)

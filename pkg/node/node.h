@@ -31,6 +31,8 @@ enum node_part {
     NODE_POLICY = 1 << 6,        /* enforces NetworkPolicies */
     NODE_HELM = 1 << 7,          /* carries out HelmCharts */
     NODE_IMAGE_SHARING = 1 << 8, /* images from and to other nodes */
+    NODE_MULTICAST = 1 << 9,     /* calls for lost nodes on its links, and answers for NODE.local */
+    NODE_TUNNEL = 1 << 10,       /* carries what goes between nodes that are no neighbours */
 };
 
 struct node_options {
@@ -84,7 +86,8 @@ enum node_outcome {
 int node_start(struct node **out, const struct node_options *options, struct err *err);
 
 /* Waits for one of these signals, which are blocked, and returns it; or returns 0 when the node is to be
- * started again because its host has another address, or the time for new certificates has come. */
+ * started again because its host has another address, or the time for new certificates has come. It answers
+ * for NODE.local meanwhile. */
 int node_await(struct node *node, const sigset_t *ending);
 
 /* Ends a node; every answered write is on disk. NULL is taken. */

@@ -6,7 +6,10 @@
  */
 #include "node/node_internal.h"
 
+#include "base/clock.h"
 #include "base/log.h"
+#include "dns/mdns.h"
+#include "proxy/proxy.h"
 
 #include <linux/rtnetlink.h>
 #include <poll.h>
@@ -20,7 +23,13 @@
 #define NEVER_S 8000000000   /* in 2223 */
 #define SETTLE_MS 1000       /* addresses and routes come one after the other */
 
-enum { SIGNALS, CLOCK, ADDRESSES, SOURCES };
+enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, SOURCES };
+
+struct host {
+    struct pollfd sources[SOURCES];
+    struct mdns *mdns; /* NULL: the node has no such name */
+    bool changed;      /* its network, since the last look */
+};
 
 /* A timer that never ends, but is cancelled when the clock is set. */
 static void arm_clock(int fd)
@@ -32,7 +41,8 @@ static void arm_clock(int fd)
 static int open_addresses(bool six)
 {
     struct sockaddr_nl groups = {.nl_family = AF_NETLINK,
-                                 .nl_groups = RTMGRP_IPV4_IFADDR | (six ? RTMGRP_IPV6_IFADDR : 0)};
+                                 .nl_groups =
+                                     RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE | (six ? RTMGRP_IPV6_IFADDR : 0)};
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
     if (fd >= 0 && bind(fd, (struct sockaddr *)&groups, sizeof(groups)) == 0)
         return fd;
@@ -42,15 +52,16 @@ static int open_addresses(bool six)
 }
 
 /* What cannot be watched has a descriptor of -1, which poll leaves out. */
-static void open_sources(struct pollfd sources[SOURCES], const sigset_t *ending, bool six)
+static void open_sources(struct host *host, const sigset_t *ending, bool six)
 {
     const int fds[SOURCES] = {
         [SIGNALS] = signalfd(-1, ending, SFD_CLOEXEC),
         [CLOCK] = timerfd_create(CLOCK_REALTIME, TFD_CLOEXEC | TFD_NONBLOCK),
         [ADDRESSES] = open_addresses(six),
+        [QUESTIONS] = host->mdns ? mdns_fd(host->mdns) : -1,
     };
     for (int i = 0; i < SOURCES; i++)
-        sources[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
+        host->sources[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
     arm_clock(fds[CLOCK]);
 }
 
@@ -61,12 +72,22 @@ static void drain(int fd)
         ;
 }
 
-/* Until a signal comes (its number), or it is time to look at the host (0). */
-static int wait_for_host(struct pollfd sources[SOURCES])
+/* Never with an address that has just gone: an avahi would take that for a rival's. */
+static void answer_questions(const struct host *host)
 {
-    int timeout_ms = LOOK_MS;
-    for (;;) {
-        int ready = poll(sources, SOURCES, timeout_ms);
+    if (host->changed)
+        mdns_follow(host->mdns);
+    mdns_serve(host->mdns);
+}
+
+/* Until a signal comes (its number), or it is time to look at the host (0). */
+static int wait_for_host(struct host *host)
+{
+    struct pollfd *sources = host->sources;
+    int64_t until_ms = clock_mono_us() / 1000 + LOOK_MS;
+    host->changed = false;
+    for (int64_t left_ms; (left_ms = until_ms - clock_mono_us() / 1000) > 0;) {
+        int ready = poll(sources, SOURCES, (int)left_ms);
         struct signalfd_siginfo caught;
         if (ready > 0 && sources[SIGNALS].revents &&
             read(sources[SIGNALS].fd, &caught, sizeof(caught)) == sizeof(caught))
@@ -77,13 +98,16 @@ static int wait_for_host(struct pollfd sources[SOURCES])
             arm_clock(sources[CLOCK].fd);
             return 0;
         }
-        if (ready == 0)
-            return 0;
         if (ready > 0 && sources[ADDRESSES].revents) {
             drain(sources[ADDRESSES].fd);
-            timeout_ms = SETTLE_MS;
+            if (!host->changed)
+                until_ms = clock_mono_us() / 1000 + SETTLE_MS;
+            host->changed = true;
         }
+        if (ready > 0 && sources[QUESTIONS].revents)
+            answer_questions(host);
     }
+    return 0;
 }
 
 /* A node keeps its address while the host has it, whatever else comes. */
@@ -115,13 +139,20 @@ static bool is_outdated(struct node *node)
 
 int node_await(struct node *node, const sigset_t *ending)
 {
-    struct pollfd sources[SOURCES];
+    struct host host = {.mdns = *node->local_name ? mdns_open(node->local_name, node->options.bind_address)
+                                                  : NULL};
     int caught = 0;
-    open_sources(sources, ending, strchr(node->cluster_cidr, ':') != NULL);
-    while (!caught && !is_outdated(node))
-        caught = wait_for_host(sources);
-    for (int i = 0; i < SOURCES; i++)
-        if (sources[i].fd >= 0)
-            close(sources[i].fd);
+    open_sources(&host, ending, strchr(node->cluster_cidr, ':') || strchr(node->options.bind_address, ':'));
+    while (!caught && !is_outdated(node)) {
+        if (host.mdns)
+            mdns_follow(host.mdns);
+        if (host.changed && node->proxy) /* routes go with an address, and do not come back with it */
+            proxy_check_routes(node->proxy);
+        caught = wait_for_host(&host);
+    }
+    for (int i = 0; i < QUESTIONS; i++)
+        if (host.sources[i].fd >= 0)
+            close(host.sources[i].fd);
+    mdns_close(host.mdns);
     return caught;
 }

@@ -23,6 +23,7 @@ struct node {
     char *data_dir;
     char *kubeconfig;
     char name[NODE_NAME_MAX];
+    char local_name[NODE_NAME_MAX]; /* NODE.local; empty: it does not answer for that */
     char address[NODE_ADDRESS_MAX];
     bool follows_host;        /* the address is the host's, and not one that somebody named */
     bool led_out;             /* others could be reached from it */
@@ -120,6 +121,12 @@ void node_bridge_name(char out[16], const char *data_dir);
 /* Imports each archive of <data-dir>/images that changed since it was imported. A broken one is logged and
  * left, so that it keeps no node from starting. */
 void node_import_images(const char *endpoint, const char *data_dir);
+
+/* node_tunnel.c. The first two are those of struct proxy_options; arg is the node. */
+json_t *node_far_nodes(void *arg);
+void node_send_packet(void *arg, const char *to, const void *bytes, size_t len);
+void node_tunnel_start(struct node *node); /* after the proxy */
+void node_tunnel_stop(struct node *node);  /* before it */
 
 /* node_signer.c */
 struct certificate_signer node_signer(struct node *node);

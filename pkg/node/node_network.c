@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #define ADDRESSES_MAX 40
+#define LABEL_MAX 63             /* of a name in DNS */
 #define CATCH_UP_US 1500000      /* a node that was here before can serve what it has */
 #define CATCH_UP_NEW_US 15000000 /* one that is new cannot do anything yet */
 #define CATCH_UP_NEXT_US 500000  /* what it has is from a moment ago, and requests wait */
@@ -92,6 +93,9 @@ static int resolve_name(struct node *node, struct err *err)
         snprintf(node->name, sizeof(node->name), "%s", given ? given : known);
     else
         node_default_name(node->name);
+    int label = (int)strcspn(node->name, ".");
+    if (label <= LABEL_MAX && !(node->options.disabled & NODE_MULTICAST))
+        snprintf(node->local_name, sizeof(node->local_name), "%.*s.local", label, node->name);
     return 0;
 }
 
@@ -187,8 +191,9 @@ static int join_with_new_key(struct node *node, struct err *err)
 
 static int open_pki(const struct node *node, struct pki **out, struct err *err)
 {
-    const char *addresses[ADDRESSES_MAX + 1] = {node->address, node->name, node->service_address};
-    size_t n = 3;
+    const char *addresses[ADDRESSES_MAX + 1] = {node->address, node->name, node->service_address,
+                                                node->local_name};
+    size_t n = 4;
     json_auto_t *outer = network_split(node->external_ips);
     for (size_t i = 0; i < json_array_size(outer); i++)
         addresses[n++] = json_string_value(json_array_get(outer, i));
@@ -236,10 +241,17 @@ int node_start_peers(struct node *node, struct err *err)
             "the key of this node is lost with %s: remove the node \"%s\" from the cluster (katena node "
             "remove), then move %s away and join again",
             path, node->name, node->data_dir);
+    const char *bind = node->options.bind_address;
+    mem_auto char *api = ip_with_port(ip_is_any(bind) ? "127.0.0.1" : bind, node->options.port);
+    mem_auto char *address = mem_strndup(node->ips, strcspn(node->ips, ","));
     struct node_peers_options options = {.data_dir = node->data_dir,
                                          .bind_address = node->options.bind_address,
                                          .port = node->options.peer_port,
                                          .advertise = node->advertise,
+                                         .searches = !(node->options.disabled & NODE_MULTICAST),
+                                         .node_address =
+                                             node->options.disabled & NODE_TUNNEL ? NULL : address,
+                                         .api_address = api,
                                          .pki = node->pki,
                                          .secret_key = secret_key,
                                          .record = &node->record,

@@ -15,6 +15,7 @@
 #define NOT_MEMBER "it is no member of this cluster (any more)"
 #define AS_OF ", as of block " /* the newest irreversible one; the first release does not tell it */
 #define STILL_JOINING "this node is still joining and knows only some of the others"
+#define HINTS_MAX 8
 #define LONELY_LOOK_US 1000000
 #define LONELY_END_US 3000000
 #define DENIAL_LIFE_US 6000000 /* more than two attempts are apart */
@@ -560,6 +561,8 @@ static int start_peers(struct node_peers *p, struct err *err)
     const struct node_peers_options *o = &p->options;
     struct pki_peer_files files = pki_peer_files(o->pki);
     collect_seeds(o->record, seeds, REGISTRY_MAX * 2);
+    char *hints[HINTS_MAX + 1] = {NULL};
+    size_t hint_count = node_record_hints(hints, HINTS_MAX, o->record);
     struct peers_options options = {
         .bind_address = o->bind_address,
         .port = o->port,
@@ -569,6 +572,10 @@ static int start_peers(struct node_peers *p, struct err *err)
         .name = o->record->name,
         .advertise = o->advertise,
         .seeds = seeds,
+        .hints = (const char *const *)hints,
+        .searches = o->searches,
+        .node_address = o->node_address,
+        .api_address = o->api_address,
         .callbacks = {.arg = p,
                       .allowed = on_allowed,
                       .up = on_up,
@@ -581,6 +588,8 @@ static int start_peers(struct node_peers *p, struct err *err)
     memcpy(options.secret_key, o->secret_key, sizeof(options.secret_key));
     int code = peers_start(&p->peers, &options, err);
     explicit_bzero(options.secret_key, sizeof(options.secret_key));
+    for (size_t i = 0; i < hint_count; i++)
+        free(hints[i]);
     for (size_t i = 0; !code && i < p->member_count; i++)
         learn(p, &p->members[i]);
     return code;

@@ -31,7 +31,9 @@ struct node_peers_options {
     const char *data_dir;
     const char *bind_address;
     int port;
-    const char *const *advertise; /* HOST:PORT, NULL-terminated */
+    const char *const *advertise;           /* HOST:PORT, NULL-terminated */
+    bool searches;                          /* as in struct peers_options, … */
+    const char *node_address, *api_address; /* … and needed only for the start */
     const struct pki *pki;
     const uint8_t *secret_key;                   /* of the node: 64 bytes */
     struct node_record *record;                  /* kept current by the thread; has_chain is set */

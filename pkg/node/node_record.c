@@ -212,3 +212,29 @@ void node_record_set_peers(struct node_record *record, const struct registry_val
         if (memcmp(all[i].key, own_key, TX_KEY_SIZE) != 0)
             record->peers[record->peer_count++] = all[i];
 }
+
+static void collect_ports(json_t *ports, const struct registry_validator *peer)
+{
+    for (size_t i = 0; i < peer->address_count; i++)
+        json_object_set_new(ports, strrchr(peer->addresses[i], ':') ?: "", json_true());
+}
+
+size_t node_record_hints(char **out, size_t max, const struct node_record *record)
+{
+    json_auto_t *ports = json_object();
+    const char *port;
+    json_t *value;
+    size_t count = 0;
+    for (size_t i = 0; i < record->peer_count; i++)
+        collect_ports(ports, &record->peers[i]);
+    for (const char *host = strstr(record->servers, "//"); host; host = strstr(host, "//")) {
+        host += strlen("//");
+        int len = (int)(*host == '[' ? strcspn(host, "]") + 1 : strcspn(host, ":/,"));
+        json_object_foreach(ports, port, value)
+        {
+            if (count < max)
+                out[count++] = mem_printf("%.*s%s", len, host, port);
+        }
+    }
+    return count;
+}

@@ -51,6 +51,11 @@ void node_record_free(struct node_record *record);
 void node_record_encode(struct buf *out, const struct node_record *record);
 int node_record_decode(struct node_record *out, const void *text, size_t len, struct err *err);
 
+/* "HOST:PORT" for each server that the node joined by, with each port that peers have: a name lasts longer
+ * than an address, and a router's address leads to a node that knows only its own. The caller frees each;
+ * returns how many. */
+size_t node_record_hints(char **out, size_t max, const struct node_record *record);
+
 /* Takes the others out of a list of all. */
 void node_record_set_peers(struct node_record *record, const struct registry_validator *all, size_t count,
                            const uint8_t own_key[TX_KEY_SIZE]);

@@ -4,6 +4,7 @@
 #include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/neighbour.h"
 #include "client/event.h"
 #include "codec/json.h"
 #include "proxy/firewall.h"
@@ -12,8 +13,10 @@
 #include "proxy/nft.h"
 #include "proxy/routes.h"
 #include "proxy/rules.h"
+#include "proxy/tun.h"
 
 #include <inttypes.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,6 +33,9 @@ struct kernel {
     struct firewall_options firewall;
     struct rules *rules;
     struct routes routes;
+    struct far_networks far;
+    struct tun *tun;
+    char interface[IFNAMSIZ]; /* of that */
     json_t *ways, *health_plan;
     json_t *ports, *ports_seen; /* of load balancers here, and those at the last look for other listeners */
     struct health *health;
@@ -49,6 +55,11 @@ static uint32_t digest_of(const char *data_dir)
 void proxy_table_name(char out[PROXY_TABLE_MAX], const char *data_dir)
 {
     snprintf(out, PROXY_TABLE_MAX, "katena-%08" PRIx32, digest_of(data_dir));
+}
+
+static void name_interface(char out[IFNAMSIZ], const char *data_dir)
+{
+    snprintf(out, IFNAMSIZ, "katenat%08" PRIx32, digest_of(data_dir));
 }
 
 /* Of the node's routes: small ones are left to people. */
@@ -72,8 +83,25 @@ static void tell(struct kernel *k, enum trouble trouble, const char *text)
     k->told[trouble] = mem_strdup(text);
 }
 
+/* Of a node that was not connected since the start, its address has to tell. */
+static void find_far(const struct kernel *k, struct proxy_model *m)
+{
+    json_auto_t *told = k->options->far_nodes(k->options->arg);
+    json_t *far = json_object(), *certain;
+    const char *name;
+    json_object_foreach(told, name, certain)
+    {
+        const char *address = proxy_model_ip(json_at(m->nodes, name), "inner", k->node_ips.items[0].family);
+        if (json_is_true(certain) || (address && !neighbour_at(address)))
+            json_object_set_new(far, name, json_true());
+    }
+    proxy_model_far(m, far);
+}
+
 void kernel_plan(struct kernel *k, struct proxy_model *m)
 {
+    if (m->stale_nodes && k->options->far_nodes)
+        find_far(k, m);
     json_t *ways = routes_ways_back(m, &k->ruleset, k->options->sends_back, k->options->arg);
     m->stale_nodes |= !json_equal(ways, k->ways);
     json_decref(k->ways);
@@ -83,6 +111,8 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
         tell(k, CLASH, clash);
         free(k->routes.items);
         k->routes = routes_plan(m, &k->ruleset, ways);
+        free(k->far.items);
+        k->far = routes_far(m, &k->ruleset);
         k->routes_due = true;
     }
     if (k->ruleset.bridge_bypasses && json_object_size(m->policies))
@@ -98,12 +128,19 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
 
 static void apply_routes(struct kernel *k)
 {
-    struct err err;
+    struct err err, of_tunnel;
     const struct ip *own = ip_pair_find(&k->node_ips, IP_V4);
     if (own && json_array_size(json_array_get(k->ways, IP_V4)))
         host_trust_ways_back(own);
-    k->routes_due = routes_apply(&k->routes, metric_of(k->options->data_dir), &err) != 0;
-    tell(k, ROUTES, k->routes_due ? err.message : NULL);
+    bool no_tunnel = tun_follow(k->tun, &k->far, &of_tunnel) != 0;
+    int rc = routes_apply(&k->routes, metric_of(k->options->data_dir), if_nametoindex(k->interface), &err);
+    k->routes_due = no_tunnel || rc;
+    tell(k, ROUTES, no_tunnel ? of_tunnel.message : rc ? err.message : NULL);
+}
+
+void kernel_receive_packet(struct kernel *k, const char *node, const void *bytes, size_t len)
+{
+    tun_receive(k->tun, node, bytes, len);
 }
 
 static bool apply_rules(struct kernel *k)
@@ -221,6 +258,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
     struct kernel *k = mem_zalloc(sizeof(*k));
     k->options = options;
     proxy_table_name(k->table, options->data_dir);
+    name_interface(k->interface, options->data_dir);
     ip_pair_parse(&k->node_ips, options->node_ips);
     k->ruleset = (struct ruleset_options){.table = k->table,
                                           .node_name = options->node_name,
@@ -228,7 +266,8 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
                                           .cluster_cidr = options->cluster_cidr,
                                           .service_cidr = options->service_cidr,
                                           .dns_address = options->dns_address,
-                                          .dns_port = options->dns_port};
+                                          .dns_port = options->dns_port,
+                                          .tunnel = options->far_nodes ? k->interface : NULL};
     k->firewall = (struct firewall_options){.table = k->table,
                                             .cluster_cidr = options->cluster_cidr,
                                             .api_port = options->api_port,
@@ -242,6 +281,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
         return rc;
     }
     k->rules = rules_new(&k->ruleset);
+    k->tun = tun_new(k->interface, options);
     *out = k;
     return 0;
 }
@@ -253,6 +293,8 @@ void kernel_close(struct kernel *k)
     health_apply(&k->health, NULL, false, NULL);
     event_recorder_free(k->events);
     rules_free(k->rules);
+    tun_free(k->tun);
+    free(k->far.items);
     json_decref(k->ways);
     json_decref(k->health_plan);
     json_decref(k->ports);
@@ -265,13 +307,15 @@ void kernel_close(struct kernel *k)
 
 int proxy_cleanup(const char *data_dir, struct err *err)
 {
-    char table[PROXY_TABLE_MAX];
+    char table[PROXY_TABLE_MAX], interface[IFNAMSIZ];
     proxy_table_name(table, data_dir);
+    name_interface(interface, data_dir);
+    tun_remove(interface);
     host_close_loopback(data_dir); /* before the rules go that guard it */
     int rc = rules_remove(table, err);
     if (!rc)
         rc = rules_remove(OLD_TABLE, err);
     if (!rc)
         rc = firewall_close(table, err);
-    return rc ? rc : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), err);
+    return rc ? rc : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), 0, err);
 }

@@ -26,4 +26,7 @@ void kernel_come_first(struct kernel *k);
 /* Puts back what others have removed, and tries again what has failed; false: something still does. */
 bool kernel_mend(struct kernel *k);
 
+/* As tun_receive; this one on any thread. */
+void kernel_receive_packet(struct kernel *k, const char *node, const void *bytes, size_t len);
+
 #endif

@@ -18,6 +18,7 @@ void proxy_model_init(struct proxy_model *m)
                               .slices = json_object(),
                               .slice_services = json_object(),
                               .nodes = json_object(),
+                              .far = json_object(),
                               .policies = json_object(),
                               .namespaces = json_object(),
                               .pods = json_object(),
@@ -26,7 +27,7 @@ void proxy_model_init(struct proxy_model *m)
 
 void proxy_model_free(struct proxy_model *m)
 {
-    json_t *all[] = {m->services, m->slices,     m->slice_services, m->nodes,
+    json_t *all[] = {m->services, m->slices,     m->slice_services, m->nodes,         m->far,
                      m->policies, m->namespaces, m->pods,           m->stale_services};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);
@@ -274,6 +275,14 @@ bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)
     bool changed = store(m->nodes, node, gone ? NULL : node_of(node));
     m->stale_nodes |= changed;
     return changed;
+}
+
+void proxy_model_far(struct proxy_model *m, json_t *far)
+{
+    if (!json_equal(m->far, far))
+        json_object_set_new(m->stale_services, PROXY_MODEL_API, json_true());
+    json_decref(m->far);
+    m->far = far;
 }
 
 bool proxy_model_balances(const json_t *service, const json_t *node, enum ip_family family)

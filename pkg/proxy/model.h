@@ -28,6 +28,7 @@ struct proxy_model {
     json_t *slices;
     json_t *slice_services; /* "ns/slice" to "ns/service" */
     json_t *nodes;          /* name to {pods, inner, outer: PAIR, zone, link, created} */
+    json_t *far;            /* the names of the nodes that are behind the tunnel, as members */
     json_t *policies;       /* "ns/name" to {namespace, spec} */
     json_t *namespaces;     /* name to labels */
     /* "ns/name" to {uid, namespace, node, labels, ips: PAIR, ports, told}; without those of
@@ -46,6 +47,10 @@ void proxy_model_free(struct proxy_model *m);
 typedef bool proxy_model_note(struct proxy_model *m, const json_t *object, bool gone);
 proxy_model_note proxy_model_service, proxy_model_slice, proxy_model_node, proxy_model_policy,
     proxy_model_namespace, proxy_model_pod;
+
+/* Takes over what far is from now on. */
+void proxy_model_far(struct proxy_model *m, json_t *far);
+#define PROXY_MODEL_API "default/kubernetes"
 
 /* Gives a pod its addresses, a text with commas, ahead of its status. False: the pod is not known. */
 bool proxy_model_pod_addresses(struct proxy_model *m, const json_t *pod, const char *addresses);

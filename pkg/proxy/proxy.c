@@ -125,6 +125,19 @@ static void firewall_event(void *arg)
     pthread_mutex_unlock(&p->lock);
 }
 
+void proxy_check_routes(struct proxy *p)
+{
+    pthread_mutex_lock(&p->lock);
+    p->model.stale_nodes = true;
+    ask(p, &p->update_us, COALESCE_US);
+    pthread_mutex_unlock(&p->lock);
+}
+
+void proxy_receive_packet(struct proxy *p, const char *node, const void *bytes, size_t len)
+{
+    kernel_receive_packet(p->kernel, node, bytes, len);
+}
+
 /* ---- the thread: each step begins and ends with the lock held ---- */
 
 static void watch_next(struct proxy *p)

@@ -1,8 +1,8 @@
 /*
  * The node's part of the cluster's network: makes the addresses of Services reach their endpoints, enforces
- * NetworkPolicies, and keeps the routes to the pods of other nodes. Packets never pass this process: all of
- * it is rules and routes in the kernel. Its tables have a name of their own for each node of a host: `ip` and
- * `ip6 katena-<hash of the data directory>`.
+ * NetworkPolicies, and keeps the routes to the pods of other nodes. Packets pass this process only on their
+ * way to a node that is no neighbour (tun.h): all else is rules and routes in the kernel. Its tables have a
+ * name of their own for each node of a host: `ip` and `ip6 katena-<hash of the data directory>`.
  *
  * Watches keep a compact model (model.h), of which pure functions make rules (ruleset.h) and routes
  * (routes.h). An own thread sends the differences to the kernel, a few milliseconds after a change, so that a
@@ -36,6 +36,10 @@ struct proxy_options {
     /* Both are called on the proxy's thread, and may be NULL. */
     void (*rules_lost)(void *arg);                   /* rules were removed: for whoever else has made some */
     bool (*sends_back)(void *arg, const char *node); /* routes_able_fn of routes.h */
+    /* The tunnel; both or none. far_nodes gives a new object with the names of the nodes that are behind it
+     * (true), or may be (false). */
+    json_t *(*far_nodes)(void *arg);
+    void (*send_packet)(void *arg, const char *node, const void *bytes, size_t len);
     void *arg;
 };
 
@@ -45,6 +49,11 @@ int proxy_start(struct proxy **out, const struct proxy_options *options, struct 
 /* Waits until the policies for a pod of this node with these addresses are in force, so that its containers
  * never run without. ERR_TIMEOUT: that is not so after some seconds. Any thread. */
 int proxy_guard_pod(struct proxy *proxy, const json_t *pod, const char *addresses, struct err *err);
+
+/* The host's network, or what far_nodes gives, may have changed. Any thread, as the next. */
+void proxy_check_routes(struct proxy *proxy);
+/* What another node's send_packet was given. */
+void proxy_receive_packet(struct proxy *proxy, const char *node, const void *bytes, size_t len);
 
 /* Ends the watches and the thread; rules and routes stay, so that a restart of the node interrupts no
  * connection. NULL is fine. */

@@ -19,6 +19,7 @@
 struct netlink {
     int fd;
     uint32_t metric;
+    unsigned tunnel;
     uint32_t tables; /* those of ways back, without their numbers */
 };
 
@@ -63,7 +64,10 @@ static void put_route(struct request *request, const struct netlink *nl, const s
     request->route.rtm_protocol = ROUTES_PROTOCOL;
     request->route.rtm_type = RTN_UNICAST;
     put_ip(request, RTA_DST, &route->network);
-    put_ip(request, RTA_GATEWAY, &route->gateway);
+    if (route->kind == ROUTE_FAR)
+        put_u32(request, RTA_OIF, nl->tunnel);
+    else
+        put_ip(request, RTA_GATEWAY, &route->gateway);
     put_u32(request, RTA_PRIORITY, nl->metric);
     put_u32(request, RTA_TABLE, route->kind == ROUTE_BACK ? nl->tables | route->number : RT_TABLE_MAIN);
 }
@@ -104,6 +108,8 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
     errno = -reply.answer.error;
     if (!errno || (!add && (errno == ESRCH || errno == ENOENT)))
         return 0;
+    if (route->kind == ROUTE_FAR)
+        return err_set_errno(err, "change a route into the tunnel");
     return route->kind == ROUTE_RULE
                ? err_set_errno(err, "change a rule for the answers of pods")
                : err_set_errno(err, "route to the pods of the node at %s, which must be a neighbour",
@@ -133,7 +139,7 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
 {
     const struct rtmsg *message = NLMSG_DATA(head);
     enum ip_family family = message->rtm_family == AF_INET6 ? IP_V6 : IP_V4;
-    uint32_t table = 0, priority = 0;
+    uint32_t table = 0, priority = 0, interface = 0;
     get(&table, sizeof(table), head, RTA_TABLE); /* as FRA_TABLE and FRA_PRIORITY */
     get(&priority, sizeof(priority), head, RTA_PRIORITY);
     bool back = (table & ~RULESET_VIA) == nl->tables;
@@ -145,6 +151,9 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
     }
     out->network = get_ip(head, RTA_DST, family, message->rtm_dst_len);
     out->gateway = get_ip(head, RTA_GATEWAY, family, ip_family_bits(family));
+    get(&interface, sizeof(interface), head, RTA_OIF);
+    if (nl->tunnel && interface == nl->tunnel)
+        *out = (struct route){.kind = ROUTE_FAR, .network = out->network};
     return message->rtm_protocol == ROUTES_PROTOCOL && priority == nl->metric &&
            (back || table == RT_TABLE_MAIN) && !(message->rtm_flags & RTM_F_CLONED);
 }
@@ -209,10 +218,11 @@ static int follow(const struct netlink *nl, const struct routes *have, const str
     return rc;
 }
 
-int routes_apply(const struct routes *wanted, uint32_t metric, struct err *err)
+int routes_apply(const struct routes *wanted, uint32_t metric, unsigned tunnel, struct err *err)
 {
     const struct netlink nl = {.fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE),
                                .metric = metric,
+                               .tunnel = tunnel,
                                .tables = metric * (RULESET_VIA + 1)};
     struct routes have = {.count = 0};
     if (nl.fd < 0)

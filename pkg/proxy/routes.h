@@ -1,7 +1,8 @@
 /*
  * Routes to the pods of other nodes: one per node and family, its part of the cluster network by way of its
- * InternalIP. That takes no tunnel and no daemon, and asks that nodes share a network (their addresses are
- * neighbours). A node that runs on this host, too, needs none: its bridge is here.
+ * InternalIP. That takes no daemon, and asks that the nodes share a network; the route to one that is no
+ * neighbour leads into the tunnel (tun.h). A node that runs on this host, too, needs none: its bridge is
+ * here.
  *
  * While the nodes are some Service's load balancer, each other node also has a way back (ruleset_return.c): a
  * routing table with one route, to that node, and a rule that sends there what this node's pods answer with
@@ -20,6 +21,7 @@
 
 enum route_kind {
     ROUTE_PODS, /* to network by way of gateway */
+    ROUTE_FAR,  /* to network through the tunnel */
     ROUTE_BACK, /* the same in the table for number; the network is all */
     ROUTE_RULE, /* what comes from network with the mark number takes that table */
 };
@@ -33,6 +35,15 @@ struct route {
 
 struct routes {
     struct route *items; /* the owner frees it */
+    size_t count;
+};
+
+/* The pods' networks that are behind the tunnel. */
+struct far_networks {
+    struct far_network {
+        struct ip network;
+        char node[254];
+    } * items; /* the owner frees it */
     size_t count;
 };
 
@@ -53,13 +64,20 @@ json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_optio
 struct routes routes_plan(const struct proxy_model *m, const struct ruleset_options *options,
                           const json_t *ways);
 
+struct far_networks routes_far(const struct proxy_model *m, const struct ruleset_options *options);
+/* The node that a packet of IP is for; and the one that it is from, if it is for these pods. NULL: none. */
+const char *routes_packet_to(const struct far_networks *far, const uint8_t *bytes, size_t len);
+const char *routes_packet_from(const struct far_networks *far, const struct ip_pair *pods,
+                               const uint8_t *bytes, size_t len);
+
 /* Tells of another node that has this one's pods' network, and had it first: two parts of a cut cluster gave
  * it away twice. NULL: there is none. The caller frees. */
 char *routes_clash(const struct proxy_model *m, const char *node_name);
 
 /* ---- routes.c: the kernel. metric differs between the nodes of a host ---- */
 
-/* Brings the kernel to what is wanted, as far as it takes that. Needs CAP_NET_ADMIN. */
-int routes_apply(const struct routes *wanted, uint32_t metric, struct err *err);
+/* Brings the kernel to what is wanted, as far as it takes that. tunnel: the index of its interface. Needs
+ * CAP_NET_ADMIN. */
+int routes_apply(const struct routes *wanted, uint32_t metric, unsigned tunnel, struct err *err);
 
 #endif

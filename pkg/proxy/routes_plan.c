@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 
+#include <stdio.h>
 #include <string.h>
 
 void routes_add(struct routes *routes, const struct route *route)
@@ -63,7 +64,7 @@ json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_optio
         json_auto_t *through_here = way_through(own, cluster);
         json_object_foreach(m->nodes, name, node)
         {
-            if (through_here && !same_pods(node, own) && (!able || able(arg, name)))
+            if (through_here && !json_at(m->far, name) && !same_pods(node, own) && (!able || able(arg, name)))
                 json_array_append_new(json_array_get(ways, cluster->family), way_through(node, cluster));
         }
     }
@@ -99,9 +100,13 @@ struct routes routes_plan(const struct proxy_model *m, const struct ruleset_opti
     json_object_foreach(m->nodes, name, node)
     {
         for (size_t i = 0; i < clusters.count; i++)
-            if (!same_pods(node, own) && route_to(&route, node, &clusters.items[i]))
+            if (!json_at(m->far, name) && !same_pods(node, own) && route_to(&route, node, &clusters.items[i]))
                 routes_add(&routes, &route);
     }
+    struct far_networks far = routes_far(m, options);
+    for (size_t i = 0; i < far.count; i++)
+        routes_add(&routes, &(struct route){.kind = ROUTE_FAR, .network = far.items[i].network});
+    free(far.items);
     for (size_t i = 0; i < pods.count; i++)
         add_ways(&routes, ways, &pods.items[i]);
     return routes;
@@ -125,4 +130,67 @@ char *routes_clash(const struct proxy_model *m, const char *node_name)
                 cidr, name);
     }
     return NULL;
+}
+
+/* ---- the tunnel ---- */
+
+struct far_networks routes_far(const struct proxy_model *m, const struct ruleset_options *options)
+{
+    const json_t *own = json_object_get(m->nodes, options->node_name);
+    struct far_networks far = {.count = 0};
+    struct ip_pair clusters;
+    const char *name;
+    json_t *value;
+    if (!options->pod_cidr || !ip_pair_parse_networks(&clusters, options->cluster_cidr))
+        return far;
+    far.items = mem_calloc(json_object_size(m->far) * clusters.count + 1, sizeof(*far.items));
+    json_object_foreach(m->far, name, value)
+    {
+        const json_t *node = json_object_get(m->nodes, name);
+        for (size_t i = 0; i < clusters.count && !same_pods(node, own); i++) {
+            struct far_network *next = &far.items[far.count];
+            snprintf(next->node, sizeof(next->node), "%s", name);
+            far.count +=
+                ip_parse_network(&next->network, proxy_model_ip(node, "pods", clusters.items[i].family)) &&
+                ip_within(&next->network, &clusters.items[i]);
+        }
+    }
+    return far;
+}
+
+static bool read_ends(struct ip *from, struct ip *to, const uint8_t *bytes, size_t len)
+{
+    static const struct {
+        size_t version, size, from, to;
+    } headers[IP_FAMILIES] = {[IP_V4] = {4, 20, 12, 16}, [IP_V6] = {6, 40, 8, 24}};
+    for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
+        if (len < headers[family].size || (size_t)(*bytes >> 4) != headers[family].version)
+            continue;
+        *from = ip_from_bytes(family, bytes + headers[family].from);
+        *to = ip_from_bytes(family, bytes + headers[family].to);
+        return true;
+    }
+    return false;
+}
+
+static const char *node_with(const struct far_networks *far, const struct ip *address)
+{
+    for (size_t i = 0; i < far->count; i++)
+        if (ip_within(address, &far->items[i].network))
+            return far->items[i].node;
+    return NULL;
+}
+
+const char *routes_packet_to(const struct far_networks *far, const uint8_t *bytes, size_t len)
+{
+    struct ip from, to;
+    return read_ends(&from, &to, bytes, len) ? node_with(far, &to) : NULL;
+}
+
+const char *routes_packet_from(const struct far_networks *far, const struct ip_pair *pods,
+                               const uint8_t *bytes, size_t len)
+{
+    struct ip from, to;
+    const struct ip *own = read_ends(&from, &to, bytes, len) ? ip_pair_find(pods, to.family) : NULL;
+    return own && ip_within(&to, own) ? node_with(far, &from) : NULL;
 }

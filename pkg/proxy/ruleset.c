@@ -13,6 +13,8 @@
 
 #include "base/mem.h"
 
+#include <string.h>
+
 bool ruleset_scope(struct ruleset_scope *out, const struct ruleset_options *options, enum ip_family family)
 {
     const char *dns = options->dns_address;
@@ -85,6 +87,10 @@ static void add_masquerading(json_t *t, const struct ruleset_scope *s)
     static const char chain[] = "postrouting";
     const char *ip = s->ip;
     table_chain(t, chain, "nat hook postrouting priority 100");
+    /* Beyond the tunnel this host is known by the one address of its pods' network that no pod gets. */
+    if (*s->pods && s->options->tunnel)
+        table_rule(t, chain, "oifname \"%s\" %s saddr != %s snat to %.*s fully-random", s->options->tunnel,
+                   ip, s->pods, (int)strcspn(s->pods, "/"), s->pods);
     table_rule(t, chain, "ct status dnat %s saddr . %s daddr @hairpin masquerade", ip, ip);
     if (*s->pods && s->options->bridge_bypasses)
         table_rule(t, chain, "ct status dnat %s saddr %s %s daddr %s masquerade", ip, s->pods, ip, s->pods);

@@ -34,6 +34,7 @@ struct ruleset_options {
     /* The kernel does not show this table the packets between two ports of a bridge. Answers of a pod to
      * another pod of this host would then bypass the translation: such connections are masqueraded too. */
     bool bridge_bypasses;
+    const char *tunnel; /* the name that the interface of tun.h has when it is there; may be NULL */
 };
 
 /* The options for one family. */

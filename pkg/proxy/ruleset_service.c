@@ -21,6 +21,7 @@ struct port {
     const char *service_name, *name, *protocol;
     int number, node_port;
     bool withheld;
+    bool own_api; /* it is the API's, and the addresses of some nodes may be out of reach */
 };
 
 static struct port port_of(const struct ruleset_scope *scope, const struct proxy_model *m,
@@ -35,7 +36,8 @@ static struct port port_of(const struct ruleset_scope *scope, const struct proxy
                          .protocol = json_str_or_empty(port, "protocol"),
                          .number = (int)json_int_or(0, port, "port"),
                          .node_port = (int)json_int_or(0, port, "nodePort"),
-                         .withheld = json_bool_at(port, "withheld")};
+                         .withheld = json_bool_at(port, "withheld"),
+                         .own_api = json_object_size(m->far) && !strcmp(service, PROXY_MODEL_API)};
 }
 
 /* ---- which endpoints ---- */
@@ -56,6 +58,9 @@ static int slice_port(const struct port *p, const json_t *slice)
 
 static bool is_here(const struct port *p, const json_t *endpoint)
 {
+    if (p->own_api)
+        return json_equal(json_at(endpoint, "ip"),
+                          json_array_get(json_at(p->node, "inner"), p->scope->family));
     return !strcmp(json_str_or_empty(endpoint, "node"), p->scope->options->node_name);
 }
 
@@ -111,7 +116,8 @@ static json_t *targets_in_zone(const struct port *p, json_t *all)
 /* Of this node, or of its zone, where the service prefers them and there are some; else of the cluster. */
 static json_t *closest_targets(const struct port *p)
 {
-    json_auto_t *near = json_bool_at(p->service, "near") ? targets_that_are(p, "ready", true) : NULL;
+    json_auto_t *near =
+        p->own_api || json_bool_at(p->service, "near") ? targets_that_are(p, "ready", true) : NULL;
     json_auto_t *all = targets_of(p, false);
     json_auto_t *close = targets_in_zone(p, all);
     return json_incref(json_object_size(near) ? near : json_object_size(close) ? close : all);

@@ -3,6 +3,7 @@
 #include "net_fixture.h"
 
 #include "proxy/proxy.h"
+#include "proxy/routes.h"
 
 #define DATA_DIR "/nonexistent"
 
@@ -139,7 +140,28 @@ static void test_many_nodes(void **state)
     fake_client_free(api);
 }
 
+static void test_tunnel_takes_only_packets_between_pods(void **state)
+{
+    (void)state;
+    struct far_network barn = {.node = "barn"};
+    const struct far_networks far = {&barn, 1};
+    struct ip_pair pods;
+    ip_parse_network(&barn.network, "10.42.1.0/24");
+    ip_pair_parse_networks(&pods, "10.42.0.0/24");
+    const uint8_t in[20] = {0x45, [12] = 10, 42, 1, 5, 10, 42, 0, 7};
+    const uint8_t out[20] = {0x45, [12] = 10, 42, 0, 7, 10, 42, 1, 5};
+    const uint8_t onward[20] = {0x45, [12] = 10, 42, 1, 5, 192, 0, 2, 1};
+    const uint8_t foreign[20] = {0x45, [12] = 10, 42, 2, 5, 10, 42, 0, 7};
+    assert_string_equal(routes_packet_from(&far, &pods, in, sizeof(in)), "barn");
+    assert_null(routes_packet_from(&far, &pods, in, sizeof(in) - 1));
+    assert_null(routes_packet_from(&far, &pods, onward, sizeof(onward)));
+    assert_null(routes_packet_from(&far, &pods, foreign, sizeof(foreign)));
+    assert_string_equal(routes_packet_to(&far, out, sizeof(out)), "barn");
+    assert_null(routes_packet_to(&far, in, sizeof(in)));
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_tunnel_takes_only_packets_between_pods),
     cmocka_unit_test(test_routes_follow_nodes),
     cmocka_unit_test(test_many_nodes),
 };

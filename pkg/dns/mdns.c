@@ -1,0 +1,97 @@
+/* See mdns.h. */
+#include "dns/mdns.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/multicast.h"
+
+#include <linux/filter.h>
+
+#define MDNS_PORT 5353
+#define TURN_MAX 32     /* datagrams, before the owner has its thread back */
+#define AGAIN_US 900000 /* between two answers to a whole link */
+#define FLAGS_AT 10     /* behind UDP's header and the id */
+
+struct mdns {
+    const char *name, *bind_address;
+    struct multicast multicast;
+    int64_t quiet_until_us[MULTICAST_LINKS_MAX];
+};
+
+/* What printers and phones announce wakes nobody. */
+static void take_only_questions(int fd)
+{
+    struct sock_filter steps[] = {BPF_STMT(BPF_LD | BPF_B | BPF_ABS, FLAGS_AT),
+                                  BPF_JUMP(BPF_JMP | BPF_JSET, 0x80, 0, 1), BPF_STMT(BPF_RET, 0),
+                                  BPF_STMT(BPF_RET, UINT16_MAX)};
+    const struct sock_fprog filter = {sizeof(steps) / sizeof(*steps), steps};
+    setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
+}
+
+struct mdns *mdns_open(const char *name, const char *bind_address)
+{
+    static const struct multicast_group group = {
+        {"224.0.0.251", "ff02::fb"}, MDNS_PORT, 255, take_only_questions};
+    struct mdns *mdns = mem_alloc(sizeof(*mdns));
+    *mdns = (struct mdns){.name = name, .bind_address = bind_address};
+    multicast_open(&mdns->multicast, &group);
+    return mdns;
+}
+
+void mdns_close(struct mdns *mdns)
+{
+    if (mdns)
+        multicast_close(&mdns->multicast);
+    free(mdns);
+}
+
+int mdns_fd(const struct mdns *mdns)
+{
+    return mdns->multicast.fd;
+}
+
+/* Over IPv4 both families are told, over IPv6 only that: for avahi anything more is a rival's. */
+static struct mdns_host host_on(const struct mdns *mdns, const struct multicast_link *link)
+{
+    const struct multicast *m = &mdns->multicast;
+    struct mdns_host host = {mdns->name, {{link->address}, 1}};
+    for (size_t i = 0; link->address.family == IP_V4 && i < m->count; i++)
+        if (m->links[i].index == link->index && m->links[i].address.family == IP_V6)
+            host.addresses = (struct ip_pair){{link->address, m->links[i].address}, 2};
+    return host;
+}
+
+void mdns_follow(struct mdns *mdns)
+{
+    struct multicast *m = &mdns->multicast;
+    if (!multicast_follow(m, mdns->bind_address))
+        return;
+    for (size_t i = 0; i < m->count; i++) {
+        buf_auto struct buf message = BUF_INIT;
+        const struct mdns_host host = host_on(mdns, &m->links[i]);
+        mdns_announcement(&message, &host);
+        multicast_send(m, &m->links[i], NULL, message.data, message.len);
+    }
+}
+
+static void answer(struct mdns *mdns, const struct multicast_datagram *in)
+{
+    buf_auto struct buf reply = BUF_INIT;
+    const struct mdns_host host = host_on(mdns, in->link);
+    int64_t *quiet_until_us = &mdns->quiet_until_us[in->link - mdns->multicast.links];
+    bool plain = ntohs(in->from.four.sin_port) != MDNS_PORT;
+    if (plain || clock_mono_us() >= *quiet_until_us)
+        mdns_reply(&reply, &host, in->bytes, in->len, plain);
+    if (!reply.len)
+        return;
+    multicast_send(&mdns->multicast, in->link, plain ? &in->from : NULL, reply.data, reply.len);
+    if (!plain)
+        *quiet_until_us = clock_mono_us() + AGAIN_US;
+}
+
+void mdns_serve(struct mdns *mdns)
+{
+    struct multicast_datagram in;
+    for (int i = 0; i < TURN_MAX && multicast_receive(&mdns->multicast, &in); i++)
+        answer(mdns, &in);
+}

@@ -1,0 +1,50 @@
+/* Joins the pods' network to the peers' tunnel; see node_internal.h. */
+#include "node/node_internal.h"
+
+#include "base/mem.h"
+#include "peer/tunnel.h"
+#include "proxy/proxy.h"
+
+json_t *node_far_nodes(void *arg)
+{
+    const struct node *node = arg;
+    struct peers *peers = node_peers_handle(node->peers);
+    size_t room = node->options.disabled & NODE_TUNNEL ? 0 : peers_list(peers, NULL, 0);
+    mem_auto struct peer_info *list = mem_calloc(room + 1, sizeof(*list));
+    size_t count = peers_list(peers, list, room);
+    json_t *far = json_object();
+    for (size_t i = 0; i < count && i < room; i++)
+        if (list[i].way != PEER_WAY_DIRECT)
+            json_object_set_new(far, list[i].name, json_boolean(list[i].way == PEER_WAY_TUNNEL));
+    return far;
+}
+
+void node_send_packet(void *arg, const char *to, const void *bytes, size_t len)
+{
+    const struct node *node = arg;
+    tunnel_send_packet(node_peers_handle(node->peers), to, bytes, len);
+}
+
+static void on_packet(void *proxy, const char *from, const void *bytes, size_t len)
+{
+    proxy_receive_packet(proxy, from, bytes, len);
+}
+
+static void on_ways_changed(void *proxy)
+{
+    proxy_check_routes(proxy);
+}
+
+void node_tunnel_start(struct node *node)
+{
+    const struct tunnel_listener listener = {node->proxy, on_packet, on_ways_changed};
+    tunnel_listen(node_peers_handle(node->peers), &listener);
+    if (peers_list(node_peers_handle(node->peers), NULL, 0)) /* one may have come since the proxy asked */
+        proxy_check_routes(node->proxy);
+}
+
+void node_tunnel_stop(struct node *node)
+{
+    if (node->peers)
+        tunnel_listen(node_peers_handle(node->peers), NULL);
+}

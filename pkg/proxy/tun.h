@@ -1,0 +1,27 @@
+/*
+ * The interface to which the pods' networks of nodes that are no neighbours are routed, and the thread that
+ * hands its packets to the tunnel. Both exist only while there is such a node. The interface outlives the
+ * process, and its routes with it: during a restart packets are dropped, and do not leave by the default
+ * route.
+ */
+#ifndef KATENA_PROXY_TUN_H
+#define KATENA_PROXY_TUN_H
+
+#include "proxy/proxy.h"
+#include "proxy/routes.h"
+
+struct tun;
+
+struct tun *tun_new(const char *name, const struct proxy_options *options); /* both outlive it */
+void tun_free(struct tun *tun);
+
+/* Carries packets to and from these nodes from now on; without any, the interface goes. One thread. */
+int tun_follow(struct tun *tun, const struct far_networks *far, struct err *err);
+
+/* A packet that a node has sent. Only what goes from its pods to those here is let in. Any thread. */
+void tun_receive(struct tun *tun, const char *node, const void *bytes, size_t len);
+
+/* Of a node that does not run; none is no error. */
+void tun_remove(const char *name);
+
+#endif
