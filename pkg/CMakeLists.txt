@@ -23,7 +23,7 @@ katena_component(consensus DEPS factory state)
 katena_component(kind DEPS cel object chain)
 katena_component(replay DEPS kind)
 katena_component(client DEPS object)
-katena_component(scheduler DEPS client)
+katena_component(scheduler DEPS client cel)
 katena_component(controller DEPS client cel)
 katena_compile_schemas(object kind controller)
 

@@ -6,6 +6,7 @@
 #include "admission/allocate.h"
 #include "admission/match.h"
 #include "object/crd.h"
+#include "object/dra.h"
 #include "admission/kubelets.h"
 
 #define RBAC "rbac.authorization.k8s.io"
@@ -69,6 +70,9 @@ static const struct step {
 
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_limits_valid},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
+    {VALIDATE, CREATE, DRA_GROUP, "resourceclaims", admission_device_requests},
+    {VALIDATE, CREATE, DRA_GROUP, "resourceclaimtemplates", admission_device_requests},
+    {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},
     {VALIDATE, CREATE | UPDATE, "", "namespaces", admission_security_namespace},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_security_pod},
     {VALIDATE, CREATE | UPDATE, "", "*+", admission_security_template},

@@ -59,6 +59,10 @@ int admission_security_namespace(struct api_call *call, json_t *namespace);
 int admission_security_pod(struct api_call *call, json_t *pod);
 int admission_security_template(struct api_call *call, json_t *object);
 
+/* adminAccess in ResourceClaims and their templates, and in allocations. */
+int admission_device_requests(struct api_call *call, json_t *object);
+int admission_device_results(struct api_call *call, json_t *claim);
+
 /* LimitRanges (limits.h): a new pod is completed, and held against them once it is valid; so is a claim,
  * whenever it changes. */
 int admission_limits(struct api_call *call, json_t *pod);

@@ -132,7 +132,7 @@ int counters_claim(struct api_call *call, const json_t *object, bool replayed, s
         }
         terms_add(terms, texts, &a);
     }
-    return 0;
+    return kind_rules(call->kind)->has_alone ? counters_claim_alone(call, object, terms, texts) : 0;
 }
 
 const char *counters_lacking(struct api_call *call, const json_t *object, const char *resource)

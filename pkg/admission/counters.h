@@ -22,6 +22,10 @@ struct counter_texts {
 int counters_claim(struct api_call *call, const json_t *object, bool replayed, struct kind_terms *terms,
                    struct counter_texts *texts);
 
+/* The part of it for kind_rules.has_alone, which refuses what is replayed, too. */
+int counters_claim_alone(struct api_call *call, const json_t *object, struct kind_terms *terms,
+                         struct counter_texts *texts);
+
 /* The name of something that objects of a resource have not enough of for it, borrowed from it; or NULL. */
 const char *counters_lacking(struct api_call *call, const json_t *object, const char *resource);
 

@@ -29,6 +29,7 @@ static const struct {
      {"secretName", "secret", "secretRef", "secretKeyRef", "nodePublishSecretRef", "imagePullSecrets"}},
     {"configmaps", {"configMap", "configMapRef", "configMapKeyRef"}},
     {"persistentvolumeclaims", {"claimName"}},
+    {"resourceclaims", {"resourceClaimName"}},
     {"serviceaccounts", {"serviceAccountName"}},
 };
 
@@ -62,6 +63,8 @@ bool kubelet_pod_needs(const json_t *pod, const char *resource, const char *name
         if (!strcmp(references[i].resource, resource) &&
             refers("", json_object_get(pod, "spec"), references[i].members, name))
             return true;
+    if (!strcmp(resource, "resourceclaims"))
+        return refers("", json_object_get(pod, "status"), (const char *[]){"resourceClaimName", NULL}, name);
     return !strcmp(resource, "persistentvolumeclaims") && has_ephemeral_claim(pod, name);
 }
 
@@ -148,6 +151,12 @@ static bool is_own_pod(const struct asked *a)
     return own;
 }
 
+static bool is_own_slice(const struct asked *a)
+{
+    json_auto_t *slice = *a->what->name ? read_asked(a) : NULL;
+    return !strcmp(a->what->verb, "list") || !strcmp(json_str_or_empty(slice, "spec", "nodeName"), a->node);
+}
+
 /* Of other resources it reads what its role says, and writes nothing. */
 static const struct {
     const char *group, *resource;
@@ -167,6 +176,8 @@ static const struct {
     {"certificates.k8s.io", "certificatesigningrequests", NULL},
     {"coordination.k8s.io", "leases", is_own_lease},
     {"events.k8s.io", "events", NULL},
+    {"resource.k8s.io", "resourceclaims", is_needed},
+    {"resource.k8s.io", "resourceslices", is_own_slice},
     {"storage.k8s.io", "csinodes", is_own},
 };
 

@@ -78,6 +78,7 @@ struct cel__step {
 };
 
 struct cel_unit {
+    bool for_devices; /* then there is cel.bind, and map.name has the bounds of the items */
     struct cel_run kept, scratch;
     struct cel__kept_pattern {
         struct cel__kept_pattern *next;

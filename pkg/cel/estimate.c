@@ -9,6 +9,7 @@ struct estimator {
     struct cel_run *run;
     const struct cel_type *root;
     struct cel__guess *locals;
+    bool for_devices;
 };
 
 static struct cel__span either(struct cel__span a, struct cel__span b)
@@ -69,6 +70,7 @@ static void estimate_selection(const struct estimator *e, struct cel__guess *out
     /* Kubernetes finds the bounds of a field such as `namespace` only by its escaped name. */
     struct cel_value name = cel__str(out->node->name);
     bool has_bounds = from->place && from->place->kind == CEL_OBJECT && !cel_is_reserved(name.text, name.len);
+    has_bounds |= e->for_devices;
     follow(e, out, from, has_bounds ? cel__member_type(from->place, cel__unescape(e->run, name)) : NULL);
 }
 
@@ -205,7 +207,8 @@ static void estimate(struct estimator *e, struct cel__guess *out, const struct c
 
 uint64_t cel__estimate(struct cel__compiler *c, const struct cel__node *root)
 {
-    struct estimator e = {c->run, c->env->sizes, cel__alloc(c->run, c->program._locals * sizeof(*e.locals))};
+    struct estimator e = {c->run, c->env->sizes, cel__alloc(c->run, c->program._locals * sizeof(*e.locals)),
+                          c->unit->for_devices};
     struct cel__guess guess = {0};
     estimate(&e, &guess, root);
     return guess.cost;

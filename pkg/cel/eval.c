@@ -70,6 +70,10 @@ static struct cel_value eval_selection(const struct frame *f, const struct cel__
         found = find_item(f->run, &value, from, key);
     else if (!found && (from.kind == CEL_MAP || from.kind == CEL_OBJECT))
         found = cel__find(f->run, &value, from, key);
+    if (!found && from.kind == CEL_MAP && from.type && from.type->lacks_nothing) {
+        value = cel__container(f->run, CEL_MAP, 0);
+        found = true;
+    }
     cel__charge(f->run, found || !optional || step->op == OP_HAS);
     if (step->op == OP_HAS)
         return found && value.kind == CEL_ERROR ? value : cel__bool(found);

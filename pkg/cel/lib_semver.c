@@ -93,12 +93,16 @@ int cel__semver_compare(struct cel_run *run, struct cel_value a, struct cel_valu
     return compare_prereleases(x->prerelease, y->prerelease);
 }
 
+struct cel_value cel__semver(struct cel_run *run, struct cel_value string, bool lax)
+{
+    struct version *version = cel__alloc(run, sizeof(*version));
+    const char *fault = parse_version(run, version, cel__c_string(run, string), lax);
+    return fault ? cel__fault(fault) : CEL__VALUE(CEL_SEMVER, .len = string.len, .opaque = version);
+}
+
 static struct cel_value parse(const struct cel__call *call)
 {
-    struct version *version = cel__alloc(call->run, sizeof(*version));
-    const char *fault = parse_version(call->run, version, cel__c_string(call->run, call->args[0]),
-                                      cel_is_true(call->args[1]));
-    return fault ? cel__fault(fault) : CEL__VALUE(CEL_SEMVER, .len = call->args[0].len, .opaque = version);
+    return cel__semver(call->run, call->args[0], cel_is_true(call->args[1]));
 }
 
 static struct cel_value parses(const struct cel__call *call)

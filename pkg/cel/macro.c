@@ -173,6 +173,18 @@ static struct cel__node *apply(struct cel__compiler *c, const struct macro *macr
     return macro->expand(&use);
 }
 
+/* cel.bind(name, value, body) */
+static struct cel__node *expand_bind(struct use *use)
+{
+    return NODE(use, OP_LET, use->names[0], use->filter, use->body);
+}
+
+static bool is_bind(const struct cel__node *call)
+{
+    return !strcmp(call->name, ".bind") && call->count == 4 && call->args[0]->op == OP_VARIABLE &&
+           !strcmp(call->args[0]->name, "cel");
+}
+
 struct cel__node *cel__expand(struct cel__compiler *c, struct cel__node *call)
 {
     if (!strcmp(call->name, "has") && call->count == 1) {
@@ -183,6 +195,8 @@ struct cel__node *cel__expand(struct cel__compiler *c, struct cel__node *call)
         field->at = call->at;
         return field;
     }
+    if (c->unit->for_devices && is_bind(call))
+        return apply(c, &(struct macro){".bind", 1, true, expand_bind}, call);
     for (const struct macro *macro = macros; macro < macros + CEL__COUNT(macros); macro++) {
         size_t least = macro->names + 2;
         if (call->count >= least && call->count <= least + macro->may_filter &&

@@ -141,6 +141,7 @@ bool cel__parse_duration(struct cel_value *out, const char *text);
 struct cel_value cel__from_format(struct cel_run *run, struct cel_value string, enum cel_kind kind);
 
 int cel__quantity_compare(struct cel_value a, struct cel_value b);
+struct cel_value cel__semver(struct cel_run *run, struct cel_value string, bool lax); /* or an error */
 int cel__semver_compare(struct cel_run *run, struct cel_value a, struct cel_value b);
 bool cel__address_equal(struct cel_value a, struct cel_value b);
 bool cel__url_equal(struct cel_value a, struct cel_value b);

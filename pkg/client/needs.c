@@ -103,7 +103,7 @@ static bool needs_windows(const json_t *pod)
            has_windows_options(json_object_get(pod, "spec")) || any_container(pod, has_windows_options);
 }
 
-/* Devices, which a driver would hand out. */
+/* Devices, which a driver hands out. */
 static bool needs_claims(const json_t *pod)
 {
     return json_array_size(json_at(pod, "spec", "resourceClaims")) > 0;
@@ -273,6 +273,12 @@ static bool gives_volumes(const json_t *pod, const json_t *node)
     return declares_or_is_foreign(node, NEEDS_VOLUMES);
 }
 
+static bool gives_claims(const json_t *pod, const json_t *node)
+{
+    (void)pod;
+    return declares_or_is_foreign(node, NEEDS_CLAIMS);
+}
+
 static bool gives_drivers(const json_t *pod, const json_t *node)
 {
     (void)pod;
@@ -320,7 +326,7 @@ static const struct {
     {NEED("PersistentVolumesNotSupported", "persistent volume claims"), needs_volumes, gives_volumes},
     {NEED("RuntimeClassesNotSupported", "runtime classes"), needs_runtime_class, gives_runtime_class},
     {NEED("VolumeDriversNotSupported", "volumes of CSI and NFS"), needs_drivers, gives_drivers},
-    {NEED("ResourceClaimsNotSupported", "resource claims"), needs_claims, gives_none},
+    {NEED("ResourceClaimsNotSupported", "resource claims"), needs_claims, gives_claims},
 };
 #define NEEDS (sizeof(table) / sizeof(table[0]))
 

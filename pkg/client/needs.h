@@ -19,6 +19,7 @@
 #define NEEDS_APPARMOR "AppArmor"
 #define NEEDS_POD_RESOURCES "PodLevelResources"
 #define NEEDS_VOLUMES "PersistentVolumes"
+#define NEEDS_CLAIMS "ResourceClaims"
 #define NEEDS_RUNTIME_CLASSES "RuntimeClasses"
 #define NEEDS_DRIVERS "VolumeDrivers" /* volumes of CSI and NFS, and raw devices */
 /* On a Node that katena runs, of whatever release. */

@@ -3,6 +3,7 @@
 
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/dra.h"
 #include "object/pod_resources.h"
 #include "object/pod_size.h"
 #include "object/quantity.h"
@@ -11,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define DEVICES_OF_CLASS ".deviceclass.resource.k8s.io/devices"
 #define CLAIMS_OF_CLASS ".storageclass.storage.k8s.io/"
 
 static bool has_prefix(const char *text, const char *prefix)
@@ -42,6 +44,11 @@ void quota_count_name(char *out, size_t size, const char *group, const char *res
 static bool is_extended(const char *name)
 {
     return strchr(name, '/') && !strstr(name, "kubernetes.io/");
+}
+
+static bool claims_devices(const char *group, const char *resource)
+{
+    return !strcmp(group, DRA_GROUP) && !strcmp(resource, "resourceclaims");
 }
 
 static bool concerns_pods(const char *name)
@@ -83,6 +90,8 @@ static bool is_counted_by_name(const char *resource)
 
 bool quota_concerns(const char *group, const char *resource, const char *name)
 {
+    if (claims_devices(group, resource) && strstr(name, DEVICES_OF_CLASS))
+        return true;
     char count[256];
     quota_count_name(count, sizeof(count), group, resource);
     if (!strcmp(name, count))
@@ -209,12 +218,34 @@ static void claim_usage(json_t *out, const json_t *claim)
     add(out, name, storage);
 }
 
+/* Of each class the most that the request may get. */
+static void request_usage(json_t *out, const json_t *request)
+{
+    json_auto_t *ways = dra_alternatives(request), *most = json_object();
+    const char *key;
+    json_t *item;
+    size_t i;
+    json_array_foreach(ways, i, item)
+    {
+        char name[320];
+        int64_t count = json_int_or(0, item, "count") ?: DRA_DEVICES_MAX;
+        snprintf(name, sizeof(name), "%s" DEVICES_OF_CLASS, json_str_or_empty(item, "deviceClassName"));
+        if (count > json_int_or(0, most, name))
+            json_set_int(most, name, count < INT32_MAX ? count : INT32_MAX);
+    }
+    json_object_foreach(most, key, item) add(out, key, json_integer_value(item) * 1000);
+}
+
 json_t *quota_usage(const struct quota_object *o)
 {
     json_t *out = json_object();
     char count[256];
     quota_count_name(count, sizeof(count), o->group, o->resource);
     add(out, count, 1000);
+    const json_t *requests =
+        claims_devices(o->group, o->resource) ? json_at(o->object, "spec", "devices", "requests") : NULL;
+    for (size_t i = 0; i < json_array_size(requests); i++)
+        request_usage(out, json_array_get(requests, i));
     if (*o->group)
         return out;
     if (!strcmp(o->resource, "pods"))

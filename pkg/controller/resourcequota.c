@@ -119,30 +119,32 @@ static void quota_again(struct controller *self, const struct watched *kind, con
 /* ---- counting ---- */
 
 /* Kinds whose objects say themselves how much they take. */
-static const char *const weighed[] = {"pods", "services", "persistentvolumeclaims"};
+static const struct client_resource weighed[] = {{"", "v1", "pods"},
+                                                 {"", "v1", "services"},
+                                                 {"", "v1", "persistentvolumeclaims"},
+                                                 {"resource.k8s.io", "v1", "resourceclaims"}};
 #define WEIGHED (sizeof(weighed) / sizeof(*weighed))
 
-static bool concerns(const json_t *quota, const char *resource)
+static bool concerns(const json_t *quota, const struct client_resource *kind)
 {
     const char *name;
     json_t *most;
     json_object_foreach(json_at(quota, "spec", "hard"), name,
-                        most) if (quota_concerns("", resource, name)) return true;
+                        most) if (quota_concerns(kind->group, kind->resource, name)) return true;
     return false;
 }
 
 /* *due_us: when a pod that is being deleted will be forgotten, if there is one. */
-static int weigh(struct controller *self, const json_t *quota, const struct sync_in *in, const char *resource,
-                 json_t *amounts, int64_t *due_us, struct err *err)
+static int weigh(struct controller *self, const json_t *quota, const struct sync_in *in,
+                 const struct client_resource *kind, json_t *amounts, int64_t *due_us, struct err *err)
 {
-    const struct client_resource kind = {"", "v1", resource};
     json_auto_t *items = NULL;
-    int rc = client_list(self->client, &kind, kube_namespace(quota), NULL, NULL, &items, err);
+    int rc = client_list(self->client, kind, kube_namespace(quota), NULL, NULL, &items, err);
     size_t i;
     json_t *item;
     json_array_foreach(items, i, item)
     {
-        struct quota_object object = {"", resource, item, in->now_us};
+        struct quota_object object = {kind->group, kind->resource, item, in->now_us};
         int64_t forgotten_us = quota_forgets_pod_us(item);
         quota_add(amounts, quota, &object);
         if (forgotten_us > in->now_us && (!*due_us || forgotten_us < *due_us))
@@ -163,7 +165,7 @@ static void count_others(struct controller *self, const json_t *quota, json_t *a
         mem_auto char *plural = mem_strndup(resource, (size_t)(group - resource));
         bool is_weighed = false;
         for (size_t i = 0; i < WEIGHED; i++)
-            is_weighed |= !group[1] && !strcmp(plural, weighed[i]);
+            is_weighed |= !strcmp(group + 1, weighed[i].group) && !strcmp(plural, weighed[i].resource);
         json_object_foreach(json_at(quota, "spec", "hard"), name,
                             most) if (!is_weighed && quota_concerns(group + 1, plural, name))
             json_set_int(amounts, name, json_integer_value(number) * 1000);
@@ -181,8 +183,8 @@ static int count(struct controller *self, const json_t *quota, const struct sync
 {
     int rc = 0;
     for (size_t i = 0; !rc && i < WEIGHED; i++)
-        if (concerns(quota, weighed[i]) && registry_by_resource("", "v1", weighed[i]))
-            rc = weigh(self, quota, in, weighed[i], amounts, due_us, err);
+        if (concerns(quota, &weighed[i]))
+            rc = weigh(self, quota, in, &weighed[i], amounts, due_us, err);
     if (!rc && !is_scoped(quota))
         count_others(self, quota, amounts);
     return rc;

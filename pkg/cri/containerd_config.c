@@ -146,7 +146,7 @@ static void config_text(struct buf *out, const struct containerd__paths *paths, 
                   "\"io.containerd.internal.v1.restart\", \"io.containerd.tracing.processor.v1.otlp\"]\n");
     buf_puts(out, "[grpc]\n");
     put_path(out, "  address", paths->socket, "");
-    buf_printf(out, CRI_PLUGIN "]\n  sandbox_image = \"%s\"\n", CONTAINERD_PAUSE_IMAGE);
+    buf_printf(out, CRI_PLUGIN "]\n  sandbox_image = \"%s\"\n  enable_cdi = true\n", CONTAINERD_PAUSE_IMAGE);
     buf_printf(out, "  restrict_oom_score_adj = %s\n", has_sys_resource() ? "false" : "true");
     buf_puts(out, "  netns_mounts_under_state_dir = true\n  disable_apparmor = false\n"
                   "  stream_server_address = \"127.0.0.1\"\n  stream_server_port = \"0\"\n"

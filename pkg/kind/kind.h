@@ -127,6 +127,8 @@ struct kind_rules {
     void (*takes)(struct kind_takes *out, const json_t *object);
     /* How much of something it has for others to take; negative: that is not counted. */
     int64_t (*offers)(const json_t *object, const char *name);
+    /* What no other object of its kind may have, as the members of a new object. Takes NULL. */
+    json_t *(*has_alone)(const json_t *object);
 
     /* ---- after a partition ---- */
 

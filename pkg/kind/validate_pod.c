@@ -1,4 +1,5 @@
 /* What Pods and their templates are, but for containers, volumes and placement. */
+#include "kind/validate_devices.h"
 #include "kind/validate_internal.h"
 
 #include "base/mem.h"
@@ -200,6 +201,7 @@ void check_pod_spec(struct field_errors *errors, const struct where *at, const j
     json_auto_t *volumes = check_volumes(errors, AT(at, "volumes"), json_object_get(spec, "volumes"));
     check_containers(errors, at, spec, volumes);
     check_pod_resources(errors, at, spec);
+    check_pod_claims(errors, at, spec);
     check_host_users(errors, at, spec);
     check_host_ports(errors, at, spec, is_pod);
     check_enum(errors, AT(at, "restartPolicy"), text_at(spec, "restartPolicy"), restarts);

@@ -24,7 +24,7 @@ static bool has_apparmor(void)
 
 static json_t *declared_features(void)
 {
-    json_t *list = json_pack("[sss]", NEEDS_VOLUMES, NEEDS_DRIVERS, NEEDS_RUNTIME_CLASSES);
+    json_t *list = json_pack("[ssss]", NEEDS_VOLUMES, NEEDS_DRIVERS, NEEDS_RUNTIME_CLASSES, NEEDS_CLAIMS);
     if (has_apparmor())
         json_array_append_new(list, json_string(NEEDS_APPARMOR));
     if (pod_cgroup_usable())

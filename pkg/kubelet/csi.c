@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
-#include "client/crew.h"
 #include "client/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -14,30 +13,12 @@
 
 #include <string.h>
 
-void csi__turn_begin(struct csi *csi, const char *name)
-{
-    crew_waits(); /* for the turn, and then for a driver */
-    pthread_mutex_lock(&csi->lock);
-    while (json_object_get(csi->turns, name))
-        pthread_cond_wait(&csi->turn_ended, &csi->lock);
-    json_object_set_new(csi->turns, name, json_true());
-    pthread_mutex_unlock(&csi->lock);
-}
-
-void csi__turn_end(struct csi *csi, const char *name)
-{
-    pthread_mutex_lock(&csi->lock);
-    json_object_del(csi->turns, name);
-    pthread_cond_broadcast(&csi->turn_ended);
-    pthread_mutex_unlock(&csi->lock);
-}
-
 int csi__share(struct csi *csi, struct err *err)
 {
     const char *dir = csi->kubelet->plugin_dir;
-    csi__turn_begin(csi, CSI__NODE_TURN);
+    turns_begin(&csi->turns, CSI__NODE_TURN);
     int rc = mounts_share(dir) ? 0 : err_set_errno(err, "share the mounts below %s", dir);
-    csi__turn_end(csi, CSI__NODE_TURN);
+    turns_end(&csi->turns, CSI__NODE_TURN);
     return rc;
 }
 
@@ -100,9 +81,9 @@ struct csi *csi_new(struct kubelet *k)
 {
     struct csi *csi = mem_alloc(sizeof(*csi));
     *csi = (struct csi){
-        .kubelet = k, .drivers = json_object(), .records = json_object(), .turns = json_object()};
+        .kubelet = k, .drivers = json_object(), .records = json_object(), .device_drivers = json_object()};
     pthread_mutex_init(&csi->lock, NULL);
-    pthread_cond_init(&csi->turn_ended, NULL);
+    turns_init(&csi->turns);
     task_init(&csi->registry_task, csi__look_for_drivers, NULL);
     task_init(&csi->report_task, csi__report_task, NULL);
     csi__load_records(csi);
@@ -131,8 +112,8 @@ void csi_free(struct csi *csi)
     pool_cancel(csi->kubelet->pool, &csi->report_task);
     json_decref(csi->drivers);
     json_decref(csi->records);
-    json_decref(csi->turns);
-    pthread_cond_destroy(&csi->turn_ended);
+    json_decref(csi->device_drivers);
+    turns_free(&csi->turns);
     pthread_mutex_destroy(&csi->lock);
     free(csi);
 }

@@ -12,30 +12,28 @@
 #include "cri/plugin.h"
 #include "kubelet/csi_plan.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/turns.h"
 
 #define CSI__REGISTRY "plugins_registry"
 #define CSI__NODE "/csi.v1.Node/"
 #define CSI__TIMEOUT_S 120
+#define CSI__NODE_TURN ""
 
 struct csi {
     struct kubelet *kubelet;
     struct task registry_task, report_task;
+    struct turns turns; /* by the ids of volumes, and after that CSI__NODE_TURN for what concerns all */
     /* registry task: */
     int registry_failures;
+    json_t *device_drivers; /* those of dra.h, which come by the same registry */
     struct client_watch *node_watch, *claim_watch, *attachment_watch; /* from the first driver on */
     pthread_mutex_t lock;
-    pthread_cond_t turn_ended;
     /* under lock: */
     json_t *drivers; /* by the path of their socket in the registry */
     json_t *records; /* by target_path */
-    json_t *turns;
 };
 
 /* csi.c */
-/* One thread at a time works on the volume with this id, or, taken after that, on what concerns all. */
-#define CSI__NODE_TURN ""
-void csi__turn_begin(struct csi *csi, const char *name);
-void csi__turn_end(struct csi *csi, const char *name);
 /* mounts_share for the directory of plug-ins. Before the first volume, whose mount it would cover with a
  * copy. */
 int csi__share(struct csi *csi, struct err *err);

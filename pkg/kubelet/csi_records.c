@@ -111,14 +111,14 @@ static json_t *volumes_in_use(struct csi *csi)
 int csi__report(struct csi *csi, struct err *err)
 {
     struct kubelet *k = csi->kubelet;
-    csi__turn_begin(csi, CSI__NODE_TURN);
+    turns_begin(&csi->turns, CSI__NODE_TURN);
     json_auto_t *node = NULL, *list = volumes_in_use(csi),
                 *patch = json_pack("{s{sO}}", "status", "volumesInUse", list);
     int rc = client_get(k->client, &kube_nodes, NULL, k->node_name, &node, err);
     if (!rc && !kube_equal(json_at(node, "status", "volumesInUse"), list))
         rc = client_patch(k->client, &kube_nodes, "status", NULL, k->node_name, CLIENT_PATCH_MERGE, patch,
                           NULL, err);
-    csi__turn_end(csi, CSI__NODE_TURN);
+    turns_end(&csi->turns, CSI__NODE_TURN);
     return rc;
 }
 

@@ -1,6 +1,7 @@
 /*
- * Which drivers there are. The registrar of each puts a socket into plugins_registry, is asked there who it
- * is and where its driver listens, and is told whether that was accepted. A driver goes with its socket.
+ * Which drivers there are, of volumes and of devices. The registrar of each puts a socket into
+ * plugins_registry, is asked there who it is and where its driver listens, and is told whether that was
+ * accepted. A driver goes with its socket.
  */
 #include "kubelet/csi_internal.h"
 
@@ -10,6 +11,7 @@
 #include "client/crew.h"
 #include "client/csi.h"
 #include "codec/json.h"
+#include "kubelet/dra.h"
 
 #include <dirent.h>
 #include <string.h>
@@ -36,22 +38,28 @@ struct look {
     struct plugin_calls *calls;
     json_t *drivers; /* that are accepted, by the paths of their sockets */
     json_t *fresh;   /* that wait for the verdict, likewise */
+    json_t *device_drivers;
     bool failed;
     int64_t period_s; /* after which a driver wants to be asked again; 0: none does */
 };
 
-json_t *csi__driver(struct csi *csi, const char *name, struct err *err)
+json_t *kubelet_newest_driver(json_t *drivers, const char *name)
 {
     const char *socket;
     json_t *driver, *newest = NULL;
-    pthread_mutex_lock(&csi->lock);
-    json_object_foreach(csi->drivers, socket, driver)
+    json_object_foreach(drivers, socket, driver)
     {
         if (!strcmp(json_str_or_empty(driver, "name"), name) &&
             json_int_or(0, driver, "since") >= json_int_or(0, newest, "since"))
             newest = driver;
     }
-    newest = json_deep_copy(newest);
+    return json_deep_copy(newest);
+}
+
+json_t *csi__driver(struct csi *csi, const char *name, struct err *err)
+{
+    pthread_mutex_lock(&csi->lock);
+    json_t *newest = kubelet_newest_driver(csi->drivers, name);
     pthread_mutex_unlock(&csi->lock);
     if (!newest)
         err_set(err, ERR_UNAVAILABLE, "driver name %s not found in the list of registered CSI drivers", name);
@@ -103,7 +111,15 @@ static void tell(struct look *look, const char *socket, const char *refusal)
     if (refusal)
         log_warn("kubelet", "the plug-in at %s is refused: %s", socket, refusal);
     else
-        log_info("kubelet", "the CSI driver at %s has registered", socket);
+        log_info("kubelet", "the driver at %s has registered", socket);
+}
+
+static void meet_device_driver(struct look *look, const char *socket, json_t *driver)
+{
+    bool understood = dra_service(driver);
+    if (understood)
+        json_object_set(look->device_drivers, socket, driver);
+    tell(look, socket, understood ? NULL : "the driver supports neither v1.DRAPlugin nor v1beta1.DRAPlugin");
 }
 
 static void meet(struct look *look, const char *socket, int64_t since_ns)
@@ -119,8 +135,10 @@ static void meet(struct look *look, const char *socket, int64_t since_ns)
     json_set_int(driver, "since", since_ns);
     if (!*json_str_or_empty(driver, "endpoint"))
         json_set_str(driver, "endpoint", socket);
-    if (check_kind(driver, &err) || ask(look, driver, &get_node, &err) ||
-        ask(look, driver, &get_capabilities, &err))
+    if (!strcmp(json_str_or_empty(driver, "type"), DRA_PLUGIN_TYPE))
+        meet_device_driver(look, socket, driver);
+    else if (check_kind(driver, &err) || ask(look, driver, &get_node, &err) ||
+             ask(look, driver, &get_capabilities, &err))
         tell(look, socket, err.message);
     else
         json_object_set(look->fresh, socket, driver);
@@ -150,6 +168,10 @@ static void look_at(struct look *look, const char *socket)
     const json_t *known = json_object_get(look->csi->drivers, socket); /* which only this task changes */
     if (known && json_int_or(0, known, "since") == since_ns) {
         keep(look, socket, known);
+        return;
+    }
+    if (json_int_or(-1, look->csi->device_drivers, socket, "since") == since_ns) {
+        json_object_set(look->device_drivers, socket, json_at(look->csi->device_drivers, socket));
         return;
     }
     if (clock_wall_us() - since_ns / 1000 < 10 * RETRY_MIN_US && clock_wall_us() > since_ns / 1000)
@@ -194,8 +216,11 @@ static void admit_fresh(struct look *look)
 int64_t csi__look_for_drivers(struct task *task)
 {
     struct csi *csi = (struct csi *)((char *)task - offsetof(struct csi, registry_task));
-    struct look look = {
-        .csi = csi, .calls = csi->kubelet->plugin_calls, .drivers = json_object(), .fresh = json_object()};
+    struct look look = {.csi = csi,
+                        .calls = csi->kubelet->plugin_calls,
+                        .drivers = json_object(),
+                        .fresh = json_object(),
+                        .device_drivers = json_object()};
     mem_auto char *dir = mem_printf("%s/" CSI__REGISTRY, csi->kubelet->plugin_dir);
     DIR *d = opendir(dir);
     for (struct dirent *entry; d && (entry = readdir(d));) {
@@ -205,6 +230,9 @@ int64_t csi__look_for_drivers(struct task *task)
     }
     if (d)
         closedir(d);
+    json_decref(csi->device_drivers);
+    csi->device_drivers = look.device_drivers;
+    dra_set_drivers(csi->kubelet->dra, look.device_drivers);
     if (!csi->kubelet->stopping)
         admit_fresh(&look);
     bool came = json_object_size(look.fresh);

@@ -59,13 +59,13 @@ static int release(struct csi *csi, const json_t *record, struct err *err)
     json_auto_t *driver = csi__driver(csi, json_str_or_empty(record, "driver"), err);
     if (!driver)
         return err->code;
-    csi__turn_begin(csi, id);
+    turns_begin(&csi->turns, id);
     int rc = undo(csi, driver, &node_unpublish, record, json_str_or_empty(record, "target_path"), err);
     if (!rc && staging && users_of(csi, staging) == 1)
         rc = undo(csi, driver, &node_unstage, record, staging, err);
     if (!rc)
         csi__drop_record(csi, record);
-    csi__turn_end(csi, id);
+    turns_end(&csi->turns, id);
     return rc;
 }
 

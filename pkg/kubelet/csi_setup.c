@@ -206,9 +206,9 @@ static int with_driver(struct setup s, int (*step)(struct setup *, struct err *)
     if (!request)
         return err->code;
     s.request = request;
-    csi__turn_begin(s.csi, json_str_or_empty(request, "volume_id"));
+    turns_begin(&s.csi->turns, json_str_or_empty(request, "volume_id"));
     int rc = step(&s, err);
-    csi__turn_end(s.csi, json_str_or_empty(request, "volume_id"));
+    turns_end(&s.csi->turns, json_str_or_empty(request, "volume_id"));
     return rc;
 }
 

@@ -9,6 +9,7 @@
 #include "image/images.h"
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
+#include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/static_pods.h"
@@ -254,6 +255,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     task_init(&k->pressure_task, kubelet_relieve, NULL);
     task_init(&k->node_task, kubelet_node_task, NULL);
     k->csi = csi_new(k);
+    k->dra = dra_new(k);
     k->static_pods = static_pods_new(k);
     return k;
 }
@@ -321,6 +323,7 @@ void kubelet_stop(struct kubelet *k)
     pool_stop(k->pool);
     csi_free(k->csi);
     devices_free(k->devices);
+    dra_free(k->dra);
     static_pods_free(k->static_pods);
     plugin_calls_free(k->plugin_calls);
     while (k->log_readers > 0)

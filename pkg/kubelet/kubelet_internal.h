@@ -126,10 +126,14 @@ struct kubelet_pod {
     char *ip, *ips; /* the primary one; all, with a comma */
     bool volumes_ready;
     int volume_failures;
+    int claim_failures;
+    int64_t claim_lost_us;  /* since when a claim lacks its devices; monotonic, 0: none does */
     int64_t volumes_due_us; /* when a token wants to be made anew; wall clock, 0: never */
     bool ended;
     bool told; /* a former kubelet has said how it ended */
     bool evicted;
+    atomic_bool admitted; /* read by others too */
+    bool refusal_told;
     atomic_bool removed; /* read by others too */
     int user_range;      /* under kubelet->lock; see user_range.c */
     bool initialized;
@@ -160,6 +164,7 @@ struct kubelet {
     struct plugin_calls *plugin_calls;
     struct csi *csi;
     struct devices *devices;
+    struct dra *dra;
     struct static_pods *static_pods;
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
@@ -170,7 +175,8 @@ struct kubelet {
     pthread_mutex_t lock;
     struct kubelet_pod *pods;
     size_t pod_count;
-    bool synced; /* all pods of the API have been seen once */
+    int64_t refused_us, refusal_pause_us; /* see admit.c */
+    bool synced;                          /* all pods of the API have been seen once */
     struct client_watch *watch, *configmap_watch, *secret_watch, *node_watch;
     struct task rotate_task;
     struct task disk_task;
@@ -213,6 +219,12 @@ json_t *kubelet_pod_object(struct kubelet_pod *pod); /* a new reference; NULL: n
  */
 int usage_memory(struct kubelet *k, json_t **out, struct err *err);
 int64_t usage_node_memory(void);
+
+/* admit.c: 0 for a pod that is taken, or has been ended; else when to ask again, wall clock */
+int64_t pod_admit(struct kubelet_pod *pod, const json_t *object);
+
+/* csi_registry.c: a copy of the one of that name that has registered last; NULL: there is none */
+json_t *kubelet_newest_driver(json_t *drivers, const char *name);
 
 /* abilities.c */
 int kubelet_find_abilities(struct kubelet *k, struct err *err);

@@ -9,6 +9,7 @@
 #include "codec/json.h"
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
+#include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/volume.h"
@@ -130,6 +131,8 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
     int rc = remove_from_runtime(pod, &err);
     if (rc == 0)
         devices_release(pod->kubelet->devices, pod->uid);
+    if (rc == 0)
+        rc = dra_release(pod->kubelet->dra, pod->uid, &err);
     if (rc == 0)
         rc = csi_release(pod->kubelet->csi, pod->uid, dir, &err);
     if (rc == 0)

@@ -8,6 +8,7 @@
 #include "cri/oci_runtime.h"
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
+#include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/pod_config.h"
@@ -389,6 +390,8 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
         rc = gather_mounts(&mounts, pod, object, spec, env, attempt, err);
     if (rc == 0)
         rc = devices_allocate(k->devices, c, spec, &allocations, err);
+    if (rc == 0)
+        rc = dra_allocate(k->dra, pod->uid, spec, allocations, err);
     if (rc == 0)
         rc = volume_make_dirs(log_dir, 0755, err);
     if (rc == 0) {

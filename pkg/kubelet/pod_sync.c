@@ -9,6 +9,7 @@
 #include "codec/json.h"
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
+#include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_status.h"
@@ -39,6 +40,14 @@ static void wake(struct turn *turn, int64_t at_us)
 {
     if (at_us < turn->wake_us)
         turn->wake_us = at_us;
+}
+
+/* For what answers 0, or when to try again. */
+static bool is_done(struct turn *turn, int64_t again_us)
+{
+    if (again_us)
+        wake(turn, again_us);
+    return !again_us;
 }
 
 const char *pod_container_list(enum pod_container_kind kind)
@@ -495,7 +504,8 @@ static bool act(struct turn *turn, const struct pod_action *action)
     struct err err;
     switch (action->type) {
     case POD_ACTION_CREATE_SANDBOX:
-        return !pod->unmet && prepare_volumes(turn) && pod_create_sandbox(pod, turn->object) == 0;
+        return !pod->unmet && prepare_volumes(turn) && is_done(turn, dra_prepare(pod, turn->object)) &&
+               pod_create_sandbox(pod, turn->object) == 0;
     case POD_ACTION_START:
         if (!pod->volumes_ready && !prepare_volumes(turn))
             return false;
@@ -592,18 +602,33 @@ static void release_volumes(struct turn *turn)
     wake(turn, retry_time_us(++pod->volume_failures, SECOND, 120 * SECOND));
 }
 
+static void release_devices(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct err err;
+    devices_release(pod->kubelet->devices, pod->uid);
+    if (!dra_release(pod->kubelet->dra, pod->uid, &err))
+        return;
+    log_warn("kubelet", "devices of %s/%s: %s", pod->namespace, pod->name, err.message);
+    wake(turn, retry_time_us(++pod->claim_failures, SECOND, 120 * SECOND));
+}
+
 static void run_rounds(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
     struct pod_plan plan;
     if (deleting(turn))
         hurry_kills(turn);
+    else if (is_done(turn, pod_admit(pod, turn->object)))
+        wake(turn, dra_check(pod, turn->object));
+    else
+        return;
     for (int round = 0; round < ROUNDS_MAX && !pod->kubelet->stopping; round++) {
         refresh(turn);
         wake(turn, pod_resize_apply(pod, turn->object));
         decide(turn, &plan);
         if (plan.over && !any_running(pod)) /* before the status lets the scheduler give them away */
-            devices_release(pod->kubelet->devices, pod->uid);
+            release_devices(turn);
         if (!plan.over && grant_resize(turn, &plan))
             continue;
         report_waiting(turn, &plan);

@@ -64,6 +64,9 @@ enum orphan_policy orphan_policy_of(const struct orphan_part *part)
         return ORPHAN_AS_IS;
     if (!strcmp(tx->subresource, "binding"))
         return ORPHAN_BIND;
+    /* Pods run with these devices. */
+    if (user_is(part, SCHEDULER) && kind_rules(part->kind)->has_alone)
+        return ORPHAN_QUIET;
     if (user_is(part, SCHEDULER))
         return changes(part) ? ORPHAN_DROP : ORPHAN_AS_IS;
     if (by_controller(part))

@@ -38,7 +38,7 @@ static void refuse(struct sched_decision *out, const struct sched_attempt *attem
     struct buf text = BUF_INIT;
     sched_append_reasons(&text, reasons, attempt->model->node_count);
     mem_auto char *preemption = sched_preempt(out, attempt, fits);
-    /* Kubernetes looks for resource claims to take back before pods; there are none here. */
+    /* Kubernetes looks for resource claims to take back before pods, and says so. */
     if (preemption)
         buf_printf(&text, " no new claims to deallocate, preemption: %s", preemption);
     out->message = buf_steal(&text);
@@ -76,6 +76,12 @@ static void decide(struct sched_decision *out, const struct sched_attempt *attem
 void sched_decide(struct sched_decision *out, const struct sched_model *model, const json_t *pod,
                   const struct sched_claims *claims)
 {
+    sched_decide_with(out, model, pod, claims, NULL);
+}
+
+void sched_decide_with(struct sched_decision *out, const struct sched_model *model, const json_t *pod,
+                       const struct sched_claims *claims, struct sched_devices *devices)
+{
     *out = (struct sched_decision){0};
     if (model->node_count == 0) {
         out->message = mem_strdup("no nodes available to schedule pods");
@@ -88,11 +94,18 @@ void sched_decide(struct sched_decision *out, const struct sched_model *model, c
         out->nominated = "";
         return;
     }
+    if (sched_devices_refusal(devices)) {
+        out->message =
+            mem_printf("0/%zu nodes are available: %s.", model->node_count, sched_devices_refusal(devices));
+        out->nominated = "";
+        return;
+    }
     struct sched_attempt attempt = {.model = model,
                                     .pod = pod,
                                     .facts = sched_pod_new(pod),
                                     .needs = needs_of(pod),
                                     .claims = claims,
+                                    .devices = devices,
                                     .topology = sched_topology_new(model, pod)};
     decide(out, &attempt);
     sched_topology_free(attempt.topology);

@@ -5,6 +5,7 @@
  *     fit.c          the filters, in the order of Kubernetes' scheduler
  *     affinity.c     selectors of nodes, and of other pods
  *     claims.c       volumes: from which nodes they can be reached
+ *     devices.c      devices: which ones its claims would get there
  *     topology.c     what the other pods forbid: spreading, affinity, anti-affinity
  *     score.c        which of the nodes that fit is best
  *     score_pods.c   … for what the pod and others wish about each other
@@ -15,6 +16,7 @@
 #define KATENA_SCHEDULER_DECIDE_H
 
 #include "scheduler/claims.h"
+#include "scheduler/devices.h"
 
 struct sched_decision {
     const struct sched_node *node; /* of the model; NULL: none fits */
@@ -29,5 +31,9 @@ struct sched_decision {
 /* claims: of the pod; NULL: it has none. */
 void sched_decide(struct sched_decision *out, const struct sched_model *model, const json_t *pod,
                   const struct sched_claims *claims);
+
+/* The same for a pod that may claim devices. */
+void sched_decide_with(struct sched_decision *out, const struct sched_model *model, const json_t *pod,
+                       const struct sched_claims *claims, struct sched_devices *devices);
 
 #endif

@@ -62,6 +62,7 @@ struct sched_attempt {
     struct sched_pod *facts;
     unsigned needs; /* client/needs.h */
     const struct sched_claims *claims;
+    struct sched_devices *devices;
     struct sched_topology *topology;
 };
 

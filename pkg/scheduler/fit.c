@@ -129,6 +129,10 @@ static enum sched_fit fit_as_it_is(const struct sched_attempt *a, const struct s
     }
     if (!reason)
         reason = sched_topology_refuses(a->topology, node, &resolvable);
+    if (!reason) {
+        reason = sched_devices_refuse(a->devices, node);
+        resolvable = false;
+    }
     if (!reason)
         return SCHED_FITS;
     sched_count_reason(reasons, reason);

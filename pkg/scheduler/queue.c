@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "client/needs.h"
 #include "codec/json.h"
+#include "object/dra.h"
 #include "scheduler/model.h"
 
 #include <string.h>
@@ -41,6 +42,8 @@ static uint64_t spec_digest(const json_t *pod)
 
 static uint64_t group_of(const json_t *pod, const char *key)
 {
+    if (dra_entries(pod))
+        return QUEUE_GROUP_DEVICES;
     const char *controller = json_str(kube_controller(pod), "uid");
     return sched_digest(controller ? controller : key);
 }

@@ -9,6 +9,8 @@
 
 #define QUEUE_BACKOFF_MIN_US 1000000LL
 #define QUEUE_BACKOFF_MAX_US 10000000LL
+/* The group of all pods that claim devices: two schedulers would both pick the first that is free. */
+#define QUEUE_GROUP_DEVICES 1
 
 struct queue_pod {
     char *key;

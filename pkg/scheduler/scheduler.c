@@ -40,6 +40,10 @@ static const struct client_resource storage_kinds[STORAGE_KINDS] = {
     {"storage.k8s.io", "v1", "csinodes"},       {"storage.k8s.io", "v1", "csistoragecapacities"},
 };
 
+#define DEVICE_KINDS 3
+static const struct client_resource *const device_kinds[DEVICE_KINDS] = {
+    &kube_resourceclaims, &kube_deviceclasses, &kube_resourceslices};
+
 /* Pods that have a node in the model and are about to have it for good. */
 struct binding {
     char *key;
@@ -57,6 +61,8 @@ struct scheduler {
     struct event_recorder *events;
     struct client_watch *pod_watch, *node_watch, *namespace_watch, *budget_watch;
     struct client_watch *storage_watches[STORAGE_KINDS];
+    struct client_watch *device_watches[DEVICE_KINDS]; /* from the first pod on that claims devices */
+    atomic_bool watches_devices;
     struct crew *crew;
     pthread_mutex_t lock; /* everything below */
     pthread_cond_t wake;
@@ -126,7 +132,7 @@ static void budget_event(void *arg, enum client_event event, const json_t *budge
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Of claims, volumes, classes and drivers: a pod may wait for any. */
+/* Of claims, volumes, classes, drivers and devices: a pod may wait for any. */
 static void storage_event(void *arg, enum client_event event, const json_t *object)
 {
     struct scheduler *s = arg;
@@ -142,7 +148,7 @@ static bool waits_for_us(const json_t *pod)
 {
     const char *name = json_str_or_empty(pod, "spec", "schedulerName");
     return (!*name || !strcmp(name, SCHEDULER_NAME)) && kube_pod_active(pod) &&
-           json_array_size(json_at(pod, "spec", "schedulingGates")) == 0;
+           json_array_size(json_at(pod, "spec", "schedulingGates")) == 0 && dra_claims_named(pod);
 }
 
 /* A pod that the model has on a node stays there, though an older state of it comes along. */
@@ -239,7 +245,10 @@ static bool is_ours(const struct scheduler *s, uint64_t group, bool claims)
     if (!s->client->ops->owns)
         return true;
     mem_auto char *work = mem_printf("scheduler %016" PRIx64, group);
-    return client_owns(s->client, claims ? &storage_kinds[0] : &kube_pods, work, strlen(work));
+    const struct client_resource *kind = group == QUEUE_GROUP_DEVICES ? &kube_resourceclaims
+                                         : claims                     ? &storage_kinds[0]
+                                                                      : &kube_pods;
+    return client_owns(s->client, kind, work, strlen(work));
 }
 
 /* A condition of a pod, as a strategic patch wants it. */
@@ -393,7 +402,8 @@ struct outcome {
     struct sched_node *volume_at; /* the pod has to wait until its volumes are there; NULL: it has not */
     char *message;
     char *nominated;
-    json_t *victims; /* keys */
+    json_t *victims;  /* keys */
+    json_t *assigned; /* its ResourceClaims, as they have to be before it is bound */
 };
 
 static void outcome_free(struct outcome *o)
@@ -402,16 +412,17 @@ static void outcome_free(struct outcome *o)
     free(o->message);
     free(o->nominated);
     json_decref(o->victims);
+    json_decref(o->assigned);
     if (o->volume_at)
         sched_node_free(o->volume_at);
 }
 
 /* Decides, and keeps the room for the pod, now or for later. The lock is held. */
 static void decide(struct scheduler *s, const json_t *pod, const struct sched_claims *claims,
-                   struct outcome *out)
+                   struct sched_devices *devices, struct outcome *out)
 {
     struct sched_decision decision;
-    sched_decide(&decision, &s->model, pod, claims);
+    sched_decide_with(&decision, &s->model, pod, claims, devices);
     *out = (struct outcome){.node = decision.node ? mem_strdup(decision.node->name) : NULL,
                             .message = decision.message,
                             .nominated = mem_strdup(decision.nominated),
@@ -422,10 +433,12 @@ static void decide(struct scheduler *s, const json_t *pod, const struct sched_cl
     if (out->node && claims && claims->open) {
         out->volume_at = sched_node_trial(decision.node);
         sched_model_nominate(&s->model, pod, out->node);
-    } else if (out->node)
+    } else if (out->node) {
+        out->assigned = sched_devices_assign(devices, pod, decision.node);
         sched_model_assume(&s->model, pod, out->node);
-    else if (out->nominated)
+    } else if (out->nominated) {
         sched_model_nominate(&s->model, pod, out->nominated);
+    }
 }
 
 /* The pod comes again when a claim or a volume changes. */
@@ -496,6 +509,33 @@ static int check_doubt(struct scheduler *s, const json_t *pod, struct err *err)
     return rc || !doubtful ? rc : err_set(err, ERR_UNAVAILABLE, "a node may be back in a moment");
 }
 
+static int read_devices(struct scheduler *s, const json_t *pod, struct sched_devices **out, struct err *err)
+{
+    if (dra_entries(pod) && !atomic_exchange(&s->watches_devices, true))
+        for (size_t i = 0; i < DEVICE_KINDS; i++)
+            s->device_watches[i] = client_watch_start_metadata(s->client, device_kinds[i], storage_event, s);
+    return sched_devices_read(out, s->client, pod, err);
+}
+
+/* False: the pod has to be tried again. */
+static bool write_devices(struct scheduler *s, const char *key, const json_t *pod,
+                          const struct sched_devices *devices, const struct outcome *o)
+{
+    struct err err;
+    int rc = o->node ? sched_devices_write(devices, s->client, o->assigned, &err)
+                     : sched_devices_give_back(devices, s->client, pod, &err);
+    if (!rc && !(o->assigned && crew_relieved())) /* the batch is another thread's then */
+        return true;
+    if (rc && rc != ERR_CONFLICT)
+        event_record_kind(s->events, "v1", "Pod", pod, EVENT_WARNING, "FailedScheduling",
+                          "running PreBind plugin \"DynamicResources\": %s", err.message);
+    pthread_mutex_lock(&s->lock);
+    sched_model_unassume(&s->model, key, kube_uid(pod));
+    queue_park(&s->pending, key, true, clock_mono_us());
+    pthread_mutex_unlock(&s->lock);
+    return false;
+}
+
 static void schedule(struct scheduler *s, const char *key)
 {
     mem_auto char *parts = mem_strdup(key);
@@ -503,6 +543,7 @@ static void schedule(struct scheduler *s, const char *key)
     kube_key_split(parts, &namespace, &name);
     json_auto_t *pod = NULL;
     struct sched_claims *claims = NULL;
+    struct sched_devices *devices = NULL;
     struct err err = {0};
     int rc = client_get(s->client, &kube_pods, namespace, name, &pod, &err);
     if (rc == ERR_NOT_FOUND || (!rc && (!waits_for_us(pod) || *json_str_or_empty(pod, "spec", "nodeName")))) {
@@ -515,19 +556,22 @@ static void schedule(struct scheduler *s, const char *key)
         rc = sched_claims_read(&claims, s->client, pod, &err);
     if (!rc && claims && (sched_claims_for_one(claims) || claims->limits))
         rc = look_at_others(s, pod, claims, &err);
+    if (!rc)
+        rc = read_devices(s, pod, &devices, &err);
     struct outcome outcome = {0};
     pthread_mutex_lock(&s->lock);
     if (rc)
         queue_park(&s->pending, key, true, clock_mono_us());
     else
-        decide(s, pod, claims, &outcome);
+        decide(s, pod, claims, devices, &outcome);
     pthread_mutex_unlock(&s->lock);
     if (outcome.volume_at)
         ask_for_volumes(s, key, claims, outcome.volume_at);
-    else if (!rc)
+    else if (!rc && write_devices(s, key, pod, devices, &outcome))
         carry_out(s, key, pod, &outcome);
     outcome_free(&outcome);
     sched_claims_free(claims);
+    sched_devices_free(devices);
 }
 
 /* The next pod that is due; NULL: none is, or the end has come. The lock is held. */
@@ -642,5 +686,7 @@ void scheduler_stop(struct scheduler *s)
     wake(s);
     pthread_mutex_unlock(&s->lock);
     crew_join(s->crew);
+    for (size_t i = 0; i < DEVICE_KINDS; i++)
+        client_watch_stop(s->device_watches[i]);
     scheduler_free(s);
 }

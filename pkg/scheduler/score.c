@@ -111,13 +111,16 @@ const struct sched_node *sched_best(const struct sched_attempt *attempt,
     mem_auto int64_t *scores = mem_calloc(n, sizeof(*scores));
     mem_auto int64_t *taints = mem_calloc(n, sizeof(*taints));
     mem_auto int64_t *preferred = mem_calloc(n, sizeof(*preferred));
+    mem_auto int64_t *shortfalls = mem_calloc(n, sizeof(*shortfalls));
     for (size_t i = 0; i < n; i++) {
         taints[i] = untolerated_preferences(nodes[i], attempt->pod);
         preferred[i] = preferred_weight(nodes[i], attempt->pod);
+        shortfalls[i] = sched_devices_shortfall(attempt->devices, nodes[i]);
         scores[i] = least_allocated(nodes[i], facts) + balanced(nodes[i], facts);
     }
     add_normalized(scores, taints, n, 3, true);
     add_normalized(scores, preferred, n, 2, false);
+    add_normalized(scores, shortfalls, n, 2, true);
     sched_score_spreading(attempt, nodes, scores, n);
     sched_score_affinity(attempt, nodes, scores, n);
     size_t best = 0;

@@ -86,8 +86,10 @@ static void test_what_no_node_does(void **state)
     expect("{'os':{'name':'windows'}}", "PodOSNotSupported", "PodOSNotSupported", "PodOSNotSupported");
     expect("{'containers':[{'securityContext':{'windowsOptions':{'runAsUserName':'a'}}}]}",
            "PodOSNotSupported", "PodOSNotSupported", "PodOSNotSupported");
-    expect("{'resourceClaims':[{'name':'gpu','resourceClaimName':'gpu'}]}", "ResourceClaimsNotSupported",
-           "ResourceClaimsNotSupported", "ResourceClaimsNotSupported");
+    const char *claims = "{'resourceClaims':[{'name':'gpu','resourceClaimName':'gpu'}]}";
+    expect(claims, "", "", "");
+    assert_string_equal(unmet("{'metadata':{'annotations':{'" NEEDS_OWN_NODE "':'older'}}}", claims, "{}"),
+                        "ResourceClaimsNotSupported");
 }
 
 static void test_unsafe_sysctls(void **state)
