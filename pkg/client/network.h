@@ -15,6 +15,9 @@
 #define NETWORK_INGRESS_PORTS "katena.io/ingress-ports"
 /* Of a Node that sends answers back through the node that a connection came by: its Ethernet address. */
 #define NETWORK_LINK "katena.io/link-address"
+/* Behind that address: it does so without any load balancer, too. An older program reads past it, and takes
+ * it away when the node goes back to that. */
+#define NETWORK_LINK_NODE_PORTS " node-ports"
 /* Of a Service, "true": its pods see the address of a node in place of the client's. */
 #define NETWORK_MASQUERADE "katena.io/masquerade"
 /* The condition of a Service whose load balancer the nodes are. */

@@ -189,7 +189,9 @@ static json_t *network_annotations(const struct node *node)
     mem_auto char *link = own_network(node) ? node_link_of(node->ips) : NULL;
     json_t *ports = o->disabled & NODE_LOAD_BALANCER ? json_null()
                                                      : json_sprintf("api=%d,peers=%d", o->port, o->peer_port);
-    return json_pack("{s:s?, s:o}", NETWORK_LINK, link, NETWORK_BALANCER, ports);
+    return json_pack("{s:o, s:o}", NETWORK_LINK,
+                     link ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS, link) : json_null(), NETWORK_BALANCER,
+                     ports);
 }
 
 static int guard_pod(void *proxy, const json_t *pod, const char *addresses, struct err *err)

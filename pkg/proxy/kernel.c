@@ -20,9 +20,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#define TOLD_MAX 1000
 #define OLD_TABLE "katena" /* that all nodes used before each had its own */
 
-enum trouble { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, TROUBLES };
+enum trouble { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, POLICIES, TROUBLES };
 
 struct kernel {
     const struct proxy_options *options;
@@ -77,7 +78,7 @@ static void tell(struct kernel *k, enum trouble trouble, const char *text)
         log_warn("proxy", "%s", text);
         if (!k->events)
             k->events = event_recorder_new(k->options->client, "katena-proxy", name);
-        event_record_kind(k->events, "v1", "Node", node, EVENT_WARNING, "PodNetwork", "%.1000s", text);
+        event_record_kind(k->events, "v1", "Node", node, EVENT_WARNING, "PodNetwork", "%.*s", TOLD_MAX, text);
     }
     free(k->told[trouble]);
     k->told[trouble] = mem_strdup(text);
@@ -96,6 +97,22 @@ static void find_far(const struct kernel *k, struct proxy_model *m)
             json_object_set_new(far, name, json_true());
     }
     proxy_model_far(m, far);
+}
+
+static void tell_too_large(struct kernel *k)
+{
+    buf_auto struct buf text = BUF_INIT;
+    const char *name;
+    json_t *value;
+    json_object_foreach(rules_too_large(k->rules), name, value)
+    {
+        if (!text.len)
+            buf_puts(&text, "this node has no room for the rules of these NetworkPolicies, which allow "
+                            "nothing until they are smaller or fewer:");
+        if (text.len < TOLD_MAX)
+            buf_printf(&text, " %s", name);
+    }
+    tell(k, POLICIES, text.len ? buf_str(&text) : NULL);
 }
 
 void kernel_plan(struct kernel *k, struct proxy_model *m)
@@ -124,6 +141,7 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
     json_decref(k->ports);
     k->ports = proxy_model_balanced_ports(m, k->options->node_name);
     rules_plan(k->rules, m, ways);
+    tell_too_large(k);
 }
 
 static void apply_routes(struct kernel *k)

@@ -145,7 +145,6 @@ static void add_balancer(json_t *fact, const json_t *service)
     const json_t *ingresses = json_at(service, "status", "loadBalancer", "ingress");
     const json_t *ranges = json_at(service, "spec", "loadBalancerSourceRanges");
     json_auto_t *annotated = network_split(kube_annotation(service, SOURCE_RANGES));
-    const char *masquerade = kube_annotation(service, NETWORK_MASQUERADE);
     json_t *item;
     size_t i;
     json_array_foreach(ingresses, i, item)
@@ -159,8 +158,17 @@ static void add_balancer(json_t *fact, const json_t *service)
     if (!kube_condition(service, NETWORK_BALANCED))
         return;
     json_object_set_new(fact, "onNodes", json_true());
-    json_object_set_new(fact, "keeps", json_boolean(!masquerade || strcmp(masquerade, "true") != 0));
     withhold_ports(json_object_get(fact, "ports"), json_array_get(ingresses, 0));
+}
+
+static bool keeps_addresses(const json_t *service, const json_t *fact)
+{
+    const char *masquerade = kube_annotation(service, NETWORK_MASQUERADE);
+    bool from_outside = json_bool_at(fact, "onNodes");
+    json_t *port;
+    size_t i;
+    json_array_foreach(json_at(fact, "ports"), i, port) from_outside |= json_int_or(0, port, "nodePort") != 0;
+    return from_outside && (!masquerade || strcmp(masquerade, "true") != 0);
 }
 
 static json_t *service_of(const json_t *service)
@@ -182,6 +190,8 @@ static json_t *service_of(const json_t *service)
             json_int_or(AFFINITY_S, service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds"));
     if (spec_is(service, "type", "LoadBalancer"))
         add_balancer(fact, service);
+    if (keeps_addresses(service, fact))
+        json_object_set_new(fact, "keeps", json_true());
     return fact;
 }
 
@@ -264,10 +274,11 @@ static json_t *node_of(const json_t *node)
 {
     json_t *pods = pair_of(network_of(json_str_or_empty(node, "spec", "podCIDR")),
                            network_of(json_or_empty_(json_array_get(json_at(node, "spec", "podCIDRs"), 1))));
-    return json_pack("{so so so ss* so* sI}", "pods", pods, "inner", node_ips(node, "InternalIP"), "outer",
+    const char *link = kube_annotation(node, NETWORK_LINK);
+    return json_pack("{so so so ss* so* sb sI}", "pods", pods, "inner", node_ips(node, "InternalIP"), "outer",
                      node_ips(node, "ExternalIP"), "zone", kube_label(node, "topology.kubernetes.io/zone"),
-                     "link", link_of(kube_annotation(node, NETWORK_LINK)), "created",
-                     (json_int_t)kube_created(node));
+                     "link", link_of(link), "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS),
+                     "created", (json_int_t)kube_created(node));
 }
 
 bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)

@@ -4,9 +4,9 @@
  * neighbour leads into the tunnel (tun.h). A node that runs on this host, too, needs none: its bridge is
  * here.
  *
- * While the nodes are some Service's load balancer, each other node also has a way back (ruleset_return.c): a
- * routing table with one route, to that node, and a rule that sends there what this node's pods answer with
- * its mark.
+ * While the nodes are some Service's load balancer or have node ports, each other node also has a way back
+ * (ruleset_return.c): a routing table with one route, to that node, and a rule that sends there what this
+ * node's pods answer with its mark.
  *
  * Routes and rules are known as ours by their protocol number, and by their metric or table, so those of
  * others, and of another node on this host, stay alone.

@@ -39,13 +39,13 @@ static json_t *way_through(const json_t *node, const struct ip *cluster)
                      proxy_model_ip(node, "inner", cluster->family));
 }
 
-static bool any_keeps(const struct proxy_model *m)
+static bool any_keeps(const struct proxy_model *m, bool balanced)
 {
     const char *name;
     json_t *service;
     json_object_foreach(m->services, name, service)
     {
-        if (json_bool_at(service, "keeps"))
+        if (json_bool_at(service, "keeps") && (!balanced || json_bool_at(service, "onNodes")))
             return true;
     }
     return false;
@@ -58,13 +58,17 @@ json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_optio
     json_t *ways = json_pack("[[][]]"), *node;
     struct ip_pair clusters;
     const char *name;
-    if (!options->pod_cidr || !any_keeps(m) || !ip_pair_parse_networks(&clusters, options->cluster_cidr))
+    if (!options->pod_cidr || !any_keeps(m, false) ||
+        !ip_pair_parse_networks(&clusters, options->cluster_cidr))
         return ways;
+    bool balanced = any_keeps(m, true);
     for (const struct ip *cluster = clusters.items; cluster < clusters.items + clusters.count; cluster++) {
         json_auto_t *through_here = way_through(own, cluster);
         json_object_foreach(m->nodes, name, node)
         {
-            if (through_here && !json_at(m->far, name) && !same_pods(node, own) && (!able || able(arg, name)))
+            bool prepared = balanced || json_bool_at(node, "nodePorts");
+            if (through_here && prepared && !json_at(m->far, name) && !same_pods(node, own) &&
+                (!able || able(arg, name)))
                 json_array_append_new(json_array_get(ways, cluster->family), way_through(node, cluster));
         }
     }

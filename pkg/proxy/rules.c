@@ -24,6 +24,7 @@ struct rules {
     struct family families[IP_FAMILIES];
     size_t count;
     const char *node_name;
+    json_t *too_large;
     json_t *node; /* what the model said of this one when the services' parts were made */
 };
 
@@ -36,6 +37,7 @@ static void replace(json_t **place, json_t *value)
 struct rules *rules_new(const struct ruleset_options *options)
 {
     struct rules *r = mem_zalloc(sizeof(*r));
+    r->too_large = json_object();
     r->node_name = options->node_name;
     for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
         struct family *f = &r->families[r->count];
@@ -66,6 +68,7 @@ void rules_free(struct rules *r)
         free(f->name);
     }
     json_decref(r->node);
+    json_decref(r->too_large);
     free(r);
 }
 
@@ -84,7 +87,7 @@ static json_t *join_parts(const struct family *f)
     return table;
 }
 
-static void plan_family(struct family *f, const struct proxy_model *m, const json_t *ways)
+static void plan_family(struct family *f, const struct proxy_model *m, const json_t *ways, json_t *too_large)
 {
     const char *name;
     json_t *value;
@@ -96,7 +99,7 @@ static void plan_family(struct family *f, const struct proxy_model *m, const jso
             json_object_del(f->services, name);
     }
     if (m->stale_policies || !f->policies)
-        replace(&f->policies, ruleset_policies(&f->scope, m));
+        replace(&f->policies, ruleset_policies(&f->scope, m, too_large));
     if (m->stale_nodes || !f->returns)
         replace(&f->returns, ruleset_return(&f->scope, m, json_array_get(ways, f->scope.family)));
     replace(&f->planned.table, join_parts(f));
@@ -112,10 +115,17 @@ void rules_plan(struct rules *r, struct proxy_model *m, const json_t *ways)
         json_object_update(m->stale_services, m->services);
         replace(&r->node, json_deep_copy(node));
     }
+    if (m->stale_policies)
+        json_object_clear(r->too_large);
     for (size_t i = 0; i < r->count; i++)
-        plan_family(&r->families[i], m, ways);
+        plan_family(&r->families[i], m, ways, r->too_large);
     json_object_clear(m->stale_services);
     m->stale_nodes = m->stale_policies = false;
+}
+
+json_t *rules_too_large(const struct rules *r)
+{
+    return r->too_large;
 }
 
 void rules_changes(struct buf *out, const struct rules *r)

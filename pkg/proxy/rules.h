@@ -16,6 +16,9 @@ void rules_free(struct rules *rules);                           /* the kernel ke
 /* Follows a model, of which nothing is stale then. ways: of routes_ways_back, or NULL. Pure. */
 void rules_plan(struct rules *rules, struct proxy_model *model, const json_t *ways);
 
+/* The NetworkPolicies for which the plan has no room, as members; borrowed. */
+json_t *rules_too_large(const struct rules *rules);
+
 /* Appends the commands that are still to be sent. Pure. */
 void rules_changes(struct buf *out, const struct rules *rules);
 

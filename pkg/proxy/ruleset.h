@@ -51,7 +51,8 @@ bool ruleset_scope(struct ruleset_scope *out, const struct ruleset_options *opti
 
 json_t *ruleset_base(const struct ruleset_scope *scope);
 json_t *ruleset_service(const struct ruleset_scope *scope, const struct proxy_model *m, const char *name);
-json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_model *m);
+/* The names of those that find no room become members of too_large. */
+json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_model *m, json_t *too_large);
 /* ways: of routes_ways_back. Replaces the base's empty chain `keep`. */
 json_t *ruleset_return(const struct ruleset_scope *scope, const struct proxy_model *m, const json_t *ways);
 

@@ -9,12 +9,14 @@
  *     ports-HASH        accepts the rule's ports; those with names are in the set named-HASH, with addresses
  *
  * So a pod that comes or goes elsewhere changes only elements of sets. Where no pod of this node is selected,
- * there is no rule at all.
+ * there is no rule at all. A policy that finds no room (policy_room.h) isolates its pods, and allows nothing.
  */
 #include "proxy/ruleset.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
 #include "object/selector.h"
+#include "proxy/policy_room.h"
 
 #include <string.h>
 
@@ -37,6 +39,8 @@ struct work {
     json_t *pods, *own; /* by their addresses: all, and those of this node */
     json_t *dns;        /* the node's DNS in the same form; NULL: it has none */
     json_t *isolated;   /* address to the chains of the policies that select it */
+    json_t *used;       /* of the room */
+    json_t *too_large;
     /* The policy at hand. */
     const char *namespace;
     json_t *selected;
@@ -269,9 +273,30 @@ static void add_rule(const struct work *w, const json_t *rule, size_t index)
     }
 }
 
-static void add_policy(struct work *w, const char *name, const json_t *policy)
+/* All, or none when the addresses that they select find no room. */
+static bool add_rules(const struct work *w, const json_t *rules)
 {
-    const json_t *spec = json_at(policy, "spec");
+    json_auto_t *table = json_object();
+    struct work trial = *w;
+    json_t *rule;
+    size_t i;
+    trial.table = table;
+    buf_clear(w->rules);
+    json_array_foreach(rules, i, rule)
+    {
+        size_t before = json_object_size(table);
+        add_rule(&trial, rule, i);
+        if (!policy_room_take(w->used, w->namespace, (int64_t)(json_object_size(table) - before)))
+            return false;
+    }
+    add_chain(&trial, w->chain, w->rules);
+    json_object_update(w->table, table);
+    return true;
+}
+
+static void add_policy(struct work *w, const struct policy_turn *turn)
+{
+    const json_t *policy = turn->policy, *spec = json_at(policy, "spec");
     const char *ip;
     json_t *item;
     size_t i;
@@ -284,12 +309,18 @@ static void add_policy(struct work *w, const char *name, const json_t *policy)
     }
     if (json_object_size(w->selected) == 0)
         return;
-    table_name(w->chain, "policy", "%s %s", name, w->direction->name);
-    buf_clear(w->rules);
-    json_array_foreach(json_at(spec, w->direction->name), i, item) add_rule(w, item, i);
-    add_chain(w, w->chain, w->rules);
+    table_name(w->chain, "policy", "%s %s", turn->name, w->direction->name);
+    int64_t jumps = (int64_t)json_object_size(w->selected) * POLICY_RULE_COST;
+    bool allows = turn->cost && policy_room_take(w->used, w->namespace, turn->cost + jumps) &&
+                  add_rules(w, json_at(spec, w->direction->name));
+    if (turn->cost && !allows)
+        json_object_set_new(w->too_large, turn->name, json_true());
     json_object_foreach(w->selected, ip, item)
-        json_array_append_new(json_array_ensure(w->isolated, ip), json_string(w->chain));
+    {
+        json_t *chains = json_array_ensure(w->isolated, ip);
+        if (allows)
+            json_array_append_new(chains, json_string(w->chain));
+    }
 }
 
 /* ---- pods ---- */
@@ -321,7 +352,10 @@ static void add_direction(struct work *w)
     const char *key;
     json_t *value;
     json_object_clear(w->isolated);
-    json_object_foreach(w->model->policies, key, value) add_policy(w, key, value);
+    json_object_clear(w->used);
+    mem_auto struct policy_turn *turns = policy_turns(w->model->policies, w->direction->name);
+    for (size_t i = 0; i < json_object_size(w->model->policies); i++)
+        add_policy(w, &turns[i]);
     if (json_object_size(w->isolated) == 0)
         return;
     table_set(w->table, w->direction->name, "%s : verdict", w->scope->type);
@@ -331,10 +365,10 @@ static void add_direction(struct work *w)
         add_hook(w, "egress_host", "filter hook input priority 10");
 }
 
-json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_model *m)
+json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_model *m, json_t *too_large)
 {
     json_auto_t *pods = json_object(), *own = json_object(), *isolated = json_object(),
-                *selected = json_object();
+                *selected = json_object(), *used = json_object();
     json_auto_t *dns = scope->dns ? dns_as_pod(scope->dns) : NULL;
     struct buf rules buf_auto = BUF_INIT;
     struct work w = {.scope = scope,
@@ -345,6 +379,8 @@ json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_m
                      .dns = dns,
                      .isolated = isolated,
                      .selected = selected,
+                     .used = used,
+                     .too_large = too_large,
                      .rules = &rules};
     if (json_object_size(m->policies))
         gather_pods(&w);

@@ -1,5 +1,5 @@
 /*
- * How a pod sees the address of a load balancer's client, whichever node that has asked; see ruleset.h.
+ * How a pod sees the address of a client outside, whichever node that has asked; see ruleset.h.
  *
  *     client ──► node A ──► node B ──► pod      A changes only the destination
  *     client ◄── node A ◄── node B ◄── pod      so answers have to pass A, which changes it back

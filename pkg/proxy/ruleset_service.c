@@ -5,6 +5,7 @@
  *     own-HASH      the same with the endpoints of this node (internalTrafficPolicy: Local)
  *     ext-HASH      what comes from outside goes to this node's endpoints (externalTrafficPolicy: Local)
  *     lb-HASH       lets the load balancer's clients in, and no others
+ *     port-HASH     has the clients of the node port keep their addresses (ruleset_return.c)
  *     sticky-HASH   an endpoint's chain, and the set in which the kernel remembers its clients
  */
 #include "proxy/ruleset.h"
@@ -205,14 +206,19 @@ static void add_outer_chain(json_t *t, char chain[TABLE_NAME_MAX], const struct 
     add_choice(t, chain, p, own);
 }
 
+static void add_keeping(json_t *t, const char *chain)
+{
+    table_rule(t, chain, "fib saddr type != local meta mark set meta mark or %#x", RULESET_KEEP);
+}
+
 static void add_balancer_chain(json_t *t, char chain[TABLE_NAME_MAX], const struct port *p, const char *next)
 {
     json_t *sources = json_object_get(p->service, "sources"), *source;
     size_t i;
     struct buf rules buf_auto = BUF_INIT; /* table_rule would copy the chain for each */
     name_chain(chain, "lb", p);
-    if (json_bool_at(p->service, "keeps"))
-        table_rule(t, chain, "fib saddr type != local meta mark set meta mark or %#x", RULESET_KEEP);
+    if (json_bool_at(p->service, "keeps") && json_bool_at(p->service, "onNodes"))
+        add_keeping(t, chain);
     json_array_foreach(sources, i, source)
     {
         if (ip_family_of(json_or_empty_(source)) == p->scope->family)
@@ -247,6 +253,19 @@ static void add_addresses(json_t *t, const char *map, const struct port *p, cons
     }
 }
 
+static void add_node_port(json_t *t, const struct port *p, const char *next)
+{
+    char chain[TABLE_NAME_MAX];
+    if (*next && *p->scope->pods && json_bool_at(p->service, "keeps")) {
+        name_chain(chain, "port", p);
+        add_keeping(t, chain);
+        table_rule(t, chain, "goto %s", next);
+        next = chain;
+    }
+    table_element(t, *next ? "service_node_ports" : "dead_node_ports", *next ? next : NULL, "%s . %d",
+                  p->protocol, p->node_port);
+}
+
 static void add_port(json_t *t, const struct port *p)
 {
     json_auto_t *closest = closest_targets(p), *own = targets_of(p, true);
@@ -262,8 +281,7 @@ static void add_port(json_t *t, const struct port *p)
     add_addresses(t, "service_ips", p, "ips", inner);
     add_addresses(t, "outer_ips", p, "outer", outer);
     if (p->node_port)
-        table_element(t, *outer ? "service_node_ports" : "dead_node_ports", *outer ? outer : NULL, "%s . %d",
-                      p->protocol, p->node_port);
+        add_node_port(t, p, outer);
     if (p->withheld || !json_at(p->service, "balancer"))
         return;
     if (*outer)

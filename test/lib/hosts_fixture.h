@@ -162,7 +162,7 @@ static inline void hosts_begin(enum ip_family family, struct client *client)
     for (int n = 0; n < HOSTS_NODES; n++)
         hosts_note(proxy_model_node,
                    jq("{'metadata':{'name':'n%d','labels':{'topology.kubernetes.io/zone':'z%d'},"
-                      "'annotations':{'katena.io/link-address':'02:00:00:00:00:0%d'}},"
+                      "'annotations':{'katena.io/link-address':'02:00:00:00:00:0%d node-ports'}},"
                       "'spec':{'podCIDR':'10.42.%d.0/24','podCIDRs':['','fd00:42:0:%d::/"
                       "64']},'status':{'addresses':["
                       "{'type':'InternalIP','address':'%s'},{'type':'InternalIP','address':'%s'}]}}",

@@ -2,6 +2,8 @@
 #include "fake_client.h"
 #include "hosts_fixture.h"
 
+#include "proxy/policy_room.h"
+
 #define PORT 8080
 #define SERVICE_IP by_family("10.43.0.7", "fd00:43::7")
 
@@ -156,6 +158,21 @@ static void egress(void)
     assert_passes(A1, dns, 53);
 }
 
+static void too_many_rules(void)
+{
+    json_t *policy = jq("{'metadata':{'namespace':'one','name':'huge'},"
+                        "'spec':{'policyTypes':['Ingress'],'podSelector':{},'ingress':[]}}");
+    for (int i = 0; i <= POLICY_NAMESPACE_ROOM / POLICY_RULE_COST / 2; i++)
+        json_array_append_new(json_at(policy, "spec", "ingress"), json_object()); /* each allows all */
+    hosts_note(proxy_model_policy, policy, false);
+    put_policy("small", "Ingress", "{'ports':[{'port':20}]}");
+    assert_dropped(B1, host_ip(A2), 1);
+    assert_dropped(B1, host_ip(A1), 1);
+    assert_passes(B1, host_ip(A1), 20);
+    put_policy("huge", "Ingress", "{}");
+    assert_passes(B1, host_ip(A1), 1);
+}
+
 static bool never(void *arg, const char *node)
 {
     (void)arg, (void)node;
@@ -175,7 +192,7 @@ static void clients_keep_their_address(void)
     for (enum host from = NODE_A; from < HOSTS; from++)
         assert_int_equal(visit(from, host_ip(NODE_A), 80), B1);
     visit(CLIENT, host_ip(NODE_A), 30080);
-    assert_string_equal(seen, host_ip(NODE_A));
+    assert_string_equal(seen, host_ip(CLIENT));
 
     /* Also where the pod's node has no route to the client. */
     host_configure(NODE_B, mem_printf("route add unreachable %s", host_ip(CLIENT)));
@@ -190,6 +207,26 @@ static void clients_keep_their_address(void)
     hosts.options[NODE_A].sends_back = never; /* the other one has an older program */
     put_service("", "");
     visit(CLIENT, host_ip(NODE_A), 80);
+    assert_string_equal(seen, host_ip(NODE_A));
+}
+
+static void node_ports_without_a_balancer(void)
+{
+    hosts_note(proxy_model_service,
+               jq("{'metadata':{'namespace':'one','name':'s'},"
+                  "'spec':{'type':'NodePort','clusterIP':'%s','ports':[{'port':80,'nodePort':30080}]}}",
+                  SERVICE_IP),
+               false);
+    put_endpoint(B1, "");
+    for (enum host node = NODE_A; node <= NODE_B; node++) {
+        for (enum host from = NODE_A; from < HOSTS; from++)
+            assert_int_equal(visit(from, host_ip(node), 30080), B1);
+        visit(CLIENT, host_ip(node), 30080);
+        assert_string_equal(seen, host_ip(CLIENT));
+    }
+    json_object_del(json_object_get(hosts.models[NODE_A].nodes, "n1"), "nodePorts"); /* an older program */
+    hosts_apply();
+    visit(CLIENT, host_ip(NODE_A), 30080);
     assert_string_equal(seen, host_ip(NODE_A));
 }
 
@@ -313,6 +350,8 @@ static const struct CMUnitTest tests[] = {
     CASE(ports),
     CASE(egress),
     CASE(clients_keep_their_address),
+    CASE(node_ports_without_a_balancer),
+    CASE(too_many_rules),
     CASE(source_ranges),
     CASE(local_traffic),
     CASE(affinity),
