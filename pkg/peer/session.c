@@ -186,6 +186,7 @@ static void session_up(struct conn *conn)
         return;
     conn->reader.known = true;
     conn->up_us = clock_mono_us();
+    contact->heard_us = 0; /* clocks may be set back before it is missed again */
     peers_lock(peers);
     conn->state = CONN_UP;
     contact->conn = conn;

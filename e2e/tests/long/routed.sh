@@ -1,0 +1,53 @@
+# Both address families, IPv6 first. Two neighbours move at once; then one moves on behind a router, where their pods
+# meet through the tunnel, also after a restart and under a policy; then it comes back.
+. "$ROOT/e2e/netns.sh"
+NET_OPTIONS=(--bind-address ::)
+net_begin 2
+forwarding=/proc/sys/net/ipv6/conf/all/forwarding
+trap 'net_finish; echo 0 >$forwarding' EXIT
+echo 1 >$forwarding
+for network in 97 98 99; do ip addr add "fd00:$network::fe/64" dev "$NET_SWITCH" nodad; done
+# move I NETWORK
+move() {
+    printf '%s\n' "addr flush dev eth0 scope global" "addr add fd00:$2::$1/64 dev eth0 nodad" \
+        "route replace ::/0 via fd00:$2::fe" | in_net "$1" ip -6 -batch -
+}
+for i in 1 2; do
+    in_net "$i" sh -c 'echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad'
+    move "$i" 99
+    mkdir -p "$(net_dir "$i")/images"
+    cp "$ROOT"/build/images/busybox*.tar "$(net_dir "$i")/images/"
+done
+net_node_start 1 --cluster-cidr fd00:42::/56,10.42.0.0/16
+net_spawn 2 --join 'https://[fd00:99::1]:6443' --token "$(in_net 1 "$KATENA" token create --data-dir "$(net_dir 1)" | tail -1)"
+wait_for 60 nk_inside 1 wait --for=condition=Ready node node1 node2
+for i in 1 2; do net_who_pod "pod$i" "$i"; done | sed 's/0.0.0.0:80/80/' | nk_inside 1 create -f -
+nk_inside 1 wait --for=condition=Ready pod --all --timeout=120s
+fetch() { nk_inside 2 exec pod1 -- timeout 2 wget -qO- "http://$1/cgi-bin/who"; }
+goes() { in_net 1 ip -6 route show proto 107 | grep "$1"; }
+pods_meet() {
+    wait_equal 60 "[fd00:42::2]" fetch '[fd00:42:0:1::2]'
+    wait_equal 60 "[::ffff:10.42.0.2]" fetch 10.42.1.2
+}
+
+for i in 1 2; do move "$i" 98; done
+wait_for 60 goes "via fd00:98::2"
+pods_meet
+
+move 2 97
+wait_for 60 goes "dev katenat"
+pods_meet
+wait_for 30 in_net 1 curl -gsf -m 5 --noproxy '*' 'http://[fd00:42:0:1::2]/cgi-bin/who'
+check_lacks "$(in_net 1 nft list ruleset)" "fd00:97::2 . 6443"
+nk_inside 2 exec pod1 -- timeout 30 nc kubernetes 443 </dev/null
+net_end 2 KILL
+net_node_start 2
+pods_meet
+echo '{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "closed"}}' | nk_inside 1 create -f -
+wait_for 30 eval '! fetch 10.42.1.2'
+nk_inside 1 delete networkpolicy closed
+
+move 2 98
+wait_for 60 goes "via fd00:98::2"
+pods_meet
+check_lacks "$(in_net 1 ip link)" katenat
