@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "http/http.h"
 #include "http/http_fairness.h"
+#include "pki/own_cert.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -95,8 +96,10 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **socket_c
             MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD);
         connection->fd = info ? info->connect_fd : -1;
         info = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-        if (info && info->tls_session)
+        if (info && info->tls_session) {
             http_send_start(&connection->sender, info->tls_session, connection->fd);
+            own_cert_offer(http->server->pki, info->tls_session);
+        }
         connection->accepted_us = clock_mono_us();
         connection_add(http, connection);
         *socket_context = connection;

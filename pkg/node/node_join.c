@@ -38,6 +38,7 @@ struct joiner {
     struct join_token token;
     uint8_t secret_key[NODE_KEY_SIZE];
     struct https_client *https;
+    bool pinned; /* it believes only the cluster's CA */
     struct https_answer heard;
     struct join_answer answer;
 };
@@ -70,6 +71,7 @@ static int trust(struct joiner *joiner, const char *ca, struct err *err)
 {
     struct https_options options = {.trust = ca ? HTTPS_TRUST_CA : HTTPS_TRUST_ANYBODY, .ca.text = ca};
     https_close(joiner->https);
+    joiner->pinned = ca != NULL;
     return https_open(&joiner->https, &options, err);
 }
 
@@ -84,7 +86,13 @@ static int ask(struct joiner *joiner, const struct server *server, const char *p
                                     .connect_timeout_ms = CONNECT_TIMEOUT_MS,
                                     .answer_max = ANSWER_MAX};
     struct err why;
-    if (https_do(joiner->https, &request, &joiner->heard, &why))
+    int code = https_do(joiner->https, &request, &joiner->heard, &why);
+    /* For its name a node may show a certificate of another CA (pki/own_cert.h). */
+    mem_auto char *nameless = mem_printf("https://%s%s", server->address, path);
+    request.url = nameless;
+    if (code == ERR_UNAVAILABLE && joiner->pinned && strcmp(url, nameless) != 0)
+        code = https_do(joiner->https, &request, &joiner->heard, &why);
+    if (code)
         return err_set(err, ERR_UNAVAILABLE, "cannot reach https://%s:%s: %s", server->host, server->port,
                        why.message);
     return joiner->heard.status == 200 ? 0 : refusal(joiner, server, err);

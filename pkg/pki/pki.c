@@ -150,6 +150,12 @@ static struct pki_period ca_period(gnutls_x509_crt_t old, int64_t now_s)
     return valid;
 }
 
+/* What is handed out with the CA, as a kubeconfig is, is not to outlive it. */
+static int64_t ca_signs_until_s(const struct pki *pki)
+{
+    return (int64_t)gnutls_x509_crt_get_expiration_time(pki->ca) - PKI_CERT_LIFETIME_S;
+}
+
 static int ca_open(struct pki *pki, int64_t now_s, struct err *err)
 {
     int code = key_ensure(pki, "ca.key", &pki->ca_key, err);
@@ -159,7 +165,7 @@ static int ca_open(struct pki *pki, int64_t now_s, struct err *err)
         return code;
     bool ours = pki->ca && pki_cert_matches_key(pki->ca, pki->ca_key);
     bool keep = ours && (int64_t)gnutls_x509_crt_get_activation_time(pki->ca) <= now_s &&
-                (int64_t)gnutls_x509_crt_get_expiration_time(pki->ca) - now_s > PKI_RENEW_BEFORE_S;
+                ca_signs_until_s(pki) - now_s > PKI_RENEW_BEFORE_S;
     if (keep)
         return pki_cert_export(pki->ca, &pki->ca_pem, err);
     /* Renewed with the same key, so certificates that the old one signed remain good. */
@@ -177,15 +183,15 @@ static int ca_open(struct pki *pki, int64_t now_s, struct err *err)
 }
 
 /* A certificate of this node: kept while it is fresh, for this key and names every address. */
-struct own_cert {
+struct node_cert {
     const char *cert_file, *key_file;
     enum pki_purpose purpose;
     const char *common_name, *organization;
     const char *const *addresses;
 };
 
-static int own_cert_make(struct pki *pki, gnutls_x509_crt_t *cert, gnutls_x509_privkey_t key,
-                         const struct own_cert *own, int64_t now_s, struct err *err)
+static int node_cert_make(struct pki *pki, gnutls_x509_crt_t *cert, gnutls_x509_privkey_t key,
+                          const struct node_cert *own, int64_t now_s, struct err *err)
 {
     struct pki_subject subject = {
         .common_name = own->common_name,
@@ -201,8 +207,8 @@ static int own_cert_make(struct pki *pki, gnutls_x509_crt_t *cert, gnutls_x509_p
 }
 
 /* cert_pem and key_pem (may be NULL) are the caller's. */
-static int own_cert_open(struct pki *pki, const struct own_cert *own, int64_t now_s, char **cert_pem,
-                         char **key_pem, struct err *err)
+static int node_cert_open(struct pki *pki, const struct node_cert *own, int64_t now_s, char **cert_pem,
+                          char **key_pem, struct err *err)
 {
     gnutls_x509_privkey_t key = NULL;
     gnutls_x509_crt_t cert = NULL;
@@ -214,7 +220,7 @@ static int own_cert_open(struct pki *pki, const struct own_cert *own, int64_t no
         if (cert)
             gnutls_x509_crt_deinit(cert);
         cert = NULL;
-        code = own_cert_make(pki, &cert, key, own, now_s, err);
+        code = node_cert_make(pki, &cert, key, own, now_s, err);
         /* One that only has more addresses serves this process, also where a full disk does not take it. */
         if (code && cert && good)
             code = 0;
@@ -238,22 +244,22 @@ static int serving_open(struct pki *pki, const struct pki_options *options, int6
     addresses_collect(&addresses, options);
     bool named = options->node_name && *options->node_name;
     mem_auto char *peer_name = mem_printf("system:katena:peer:%s", named ? options->node_name : "");
-    struct own_cert serving = {.cert_file = "serving.crt",
-                               .key_file = "serving.key",
-                               .purpose = PKI_SERVER,
-                               .common_name = named ? options->node_name : "katena",
-                               .organization = "katena",
-                               .addresses = addresses.items};
-    struct own_cert peer = {.cert_file = "peer.crt",
-                            .key_file = "peer.key",
-                            .purpose = PKI_PEER,
-                            .common_name = peer_name,
-                            .organization = "system:katena:peers",
-                            .addresses = addresses.items};
+    struct node_cert serving = {.cert_file = "serving.crt",
+                                .key_file = "serving.key",
+                                .purpose = PKI_SERVER,
+                                .common_name = named ? options->node_name : "katena",
+                                .organization = "katena",
+                                .addresses = addresses.items};
+    struct node_cert peer = {.cert_file = "peer.crt",
+                             .key_file = "peer.key",
+                             .purpose = PKI_PEER,
+                             .common_name = peer_name,
+                             .organization = "system:katena:peers",
+                             .addresses = addresses.items};
     mem_auto char *pem = NULL;
-    int code = own_cert_open(pki, &serving, now_s, &pem, &pki->serving_key_pem, err);
+    int code = node_cert_open(pki, &serving, now_s, &pem, &pki->serving_key_pem, err);
     if (!code)
-        code = own_cert_open(pki, &peer, now_s, NULL, NULL, err);
+        code = node_cert_open(pki, &peer, now_s, NULL, NULL, err);
     if (!code)
         pki->serving_pem = mem_printf("%s%s", pem, pki->ca_pem);
     addresses_free(&addresses);
@@ -309,8 +315,10 @@ int pki_open(struct pki **out, const struct pki_options *options, struct err *er
     int code = directory_lock(options->data_dir, pki->dir, &lock, err);
     if (!code) {
         code = ca_open(pki, now_s, err);
-        if (!code)
+        if (!code) {
             pki_cert_keep(pki, pki->ca);
+            pki->expires_s = ca_signs_until_s(pki);
+        }
         if (!code)
             code = serving_open(pki, options, now_s, err);
         if (!code)
@@ -342,6 +350,7 @@ void pki_close(struct pki *pki)
     if (pki->token_key)
         gnutls_privkey_deinit(pki->token_key);
     explicit_bzero(pki->seal_key, sizeof(pki->seal_key));
+    pki_own_free(pki->own);
     free(pki->dir);
     free(pki->ca_path);
     free(pki->peer_cert_path);

@@ -25,6 +25,7 @@ struct pki {
 
     char *serving_pem; /* the certificate, then the CA */
     char *serving_key_pem;
+    struct pki_own *own; /* of own_cert.h; NULL: none */
 
     char *ca_path, *peer_cert_path, *peer_key_path;
 
@@ -92,6 +93,10 @@ void pki_cert_keep(struct pki *pki, gnutls_x509_crt_t cert);
 bool pki_cert_matches_key(gnutls_x509_crt_t cert, gnutls_x509_privkey_t key);
 /* True when the certificate names every address. */
 bool pki_cert_covers(gnutls_x509_crt_t cert, const char *const *addresses);
+
+/* ---- own_cert.c ---- */
+
+void pki_own_free(struct pki_own *own); /* takes NULL */
 
 /* ---- pki_token.c ---- */
 

@@ -1,0 +1,28 @@
+/*
+ * A certificate of the user's own for the API and the page. Who asks for one of its names gets it. Pods and
+ * nodes, which trust only the cluster's CA, ask for no name or for one of the cluster's, and get the usual.
+ *
+ * Threads: any; it never changes.
+ */
+#ifndef KATENA_PKI_OWN_CERT_H
+#define KATENA_PKI_OWN_CERT_H
+
+#include "pki/pki.h"
+
+struct gnutls_session_int;
+
+/* Whether two files have a certificate with a name, perhaps with its chain, and its key. ERR_INVALID says why
+ * not. */
+int own_cert_check(const char *cert_file, const char *key_file, struct err *err);
+
+/* From now on pki has it; before any session. The texts outlive pki. After an error it has none. */
+int own_cert_load(struct pki *pki, const char *cert_file, const char *key_file, const char *node_name,
+                  struct err *err);
+
+/* Whether the files have another certificate by now, which could be loaded. */
+bool own_cert_replaced(const struct pki *pki, const char *cert_file, const char *key_file);
+
+/* For a server's session, before its handshake. Does nothing when there is none. */
+void own_cert_offer(const struct pki *pki, struct gnutls_session_int *session);
+
+#endif
