@@ -12,7 +12,7 @@
 #include "base/timefmt.h"
 #include "codec/json_memory.h"
 #include "node/node.h"
-#include "pki/pki.h"
+#include "pki/own_cert.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -45,6 +45,8 @@ static const char usage[] =
     "  --node-name NAME                    default: the host name\n"
     "  --tls-san NAME                      further name or address in the serving certificate; may be "
     "repeated\n"
+    "  --tls-cert-file FILE                a certificate of your own, for clients that ask for its names\n"
+    "  --tls-private-key-file FILE         its key\n"
     "  --write-kubeconfig-name NAME        of cluster, user and context in the kubeconfig (default katena)\n"
     "  --cluster-cidr CIDR[,CIDR]          addresses of pods (default 10.42.0.0/16, or the cluster's)\n"
     "  --service-cidr CIDR[,CIDR]          addresses of services (default 10.43.0.0/16, or the cluster's)\n"
@@ -73,6 +75,7 @@ static const char usage[] =
     "  --backup-s3-ca FILE                 who vouches for it (default: the host's CAs)\n"
     "  --node-monitor-grace-period DURATION  how long a node may be out of reach before it counts as lost\n"
     "                                      (default 10s)\n"
+    "  --shutdown-grace-period DURATION    how long pods get when the host goes down (default 75s)\n"
     "  --byzantine                         first start only: nodes may lie, so finality takes more than two\n"
     "                                      thirds of them instead of more than half\n"
     "  --aggregate-votes                   first start only: where more than 32 nodes vote, one signature\n"
@@ -103,6 +106,8 @@ enum {
     OPT_NODE_EXTERNAL_IP,
     OPT_NODE_NAME,
     OPT_TLS_SAN,
+    OPT_TLS_CERT,
+    OPT_TLS_KEY,
     OPT_API_ARG,
     OPT_KUBECONFIG_NAME,
     OPT_CLUSTER_CIDR,
@@ -122,6 +127,7 @@ enum {
     OPT_RETENTION,
     OPT_BACKUP,
     OPT_GRACE,
+    OPT_SHUTDOWN_GRACE,
     OPT_BYZANTINE,
     OPT_AGGREGATE_VOTES,
     OPT_CLUSTER_RESET,
@@ -141,6 +147,8 @@ static const struct option long_options[] = {
     {"node-external-ip", required_argument, NULL, OPT_NODE_EXTERNAL_IP},
     {"node-name", required_argument, NULL, OPT_NODE_NAME},
     {"tls-san", required_argument, NULL, OPT_TLS_SAN},
+    {"tls-cert-file", required_argument, NULL, OPT_TLS_CERT},
+    {"tls-private-key-file", required_argument, NULL, OPT_TLS_KEY},
     {"kube-apiserver-arg", required_argument, NULL, OPT_API_ARG},
     {"write-kubeconfig-name", required_argument, NULL, OPT_KUBECONFIG_NAME},
     {"cluster-cidr", required_argument, NULL, OPT_CLUSTER_CIDR},
@@ -159,6 +167,7 @@ static const struct option long_options[] = {
     {"peer-address", required_argument, NULL, OPT_PEER_ADDRESS},
     {"retention", required_argument, NULL, OPT_RETENTION},
     {"node-monitor-grace-period", required_argument, NULL, OPT_GRACE},
+    {"shutdown-grace-period", required_argument, NULL, OPT_SHUTDOWN_GRACE},
     {"byzantine", no_argument, NULL, OPT_BYZANTINE},
     {"aggregate-votes", no_argument, NULL, OPT_AGGREGATE_VOTES},
     {"cluster-reset", no_argument, NULL, OPT_CLUSTER_RESET},
@@ -231,13 +240,11 @@ static int parse_retention(struct node_options *node, const char *text)
     return 2;
 }
 
-static int parse_grace(struct node_options *node, const char *text)
+static int parse_grace(int64_t *out_us, const char *name, const char *text)
 {
-    if (timefmt_duration(text, &node->node_monitor_grace_us) && node->node_monitor_grace_us >= GRACE_MIN_US)
+    if (timefmt_duration(text, out_us) && *out_us >= GRACE_MIN_US)
         return -1;
-    fprintf(stderr,
-            "katena: --node-monitor-grace-period takes a duration of a second at least, such as 40s, not "
-            "\"%s\"\n",
+    fprintf(stderr, "katena: %s takes a duration of a second at least, such as 40s, not \"%s\"\n", name,
             text);
     return 2;
 }
@@ -342,7 +349,15 @@ static int parse_network_option(struct arguments *arguments, int option)
     case OPT_RETENTION:
         return parse_retention(node, optarg);
     case OPT_GRACE:
-        return parse_grace(node, optarg);
+        return parse_grace(&node->node_monitor_grace_us, "--node-monitor-grace-period", optarg);
+    case OPT_SHUTDOWN_GRACE:
+        return parse_grace(&node->shutdown_grace_us, "--shutdown-grace-period", optarg);
+    case OPT_TLS_CERT:
+        node->tls_cert_file = optarg;
+        return -1;
+    case OPT_TLS_KEY:
+        node->tls_key_file = optarg;
+        return -1;
     case OPT_BYZANTINE:
         node->byzantine = true;
         return -1;
@@ -352,6 +367,17 @@ static int parse_network_option(struct arguments *arguments, int option)
     default:
         return -2;
     }
+}
+
+static bool own_cert_fits(const struct node_options *node)
+{
+    struct err err;
+    if (!node->tls_cert_file != !node->tls_key_file)
+        err_set(&err, ERR_INVALID, "--tls-cert-file and --tls-private-key-file go together");
+    else if (!node->tls_cert_file || !own_cert_check(node->tls_cert_file, node->tls_key_file, &err))
+        return true;
+    fprintf(stderr, "katena: %s\n", err.message);
+    return false;
 }
 
 static int check_eviction(const char *text)
@@ -475,6 +501,8 @@ static int parse_arguments(struct arguments *arguments, int argc, char **argv)
         fprintf(stderr, "katena: %s\n", err.message);
         return 2;
     }
+    if (!arguments->cleanup && !arguments->cluster_reset && !own_cert_fits(&arguments->node))
+        return 2;
     arguments->node.tls_san = arguments->tls_san;
     arguments->node.peer_addresses = arguments->peer_addresses;
     return -1;
@@ -500,6 +528,7 @@ static void block_signals(sigset_t *ending)
     sigaddset(ending, SIGINT);
     sigaddset(ending, SIGTERM);
     sigaddset(ending, SIGUSR2);
+    sigaddset(ending, SIGPWR);
     pthread_sigmask(SIG_BLOCK, ending, NULL);
     signal(SIGPIPE, SIG_IGN);
 }
@@ -516,6 +545,7 @@ struct ending {
     enum node_outcome outcome;
     enum server_next next; /* another program */
     bool at_once;          /* the same node again, for which requests wait */
+    bool with_host;        /* that is switched off */
 };
 
 static enum server_next find_next(const struct arguments *arguments)
@@ -537,6 +567,8 @@ static struct ending await_end(struct node *node, const struct arguments *argume
         }
         if (end.outcome == NODE_RUNS)
             log_info("server", "%s: stopping", end.next ? "another program takes over" : strsignal(caught));
+        end.with_host =
+            caught == SIGPWR || (caught == SIGTERM && end.outcome == NODE_RUNS && node_host_goes_down());
         return end;
     }
 }
@@ -563,6 +595,8 @@ static int run_once(struct arguments *arguments, const sigset_t *signals, struct
     *end = await_end(node, arguments, signals);
     if (end->next == SERVER_NEXT_TAKES_PORT || end->at_once)
         node_stop_for_next(node, options);
+    else if (end->with_host)
+        node_shut_down(node);
     else
         node_stop(node);
     return end->outcome == NODE_REMOVED ? REMOVED_STATUS : 0;

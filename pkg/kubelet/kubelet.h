@@ -48,6 +48,10 @@ struct kubelet_options {
 /* Takes over the pods that run already, registers the node, and starts to work. */
 int kubelet_start(struct kubelet **out, const struct kubelet_options *options, struct err *err);
 
+/* For a host that is switched off: ends all containers, and starts none any more. Waits for that, but only
+ * some seconds longer than grace_us. */
+void kubelet_halt_pods(struct kubelet *kubelet, int64_t grace_us);
+
 /* Stops working and frees; containers go on running. NULL is fine. */
 void kubelet_stop(struct kubelet *kubelet);
 

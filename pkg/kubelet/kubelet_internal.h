@@ -135,6 +135,7 @@ struct kubelet_pod {
     atomic_bool admitted; /* read by others too */
     bool refusal_told;
     atomic_bool removed; /* read by others too */
+    atomic_bool halted;  /* for good, since the host goes down */
     int user_range;      /* under kubelet->lock; see user_range.c */
     bool initialized;
     char *end_reason, *end_message; /* "DeadlineExceeded", … */
@@ -197,8 +198,9 @@ struct kubelet {
     bool pleg_running;
     atomic_bool stopping;
     atomic_int log_readers;
-    int64_t memory_bytes; /* of the host */
-    int cpus, cpus_max;   /* online; that it can have */
+    _Atomic int64_t halt_us, halt_critical_us; /* see shutdown_deadline_us */
+    int64_t memory_bytes;                      /* of the host */
+    int cpus, cpus_max;                        /* online; that it can have */
     bool cgroup2;
     char *unsafe_sysctls; /* that pods may set; NULL: none */
     char *cluster_dns;    /* addresses with commas; NULL: none */
@@ -299,6 +301,9 @@ int64_t kubelet_node_task(struct task *task);
 int64_t kubelet_storage_bytes(const struct kubelet *k); /* of the file system with the pods' data */
 /* Watches the own Node object: whoever finds it not ready is told better. */
 void kubelet_watch_node(struct kubelet *k);
+
+/* shutdown.c: by when a pod has to have ended since the host goes down, monotonic; 0: it may run */
+int64_t shutdown_deadline_us(const struct kubelet *k, const json_t *pod);
 
 /* log_rotate.c */
 int64_t kubelet_rotate_logs(struct task *task);

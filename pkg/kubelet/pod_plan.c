@@ -207,6 +207,11 @@ void pod_plan(struct pod_plan *out, const struct pod_plan_view *view)
         plan_over(out, view);
         return;
     }
+    if (view->halting) {
+        if (!plan_kill_all(out, view, POD_KILL_OVER) && view->sandbox == POD_SANDBOX_READY)
+            add(out, POD_ACTION_STOP_SANDBOX, 0, POD_KILL_OVER);
+        return;
+    }
     if (view->sandbox != POD_SANDBOX_READY) {
         plan_sandbox(out, view);
         return;

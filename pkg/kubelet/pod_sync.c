@@ -287,6 +287,26 @@ static bool take_orders(struct turn *turn)
     return clear;
 }
 
+/* Whether the pod has to halt with its host. One that runs to an end fails by that, whatever it exits with.
+ */
+static bool take_halt(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    if (!shutdown_deadline_us(pod->kubelet, turn->object))
+        return false;
+    if (!pod->ended && !deleting(turn) && any_running(pod) &&
+        restart_policy_of(turn->object) != POD_RESTART_ALWAYS) {
+        pod->ended = true;
+        end_pod(turn, EVENT_WARNING, "Terminated",
+                "Pod was terminated in response to imminent node shutdown.");
+    }
+    pthread_mutex_lock(&pod->lock);
+    for (size_t i = 0; i < pod->container_count; i++)
+        pod->containers[i]->ready = false;
+    pthread_mutex_unlock(&pod->lock);
+    return true;
+}
+
 static void decide(struct turn *turn, struct pod_plan *plan)
 {
     struct kubelet_pod *pod = turn->pod;
@@ -296,10 +316,12 @@ static void decide(struct turn *turn, struct pod_plan *plan)
         view_container(&containers[i], pod->containers[i], turn->object);
     int64_t deadline_s = json_int_or(0, turn->object, "spec", "activeDeadlineSeconds");
     bool clear = take_orders(turn);
+    bool halting = take_halt(turn);
     struct pod_plan_view view = {.restart = restart_policy_of(turn->object),
                                  .deleting = deleting(turn),
                                  .ended = pod->ended,
                                  .clear = clear,
+                                 .halting = halting,
                                  .deadline_us = deadline_s > 0 ? pod->start_us + deadline_s * SECOND : 0,
                                  .sandbox = pod->sandbox,
                                  .sandbox_retry_us = pod->sandbox_retry_us,
@@ -448,7 +470,10 @@ static int64_t kill_grace(const struct turn *turn)
     if (turn->pod->evicted)
         return 1;
     int64_t grace = json_int_or(30, turn->object, "spec", "terminationGracePeriodSeconds");
-    return json_int_or(grace, turn->object, "metadata", "deletionGracePeriodSeconds");
+    grace = json_int_or(grace, turn->object, "metadata", "deletionGracePeriodSeconds");
+    int64_t halt_us = shutdown_deadline_us(turn->pod->kubelet, turn->object);
+    int64_t left = (halt_us - clock_mono_us()) / SECOND;
+    return halt_us && left < grace ? left : grace;
 }
 
 static void kill_container(struct turn *turn, const struct pod_action *action)
@@ -593,11 +618,14 @@ static void release_volumes(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
     struct err err;
-    if (!pod->ended || pod->sandbox == POD_SANDBOX_READY || any_running(pod))
+    bool halting = shutdown_deadline_us(pod->kubelet, turn->object) != 0;
+    if (!(pod->ended || halting) || pod->sandbox == POD_SANDBOX_READY || any_running(pod))
         return;
     char *dir mem_auto = kubelet_pod_dir(pod);
-    if (!csi_release(pod->kubelet->csi, pod->uid, dir, &err))
+    if (!csi_release(pod->kubelet->csi, pod->uid, dir, &err)) {
+        pod->halted = halting;
         return;
+    }
     log_warn("kubelet", "volumes of %s/%s: %s", pod->namespace, pod->name, err.message);
     wake(turn, retry_time_us(++pod->volume_failures, SECOND, 120 * SECOND));
 }

@@ -48,13 +48,15 @@ struct node_options {
     const char *service_cidr; /* NULL: the cluster's, or "10.43.0.0/16" */
     const char *cluster_dns;  /* addresses that pods ask for names, with commas; NULL: the node */
     unsigned disabled;        /* of enum node_part */
-    const char *container_runtime_endpoint; /* NULL: a containerd of our own */
-    const char *unsafe_sysctls;             /* that pods may set, with commas; NULL: none */
-    const char *plugin_dir, *eviction;      /* see kubelet.h */
-    const char *const *tls_san;             /* further names for the serving certificate, NULL-terminated */
-    const char *kubeconfig_name;            /* of cluster, user and context in it; NULL: "katena" */
-    int listen_fd, dns_fd;                  /* of node_stop_for_next, which become the node's; 0: none */
-    bool control_plane_only;                /* no kubelet, no service proxy, no root */
+    const char *container_runtime_endpoint;   /* NULL: a containerd of our own */
+    const char *unsafe_sysctls;               /* that pods may set, with commas; NULL: none */
+    const char *plugin_dir, *eviction;        /* see kubelet.h */
+    const char *const *tls_san;               /* further names for the serving certificate, NULL-terminated */
+    const char *tls_cert_file, *tls_key_file; /* see pki/own_cert.h; NULL: none */
+    int64_t shutdown_grace_us;                /* for pods, when the host goes down; 0: 75 s */
+    const char *kubeconfig_name;              /* of cluster, user and context in it; NULL: "katena" */
+    int listen_fd, dns_fd;                    /* of node_stop_for_next, which become the node's; 0: none */
+    bool control_plane_only;                  /* no kubelet, no service proxy, no root */
     int64_t node_monitor_grace_us; /* how long a node may be out of reach before it counts as lost; 0: 10 s */
     int peer_port;                 /* 0: 6444 */
     const char *const *peer_addresses; /* HOST or HOST:PORT at which other nodes reach this one,
@@ -96,6 +98,11 @@ void node_stop(struct node *node);
 /* The same for a node that another one follows at once, perhaps in another process: requests to its API, and
  * questions of pods for names, wait for that one. Sets next's listen_fd and dns_fd. */
 void node_stop_for_next(struct node *node, struct node_options *next);
+
+/* As node_stop, for a host that is switched off: pods end first, and their volumes are unmounted. */
+void node_shut_down(struct node *node);
+/* Whether the process is a service of systemd, and that is switching the host off or booting it anew. */
+bool node_host_goes_down(void);
 
 /* Why `ended` was called. */
 enum node_outcome node_outcome(const struct node *node);

@@ -78,8 +78,9 @@ int node_resolve_networks(struct node *node, struct err *err);
 bool node_await_outcome(const struct node *node);
 int node_start_peers(struct node *node, struct err *err);
 
-/* Renews the certificates of the node when they end soon. True: it has, and uses them when it is started
- * again. While they cannot be written, as on a full disk, it goes on with those that it has. */
+/* Renews the certificates of the node when they end soon. True: it has, or the user has, and it uses them
+ * when it is started again. While they cannot be written, as on a full disk, it goes on with those that it
+ * has. */
 bool node_renew_certificates(struct node *node);
 
 /* Opens the chain (node_chain.c). One that was never here, is outdated or damaged, comes from the others. */

@@ -13,7 +13,7 @@
 #include "node/node_join.h"
 #include "object/names.h"
 #include "object/registry.h"
-#include "pki/pki.h"
+#include "pki/own_cert.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -206,12 +206,22 @@ static int open_pki(const struct node *node, struct pki **out, struct err *err)
     return pki_open(out, &options, err);
 }
 
+/* Its files were good when the process began. That they are being replaced just now ends no node. */
+static void load_own_cert(const struct node *node)
+{
+    const struct node_options *o = &node->options;
+    struct err err;
+    if (o->tls_cert_file && own_cert_load(node->pki, o->tls_cert_file, o->tls_key_file, node->name, &err))
+        log_error("node", "%s", err.message);
+}
+
 bool node_renew_certificates(struct node *node)
 {
     struct pki *renewed;
     struct err err;
+    const struct node_options *o = &node->options;
     if (!pki_renewal_due(node->pki, clock_wall_us() / 1000000))
-        return false;
+        return o->tls_cert_file && own_cert_replaced(node->pki, o->tls_cert_file, o->tls_key_file);
     if (open_pki(node, &renewed, &err)) {
         log_warn("node", "certificates end soon, and cannot be renewed: %s", err.message);
         return false;
@@ -365,6 +375,8 @@ int node_join_network(struct node *node, struct err *err)
     resolve_peer_addresses(node); /* the cluster may be of another family than was guessed */
     if (!rc)
         rc = open_pki(node, &node->pki, err);
+    if (!rc)
+        load_own_cert(node);
     if (!rc)
         rc = node_open_chain(node, err);
     if (!rc)
