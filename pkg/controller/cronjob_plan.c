@@ -186,6 +186,9 @@ static void follow_schedule(struct cronjob_plan *out, const json_t *cronjob, con
     int64_t from_s = earliest_s(cronjob, now_s);
     int64_t at_s = schedule_last(&schedule, zone, from_s, now_s, MISSED_MANY + 1, &missed);
     out->due_us = schedule_next(&schedule, zone, at_s ? at_s : from_s) * SECOND;
+    if (!out->due_us)
+        tell(out, EVENT_WARNING, "InvalidSchedule",
+             "invalid schedule: its time never comes: ", json_str_or_empty(cronjob, "spec", "schedule"));
     if (missed > MISSED_MANY)
         tell(out, EVENT_WARNING, "TooManyMissedTimes",
              "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew",

@@ -71,6 +71,7 @@ static void test_when_none_is_made(void **state)
     (void)state;
     json_auto_t *running = json_array();
     add_job(running, "40", "Suspended");
+    expect_create(false, "InvalidSchedule", jq("{'schedule':'59 23 31 2 *'}"), NULL);
     expect_create(false, "", jq("{'suspend':true}"), NULL);
     expect_create(false, "", jq("{'startingDeadlineSeconds':30}"), NULL);
     expect_create(true, "", jq("{'startingDeadlineSeconds':100}"), NULL);
