@@ -15,6 +15,7 @@
 #include "helm/release.h"
 
 #define FINALIZER "wrangler.cattle.io/on-helm-chart-remove" /* which objects from k3s have already */
+#define NO_HELM "NoHelm"
 #define RETRY_MIN_US INT64_C(2000000)
 #define RETRY_MAX_US INT64_C(600000000)
 #define LOOK_US INT64_C(30000000) /* for what no watch tells: Helm, or a ConfigMap, that was missing */
@@ -84,7 +85,8 @@ static bool patch(struct turn *t, const char *subresource, json_t *change, bool 
     return true;
 }
 
-/* That it is at work only one node can say of a version; what came of it is told in any case. */
+/* That it is at work, or cannot be, only one node can say of a version; what came of it is told in any case.
+ */
 static bool report(struct turn *t, const char *reason, const char *message, const char *digest)
 {
     json_auto_t *status = helm_status(t->chart, t->h->node, reason, message, digest, clock_wall_us());
@@ -93,7 +95,8 @@ static bool report(struct turn *t, const char *reason, const char *message, cons
     log_info("helm", "%s/%s: %s: %s", kube_namespace(t->chart), kube_name(t->chart), reason, message);
     if (!digest)
         json_object_set_new(status, "digest", json_null());
-    return patch(t, "status", json_pack("{sO*}", "status", status), strcmp(reason, HELM_AT_WORK) != 0);
+    return patch(t, "status", json_pack("{sO*}", "status", status),
+                 strcmp(reason, HELM_AT_WORK) != 0 && strcmp(reason, NO_HELM) != 0);
 }
 
 static bool hold(struct turn *t, bool held)
@@ -160,10 +163,10 @@ static int64_t carry_out(struct turn *t, const struct helm_plan *plan)
     if (!program) {
         mem_auto char *message = mem_printf(
             "node %s has no program `helm`: katena's package brings it, or put it on the PATH", t->h->node);
-        report(t, "NoHelm", message, NULL);
+        report(t, NO_HELM, message, NULL);
         return LOOK_US;
     }
-    if (plan && (!hold(t, true) || !report(t, HELM_AT_WORK, "Helm is at work", NULL)))
+    if ((plan && !hold(t, true)) || !report(t, HELM_AT_WORK, "Helm is at work", NULL))
         return RETRY_MIN_US;
     int rc = helm_release(program, &t->in, plan, t->h->worker.stop_fd, &err);
     if (rc && !t->h->worker.stopping)
@@ -206,6 +209,22 @@ static int64_t take_turn(struct helm *h, json_t *chart, json_t *delay)
 
 /* ---- passes ---- */
 
+/* A node without Helm says so of its charts. Then any node that has it may begin, and keeps the chart while
+ * it lives. */
+static bool is_for_this_node(struct helm *h, const json_t *chart)
+{
+    const char *last = json_str_or_empty(chart, "status", "node");
+    bool offered = !strcmp(json_str_or_empty(kube_condition(chart, "Ready"), "reason"), NO_HELM);
+    char key[KUBE_KEY_MAX];
+    kube_key(key, chart);
+    if (!strcmp(last, h->node))
+        return true;
+    mem_auto char *program = tool_find("helm");
+    if (!client_owns(h->client, &charts, key, strlen(key)))
+        return offered && program;
+    return program || offered || client_liveness(h->client, last) != CLIENT_LIVE;
+}
+
 static int64_t run_pass(void *arg)
 {
     struct helm *h = arg;
@@ -221,9 +240,7 @@ static int64_t run_pass(void *arg)
     h->delays = json_object();
     for (size_t i = 0; i < json_array_size(all) && !h->worker.stopping; i++) {
         json_t *chart = json_array_get(all, i);
-        char key[KUBE_KEY_MAX];
-        kube_key(key, chart);
-        if (!client_owns(h->client, &charts, key, strlen(key)))
+        if (!is_for_this_node(h, chart))
             continue;
         json_t *delay = json_incref(json_at(before, kube_uid(chart))) ?: json_object();
         int64_t again_us = take_turn(h, chart, delay);
