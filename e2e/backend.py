@@ -21,6 +21,9 @@ class Handler(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
         if self.path == "/page":
             self.reply(PAGE, header="Content-Type: text/html")
+        elif self.path == "/unfinished":
+            self.wfile.write(b"HTTP/1.0 200 X\r\nContent-Type: text/html\r\n\r\n" + b" " * 2_000_000)
+            self.rfile.read()
         elif self.path == "/moved":
             self.reply(b"", 302, f"Location: http://{self.headers['Host']}/page")
         elif self.path == "/broken":

@@ -54,6 +54,15 @@ converse() {
 converse | timeout 90 openssl s_client -quiet -connect "127.0.0.1:$E2E_PORT" >>"$said" || true
 check_contains "$(cat "$said")" HELLO
 
+# Pages in memory have a bound.
+readers=()
+for _ in $(seq 9); do
+    curl -sk -H "$bearer" "$url/unfinished" >>"$said" &
+    readers+=($!)
+done
+wait_for 60 grep -q "too many pages" "$said"
+kill "${readers[@]}" 2>/dev/null || true
+
 pose 127.0.0.1
 check_contains "$(ask "$url/")" "address not allowed"
 

@@ -54,6 +54,8 @@ enum MHD_Result http_aggregate_run(struct http_request *request)
 {
     aggregator_target_auto struct aggregator_target target = {0};
     buf_auto struct buf headers = BUF_INIT;
+    if (http_check_identity(request->who, &request->err))
+        return http_reply_err(request);
     if (aggregator_target(&target, request->http->server, request->elsewhere, &request->err)) {
         request->err.code = ERR_UNAVAILABLE; /* a 404 would say that the object is gone */
         return http_reply_err(request);

@@ -93,6 +93,8 @@ int http_forward_new(struct http_forward **out, struct http_request *request, co
         return err_set(&request->err, ERR_UNAVAILABLE,
                        "node %.253s takes this node for that of pod %s, which is node %s", by,
                        request->route.name, node);
+    if (http_check_identity(request->who, &request->err))
+        return request->err.code;
     struct http_forward *f = mem_zalloc(sizeof(*f));
     const char *agent = http_header(request, "User-Agent");
     f->node = mem_strdup(node);

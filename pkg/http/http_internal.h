@@ -192,8 +192,10 @@ struct api_http {
     unsigned stream_count; /* without those in_work */
     uint64_t stream_last_id;
     struct http_upgraded *upgraded;
-    int relays;                /* threads of http_relay.c, … */
-    json_t *relays_by_user;    /* … and how many each user has */
+    int relays;             /* threads of http_relay.c, … */
+    json_t *relays_by_user; /* … and how many each user has */
+    int page_bytes;         /* the same of the pages that it holds */
+    json_t *page_bytes_by_user;
     struct http_final *finals; /* waiting; http_final.c has their lock */
     int64_t sweep_us;          /* when young connections are looked at next; 0: never */
 
@@ -431,5 +433,9 @@ enum MHD_Result http_proxy_run(struct http_request *request);
 /* Carries bytes between a TLS session (whose descriptor does not block) and fd until fd ends or the client is
  * gone. Both stay open. Without a session, tls_fd has plain bytes, too. */
 void http_tunnel_run(gnutls_session_t session, int tls_fd, int fd);
+/* There the client is behind fd; here it is at tls_fd. When it has hung up, the tunnel ends as soon as
+ * nothing has moved for linger_ms, whatever the server does. */
+#define HTTP_TUNNEL_LINGER_MS 10000
+void http_tunnel_serve(gnutls_session_t session, int tls_fd, int fd, int linger_ms);
 
 #endif

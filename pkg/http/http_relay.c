@@ -10,10 +10,18 @@
 #include <strings.h>
 
 #define THREADS_MAX 512
-#define USER_THREADS_MAX (THREADS_MAX / 4)
+#define PAGE_READ_MAX (2 << 20)   /* of one page, to be rewritten */
+#define PAGE_BYTES_MAX (64 << 20) /* of all */
 #define HOP_HEADERS                                                                                  \
     "Connection,Content-Length,Expect,Keep-Alive,Proxy-Authenticate,Proxy-Authorization,TE,Trailer," \
     "Transfer-Encoding,Upgrade"
+
+/* What a user is charged with for a page in memory. */
+struct page_room {
+    struct api_http *http;
+    char *user;
+    int bytes;
+};
 
 struct http_relay {
     struct http_request *request;
@@ -29,7 +37,50 @@ struct http_relay {
     int status;
     int64_t length;  /* of the body for the client; -1: not known */
     struct buf page; /* its beginning, where that was rewritten */
+    struct page_room room;
 };
+
+/* ---- bounds: one user has a quarter of each ---- */
+
+static bool count(struct api_http *http, int *all, json_t *by_user, const char *user, int change, int max)
+{
+    pthread_mutex_lock(&http->lock);
+    int64_t own = json_int_or(0, by_user, user) + change;
+    bool fits = own <= max / 4 && *all + change <= max;
+    if (fits) {
+        *all += change;
+        json_object_set_new_nocheck(by_user, user, json_integer(own));
+    }
+    if (!own)
+        json_object_del(by_user, user);
+    pthread_mutex_unlock(&http->lock);
+    return fits;
+}
+
+/* Counts a thread in (1) or out (-1); false: there are too many. */
+static bool count_thread(struct http_request *request, int change)
+{
+    struct api_http *http = request->http;
+    return count(http, &http->relays, http->relays_by_user, request->who->name, change, THREADS_MAX);
+}
+
+static int room_resize(struct page_room *room, size_t bytes, struct err *err)
+{
+    struct api_http *http = room->http;
+    if (!count(http, &http->page_bytes, http->page_bytes_by_user, room->user, (int)bytes - room->bytes,
+               PAGE_BYTES_MAX))
+        return err_set(err, ERR_TOO_MANY, "too many pages wait to be read, please try again later");
+    room->bytes = (int)bytes;
+    return 0;
+}
+
+static void room_free(struct page_room *room)
+{
+    if (room->user)
+        room_resize(room, 0, NULL);
+    free(room->user);
+    room->user = NULL;
+}
 
 /* ---- what is passed on ---- */
 
@@ -39,6 +90,26 @@ void http_put_header(struct buf *out, const char *name, const char *value)
     for (const char *p = value; *p; p++)
         buf_putc(out, (char)((unsigned char)*p < ' ' || *p == 0x7f ? ' ' : *p));
     buf_puts(out, "\r\n");
+}
+
+/* Whoever reads a header drops the spaces around its value. */
+static bool arrives_as_it_is(const char *value)
+{
+    for (const char *p = value; *p; p++)
+        if ((unsigned char)*p < ' ' || *p == 0x7f || (*p == ' ' && (p == value || !p[1])))
+            return false;
+    return true;
+}
+
+int http_check_identity(const struct api_identity *who, struct err *err)
+{
+    bool fine = arrives_as_it_is(who->name) && arrives_as_it_is(who->uid ?: "");
+    for (size_t i = 0; i < who->group_count; i++)
+        fine &= arrives_as_it_is(who->groups[i]);
+    return fine ? 0
+                : err_set(err, ERR_FORBIDDEN,
+                          "the request cannot be passed on: the name of its user or of a group has control "
+                          "characters, or spaces at an end");
 }
 
 static bool is_visible(char c)
@@ -101,10 +172,19 @@ static int read_page(struct http_relay *relay, struct err *err)
     if (!relay->rewrite.prefix || *encoding || strncasecmp(type, "text/html", 9) != 0 ||
         relay->status == MHD_HTTP_PARTIAL_CONTENT)
         return 0;
-    int rc = link_read_body(relay->link, &page, err);
+    int rc = 0;
+    relay->room =
+        (struct page_room){.http = relay->request->http, .user = mem_strdup(relay->request->who->name)};
+    while (!rc && !link_ended(relay->link) && page.len < PAGE_READ_MAX)
+        rc = link_read(relay->link, &page, true, err) ?: room_resize(&relay->room, page.len, err);
+    if (rc)
+        return rc;
     rewrite_html(&relay->page, &relay->rewrite, &page);
     if (relay->length >= 0)
         relay->length += (int64_t)relay->page.len - (int64_t)page.len;
+    rc = room_resize(&relay->room, relay->page.len, err);
+    if (rc)
+        buf_free(&relay->page);
     return rc;
 }
 
@@ -122,26 +202,10 @@ static void *ask_main(void *arg)
     else if (!rc && !relay->upgrade)
         rc = err_set(&err, ERR_UNAVAILABLE, "it switches protocols unasked");
     if (rc)
-        err_set(&relay->request->err, ERR_UNAVAILABLE, "error trying to reach service: %s", err.message);
+        err_set(&relay->request->err, rc == ERR_TOO_MANY ? rc : ERR_UNAVAILABLE,
+                "error trying to reach service: %s", err.message);
     http_meet_done(relay->request); /* from here on the relay may be gone */
     return NULL;
-}
-
-/* Counts a thread in (1) or out (-1); false: there are too many. */
-static bool count_thread(struct http_request *request, int change)
-{
-    struct api_http *http = request->http;
-    pthread_mutex_lock(&http->lock);
-    int64_t own = json_int_or(0, http->relays_by_user, request->who->name) + change;
-    bool fits = own <= USER_THREADS_MAX && http->relays + change <= THREADS_MAX;
-    if (fits) {
-        http->relays += change;
-        json_object_set_new_nocheck(http->relays_by_user, request->who->name, json_integer(own));
-    }
-    if (!own)
-        json_object_del(http->relays_by_user, request->who->name);
-    pthread_mutex_unlock(&http->lock);
-    return fits;
 }
 
 static const char *keep(struct http_relay *relay, const char *text)
@@ -200,6 +264,7 @@ void http_relay_free(struct http_relay *relay)
     end_asking(relay);
     link_free(relay->link);
     buf_free(&relay->page);
+    room_free(&relay->room);
     json_decref(relay->texts);
     free(relay);
 }
@@ -211,6 +276,7 @@ struct passing {
     struct http_stream stream;
     struct link *link;
     struct buf ready;
+    struct page_room room; /* while ready is the page */
 };
 
 static ssize_t pass_body(void *cls, uint64_t position, char *out, size_t max)
@@ -229,6 +295,10 @@ static ssize_t pass_body(void *cls, uint64_t position, char *out, size_t max)
     } else {
         http_stream_wait_source(&p->stream, link_fd(p->link));
     }
+    if (p->room.user && !p->ready.len) {
+        buf_free(&p->ready);
+        room_free(&p->room);
+    }
     return (ssize_t)n;
 }
 
@@ -238,6 +308,7 @@ static void passing_free(void *cls)
     http_stream_close(&p->stream);
     link_free(p->link);
     buf_free(&p->ready);
+    room_free(&p->room);
     free(p);
 }
 
@@ -263,7 +334,8 @@ enum MHD_Result http_relay_resume(struct http_request *request)
     if (relay->status == MHD_HTTP_SWITCHING_PROTOCOLS)
         return http_upgrade_relay(request, &relay->link);
     struct passing *p = mem_alloc(sizeof(*p));
-    *p = (struct passing){.link = relay->link, .ready = relay->page};
+    *p = (struct passing){.link = relay->link, .ready = relay->page, .room = relay->room};
+    relay->room.user = NULL;
     relay->link = NULL;
     relay->page = (struct buf)BUF_INIT;
     http_stream_open(&p->stream, request, 0);

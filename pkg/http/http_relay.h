@@ -4,7 +4,7 @@
  * follow. What says who the client is (Authorization, Impersonate-*, X-Remote-*) never reaches the server.
  *
  * A thread of its own waits for the head of the answer, as long as the client does; the body needs none. One
- * user has a quarter of these threads at most, and gets 429 beyond.
+ * user has a quarter of these threads at most, and of the memory for pages, and gets 429 beyond.
  */
 #ifndef KATENA_HTTP_HTTP_RELAY_H
 #define KATENA_HTTP_HTTP_RELAY_H
@@ -30,5 +30,7 @@ void http_relay_free(struct http_relay *relay); /* NULL is fine */
 
 /* Appends a line of a head, without what would end it early. */
 void http_put_header(struct buf *out, const char *name, const char *value);
+/* ERR_FORBIDDEN for a user who would be somebody else in headers. */
+int http_check_identity(const struct api_identity *who, struct err *err);
 
 #endif

@@ -210,6 +210,7 @@ static void http_free(struct api_http *http)
     task_pool_free(http->tasks);
     http_fairness_free(http->fairness);
     json_decref(http->relays_by_user);
+    json_decref(http->page_bytes_by_user);
     pthread_mutex_destroy(&http->lock);
     free(http);
 }
@@ -227,6 +228,7 @@ int api_http_start(struct api_server *server, struct err *err)
     http->tasks = task_pool_new();
     http->fairness = http_fairness_new();
     http->relays_by_user = json_object();
+    http->page_bytes_by_user = json_object();
     int code = 0;
     if (server->listen_fd)
         http->listen_fd = server->listen_fd;

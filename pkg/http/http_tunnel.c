@@ -2,10 +2,13 @@
 #include "http/http_internal.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
 #define TUNNEL_BLOCK 16384 /* one TLS record */
+#define KEEPALIVE_S 180
 
 /* One direction: what was read and is not written yet. */
 struct flow {
@@ -19,6 +22,9 @@ struct tunnel {
     gnutls_session_t session;
     int tls_fd;
     int fd;
+    bool asked_by_tls; /* at which side he is who has asked for the tunnel, … */
+    bool hung_up;      /* … and whether he has left */
+    int linger_ms;
     struct flow in;  /* client to stream */
     struct flow out; /* stream to client */
 };
@@ -96,8 +102,8 @@ static bool write_client(struct tunnel *t)
     return true;
 }
 
-/* Until something can be moved again. */
-static void wait_for_either(const struct tunnel *t)
+/* Until something can be moved again. False: who asked has left, and the other side does nothing. */
+static bool wait_for_either(struct tunnel *t)
 {
     struct pollfd fds[2] = {{.fd = t->tls_fd}, {.fd = t->fd}};
     if (!t->in.len && !t->in.ended)
@@ -108,29 +114,50 @@ static void wait_for_either(const struct tunnel *t)
         fds[1].events |= POLLIN;
     if (t->in.len)
         fds[1].events |= POLLOUT;
+    struct pollfd *asker = &fds[!t->asked_by_tls];
+    int hang_up = POLLHUP | POLLERR | (t->asked_by_tls ? POLLRDHUP : 0);
+    t->hung_up |= t->asked_by_tls && t->in.ended;
+    if (!t->hung_up)
+        asker->events = (short)(asker->events | hang_up);
     for (int i = 0; i < 2; i++)
         if (!fds[i].events)
             fds[i].fd = -1; /* a hang-up alone must not wake us over and over */
-    poll(fds, 2, -1);
+    int ready = poll(fds, 2, t->hung_up ? t->linger_ms : -1);
+    t->hung_up |= (asker->revents & hang_up) != 0;
+    return ready != 0;
+}
+
+static void carry(struct tunnel *t)
+{
+    bool told = false;
+    while (!(t->out.ended && !t->out.len)) {
+        bool moved = read_client(t);
+        moved |= write_stream(t);
+        moved |= read_stream(t);
+        moved |= write_client(t);
+        if (t->in.ended && !t->in.len && !told) {
+            shutdown(t->fd, SHUT_WR);
+            told = true;
+        }
+        if (!moved && !wait_for_either(t))
+            break;
+    }
+    if (t->session)
+        gnutls_bye(t->session, GNUTLS_SHUT_WR);
+    shutdown(t->fd, SHUT_RDWR);
 }
 
 void http_tunnel_run(gnutls_session_t session, int tls_fd, int fd)
 {
-    struct tunnel t = {.session = session, .tls_fd = tls_fd, .fd = fd};
-    bool told = false;
-    while (!(t.out.ended && !t.out.len)) {
-        bool moved = read_client(&t);
-        moved |= write_stream(&t);
-        moved |= read_stream(&t);
-        moved |= write_client(&t);
-        if (t.in.ended && !t.in.len && !told) {
-            shutdown(fd, SHUT_WR);
-            told = true;
-        }
-        if (!moved)
-            wait_for_either(&t);
-    }
-    if (session)
-        gnutls_bye(session, GNUTLS_SHUT_WR);
-    shutdown(fd, SHUT_RDWR);
+    carry(
+        &(struct tunnel){.session = session, .tls_fd = tls_fd, .fd = fd, .linger_ms = HTTP_TUNNEL_LINGER_MS});
+}
+
+void http_tunnel_serve(gnutls_session_t session, int tls_fd, int fd, int linger_ms)
+{
+    /* The end of a client does not get past bytes that nobody takes, nor over a line that is cut. */
+    setsockopt(tls_fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+    setsockopt(tls_fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){KEEPALIVE_S}, sizeof(int));
+    carry(&(struct tunnel){
+        .session = session, .tls_fd = tls_fd, .fd = fd, .asked_by_tls = true, .linger_ms = linger_ms});
 }

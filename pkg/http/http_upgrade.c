@@ -2,7 +2,7 @@
  * exec, attach and port-forward: the connection leaves HTTP (101) and is joined to the container runtime's
  * streaming server until either side ends.
  *
- *     client ══ TLS ══ http_tunnel_run ── socket pair ── stream_serve ── runtime
+ *     client ══ TLS ══ http_tunnel.c ──── socket pair ── stream_serve ── runtime
  *                                                     └─ link.h ══ the pod's node, or a proxied server
  *
  * libmicrohttpd has upgrades of its own, but over TLS it relays them on the connection's thread through
@@ -136,7 +136,7 @@ static void run_stream(struct upgraded *u)
         log_warn("http", "no thread for a stream: %s", strerror(rc));
         return;
     }
-    http_tunnel_run(u->session, u->tls_fd, u->pair[1]);
+    http_tunnel_serve(u->session, u->tls_fd, u->pair[1], HTTP_TUNNEL_LINGER_MS);
     if (u->pair[0] >= 0)
         pthread_join(thread, NULL);
 }

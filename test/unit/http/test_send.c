@@ -1,5 +1,6 @@
 /* The records of a connection on their way to its socket (api/http_send.h), over a pair of sockets. */
 #include "http/http_send.h"
+#include "http/http_relay.h"
 #include "unit.h"
 
 #include <errno.h>
@@ -114,7 +115,42 @@ static void test_broken_socket(void **state)
     close(line.sender.fd);
 }
 
+/* The server neither answers nor ends, and the second time it takes nothing either. */
+static void test_a_tunnel_ends_with_its_client(void **state)
+{
+    (void)state;
+    for (int stuck = 0; stuck < 2; stuck++) {
+        struct line client = line_open(SOCK_STREAM), server = line_open(SOCK_STREAM);
+        while (stuck && write(server.sender.fd, "full", 4) > 0)
+            continue;
+        assert_int_equal(write(client.reader, "last", 4), 4);
+        close(client.reader);
+        http_tunnel_serve(NULL, client.sender.fd, server.sender.fd, 1);
+        char got[5] = "";
+        assert_int_equal(read(server.reader, got, 4), 4);
+        assert_string_equal(got, stuck ? "full" : "last");
+        close(client.sender.fd);
+        close(server.sender.fd);
+        close(server.reader);
+    }
+}
+
+static void test_nobody_becomes_another_in_a_header(void **state)
+{
+    (void)state;
+    char names[][12] = {"Ada König", "admin\n", " admin", "admin ", "a\tb"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        char *groups[] = {names[i]};
+        struct api_identity user = {.name = names[i]},
+                            member = {.name = names[0], .groups = groups, .group_count = 1};
+        assert_int_equal(http_check_identity(&user, NULL), i ? ERR_FORBIDDEN : 0);
+        assert_int_equal(http_check_identity(&member, NULL), i ? ERR_FORBIDDEN : 0);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_tunnel_ends_with_its_client),
+    cmocka_unit_test(test_nobody_becomes_another_in_a_header),
     cmocka_unit_test(test_head_leaves_with_body),
     cmocka_unit_test(test_long_head_is_not_held),
     cmocka_unit_test(test_full_socket),
