@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "call/compiled.h"
 #include "cel/policy.h"
+#include "cel/ration.h"
 #include "client/kube.h"
 #include "codec/json_texts.h"
 
@@ -242,7 +243,8 @@ int admission_policies(struct api_call *call, json_t *object)
         h.policy = compiled_at(policies, i)->product;
         rc = hear_policy(&h, bindings);
     }
-    publish_notes(&h);
+    if (!cel_ration_spent())
+        publish_notes(&h);
     if (!rc && h.denial)
         rc = refuse(&h);
     json_decref(h.description);

@@ -111,6 +111,8 @@ static int prepare(struct api_call *call, const struct hook *hook, json_t *objec
     struct cel_request variables = attributes_for_cel(call, description);
     struct err why;
     int met = cel_conditions_match(hook->conditions, &variables, &why);
+    if ((rc = call_check_left(call)))
+        return rc;
     if (met > 0)
         *request = json_incref(description);
     return met < 0 && !may_fail(hook) ? call_forbidden(call, attributes_name(call, object), "%s", why.message)

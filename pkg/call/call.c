@@ -2,6 +2,7 @@
 #include "call/call.h"
 
 #include "base/mem.h"
+#include "cel/ration.h"
 #include "base/timefmt.h"
 #include "call/ask.h"
 #include "call/custom.h"
@@ -95,6 +96,9 @@ int call_live(struct api_call *call)
 int call_check_left(struct api_call *call)
 {
     const atomic_bool *left = call->request->left;
+    if (cel_ration_spent()) /* the edge wants no answer to this try, and makes another on a thread that has
+                               time */
+        return err_set(&call->err, ERR_UNAVAILABLE, "its rules cost too much for this thread");
     if (!left || !atomic_load(left))
         return 0;
     return err_set(&call->err, ERR_UNAVAILABLE,

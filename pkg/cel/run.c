@@ -1,6 +1,7 @@
 /* The memory and the limits of a run; see value_internal.h. */
 #include "cel/value_internal.h"
 
+#include "cel/ration.h"
 #include "object/quote.h"
 #include "pattern/pattern.h"
 
@@ -13,6 +14,40 @@
 #define MESSAGE_MAX 1024
 #define TOO_DEAR "operation cancelled: actual cost limit exceeded"
 #define TOO_LARGE "operation cancelled: memory limit exceeded"
+
+static _Thread_local struct ration {
+    uint64_t left;
+    bool holds, counts, spent;
+} ration;
+
+void cel_ration_begin(uint64_t steps)
+{
+    ration = (struct ration){.left = steps, .holds = true};
+}
+
+bool cel_ration_spent(void)
+{
+    return ration.spent;
+}
+
+bool cel_ration_end(void)
+{
+    bool spent = ration.spent;
+    ration = (struct ration){0};
+    return spent;
+}
+
+void cel__ration_counts(bool counts)
+{
+    ration.counts = counts && ration.holds;
+}
+
+static bool overdraws(uint64_t steps)
+{
+    ration.spent |= steps > ration.left;
+    ration.left = ration.spent ? 0 : ration.left - steps;
+    return ration.spent;
+}
 
 void cel_run_clear(struct cel_run *run)
 {
@@ -44,7 +79,7 @@ void cel__charge(struct cel_run *run, uint64_t cost)
 void cel__spend(struct cel_run *run, uint64_t steps)
 {
     run->_steps += steps;
-    if (run->_steps > CEL__STEPS_MAX && run->_cancel)
+    if ((run->_steps > CEL__STEPS_MAX || (ration.counts && overdraws(steps))) && run->_cancel)
         cel__cancel(run, TOO_DEAR);
 }
 

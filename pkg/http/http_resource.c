@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
+#include "cel/ration.h"
 #include "codec/json.h"
 #include "kind/table.h"
 #include "http/http_audit.h"
@@ -226,6 +227,20 @@ static void handle(struct http_request *request)
     api_handle(request->http->server, &request->api, on_done, request);
 }
 
+/* What CEL costs shows only when it runs. False: too much; the call has failed at once, and done nothing. */
+static bool handle_here(struct http_request *request)
+{
+    enum { CHEAP_STEPS = 50000 };
+    cel_ration_begin(CHEAP_STEPS);
+    handle(request);
+    if (!cel_ration_end() || request->api.submitted || atomic_load(&request->meeting) == HTTP_RUNNING)
+        return true;
+    api_response_free(request->response);
+    request->response = NULL;
+    atomic_store(&request->meeting, HTTP_RUNNING);
+    return false;
+}
+
 static enum MHD_Result call(struct http_request *request)
 {
     atomic_store(&request->meeting, HTTP_RUNNING);
@@ -233,9 +248,8 @@ static enum MHD_Result call(struct http_request *request)
      * back costs more than the block (shared by all writers as soon as there are several). */
     request->api.may_block = atomic_load(&request->http->active) == 1;
     request->api.submitted = false;
-    if (!http_call_costs(request))
-        handle(request);
-    else if (!http_aside_begin(request, handle, false))
+    bool handled = !http_call_costs(request) && handle_here(request);
+    if (!handled && !http_aside_begin(request, handle, false))
         return http_reply_err(request);
     request->in_ledger = !request->aside && request->api.submitted;
     return http_meet_wait(request) ? answer(request) : MHD_YES;

@@ -5,6 +5,7 @@
 #include "http/http_internal.h"
 #include "base/clock.h"
 #include "http_fixture.h"
+#include "json_text.h"
 
 #include <semaphore.h>
 
@@ -122,11 +123,44 @@ static void test_work_ends_when_its_client_leaves(void **state)
     json_decref(http_json(&f, 404, "GET", CONFIGMAPS "/left", NULL, NULL));
 }
 
+static void configure(const char *resource, json_t *object)
+{
+    mem_auto char *path = mem_printf("/apis/admissionregistration.k8s.io/v1/%s", resource),
+                  *text = json_dumps(object, 0);
+    json_decref(object);
+    json_decref(http_json(&f, 201, "POST", path, NULL, text));
+}
+
+/* That the first try is ended is no failure of the policy, which would be ignored. */
+static void test_a_costly_rule_is_computed_aside(void **state)
+{
+    (void)state;
+    struct http_client c;
+    configure(
+        "validatingadmissionpolicies",
+        jq("{'metadata':{'name':'p'},'spec':{'failurePolicy':'Ignore','matchConstraints':{'resourceRules':["
+           "{'apiGroups':[''],'apiVersions':['v1'],'resources':['configmaps'],'operations':['*']}]},"
+           "'validations':[{'expression':'!has(object.data) || lists.range(200).exists(a, "
+           "lists.range(200).exists(b, a + b < 0))'}]}}"));
+    configure("validatingadmissionpolicybindings",
+              jq("{'metadata':{'name':'b'},'spec':{'policyName':'p','validationActions':['Deny']}}"));
+    atomic_store(&gated, true);
+    begin(&c, f.admin, "POST", CONFIGMAPS, NULL, "{\"metadata\":{\"name\":\"dear\"},\"data\":{\"a\":\"b\"}}");
+    sem_wait(&arrived);
+    assert_others_are_served();
+    atomic_store(&gated, false);
+    sem_post(&opened);
+    assert_true(http_receive(&c));
+    assert_int_equal(c.status, 422);
+    http_disconnect(&c);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_others_are_served_meanwhile),
         cmocka_unit_test(test_work_ends_when_its_client_leaves),
+        cmocka_unit_test(test_a_costly_rule_is_computed_aside),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
