@@ -211,3 +211,13 @@ int custom_convert_live(struct api_call *call)
     call->live_outdated = own != to->crd->storage || crd_fit(own, call->live);
     return own == to && to == to->crd->storage ? 0 : custom_convert(call, to, call->live);
 }
+
+static int convert_for_owners(void *call, const struct schema_kind *kind, json_t *object)
+{
+    return custom_convert(call, kind->custom, object);
+}
+
+apply_convert_fn custom_converter(const struct api_call *call)
+{
+    return custom_is_shown(call) && call->kind->custom->crd->webhook ? convert_for_owners : NULL;
+}

@@ -8,6 +8,7 @@
 #define KATENA_CALL_CUSTOM_H
 
 #include "call/call.h"
+#include "object/apply.h"
 #include "object/crd.h"
 
 /* Whether what the call reads has to be brought into its version. */
@@ -47,5 +48,8 @@ int custom_convert_all(struct api_call *call, struct crd_version *to, json_t *ob
 
 /* The same for call->live, which was just read. Sets call->live_outdated. */
 int custom_convert_live(struct api_call *call);
+
+/* For the owners of fields, with the call as its argument; NULL where no webhook has a say. */
+apply_convert_fn custom_converter(const struct api_call *call);
 
 #endif

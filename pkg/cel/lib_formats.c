@@ -4,6 +4,7 @@
  */
 #include "cel/function_internal.h"
 
+#include "object/format.h"
 #include "object/names.h"
 
 #include <ctype.h>
@@ -89,42 +90,6 @@ struct cel_value cel__from_format(struct cel_run *run, struct cel_value string, 
     return parsed ? value : cel_error(run, "Invalid duration %s", text);
 }
 
-static const char *uuid_fault(struct cel_run *run, struct cel_value string)
-{
-    const char *p = cel__c_string(run, string);
-    size_t digits = 0;
-    while (isxdigit((unsigned char)*p)) {
-        digits++;
-        p += p[1] == '-' && digits >= 8 && digits <= 20 && digits % 4 == 0 ? 2 : 1;
-    }
-    return !*p && digits == 32 ? NULL : "does not match the UUID format";
-}
-
-static const char *base64_fault(struct cel_run *run, struct cel_value string)
-{
-    const char *p = cel__c_string(run, string);
-    while (isalnum((unsigned char)*p) || *p == '+' || *p == '/')
-        p++;
-    return string.len && string.len % 4 == 0 && (!*p || !strcmp(p, "=") || !strcmp(p, "=="))
-               ? NULL
-               : "invalid base64";
-}
-
-static bool is_time(struct cel_run *run, struct cel_value string)
-{
-    return parse_date_or_time(run, &(struct cel_value){0}, cel__c_string(run, string));
-}
-
-static const char *date_fault(struct cel_run *run, struct cel_value string)
-{
-    return string.len == DATE_LEN && is_time(run, string) ? NULL : "invalid date";
-}
-
-static const char *datetime_fault(struct cel_run *run, struct cel_value string)
-{
-    return string.len > DATE_LEN && is_time(run, string) ? NULL : "invalid datetime";
-}
-
 /* Name, length as a pattern, check. */
 #define FORMATS(X)                                                                      \
     X(dns1123Label, 30, .check = name_check_dns_label)                                  \
@@ -136,10 +101,10 @@ static const char *datetime_fault(struct cel_run *run, struct cel_value string)
     X(qualifiedName, 60, .check = name_check_label_key)                                 \
     X(labelValue, 40, .check = name_check_label_value)                                  \
     X(uri, 1103, .fault = cel__url_fault)                                               \
-    X(uuid, 70, .fault = uuid_fault)                                                    \
-    X(byte, 84, .fault = base64_fault)                                                  \
-    X(date, 71, .fault = date_fault)                                                    \
-    X(datetime, 71, .fault = datetime_fault)
+    X(uuid, 70, .misfit = "does not match the UUID format")                             \
+    X(byte, 84, .misfit = "invalid base64")                                             \
+    X(date, 71, .misfit = "invalid date")                                               \
+    X(datetime, 71, .misfit = "invalid datetime")
 #define AS_INDEX(name, ...) FORMAT_##name,
 #define AS_FORMAT(name, ...) {#name, __VA_ARGS__},
 #define AS_OVERLOAD(name, ...) {"format." #name, {0}, CEL_T(FORMAT), constant, .variant = FORMAT_##name},
@@ -152,6 +117,7 @@ static const struct format {
     bool is_prefix; /* of a generated name, so it may end with a dash */
     name_check *check;
     const char *(*fault)(struct cel_run *run, struct cel_value string);
+    const char *misfit; /* what is said, where it is a format of schemas, too */
 } formats[] = {FORMATS(AS_FORMAT)};
 
 static struct cel_value value_of(const struct format *format)
@@ -182,6 +148,9 @@ static struct cel_value validate(const struct cel__call *call)
         if (format->is_prefix && string.len > 1 && name[string.len - 1] == '-')
             memcpy(name + string.len - 2, "a", 2);
         format->check(&faults, name);
+    } else if (format->misfit) {
+        if (!format_fits(format->name, cel__c_string(call->run, string), string.len))
+            faults.texts[faults.count++] = format->misfit;
     } else if ((faults.texts[0] = format->fault(call->run, string))) {
         faults.count = 1;
     }

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/format.h"
 #include "kind/schema_rules.h"
 #include "pattern/pattern.h"
 
@@ -311,7 +312,7 @@ void crd_schema_warn(json_t *out, const json_t *schema)
     json_t *property;
     if (!json_is_object(schema))
         return;
-    if (format && !strcmp(text_at(schema, "type"), "string") && !custom_format_known(format))
+    if (format && !strcmp(text_at(schema, "type"), "string") && !format_known(format))
         warn_at(out, NULL, "unrecognized format \"%s\"", format);
     json_object_foreach(json_object_get(schema, "properties"), name, property) crd_schema_warn(out, property);
     crd_schema_warn(out, json_object_get(schema, "items"));

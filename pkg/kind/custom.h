@@ -17,10 +17,6 @@ void custom_validate(struct field_errors *errors, const struct schema_kind *kind
 void custom_check_value(struct field_errors *errors, const struct where *at, const struct structural *node,
                         const json_t *value, const json_t *old);
 
-/* Formats of texts (custom_format.c). Any text has one that is not known. */
-bool custom_format_known(const char *format);
-bool custom_format_fits(const char *format, const json_t *text);
-
 /* The cell of a printer column; null where the object has no value of its type. */
 json_t *custom_cell(const struct schema_column *column, const json_t *object, int64_t now_us);
 

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/format.h"
 #include "object/quote.h"
 #include "pattern/pattern.h"
 
@@ -116,7 +117,7 @@ static void check_text(const struct checking *c, const struct where *at,
         should(c, at, value, "be at least %lld chars long", (long long)limits->length.min);
     else if (limits->pattern && !pattern_matches(limits->pattern, text, len))
         should(c, at, value, "match '%s'", limits->pattern_text);
-    if (limits->format && !custom_format_fits(limits->format, value))
+    if (limits->format && !format_fits(limits->format, json_string_value(value), json_string_length(value)))
         wrong_type(c, at, limits->format, text);
 }
 

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "object/apply_managers.h"
+#include "object/apply_versions.h"
 #include "object/decode.h"
 #include "object/field_check.h"
 #include "object/field_walk.h"
@@ -102,6 +102,25 @@ static void compare(struct field_arena *arena, const struct schema_kind *kind, c
     out->added = filtered(arena, out->added, reset);
 }
 
+/* Tells the managers of other versions what the write is in theirs. */
+static int compare_elsewhere(const struct apply_versions *v, const json_t *a, const json_t *b)
+{
+    for (size_t i = 0; i < v->managed->count; i++) {
+        struct managed_entry *entry = &v->managed->entries[i];
+        const struct schema_kind *kind = apply_versions_kind(v, entry);
+        json_auto_t *before = NULL, *after = NULL;
+        if (kind == v->kind)
+            continue;
+        int rc = apply_versions_view(v, kind, a, &before) ?: apply_versions_view(v, kind, b, &after);
+        if (rc)
+            return rc;
+        struct field_comparison *change = field_arena_alloc(v->managed->arena, sizeof(*change));
+        compare(v->managed->arena, kind, v->manager->subresource, before, after, change);
+        entry->change = change;
+    }
+    return 0;
+}
+
 /* An object of the kind as Go has it before anything is set: with its structs, and nothing in them. */
 static json_t *zero_object(const struct schema_kind *kind)
 {
@@ -112,19 +131,24 @@ static json_t *zero_object(const struct schema_kind *kind)
     return zero;
 }
 
+static struct field_set *all_of(struct field_arena *arena, const struct field_comparison *change)
+{
+    return field_set_union(arena, field_set_union(arena, change->modified, change->added), change->removed);
+}
+
 /* Takes what changed from everybody. */
 static void take_from_all(struct managed *managed, const struct managed_entry *except,
                           const struct field_comparison *change)
 {
-    struct field_set *taken = field_set_union(managed->arena, change->modified, change->added);
-    taken = field_set_union(managed->arena, taken, change->removed);
-    if (field_set_empty(taken))
+    struct field_set *changed = all_of(managed->arena, change);
+    if (field_set_empty(changed))
         return;
     for (size_t i = 0; i < managed->count; i++) {
         struct managed_entry *entry = &managed->entries[i];
         if (entry == except)
             continue;
         struct field_set *set = managed_entry_set(managed, entry);
+        struct field_set *taken = entry->change ? all_of(managed->arena, entry->change) : changed;
         if (!field_set_empty(field_set_intersection(managed->arena, set, taken)))
             managed_entry_put(entry, field_set_difference(managed->arena, set, taken, false));
     }
@@ -166,8 +190,8 @@ static bool is_reset(const json_t *array)
     return json_array_size(array) == 1 && !json_object_size(json_array_get(array, 0));
 }
 
-void apply_track_update(const struct schema_kind *kind, const json_t *live, json_t *object,
-                        const struct apply_manager *manager)
+int apply_track_update(const struct schema_kind *kind, const json_t *live, json_t *object,
+                       const struct apply_manager *manager)
 {
     struct apply_manager who = named(manager);
     FIELD_ARENA_ROOM(room, 4096);
@@ -180,15 +204,20 @@ void apply_track_update(const struct schema_kind *kind, const json_t *live, json
         managed_free(&managed);
         managed_read(&managed, &arena, kept);
     }
-    json_object_del(json_object_ensure(object, "metadata"), "managedFields");
+    struct apply_versions versions = {kind, &who, &managed};
+    apply_versions_follow_schema(&versions);
+    int rc = live ? compare_elsewhere(&versions, live, object) : 0;
+    if (!rc)
+        json_object_del(json_object_ensure(object, "metadata"), "managedFields");
 
     /* Objects whose ownership was given up are tracked again from the first apply on. */
-    if (!live || managed.count) {
+    if (!rc && (!live || managed.count)) {
         json_auto_t *zero = live ? NULL : zero_object(kind);
         track(&managed, kind, live ? live : zero, object, &who);
         managed_write(&managed, object);
     }
     managed_free(&managed);
+    return rc;
 }
 
 /* ---- Server-side apply ---- */
@@ -235,6 +264,7 @@ static json_t *prune(struct application *a, json_t *merged, const struct field_s
 static struct field_set *conflict_set(struct application *a, struct managed_entry *entry,
                                       const struct field_comparison *change)
 {
+    change = entry->change ? entry->change : change;
     struct field_set *changed = field_set_union(a->managed.arena, change->modified, change->added);
     return field_set_intersection(a->managed.arena, managed_entry_set(&a->managed, entry), changed);
 }
@@ -357,18 +387,24 @@ static void adopt(struct application *a)
 static int merge(struct application *a, bool force, json_t **causes, struct err *err)
 {
     struct field_arena *arena = a->managed.arena;
+    struct apply_versions versions = {a->kind, &a->manager, &a->managed};
+    bool differ = apply_versions_differ(&versions);
     struct managed_entry *own = managed_find(&a->managed, &a->manager, true);
     const struct field_set *last = own ? managed_entry_set(&a->managed, own) : NULL;
     if (!own)
         own = managed_add(&a->managed, &a->manager, true);
     struct field_set *set = field_walk_set(arena, a->kind->message, a->config);
     managed_entry_put(own, filtered(arena, set, reset_fields(arena, a->kind, a->manager.subresource)));
+    const struct schema_kind *last_kind = apply_versions_kind(&versions, own);
     own->api_version = a->manager.api_version;
 
-    a->result = prune(a, field_walk_merge(a->kind->message, a->live, a->config), last);
+    a->result = prune(a, field_walk_merge(a->kind->message, a->live, a->config), differ ? NULL : last);
+    int rc = differ && last ? apply_versions_prune(&versions, &a->result, last, last_kind) : 0;
+    if (rc || (rc = compare_elsewhere(&versions, a->live, a->result)))
+        return rc;
     struct field_comparison change;
     compare(arena, a->kind, a->manager.subresource, a->live, a->result, &change);
-    int rc = force ? 0 : report_conflicts(a, own, &change, causes, err);
+    rc = force ? 0 : report_conflicts(a, own, &change, causes, err);
     if (rc)
         return rc;
     take_from_all(&a->managed, own, &change);
@@ -451,6 +487,7 @@ int apply_server_side(const struct schema_kind *kind, const json_t *live, const 
     json_object_del(metadata, "managedFields");
     struct application a = {.kind = kind, .live = base, .config = read, .manager = named(manager)};
     managed_read(&a.managed, &arena, array);
+    apply_versions_follow_schema(&(struct apply_versions){kind, &a.manager, &a.managed});
     adopt(&a);
     rc = merge(&a, force, causes, err);
     if (!rc)

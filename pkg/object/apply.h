@@ -9,11 +9,17 @@
 
 #include <jansson.h>
 
+/* For a kind whose versions have fields in different places: brings an object, in place, into the version of
+ * kind. What it fails with is returned as it is. */
+typedef int (*apply_convert_fn)(void *arg, const struct schema_kind *kind, json_t *object);
+
 struct apply_manager {
-    const char *name;        /* fieldManager */
-    const char *api_version; /* of the request */
-    const char *subresource; /* "" for none */
-    const char *time;        /* RFC 3339, by the second */
+    const char *name;         /* fieldManager */
+    const char *api_version;  /* of the request */
+    const char *subresource;  /* "" for none */
+    const char *time;         /* RFC 3339, by the second */
+    apply_convert_fn convert; /* NULL: the paths of all versions are the same */
+    void *arg;
 };
 
 /* One conflict per line of the message: `Apply failed with 1 conflict: conflict with "kubectl" using apps/v1:
@@ -26,8 +32,9 @@ int apply_server_side(const struct schema_kind *kind, const json_t *live, const 
                       struct err *err);
 
 /* After any other write: records in object's managedFields that manager (operation Update) now owns what
- * changed between live (NULL: create) and object, and takes it from the others. Changes object in place. */
-void apply_track_update(const struct schema_kind *kind, const json_t *live, json_t *object,
-                        const struct apply_manager *manager);
+ * changed between live (NULL: create) and object, and takes it from the others. Changes object in place.
+ * Fails only where convert does, and has changed nothing then. */
+int apply_track_update(const struct schema_kind *kind, const json_t *live, json_t *object,
+                       const struct apply_manager *manager);
 
 #endif

@@ -11,12 +11,13 @@
 struct managed_entry {
     const char *name;
     const char *api_version;
-    const char *subresource; /* "" for none */
-    const char *time;        /* "" for none */
-    bool applied;            /* operation Apply; else Update */
-    const json_t *json;      /* the entry as it was; NULL for a new one */
-    const json_t *fields;    /* its FieldsV1; NULL once the set differs */
-    struct field_set *set;   /* NULL until it is asked for: managed_entry_set */
+    const char *subresource;               /* "" for none */
+    const char *time;                      /* "" for none */
+    bool applied;                          /* operation Apply; else Update */
+    const json_t *json;                    /* the entry as it was; NULL for a new one */
+    const json_t *fields;                  /* its FieldsV1; NULL once the set differs */
+    struct field_set *set;                 /* NULL until it is asked for: managed_entry_set */
+    const struct field_comparison *change; /* the write at hand in its version; NULL: as in the request's */
 };
 
 struct managed {

@@ -44,7 +44,7 @@ static void take_changed(struct owners *o)
 /* Gives an owner of the orphan's side its part. */
 static void add_owner(struct owners *o, struct managed_entry *theirs)
 {
-    struct apply_manager who = {theirs->name, theirs->api_version, theirs->subresource, theirs->time};
+    struct apply_manager who = {theirs->name, theirs->api_version, theirs->subresource, .time = theirs->time};
     struct field_set *set = managed_entry_set(&o->orphan, theirs);
     struct field_set *before = set_of(&o->base, &who, theirs->applied);
     struct field_set *given_up = field_set_difference(&o->arena, before, set, false);

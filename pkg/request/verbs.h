@@ -60,8 +60,9 @@ void meta_update_generation(const struct schema_kind *kind, const char *subresou
                             const json_t *live);
 /* Whether a write of object over live would change nothing that counts. */
 bool meta_same(const json_t *object, const json_t *live);
-/* Records the manager's fields after a write that is not an apply. */
-void meta_track(struct api_call *call, json_t *object, const char *subresource);
+/* Records the manager's fields after a write that is not an apply. For an update of a custom object it may
+ * return ERR_WAITS. */
+int meta_track(struct api_call *call, json_t *object, const char *subresource);
 /* The path of intent: what of live the write changes, as an object with the old values. The caller owns it.
  */
 json_t *meta_base(const json_t *live, const json_t *object);

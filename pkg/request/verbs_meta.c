@@ -7,6 +7,8 @@
 #include "base/rand.h"
 #include "base/timefmt.h"
 #include "call/rv.h"
+#include "call/ask.h"
+#include "call/custom.h"
 #include "object/apply.h"
 #include "object/registry.h"
 
@@ -247,15 +249,22 @@ bool meta_same(const json_t *object, const json_t *live)
                          json_object_get(live_metadata, "managedFields"));
 }
 
-void meta_track(struct api_call *call, json_t *object, const char *subresource)
+int meta_track(struct api_call *call, json_t *object, const char *subresource)
 {
     if (call->applied)
-        return;
+        return 0;
     char api_version[256], now[TIMEFMT_MAX];
     registry_api_version(api_version, sizeof(api_version), call->kind);
     timefmt_seconds(now, call->now_us / 1000000);
-    struct apply_manager manager = {call->manager, api_version, subresource, now};
-    apply_track_update(call->kind, call->live, object, &manager);
+    struct apply_manager manager = {call->manager,          api_version, subresource, now,
+                                    custom_converter(call), call};
+    int rc = apply_track_update(call->kind, call->live, object, &manager);
+    if (!rc || rc == ERR_WAITS)
+        return rc;
+    /* A write that needs no webhook otherwise does not fail for want of one. */
+    err_clear(&call->err);
+    manager.convert = NULL;
+    return apply_track_update(call->kind, call->live, object, &manager);
 }
 
 static json_t *base_value(const json_t *live, const json_t *object)

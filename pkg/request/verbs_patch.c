@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "kind/form.h"
+#include "call/custom.h"
 #include "object/apply.h"
 #include "object/field_check.h"
 #include "object/go_value.h"
@@ -174,7 +175,8 @@ int verbs_apply_config(struct api_call *call, const json_t *config, json_t **out
     char api_version[256], now[TIMEFMT_MAX];
     registry_api_version(api_version, sizeof(api_version), call->kind);
     timefmt_seconds(now, call->now_us / 1000000);
-    struct apply_manager manager = {call->manager, api_version, call->request->subresource, now};
+    struct apply_manager manager = {call->manager,          api_version, call->request->subresource, now,
+                                    custom_converter(call), call};
     int rc = apply_server_side(call->kind, call->live, config, &manager, call->request->force, out,
                                &call->causes, &call->err);
     if (rc == ERR_CONFLICT)

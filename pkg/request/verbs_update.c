@@ -58,8 +58,7 @@ int call_update_to(struct api_call *call, json_t *object, const struct call_writ
     if (!rc) {
         /* As on create, a client owns what it sent, and not what the cluster adds to it. */
         defaults_apply(call->kind, object);
-        meta_track(call, object, write.subresource);
-        rc = admit(call, object, part, call->admission.action);
+        rc = meta_track(call, object, write.subresource) ?: admit(call, object, part, call->admission.action);
     }
     if (!rc) {
         meta_update_generation(call->kind, part, object, call->live);

@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     json_auto_t *config = read_object(kind, cut + 1, size - (size_t)(cut + 1 - data), true);
     if (!live || !config)
         return 0;
-    struct apply_manager manager = {"fuzz", "apps/v1", "", "2026-01-01T00:00:00Z"};
+    struct apply_manager manager = {"fuzz", "apps/v1", "", "2026-01-01T00:00:00Z", NULL, NULL};
     struct err err = {0};
     json_auto_t *once = NULL;
     if (apply_server_side(kind, live, config, &manager, true, &once, NULL, &err))

@@ -29,7 +29,7 @@ static json_t *take(const struct schema_kind *kind, const json_t *sent, bool *va
 static void use(struct crd *crd, const json_t *sent)
 {
     const struct schema_kind *kind = &crd->storage->kind;
-    const struct apply_manager manager = {"fuzz", "example.com/v1", "", "2026-01-01T00:00:00Z"};
+    const struct apply_manager manager = {"fuzz", "example.com/v1", "", "2026-01-01T00:00:00Z", NULL, NULL};
     kind_set_auto const struct kind_set *set = kind_set_new(&crd, 1);
     buf_auto struct buf document = BUF_INIT;
     bool valid;

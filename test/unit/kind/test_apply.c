@@ -51,7 +51,8 @@ static json_t *object_of(const char *kind, const char *text)
 static void track(const char *kind, const json_t *live, json_t *object, const char *name,
                   const char *subresource, const char *time)
 {
-    struct apply_manager manager = {name, strcmp(kind, "Deployment") ? "v1" : "apps/v1", subresource, time};
+    struct apply_manager manager = {
+        name, strcmp(kind, "Deployment") ? "v1" : "apps/v1", subresource, time, NULL, NULL};
     apply_track_update(kind_named(kind), live, object, &manager);
 }
 
@@ -295,7 +296,7 @@ static struct applied apply(const char *kind, const json_t *live, const char *te
         fail_msg("%s", out.err.message);
     json_t *live_before = live ? json_deep_copy(live) : NULL;
     json_t *config_before = json_deep_copy(config);
-    struct apply_manager who = {manager, strcmp(kind, "Deployment") ? "v1" : "apps/v1", "", time};
+    struct apply_manager who = {manager, strcmp(kind, "Deployment") ? "v1" : "apps/v1", "", time, NULL, NULL};
     out.rc =
         apply_server_side(kind_named(kind), live, config, &who, force, &out.object, &out.causes, &out.err);
     assert_true(!live || json_equal(live, live_before));
@@ -564,7 +565,7 @@ static void test_apply_orders_lists(void **state)
         for (const char *p = cases[i].config; *p; p++)
             json_array_append_new(list, json_stringn(p, 1));
         json_object_set_new(json_object_get(config, "metadata"), "finalizers", list);
-        struct apply_manager who = {"me", "v1", "", NOW};
+        struct apply_manager who = {"me", "v1", "", NOW, NULL, NULL};
         json_t *out = NULL;
         assert_int_equal(
             apply_server_side(kind_named("ConfigMap"), live, config, &who, true, &out, NULL, NULL), 0);
@@ -622,7 +623,7 @@ static void test_apply_refuses_what_does_not_fit(void **state)
          "unstructured object to apps/v1, Kind=Deployment: quantities must match the regular expression "
          "'^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"},
     };
-    struct apply_manager who = {"me", "apps/v1", "", NOW};
+    struct apply_manager who = {"me", "apps/v1", "", NOW, NULL, NULL};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         char text[512];
         snprintf(text, sizeof(text), "{'metadata':{'name':'x','namespace':'default'},%s}", cases[i][0]);

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "kind/custom.h"
 #include "object/apply.h"
+#include "object/format.h"
 #include "object/decode.h"
 #include "object/jsonpath.h"
 #include "object/registry.h"
@@ -215,17 +216,17 @@ static void test_formats(void **state)
         {"uuid5", "a8098c1a-f86e-51da-bd1a-00112444be1e", "a8098c1a-f86e-41da-bd1a-00112444be1e"},
     };
     for (size_t i = 0; i < COUNT(cases); i++) {
-        json_auto_t *good = json_string(cases[i][1]), *bad = json_string(cases[i][2]);
-        if (!custom_format_fits(cases[i][0], good) || custom_format_fits(cases[i][0], bad))
+        const char *good = cases[i][1], *bad = cases[i][2];
+        if (!format_fits(cases[i][0], good, strlen(good)) || format_fits(cases[i][0], bad, strlen(bad)))
             fail_msg("%s: %s, %s", cases[i][0], cases[i][1], cases[i][2]);
-        assert_true(custom_format_fits("unheard-of", bad));
+        assert_true(format_fits("unheard-of", bad, strlen(bad)));
     }
 }
 
 static json_t *apply(const struct schema_kind *kind, const json_t *live, const char *who, const char *value,
                      int code)
 {
-    struct apply_manager manager = {who, "test.katena.io/v1", "", "2026-01-01T00:00:00Z"};
+    struct apply_manager manager = {who, "test.katena.io/v1", "", "2026-01-01T00:00:00Z", NULL, NULL};
     json_auto_t *config = crate(value ? value : "0");
     json_t *out = NULL;
     if (!value)

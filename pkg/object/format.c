@@ -1,14 +1,15 @@
-/* The formats of texts that Kubernetes knows in schemas: each a pattern, a function, or both. See custom.h.
- */
-#include "kind/custom.h"
+/* See format.h. Each is a pattern, a function, or both. */
+#include "object/format.h"
 
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "codec/json.h"
+#include "object/names.h"
 #include "pattern/pattern.h"
 
+#include <arpa/inet.h>
 #include <assert.h>
 #include <ctype.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,16 +29,15 @@
 
 static bool is_ipv6(const char *text)
 {
-    return strchr(text, ':') && is_ip(text);
+    struct in6_addr address;
+    return inet_pton(AF_INET6, text, &address) == 1;
 }
 
+/* The pattern knows all of IPv4, and the length of the prefix. */
 static bool is_cidr(const char *text)
 {
-    struct field_errors errors = {0};
-    check_cidr(&errors, NULL, text);
-    bool fine = !errors.count;
-    field_errors_free(&errors);
-    return fine;
+    mem_auto char *address = mem_strndup(text, strcspn(text, "/"));
+    return !strchr(address, ':') || is_ipv6(address);
 }
 
 static bool has_short_labels(const char *text)
@@ -103,7 +103,7 @@ static const struct format {
 } formats[] = {
     {"bsonobjectid", HEX "{24}", NULL},
     {"byte", "(" BASE64 "{4})*(" BASE64 "{2}==|" BASE64 "{3}=|" BASE64 "{4})", NULL},
-    {"cidr", "\\S+", is_cidr},
+    {"cidr", OCTET "(\\." OCTET "){3}/0*(3[0-2]|[12]?\\d)|[^/]*:[^/]*/0*(12[0-8]|1[01]\\d|\\d?\\d)", is_cidr},
     {"creditcard", "\\D*[1-6](\\D*\\d){12,15}\\D*", has_luhn_sum},
     {"date", DAY, has_day},
     {"datetime", DAY "[Tt]([01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(.\\d+)?([Zz]|[+-]\\d\\d:\\d\\d)", has_day},
@@ -161,18 +161,17 @@ static const struct pattern *pattern_of(const struct format *format)
     return kept;
 }
 
-bool custom_format_known(const char *format)
+bool format_known(const char *format)
 {
     return find_format(format) != NULL;
 }
 
-bool custom_format_fits(const char *format, const json_t *text)
+bool format_fits(const char *format, const char *text, size_t len)
 {
     const struct format *known = find_format(format);
     if (!known)
         return true;
-    if (known->pattern &&
-        !pattern_matches(pattern_of(known), json_string_value(text), json_string_length(text)))
+    if (known->pattern && !pattern_matches(pattern_of(known), text, len))
         return false;
-    return !known->check || (!json_has_nul(text) && known->check(json_string_value(text)));
+    return !known->check || (strlen(text) == len && known->check(text));
 }
