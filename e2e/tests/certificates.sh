@@ -63,7 +63,14 @@ register guest
 check_fails "is not allowed to modify" holder guest label node guest node-restriction.kubernetes.io/trusted=yes
 mk 1 create secret generic needed
 check_fails "no relationship" holder guest get secret needed
-mk 1 run own --image=x --overrides='{"spec":{"nodeName":"guest","imagePullSecrets":[{"name":"needed"}]}}'
+mk 1 run own --image=x --overrides='{"spec":{"nodeName":"guest","imagePullSecrets":[{"name":"needed"}],
+    "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}]}}'
+mk 1 create -f - <<<'apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec: {storageClassName: "", accessModes: [ReadWriteOnce], resources: {requests: {storage: 1}}}'
+holder guest patch pvc data --subresource=status -p '{"status":{"capacity":{"storage":"2"}}}'
+check_fails "other than status.capacity" holder guest patch pvc data --subresource=status -p '{"status":{"phase":"Lost"}}'
 holder guest get secret needed
 check_fails "no relationship" holder guest get secrets
 check_fails "no relationship" holder guest get pods

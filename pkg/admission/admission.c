@@ -35,6 +35,7 @@ static const struct step {
     {FILL, CREATE, "", "*", admission_custom},
     {FILL, CREATE, "", "pods", admission_kubelet_pod},
     {FILL, UPDATE, "", "pods/*", admission_kubelet_pod},
+    {FILL, UPDATE, "", "persistentvolumeclaims/*", admission_kubelet_claim},
     {FILL, CREATE | UPDATE, "", "nodes/*", admission_kubelet_node},
     {FILL, CREATE | UPDATE, "coordination.k8s.io", "leases", admission_kubelet_name},
     {FILL, CREATE | UPDATE, "storage.k8s.io", "csinodes", admission_kubelet_name},
@@ -68,6 +69,7 @@ static const struct step {
     {MADE, CREATE, "", "secrets", admission_join_token},
     {MADE, CREATE, CRD_GROUP, CRD_RESOURCE, admission_definition},
 
+    {VALIDATE, CREATE, CRD_GROUP, CRD_RESOURCE, admission_definition_scope},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_limits_valid},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaims", admission_device_requests},
@@ -111,7 +113,7 @@ int admission_run(struct api_call *call, enum admission_stage stage, json_t *obj
         if (steps[i].stage == stage && (steps[i].operations & call->admission.operation) &&
             concerns(&steps[i], call))
             rc = steps[i].run(call, object);
-    return rc;
+    return call_check_left(call) ?: rc;
 }
 
 int admission_begin(struct api_call *call, struct call_admission about, json_t *object)
@@ -135,4 +137,21 @@ int admission_of_action(struct api_call *call, enum admission_operation operatio
         .operation = operation, .subresource = call->request->subresource, .old = old, .action = true};
     int rc = admission_begin(call, about, sent);
     return rc ? rc : admission_run(call, ADMISSION_VALIDATE, sent);
+}
+
+bool admission_would_refuse(struct api_call *call, json_t *object)
+{
+    static const struct step policies[] = {
+        {VALIDATE, CREATE, "", "pods", admission_limits_anew},
+        {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_anew},
+        {VALIDATE, CREATE | UPDATE, "", "pods", admission_security_pod},
+        {VALIDATE, CREATE | UPDATE, "", "*", admission_policies},
+    };
+    int rc = 0;
+    free(call->message);
+    call->message = NULL;
+    for (size_t i = 0; !rc && i < sizeof(policies) / sizeof(*policies); i++)
+        if ((policies[i].operations & call->admission.operation) && concerns(&policies[i], call))
+            rc = policies[i].run(call, object);
+    return rc == ERR_FORBIDDEN || rc == ERR_INVALID || rc == ERR_TOO_LARGE;
 }

@@ -25,6 +25,10 @@ int admission_of_deletion(struct api_call *call, json_t *options);
 /* All of it, for what is sent to have something done. old may be NULL. */
 int admission_of_action(struct api_call *call, enum admission_operation operation, json_t *sent, json_t *old);
 
+/* Whether the cluster's policies, as they are now, would refuse what call->admission is about; call->err says
+ * why. Neither webhooks nor quotas are asked. */
+bool admission_would_refuse(struct api_call *call, json_t *object);
+
 /* What a refusal calls an object: it may have no name yet. */
 const char *admission_name(const json_t *object);
 
@@ -39,6 +43,7 @@ int admission_pod_update(struct api_call *call, json_t *pod);
 /* What kubelet would make of a pod that names its node: it failed when there is no room. */
 int admission_pod_direct(struct api_call *call, json_t *pod);
 int admission_definition(struct api_call *call, json_t *definition);
+int admission_definition_scope(struct api_call *call, json_t *definition);
 int admission_custom(struct api_call *call, json_t *object);
 int admission_node(struct api_call *call, json_t *node);
 int admission_volume(struct api_call *call, json_t *volume);
@@ -68,6 +73,7 @@ int admission_device_results(struct api_call *call, json_t *claim);
 int admission_limits(struct api_call *call, json_t *pod);
 int admission_limits_valid(struct api_call *call, json_t *object);
 int admission_limits_claim(struct api_call *call, json_t *claim);
+int admission_limits_anew(struct api_call *call, json_t *object);
 
 /* ValidatingAdmissionPolicies, and who may name their parameters (policy_params.c). */
 int admission_policies(struct api_call *call, json_t *object);

@@ -6,6 +6,36 @@
 #include "object/crd.h"
 #include "object/crd_status.h"
 
+/* Whether an earlier definition has left objects behind, and none of them has this one's scope. */
+static bool meets_other_scope(struct api_call *call, const json_t *spec, bool namespaced)
+{
+    const struct state_store_ops *ops = ledger_store_ops(call->server->ledger);
+    buf_auto struct buf prefix = BUF_INIT;
+    struct resource_key all = {json_str_or_empty(spec, "group"), json_str_or_empty(spec, "names", "plural"),
+                               NULL, ""};
+    struct state_object state;
+    bool any = false, fits = false;
+    key_encode(&prefix, &all);
+    struct state_iter *iter = ops->iter_begin(call_snapshot(call), prefix.data, prefix.len, NULL, 0);
+    for (; !fits && ops->iter_next(iter, &state); any = true)
+        fits = (*state.key.namespace != '\0') == namespaced;
+    ops->iter_end(iter);
+    return any && !fits;
+}
+
+int admission_definition_scope(struct api_call *call, json_t *definition)
+{
+    const char *scope = json_str_or_empty(definition, "spec", "scope"), *name = admission_name(definition);
+    struct state_object taken;
+    if (!call_find(call, call->kind, "", name, &taken) ||
+        !meets_other_scope(call, json_at(definition, "spec"), !strcmp(scope, "Namespaced")))
+        return 0;
+    return call_invalid_field(call, name, "FieldValueInvalid", "spec.scope",
+                              "Invalid value: \"%s\": objects of the other scope are still stored; create "
+                              "the definition with that scope and delete it, and they go with it",
+                              scope);
+}
+
 int admission_definition(struct api_call *call, json_t *definition)
 {
     custom_kinds_await(call->server, NULL, NULL); /* with the names of one that was written just before */

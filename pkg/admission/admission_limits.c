@@ -40,3 +40,9 @@ int admission_limits_claim(struct api_call *call, json_t *claim)
     int rc = kube_deleting(call->live) ? 0 : find_ranges(call);
     return rc ? rc : admission_limits_valid(call, claim);
 }
+
+int admission_limits_anew(struct api_call *call, json_t *object)
+{
+    int rc = call->limit_ranges ? 0 : find_ranges(call);
+    return rc ? rc : admission_limits_valid(call, object);
+}

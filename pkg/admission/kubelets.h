@@ -22,7 +22,8 @@ int kubelet_authorize(struct api_server *server, const struct api_user *user,
 /* Whether a pod needs the object of a resource that has this name; name NULL: any. */
 bool kubelet_pod_needs(const json_t *pod, const char *resource, const char *name);
 
-/* Steps of admission: for objects that are named after their node; for Nodes; for pods. */
+/* Steps of admission: for claims; for objects that are named after their node; for Nodes; for pods. */
+int admission_kubelet_claim(struct api_call *call, json_t *claim);
 int admission_kubelet_name(struct api_call *call, json_t *object);
 int admission_kubelet_node(struct api_call *call, json_t *node);
 int admission_kubelet_pod(struct api_call *call, json_t *pod);

@@ -103,6 +103,29 @@ int admission_kubelet_node(struct api_call *call, json_t *node)
     return admission_kubelet_name(call, node);
 }
 
+/* A claim without what a node says when it has grown a volume. The caller owns it. */
+static json_t *without_growth(const json_t *claim)
+{
+    static const char *const members[] = {"capacity", "conditions", "allocatedResources",
+                                          "allocatedResourceStatuses"};
+    json_t *rest = json_deep_copy(claim);
+    for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++)
+        json_object_del(json_at(rest, "status"), members[i]);
+    json_object_del(json_at(rest, "metadata"), "managedFields");
+    json_object_del(json_at(rest, "metadata"), "resourceVersion");
+    return rest;
+}
+
+int admission_kubelet_claim(struct api_call *call, json_t *claim)
+{
+    if (!writer(call))
+        return 0;
+    json_auto_t *now = without_growth(claim), *before = without_growth(call->live);
+    return json_equal(now, before)
+               ? 0
+               : refuse(call, claim, "update fields", "other than status.capacity and status.conditions");
+}
+
 static int check_mirror(struct api_call *call, const json_t *pod)
 {
     static const char *const resources[] = {"serviceaccounts", "secrets", "configmaps",

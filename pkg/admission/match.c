@@ -9,8 +9,8 @@ bool match_is_exempt(const struct api_call *call)
     const struct api_request *request = call->request;
     bool of_the_node =
         !strcmp(request->user.name, "system:apiserver") || !strcmp(request->user.name, "system:katena");
-    return call->admission.inner || !strcmp(call->kind->group, ADMISSION_GROUP) ||
-           (request->in_process && of_the_node);
+    bool configures = !call->kind->custom && !strcmp(call->kind->group, ADMISSION_GROUP);
+    return call->admission.inner || configures || (request->in_process && of_the_node);
 }
 
 /* ---- rules ---- */

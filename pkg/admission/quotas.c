@@ -158,7 +158,7 @@ static struct quota_object written(const struct api_call *call, const json_t *ob
 static bool may_take(const struct api_call *call)
 {
     const char *resource = call->kind->plural;
-    if (!call->kind->namespaced || !strcmp(resource, "events") ||
+    if (!call->kind->namespaced || (!*call->kind->group && !strcmp(resource, "events")) ||
         !strcmp(call->request->user.name, "system:apiserver"))
         return false;
     if (!strcmp(call->request->subresource, "resize"))

@@ -50,9 +50,11 @@ static int delete_objects(struct controller *self, const struct schema_kind *kin
                                      .resource = {kind->group, kind->version, kind->plural}};
     json_auto_t *items = NULL;
     int rc = client_list(self->client, &request.resource, NULL, NULL, NULL, &items, err);
-    *left = json_array_size(items) > 0;
     for (size_t i = 0; !rc && i < json_array_size(items); i++) {
         const json_t *object = json_array_get(items, i);
+        if (kind->namespaced == !*kube_namespace(object))
+            continue; /* a merge has brought it, from a definition with the other scope */
+        *left = true;
         if (kube_deleting(object) ||
             (request.namespace && !strcmp(request.namespace, kube_namespace(object))))
             continue;

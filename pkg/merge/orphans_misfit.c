@@ -4,7 +4,7 @@
  * counts, so this looks at the store once all orphans are back; the served kinds may still be those of
  * before.
  */
-#include "merge/orphans_internal.h"
+#include "merge/orphans_refused.h"
 
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
@@ -12,19 +12,27 @@
 
 #include <string.h>
 
+#define ANY "*" /* noted for all orphans, beside the names of definitions */
+
+static void note_fork(json_t **noted, const char *name, uint64_t fork_rv)
+{
+    if (!*noted)
+        *noted = json_object();
+    if ((int64_t)fork_rv < json_int_or(INT64_MAX, *noted, name))
+        json_set_int(*noted, name, (int64_t)fork_rv);
+}
+
 void orphan_misfits_note(json_t **noted, const struct orphan_part *part, uint64_t fork_rv)
 {
     const struct resource_key *key = &part->output->key;
     bool defines = !strcmp(key->group, CRD_GROUP), custom = false;
     for (size_t i = 0; i < part->output->term_count; i++)
         custom |= !strcmp(part->output->terms[i].name, CRD_TERM);
+    note_fork(noted, ANY, fork_rv);
     if (!defines && !custom)
         return;
     mem_auto char *name = defines ? mem_strdup(key->name) : mem_printf("%s.%s", key->resource, key->group);
-    if (!*noted)
-        *noted = json_object();
-    if ((int64_t)fork_rv < json_int_or(INT64_MAX, *noted, name))
-        json_set_int(*noted, name, (int64_t)fork_rv);
+    note_fork(noted, name, fork_rv);
 }
 
 /* What is to be said of the object, which is changed; NULL: nothing. The caller frees it. */
@@ -34,6 +42,8 @@ static char *misfit(const struct crd *crd, json_t *object)
         return mem_strdup("its definition was deleted; it is kept, and is served when that is there again");
     if (atomic_load(&crd->terminating))
         return mem_strdup("its definition is being deleted, and it goes with that");
+    if (crd->storage->kind.namespaced == !*json_str_or_empty(object, "metadata", "namespace"))
+        return mem_strdup("its definition has the other scope; it is kept until there is one with its own");
     struct crd_version *version = crd_version_of(crd, object);
     if (!version)
         return mem_strdup("it is kept, but in a version that its definition no longer has");
@@ -104,6 +114,8 @@ void orphan_misfits_tell(struct api_server *server, struct orphan_conflicts *con
 {
     const char *name;
     json_t *fork_rv;
+    orphan_refused_tell(server, conflicts, (uint64_t)json_int_or(INT64_MAX, *noted, ANY));
+    json_object_del(*noted, ANY);
     json_object_foreach(*noted, name, fork_rv)
         look_through(server, conflicts, name, (uint64_t)json_integer_value(fork_rv));
     json_decref(*noted);

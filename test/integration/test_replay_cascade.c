@@ -268,7 +268,49 @@ static void test_both_sides_defined_the_kind_of_an_owner(void **state)
     end();
 }
 
+static void test_one_side_made_a_policy(void **state)
+{
+    (void)state;
+    for (int wins = 0; wins < 2; wins++) {
+        cut(make_shop);
+        struct api_fixture *strict = wins ? &s.winner : &s.loser, *other = wins ? &s.loser : &s.winner;
+        make(strict, "validatingadmissionpolicies", "",
+             "{'metadata':{'name':'p'},'spec':{'matchConstraints':{'resourceRules':[{'apiGroups':[''],"
+             "'apiVersions':['v1'],'resources':['configmaps'],'operations':['*']}]},"
+             "'validations':[{'expression':'!has(object.data)','message':'no data'}]}}");
+        make(strict, "validatingadmissionpolicybindings", "",
+             "{'metadata':{'name':'b'},'spec':{'policyName':'p','validationActions':['Deny']}}");
+        make(other, "configmaps", "default", "{'metadata':{'name':'full'},'data':{'a':'1'}}");
+        make(other, "configmaps", "default", "{'metadata':{'name':'mended'},'data':{'a':'1'}}");
+        patch(other, "configmaps", "mended", "{'data':null}");
+        heal();
+        json_auto_t *list = await_conflicts(1);
+        assert_told(json_array_get(list, 0), "full",
+                    "it is kept, but would be refused now: configmaps \"full\" is forbidden: "
+                    "ValidatingAdmissionPolicy 'p' with binding 'b' denied request: no data");
+        json_decref(get("configmaps", "full"));
+        end();
+    }
+}
+
+static void test_both_sides_took_the_last_of_a_quota(void **state)
+{
+    (void)state;
+    cut(make_shop);
+    make(&s.winner, "resourcequotas", "shop", "{'metadata':{'name':'q'},'spec':{'hard':{'configmaps':'2'}}}");
+    make(&s.winner, "configmaps", "shop", "{'metadata':{'name':'here'}}");
+    make(&s.loser, "configmaps", "shop", "{'metadata':{'name':'there'}}");
+    heal();
+    json_auto_t *list = await_conflicts(1);
+    assert_told(json_array_get(list, 0), "there",
+                "it is kept, but would be refused now: exceeded quota: q, limited: configmaps=2");
+    api_do(&s.winner, 200, API_GET, "configmaps", "shop", "there", NULL);
+    end();
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_one_side_made_a_policy),
+    cmocka_unit_test(test_both_sides_took_the_last_of_a_quota),
     cmocka_unit_test(test_the_loser_deleted_the_namespace),
     cmocka_unit_test(test_the_winner_deleted_the_namespace),
     cmocka_unit_test(test_nothing_was_written_meanwhile),

@@ -198,6 +198,10 @@ static void convert_crate(json_t *crate, const char *api_version)
     mem_auto char *color = mem_strdup(json_str(crate, "spec", "color"));
     json_set_str(crate, "apiVersion", api_version);
     json_set_int(json_at(crate, "metadata"), "generation", 99); /* which is not its to change */
+    json_t *spec = json_at(crate, "spec");
+    const char *from = strstr(api_version, "/v2") ? "width" : "breadth";
+    if (!json_object_set(spec, *from == 'w' ? "breadth" : "width", json_at(spec, from)))
+        json_object_del(spec, from);
     if (!color)
         return;
     if (!strcmp(color, "renamed"))
@@ -326,10 +330,98 @@ static void test_a_slow_webhook_holds_up_nobody_else(void **state)
     https_server_stop(&converter);
 }
 
+static void apply_as(int status, const char *manager, int version, const char *spec)
+{
+    mem_auto char *path = mem_printf("%s/a?fieldManager=%s", version == 1 ? V1 : V2, manager);
+    ask(status, "PATCH", path, APPLY,
+        jq("{'apiVersion':'test.katena.io/"
+           "v%d','kind':'Crate','metadata':{'name':'a','labels':{'a':'b'}},'spec':{%s}}",
+           version, spec));
+}
+
+static void test_owners_follow_a_field_into_another_version(void **state)
+{
+    (void)state;
+    redefine(200, SPEC_OF_V1 "/width", "{'type':'integer'}");
+    redefine(200, "/spec/versions/1/schema/openAPIV3Schema/properties/spec/properties/breadth",
+             "{'type':'integer'}");
+    converter_start();
+    apply_as(200, "old", 1, "'width':1");
+    apply_as(409, "new", 2, "'breadth':2");
+    expect(".details.causes[0].field", "'.spec.width'");
+    apply_as(200, "new", 2, "'breadth':1");
+    apply_as(200, "new", 2, "");
+    expect(".spec", "{'size':3,'breadth':1}");
+    apply_as(200, "old", 2, "");
+    expect(".spec", "{'size':3}");
+    expect(".metadata.labels", "{'a':'b'}");
+    apply_as(200, "old", 1, "'width':1");
+    ask(200, "PATCH", V2 "/a", MERGE, jq("{'spec':{'breadth':5}}"));
+    apply_as(409, "other", 1, "'width':1");
+    expect(".details.causes[0].field", "'.spec.breadth'");
+    expect(".details.causes[1]", NULL);
+    https_server_stop(&converter);
+    ask(200, "PATCH", V1 "/a", MERGE, jq("{'spec':{'width':6}}"));
+}
+
+static void test_owners_follow_what_becomes_atomic(void **state)
+{
+    (void)state;
+    redefine(200, "/spec/versions/0/schema/openAPIV3Schema/properties/spec/x-kubernetes-map-type",
+             "'atomic'");
+    apply_as(409, "other", 1, "'color':'red'");
+    expect(".details.causes[0].field", "'.spec'");
+}
+
+static void test_a_definition_comes_back_with_its_scope(void **state)
+{
+    (void)state;
+    ask(200, "DELETE", DEFINITION, NULL, NULL);
+    redefine(200, "/metadata/finalizers", "[]");
+    json_t *other = crates_definition(PROPERTIES, "");
+    json_set_str(json_at(other, "spec"), "scope", "Cluster");
+    ask(422, "POST", DEFINITIONS, NULL, other);
+    expect(".details.causes[0].field", "'spec.scope'");
+    ask(201, "POST", DEFINITIONS, NULL, crates_definition(PROPERTIES, ""));
+    get(200, V1 "/a");
+}
+
+#define ADMISSION "admissionregistration.k8s.io"
+
+static void test_names_of_built_in_kinds_bring_no_exemption(void **state)
+{
+    (void)state;
+    json_t *definition = crates_definition("", "");
+    json_object_set_new(
+        definition, "metadata",
+        jq("{'name':'events." ADMISSION "','annotations':{'" CRD_APPROVAL "':'unapproved'}}"));
+    json_set_str(json_at(definition, "spec"), "group", ADMISSION);
+    json_set_str(json_at(definition, "spec", "names"), "plural", "events");
+    ask(201, "POST", DEFINITIONS, NULL, definition);
+    const char *none = "{'count/events." ADMISSION "':'0'}",
+               *path = "/apis/" ADMISSION "/v1/namespaces/default/events";
+    ask(201, "POST", "/api/v1/namespaces/default/resourcequotas", NULL,
+        jq("{'metadata':{'name':'q'},'spec':{'hard':%s}}", none));
+    ask(200, "PATCH", "/api/v1/namespaces/default/resourcequotas/q/status", MERGE,
+        jq("{'status':{'hard':%s,'used':%s}}", none, none));
+    ask(403, "POST", path, NULL, jq("{'metadata':{'name':'e'}}"));
+    ask(201, "POST", "/apis/" ADMISSION "/v1/validatingwebhookconfigurations", NULL,
+        jq("{'metadata':{'name':'v'},'webhooks':[{'name':'v.test.katena.io','sideEffects':'None',"
+           "'clientConfig':{'service':{'namespace':'default','name':'none'}},'admissionReviewVersions':['v1']"
+           ","
+           "'rules':[{'operations':['*'],'apiGroups':['" ADMISSION
+           "'],'apiVersions':['*'],'resources':['*']}]}]}"));
+    ask(500, "POST", path, NULL, jq("{'metadata':{'name':'e'}}"));
+}
+
 #define CRATES_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 static const struct CMUnitTest tests[] = {
     CRATES_TEST(test_requests),
+    CRATES_TEST(test_owners_follow_a_field_into_another_version),
+    CRATES_TEST(test_owners_follow_what_becomes_atomic),
+    CRATES_TEST(test_a_definition_comes_back_with_its_scope),
+    CRATES_TEST(test_names_of_built_in_kinds_bring_no_exemption),
     CRATES_TEST(test_stored_objects_follow_the_schema),
     CRATES_TEST(test_migration_to_another_storage_version),
     CRATES_TEST(test_only_served_versions_are_published),
