@@ -16,6 +16,7 @@ int cmd_backup(int argc, char **argv);
 int cmd_restore(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
 int cmd_version(int argc, char **argv);
+int cmd_leader_guard(int argc, char **argv);
 int cmd_takes_port(int argc, char **argv);  /* for the program before: see server_replace.c */
 int cmd_oci_runtime(int argc, char **argv); /* for containerd */
 

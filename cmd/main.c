@@ -24,6 +24,7 @@ static const struct command {
     {"chain", cmd_chain, "read, verify and prove the history of the cluster"},
     {"version", cmd_version, "print the version"},
     {"oci-runtime", cmd_oci_runtime, NULL}, /* for containerd, not for users */
+    {"leader-guard", cmd_leader_guard, NULL},
     {"takes-port", cmd_takes_port, NULL},
 };
 

@@ -338,6 +338,8 @@ static int start_all(struct node *node, struct err *err)
         rc = start_api(node, err);
     if (!rc)
         rc = start_control_loops(node, err);
+    if (!rc)
+        node_start_components(node);
     if (!rc && !node->options.control_plane_only)
         rc = start_dns(node, err);
     if (!rc && !node->options.control_plane_only)
@@ -405,6 +407,7 @@ static void stop(struct node *node, struct node_options *next)
     if (node->api)
         api_server_end_waits(node->api);
     helm_stop(node->helm);
+    node_stop_components(node);
     manifests_stop(node->manifests);
     backup_stop(node->backup);
     ingress_stop(node->ingress);

@@ -54,6 +54,8 @@ struct node {
     struct local_volumes *local_volumes;
     struct scheduler *scheduler;
     struct manager *manager;
+    struct components *components;
+    struct client *components_client;
     struct proxy *proxy;
     struct dns *dns;
     struct ingress *ingress;
@@ -68,6 +70,10 @@ struct node {
  * ledger, fetches what it lacks, connects to the others (node_network.c). */
 int node_join_network(struct node *node, struct err *err);
 void node_leave_network(struct node *node);
+
+/* After the control loops, and before them (node_components.c). */
+void node_start_components(struct node *node);
+void node_stop_components(struct node *node);
 
 /* Finds the address of the API; and, once the node knows its cluster, the networks and all addresses
  * (node_addresses.c). */

@@ -1,0 +1,281 @@
+/*
+ * Checkpoints as blobs, on a shelf for each Work. A second node has them before the status names them, and
+ * the ones before stay until then. See component_internal.h.
+ */
+#include "component/component_internal.h"
+
+#include "codec/json_texts.h"
+#include "component/folder.h"
+#include "object/names.h"
+#include "object/quantity.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#define COPY_PATIENCE_S 120
+
+static char *shelf_of(const json_t *work)
+{
+    return mem_printf(CHECKPOINT_SHELF "%s", kube_uid(work));
+}
+
+static bool is_type(const char *name)
+{
+    static const char *const taken[] = {"data", "finished", "failed", NULL};
+    return *name != '.' && !schema_has_text(taken, name) &&
+           name_check_config_key(&(struct name_faults){0}, name);
+}
+
+static bool blob_of_checkpoint(struct blob *out, const json_t *checkpoint)
+{
+    return blob_named(out, json_str(checkpoint, "digest"), json_int_or(0, checkpoint, "size"));
+}
+
+/* The caller frees them. */
+static struct blob *blobs_of(const json_t *checkpoints, size_t *count)
+{
+    struct blob *blobs = mem_calloc(json_array_size(checkpoints) + 1, sizeof(*blobs));
+    *count = 0;
+    for (size_t i = 0; i < json_array_size(checkpoints); i++)
+        *count += blob_of_checkpoint(&blobs[*count], json_array_get(checkpoints, i));
+    return blobs;
+}
+
+static int fetch(struct components *c, const char *node, const char *shelf, const json_t *checkpoints,
+                 struct err *err)
+{
+    size_t count;
+    mem_auto struct blob *blobs = blobs_of(checkpoints, &count);
+    pthread_mutex_lock(&c->shelf_lock);
+    json_object_set_new(c->announced, shelf, json_deep_copy(checkpoints));
+    int rc = blob_fetch(c->o.blobs, node, shelf, blobs, count, err);
+    pthread_mutex_unlock(&c->shelf_lock);
+    return rc;
+}
+
+/* ---- to the pod ---- */
+
+/* Its time keeps its rank, and lies before all that the pod will write, whatever the clocks say. */
+static int restore_one(struct components *c, const char *shelf, const json_t *checkpoint, int dir,
+                       size_t rank, struct err *err)
+{
+    const char *type = json_str_or_empty(checkpoint, "type");
+    struct blob blob;
+    if (!is_type(type) || !blob_of_checkpoint(&blob, checkpoint))
+        return err_set(err, ERR_INVALID, "status.checkpoints[%zu] names no checkpoint", rank);
+    flow_auto_fd int from = -1, to = folder_create(dir, type, "", 0);
+    if (to < 0)
+        return err_set_errno(err, "write checkpoint %s", type);
+    int rc = blob_open(c->o.blobs, shelf, &blob, &from, err)
+                 ?: flow_copy(sink_of_fd(&to), source_of_fd(&from), blob.size, err);
+    futimens(to, (struct timespec[]){{.tv_nsec = UTIME_NOW}, {.tv_sec = (time_t)rank + 1}});
+    return rc;
+}
+
+int checkpoints_restore(struct components *c, const json_t *work, int dir, const json_t *nodes,
+                        struct err *err)
+{
+    const json_t *checkpoints = json_at(work, "status", "checkpoints"),
+                 *copies = json_at(work, "status", "copies");
+    mem_auto char *shelf = shelf_of(work);
+    if (!json_array_size(checkpoints))
+        return 0;
+    int rc = ERR_GONE;
+    for (size_t i = 0; rc && i < json_array_size(copies); i++) {
+        const char *node = json_or_empty_(json_array_get(copies, i));
+        int said =
+            !json_at(nodes, node) ? ERR_NOT_FOUND
+            : json_bool_at(nodes, node, "live")
+                ? fetch(c, node, shelf, checkpoints, err)
+                : err_set(err, ERR_UNAVAILABLE, "it waits for node %s, which has its checkpoints", node);
+        rc = said == ERR_NOT_FOUND ? rc : said;
+    }
+    for (size_t i = 0; !rc && i < json_array_size(checkpoints); i++)
+        rc = restore_one(c, shelf, json_array_get(checkpoints, i), dir, i, err);
+    return rc;
+}
+
+/* ---- from the pod ---- */
+
+struct found {
+    const char *type;
+    struct stat st;
+};
+
+static int by_time(const void *a, const void *b)
+{
+    const struct found *x = a, *y = b;
+    if (x->st.st_mtim.tv_sec != y->st.st_mtim.tv_sec)
+        return x->st.st_mtim.tv_sec < y->st.st_mtim.tv_sec ? -1 : 1;
+    return (int)(x->st.st_mtim.tv_nsec - y->st.st_mtim.tv_nsec) ?: strcmp(x->type, y->type);
+}
+
+static int take_in(struct components *c, const char *shelf, int fd, uint64_t size, struct blob *out,
+                   struct err *err)
+{
+    struct blob_writer *writer = NULL;
+    pthread_mutex_lock(&c->shelf_lock);
+    int rc = blob_begin(c->o.blobs, shelf, &writer, err)
+                 ?: flow_copy(blob_sink(writer), source_of_fd(&fd), size, err);
+    if (rc)
+        blob_abandon(writer);
+    else
+        rc = blob_end(writer, out, err);
+    pthread_mutex_unlock(&c->shelf_lock);
+    return rc;
+}
+
+struct storing {
+    struct components *c;
+    const json_t *work;
+    int dir;
+    int64_t max_bytes;
+    json_t *known, *seen; /* checkpoints by the stamps of their files: before, and now */
+    json_t *checkpoints;
+    bool any_new;
+};
+
+static int store_one(struct storing *s, const char *type, struct err *err)
+{
+    flow_auto_fd int fd = folder_open_file(s->dir, type);
+    struct stat st;
+    struct blob blob = {.size = 0};
+    if (fd < 0 || fstat(fd, &st) != 0)
+        return err_set_errno(err, "read checkpoint %s", type);
+    if (st.st_size > s->max_bytes)
+        return err_set(err, ERR_TOO_LARGE,
+                       "checkpoint %s is not kept: it is larger than the network's checkpoints.maxBytes",
+                       type);
+    mem_auto char *shelf = shelf_of(s->work);
+    mem_auto char *stamp =
+        mem_printf("%llu %lld %lld.%ld", (unsigned long long)st.st_ino, (long long)st.st_size,
+                   (long long)st.st_ctim.tv_sec, st.st_ctim.tv_nsec);
+    bool here = blob_of_checkpoint(&blob, json_at(s->known, stamp)) && blob_has(s->c->o.blobs, shelf, &blob);
+    int rc = here ? 0 : take_in(s->c, shelf, fd, (uint64_t)st.st_size, &blob, err);
+    if (rc)
+        return rc;
+    json_t *checkpoint = plan_find(json_at(s->work, "status", "checkpoints"), "type", type);
+    if (plan_says(blob.digest, checkpoint, "digest")) {
+        json_incref(checkpoint);
+    } else {
+        checkpoint =
+            json_pack("{ss ss sI ss}", "type", type, "digest", blob.digest, "size", (json_int_t)blob.size,
+                      "by", json_str_or_empty(s->work, "status", "component"));
+        plan_set_time(checkpoint, "time", clock_wall_us());
+        s->any_new = true;
+    }
+    json_object_set(s->seen, stamp, checkpoint);
+    json_array_append_new(s->checkpoints, checkpoint);
+    return 0;
+}
+
+int checkpoints_store(struct components *c, const json_t *work, int dir, json_t *known, json_t *status,
+                      struct err *err)
+{
+    json_auto_t *network = NULL, *names = folder_names(dir), *seen = json_object(),
+                *checkpoints = json_array();
+    struct storing s = {c, work, dir, .known = known, .seen = seen, .checkpoints = checkpoints};
+    int rc = client_get(c->o.client, &component_networks, kube_namespace(work),
+                        json_str_or_empty(work, "spec", "network"), &network, err);
+    quantity_value(json_str_or_empty(network, "spec", "checkpoints", "maxBytes"), &s.max_bytes);
+    size_t count = 0, keep = (size_t)json_int_or(0, network, "spec", "checkpoints", "keep");
+    mem_auto struct found *files = mem_calloc(json_array_size(names) + 1, sizeof(*files));
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        struct found *file = &files[count];
+        file->type = json_string_value(json_array_get(names, i));
+        count += is_type(file->type) && fstatat(dir, file->type, &file->st, AT_SYMLINK_NOFOLLOW) == 0 &&
+                 S_ISREG(file->st.st_mode);
+    }
+    qsort(files, count, sizeof(*files), by_time);
+    for (size_t i = count > keep ? count - keep : 0; !rc && i < count; i++)
+        rc = store_one(&s, files[i].type, err);
+    json_object_clear(known);
+    json_object_update(known, seen);
+    mem_auto char *shelf = shelf_of(work);
+    pthread_mutex_lock(&c->shelf_lock);
+    json_object_set_new(c->announced, shelf, json_deep_copy(checkpoints));
+    pthread_mutex_unlock(&c->shelf_lock);
+    if (!rc && s.any_new) {
+        json_object_set(status, "checkpoints", checkpoints);
+        json_object_set_new(status, "copies", json_pack("[s]", c->o.node_name));
+    }
+    return rc;
+}
+
+/* ---- the second copy ---- */
+
+int checkpoints_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct components *c = arg;
+    json_auto_t *work = NULL;
+    (void)answer;
+    int rc = client_get(c->o.client, &component_works, json_str_or_empty(question, "namespace"),
+                        json_str_or_empty(question, "name"), &work, err);
+    mem_auto char *shelf = shelf_of(work);
+    return rc ?: fetch(c, json_str_or_empty(question, "node"), shelf, json_at(question, "checkpoints"), err);
+}
+
+int checkpoints_copy(struct components *c, const json_t *work, const json_t *nodes, json_t *status,
+                     struct err *err)
+{
+    json_auto_t *others = json_array();
+    const char *name, *own = c->o.node_name;
+    json_t *node;
+    if (!json_array_size(json_at(status, "checkpoints")))
+        return 0;
+    json_object_foreach((json_t *)nodes, name, node)
+    {
+        if (!strcmp(name, own) || !json_bool_at(node, "live") || !json_bool_at(node, "serves"))
+            continue;
+        if (json_has_text(json_at(status, "copies"), name) && json_has_text(json_at(status, "copies"), own))
+            return 0;
+        bool has_most = json_has_text(json_at(work, "status", "copies"), name);
+        json_array_insert_new(others, has_most ? 0 : json_array_size(others), json_string(name));
+    }
+    json_auto_t *question =
+        json_pack("{ss ss ss sO}", "namespace", kube_namespace(work), "name", kube_name(work), "node", own,
+                  "checkpoints", json_at(status, "checkpoints"));
+    for (size_t i = 0; i < json_array_size(others); i++) {
+        name = json_string_value(json_array_get(others, i));
+        if (!neighbours_ask_json(c->o.neighbours, name, SERVICE_CHECKPOINTS, question, COPY_PATIENCE_S, NULL,
+                                 err)) {
+            json_object_set_new(status, "copies", json_pack("[ss]", own, name));
+            return 0;
+        }
+    }
+    return json_array_size(others) ? err_wrap(err, "its checkpoints have no second copy") : 0;
+}
+
+/* ---- their end ---- */
+
+static void sweep_shelves(struct components *c, const json_t *shelves, const json_t *works)
+{
+    json_auto_t *needed = json_object(), *announced = c->announced;
+    json_t *item;
+    size_t i, count;
+    c->announced = json_object();
+    json_array_foreach(works, i, item)
+    {
+        mem_auto char *shelf = shelf_of(item);
+        json_array_extend(json_array_ensure(needed, shelf), json_at(item, "status", "checkpoints"));
+        json_array_extend(json_at(needed, shelf), json_at(announced, shelf));
+        json_object_set(c->announced, shelf, json_at(announced, shelf));
+    }
+    json_array_foreach(shelves, i, item)
+    {
+        mem_auto struct blob *blobs = blobs_of(json_at(needed, json_string_value(item)), &count);
+        blob_keep_only(c->o.blobs, json_string_value(item), blobs, count);
+    }
+}
+
+/* The Works are read under the lock, so that no shelf is newer than they are. */
+void checkpoints_sweep(struct components *c)
+{
+    struct err err;
+    pthread_mutex_lock(&c->shelf_lock);
+    json_auto_t *shelves = blob_shelves(c->o.blobs, CHECKPOINT_SHELF), *works = NULL;
+    if ((json_array_size(shelves) || json_object_size(c->announced)) && client_settled(c->o.client) &&
+        !components_open_works(c, &works, &err) && client_settled(c->o.client))
+        sweep_shelves(c, shelves, works);
+    pthread_mutex_unlock(&c->shelf_lock);
+}

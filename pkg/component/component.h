@@ -1,0 +1,32 @@
+/*
+ * ComponentNetworks and their Works (docs/components.md). Until a cluster has a network, this is one watch.
+ * It is no controller of the manager: it asks other nodes, and each node has a part in it for its own pods.
+ */
+#ifndef KATENA_COMPONENT_COMPONENT_H
+#define KATENA_COMPONENT_COMPONENT_H
+
+#include "blob/blob.h"
+#include "client/client.h"
+
+#define COMPONENTS_USER "system:kube-components"
+
+extern const struct client_resource component_networks;
+
+/* All is borrowed until the stop. */
+struct components_options {
+    struct client *client;  /* nobody else's */
+    struct client *lookout; /* may watch networks, and has a dispatcher anyway */
+    struct neighbours *neighbours;
+    struct blobs *blobs;
+    const char *data_dir, *node_name;
+    /* A new object with the nodes of the chain, this one too: {NAME: {"live", "votes", "serves": true or
+     * false}}. Any thread. */
+    json_t *(*nodes)(void *arg);
+    void *arg;
+};
+
+struct components *components_start(const struct components_options *options);
+/* Leaders on this node step down. After neighbours_interrupt; NULL is fine. */
+void components_stop(struct components *c);
+
+#endif

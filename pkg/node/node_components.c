@@ -1,0 +1,45 @@
+/* ComponentNetworks, and what they are told of the nodes. */
+#include "node/node_internal.h"
+
+#include "base/mem.h"
+#include "component/component.h"
+#include "ledger/ledger.h"
+#include "request/local.h"
+#include "validator/registry.h"
+
+static json_t *describe_nodes(void *ledger)
+{
+    const struct ledger_kind kind = {component_networks.group, component_networks.resource};
+    mem_auto struct ledger_validator *all = mem_calloc(REGISTRY_MAX, sizeof(*all));
+    size_t count = ledger_validators(ledger, all, REGISTRY_MAX);
+    json_t *nodes = json_object();
+    for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)
+        json_object_set_new(nodes, all[i].name,
+                            json_pack("{sb sb sb}", "live", all[i].live || all[i].self, "votes",
+                                      all[i].acting, "serves",
+                                      all[i].self || !ledger_node_lacks(ledger, all[i].name, &kind)));
+    return nodes;
+}
+
+void node_start_components(struct node *node)
+{
+    static const char *const groups[] = {"system:authenticated"};
+    node->components_client = api_local_client(node->api, COMPONENTS_USER, groups, 1);
+    struct components_options options = {.client = node->components_client,
+                                         .lookout = node->controller_client,
+                                         .neighbours = node->neighbours,
+                                         .blobs = node->blobs,
+                                         .data_dir = node->data_dir,
+                                         .node_name = node->name,
+                                         .nodes = describe_nodes,
+                                         .arg = node->ledger};
+    node->components = components_start(&options);
+}
+
+void node_stop_components(struct node *node)
+{
+    if (!node->components)
+        return;
+    components_stop(node->components);
+    api_local_client_free(node->components_client);
+}
