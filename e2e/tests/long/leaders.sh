@@ -1,4 +1,4 @@
-# Two networks on three nodes, through a cut and a node that is killed while its pods go on: the available one has a leader
+# Two networks on three nodes, through a cut, a node that hangs and one that is killed: the available one has a leader
 # on each side, the strict one never two, and a checkpoint outlives its node.
 . "$ROOT/e2e/netns.sh"
 trap 'rm -f observing; net_finish' EXIT
@@ -73,6 +73,15 @@ wait_equal 60 2 leaders available
 term=$(highest available)
 net_heal
 wait_for 120 leads_after available $((term - 1))
+whole
+
+echo "the node of a strict leader hangs"
+wait_for 60 find_leader strict
+term=$(highest strict)
+kill -STOP "$(net_pid "$old")"
+wait_for 60 leads_after strict "$term"
+kill -CONT "$(net_pid "$old")"
+wait_equal 120 3 net_acting "$old"
 whole
 
 echo "a node is killed"
