@@ -14,6 +14,7 @@ int cmd_node(int argc, char **argv);
 int cmd_upgrade(int argc, char **argv);
 int cmd_backup(int argc, char **argv);
 int cmd_restore(int argc, char **argv);
+int cmd_import(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
 int cmd_version(int argc, char **argv);
 int cmd_leader_guard(int argc, char **argv);

@@ -60,6 +60,7 @@ katena_component(api DEPS http merge)
 
 katena_component(backup DEPS kubelet ledger pack LIBS PkgConfig::ZLIB)
 katena_component(component DEPS blob controller)
+katena_component(import DEPS kubelet pack)
 katena_component(manifest DEPS client)
 katena_component(helm DEPS client pki)
-katena_component(node DEPS api component backup peer scheduler controller dns kubelet proxy ingress manifest helm https)
+katena_component(node DEPS api import component backup peer scheduler controller dns kubelet proxy ingress manifest helm https)

@@ -1,0 +1,32 @@
+/*
+ * Takes over the objects and local-path volumes of another cluster (docs/importing.md). That one is only
+ * read, and nothing that is here already is replaced, so an import can be repeated. One thread.
+ */
+#ifndef KATENA_IMPORT_IMPORT_H
+#define KATENA_IMPORT_IMPORT_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+/* An API. *out (may be NULL) is the caller's; a refusal has the code of its status. */
+struct import_api {
+    int (*ask)(void *arg, const char *method, const char *path, const json_t *body, json_t **out,
+               struct err *err);
+    void *arg;
+};
+
+struct import_options {
+    struct import_api from, to;
+    const char *data_dir;     /* of the node that `to` is, on this host; absolute */
+    const char *volumes_from; /* has the folders of the volumes; NULL: they are where these say */
+    bool dry_run;
+    FILE *report; /* is told what differs */
+};
+
+/* ERR_INVALID: something was refused, and the report says what. */
+int import_run(const struct import_options *options, struct err *err);
+
+#endif

@@ -1,0 +1,43 @@
+/* What the files of an import share. */
+#ifndef KATENA_IMPORT_INTERNAL_H
+#define KATENA_IMPORT_INTERNAL_H
+
+#include "import/import.h"
+#include "import/plan.h"
+
+/* One object on its way. */
+struct item {
+    const char *resource;
+    const json_t *object; /* as it is there */
+    json_t *wanted;       /* owned */
+    bool unrelated;       /* it is here, without its owners yet */
+};
+
+struct import {
+    const struct import_options *options;
+    json_t *resources; /* {RESOURCE: {"path": of its group and version, "plural", "status": it has that
+                          subresource}} */
+    json_t *source;    /* see plan.h */
+    json_t *nodes;     /* of this cluster: {NAME: whether it is the one on this host} */
+    json_t *uids;      /* the new ones by the old */
+    json_t *defined;   /* resources whose definitions come along */
+    struct item *items;
+    size_t count, created, found, failed;
+};
+
+static inline int import_ask(const struct import_api *api, const char *method, const char *path,
+                             const json_t *body, json_t **out, struct err *err)
+{
+    return api->ask(api->arg, method, path, body, out, err);
+}
+
+/* A line of the report. */
+void import_tell(const struct import *im, const char *word, const struct item *item, const char *text);
+void import_failed(struct import *im, const struct item *item, const struct err *err);
+
+int import_read(struct import *im, struct err *err); /* fills resources and source */
+void import_volumes(struct import *im);              /* copies all, or none */
+void import_create(struct import *im, struct item *item);
+void import_finish(struct import *im, const struct item *item); /* when all are created */
+
+#endif

@@ -1,0 +1,132 @@
+/* See plan.h: what comes over, and when. */
+#include "import/plan.h"
+
+#include "client/kube.h"
+#include "codec/json.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+/* As in a shell with extglob. text may be NULL. */
+static bool matches(const char *text, const char *pattern)
+{
+    return text && !fnmatch(pattern, text, FNM_EXTMATCH);
+}
+
+bool import_reads(const char *resource)
+{
+    return !matches(resource, "@(events|events.events.k8s.io|leases.coordination.k8s.io|*.k3s.cattle.io|"
+                              "*.certificates.k8s.io|@(ipaddresses|servicecidrs).networking.k8s.io|"
+                              "@(csinodes|csistoragecapacities|volumeattachments).storage.k8s.io|"
+                              "resourceslices.resource.k8s.io|controllerrevisions.apps)");
+}
+
+int import_rank(const char *resource)
+{
+    enum { OTHERS = 3 };
+    static const char *const ranks[IMPORT_RANKS] = {
+        "@(namespaces|customresourcedefinitions.apiextensions.k8s.io)",
+        "@(serviceaccounts|*classes.*.k8s.io|?(cluster)roles.rbac.authorization.k8s.io)",
+        "@(persistentvolumes|secrets|services)",
+        [OTHERS] = "",
+        "limitranges",
+        "@(pods|replicationcontrollers|*.apps|*.batch)",
+        "@(resourcequotas|helmcharts.helm.cattle.io|*.@(admission|api)registration.k8s.io)",
+    };
+    for (int rank = 0; rank < IMPORT_RANKS; rank++)
+        if (matches(resource, ranks[rank]))
+            return rank;
+    return OTHERS;
+}
+
+static bool is_of_kubernetes(const char *resource, const json_t *object)
+{
+    static const struct {
+        const char *resource, *key;
+    } own[] = {
+        {"@(services|endpoints|endpointslices.*)", "@(default/kubernetes|kube-system/kube-dns)"},
+        {"configmaps", "*/kube-root-ca.crt"},
+        {"configmaps", "kube-system/@(extension-apiserver-*|kube-apiserver-*|cluster-dns|k3s-*|katena-*)"},
+        {"secrets", "kube-system/@(bootstrap-token-*|k3s-serving|*.node-password.k3s)"},
+        {"priorityclasses.scheduling.k8s.io", "system-*"},
+        {"customresourcedefinitions.*", "*.@(k3s|helm).cattle.io"},
+    };
+    char key[KUBE_KEY_MAX];
+    kube_key(key, object);
+    for (size_t i = 0; i < sizeof(own) / sizeof(*own); i++)
+        if (matches(resource, own[i].resource) && matches(key, own[i].key))
+            return true;
+    return kube_label(object, "kubernetes.io/bootstrapping") ||
+           kube_label(object, "kube-aggregator.kubernetes.io/automanaged") ||
+           matches(kube_annotation(object, "apf.kubernetes.io/autoupdate-spec"), "true");
+}
+
+/* What k3s applies names whom it is for: a file of its manifests, a Service, a HelmChart. */
+static bool is_of_k3s(const json_t *object)
+{
+    static const char packaged[] =
+        "@(coredns|local-storage|traefik|ccm|rolebindings|aggregated-metrics-reader|"
+        "auth-delegator|auth-reader|resource-reader|metrics-apiservice|"
+        "metrics-server-deployment|metrics-server-service)";
+    const char *owner = kube_annotation(object, "objectset.rio.cattle.io/owner-gvk");
+    bool record = matches(json_str(object, "type"), "helm.sh/release.v1");
+    const char *release =
+        record ? kube_label(object, "name") : kube_annotation(object, "meta.helm.sh/release-name");
+    const char *place =
+        record ? kube_namespace(object) : kube_annotation(object, "meta.helm.sh/release-namespace");
+    if (matches(owner, "*Kind=Addon"))
+        return matches(kube_annotation(object, "objectset.rio.cattle.io/owner-name"), packaged);
+    return matches(owner, "*Kind=@(Service|HelmChart)") ||
+           (matches(release, "traefik?(-crd)") && matches(place, "kube-system"));
+}
+
+static bool has_selector(const json_t *endpoints, const json_t *services)
+{
+    const json_t *service;
+    size_t i;
+    json_array_foreach(services, i, service)
+    {
+        if (!strcmp(kube_name(service), kube_name(endpoints)) &&
+            !strcmp(kube_namespace(service), kube_namespace(endpoints)))
+            return json_object_size(json_at(service, "spec", "selector"));
+    }
+    return false;
+}
+
+static bool is_made_again(const char *resource, const json_t *object, const json_t *source)
+{
+    const char *maker = json_str(kube_controller(object), "kind");
+    if (!strcmp(resource, "endpoints"))
+        return has_selector(object, json_at(source, "services"));
+    return matches(maker, "@(Pod|CronJob)") ||
+           (maker && matches(resource, "@(pods|replicasets.apps|endpointslices.discovery.k8s.io)"));
+}
+
+static bool has_own_labels(const json_t *node)
+{
+    const char *label;
+    json_t *value;
+    json_object_foreach(json_at(node, "metadata", "labels"), label, value)
+    {
+        if (!matches(label, "?(beta.|node.|node-role.)kubernetes.io/*"))
+            return true;
+    }
+    return json_array_size(json_at(node, "spec", "taints"));
+}
+
+const char *import_leaves(const char *resource, const json_t *object, const json_t *source)
+{
+    if (!strcmp(resource, "nodes"))
+        return has_own_labels(object) ? "give its labels and taints to a node here" : "";
+    if (kube_annotation(object, "kubernetes.io/config.mirror"))
+        return "it is a static pod: put its file into pod-manifests";
+    if (is_of_kubernetes(resource, object) || is_made_again(resource, object, source))
+        return "";
+    if (is_of_k3s(object))
+        return matches(resource, "@(deployments|daemonsets).apps") ? "katena does its work itself" : "";
+    if (kube_deleting(object))
+        return "it is being deleted";
+    bool ended = kube_pod_terminal(object) || matches(kube_condition_status(object, "Complete"), "True") ||
+                 matches(kube_condition_status(object, "Failed"), "True");
+    return ended && matches(resource, "@(pods|jobs.batch)") ? "it has ended, and would run again" : NULL;
+}
