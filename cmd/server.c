@@ -6,6 +6,7 @@
 
 #include "base/child.h"
 #include "base/err.h"
+#include "base/hex.h"
 #include "base/ip.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -13,6 +14,8 @@
 #include "codec/json_memory.h"
 #include "node/node.h"
 #include "pki/own_cert.h"
+#include "update/programs.h"
+#include "update/release.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -64,6 +67,7 @@ static const char usage[] =
     "  --peer-port PORT                    where other nodes connect to this one (default 6444)\n"
     "  --peer-address HOST[:PORT]          where they reach it, when that is another place; may be repeated\n"
     "  --retention DURATION                how long history is kept, such as 24h (the default) or 7d\n"
+    "  --release-key KEY                   take updates that it has signed: see `katena release --help`\n"
     "  --backup PLACE                      back up all the time: to a folder, or to s3://BUCKET/PREFIX\n"
     "  --backup-key KEY                    that seals it, from `katena backup key`; or none\n"
     "  --backup-keep DURATION              how far it reaches back (default 30d)\n"
@@ -125,6 +129,7 @@ enum {
     OPT_PEER_PORT,
     OPT_PEER_ADDRESS,
     OPT_RETENTION,
+    OPT_RELEASE_KEY,
     OPT_BACKUP,
     OPT_GRACE,
     OPT_SHUTDOWN_GRACE,
@@ -165,6 +170,7 @@ static const struct option long_options[] = {
     {"token-file", required_argument, NULL, OPT_TOKEN_FILE},
     {"peer-port", required_argument, NULL, OPT_PEER_PORT},
     {"peer-address", required_argument, NULL, OPT_PEER_ADDRESS},
+    {"release-key", required_argument, NULL, OPT_RELEASE_KEY},
     {"retention", required_argument, NULL, OPT_RETENTION},
     {"node-monitor-grace-period", required_argument, NULL, OPT_GRACE},
     {"shutdown-grace-period", required_argument, NULL, OPT_SHUTDOWN_GRACE},
@@ -237,6 +243,16 @@ static int parse_retention(struct node_options *node, const char *text)
     fprintf(stderr,
             "katena: --retention takes a duration of a second at least, such as 24h or 7d, not \"%s\"\n",
             text);
+    return 2;
+}
+
+static int parse_release_key(struct node_options *node, const char *text)
+{
+    uint8_t key[RELEASE_KEY_SIZE];
+    node->release_key = text;
+    if (hex_decode(key, sizeof(key), text))
+        return -1;
+    fputs("katena: --release-key takes the 64 digits that `katena release key` prints\n", stderr);
     return 2;
 }
 
@@ -346,6 +362,8 @@ static int parse_network_option(struct arguments *arguments, int option)
     case OPT_PEER_ADDRESS:
         return add_option(arguments->peer_addresses, &arguments->peer_address_count, PEER_ADDRESSES_MAX,
                           "--peer-address", optarg);
+    case OPT_RELEASE_KEY:
+        return parse_release_key(node, optarg);
     case OPT_RETENTION:
         return parse_retention(node, optarg);
     case OPT_GRACE:
@@ -479,9 +497,10 @@ static int parse_arguments(struct arguments *arguments, int argc, char **argv)
                            .argv = argv,
                            .settings = server_settings_read(long_options, argc, argv),
                            .node = {.data_dir = DEFAULT_DATA_DIR, .bind_address = "0.0.0.0", .port = 6443}};
-    int status = arguments->settings
-                     ? server_settings_take(arguments->settings, long_options, take_option, arguments)
-                     : 2;
+    if (!arguments->settings)
+        return 2;
+    server_launch(arguments->settings, argc, argv);
+    int status = server_settings_take(arguments->settings, long_options, take_option, arguments);
     if (status >= 0)
         return status;
     if (arguments->cluster_reset && (arguments->cleanup || arguments->node.join)) {
@@ -552,7 +571,10 @@ static enum server_next find_next(const struct arguments *arguments)
 {
     enum server_next next = server_find_next(arguments->argc, arguments->argv);
     json_auto_t *now = next ? server_settings_read(long_options, arguments->argc, arguments->argv) : NULL;
-    return now ? server_settings_allow(next, arguments->settings, now) : SERVER_NEXT_NONE;
+    next = now ? server_settings_allow(next, arguments->settings, now) : SERVER_NEXT_NONE;
+    if (!next)
+        programs_withdraw(arguments->node.data_dir, "does not run here, or not with this configuration");
+    return next;
 }
 
 static struct ending await_end(struct node *node, const struct arguments *arguments, const sigset_t *signals)
@@ -616,7 +638,8 @@ static int run_until_signal(struct arguments *arguments)
     do
         status = run_once(arguments, &signals, &end);
     while (end.outcome == NODE_AGAIN);
-    return end.next ? server_replace(arguments->argc, arguments->argv, options) : status;
+    bool goes_back = status && server_on_trial(options->data_dir);
+    return end.next || goes_back ? server_replace(arguments->argc, arguments->argv, options) : status;
 }
 
 int cmd_server(int argc, char **argv)

@@ -17,6 +17,11 @@ enum server_next server_find_next(int argc, char **argv);
  * stopped. Returns the exit status when that fails. */
 int server_replace(int argc, char **argv, const struct node_options *options);
 
+/* Does not return when an update has brought a program that is to run this command instead. Before the
+ * settings are taken, since that one may know more of them. */
+void server_launch(const json_t *settings, int argc, char **argv);
+bool server_on_trial(const char *data_dir);
+
 /* server_settings.c. What files, environment and command line say (settings.h), the caller's; NULL after a
  * mistake, which is printed. */
 json_t *server_settings_read(const struct option *table, int argc, char **argv);

@@ -6,13 +6,17 @@
  * The first release does not know what to do with a socket, and could not listen beside it; so the program is
  * asked before (`katena takes-port`). One that does not run at all is not started, nor one that finds
  * a mistake in the configuration.
+ *
+ * Updates take the same way: the installed program passes both commands on (update/programs.h).
  */
 #include "commands.h"
 #include "server.h"
+#include "settings.h"
 
 #include "base/child.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "update/programs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,6 +31,8 @@
 
 #define API_VARIABLE "KATENA_LISTEN_FD"
 #define DNS_VARIABLE "KATENA_DNS_FD"
+#define ANSWER_S 60
+#define NOT_RUN 127
 #define UNKNOWN_COMMAND 2
 #define MISCONFIGURED 78 /* EX_CONFIG */
 
@@ -63,9 +69,36 @@ static char **next_arguments(const char *command, int argc, char **argv)
 {
     char **all = mem_calloc((size_t)argc + 2, sizeof(char *));
     memcpy(all + 1, argv, (size_t)argc * sizeof(*argv));
-    all[0] = (char *)(uintptr_t)child_program();
+    all[0] = (char *)(uintptr_t)child_installed();
     all[1] = (char *)(uintptr_t)command;
     return all;
+}
+
+void server_launch(const json_t *settings, int argc, char **argv)
+{
+    bool starts = !strcmp(argv[0], "server"), asked = !strcmp(argv[0], "takes-port");
+    bool launched = strcmp(child_installed(), child_program()) != 0;
+    bool once = settings_last(settings, "cleanup") || settings_last(settings, "cluster-reset");
+    unsetenv(CHILD_INSTALLED);
+    if (launched || (!starts && !asked) || settings_last(settings, "help"))
+        return;
+    mem_auto char *path =
+        programs_choose(settings_last(settings, "data-dir") ?: DEFAULT_DATA_DIR, starts && !once);
+    if (!path)
+        return;
+    mem_auto char **all = next_arguments(argv[0], argc, argv);
+    if (asked)
+        alarm(ANSWER_S);
+    setenv(CHILD_INSTALLED, child_installed(), 1);
+    execv(path, all);
+    log_error("server", "cannot start %s: %s", path, strerror(errno));
+    exit(NOT_RUN);
+}
+
+bool server_on_trial(const char *data_dir)
+{
+    json_auto_t *state = programs_state(data_dir);
+    return programs_on_trial(state);
 }
 
 /* The exit status of a command of the new program, whose complaints go to our log; -1: it does not run. */
@@ -88,7 +121,7 @@ enum server_next server_find_next(int argc, char **argv)
     if (status == MISCONFIGURED)
         log_error("server", "the configuration has a mistake, so the node goes on as it is");
     else
-        log_error("server", "%s does not run, so this program goes on", child_program());
+        log_error("server", "%s does not run, so this program goes on", child_installed());
     return SERVER_NEXT_NONE;
 }
 
@@ -104,7 +137,7 @@ static void leave_fd(const char *variable, int fd)
 
 int server_replace(int argc, char **argv, const struct node_options *options)
 {
-    const char *program = child_program();
+    const char *program = child_installed();
     mem_auto char **all = next_arguments(argv[0], argc, argv);
     leave_fd(API_VARIABLE, options->listen_fd);
     leave_fd(DNS_VARIABLE, options->dns_fd);

@@ -30,7 +30,7 @@ struct subcommand {
 struct subcommands {
     struct command_options options;
     int words_max; /* behind the name */
-    struct subcommand list[4];
+    struct subcommand list[6];
 };
 
 /* Reads the command line, runs the one that it names, and says what went wrong. remote is part of arguments.

@@ -1,6 +1,7 @@
 /* katena upgrade: what the programs of the nodes can, and the end of an upgrade. */
 #include "commands.h"
 #include "subcommand.h"
+#include "upgrade.h"
 
 #include "codec/json.h"
 
@@ -10,25 +11,29 @@
 static const char usage[] =
     "Replace the programs of a cluster's nodes by later ones, one after the other.\n\n"
     "Usage:\n"
+    "  katena upgrade start DIR  on a node: have all take the signed release in DIR\n"
+    "  katena upgrade stop     let no further node take it\n"
     "  katena upgrade status   the nodes, their programs, and what the upgrade waits for\n"
     "  katena upgrade finish   end the upgrade: no node can go back to the program before after that\n\n"
     "Options:\n"
+    "  --window HH:MM-HH:MM    start: when a node may begin, by its own clock (default: at once)\n"
+    "  --trial DURATION        start: how long a node has to run before the next begins (default 1m)\n"
+    "  --timeout DURATION      start: how much longer it may take before it goes back (default 5m)\n"
     "  -o, --output json       status: everything, as JSON\n"
     "  --data-dir DIR          ask the node of this data directory; else\n"
     "  --kubeconfig FILE       the one of this kubeconfig, $KUBECONFIG or ~/.kube/config; without any, as\n"
     "                          --data-dir " DEFAULT_DATA_DIR "\n";
 
 #define PATH "/katena/v1/upgrade"
-#define ASK_TIMEOUT_S 60L
+
+enum { OPT_WINDOW = 256, OPT_TRIAL, OPT_TIMEOUT };
 
 static const struct option own_options[] = {
     {"output", required_argument, NULL, 'o'},
+    {"window", required_argument, NULL, OPT_WINDOW},
+    {"trial", required_argument, NULL, OPT_TRIAL},
+    {"timeout", required_argument, NULL, OPT_TIMEOUT},
     {0},
-};
-
-struct upgrade_arguments {
-    struct remote_options remote;
-    bool json;
 };
 
 static void print_names(const json_t *names, const char *none)
@@ -77,10 +82,12 @@ static int show_status(struct remote *remote, const void *arguments, const char 
     json_auto_t *status = NULL;
     size_t i;
     const json_t *node;
-    (void)word;
-    int code = remote_ask(remote, "GET", PATH, NULL, ASK_TIMEOUT_S, &status, err);
+    if (word)
+        return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
+    int code = remote_ask(remote, "GET", PATH, NULL, UPGRADE_TIMEOUT_S, &status, err);
     if (code)
         return code;
+    json_object_set_new(status, "update", upgrade_order(remote));
     if (a->json) {
         json_dumpf(status, stdout, JSON_INDENT(2));
         putchar('\n');
@@ -88,7 +95,10 @@ static int show_status(struct remote *remote, const void *arguments, const char 
     }
     printf("%-20s  %-5s  %-13s  %5s  %s\n", "NAME", "STATE", "PROGRAM", "LEVEL", "KINDS THAT IT LACKS");
     json_array_foreach(json_object_get(status, "nodes"), i, node) print_node(node);
-    print_verdict(status);
+    if (!json_at(status, "update") || json_int_or(0, status, "level") < json_int_or(0, status, "next"))
+        print_verdict(status);
+    if (json_at(status, "update"))
+        upgrade_print_order(json_at(status, "update"), json_at(status, "nodes"));
     return 0;
 }
 
@@ -96,8 +106,11 @@ static int finish(struct remote *remote, const void *arguments, const char *word
 {
     json_auto_t *nothing = json_object();
     (void)arguments;
-    (void)word;
-    int code = remote_ask(remote, "POST", PATH "?action=finish", nothing, ASK_TIMEOUT_S, NULL, err);
+    if (word)
+        return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
+    int code =
+        upgrade_check_no_trial(remote, err)
+            ?: remote_ask(remote, "POST", PATH "?action=finish", nothing, UPGRADE_TIMEOUT_S, NULL, err);
     if (!code)
         puts("The upgrade is finished. Nodes that run the program before are refused from now on.");
     return code;
@@ -106,7 +119,10 @@ static int finish(struct remote *remote, const void *arguments, const char *word
 static int take_option(void *arguments, int option)
 {
     struct upgrade_arguments *a = arguments;
-    (void)option; /* -o is the only one */
+    if (option != 'o') {
+        *(option == OPT_WINDOW ? &a->window : option == OPT_TRIAL ? &a->trial : &a->timeout) = optarg;
+        return -1;
+    }
     a->json = strcmp(optarg, "json") == 0;
     if (a->json)
         return -1;
@@ -116,8 +132,11 @@ static int take_option(void *arguments, int option)
 
 int cmd_upgrade(int argc, char **argv)
 {
-    static const struct subcommands all = {.options = {"upgrade", usage, "o:", own_options, take_option},
-                                           .list = {{"status", show_status}, {"finish", finish}}};
+    static const struct subcommands all = {
+        .options = {"upgrade", usage, "o:", own_options, take_option},
+        .words_max = 1,
+        .list = {
+            {"start", upgrade_start}, {"stop", upgrade_stop}, {"status", show_status}, {"finish", finish}}};
     struct upgrade_arguments a = {.json = false};
     return subcommand_run(&all, &a.remote, &a, argc, argv);
 }

@@ -6,6 +6,8 @@
 #include <signal.h>
 #include <stdint.h>
 #include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -18,6 +20,14 @@ const char *child_program(void)
     static char path[PATH_MAX];
     if (!*path && readlink("/proc/self/exe", path, sizeof(path) - 1) < 0)
         *path = '\0';
+    return path;
+}
+
+const char *child_installed(void)
+{
+    static char path[PATH_MAX];
+    if (!*path)
+        snprintf(path, sizeof(path), "%s", getenv(CHILD_INSTALLED) ?: child_program());
     return path;
 }
 

@@ -16,6 +16,11 @@
  * all, and is given the same later. */
 const char *child_program(void);
 
+/* The same for the program that is installed. That is another one when it has started this one, an update
+ * (update/programs.h), and has told so by this variable. */
+#define CHILD_INSTALLED "KATENA_INSTALLED_PROGRAM"
+const char *child_installed(void);
+
 /* Starts it with a low priority and these arguments (argv[0] first, NULL-terminated). What it prints goes to
  * the descriptors output and errors, which stay the caller's; it has no others, and reads nothing. */
 int child_start(pid_t *out, const char *const argv[], int output, int errors, struct err *err);

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -21,7 +22,7 @@ int file_read(struct buf *out, const char *path, struct err *err)
     return rc;
 }
 
-int file_replace(const char *path, const void *data, size_t len, struct err *err)
+static int replace(const char *path, const void *data, size_t len, bool synced, struct err *err)
 {
     mem_auto char *beside = mem_printf("%s.new", path);
     int fd = open(beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -30,10 +31,29 @@ int file_replace(const char *path, const void *data, size_t len, struct err *err
     size_t done = 0;
     for (ssize_t n; done < len && (n = write(fd, (const char *)data + done, len - done)) > 0;)
         done += (size_t)n;
-    if (close(fd) == 0 && done == len && rename(beside, path) == 0)
+    bool whole = done == len && (!synced || fsync(fd) == 0);
+    if (close(fd) == 0 && whole && rename(beside, path) == 0)
         return 0;
     int rc = err_set_errno(err, "cannot write %s", path);
     unlink(beside);
+    return rc;
+}
+
+int file_replace(const char *path, const void *data, size_t len, struct err *err)
+{
+    return replace(path, data, len, false, err);
+}
+
+int file_replace_durably(const char *path, const void *data, size_t len, struct err *err)
+{
+    mem_auto char *copy = mem_strdup(path);
+    int dir = open(dirname(copy), O_RDONLY | O_CLOEXEC);
+    if (dir < 0)
+        return err_set_errno(err, "cannot write %s", path);
+    int rc = replace(path, data, len, true, err);
+    if (!rc && fsync(dir) != 0)
+        rc = err_set_errno(err, "cannot write %s", path);
+    close(dir);
     return rc;
 }
 

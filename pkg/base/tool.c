@@ -22,7 +22,7 @@
 
 char *tool_find(const char *name)
 {
-    mem_auto char *self = mem_strdup(child_program());
+    mem_auto char *self = mem_strdup(child_installed());
     mem_auto char *dirs =
         mem_printf("%s/../libexec/katena:%s:/usr/sbin", dirname(self), getenv("PATH") ?: "/usr/bin");
     char *rest = NULL;
@@ -37,7 +37,7 @@ char *tool_find(const char *name)
 
 char *tool_find_data(const char *name)
 {
-    mem_auto char *self = mem_strdup(child_program());
+    mem_auto char *self = mem_strdup(child_installed());
     mem_auto char *path = mem_printf("%s/../share/katena/%s", dirname(self), name);
     return realpath(path, NULL);
 }

@@ -24,6 +24,7 @@
 #include "pki/pki.h"
 #include "proxy/proxy.h"
 #include "scheduler/scheduler.h"
+#include "update/updater.h"
 #include "http/http.h"
 
 #include <stdio.h>
@@ -315,6 +316,18 @@ static void start_backup(struct node *node)
     node->backup = backup_start(&setup);
 }
 
+static void start_updater(struct node *node)
+{
+    static const char *const groups[] = {"system:masters", "system:authenticated"};
+    node->update_client = api_local_client(node->api, "system:katena:update", groups, 2);
+    struct updater_options options = {.client = node->update_client,
+                                      .blobs = node->blobs,
+                                      .data_dir = node->data_dir,
+                                      .node_name = node->name,
+                                      .release_key = node->options.release_key};
+    node->updater = updater_start(&options);
+}
+
 /* Files and charts may have objects of any kind, so both act as administrators. */
 static void start_manifests(struct node *node)
 {
@@ -354,6 +367,8 @@ static int start_all(struct node *node, struct err *err)
         start_backup(node);
     if (!rc)
         start_manifests(node);
+    if (!rc && node->options.release_key)
+        start_updater(node);
     return rc;
 }
 
@@ -409,6 +424,7 @@ static void stop(struct node *node, struct node_options *next)
     helm_stop(node->helm);
     node_stop_components(node);
     manifests_stop(node->manifests);
+    updater_stop(node->updater);
     backup_stop(node->backup);
     ingress_stop(node->ingress);
     if (node->manager)
@@ -432,6 +448,7 @@ static void stop(struct node *node, struct node_options *next)
     free_client(node->manifests_client);
     free_client(node->helm_client);
     free_client(node->backup_client);
+    free_client(node->update_client);
     free_client(node->proxy_client);
     free_client(node->controller_client);
     free_client(node->scheduler_client);

@@ -71,6 +71,7 @@ struct node_options {
      * of the node, which must not stop it itself. */
     void (*ended)(void *arg);
     void *arg;
+    const char *release_key;      /* that signs updates, and outlives the node; NULL: it takes none */
     struct backup_options backup; /* its texts outlive the node */
     struct authn_options authn;
     struct audit_options audit;

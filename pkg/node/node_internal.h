@@ -61,7 +61,8 @@ struct node {
     struct ingress *ingress;
     struct manifests *manifests;
     struct backup *backup;
-    struct client *backup_client;
+    struct updater *updater;
+    struct client *backup_client, *update_client;
     struct helm *helm;
     _Atomic enum node_outcome outcome;
 };

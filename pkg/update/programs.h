@@ -1,0 +1,39 @@
+/*
+ * The programs that updates have brought, in <data-dir>/programs/DIGEST/katena. The installed one is never
+ * touched: each start goes through it, and it decides which runs. So going back needs nothing of a program
+ * that fails.
+ *
+ * Programs of different versions share state.json there:
+ *
+ *   installed   size and time of the installed program; when that is another one, it runs itself
+ *   current     {"digest", "signed"}: the one that has proved itself
+ *   trial       the same, with "order" (its uid), "us" that it has to last, "seconds" that it has in all,
+ *               "peers" that were live before, and "begun" once it was started
+ *   failed      {"order", "why"}
+ *
+ * One thread at a time.
+ */
+#ifndef KATENA_UPDATE_PROGRAMS_H
+#define KATENA_UPDATE_PROGRAMS_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#include <jansson.h>
+
+json_t *programs_state(const char *data_dir); /* the caller's; never NULL */
+
+/* The next start tries this program. Durable, as all changes here. */
+int programs_offer(const char *data_dir, const struct buf *program, json_t *trial, struct err *err);
+/* Takes back an offer that was not begun. */
+void programs_withdraw(const char *data_dir, const char *why);
+
+/* For the installed program: the path of the one that is to run, the caller's; NULL: it does itself. With
+ * `starts`, a trial begins, and SIGALRM ends the process unless it is passed in time; or one that was begun
+ * has failed. */
+char *programs_choose(const char *data_dir, bool starts);
+
+bool programs_on_trial(const json_t *state);
+int programs_pass(const char *data_dir, struct err *err);
+
+#endif
