@@ -17,6 +17,7 @@ static const char usage[] =
     "Usage:\n"
     "  katena node list               who belongs to the cluster, who is there, how far each one is\n"
     "  katena node remove NAME        take a node out of the cluster, for good; waits until that acts\n"
+    "  katena node rotate-sealing-key  give all nodes a new key for Secrets, and seal these with it\n"
     "  katena node rotate-keys        give the node that is asked a new key; waits until that acts\n\n"
     "Options:\n"
     "  -o, --output json|wide  list: everything, as JSON or as further columns\n"
@@ -261,6 +262,19 @@ static int rotate_keys(struct remote *remote, const void *arguments, const char 
 
 /* ---- all of them ---- */
 
+static int rotate_sealing_key(struct remote *remote, const void *arguments, const char *word, struct err *err)
+{
+    json_auto_t *nothing = json_object();
+    (void)arguments;
+    if (word)
+        return err_set(err, ERR_INVALID, "the sealing key is that of all nodes: name none");
+    int code =
+        remote_ask(remote, "POST", "/katena/v1/nodes?action=rotate-sealing-key", nothing, 0, NULL, err);
+    if (!code)
+        puts("All Secrets are sealed with a new key.");
+    return code;
+}
+
 static int take_option(void *arguments, int option)
 {
     struct node_arguments *a = arguments;
@@ -279,10 +293,12 @@ static int take_option(void *arguments, int option)
 
 int cmd_node(int argc, char **argv)
 {
-    static const struct subcommands all = {
-        .options = {"node", usage, "o:", own_options, take_option},
-        .words_max = 1,
-        .list = {{"list", list_nodes}, {"remove", remove_node}, {"rotate-keys", rotate_keys}}};
+    static const struct subcommands all = {.options = {"node", usage, "o:", own_options, take_option},
+                                           .words_max = 1,
+                                           .list = {{"list", list_nodes},
+                                                    {"remove", remove_node},
+                                                    {"rotate-keys", rotate_keys},
+                                                    {"rotate-sealing-key", rotate_sealing_key}}};
     struct node_arguments a = {.timeout_us = DEFAULT_TIMEOUT_US};
     return subcommand_run(&all, &a.remote, &a, argc, argv);
 }

@@ -64,6 +64,7 @@ static const char usage[] =
     "  --token TOKEN                       for --join: what `katena token create` prints last there;\n"
     "                                      or $KATENA_TOKEN\n"
     "  --token-file FILE                   the same, from a file\n"
+    "  --replace NAME                      for --join: take name, labels and volumes of a node that is lost\n"
     "  --peer-port PORT                    where other nodes connect to this one (default 6444)\n"
     "  --peer-address HOST[:PORT]          where they reach it, when that is another place; may be repeated\n"
     "  --retention DURATION                how long history is kept, such as 24h (the default) or 7d\n"
@@ -126,6 +127,7 @@ enum {
     OPT_JOIN,
     OPT_TOKEN,
     OPT_TOKEN_FILE,
+    OPT_REPLACE,
     OPT_PEER_PORT,
     OPT_PEER_ADDRESS,
     OPT_RETENTION,
@@ -168,6 +170,7 @@ static const struct option long_options[] = {
     {"join", required_argument, NULL, OPT_JOIN},
     {"token", required_argument, NULL, OPT_TOKEN},
     {"token-file", required_argument, NULL, OPT_TOKEN_FILE},
+    {"replace", required_argument, NULL, OPT_REPLACE},
     {"peer-port", required_argument, NULL, OPT_PEER_PORT},
     {"peer-address", required_argument, NULL, OPT_PEER_ADDRESS},
     {"release-key", required_argument, NULL, OPT_RELEASE_KEY},
@@ -192,6 +195,7 @@ struct arguments {
     size_t tls_san_count;
     const char *peer_addresses[PEER_ADDRESSES_MAX + 1];
     size_t peer_address_count;
+    const char *replaced;
     char token[TOKEN_TEXT_MAX];
     bool cleanup, cluster_reset;
 };
@@ -355,6 +359,9 @@ static int parse_network_option(struct arguments *arguments, int option)
     case OPT_TOKEN:
         node->token = optarg;
         return -1;
+    case OPT_REPLACE:
+        arguments->replaced = optarg;
+        return -1;
     case OPT_TOKEN_FILE:
         return read_token_file(arguments, optarg);
     case OPT_PEER_PORT:
@@ -490,6 +497,17 @@ static void free_arguments(struct arguments *arguments)
 }
 #define arguments_auto __attribute__((cleanup(free_arguments)))
 
+static int take_replaced(struct node_options *node, const char *name, struct err *err)
+{
+    if (!name)
+        return 0;
+    if (!node->join || (node->name && strcmp(node->name, name) != 0))
+        return err_set(err, ERR_INVALID, "--replace needs --join, and no other --node-name");
+    node->name = name;
+    node->replaces = true;
+    return 0;
+}
+
 static int parse_arguments(struct arguments *arguments, int argc, char **argv)
 {
     *arguments =
@@ -516,7 +534,8 @@ static int parse_arguments(struct arguments *arguments, int argc, char **argv)
         return 2;
     }
     struct err err;
-    if (server_take_backup(&arguments->node.backup, arguments->settings, &err)) {
+    if (take_replaced(&arguments->node, arguments->replaced, &err) ||
+        server_take_backup(&arguments->node.backup, arguments->settings, &err)) {
         fprintf(stderr, "katena: %s\n", err.message);
         return 2;
     }

@@ -13,7 +13,7 @@
 
 /* They say what to do this one time. */
 static const char *const commands[] = {"cleanup", "cluster-reset", "config", "help", NULL};
-static const char *const for_joining[] = {"join", "token", "token-file", NULL};
+static const char *const for_joining[] = {"join", "token", "token-file", "replace", NULL};
 /* They take one value at a time. To other options a list is given with commas. */
 static const char *const repeated[] = {"tls-san", "kube-apiserver-arg", "peer-address", "disable", NULL};
 /* With other values the next program would be another node, or would not start. */

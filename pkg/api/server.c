@@ -4,6 +4,7 @@
 #include "aggregator/aggregator.h"
 #include "api/rooms.h"
 #include "base/mem.h"
+#include "cluster/sealing.h"
 #include "http/http.h"
 #include "http/http_neighbours.h"
 #include "https/pool.h"
@@ -14,6 +15,7 @@
 static void server_free(struct api_server *server)
 {
     audit_close(server->audit);
+    sealing_stop(server);
     neighbours_free(server->neighbours);
     api_bearers_stop(server);
     if (server->listen_fd)
@@ -51,6 +53,8 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     int code = api_bearers_start(server, &options->authn, err);
     if (!code)
         code = audit_open(&server->audit, &options->audit, err);
+    if (!code)
+        code = sealing_start(server, err);
     if (!code)
         code = api_verbs_start(server, err);
     if (!code && options->aggregates)

@@ -8,6 +8,7 @@
 #include "call/call.h"
 
 #include "call/rv.h"
+#include "call/seal_keys.h"
 #include "codec/json_plain.h"
 #include "object/registry.h"
 
@@ -238,7 +239,7 @@ void object_seal(struct api_server *server, const struct resource_key *key, cons
     unsigned long long sealed = 0;
     crypto_aead_xchacha20poly1305_ietf_encrypt(nonce + SEAL_NONCE, &sealed, text, len,
                                                (const unsigned char *)bound.data, bound.len, NULL, nonce,
-                                               pki_seal_key(server->pki));
+                                               seal_keys_in_use(server->seal_keys));
     out->len += SEAL_NONCE + sealed;
 }
 
@@ -251,10 +252,13 @@ static int unseal(struct api_server *server, const struct state_object *state, s
     key_encode(&bound, &state->key);
     size_t len = state->content_len - SEAL_NONCE - SEAL_TAG;
     buf_reserve(out, len);
-    if (crypto_aead_xchacha20poly1305_ietf_decrypt(
+    bool opened = false;
+    for (size_t i = seal_keys_count(server->seal_keys); !opened && i-- > 0;)
+        opened = !crypto_aead_xchacha20poly1305_ietf_decrypt(
             (unsigned char *)out->data + out->len, NULL, NULL, state->content + SEAL_NONCE,
             state->content_len - SEAL_NONCE, (const unsigned char *)bound.data, bound.len, state->content,
-            pki_seal_key(server->pki)))
+            seal_keys_at(server->seal_keys, i));
+    if (!opened)
         return err_set(err, ERR_CORRUPT, "sealed object %s does not open with this node's key",
                        state->key.name);
     out->len += len;

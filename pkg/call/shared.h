@@ -48,6 +48,7 @@ struct api_server {
     struct api_advertise *advertise; /* cluster/advertise.h */
     struct api_bearers *bearers;     /* request/authn.h */
     struct audit *audit;             /* audit/audit.h; NULL: there is no log */
+    struct seal_keys *seal_keys;     /* call/seal_keys.h */
     struct neighbours *neighbours;   /* blob/neighbours.h */
     struct api_http *http;           /* http/http.h */
 

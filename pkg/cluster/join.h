@@ -7,7 +7,7 @@
  *
  * and is answered with join_answer: everything that makes it a node of the cluster. The first two need no
  * authentication, the third is authenticated by the token in it. The signature covers the challenge, the
- * token's id, and all that is claimed, so that nobody registers a key that is not theirs.
+ * token's id, and name, key and addresses, so that nobody registers a key that is not theirs.
  *
  * This file has the two messages and their JSON; it does no I/O. What the admitting node checks is in
  * join_admit.c, what the joining node does in pkg/node.
@@ -41,7 +41,8 @@ struct join_request {
     uint8_t key[TX_KEY_SIZE];     /* its public key */
     char addresses[REGISTRY_ADDRESSES_MAX][REGISTRY_ADDRESS_MAX];
     size_t address_count;
-    bool has_bls; /* from a program that is built for it; the key proves itself */
+    bool replaces; /* a node of this name that is down is to be taken out for it */
+    bool has_bls;  /* from a program that is built for it; the key proves itself */
     struct bls_identity bls;
     uint8_t challenge[JOIN_CHALLENGE_SIZE];
     uint8_t signature[JOIN_SIGNATURE_SIZE];
@@ -58,6 +59,7 @@ struct join_answer {
     int version;
     uint8_t chain_id[TX_ID_SIZE];
     struct pki_shared shared;
+    json_t *later_keys; /* call/seal_keys.h; owned, may be NULL */
     char cluster_cidr[JOIN_CIDR_MAX], service_cidr[JOIN_CIDR_MAX];
     int64_t ahead_us;                 /* ledger_ahead_us */
     struct registry_validator *peers; /* of each: name, key, addresses; owned */

@@ -7,7 +7,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "call/call.h"
+#include "call/seal_keys.h"
 #include "client/kube.h"
+#include "cluster/nodes.h"
 #include "codec/json.h"
 #include "pki/join_secret.h"
 #include "request/local.h"
@@ -123,7 +125,8 @@ static int check_name(const struct join_request *request, const struct registry_
             return err_set(
                 err, ERR_EXISTS,
                 "the cluster has a node \"%s\" already, with another key. Choose another name with "
-                "--node-name, or, if that node is gone for good, remove it first: katena node "
+                "--node-name, or, if that node is gone for good, take its place with --replace, or remove it "
+                "first: katena node "
                 "remove %s",
                 request->name, request->name);
         if (same_key && !same_name)
@@ -139,6 +142,39 @@ static int check_name(const struct join_request *request, const struct registry_
                 request->name);
     }
     return 0;
+}
+
+/* Begins the removal of the node that has the name with another key, and has the new one wait for its end.
+ * Its Node stays, and with that its labels, its pods' network and its volumes. */
+static int make_way(struct api_server *server, const struct join_request *request, struct err *err)
+{
+    json_auto_t *nodes = nodes_list(server);
+    const json_t *node, *old = NULL;
+    char key[2 * TX_KEY_SIZE + 1];
+    size_t i, voters = 0, present = 0;
+    hex_encode(key, request->key, sizeof(request->key));
+    json_array_foreach(json_at(nodes, "items"), i, node)
+    {
+        bool votes = strcmp(json_str_or_empty(node, "phase"), "Joining") != 0;
+        voters += votes;
+        present += votes && json_bool_at(node, "live");
+        if (!strcmp(json_str_or_empty(node, "name"), request->name) &&
+            strcmp(json_str_or_empty(node, "key"), key) != 0)
+            old = node;
+    }
+    if (!old)
+        return 0;
+    if (json_bool_at(old, "live"))
+        return err_set(err, ERR_CONFLICT, "\"%s\" is running: stop it before it is replaced", request->name);
+    if (2 * present <= voters)
+        return err_set(err, ERR_CONFLICT,
+                       "only %zu of %zu voting nodes are there, too few to take \"%s\" out: see Lost in "
+                       "docs/operations.md",
+                       present, voters, request->name);
+    int code = strcmp(json_str_or_empty(old, "phase"), "Leaving") != 0
+                   ? nodes_remove(server, request->name, err)
+                   : 0;
+    return code ?: err_set(err, ERR_TOO_MANY, "the old key of \"%s\" is being taken out", request->name);
 }
 
 static int register_node(struct api_server *server, const struct join_request *request, struct err *err)
@@ -200,6 +236,7 @@ static int fill_answer(struct api_server *server, struct join_answer *out, struc
     snprintf(out->cluster_cidr, sizeof(out->cluster_cidr), "%s", server->cluster_cidr);
     snprintf(out->service_cidr, sizeof(out->service_cidr), "%s", server->service_cidr);
     out->ahead_us = ledger_ahead_us(server->ledger);
+    out->later_keys = seal_keys_later(server->seal_keys);
     out->peers = load_validators(server, &out->peer_count);
     int code = pki_shared_load(&out->shared, server->pki, err);
     if (code)
@@ -217,6 +254,8 @@ int join_admit(struct api_server *server, const struct join_request *request, st
     struct client *client = api_local_client(server, "system:apiserver", administrators, 1);
     code = use_token(server, client, request, err);
     api_local_client_free(client);
+    if (!code && request->replaces)
+        code = make_way(server, request, err);
     if (!code)
         code = register_node(server, request, err);
     if (!code)

@@ -11,6 +11,7 @@
 #include "blockstore/blockstore.h"
 #include "cluster/join_admit.h"
 #include "cluster/nodes.h"
+#include "cluster/sealing.h"
 #include "cluster/upgrade.h"
 #include "codec/json.h"
 
@@ -114,6 +115,15 @@ static int rotate_node(struct http_work *work)
 {
     struct http_request *request = work->request;
     int code = nodes_rotate(request->http->server, request->route.name, &request->err);
+    if (!code)
+        put_success(&work->body);
+    return code;
+}
+
+static int rotate_sealing_key(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    int code = sealing_rotate(request->http->server, &request->err);
     if (!code)
         put_success(&work->body);
     return code;
@@ -304,6 +314,9 @@ enum MHD_Result http_katena_run(struct http_request *request)
     if (route->what == ROUTE_NODES && *route->name && method_is(request, "POST") &&
         !strcmp(argument_or_empty(request, "action"), "rotate-keys"))
         return http_work_run(request, rotate_node);
+    if (route->what == ROUTE_NODES && !*route->name && method_is(request, "POST") &&
+        !strcmp(argument_or_empty(request, "action"), "rotate-sealing-key"))
+        return http_work_run(request, rotate_sealing_key);
     if (route->what == ROUTE_UPGRADE && method_is(request, "POST") &&
         !strcmp(argument_or_empty(request, "action"), "finish"))
         return http_work_run(request, finish_upgrade);

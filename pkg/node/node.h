@@ -63,6 +63,7 @@ struct node_options {
                                           NULL-terminated; none: the advertised address */
     const char *join;                  /* https://HOST:PORT, several with commas; NULL: do not join */
     const char *token;                 /* for joining */
+    bool replaces;                     /* joining, it takes the place of the node that has its name */
     int64_t retention_us;              /* of block bodies and history; 0: a day */
     bool byzantine;                    /* a new chain only: finality takes more than two thirds */
     bool aggregates;                   /* a new chain only: votes of many are added up */

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "blockstore/dir.h"
+#include "call/seal_keys.h"
 #include "codec/json.h"
 #include "https/https.h"
 #include "ledger/node_key.h"
@@ -126,6 +127,7 @@ static int fill_request(struct joiner *joiner, struct join_request *request, con
     request->version = JOIN_VERSION;
     request->token = joiner->token;
     snprintf(request->program, sizeof(request->program), "katena/" KATENA_VERSION);
+    request->replaces = joiner->options->replaces;
     request->level = PROGRAM_LEVEL;
     snprintf(request->name, sizeof(request->name), "%s", joiner->options->name);
     memcpy(request->key, joiner->secret_key + NODE_KEY_SIZE - TX_KEY_SIZE, TX_KEY_SIZE);
@@ -281,6 +283,8 @@ static int keep_answer(const struct joiner *joiner, struct node_record *record, 
 {
     const struct join_answer *answer = &joiner->answer;
     int code = pki_shared_store(&answer->shared, joiner->options->data_dir, err);
+    if (!code && answer->later_keys)
+        code = seal_keys_store(joiner->options->data_dir, answer->later_keys, err);
     if (code)
         return code;
     node_record_free(record);

@@ -13,6 +13,7 @@ struct node_join_options {
     const char *servers; /* https://HOST:PORT, several with commas; all addresses of a name are tried */
     const char *token;
     const char *name;
+    bool replaces;                /* the node that has this name */
     const char *const *addresses; /* HOST:PORT at which other nodes reach this one, NULL-terminated */
 };
 

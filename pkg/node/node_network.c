@@ -149,6 +149,7 @@ static int join(struct node *node, struct err *err)
     struct node_join_options request = {.data_dir = node->data_dir,
                                         .servers = options->join,
                                         .token = options->token,
+                                        .replaces = options->replaces,
                                         .name = node->name,
                                         .addresses = node->advertise};
     int rc = node_join(&node->record, &request, err);
