@@ -113,32 +113,40 @@ static bool find_changes(const json_t *before, json_t *copies)
     return changed;
 }
 
-/* The pods as they are now: a copy may take hours, and containers end. */
-static json_t *pods_again(struct round *r, const json_t *pods)
+static int list_pods(const struct backup_setup *s, json_t **pods, struct err *err)
 {
-    json_t *now = json_array(), *pod;
-    struct err err;
-    size_t i;
+    mem_auto char *here = mem_printf("spec.nodeName=%s", s->node_name);
+    return client_list(s->client, &kube_pods, NULL, NULL, here, pods, err);
+}
+
+/* Asked anew: a copy may take hours, and pods come and go. prepared has uids as its members. */
+static int find_writers(struct round *r, const json_t *volumes, const json_t *prepared, json_t *writers,
+                        struct err *err)
+{
+    json_auto_t *pods = NULL;
+    json_t *pod, *volume;
+    size_t i, k;
+    int rc = list_pods(r->setup, &pods, err);
     json_array_foreach(pods, i, pod)
     {
-        json_auto_t *found = NULL;
-        if (client_get(r->setup->client, &kube_pods, kube_namespace(pod), kube_name(pod), &found, &err) !=
-            ERR_NOT_FOUND)
-            json_array_append(now, found ?: pod);
+        bool uses = false;
+        json_array_foreach(volumes, k, volume) uses |= backup_pod_uses(pod, volume);
+        if (uses && !json_at(prepared, kube_uid(pod)))
+            json_array_append(writers, pod);
     }
-    return now;
+    return rc;
 }
 
 static int copy_group(struct round *r, const json_t *group, json_t *copies, struct err *err)
 {
     const json_t *volumes = json_at(group, "volumes"), *before = json_at(r->point, "volumes");
-    json_auto_t *indexes = json_object(), *resting = json_array();
+    json_auto_t *indexes = json_object(), *prepared = json_object(), *writers = json_array();
     json_t *each, *index;
     size_t i;
     json_array_foreach(json_at(group, "pods"), i, each)
     {
-        if (!prepares_itself(r, each))
-            json_array_append(resting, each);
+        if (prepares_itself(r, each))
+            json_object_set_new(prepared, kube_uid(each), json_true());
     }
     json_array_foreach(volumes, i, each)
     {
@@ -149,21 +157,23 @@ static int copy_group(struct round *r, const json_t *group, json_t *copies, stru
             json_object_set_new(indexes, kube_name(each), index);
     }
     int rc = copy_all(&r->chunks, volumes, indexes, copies, err);
-    if (rc || !find_changes(before, copies) || !json_array_size(resting))
+    if (rc || !find_changes(before, copies))
         return rc;
-    json_auto_t *pods = pods_again(r, resting);
-    return copy_frozen(r, volumes, pods, indexes, copies, err);
+    rc = find_writers(r, volumes, prepared, writers, err);
+    bool all_prepared = json_object_size(prepared) == json_array_size(json_at(group, "pods"));
+    if (rc || (all_prepared && !json_array_size(writers)))
+        return rc;
+    return copy_frozen(r, volumes, writers, indexes, copies, err);
 }
 
 void round_volumes(struct round *r)
 {
     const struct backup_setup *s = r->setup;
-    mem_auto char *here = mem_printf("spec.nodeName=%s", s->node_name);
     json_auto_t *node = NULL, *volumes = NULL, *pods = NULL;
     struct err err;
     if (client_get(s->client, &kube_nodes, NULL, s->node_name, &node, &err) ||
         client_list(s->client, &persistent_volumes, NULL, NULL, NULL, &volumes, &err) ||
-        client_list(s->client, &kube_pods, NULL, NULL, here, &pods, &err)) {
+        list_pods(s, &pods, &err)) {
         round_failed(r, &err);
         return;
     }

@@ -27,7 +27,7 @@ bool backup_takes_volume(const json_t *volume, const json_t *node)
     return (wish ? strcmp(wish, "false") != 0 : usual) && backup_volume_is_on(volume, node);
 }
 
-static bool uses(const json_t *pod, const json_t *volume)
+bool backup_pod_uses(const json_t *pod, const json_t *volume)
 {
     const json_t *claim = json_at(volume, "spec", "claimRef");
     return !kube_pod_terminal(pod) && !strcmp(kube_namespace(pod), json_str_or_empty(claim, "namespace")) &&
@@ -47,11 +47,11 @@ static json_t *take_group(json_t *volumes, json_t *pods)
     move_item(own_volumes, volumes, 0);
     for (size_t v = 0, p = 0; v < json_array_size(own_volumes); v++) {
         for (size_t i = json_array_size(pods); i-- > 0;)
-            if (uses(json_array_get(pods, i), json_array_get(own_volumes, v)))
+            if (backup_pod_uses(json_array_get(pods, i), json_array_get(own_volumes, v)))
                 move_item(own_pods, pods, i);
         for (; p < json_array_size(own_pods); p++)
             for (size_t i = json_array_size(volumes); i-- > 0;)
-                if (uses(json_array_get(own_pods, p), json_array_get(volumes, i)))
+                if (backup_pod_uses(json_array_get(own_pods, p), json_array_get(volumes, i)))
                     move_item(own_volumes, volumes, i);
     }
     return json_pack("{so so}", "volumes", own_volumes, "pods", own_pods);

@@ -14,6 +14,8 @@
 bool backup_volume_is_on(const json_t *volume, const json_t *node);
 bool backup_takes_volume(const json_t *volume, const json_t *node);
 
+bool backup_pod_uses(const json_t *pod, const json_t *volume);
+
 /* What has to be of one moment: the volumes of a pod, and so on through all pods that share one.
  * [{"volumes": […], "pods": […]}], the caller's. */
 json_t *backup_groups(const json_t *volumes, const json_t *pods, const json_t *node);

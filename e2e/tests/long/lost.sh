@@ -44,7 +44,8 @@ kind: List
 items:
 - {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: &claim {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
 - {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: till}, spec: *claim}
-- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: dump}, spec: *claim}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: dump}, spec: {storageClassName: limited, accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}}
+- {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: limited}, provisioner: rancher.io/local-path, volumeBindingMode: WaitForFirstConsumer, parameters: {sizeLimit: Always}}
 - apiVersion: v1
   kind: Pod
   metadata: {name: db}
@@ -128,3 +129,10 @@ until [[ $(oldest) > $moment ]]; do
     katena backup now
 done
 katena backup verify
+
+echo "the data alone, for a node that joins"
+lose
+katena restore --data-only
+check_equal "$(sqlite3 "$(net_dir 1)"/storage/*_data/shop.db "select * from sales where id <= $sold" | sha256sum)" "$rows"
+[ ! -e "$(net_dir 1)/pki" ] || fail "the keys have come along"
+katena server --cleanup
