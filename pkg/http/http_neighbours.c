@@ -1,6 +1,7 @@
 /* See http_neighbours.h. */
 #include "http/http_neighbours.h"
 
+#include "cluster/member_address.h"
 #include "codec/json.h"
 #include "http/http_internal.h"
 #include "http/node_link.h"
@@ -53,6 +54,8 @@ int http_neighbours_dial(void *server, const char *node, const char *service, co
                "Content-Length: %zu\r\n\r\n%s",
                service, node, body.len, buf_str(&body));
     int rc = node_link_address(address, server, node, &why);
+    if (rc && member_address(address, sizeof(address), server, node))
+        rc = 0;
     rc = rc ?: node_link_open(&link, server, node, address, &why);
     rc = rc ?: link_ask(link, &request, &status, &why);
     if (rc)
