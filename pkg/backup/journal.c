@@ -35,7 +35,7 @@ struct journal {
     /* The thread's. */
     struct vault vault;
     int64_t run, number; /* of the part at hand; run 0: none */
-    json_t *keys;        /* that the run has */
+    json_t *head;        /* as the target has it */
     struct buf part;
     bool unwritten;
     int64_t begun_us, looked_us, next_us, retry_us;
@@ -120,6 +120,20 @@ static int add_keys(json_t *files, const char *data_dir, struct err *err)
     return rc;
 }
 
+/* Before the objects at hand count: they may be sealed with a key that is newer than the run. */
+static int write_head(struct journal *j, struct err *err)
+{
+    json_auto_t *head = json_copy(j->head), *files = json_object();
+    json_object_set(head, "files", files);
+    int rc =
+        add_keys(files, j->setup->data_dir, err) ?: add_file(files, j->setup->data_dir, "node.json", err);
+    if (!rc && !json_equal(head, j->head))
+        rc = vault_put_json(&j->vault, vault_numbered(RUN_HEADS, j->run).text, head, err);
+    if (!rc)
+        json_object_set(j->head, "files", files);
+    return rc;
+}
+
 /* Changes are kept from before the snapshot on. One that is in both does no harm. */
 static int spool_state(struct journal *j, struct spool *spool, json_t *head, struct err *err)
 {
@@ -173,28 +187,27 @@ static int write_base(struct journal *j, struct err *err)
     const struct backup_setup *s = j->setup;
     spool_auto struct spool spool = {.dir = s->data_dir};
     numbers_auto struct numbers runs = {0};
-    json_auto_t *head = json_pack("{so}", "files", json_deep_copy(j->keys));
+    json_t *head = j->head;
     struct block_header genesis;
     if (journal_claim(s, &j->vault, err) || vault_numbers(&j->vault, RUN_HEADS, &runs, err) ||
-        blockstore_header_at(ledger_store(s->ledger), 0, &genesis, err) ||
-        add_file(json_at(head, "files"), s->data_dir, "node.json", err) || spool_state(j, &spool, head, err))
+        blockstore_header_at(ledger_store(s->ledger), 0, &genesis, err) || spool_state(j, &spool, head, err))
         return err->code;
     j->run = time_after(j, numbers_until(&runs, INT64_MAX));
     int rc = spool_read(&spool, put_base_part, j, err);
     json_set_int(head, "base", j->number - 1);
     json_set_int(head, "flags", genesis.flags & BLOCK_SETTINGS);
     if (!rc)
-        return vault_put_json(&j->vault, vault_numbered(RUN_HEADS, j->run).text, head, err);
+        return write_head(j, err);
     struct err ignored; /* what stays is pruned after the next whole run */
     while (--j->number && !vault_remove(&j->vault, run_part_name(j->run, j->number).text, &ignored))
         ;
     return rc;
 }
 
-static int begin_run(struct journal *j, json_t *keys, struct err *err)
+static int begin_run(struct journal *j, struct err *err)
 {
-    json_decref(j->keys);
-    j->keys = json_incref(keys);
+    json_decref(j->head);
+    j->head = json_object();
     buf_free(&j->part);
     j->unwritten = false;
     j->number = 1;
@@ -211,7 +224,9 @@ static int write_part(struct journal *j, struct err *err)
 {
     if (!j->unwritten)
         return 0;
-    int rc = vault_put(&j->vault, run_part_name(j->run, j->number).text, j->part.data, j->part.len, err);
+    int rc =
+        write_head(j, err)
+            ?: vault_put(&j->vault, run_part_name(j->run, j->number).text, j->part.data, j->part.len, err);
     j->unwritten = rc;
     if (!rc && j->part.len >= PART_FULL) {
         buf_free(&j->part);
@@ -246,18 +261,14 @@ static int look_for_run(struct journal *j, struct err *err)
 
 static int catch_up(struct journal *j, bool changed, bool doubts, struct err *err)
 {
-    json_auto_t *keys = json_object();
     int64_t now_us = clock_mono_us();
     int rc = j->run ? 0 : ERR_EXPIRED;
     if (!rc && (doubts || now_us - j->looked_us > LOOK_US))
         rc = look_for_run(j, err);
     if (!rc)
         rc = write_changes(j, err);
-    /* After the changes, which may be sealed with a key that is new. */
-    if ((rc && rc != ERR_EXPIRED) || add_keys(keys, j->setup->data_dir, err))
-        return err->code;
-    bool old = (changed && now_us - j->begun_us > RUN_US) || !json_equal(keys, j->keys);
-    return rc || old ? begin_run(j, keys, err) : 0;
+    bool old = !rc && changed && now_us - j->begun_us > RUN_US;
+    return rc == ERR_EXPIRED || old ? begin_run(j, err) : rc;
 }
 
 static int64_t pass(void *arg)
@@ -328,7 +339,7 @@ void journal_free(struct journal *j)
 {
     worker_free(&j->worker);
     vault_close(&j->vault);
-    json_decref(j->keys);
+    json_decref(j->head);
     buf_free(&j->part);
     buf_free(&j->waiting);
     pthread_cond_destroy(&j->answered);

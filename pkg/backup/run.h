@@ -1,8 +1,9 @@
 /*
  * A run: all objects of a cluster at one time, and each change from then until the next run.
  *
- *   runs/TIME        its head, written when the base is whole: {"base": parts, "rv", "flags", "files": {PATH:
- * base64}} objects/TIME/N   its parts, from 1: those of the base, then those with changes
+ *   runs/TIME        its head, written when the base is whole:
+ *                    {"base": parts, "rv", "flags", "files": {PATH: base64}}
+ *   objects/TIME/N   its parts, from 1: those of the base, then those with changes
  *
  *   part = entries: time u64 | deleted u8 | varint length | record (state/record.h)
  *

@@ -87,7 +87,8 @@ check_fails SignatureDoesNotMatch katena backup status --backup-s3-secret-key wr
 nk 1 exec dumps -- touch /tmp/broken
 check_fails "KATENA_BACKUP_COMMAND of pod default/dumps" katena backup now
 nk 1 exec dumps -- rm /tmp/broken
-kill "$s3" && wait "$s3" || true
+kill "$s3"
+wait "$s3" || true
 nk 1 create configmap meanwhile
 check_fails "connection refused" katena backup now
 nk 1 wait --for=condition=BackupLate node/node1
