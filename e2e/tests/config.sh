@@ -24,8 +24,8 @@ printf '%s\n' "data-dir: $(member_dir 1)" 'node-name: other' 'write-kubeconfig-n
 echo 'tls-san: [b.example]' >one.yaml.d/1.yaml
 echo 'tls-san+: c.example' >one.yaml.d/2.yaml
 KATENA_WRITE_KUBECONFIG_NAME=variable member_start 1 --config one.yaml
-names() { openssl x509 -noout -ext subjectAltName -in "$(member_dir 1)/pki/serving.crt" | grep -Eo '.\.example|member-1|other' | sort | xargs; }
-check_equal "$(names)" "b.example c.example member-1"
+names() { openssl x509 -noout -ext subjectAltName -in "$(member_dir 1)/pki/serving.crt" | grep -Eo '.\.example|member-1(.local)?|other' | sort | xargs; }
+check_equal "$(names)" "b.example c.example member-1 member-1.local"
 check_contains "$(KATENA_CONFIG=one.yaml "$KATENA" kubeconfig | grep current-context)" variable
 
 echo "changes"
@@ -35,7 +35,7 @@ wait_for 30 grep -q "has a mistake, so the node goes on" "$(member_log 1)"
 change 'service-cidr: 10.9.0.0/16'
 wait_for 30 grep -q "service-cidr cannot be changed while the node runs" "$(member_log 1)"
 change 'tls-san+: d.example'
-wait_equal 30 "b.example c.example d.example member-1" names
+wait_equal 30 "b.example c.example d.example member-1 member-1.local" names
 
 echo "parts are switched off, and on again"
 node_configure 'disable: [local-storage, metrics]'

@@ -4,6 +4,7 @@
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/history/history.sh"
 trap net_finish EXIT
+NET_OPTIONS+=(--disable tunnel) # a link that is cut is not bypassed
 net_begin 7
 for i in 1 2 3 4 5 6 7; do net_node_start "$i"; done
 wait_equal 180 7 net_acting 1
