@@ -279,6 +279,7 @@ static int open_text(struct api_server *server, const struct state_object *state
         if (rc)
             return rc;
     } else {
+        buf_reserve(out, state->content_len + 1); /* an answer ends its line */
         buf_append(out, state->content, state->content_len);
     }
     if (state->rv_offset && start + state->rv_offset + TX_RV_DIGITS <= out->len)

@@ -122,7 +122,7 @@ static void create_storage_class(struct batch *batch)
 /* api/bootstrap/flowcontrol.json has their specs, by resource and name. */
 static void create_flow_control(struct batch *batch)
 {
-    json_auto_t *data = json_loadb((const char *)bootstrap_flowcontrol, bootstrap_flowcontrol_len, 0, NULL);
+    json_auto_t *data = json_parse(bootstrap_flowcontrol, bootstrap_flowcontrol_len, NULL);
     const char *resource, *name;
     json_t *specs, *spec;
     json_object_foreach(data, resource, specs)
@@ -214,7 +214,7 @@ static void add_controllers(json_t *data)
 
 static int create_rbac(struct batch *batch, struct err *err)
 {
-    json_auto_t *data = json_loadb((const char *)bootstrap_rbac, bootstrap_rbac_len, 0, NULL);
+    json_auto_t *data = json_parse(bootstrap_rbac, bootstrap_rbac_len, NULL);
     if (!data)
         return err_set(err, ERR_INTERNAL, "api/bootstrap/rbac.json is no JSON");
     add_controllers(data);

@@ -90,9 +90,10 @@ static void add_retry_after(const struct http_request *request, int status, stru
      * change first names no time. */
     int seconds = request->response ? request->response->retry_after_s : status == MHD_HTTP_TOO_MANY_REQUESTS;
     char text[12];
+    if (!seconds)
+        return;
     snprintf(text, sizeof(text), "%d", seconds);
-    if (seconds)
-        MHD_add_response_header(response, "Retry-After", text);
+    MHD_add_response_header(response, "Retry-After", text);
 }
 
 enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_Response *response)

@@ -262,7 +262,7 @@ static const char *content_type(struct http_request *request, char *out, size_t 
     if (!value)
         return NULL;
     size_t n = strcspn(value, "; \t");
-    snprintf(out, size, "%.*s", (int)n, value);
+    *(char *)mempcpy(out, value, n < size ? n : size - 1) = '\0';
     return out;
 }
 
