@@ -70,6 +70,20 @@ json_t *object_labels(const struct buf *text)
     return s.at <= s.end ? json_parse_stored(start, (size_t)(s.at - start), NULL) : NULL;
 }
 
+static const char *find_text(const char *text, size_t len, const char *part)
+{
+    return memmem(text, len, part, strlen(part));
+}
+
+bool object_is_tied(const char *text, size_t len)
+{
+    /* Both come before it, where no label or annotation has a list for its value. */
+    const char *end = find_text(text, len, "\"managedFields\":[");
+    if (end)
+        len = (size_t)(end - text);
+    return find_text(text, len, "\"ownerReferences\":") || find_text(text, len, "\"deletionTimestamp\":");
+}
+
 bool object_is_named(const char *text, size_t len, const char *name)
 {
     struct scan s = {text, text + len};

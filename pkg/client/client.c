@@ -129,7 +129,15 @@ struct client_watch *client_watch_start_metadata(struct client *client,
 {
     if (!client->ops->watch_start_metadata)
         return client->ops->watch_start(client, resource, NULL, NULL, fn, arg);
-    return client->ops->watch_start_metadata(client, resource, fn, arg);
+    return client->ops->watch_start_metadata(client, resource, false, fn, arg);
+}
+
+struct client_watch *client_watch_start_ties(struct client *client, const struct client_resource *resource,
+                                             client_watch_fn fn, void *arg)
+{
+    if (!client->ops->watch_start_metadata)
+        return client->ops->watch_start(client, resource, NULL, NULL, fn, arg);
+    return client->ops->watch_start_metadata(client, resource, true, fn, arg);
 }
 
 void client_watch_stop(struct client_watch *watch)

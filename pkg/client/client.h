@@ -121,6 +121,10 @@ struct client_watch *client_watch_start(struct client *client, const struct clie
 struct client_watch *client_watch_start_metadata(struct client *client,
                                                  const struct client_resource *resource, client_watch_fn fn,
                                                  void *arg);
+/* The same for who wants to know of existing objects only what ties them to others: of those that have no
+ * owner and are not being deleted, one of each namespace may be all that comes before CLIENT_SYNCED. */
+struct client_watch *client_watch_start_ties(struct client *client, const struct client_resource *resource,
+                                             client_watch_fn fn, void *arg);
 void client_watch_stop(struct client_watch *watch);
 
 /* ---- with other nodes ----
@@ -171,8 +175,8 @@ struct client_ops {
                                         void *arg);
     /* NULL: watch_start does. */
     struct client_watch *(*watch_start_metadata)(struct client *client,
-                                                 const struct client_resource *resource, client_watch_fn fn,
-                                                 void *arg);
+                                                 const struct client_resource *resource, bool ties,
+                                                 client_watch_fn fn, void *arg);
     void (*watch_stop)(struct client_watch *watch);
     /* NULL, all five: there are no other nodes. */
     bool (*owns)(struct client *client, const struct client_resource *kind, const void *work, size_t len);

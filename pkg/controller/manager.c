@@ -104,8 +104,10 @@ static bool is_read_whole(const struct client_resource *resource)
 static struct client_watch *watch_kind(struct manager *m, const struct watched *w, client_watch_fn fn,
                                        void *arg)
 {
-    bool metadata = (w->id == KIND_OTHER && !is_read_whole(&w->resource)) || w->id == KIND_CONFIGMAP ||
-                    w->id == KIND_SECRET || w->id == KIND_EVENT || w->id == KIND_LEASE;
+    if (w->id == KIND_CONFIGMAP || (w->kind->custom && !is_read_whole(&w->resource)))
+        return client_watch_start_ties(m->options.client, &w->resource, fn, arg);
+    bool metadata = (w->id == KIND_OTHER && !is_read_whole(&w->resource)) || w->id == KIND_SECRET ||
+                    w->id == KIND_EVENT || w->id == KIND_LEASE;
     if (metadata)
         return client_watch_start_metadata(m->options.client, &w->resource, fn, arg);
     return client_watch_start(m->options.client, &w->resource, NULL, NULL, fn, arg);

@@ -4,6 +4,7 @@
 
 #include "codec/json.h"
 #include "controller/role_plan.h"
+#include "object/selector.h"
 
 static const struct client_resource clusterroles = {"rbac.authorization.k8s.io", "v1", "clusterroles"};
 
@@ -58,7 +59,11 @@ static int role_sync(struct controller *self, const struct sync_in *in, int64_t 
     int rc = client_get(self->client, &clusterroles, NULL, in->key, &role, err);
     if (rc || !json_object_get(role, "aggregationRule"))
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    rc = client_list(self->client, &clusterroles, NULL, NULL, NULL, &roles, err);
+    const json_t *selectors = json_at(role, "aggregationRule", "clusterRoleSelectors");
+    buf_auto struct buf labels = BUF_INIT;
+    if (json_array_size(selectors) == 1)
+        selector_write(&labels, json_array_get(selectors, 0));
+    rc = client_list(self->client, &clusterroles, NULL, buf_str(&labels), NULL, &roles, err);
     if (rc)
         return rc;
     json_auto_t *rules = role_aggregate(role, roles);

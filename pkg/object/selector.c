@@ -6,6 +6,7 @@
 #include "object/selector_internal.h"
 
 #include "base/mem.h"
+#include "codec/json_plain.h"
 #include "codec/json.h"
 #include "object/names.h"
 #include "object/quote.h"
@@ -154,6 +155,31 @@ const char *selector_requires(const struct selector *selector, const char *name)
             return r->values[0];
     }
     return NULL;
+}
+
+/* Whether a field has this value only where it is written as a string, and without escapes. */
+static bool is_spelled_out(const struct requirement *r)
+{
+    const char *value = r->values[0];
+    return strncmp(r->key, "metadata.", 9) != 0 && strcmp(value, r->missing) != 0 &&
+           strcmp(value, "true") != 0 && strcmp(value, "false") != 0 && value[strspn(value, "-0123456789")] &&
+           !value[json_plain_len(value, strlen(value), 1)];
+}
+
+char *selector_telltale(const struct selector *selector)
+{
+    const char *label = NULL;
+    for (size_t i = 0; i < selector->count; i++) {
+        const struct requirement *r = &selector->items[i];
+        bool equal = (r->op == SELECTOR_EQUALS || r->op == SELECTOR_IN) && r->value_count == 1;
+        if (equal && r->field && is_spelled_out(r))
+            return mem_printf(":\"%s\"", r->values[0]);
+        if (equal && !r->field)
+            return mem_printf("\"%s\":\"%s\"", r->key, r->values[0]);
+        if (r->op == SELECTOR_IN || r->op == SELECTOR_EXISTS)
+            label = r->key;
+    }
+    return label ? mem_printf("\"%s\":", label) : NULL;
 }
 
 bool selector_empty(const struct selector *selector)

@@ -37,7 +37,7 @@ struct client_watch *local_watch_start(struct client *client, const struct clien
                                        const char *namespace, const char *field_selector, client_watch_fn fn,
                                        void *arg);
 struct client_watch *local_watch_start_metadata(struct client *client, const struct client_resource *resource,
-                                                client_watch_fn fn, void *arg);
+                                                bool ties, client_watch_fn fn, void *arg);
 void local_watch_stop(struct client_watch *watch);
 void local_dispatcher_start(struct local_client *client);
 void local_dispatcher_stop(struct local_client *client);

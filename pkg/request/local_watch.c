@@ -30,6 +30,7 @@ struct local_watch {
     client_watch_fn fn;
     void *arg;
     bool metadata;    /* is all that the callback looks at */
+    bool ties;        /* client_watch_start_ties */
     bool synced;      /* CLIENT_SYNCED was given */
     int64_t later_us; /* when to look at it, if it is ready; 0: at once */
     bool busy;        /* the dispatcher is at it */
@@ -95,6 +96,8 @@ static void open_watch(struct local_watch *watch)
     if (response && response->watch) {
         watch->watch = response->watch;
         response->watch = NULL;
+        if (watch->ties && !watch->synced)
+            api_watch_only_tied(watch->watch);
         api_watch_on_ready(watch->watch, on_ready, watch);
     } else {
         look_again(watch, clock_mono_us() + REOPEN_US);
@@ -218,10 +221,11 @@ struct client_watch *local_watch_start(struct client *client, const struct clien
 }
 
 struct client_watch *local_watch_start_metadata(struct client *client, const struct client_resource *resource,
-                                                client_watch_fn fn, void *arg)
+                                                bool ties, client_watch_fn fn, void *arg)
 {
     struct local_watch *watch = watch_new(client, resource, fn, arg);
     watch->metadata = true;
+    watch->ties = ties;
     begin(watch);
     return &watch->base;
 }

@@ -375,6 +375,12 @@ void api_watch_bound(struct api_watch *watch)
     watch->bounded = true;
 }
 
+void api_watch_only_tied(struct api_watch *watch)
+{
+    if (watch->initial)
+        list_only_tied(watch->initial);
+}
+
 bool api_watch_ended(const struct api_watch *watch)
 {
     return watch->ended;

@@ -40,6 +40,9 @@ struct api_list {
     char *namespace; /* "" for all */
     char *only_name; /* from a selector on metadata.name; NULL for all */
     struct selector *labels, *fields;
+    char *telltale;       /* of one of them; NULL: none */
+    bool tied_only;       /* list_only_tied, … */
+    char *told_namespace; /* … and that of the last item */
     struct list_past past;
     size_t past_at;
     bool indexed; /* the iterator walks an index, over kinds and namespaces */
@@ -149,6 +152,18 @@ static bool key_matches(const struct api_list *list, const struct resource_key *
     return !list->only_name || !strcmp(key->name, list->only_name);
 }
 
+/* Whether an item's stored bytes show, without being copied and parsed, that it is not wanted. */
+static bool is_passed_over(const struct api_list *list, const struct item *item)
+{
+    const struct state_object *state = &list->ahead;
+    if (item->from_past || state->encoding == TX_CONTENT_SEALED)
+        return false;
+    if (list->telltale)
+        return !memmem(state->content, state->content_len, list->telltale, strlen(list->telltale));
+    return list->told_namespace && !strcmp(list->told_namespace, item->key.namespace) &&
+           !object_is_tied((const char *)state->content, state->content_len);
+}
+
 static bool text_matches(const struct api_list *list, const struct buf *text)
 {
     if (selector_empty(list->labels) && selector_empty(list->fields))
@@ -196,7 +211,7 @@ static bool may_look(struct api_list *list)
 static bool find_next(struct api_list *list, struct item *item, struct buf *out)
 {
     while (may_look(list) && source_next(list, item)) {
-        bool matches = key_matches(list, &item->key);
+        bool matches = key_matches(list, &item->key) && !is_passed_over(list, item);
         if (matches)
             item_open(list, item, out);
         if (matches && text_matches(list, out))
@@ -311,6 +326,10 @@ static bool snapshot_next(struct api_list *list, struct buf *out)
         return end(list);
     buf_clear(&list->last);
     key_encode(&list->last, &item.key);
+    if (list->tied_only) {
+        free(list->told_namespace);
+        list->told_namespace = mem_strdup(item.key.namespace);
+    }
     source_consume(list, &item);
     list->returned++;
     return true;
@@ -431,6 +450,11 @@ void api_list_return(struct api_list *list)
     walk_keys(list);
 }
 
+void list_only_tied(struct api_list *list)
+{
+    list->tied_only = true;
+}
+
 void list_set_hold(struct api_list *list, int64_t hold_us)
 {
     list->hold_us = hold_us;
@@ -465,6 +489,8 @@ void api_list_free(struct api_list *list)
     buf_free(&list->mark);
     free(list->namespace);
     free(list->only_name);
+    free(list->telltale);
+    free(list->told_namespace);
     while (list->refill_at < list->refill_count)
         buf_free(&list->refill[list->refill_at++]);
     free(list->refill);
@@ -582,6 +608,9 @@ static int parse_selectors(struct api_call *call, struct api_list *list)
                                call_form(call), &call->err);
     if (rc)
         return rc;
+    list->telltale = selector_telltale(list->labels);
+    if (!list->telltale && !list->shown) /* whose fields may be defaults */
+        list->telltale = selector_telltale(list->fields);
     const char *name = selector_requires(list->fields, "metadata.name");
     const char *namespace = selector_requires(list->fields, "metadata.namespace");
     if (name)

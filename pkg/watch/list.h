@@ -29,6 +29,8 @@ void api_list_free(struct api_list *list);
 int list_open(struct api_call *call, struct api_list **out);
 /* A list that was read to its end gives these items next. The array and its texts are the list's. */
 void list_refill(struct api_list *list, struct buf *items, size_t count);
+/* It may leave out what has no owner and is not being deleted, but for the first object of each namespace. */
+void list_only_tied(struct api_list *list);
 /* How long it may hold a snapshot (for tests). */
 void list_set_hold(struct api_list *list, int64_t hold_us);
 

@@ -272,10 +272,44 @@ static void test_watch_of_metadata(void **state)
     api_fixture_close(&f);
 }
 
+static void test_watch_of_ties(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    struct client *client = api_local_client(f.server, "system:test", api_masters, 1);
+    struct seen seen = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+    json_auto_t *objects = json_pack("[oooo]", make_object("first"), make_object("going"),
+                                     make_object("loose"), make_object("owned"));
+    json_object_set_new(json_at(json_array_get(objects, 1), "metadata"), "finalizers",
+                        json_pack("[s]", "a.b/c"));
+    json_object_set_new(
+        json_at(json_array_get(objects, 3), "metadata"), "ownerReferences",
+        json_pack("[{ss ss ss ss}]", "apiVersion", "v1", "kind", "Pod", "name", "p", "uid", "u"));
+    for (size_t i = 0; i < json_array_size(objects); i++)
+        assert_int_equal(
+            client_create(client, &configmaps, "default", json_array_get(objects, i), NULL, NULL), 0);
+    json_set_str(json_at(json_array_get(objects, 2), "metadata"), "namespace", "kube-public");
+    assert_int_equal(
+        client_create(client, &configmaps, "kube-public", json_array_get(objects, 2), NULL, NULL), 0);
+    assert_int_equal(client_delete(client, &configmaps, "default", "going", NULL, NULL), 0);
+    client_watch_start_ties(client, &configmaps, on_event, &seen);
+    wait_for(&seen, &seen.synced, 1);
+    assert_int_equal(seen.added, 4); /* all but default/loose, whose changes are told all the same */
+    assert_int_equal(client_delete(client, &configmaps, "default", "loose", NULL, NULL), 0);
+    wait_for(&seen, &seen.deleted, 1);
+    api_local_client_free(client);
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_requests),          cmocka_unit_test(test_many_at_once),
-    cmocka_unit_test(test_races_are_retried), cmocka_unit_test(test_watch),
-    cmocka_unit_test(test_watch_of_metadata), cmocka_unit_test(test_clients_share_events),
+    cmocka_unit_test(test_watch_of_ties),
+    cmocka_unit_test(test_requests),
+    cmocka_unit_test(test_many_at_once),
+    cmocka_unit_test(test_races_are_retried),
+    cmocka_unit_test(test_watch),
+    cmocka_unit_test(test_watch_of_metadata),
+    cmocka_unit_test(test_clients_share_events),
 };
 
 UNIT_MAIN(tests)

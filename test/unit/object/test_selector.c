@@ -229,10 +229,41 @@ static void test_selector_requires(void **state)
     selector_free(NULL);
 }
 
+static void test_selector_telltale(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *labels, *fields, *telltale;
+    } cases[] = {
+        {"a,b=c", NULL, "\"b\":\"c\""},
+        {"a in (b,c)", NULL, "\"a\":"},
+        {"a!=b,!c,d notin (e)", NULL, ""},
+        {NULL, "status.phase=Failed", ":\"Failed\""},
+        {NULL, "status.phase!=Failed", ""},
+        {NULL, "spec.nodeName=", ""},
+        {NULL, "spec.hostNetwork=true", ""},
+        {NULL, "spec.nodeName=12", ""},
+        {NULL, "spec.nodeName=a\"b", ""},
+        {NULL, "metadata.name=a", ""}, /* an object that cannot be read is found by it, too */
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct selector *selector = NULL;
+        if (cases[i].labels)
+            selector_parse_labels(&selector, cases[i].labels, NULL);
+        else
+            selector_parse_fields(&selector, cases[i].fields, registry_by_kind("", "v1", "Pod"), NULL);
+        char *telltale = selector_telltale(selector);
+        assert_string_equal(telltale ? telltale : "", cases[i].telltale);
+        free(telltale);
+        selector_free(selector);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_selector_labels_match),  cmocka_unit_test(test_selector_labels_errors),
-    cmocka_unit_test(test_selector_from_object),   cmocka_unit_test(test_selector_fields),
-    cmocka_unit_test(test_selector_fields_errors), cmocka_unit_test(test_selector_requires),
+    cmocka_unit_test(test_selector_telltale),      cmocka_unit_test(test_selector_labels_match),
+    cmocka_unit_test(test_selector_labels_errors), cmocka_unit_test(test_selector_from_object),
+    cmocka_unit_test(test_selector_fields),        cmocka_unit_test(test_selector_fields_errors),
+    cmocka_unit_test(test_selector_requires),
 };
 
 UNIT_MAIN(tests)
