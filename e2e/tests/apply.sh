@@ -37,3 +37,8 @@ check_equal "$(k get configmap shared -o 'jsonpath={.data.a} {.data.b}')" "2 1"
 # Field b is dropped by its only owner, so it goes; a now belongs to two.
 printf 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: shared}\ndata: {}\n' | k apply --server-side --field-manager=one -f -
 check_equal "$(k get configmap shared -o 'jsonpath={.data}')" '{"a":"2"}'
+
+# Pruning goes through kubectl's own list of kinds, and fails if one of them is not served.
+labelled() { echo "{\"apiVersion\": \"v1\", \"kind\": \"ConfigMap\", \"metadata\": {\"name\": \"$1\", \"labels\": {\"set\": \"$NS\"}}}"; }
+labelled old | k apply -f -
+check_contains "$(labelled new | k apply --prune -l "set=$NS" -f -)" "configmap/old pruned"
