@@ -132,7 +132,8 @@ Cri__PodSandboxConfig *pod_config_sandbox(const struct pod_config_context *conte
 int pod_config_oom_score(const json_t *pod, const json_t *container, int64_t node_memory_bytes)
 {
     const char *qos = fields_qos(pod);
-    if (strcmp(qos, "Guaranteed") == 0)
+    if (strcmp(qos, "Guaranteed") == 0 ||
+        strcmp(json_str_or_empty(pod, "spec", "priorityClassName"), "system-node-critical") == 0)
         return -997;
     if (strcmp(qos, "BestEffort") == 0 || node_memory_bytes <= 0)
         return 1000;

@@ -122,6 +122,8 @@ static void test_quality_of_service(void **state)
     assert_int_equal(pod_config_oom_score(none, container, 4LL << 30), 1000);
     assert_int_equal(pod_config_oom_score(full, container, 4LL << 30), -997);
     assert_int_equal(pod_config_oom_score(some, container, 4LL << 30), 750);
+    json_auto_t *critical = parse("{'spec':{'priorityClassName':'system-node-critical','containers':[{}]}}");
+    assert_int_equal(pod_config_oom_score(critical, container, 4LL << 30), -997);
 }
 
 static void test_limits_of_a_pod_as_a_whole(void **state)
