@@ -59,6 +59,11 @@ static void drop(struct api_quotas *quotas, struct line **at)
     free(line);
 }
 
+bool quotas_is_key(const struct resource_key *key)
+{
+    return !*key->group && !strcmp(key->resource, "resourcequotas");
+}
+
 struct api_quotas *quotas_new(void)
 {
     struct api_quotas *quotas = mem_zalloc(sizeof(*quotas));

@@ -11,6 +11,8 @@
 
 struct api_quotas *quotas_new(void);
 void quotas_free(struct api_quotas *quotas);
+/* Whether it is the key of a ResourceQuota. */
+bool quotas_is_key(const struct resource_key *key);
 /* ledger_encode for a call with quota.names: the quotas become part of the transaction. ERR_FORBIDDEN when
  * one has too little left. */
 int quotas_encode(struct api_call *call, struct tx *tx);

@@ -9,8 +9,7 @@
 
 bool orphan_is_quota(const struct tx *tx, const struct tx_output *output)
 {
-    return output > tx->outputs && strcmp(tx->verb, "deletecollection") != 0 && !*output->key.group &&
-           !strcmp(output->key.resource, "resourcequotas");
+    return output > tx->outputs && strcmp(tx->verb, "deletecollection") != 0 && quotas_is_key(&output->key);
 }
 
 bool orphan_takes_quota(const struct tx *tx)
