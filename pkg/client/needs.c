@@ -225,6 +225,11 @@ static bool declares(const json_t *node, const char *feature)
     return false;
 }
 
+bool needs_copies_met(const json_t *node)
+{
+    return declares(node, NEEDS_COPIES);
+}
+
 static bool gives_users(const json_t *pod, const json_t *node)
 {
     (void)pod;

@@ -22,6 +22,7 @@
 #define NEEDS_CLAIMS "ResourceClaims"
 #define NEEDS_RUNTIME_CLASSES "RuntimeClasses"
 #define NEEDS_DRIVERS "VolumeDrivers" /* volumes of CSI and NFS, and raw devices */
+#define NEEDS_COPIES "VolumeCopies"   /* kept volumes, and snapshots */
 /* On a Node that katena runs, of whatever release. */
 #define NEEDS_OWN_NODE "katena.io/api-endpoint"
 
@@ -39,6 +40,8 @@ bool needs_volumes(const json_t *pod);
 
 /* Whether a node can mount the source in a volume of a pod, or in the spec of a PersistentVolume. */
 bool needs_source_met(const json_t *source, const json_t *node);
+
+bool needs_copies_met(const json_t *node);
 
 /* The first of them that the node does not meet; NULL: it meets all. Static. */
 const struct need *needs_unmet(unsigned needs, const json_t *pod, const json_t *node);

@@ -119,6 +119,18 @@ static void create_storage_class(struct batch *batch)
                              "WaitForFirstConsumer"));
 }
 
+/* In the same way. */
+static void create_kept_class(struct batch *batch)
+{
+    json_auto_t *role = json_pack("{s{ss}}", "metadata", "name", "system:controller:volume-copies");
+    if (is_there(batch, registry_by_resource(RBAC_GROUP, "v1", "clusterroles"), role))
+        return;
+    create_missing(batch, "storage.k8s.io", "storageclasses",
+                   json_pack("{s{ss} ss ss ss sb}", "metadata", "name", STORAGE_KEPT_CLASS, "provisioner",
+                             STORAGE_KEPT, "reclaimPolicy", "Delete", "volumeBindingMode",
+                             "WaitForFirstConsumer", "allowVolumeExpansion", true));
+}
+
 /* api/bootstrap/flowcontrol.json has their specs, by resource and name. */
 static void create_flow_control(struct batch *batch)
 {
@@ -278,6 +290,7 @@ int bootstrap_run(struct api_server *server, struct err *err)
     struct batch batch = {.server = server, .objects = json_array()};
     create_namespaces(&batch);
     create_storage_class(&batch);
+    create_kept_class(&batch);
     int rc = write_missing(&batch, client, err);
     if (!rc)
         rc = create_rbac(&batch, err);

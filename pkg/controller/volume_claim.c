@@ -97,7 +97,7 @@ static int grow(struct volume_binder *b, const json_t *claim, json_t *volume, st
     const char *maker = kube_annotation(volume, STORAGE_MADE_BY);
     json_t *wanted = json_at(claim, "spec", "resources", "requests");
     json_t *capacity = json_at(volume, "spec", "capacity");
-    if (!maker || strcmp(maker, STORAGE_LOCAL) != 0 || kube_annotation(volume, STORAGE_LIMITED_BY) ||
+    if (!storage_is_built_in(maker) || kube_annotation(volume, STORAGE_LIMITED_BY) ||
         storage_size(wanted) <= storage_size(capacity))
         return 0;
     json_object_set(capacity, "storage", json_object_get(wanted, "storage"));

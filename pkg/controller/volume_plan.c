@@ -78,7 +78,7 @@ static void want_new(struct claim_plan *out, const json_t *claim, const json_t *
     } else if (!strcmp(provisioner, STORAGE_NONE)) {
         tell(&out->news, EVENT_WARNING, "ProvisioningFailed",
              mem_printf("no volume plugin matched name: %s", provisioner));
-    } else if (!strcmp(provisioner, STORAGE_LOCAL) && !storage_waits(class)) {
+    } else if (storage_is_built_in(provisioner) && !storage_waits(class)) {
         tell(&out->news, EVENT_WARNING, "ProvisioningFailed",
              mem_printf(
                  "failed to provision volume with StorageClass \"%s\": configuration error, no node was "
@@ -86,7 +86,7 @@ static void want_new(struct claim_plan *out, const json_t *claim, const json_t *
                  kube_name(class)));
     } else {
         out->provisioner = provisioner;
-        if (strcmp(provisioner, STORAGE_LOCAL) != 0)
+        if (!storage_is_built_in(provisioner))
             tell(&out->news, EVENT_NORMAL, "ExternalProvisioning",
                  mem_printf("Waiting for a volume to be created either by the external provisioner '%s' or "
                             "manually by the system administrator. If volume creation is delayed, please "
@@ -166,7 +166,7 @@ static void release(struct volume_plan *out, const json_t *volume)
                         kube_name(volume)));
     else if (in_doubt && csi_driver_of(volume) && !strcmp(phase_of(volume), "Bound"))
         save_from_driver(out);
-    else if (in_doubt && !strcmp(maker, STORAGE_LOCAL))
+    else if (in_doubt && storage_is_built_in(maker))
         tell(&out->news, EVENT_WARNING, "VolumeKept",
              mem_strdup(
                  "The claim is gone without having been deleted, so its data is kept. Delete the volume "

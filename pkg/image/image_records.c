@@ -59,7 +59,7 @@ static void save(const struct images *images)
     buf_auto struct buf text = BUF_INIT;
     struct err err;
     json_dump_buf(&text, images->pulls);
-    if (flow_save(images->records_file, &text, &err))
+    if (file_replace_durably(images->records_file, text.data, text.len, &err))
         log_warn("images", "%s", err.message);
 }
 

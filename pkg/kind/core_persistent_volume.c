@@ -60,6 +60,17 @@ static void check_update(struct field_errors *errors, const json_t *spec, const 
                         "field is immutable, except for updating from beta label to GA");
 }
 
+/* A kept volume goes on in another directory of another node. */
+static json_t *spec_before(const json_t *old, const json_t *spec)
+{
+    json_t *before = json_copy(json_object_get(old, "spec"));
+    if (storage_is_kept(old)) {
+        json_object_set(before, "local", json_object_get(spec, "local"));
+        json_object_set(before, "nodeAffinity", json_object_get(spec, "nodeAffinity"));
+    }
+    return before;
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     static const char *const policies[] = {"Delete", "Recycle", "Retain", NULL};
@@ -76,8 +87,9 @@ static void validate(struct field_errors *errors, const json_t *object, const js
         check_name(errors, AT(at, "storageClassName"), text_at(spec, "storageClassName"),
                    name_check_dns_subdomain);
     check_enum(errors, AT(at, "volumeMode"), text_at(spec, "volumeMode"), modes);
+    json_auto_t *before = spec_before(old, spec);
     if (old)
-        check_update(errors, spec, json_object_get(old, "spec"));
+        check_update(errors, spec, before);
 }
 
 static void create(json_t *object, int64_t now_us)
@@ -97,6 +109,15 @@ static void warn(json_t *out, const json_t *object, const json_t *old)
             out, AT(at, "persistentVolumeReclaimPolicy"),
             "The Recycle reclaim policy is deprecated. Instead, the recommended approach is to use dynamic "
             "provisioning.");
+}
+
+/* That it was taken from a node out of reach: on the other side that one may have gone on with it. */
+static bool one_sided(const struct kind_change *change)
+{
+    const char *text = json_str_or_empty(change->after, "metadata", "annotations", STORAGE_COPIES);
+    json_auto_t *state = json_parse(text, strlen(text), NULL);
+    return change->before && json_bool_at(state, "from", "lost") &&
+           !json_equal(json_at(change->before, "spec", "local"), json_at(change->after, "spec", "local"));
 }
 
 /* ---- columns ---- */
@@ -129,5 +150,6 @@ KIND_RULES(core_persistent_volume) = {
     .validate = validate,
     .enumerates = true,
     .warn = warn,
+    .one_sided = one_sided,
     .cells = cells,
 };

@@ -57,6 +57,8 @@ int kubelet_find_abilities(struct kubelet *k, struct err *err)
         json_pack("{s:{s:{s:s*}}, s:{s:o, s:{s:b}, s:o}}", "metadata", "annotations", NEEDS_SYSCTLS,
                   k->unsafe_sysctls, "status", "runtimeHandlers", runtime_handlers(status), "features",
                   "supplementalGroupsPolicy", groups, "declaredFeatures", declared_features());
+    if (k->copies_volumes)
+        json_array_append_new(json_at(k->abilities, "status", "declaredFeatures"), json_string(NEEDS_COPIES));
     cri_free(status);
     k->read_only_trees = needs_handler_can(k->abilities, "recursiveReadOnlyMounts");
     return 0;

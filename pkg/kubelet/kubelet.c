@@ -231,6 +231,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->external_addresses = mem_strdup(options->external_address);
     k->annotations = json_deep_copy(options->annotations);
     k->guard = options->guard;
+    k->copies_volumes = options->copies_volumes;
     k->pod_cidr = mem_strdup(options->pod_cidr);
     k->api_endpoint = mem_strdup(options->api_endpoint);
     k->unsafe_sysctls = mem_strdup(options->unsafe_sysctls);

@@ -29,6 +29,7 @@ struct kubelet_options {
     const char *data_dir;   /* absolute; pods and pods-logs lie below it */
     const char *plugin_dir; /* absolute; where plug-ins meet the kubelet. NULL: the usual place */
     const char *node_name;
+    bool copies_volumes;                  /* the Node is to declare NEEDS_COPIES */
     const struct images_sharing *sharing; /* image/images.h; NULL: no images from and to other nodes */
     /* Each one, or one of each family with a comma, the primary one first. */
     const char *node_address;     /* the node's InternalIP */

@@ -169,6 +169,7 @@ struct kubelet {
     struct static_pods *static_pods;
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
+    bool copies_volumes;
     json_t *annotations;
     struct kubelet_guard guard;
     bool seals; /* seal_key is set */

@@ -3,6 +3,7 @@
 #include "kubelet/local_volume_plan.h"
 
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
@@ -13,13 +14,52 @@
 #include <string.h>
 
 #define HOSTNAME "kubernetes.io/hostname"
+#define KEEPING "kept.katena.io/"
 
 bool local_volume_wanted(const json_t *claim, const char *node)
 {
     const char *selected = kube_annotation(claim, STORAGE_SELECTED_NODE);
     const char *provisioner = kube_annotation(claim, STORAGE_PROVISIONER);
-    return selected && provisioner && !strcmp(selected, node) && !strcmp(provisioner, STORAGE_LOCAL) &&
+    return selected && !strcmp(selected, node) && storage_is_built_in(provisioner) &&
            !*json_str_or_empty(claim, "spec", "volumeName") && !kube_deleting(claim);
+}
+
+/* ---- kept ones ---- */
+
+static bool keeps(const json_t *class)
+{
+    return !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT);
+}
+
+int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct err *err)
+{
+    const char *copies = kube_annotation(volume, KEEPING "copies") ?: "2";
+    const char *every = kube_annotation(volume, KEEPING "every") ?: "5m";
+    const char *failover = kube_annotation(volume, KEEPING "failoverAfter") ?: "5m";
+    if (*copies < '1' || *copies > '9' || copies[1])
+        return err_set(err, ERR_INVALID, "copies \"%s\" is no number from 1 to 9", copies);
+    out->copies = (size_t)(*copies - '0');
+    if (!timefmt_duration(every, &out->every_us) || out->every_us < 1000000)
+        return err_set(err, ERR_INVALID, "every \"%s\" is no duration of 1s or more", every);
+    if (!timefmt_duration(failover, &out->failover_us))
+        return err_set(err, ERR_INVALID, "failoverAfter \"%s\" is no duration", failover);
+    return 0;
+}
+
+/* Its directory has a short name, which leaves room for the ending of the note. */
+static int make_kept(json_t *volume, const json_t *class, const char *root, const char *node, struct err *err)
+{
+    json_t *annotations = json_at(volume, "metadata", "annotations"), *value;
+    mem_auto char *path = mem_printf("%s/%s_0", root, kube_name(volume));
+    const char *name;
+    json_object_foreach(json_object_get(class, "parameters"), name, value)
+    {
+        mem_auto char *annotation = mem_printf(KEEPING "%s", name);
+        json_object_set(annotations, annotation, value);
+    }
+    json_set_str(annotations, STORAGE_MADE_BY, STORAGE_KEPT);
+    local_volume_place(volume, node, path);
+    return local_volume_keeping(volume, &(struct local_keeping){0}, err);
 }
 
 /* ---- a new one ---- */
@@ -27,7 +67,7 @@ bool local_volume_wanted(const json_t *claim, const char *node)
 const char *local_volume_limit(const json_t *class)
 {
     const char *wish = json_str(class, "parameters", "sizeLimit");
-    return wish ? wish : LOCAL_LIMIT_IF_POSSIBLE;
+    return wish ? wish : keeps(class) ? LOCAL_LIMIT_NEVER : LOCAL_LIMIT_IF_POSSIBLE;
 }
 
 static int check_limit(const char *wish, struct err *err)
@@ -50,6 +90,10 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
         return err_set(err, ERR_INVALID, STORAGE_LOCAL " does not support block volume provisioning");
     if (json_at(claim, "spec", "selector"))
         return err_set(err, ERR_INVALID, "claim.Spec.Selector is not supported");
+    if (json_at(claim, "spec", "dataSourceRef") && !storage_snapshot_of(claim))
+        return err_set(err, ERR_INVALID,
+                       "the only data source is a ClaimSnapshot of " STORAGE_SNAPSHOT_GROUP
+                       " in the claim's namespace");
     json_array_foreach(json_at(claim, "spec", "accessModes"), i, value)
     {
         if (strncmp(json_or_empty_(value), "ReadWriteOnce", strlen("ReadWriteOnce")) != 0)
@@ -58,9 +102,10 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
     }
     json_object_foreach(json_object_get(class, "parameters"), name, value)
     {
-        if (!strcmp(name, "sizeLimit"))
+        if (keeps(class) ? !strcmp(name, "copies") || !strcmp(name, "every") || !strcmp(name, "failoverAfter")
+                         : !strcmp(name, "sizeLimit"))
             continue;
-        if (strcmp(name, "nodePath") != 0)
+        if (keeps(class) || strcmp(name, "nodePath") != 0)
             return err_set(err, ERR_INVALID, "the parameter \"%s\" of the StorageClass is not supported",
                            name);
         if (*json_or_empty_(value) != '/')
@@ -120,9 +165,28 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
     json_object_set_new(spec, "nodeAffinity", affinity_to(node));
     json_set_str(spec, "persistentVolumeReclaimPolicy", json_str_or_empty(class, "reclaimPolicy"));
     json_set_str(spec, "storageClassName", kube_name(class));
-    return json_pack("{ss ss s{ss s{ss} s[s]} so}", "apiVersion", "v1", "kind", "PersistentVolume",
-                     "metadata", "name", name, "annotations", STORAGE_MADE_BY, STORAGE_LOCAL, "finalizers",
-                     STORAGE_DATA_FINALIZER, "spec", spec);
+    json_auto_t *volume =
+        json_pack("{ss ss s{ss s{ss} s[s]} so}", "apiVersion", "v1", "kind", "PersistentVolume", "metadata",
+                  "name", name, "annotations", STORAGE_MADE_BY, STORAGE_LOCAL, "finalizers",
+                  STORAGE_DATA_FINALIZER, "spec", spec);
+    return keeps(class) && make_kept(volume, class, root, node, err) ? NULL : json_incref(volume);
+}
+
+void local_volume_place(json_t *volume, const char *node, const char *path)
+{
+    json_t *spec = json_object_get(volume, "spec");
+    json_t *source = json_pack("{ss}", "path", path);
+    json_object_del(spec, "hostPath");
+    json_object_set_new(spec, "local", source);
+    json_object_set_new(spec, "nodeAffinity", affinity_to(node));
+}
+
+const char *local_volume_node(const json_t *volume)
+{
+    const json_t *term =
+        json_array_get(json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms"), 0);
+    const json_t *expression = json_array_get(json_object_get(term, "matchExpressions"), 0);
+    return json_or_empty_(json_array_get(json_object_get(expression, "values"), 0));
 }
 
 const char *local_volume_path(const json_t *volume)
@@ -139,12 +203,11 @@ bool local_volume_has_own_directory(const json_t *volume)
 
 /* ---- its growth, and its end ---- */
 
-static bool is_here(const json_t *volume, const char *node)
+bool local_volume_is_here(const json_t *volume, const char *node)
 {
     json_auto_t *here = affinity_to(node);
     const char *maker = kube_annotation(volume, STORAGE_MADE_BY);
-    return maker && !strcmp(maker, STORAGE_LOCAL) &&
-           json_equal(json_at(volume, "spec", "nodeAffinity"), here);
+    return storage_is_built_in(maker) && json_equal(json_at(volume, "spec", "nodeAffinity"), here);
 }
 
 bool local_volume_outgrown(const json_t *claim)
@@ -156,7 +219,7 @@ bool local_volume_outgrown(const json_t *claim)
 /* Also where the volume says so much already: the binder of an older release writes that by itself. */
 bool local_volume_grows(const json_t *volume, const json_t *claim, const char *node)
 {
-    return claim && is_here(volume, node) && kube_annotation(volume, STORAGE_LIMITED_BY) &&
+    return claim && local_volume_is_here(volume, node) && kube_annotation(volume, STORAGE_LIMITED_BY) &&
            storage_is_for(volume, claim) &&
            storage_size(json_at(claim, "spec", "resources", "requests")) >=
                storage_size(json_at(volume, "spec", "capacity"));
@@ -175,7 +238,7 @@ static bool is_given_up(const json_t *volume, const json_t *claim)
 enum local_volume_end local_volume_end(const json_t *volume, const json_t *claim, const char *node)
 {
     bool removes = !strcmp(json_str_or_empty(volume, "spec", "persistentVolumeReclaimPolicy"), "Delete");
-    if (!is_here(volume, node))
+    if (!local_volume_is_here(volume, node))
         return LOCAL_VOLUME_STAYS;
     if (kube_deleting(volume))
         return kube_has_finalizer(volume, STORAGE_VOLUME_FINALIZER) ? LOCAL_VOLUME_STAYS

@@ -6,12 +6,22 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /* The parameter sizeLimit of a class. */
 #define LOCAL_LIMIT_IF_POSSIBLE "IfPossible"
 #define LOCAL_LIMIT_ALWAYS "Always"
 #define LOCAL_LIMIT_NEVER "Never"
 const char *local_volume_limit(const json_t *class);
+
+/* The parameters of a class of kept volumes, which each of them has as annotations. */
+struct local_keeping {
+    size_t copies;
+    int64_t every_us, failover_us;
+};
+int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct err *err);
+/* Behind the path of a kept volume's directory, that of its note (keep/kept_plan.h). */
+#define LOCAL_KEPT_NOTE ".kept"
 
 /* Whether the claim wants a volume that is this node's to make. */
 bool local_volume_wanted(const json_t *claim, const char *node);
@@ -22,6 +32,11 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
                          struct err *err);
 /* Where the data of a volume lies; "": elsewhere than in a directory. Borrowed. */
 const char *local_volume_path(const json_t *volume);
+
+/* Its node, borrowed ("": none); whether that is this one, and made it; and the setting of both. */
+const char *local_volume_node(const json_t *volume);
+bool local_volume_is_here(const json_t *volume, const char *node);
+void local_volume_place(json_t *volume, const char *node, const char *path);
 
 /* Whether that directory is named as local_volume_new does it: who writes a volume by hand could name any. */
 bool local_volume_has_own_directory(const json_t *volume);

@@ -2,6 +2,7 @@
 #include "kubelet/local_volumes.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
@@ -12,10 +13,13 @@
 #include "kubelet/local_volume_plan.h"
 #include "kubelet/pool.h"
 #include "kubelet/size_limit.h"
+#include "kubelet/volume.h"
 #include "object/storage.h"
+#include "pack/flow.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <pthread.h>
 #include <string.h>
 #include <unistd.h>
@@ -32,13 +36,14 @@ struct local_volumes {
     struct client *client;
     struct event_recorder *events;
     char *data_dir, *root, *node;
+    struct local_volumes_copies copies;
     struct pool *pool;
     struct task task;
     int64_t retry_us; /* task: how long to wait after the next failure */
     struct client_watch *claim_watch, *volume_watch;
     atomic_bool stopping;
     pthread_mutex_t lock;
-    json_t *due; /* under lock: "ns/name" of claims, "name" of volumes */
+    json_t *due; /* under lock: "ns/name" of claims, "name" of volumes; false: it has failed */
 };
 
 static void note(struct local_volumes *l, const json_t *object)
@@ -66,6 +71,8 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
         local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS)
         note(l, volume);
+    if (l->copies.on_volume)
+        l->copies.on_volume(l->copies.arg, event, volume);
 }
 
 /* ---- making ---- */
@@ -95,6 +102,26 @@ static int check_claim(struct local_volumes *l, const json_t *claim, const json_
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* A directory without the mark beside it is not written to: its volume may only be away for a merge. */
+static int make_filled(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
+                       struct err *err)
+{
+    const char *path = local_volume_path(volume);
+    mem_auto char *held = mem_strdup(path);
+    const char *parent = dirname(held);
+    mem_auto char *mark = mem_printf("%s/%s.filling", parent, kube_name(volume));
+    if (!l->copies.fill)
+        return err_set(err, ERR_INVALID, "this node has no snapshots");
+    if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0 && access(mark, F_OK) != 0)
+        return size_limit_make(volume, local_volume_limit(class), err);
+    int rc = volume_make_dirs(parent, 0755, err) ?: file_replace_durably(mark, "", 0, err);
+    rc = rc ?: size_limit_make(volume, local_volume_limit(class), err);
+    rc = rc ?: l->copies.fill(l->copies.arg, claim, path, err);
+    if (rc && (size_limit_end(volume, &(struct err){0}) || tree_remove(path) != 0))
+        return rc;
+    return (unlink(mark) == 0 && flow_sync(parent)) || rc ? rc : err_set_errno(err, "remove %s", mark);
+}
+
 /* The directory comes first: a volume always leads to one. Whoever runs in the pod may write to it. */
 static int make(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
                 struct err *err)
@@ -103,7 +130,8 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
     int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &made, err);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = size_limit_make(volume, local_volume_limit(class), err);
+    rc = storage_snapshot_of(claim) ? make_filled(l, claim, class, volume, err)
+                                    : size_limit_make(volume, local_volume_limit(class), err);
     if (!rc)
         rc = client_create(l->client, &volumes, NULL, volume, NULL, err);
     if (rc == ERR_EXISTS)
@@ -177,6 +205,9 @@ static int remove_data(struct local_volumes *l, const json_t *volume, struct err
 static int let_go(struct local_volumes *l, json_t *volume, struct err *err)
 {
     json_t *finalizers = json_at(volume, "metadata", "finalizers");
+    mem_auto char *kept_note = mem_printf("%s" LOCAL_KEPT_NOTE, local_volume_path(volume));
+    if (storage_is_kept(volume) && local_volume_has_own_directory(volume))
+        unlink(kept_note); /* or data that is to stay would become a volume again */
     for (size_t i = json_array_size(finalizers); i-- > 0;)
         if (!strcmp(json_or_empty_(json_array_get(finalizers, i)), STORAGE_DATA_FINALIZER))
             json_array_remove(finalizers, i);
@@ -237,10 +268,16 @@ static int64_t run(struct task *task)
     json_auto_t *due = l->due;
     l->due = json_object();
     pthread_mutex_unlock(&l->lock);
-    json_object_foreach(due, key, value) if (!l->stopping && work(l, key))
-        json_object_set(failed, key, value);
+    json_object_foreach(due, key, value)
+    {
+        if (l->stopping || !work(l, key))
+            continue;
+        json_object_set_new(failed, key, json_false());
+        if (json_is_true(value)) /* it is not to wait as long as one that fails again and again */
+            l->retry_us = RETRY_MIN_US;
+    }
     pthread_mutex_lock(&l->lock);
-    json_object_update(l->due, failed);
+    json_object_update_missing(l->due, failed);
     pthread_mutex_unlock(&l->lock);
     if (!json_object_size(failed)) {
         l->retry_us = RETRY_MIN_US;
@@ -259,6 +296,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->data_dir = mem_strdup(options->data_dir);
     l->root = mem_printf("%s/storage", options->data_dir);
     l->node = mem_strdup(options->node_name);
+    l->copies = options->copies;
     l->pool = pool_new();
     l->retry_us = RETRY_MIN_US;
     l->due = json_object();

@@ -1,6 +1,6 @@
 /*
- * The provisioner of local volumes (rancher.io/local-path): makes a directory on this node for each claim
- * that the scheduler has sent here, with a PersistentVolume that leads to it, raises its limit
+ * The provisioner of local volumes (rancher.io/local-path and katena.io/kept): makes a directory on this node
+ * for each claim that the scheduler has sent here, with a PersistentVolume that leads to it, raises its limit
  * (size_limit.h), and removes it with the volume. Each node does so for itself; what became due while it was
  * away it does when it is back.
  *
@@ -13,10 +13,18 @@
 
 struct local_volumes;
 
+/* Who copies volumes (keep/keep.h); all NULL: nobody. */
+struct local_volumes_copies {
+    client_watch_fn on_volume; /* hears of all PersistentVolumes */
+    int (*fill)(void *arg, const json_t *claim, const char *folder, struct err *err); /* from its snapshot */
+    void *arg;
+};
+
 struct local_volumes_options {
     struct client *client; /* acts as system:kube-local-volumes; outlives it */
     const char *data_dir;  /* absolute; the volumes lie in "storage" there, unless their class says where */
     const char *node_name;
+    struct local_volumes_copies copies;
 };
 
 struct local_volumes *local_volumes_start(const struct local_volumes_options *options);

@@ -15,6 +15,7 @@
 #include "helm/helm.h"
 #include "image/images.h"
 #include "ingress/ingress.h"
+#include "keep/keep.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/local_volumes.h"
 #include "kubelet/pod_freeze.h"
@@ -224,6 +225,7 @@ static int start_containers(struct node *node, struct err *err)
         .sharing = node->containerd && !(node->options.disabled & NODE_IMAGE_SHARING) ? &sharing : NULL,
         .data_dir = node->data_dir,
         .node_name = node->name,
+        .copies_volumes = !(node->options.disabled & NODE_STORAGE),
         .node_address = node->ips,
         .external_address = node->external_ips,
         .annotations = annotations,
@@ -245,8 +247,12 @@ static int start_containers(struct node *node, struct err *err)
     if (node->options.disabled & NODE_STORAGE)
         return 0;
     node->storage_client = make_client(node, "system:kube-local-volumes");
-    struct local_volumes_options storage = {
-        .client = node->storage_client, .data_dir = node->data_dir, .node_name = node->name};
+    node->keep = keep_start(&(struct keep_options){node->controller_client, node->neighbours, node->blobs,
+                                                   node->data_dir, node->name});
+    struct local_volumes_options storage = {.copies = keep_hooks(node->keep),
+                                            .client = node->storage_client,
+                                            .data_dir = node->data_dir,
+                                            .node_name = node->name};
     node->local_volumes = local_volumes_start(&storage);
     return 0;
 }
@@ -435,7 +441,9 @@ static void stop(struct node *node, struct node_options *next)
         manager_stop(node->manager);
     if (node->scheduler)
         scheduler_stop(node->scheduler);
+    keep_interrupt(node->keep);
     local_volumes_stop(node->local_volumes);
+    keep_stop(node->keep);
     if (node->kubelet) {
         api_server_set_kubelet(node->api, NULL, NULL);
         kubelet_stop(node->kubelet);

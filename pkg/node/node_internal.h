@@ -52,6 +52,7 @@ struct node {
     struct kubelet *kubelet;
     struct api_kubelet_ops kubelet_ops; /* those that the API may use */
     struct local_volumes *local_volumes;
+    struct keep *keep;
     struct scheduler *scheduler;
     struct manager *manager;
     struct components *components;

@@ -24,6 +24,24 @@ bool storage_names_class(const json_t *claim)
            json_at(claim, "spec", "storageClassName");
 }
 
+bool storage_is_built_in(const char *provisioner)
+{
+    return provisioner && (!strcmp(provisioner, STORAGE_LOCAL) || !strcmp(provisioner, STORAGE_KEPT));
+}
+
+bool storage_is_kept(const json_t *volume)
+{
+    return !strcmp(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY), STORAGE_KEPT);
+}
+
+const char *storage_snapshot_of(const json_t *claim)
+{
+    const json_t *source = json_at(claim, "spec", "dataSourceRef");
+    bool ours = !strcmp(json_str_or_empty(source, "apiGroup"), STORAGE_SNAPSHOT_GROUP) &&
+                !strcmp(json_str_or_empty(source, "kind"), "ClaimSnapshot") && !json_str(source, "namespace");
+    return ours && *json_str_or_empty(source, "name") ? json_str(source, "name") : NULL;
+}
+
 bool storage_is_default(const json_t *class)
 {
     const json_t *annotations = json_at(class, "metadata", "annotations");

@@ -28,6 +28,12 @@
 /* The provisioner that every node has, and the name of its class. */
 #define STORAGE_LOCAL "rancher.io/local-path"
 #define STORAGE_LOCAL_CLASS "local-path"
+/* The same for local volumes that are copied to other nodes, and on such a volume: where to
+ * (keep/kept_plan.h). */
+#define STORAGE_KEPT "katena.io/kept"
+#define STORAGE_KEPT_CLASS "kept"
+#define STORAGE_COPIES "katena.io/copies"
+#define STORAGE_SNAPSHOT_GROUP "katena.io"
 /* The provisioner of classes whose volumes only users make. */
 #define STORAGE_NONE "kubernetes.io/no-provisioner"
 
@@ -41,6 +47,12 @@
  * for it. */
 const char *storage_class(const json_t *object);
 bool storage_names_class(const json_t *claim);
+
+/* Whether a provisioner, which may be NULL, is one of the two that nodes have. */
+bool storage_is_built_in(const char *provisioner);
+bool storage_is_kept(const json_t *volume);
+/* The ClaimSnapshot of its namespace that a claim is to begin with; NULL: none. */
+const char *storage_snapshot_of(const json_t *claim);
 
 bool storage_is_default(const json_t *class);
 /* Of a list of classes the default one that is newest; NULL: there is none. Borrowed. */

@@ -1,14 +1,11 @@
 /* See flow.h. */
 #include "pack/flow.h"
 
-#include "base/file.h"
 #include "base/mem.h"
 
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #define COPY_BLOCK ((size_t)128 * 1024)
@@ -127,15 +124,6 @@ bool flow_sync(const char *path)
 {
     flow_auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
     return fd >= 0 && fsync(fd) == 0;
-}
-
-int flow_save(const char *path, const struct buf *data, struct err *err)
-{
-    mem_auto char *next = mem_printf("%s.next", path);
-    int rc = file_replace(next, buf_str(data), data->len, err);
-    if (!rc && (!flow_sync(next) || rename(next, path) != 0 || !flow_sync(dirname(next))))
-        rc = err_set_errno(err, "write %s", path);
-    return rc;
 }
 
 void flow_close(const int *fd)

@@ -34,8 +34,6 @@ int flow_read_number(struct source from, uint64_t *number, struct err *err);
 void flow_put_text(struct buf *out, const void *data, size_t len);
 int flow_read_text(struct source from, struct buf *out, size_t max, struct err *err);
 
-/* As file_replace, for what cannot be made again: it is on the disk when this returns. */
-int flow_save(const char *path, const struct buf *data, struct err *err);
 /* Waits for the disk to have a file, or the names in a directory. False: errno says why not. */
 bool flow_sync(const char *path);
 

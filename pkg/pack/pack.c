@@ -2,6 +2,7 @@
  * pod that exchanges names cannot make this open a device or wait at a pipe. */
 #include "pack/pack_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 
 #include <dirent.h>
@@ -82,6 +83,17 @@ static bool was_met(struct packing *p, struct entry *e, const struct stat *st)
     return true;
 }
 
+/* After it was read. A time that is yet to come is from before the clock was set back. */
+static int check_still(const struct packing *p, int fd, struct err *err)
+{
+    struct stat st;
+    if (!p->options.still_since_us || fstat(fd, &st) != 0)
+        return 0;
+    int64_t changed_us = (int64_t)st.st_ctim.tv_sec * 1000000 + st.st_ctim.tv_nsec / 1000;
+    bool changed = changed_us > p->options.still_since_us && changed_us <= clock_wall_us();
+    return changed ? err_set(err, ERR_CONFLICT, "it was changed while it was read") : 0;
+}
+
 static int put_directory(struct packing *p, int dir, int depth, struct err *err);
 
 static int put_entry(struct packing *p, const char *name, int fd, const struct stat *st, int depth,
@@ -107,7 +119,7 @@ static int put_named(struct packing *p, int dir, const char *name, int depth, st
     if (fd < 0)
         return errno == ENOENT || errno == EXDEV ? 0 : err_set_errno(err, "open %s", name);
     buf_printf(&p->path, "/%s", name);
-    int rc = put_entry(p, name, fd, &st, depth, err);
+    int rc = put_entry(p, name, fd, &st, depth, err) ?: check_still(p, fd, err);
     if (!rc) {
         p->path.len = path_len;
         p->path.data[path_len] = '\0';
@@ -151,7 +163,8 @@ int pack_folder(const char *folder, struct sink to, const struct pack_options *o
         p.squeezed = mem_alloc(PACK_PIECE);
     }
     buf_puts(&p.out, PACK_MAGIC);
-    int rc = put_entry(&p, "", fd, &st, 0, err) ?: flush(&p, 1, err);
+    int rc = put_entry(&p, "", fd, &st, 0, err) ?: check_still(&p, fd, err);
+    rc = rc ?: flush(&p, 1, err);
     if (rc && err)
         err_wrap(err, "pack %s%.200s", folder, buf_str(&p.path));
     ZSTD_freeCCtx(p.zstd);

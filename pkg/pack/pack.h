@@ -30,8 +30,10 @@ struct pack_options {
     /* Packing: the folder is the upper one of an overlay. Unpacking: it is the mounted root of a container,
      * from which goes what whiteouts and opaque directories hide. */
     bool layer;
-    bool durable;       /* unpacking: all is on the disk when it returns */
-    uint64_t max_bytes; /* unpacking: of contents, and 512 for each entry; 0: what the disk takes */
+    bool durable;           /* unpacking: all is on the disk when it returns */
+    uint64_t max_bytes;     /* unpacking: of contents, and 512 for each entry; 0: what the disk takes */
+    int64_t still_since_us; /* packing: ERR_CONFLICT if a file was changed since then, by the wall clock; 0:
+                               never */
     const struct pack_elsewhere *elsewhere; /* may be NULL */
 };
 

@@ -167,12 +167,15 @@ static bool has_topology(const struct sched_node *node, const json_t *term)
 }
 
 /* Whether a volume of the class can be made for the node. */
-static bool can_make(const json_t *class, const struct sched_node *node)
+static bool can_make(const json_t *claim, const json_t *class, const struct sched_node *node)
 {
     const json_t *terms = json_object_get(class, "allowedTopologies");
     size_t i;
     json_t *term;
     if (!strcmp(json_str_or_empty(class, "provisioner"), STORAGE_NONE))
+        return false;
+    if ((!strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT) || storage_snapshot_of(claim)) &&
+        !needs_copies_met(node->told))
         return false;
     json_array_foreach(terms, i, term) if (has_topology(node, term)) return true;
     return !json_array_size(terms);
@@ -218,7 +221,7 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
             if (!needs_source_met(json_object_get(item->volume, "spec"), node->told))
                 return CANNOT_MOUNT;
         } else if (is_promised_elsewhere(item->claim, model, pod, node) ||
-                   (!sched_claims_choice(claims, i, node) && !can_make(item->class, node))) {
+                   (!sched_claims_choice(claims, i, node) && !can_make(item->claim, item->class, node))) {
             return CANNOT_BIND;
         } else if (!sched_claim_has_room(item, node) && !sched_claims_choice(claims, i, node)) {
             return NO_ROOM;

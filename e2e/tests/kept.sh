@@ -1,0 +1,24 @@
+# A kept volume goes on from its copy when its node is lost. What only that node has becomes a claim when it is back.
+. "$ROOT/e2e/kept.sh"
+kept_begin 3 "$ROOT/build/images/busybox.tar"
+kept_set katena.local/busybox:1 70 "exec sleep 3000"
+wait_for 120 runs_on 1
+old=$(runs_on 1)
+other=$((old % 3 + 1))
+wait_for 60 copied 1 2 0
+before=$(newest_copy 1)
+in_db "$old" "ln -s copied /data/word" # one step, so the next copy has all of it
+wait_for 60 copied "$other" 2 "$before"
+nk 1 wait --for=condition=Kept pvc/data-db-0 --timeout=60s
+
+net_end "$old" KILL
+echo late >"$(nk "$other" get pv -o 'jsonpath={..local.path}')/more"
+nk "$other" delete pod db-0 --wait=false # as its toleration would in five minutes
+wait_for 120 runs_elsewhere "$other" "$old"
+check_equal "$(in_db "$other" "ls /data; readlink /data/word; stat -c %u /data/word" | xargs)" "word copied 70"
+wait_for 30 told "$other" "VolumeRestored.*Node node$old is lost.*at most [0-9].* is missing"
+
+net_node_start "$old"
+wait_equal 120 late left_file "$other" "$old" more
+wait_for 30 told "$other" "VolumeSetAside.*claim data-db-0-left-"
+runs_elsewhere "$old" "$old"

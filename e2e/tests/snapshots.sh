@@ -1,0 +1,43 @@
+# A snapshot has a volume's data of one moment, outlives its claim, and begins another one.
+# use NAME CLASS SIZE [SOURCE]: a claim, and a pod that has it.
+use() {
+    k create -f - <<EOF
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: $1}
+spec: {storageClassName: $2, accessModes: [ReadWriteOnce], resources: {requests: {storage: $3}}, dataSourceRef: ${4:-null}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: $1}
+spec:
+  terminationGracePeriodSeconds: 1
+  hostNetwork: true
+  containers: [{name: c, image: "katena.local/busybox:1", command: [sh, -c, "trap exit TERM; sleep 3000 & wait"], volumeMounts: [{name: d, mountPath: /data}]}]
+  volumes: [{name: d, persistentVolumeClaim: {claimName: $1}}]
+EOF
+}
+told() { k events --for "pvc/$1" | grep "$2"; }
+monday='{apiGroup: katena.io, kind: ClaimSnapshot, name: monday}'
+
+use first local-path 2Gi
+k wait --for=condition=Ready pod/first --timeout=60s
+sum=$(k exec first -- sh -c "seq 100000 | tee /data/numbers | md5sum")
+echo '{"apiVersion": "katena.io/v1alpha1", "kind": "ClaimSnapshot", "metadata": {"name": "monday"}, "spec": {"claim": "first"}}' | k create -f -
+k wait --for=jsonpath='{.status.readyToUse}'=true claimsnapshot/monday --timeout=60s
+k exec first -- sh -c "echo tuesday >/data/numbers"
+k delete pod,pvc first
+
+use second kept 2Gi "$monday"
+use small local-path 1Gi "$monday"
+use clone local-path 2Gi '{kind: PersistentVolumeClaim, name: second}'
+k wait --for=condition=Ready pod/second --timeout=60s
+check_equal "$(k exec second -- sh -c "md5sum </data/numbers")" "$sum"
+wait_for 30 told small "asks for less than the 2Gi of the snapshot monday"
+wait_for 30 told clone "the only data source is a ClaimSnapshot"
+k wait --for=condition=Kept=false pvc/second --timeout=60s # there is no other node
+
+volume=$(k get pvc second -o 'jsonpath={.spec.volumeName}')
+k delete pod,pvc,claimsnapshot --all
+wait_equal 120 "" find "$DATA_DIR/pods" -lname "*/${volume}_*"
+wait_equal 120 "" k get pv "$volume" --ignore-not-found

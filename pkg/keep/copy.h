@@ -1,0 +1,49 @@
+/*
+ * A copy of a folder as blobs of one shelf, of which a later copy shares all that has not changed. Large
+ * files are cut at fixed offsets, as databases write in place; the pack with all else is cut by its contents.
+ * One more blob, the index, lists these and names the copy: equal folders have equal indexes.
+ *
+ * Any thread, as blob/blob.h; the calls block.
+ */
+#ifndef KATENA_KEEP_COPY_H
+#define KATENA_KEEP_COPY_H
+
+#include "blob/blob.h"
+
+#include <stdatomic.h>
+
+struct copy_place {
+    struct blobs *blobs;
+    const char *shelf;           /* NULL for copy_make: the copy is only named */
+    const atomic_bool *stopping; /* ends the work */
+};
+
+/* What one making leaves to the next, so that files that have not changed are not read. Begins as zeros, and
+ * is to be forgotten when blobs of the last copy are removed. */
+struct copy_memory {
+    json_t *files;
+    struct buf blobs; /* an array of struct blob: those of the last copy */
+};
+void copy_forget(struct copy_memory *memory);
+
+/* still_since_us as in pack_options. The copy is there once it is committed. */
+int copy_make(const struct copy_place *at, const char *folder, struct copy_memory *memory,
+              int64_t still_since_us, struct blob *index, struct err *err);
+int copy_commit(const struct copy_place *at, const struct copy_memory *memory, struct err *err);
+
+/* Gets what is missing of it from a node. waiting (may be NULL) is written no bytes now and then. */
+int copy_fetch(const struct copy_place *at, const char *node, const struct blob *index,
+               const struct sink *waiting, struct err *err);
+bool copy_is_whole(const struct copy_place *at, const struct blob *index);
+
+/* Into a folder that exists, and onto the disk. */
+int copy_restore(const struct copy_place *at, const struct blob *index, const char *folder, struct err *err);
+
+/* In objects a copy is a text, "DIGEST-SIZE" of its index. The caller frees it; id may be NULL. */
+char *copy_id(const struct blob *index);
+bool copy_named(struct blob *index, const char *id);
+
+/* Removes all from the shelf that none of these copies has: an array of ids. */
+void copy_keep_only(const struct copy_place *at, const json_t *ids);
+
+#endif

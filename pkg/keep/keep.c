@@ -1,0 +1,243 @@
+/* See keep.h. */
+#include "keep/keep_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "kubelet/pod_freeze.h"
+#include "kubelet/size_limit.h"
+
+const struct client_resource keep_volumes = {"", "v1", "persistentvolumes"};
+const struct client_resource keep_claims = {"", "v1", "persistentvolumeclaims"};
+const struct client_resource keep_snapshots = {STORAGE_SNAPSHOT_GROUP, "v1alpha1", "claimsnapshots"};
+
+bool keep_take_shelf(struct keep *k, const char *shelf)
+{
+    pthread_mutex_lock(&k->lock);
+    bool taken = !json_object_get(k->busy, shelf);
+    json_object_set_new(k->busy, shelf, json_true());
+    pthread_mutex_unlock(&k->lock);
+    return taken;
+}
+
+void keep_leave_shelf(struct keep *k, const char *shelf)
+{
+    pthread_mutex_lock(&k->lock);
+    json_object_del(k->busy, shelf);
+    pthread_mutex_unlock(&k->lock);
+}
+
+/* ---- a volume at one moment ---- */
+
+int keep_pods_of(struct keep *k, const json_t *volume, const char *node, json_t **pods, struct err *err)
+{
+    const json_t *claim = json_at(volume, "spec", "claimRef");
+    mem_auto char *there = node ? mem_printf("spec.nodeName=%s", node) : NULL;
+    json_auto_t *all = NULL;
+    bool bound = claim && strcmp(json_str_or_empty(volume, "status", "phase"), "Released") != 0;
+    int rc =
+        bound ? client_list(k->client, &kube_pods, json_str(claim, "namespace"), NULL, there, &all, err) : 0;
+    size_t i;
+    json_t *pod;
+    *pods = json_array();
+    json_array_foreach(all, i, pod)
+    {
+        if (!kube_pod_terminal(pod) && storage_pod_uses(pod, json_str_or_empty(claim, "name")))
+            json_array_append(*pods, pod);
+    }
+    return rc;
+}
+
+/* A container that has just started is not frozen; but what it writes is noticed. */
+static int copy_frozen(struct keep *k, const struct copy_place *at, const json_t *volume,
+                       struct copy_memory *memory, struct blob *index, struct err *err)
+{
+    json_auto_t *pods = NULL;
+    json_t *held = NULL;
+    int rc = keep_pods_of(k, volume, k->node, &pods, err) ?: pod_freeze(k->data_dir, pods, &held, err);
+    rc = rc ?: copy_make(at, local_volume_path(volume), memory, clock_wall_us(), index, err);
+    pod_thaw(k->data_dir, held);
+    return rc;
+}
+
+/* Most is read while the pods run; they stand still for what has changed meanwhile. */
+int keep_copy(struct keep *k, const struct copy_place *at, const json_t *volume, struct copy_memory *memory,
+              const json_t *known, struct blob *index, struct err *err)
+{
+    crew_waits(); /* other volumes have their times */
+    pthread_mutex_lock(&k->copying);
+    int rc = size_limit_open(volume, err) ?: copy_make(at, local_volume_path(volume), memory, 0, index, err);
+    mem_auto char *id = rc ? NULL : copy_id(index);
+    if (!rc && !kept_lists(known, id))
+        rc = copy_frozen(k, at, volume, memory, index, err);
+    pthread_mutex_unlock(&k->copying);
+    return rc ?: copy_commit(at, memory, err);
+}
+
+/* ---- the tasks of kept volumes ---- */
+
+static void wake_locked(struct kept *kept)
+{
+    kept->woken = true;
+    pool_schedule(kept->keep->pool, &kept->task, 0);
+}
+
+static void on_node(void *arg, enum client_event event, const json_t *node)
+{
+    struct keep *k = arg;
+    (void)event;
+    (void)node;
+    pthread_mutex_lock(&k->lock);
+    for (struct kept *kept = k->volumes; kept; kept = kept->next)
+        wake_locked(kept);
+    pthread_mutex_unlock(&k->lock);
+}
+
+static void on_pod(void *arg, enum client_event event, const json_t *pod)
+{
+    struct keep *k = arg;
+    size_t len = strlen(kube_namespace(pod));
+    pthread_mutex_lock(&k->lock);
+    for (struct kept *kept = k->volumes; kept && event != CLIENT_SYNCED; kept = kept->next)
+        if (!strncmp(kept->claim, kube_namespace(pod), len) && kept->claim[len] == '/' &&
+            storage_pod_uses(pod, kept->claim + len + 1))
+            wake_locked(kept);
+    pthread_mutex_unlock(&k->lock);
+}
+
+static struct kept **place_of(struct keep *k, const char *name)
+{
+    struct kept **place = &k->volumes;
+    while (*place && strcmp((*place)->name, name) != 0)
+        place = &(*place)->next;
+    return place;
+}
+
+static int64_t run(struct task *task)
+{
+    struct kept *kept = (struct kept *)task;
+    struct keep *k = kept->keep;
+    if (!atomic_exchange(&k->watches_kept, true)) {
+        k->node_watch = client_watch_start(k->watcher, &kube_nodes, NULL, NULL, on_node, k);
+        k->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, NULL, on_pod, k);
+    }
+    pthread_mutex_lock(&k->lock);
+    kept->woken = false;
+    pthread_mutex_unlock(&k->lock);
+    int64_t due_us = kept_pass(kept);
+    pthread_mutex_lock(&k->lock);
+    if (kept->woken)
+        due_us = clock_mono_us();
+    if (due_us == POOL_RELEASE)
+        *place_of(k, kept->name) = kept->next;
+    pthread_mutex_unlock(&k->lock);
+    return due_us;
+}
+
+static void release(struct task *task)
+{
+    struct kept *kept = (struct kept *)task;
+    copy_forget(&kept->memory);
+    free(kept->name);
+    free(kept->shelf);
+    free(kept);
+}
+
+static void wake(struct keep *k, const char *name, const json_t *claim_ref)
+{
+    pthread_mutex_lock(&k->lock);
+    struct kept **place = place_of(k, name);
+    if (!*place) {
+        *place = mem_alloc(sizeof(**place));
+        **place =
+            (struct kept){.keep = k, .name = mem_strdup(name), .shelf = mem_printf(KEPT_SHELF "%s", name)};
+        task_init(&(*place)->task, run, release);
+    }
+    if (claim_ref)
+        snprintf((*place)->claim, KUBE_KEY_MAX, "%s/%s", json_str_or_empty(claim_ref, "namespace"),
+                 json_str_or_empty(claim_ref, "name"));
+    wake_locked(*place);
+    pthread_mutex_unlock(&k->lock);
+}
+
+/* Its volumes may have gone while this node was away. */
+static void wake_for_disk(struct keep *k)
+{
+    json_auto_t *shelves = blob_shelves(k->blobs, ""), *notes = kept_notes(k, NULL);
+    const char *path;
+    json_t *note;
+    for (size_t i = 0; i < json_array_size(shelves); i++) {
+        const char *shelf = json_string_value(json_array_get(shelves, i));
+        if (!strncmp(shelf, KEPT_SHELF, strlen(KEPT_SHELF)))
+            wake(k, shelf + strlen(KEPT_SHELF), NULL);
+        if (!strncmp(shelf, SNAPSHOT_SHELF, strlen(SNAPSHOT_SHELF)))
+            snapshots_tidy(k);
+    }
+    json_object_foreach(notes, path, note) wake(k, json_str_or_empty(note, "volume"), NULL);
+}
+
+static void on_volume(void *arg, enum client_event event, const json_t *volume)
+{
+    struct keep *k = arg;
+    if (event == CLIENT_SYNCED)
+        wake_for_disk(k);
+    if (storage_is_kept(volume))
+        wake(k, kube_name(volume), json_at(volume, "spec", "claimRef"));
+    if (local_volume_is_here(volume, k->node))
+        pool_schedule(k->pool, &k->snapshots, 0);
+}
+
+struct local_volumes_copies keep_hooks(struct keep *k)
+{
+    return (struct local_volumes_copies){on_volume, snapshots_fill, k};
+}
+
+struct keep *keep_start(const struct keep_options *options)
+{
+    struct keep *k = mem_alloc(sizeof(*k));
+    *k = (struct keep){.watcher = options->client,
+                       .client = client_as(options->client, KEEP_ACCOUNT),
+                       .neighbours = options->neighbours,
+                       .blobs = options->blobs,
+                       .data_dir = mem_strdup(options->data_dir),
+                       .root = mem_printf("%s/storage", options->data_dir),
+                       .node = mem_strdup(options->node_name),
+                       .pool = pool_new(),
+                       .busy = json_object()};
+    k->events = event_recorder_new(k->client, KEEP_ACCOUNT, k->node);
+    pthread_mutex_init(&k->lock, NULL);
+    pthread_mutex_init(&k->copying, NULL);
+    task_init(&k->snapshots, snapshots_run, NULL);
+    neighbours_serve(k->neighbours, KEPT_SERVICE, kept_serve, k);
+    return k;
+}
+
+void keep_interrupt(struct keep *k)
+{
+    if (k)
+        k->stopping = true;
+}
+
+void keep_stop(struct keep *k)
+{
+    if (!k)
+        return;
+    neighbours_withdraw(k->neighbours, KEPT_SERVICE);
+    pool_stop(k->pool);
+    client_watch_stop(k->pod_watch);
+    client_watch_stop(k->node_watch);
+    client_watch_stop(k->snapshot_watch);
+    pool_free(k->pool);
+    for (struct kept *next; k->volumes; k->volumes = next) {
+        next = k->volumes->next;
+        release(&k->volumes->task);
+    }
+    event_recorder_free(k->events);
+    pthread_mutex_destroy(&k->lock);
+    pthread_mutex_destroy(&k->copying);
+    json_decref(k->busy);
+    json_decref(k->snapshots_wanted);
+    free(k->data_dir);
+    free(k->root);
+    free(k->node);
+    free(k);
+}

@@ -1,0 +1,32 @@
+/*
+ * Copies of local volumes: on other nodes, from which a volume of the class `kept` goes on when its node is
+ * lost (docs/kept-volumes.md), and as snapshots (docs/snapshots.md).
+ *
+ * It hears of volumes from their provisioner, and watches and runs nothing before there is one.
+ */
+#ifndef KATENA_KEEP_KEEP_H
+#define KATENA_KEEP_KEEP_H
+
+#include "blob/blob.h"
+#include "kubelet/local_volumes.h"
+
+#define KEEP_ACCOUNT "volume-copies"
+
+struct keep;
+
+/* Texts are copied; the rest outlives it. */
+struct keep_options {
+    struct client
+        *client; /* that of the controllers: what it does to lost nodes is undone by a merge, as theirs */
+    struct neighbours *neighbours;
+    struct blobs *blobs;
+    const char *data_dir, *node_name;
+};
+
+struct keep *keep_start(const struct keep_options *options);
+struct local_volumes_copies keep_hooks(struct keep *k);
+/* Ends long work, also that for the provisioner, which is stopped between these two. NULL is fine. */
+void keep_interrupt(struct keep *k);
+void keep_stop(struct keep *k);
+
+#endif

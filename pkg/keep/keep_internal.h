@@ -1,0 +1,126 @@
+/*
+ *     keep.c           watches, and a task for each kept volume
+ *     copy*.c          folders as blobs
+ *     kept_plan.c      whose turn it is, and what becomes of a directory
+ *     kept.c           one pass over a kept volume
+ *     kept_holder.c    the node that has the volume makes copies, …
+ *     kept_keeper.c    … others keep them, …
+ *     kept_takeover.c  … and one of them goes on
+ *     kept_stray.c     a directory that is the volume's no longer
+ *     snapshots.c
+ */
+#ifndef KATENA_KEEP_INTERNAL_H
+#define KATENA_KEEP_INTERNAL_H
+
+#include "client/crew.h"
+#include "client/event.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "keep/copy.h"
+#include "keep/keep.h"
+#include "keep/kept_plan.h"
+#include "kubelet/local_volume_plan.h"
+#include "kubelet/pool.h"
+#include "object/storage.h"
+
+#include <pthread.h>
+
+#define KEEP_SECOND INT64_C(1000000)
+#define KEPT_SERVICE "volume-copy"
+#define KEPT_SHELF "volume-"
+#define SNAPSHOT_SHELF "snapshots-"
+
+extern const struct client_resource keep_volumes, keep_claims, keep_snapshots;
+
+struct keep {
+    struct client *watcher, *client;
+    struct neighbours *neighbours;
+    struct blobs *blobs;
+    struct event_recorder *events;
+    char *data_dir, *root, *node;
+    struct pool *pool;
+    atomic_bool stopping;
+    pthread_mutex_t copying; /* one volume is read at a time */
+    pthread_mutex_t lock;
+    struct kept *volumes; /* under lock */
+    json_t *busy;         /* under lock: shelves that somebody writes to */
+    atomic_bool watches_kept;
+    struct client_watch *pod_watch, *node_watch;
+
+    atomic_bool snapshots_littered; /* their shelves may have what no snapshot needs */
+    struct task snapshots;          /* all below is its own */
+    struct client_watch *snapshot_watch;
+    int64_t snapshots_retry_us, snapshots_due_us;
+    int64_t sweep_due_us;     /* 0: nothing waits to be removed */
+    json_t *snapshots_wanted; /* by shelf, the ids that were wanted at some time since the last sweep */
+};
+
+/* A kept volume, as each node knows it. Times are monotonic; 0: not so. */
+struct kept {
+    struct task task;
+    struct keep *keep;
+    char *name, *shelf;
+    struct kept *next; /* under the lock, as are the next two */
+    char claim[KUBE_KEY_MAX];
+    bool woken;
+    struct copy_memory memory;
+    int64_t copied_us, copy_retry_us;
+    char trouble[512]; /* of the last copy */
+    bool at_rest;      /* no pod had it when it was last copied, nor since */
+    int64_t retry_us, failed_us;
+    int64_t lost_since_us, wanted_since_us, stray_since_us, spare_since_us;
+    char lost_node[256];
+    struct blob checked; /* the copy that was found whole here */
+};
+
+struct kept_pass {
+    struct keep *keep;
+    struct kept *kept;
+    struct copy_place place;
+    struct kept_view view;
+    struct local_keeping keeping;
+    int64_t due_us; /* of the next one */
+};
+
+/* ---- keep.c ---- */
+
+bool keep_take_shelf(struct keep *k, const char *shelf); /* false: somebody has it */
+void keep_leave_shelf(struct keep *k, const char *shelf);
+/* The pods of a volume's claim that have not ended, on a node or (NULL) anywhere; the caller's. */
+int keep_pods_of(struct keep *k, const json_t *volume, const char *node, json_t **pods, struct err *err);
+/* Copies a volume of this node as it is at one moment. known (may be NULL): ids of copies; if it is like one
+ * of them, no pod is stopped. */
+int keep_copy(struct keep *k, const struct copy_place *at, const json_t *volume, struct copy_memory *memory,
+              const json_t *known, struct blob *index, struct err *err);
+
+/* ---- kept.c ---- */
+
+/* When the next is due; POOL_RELEASE: nothing is left of the volume. */
+int64_t kept_pass(struct kept *kept);
+/* Whether so much time has passed since *since_us, which is now at first; else sees to a pass then. */
+bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us);
+/* Writes the volume with the state of the view, unless somebody has changed it. */
+int kept_write(struct kept_pass *p, struct err *err);
+void kept_tell(struct kept_pass *p, const char *type, const char *reason, const char *message);
+int kept_delete_pod(struct keep *k, const json_t *pod, bool force, struct err *err);
+void keep_plain(char *message); /* makes it fit for an object */
+
+int kept_hold(struct kept_pass *p, struct err *err);
+int kept_mind_copy(struct kept_pass *p, struct err *err);
+int kept_serve(void *keep, const json_t *question, struct sink answer, struct err *err);
+int kept_take_over(struct kept_pass *p, struct err *err);
+
+/* ---- kept_stray.c ---- */
+
+/* The notes beside this node's directories of a volume (NULL: of all), by their paths; the caller's. */
+json_t *kept_notes(const struct keep *k, const char *volume);
+int kept_note_write(const char *path, const json_t *note, struct err *err);
+int kept_mind_strays(struct kept_pass *p, struct err *err);
+
+/* ---- snapshots.c ---- */
+
+int64_t snapshots_run(struct task *task);
+void snapshots_tidy(struct keep *k);
+int snapshots_fill(void *keep, const json_t *claim, const char *folder, struct err *err);
+
+#endif

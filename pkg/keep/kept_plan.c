@@ -1,0 +1,265 @@
+/* See kept_plan.h. */
+#include "keep/kept_plan.h"
+
+#include "base/mem.h"
+#include "blob/blob.h"
+#include "client/kube.h"
+#include "client/needs.h"
+#include "client/placement.h"
+#include "codec/json.h"
+#include "kubelet/local_volume_plan.h"
+#include "object/storage.h"
+
+#define LEFT_BY "katena.io/left-by" /* a label: the volume whose data it was */
+
+static bool says(const json_t *object, const char *member, const char *text)
+{
+    return *text && !strcmp(json_str_or_empty(object, member), text);
+}
+
+bool kept_lists(const json_t *texts, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(texts); i++)
+        if (!strcmp(json_or_empty_(json_array_get(texts, i)), text))
+            return true;
+    return false;
+}
+
+json_t *kept_state(const json_t *volume)
+{
+    const char *text = kube_annotation(volume, STORAGE_COPIES) ?: "";
+    json_auto_t *state = json_parse_without_nul(text, strlen(text), NULL);
+    return json_is_object(json_object_get(state, "on")) ? json_incref(state) : json_pack("{s{}}", "on");
+}
+
+json_t *kept_ids(const json_t *state)
+{
+    json_t *ids = json_array(), *copy;
+    const char *node;
+    json_object_foreach(json_object_get(state, "on"), node, copy)
+    {
+        if (!kept_lists(ids, json_str_or_empty(copy, "id")))
+            json_array_append(ids, json_object_get(copy, "id"));
+    }
+    return ids;
+}
+
+/* ---- nodes ---- */
+
+bool kept_node_lost(const struct kept_view *v, const char *node)
+{
+    const json_t *object = json_object_get(v->nodes, node);
+    return !json_object_get(v->live, node) &&
+           (!object || strcmp(kube_condition_status(object, "Ready"), "True") != 0);
+}
+
+/* The values of an object in the order of its names. */
+static json_t *in_order(const json_t *by_key)
+{
+    size_t count;
+    mem_auto const char **keys = json_sorted_keys(by_key, &count);
+    json_t *values = json_array();
+    for (size_t i = 0; i < count; i++)
+        json_array_append(values, json_object_get(by_key, keys[i]));
+    return values;
+}
+
+/* The order follows from the holder, not from the volume: those of one pod are to come to one node. */
+static json_t *candidates(const struct kept_view *v, const json_t *preferred)
+{
+    const char *holder = local_volume_node(v->volume), *name;
+    json_auto_t *by_lot = json_object();
+    json_t *node;
+    json_object_foreach(v->nodes, name, node)
+    {
+        mem_auto char *both = mem_printf("%s %s", holder, name);
+        struct blob lot = blob_of(both, strlen(both));
+        mem_auto char *key = mem_printf("%d%s", !json_object_get(preferred, name), lot.digest);
+        if (strcmp(name, holder) != 0 && json_object_get(v->live, name) && needs_copies_met(node))
+            json_set_str(by_lot, key, name);
+    }
+    return in_order(by_lot);
+}
+
+json_t *kept_keepers(const struct kept_view *v)
+{
+    return candidates(v, json_object_get(v->state, "on"));
+}
+
+static json_t *newest_first(const json_t *on)
+{
+    json_auto_t *by_age = json_object();
+    const char *name;
+    json_t *copy;
+    json_object_foreach((json_t *)on, name, copy)
+    {
+        uint64_t age = (uint64_t)INT64_MAX - (uint64_t)json_int_or(0, copy, "number");
+        mem_auto char *key = mem_printf("%016jx %s", (uintmax_t)age, name);
+        json_set_str(by_age, key, name);
+    }
+    return in_order(by_age);
+}
+
+/* Copies are numbered, since clocks jump. One that is known keeps its time. */
+void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted)
+{
+    const json_t *old = json_object_get(v->state, "on");
+    json_auto_t *order = newest_first(old);
+    const json_t *newest = json_object_get(old, json_or_empty_(json_array_get(order, 0)));
+    bool known = says(newest, "id", json_str_or_empty(copy, "id"));
+    json_auto_t *made = json_deep_copy(known ? newest : copy);
+    json_t *on = json_object();
+    json_set_int(made, "number", (json_int_or(0, newest, "number") & (INT64_MAX >> 1)) + !known);
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        json_object_set(on, json_or_empty_(json_array_get(nodes, i)), made);
+    for (size_t i = 0; i < json_array_size(order) && json_object_size(on) < wanted; i++) {
+        const char *name = json_or_empty_(json_array_get(order, i));
+        if (!json_object_get(on, name) && json_object_get(v->nodes, name) &&
+            strcmp(name, local_volume_node(v->volume)) != 0)
+            json_object_set(on, name, json_object_get(old, name));
+    }
+    json_object_set_new(v->state, "on", on);
+}
+
+/* ---- going on elsewhere ---- */
+
+bool kept_wanted_elsewhere(const struct kept_view *v)
+{
+    const char *holder = local_volume_node(v->volume);
+    size_t i;
+    json_t *pod;
+    json_array_foreach(v->pods, i, pod)
+    {
+        if (says(json_at(pod, "spec"), "nodeName", holder) &&
+            !(kube_deleting(pod) && kept_node_lost(v, holder)))
+            return false;
+    }
+    return json_array_size(v->pods) > 0;
+}
+
+static bool suits(const struct kept_view *v, const json_t *node)
+{
+    size_t i;
+    json_t *pod;
+    json_array_foreach(v->pods, i, pod)
+    {
+        if (!placement_selects(pod, kube_name(node), json_at(node, "metadata", "labels")) ||
+            !placement_tolerates(pod, json_at(node, "spec", "taints"), false))
+            return false;
+    }
+    return !json_bool_at(node, "spec", "unschedulable");
+}
+
+bool kept_drained(const struct kept_view *v)
+{
+    return json_bool_at(v->nodes, local_volume_node(v->volume), "spec", "unschedulable") &&
+           kept_wanted_elsewhere(v);
+}
+
+int kept_rank(const struct kept_view *v, const char *node)
+{
+    json_auto_t *all = candidates(v, NULL);
+    int rank = 0;
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *name = json_or_empty_(json_array_get(all, i));
+        bool fits = suits(v, json_object_get(v->nodes, name));
+        if (fits && !strcmp(name, node))
+            return rank;
+        rank += fits;
+    }
+    return -1;
+}
+
+json_t *kept_sources(const struct kept_view *v)
+{
+    const char *last = kept_node_lost(v, local_volume_node(v->volume)) ? NULL : json_str(v->state, "last");
+    json_t *names = newest_first(json_object_get(v->state, "on"));
+    for (size_t i = json_array_size(names); i-- > 0;) {
+        const char *name = json_or_empty_(json_array_get(names, i));
+        if (!json_object_get(v->live, name) || (last && !says(json_at(v->state, "on", name), "id", last)))
+            json_array_remove(names, i);
+    }
+    return names;
+}
+
+/* ---- directories ---- */
+
+bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note)
+{
+    json_auto_t *sources = kept_sources(v);
+    const json_t *copy = json_at(v->state, "on", json_or_empty_(json_array_get(sources, 0)));
+    if (!kept_node_lost(v, local_volume_node(v->volume)))
+        return !json_bool_at(note, "held") && says(copy, "id", json_str_or_empty(note, "base"));
+    return says(copy, "of", path) || says(copy, "id", json_str_or_empty(note, "base"));
+}
+
+bool kept_is_spare(const struct kept_view *v, const json_t *note, const char *id)
+{
+    json_auto_t *ids = kept_ids(v->state);
+    return says(json_object_get(v->state, "from"), "id", id) || kept_lists(ids, id) ||
+           (!json_bool_at(note, "held") && says(note, "base", id));
+}
+
+json_t *kept_note(const json_t *volume, const char *base, bool held)
+{
+    const json_t *spec = json_object_get(volume, "spec");
+    return json_pack("{ss s{sO* sO* sO*} ss* sb}", "volume", kube_name(volume), "spec", "accessModes",
+                     json_at(spec, "accessModes"), "capacity", json_at(spec, "capacity"), "claimRef",
+                     json_at(spec, "claimRef"), "base", base, "held", held);
+}
+
+/* The names follow from the directory, so that it can be done again after a crash. */
+json_t *kept_aside_volume(const char *path, const json_t *note, const char *node)
+{
+    const json_t *claim = json_at(note, "spec", "claimRef");
+    mem_auto char *both = mem_printf("%s %s", node, path);
+    struct blob hash = blob_of(both, strlen(both));
+    mem_auto char *name = mem_printf("left-%.32s", hash.digest);
+    mem_auto char *moved = mem_printf("%.*s/%s_0", (int)(strrchr(path, '/') - path), path, name);
+    json_t *spec = json_pack("{sO* sO* ss}", "accessModes", json_at(note, "spec", "accessModes"), "capacity",
+                             json_at(note, "spec", "capacity"), "persistentVolumeReclaimPolicy", "Delete");
+    if (claim)
+        json_object_set_new(
+            spec, "claimRef",
+            json_pack("{ss so}", "namespace", json_str_or_empty(claim, "namespace"), "name",
+                      json_sprintf("%.230s-left-%.6s", json_str_or_empty(claim, "name"), hash.digest)));
+    json_t *volume =
+        json_pack("{s{ss s{so} s{ss} s[s]} so}", "metadata", "name", name, "labels", LEFT_BY,
+                  json_sprintf("%.63s", json_str_or_empty(note, "volume")), "annotations", STORAGE_MADE_BY,
+                  STORAGE_LOCAL, "finalizers", STORAGE_DATA_FINALIZER, "spec", spec);
+    local_volume_place(volume, node, moved);
+    return volume;
+}
+
+json_t *kept_aside_claim(const json_t *aside)
+{
+    const json_t *spec = json_object_get(aside, "spec"), *ref = json_object_get(spec, "claimRef");
+    if (!ref)
+        return NULL;
+    return json_pack("{s{sO sO sO} s{sO* s{sO*} ss ss}}", "metadata", "name", json_at(ref, "name"),
+                     "namespace", json_at(ref, "namespace"), "labels", json_at(aside, "metadata", "labels"),
+                     "spec", "accessModes", json_at(spec, "accessModes"), "resources", "requests",
+                     json_at(spec, "capacity"), "storageClassName", "", "volumeName", kube_name(aside));
+}
+
+json_t *kept_condition(const struct kept_view *v, const char *trouble)
+{
+    json_auto_t *order = newest_first(json_object_get(v->state, "on"));
+    buf_auto struct buf text = BUF_INIT;
+    size_t reached = 0;
+    buf_printf(&text, "On node %s", local_volume_node(v->volume));
+    for (size_t i = 0; i < json_array_size(order); i++) {
+        const char *name = json_or_empty_(json_array_get(order, i));
+        if (kept_node_lost(v, name) || !strcmp(name, local_volume_node(v->volume)))
+            continue;
+        buf_printf(&text, "%s %s (%s)", reached++ ? "," : ", copied to", name,
+                   json_str_or_empty(v->state, "on", name, "time"));
+    }
+    buf_printf(&text, "%s%s%s", reached ? "" : " alone", trouble ? ": " : "", trouble ?: "");
+    return json_pack("{ss ss ss ss}", "type", "Kept", "status", reached && !trouble ? "True" : "False",
+                     "reason",
+                     trouble   ? "CopyFailed"
+                     : reached ? "Copied"
+                               : "NoCopy",
+                     "message", buf_str(&text));
+}

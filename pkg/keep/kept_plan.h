@@ -1,0 +1,62 @@
+/*
+ * The decisions about a kept volume. Pure; what is returned is the caller's unless it is const.
+ *
+ * The volume names one directory of one node, its holder. Whoever goes on with it does so in a directory of a
+ * new name, so that no data is ever written over. Its state, in the annotation STORAGE_COPIES, is
+ *
+ *     "on"    {NODE: copy}, where a copy is {"id", "number", "time", "of": the path of the directory}
+ *     "last"  the id of the copy with which a holder that is drained gives the volume away
+ *     "from"  {"node", "path", "id", "lost"}: who held it before, and with which copy it went on
+ *
+ * Beside each directory lies a note: {"volume", "spec", "base": the id that it was restored from, "held": the
+ * volume has named it}.
+ */
+#ifndef KATENA_KEEP_KEPT_PLAN_H
+#define KATENA_KEEP_KEPT_PLAN_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct kept_view {
+    json_t *volume; /* NULL: there is none */
+    json_t *state;
+    json_t *pods;  /* of its claim, that have not ended */
+    json_t *nodes; /* by their names */
+    json_t *live;  /* a member for each node that can be reached, with a Node or without */
+};
+
+bool kept_lists(const json_t *texts, const char *text);
+json_t *kept_state(const json_t *volume);
+json_t *kept_ids(const json_t *state); /* of the copies */
+
+bool kept_node_lost(const struct kept_view *v, const char *node);
+
+/* The nodes that may keep a copy, the best first. */
+json_t *kept_keepers(const struct kept_view *v);
+/* Notes that these nodes have a copy. Older ones elsewhere count for as long as there are too few. */
+void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted);
+
+/* Whether some pod wants it, and none that is to stay is on its holder. */
+bool kept_wanted_elsewhere(const struct kept_view *v);
+/* Whether the holder is to give it away. */
+bool kept_drained(const struct kept_view *v);
+/* How many nodes come before this one in going on with it; -1: it is not to. */
+int kept_rank(const struct kept_view *v, const char *node);
+/* The nodes in reach that have a copy to go on with, the newest first. */
+json_t *kept_sources(const struct kept_view *v);
+
+/* Whether a directory has all that the newest copy in reach has, or what became of that. */
+bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note);
+/* Whether a directory whose contents have this id holds nothing that the volume has not had. */
+bool kept_is_spare(const struct kept_view *v, const json_t *note, const char *id);
+
+/* The note for a directory of the volume. base may be NULL. */
+json_t *kept_note(const json_t *volume, const char *base, bool held);
+/* The local volume that a stray directory becomes, and its claim (NULL: it had none). */
+json_t *kept_aside_volume(const char *path, const json_t *note, const char *node);
+json_t *kept_aside_claim(const json_t *aside);
+
+/* The claim's condition, without a time. trouble may be NULL. */
+json_t *kept_condition(const struct kept_view *v, const char *trouble);
+
+#endif

@@ -1,0 +1,133 @@
+/*
+ * Going on with a volume whose holder is lost or drained, or has lost its directory. The new directory is
+ * whole and on the disk before the volume names it, and of two nodes that try, the chain lets one.
+ */
+#include "keep/keep_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/rand.h"
+#include "base/timefmt.h"
+#include "base/tree_remove.h"
+#include "kubelet/volume.h"
+
+#include <unistd.h>
+
+#define RANK_US (300 * KEEP_SECOND) /* for each node that comes first, and may be unable to */
+
+/* Damage is found while a copy is read; what it has hit is fetched from the next node that has the same. */
+static int restore_from(struct kept_pass *p, const char *node, const char *path, struct err *err)
+{
+    const char *id = json_str(p->view.state, "on", node, "id");
+    json_auto_t *note = kept_note(p->view.volume, id, false);
+    mem_auto char *unfinished = mem_printf("%s/%s.restoring", p->keep->root, p->kept->name);
+    struct blob index;
+    if (!copy_named(&index, id))
+        return err_set(err, ERR_CORRUPT, "the annotation " STORAGE_COPIES " is damaged");
+    crew_waits();
+    tree_remove(unfinished);
+    int rc = copy_fetch(&p->place, node, &index, NULL, err) ?: volume_make_dirs(unfinished, 0755, err);
+    rc = rc ?: copy_restore(&p->place, &index, unfinished, err);
+    rc = rc ?: kept_note_write(path, note, err);
+    if (!rc && (rename(unfinished, path) != 0 || !flow_sync(p->keep->root)))
+        rc = err_set_errno(err, "rename %s", unfinished);
+    tree_remove(unfinished);
+    return rc;
+}
+
+/* An older copy is taken only when the newer ones are not to be had, however often one tries. */
+static int restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
+                   struct err *err)
+{
+    int rc = err_set(err, ERR_NOT_FOUND, "no node in reach has a copy to go on with");
+    for (size_t i = 0; (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) && i < json_array_size(sources); i++) {
+        const char *node = json_string_value(json_array_get(sources, i));
+        *copy = json_at(p->view.state, "on", node);
+        rc = restore_from(p, node, path, err);
+    }
+    return rc;
+}
+
+/* One that this node has from before: a merge has undone its takeover, or the next holder was lost in its
+ * turn. */
+static char *directory_ahead(struct kept_pass *p)
+{
+    json_auto_t *notes = kept_notes(p->keep, p->kept->name);
+    const char *path;
+    json_t *note;
+    json_object_foreach(notes, path, note)
+    {
+        if (kept_is_ahead(&p->view, path, note) && access(path, F_OK) == 0)
+            return mem_strdup(path);
+    }
+    return NULL;
+}
+
+static char *loss_text(const struct kept_pass *p, const json_t *copy)
+{
+    const char *holder = local_volume_node(p->view.volume), *made = json_str_or_empty(copy, "time");
+    const json_t *ready = kube_condition(json_object_get(p->view.nodes, holder), "Ready");
+    bool lost = kept_node_lost(&p->view, holder);
+    int64_t end_us = lost ? kube_time(json_str(ready, "lastTransitionTime")) : 0;
+    int64_t missing_s = ((end_us ?: clock_wall_us()) - kube_time(made)) / KEEP_SECOND;
+    char missing[TIMEFMT_MAX];
+    timefmt_age(missing, missing_s < 0 ? 0 : missing_s);
+    return mem_printf(
+        "Node %s %s. The volume goes on at node %s from the copy of %s: what was written in at most %s is "
+        "missing. Should the old directory come back, it becomes a claim of its own",
+        holder, lost ? "is lost" : "has lost the volume's directory", p->keep->node, made, missing);
+}
+
+static int go_on(struct kept_pass *p, struct err *err)
+{
+    struct kept_view *v = &p->view;
+    json_auto_t *sources = kept_sources(v);
+    const json_t *copy = json_at(v->state, "on", json_or_empty_(json_array_get(sources, 0)));
+    mem_auto char *path = directory_ahead(p);
+    if (!path) {
+        char suffix[9];
+        rand_suffix(suffix, sizeof(suffix) - 1);
+        path = mem_printf("%s/%s_%s", p->keep->root, p->kept->name, suffix);
+        if (restore(p, sources, path, &copy, err))
+            return err->code;
+    }
+    const char *holder = local_volume_node(v->volume);
+    if (kept_node_lost(v, holder) && client_liveness(p->keep->watcher, holder) == CLIENT_LIVE)
+        return err_set(err, ERR_CONFLICT, "node %s is back", holder);
+    bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
+    mem_auto char *text = whole
+                              ? mem_printf("The volume has moved from node %s to node %s, with all its data",
+                                           holder, p->keep->node)
+                              : loss_text(p, copy);
+    json_object_set_new(v->state, "from",
+                        json_pack("{ss ss ss sb}", "node", holder, "path", local_volume_path(v->volume), "id",
+                                  json_str_or_empty(copy, "id"), "lost", kept_node_lost(v, holder)));
+    json_object_del(v->state, "last");
+    local_volume_place(v->volume, p->keep->node, path);
+    int rc = kept_write(p, err);
+    if (!rc)
+        kept_tell(p, whole ? EVENT_NORMAL : EVENT_WARNING, whole ? "VolumeMoved" : "VolumeRestored", text);
+    return rc;
+}
+
+/* The time counts from when this process saw it so: after a night without power, the holder may be just a
+ * little slower to start. Who deletes its Node says that it will not be back. */
+int kept_take_over(struct kept_pass *p, struct err *err)
+{
+    struct kept *kept = p->kept;
+    const struct kept_view *v = &p->view;
+    const char *holder = local_volume_node(v->volume);
+    bool own = !strcmp(holder, p->keep->node), given = json_object_get(v->state, "last") && kept_drained(v);
+    bool open = own || given || kept_node_lost(v, holder);
+    if (!open || strcmp(kept->lost_node, holder) != 0)
+        kept->lost_since_us = 0;
+    snprintf(kept->lost_node, sizeof(kept->lost_node), "%s", holder);
+    int rank = own ? 0 : kept_rank(v, p->keep->node);
+    bool certain = given || !json_object_get(v->nodes, holder);
+    if (!open || !kept_waited(p, &kept->lost_since_us, certain ? 0 : p->keeping.failover_us) || rank < 0 ||
+        !(own || kept_wanted_elsewhere(v))) {
+        kept->wanted_since_us = 0;
+        return 0;
+    }
+    return kept_waited(p, &kept->wanted_since_us, rank * RANK_US) ? go_on(p, err) : 0;
+}

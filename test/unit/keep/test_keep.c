@@ -1,0 +1,151 @@
+/* Copies of real folders, and the decisions about kept volumes. */
+#include "unit.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "json_text.h"
+#include "keep/keep_internal.h"
+#include "scratch.h"
+
+#define sh(command) assert_int_equal(system("set -e; " command), 0)
+
+static struct blob copy_of(const struct copy_place *at, const char *folder, struct copy_memory *memory)
+{
+    struct blob index;
+    assert_int_equal(copy_make(at, folder, memory, 0, &index, NULL), 0);
+    assert_int_equal(copy_commit(at, memory, NULL), 0);
+    return index;
+}
+
+static void a_second_copy_adds_what_has_changed(void **state)
+{
+    (void)state;
+    struct scratch dir;
+    atomic_bool stopping = false;
+    struct copy_memory memory = {0};
+    scratch_make_in_memory(&dir);
+    assert_int_equal(chdir(dir.path), 0);
+    struct copy_place at = {blobs_new(dir.path, NULL), "s", &stopping};
+    sh("mkdir a b; head -c 4M /dev/urandom >a/large; head -c 3M /dev/urandom | split -b 8k - a/small; "
+       "truncate -s 1M a/hole");
+    struct blob first = copy_of(&at, "a", &memory);
+    sh("cat blobs/s/* | wc -c >size; echo new >a/first; echo changed | dd of=a/large seek=3000 conv=notrunc "
+       "status=none");
+    struct blob second = copy_of(&at, "a", &memory);
+    sh("[ $(($(cat blobs/s/* | wc -c) - $(cat size))) -lt 2000000 ]");
+
+    mem_auto char *id = copy_id(&second);
+    json_auto_t *ids = json_pack("[s]", id);
+    assert_true(copy_is_whole(&at, &first));
+    copy_keep_only(&at, ids);
+    assert_false(copy_is_whole(&at, &first));
+    assert_int_equal(copy_restore(&at, &second, "b", NULL), 0);
+    sh("diff -r a b");
+    copy_forget(&memory);
+    struct blob again = copy_of(&at, "b", &memory);
+    assert_string_equal(again.digest, second.digest);
+
+    assert_int_equal(copy_make(&at, "b", &memory, clock_wall_us(), &again, NULL), 0);
+    assert_int_equal(copy_make(&at, "b", &memory, 1, &again, NULL), ERR_CONFLICT);
+    blobs_free(at.blobs);
+    scratch_remove(&dir);
+}
+
+/* Node a holds the volume and is lost; b has the newest copy, c an older one, d has an older program. */
+static struct kept_view v;
+
+static int begin(void **state)
+{
+    (void)state;
+    v.volume = jq("{'metadata':{'name':'v'},'spec':{}}");
+    local_volume_place(v.volume, "a", "/a/v_0");
+    v.state =
+        jq("{'on':{'c':{'id':'old','number':9,'of':'/c/v_x'},'b':{'id':'new','number':10,'of':'/a/v_0'}}}");
+    v.pods = jq("[{'metadata':{},'spec':{'nodeName':'a'}}]");
+    v.nodes = jq("{'a':{},'d':{},'b':{'status':{'declaredFeatures':['VolumeCopies']}},"
+                 "'c':{'metadata':{'labels':{'gpu':'yes'}},'status':{'declaredFeatures':['VolumeCopies']}}}");
+    v.live = jq("{'b':true,'c':true,'d':true}");
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    json_decref(json_pack("[ooooo]", v.volume, v.state, v.pods, v.nodes, v.live));
+    return 0;
+}
+
+static void it_follows_an_evicted_pod_to_where_that_may_run(void **state)
+{
+    (void)state;
+    json_t *pod = json_array_get(v.pods, 0);
+    assert_false(kept_wanted_elsewhere(&v));
+    json_set_str(json_at(pod, "metadata"), "deletionTimestamp", "2026-01-01T00:00:00Z");
+    assert_true(kept_wanted_elsewhere(&v));
+    assert_int_equal(kept_rank(&v, "b") + kept_rank(&v, "c"), 1);
+    assert_int_equal(kept_rank(&v, "d"), -1);
+    json_object_set_new(json_at(pod, "spec"), "nodeSelector", jq("{'gpu':'yes'}"));
+    assert_int_equal(kept_rank(&v, "b"), -1);
+    assert_int_equal(kept_rank(&v, "c"), 0);
+    json_object_set_new(v.live, "a", json_true());
+    assert_false(kept_wanted_elsewhere(&v)); /* it still ends there */
+}
+
+static void an_own_directory_counts_unless_a_copy_is_newer(void **state)
+{
+    (void)state;
+    json_auto_t *earlier = jq("{'held':true}"), *undone = jq("{'held':true,'base':'new'}");
+    assert_false(kept_is_ahead(&v, "/c/v_x", earlier));
+    assert_true(kept_is_ahead(&v, "/c/v_y", undone));
+    json_object_del(v.live, "b");
+    assert_true(kept_is_ahead(&v, "/c/v_x", earlier));
+}
+
+static void only_what_the_volume_has_had_is_spare(void **state)
+{
+    (void)state;
+    json_auto_t *held = jq("{'held':true,'base':'other'}"), *unused = jq("{'base':'other'}");
+    assert_true(kept_is_spare(&v, held, "new"));
+    assert_false(kept_is_spare(&v, held, "other"));
+    assert_true(kept_is_spare(&v, unused, "other"));
+    assert_false(kept_is_spare(&v, unused, "written"));
+}
+
+static void an_older_copy_counts_until_there_are_enough(void **state)
+{
+    (void)state;
+    json_auto_t *copy = jq("{'id':'newest'}"), *one = jq("['c']"), *two = jq("['c','d']");
+    kept_note_copies(&v, one, copy, 2);
+    assert_string_equal(json_str(v.state, "on", "b", "id"), "new");
+    kept_note_copies(&v, two, copy, 2);
+    assert_null(json_at(v.state, "on", "b"));
+    assert_int_equal(json_int_or(0, v.state, "on", "d", "number"), 11);
+}
+
+static void bad_parameters_are_refused(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {{"copies", "1"},
+                                           {"copies", "0"},
+                                           {"every", "1ms"},
+                                           {"failoverAfter", "soon"},
+                                           {"sizeLimit", "Always"}};
+    json_auto_t *claim = jq("{'spec':{'resources':{'requests':{'storage':'1Gi'}}}}");
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        json_auto_t *class =
+            json_pack("{ss s{ss}}", "provisioner", STORAGE_KEPT, "parameters", cases[i][0], cases[i][1]);
+        json_auto_t *volume = local_volume_new(claim, class, "/s", "a", NULL);
+        assert_int_equal(storage_is_kept(volume), i == 0);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(a_second_copy_adds_what_has_changed),
+    TEST(it_follows_an_evicted_pod_to_where_that_may_run),
+    TEST(an_own_directory_counts_unless_a_copy_is_newer),
+    TEST(only_what_the_volume_has_had_is_spare),
+    TEST(an_older_copy_counts_until_there_are_enough),
+    cmocka_unit_test(bad_parameters_are_refused),
+};
+UNIT_MAIN(tests)
