@@ -35,7 +35,6 @@ KATENA=$PWD/early member_start 3
 mk 3 create configmap early
 clock_ahead 0
 member_end 2 TERM
-wait_for 60 write 1 # a block to go over to (docs/consensus.md), which takes its vote
 wait_for 30 write 3
 early() { mkatena 1 chain log configmaps/early --oneline | wc -l; }
 wait_equal 30 1 early

@@ -263,6 +263,7 @@ void tree_receive(struct consensus *c, struct block *block, uint32_t from)
         body_put(c, block, from);
         c->head_stale = true;
     } else if (!node && parent) {
+        sync_brought(c, from);
         tree_add(c, block, from, parent);
     } else {
         if (!node && header->height > c->final_height)
@@ -273,6 +274,12 @@ void tree_receive(struct consensus *c, struct block *block, uint32_t from)
 
 /* ---- what to write next ---- */
 
+/* This node made such blocks while its clock was ahead, and nobody else looks at them. */
+static bool is_of_the_future(const struct consensus *c, const struct fork_node *node)
+{
+    return fork_node_block(node)->time_us > c->now_us + FUTURE_US;
+}
+
 /* The longest branch that does not run through the block that cannot be had. */
 static const struct fork_node *choose_other(const struct consensus *c, const struct fork_node *start,
                                             const struct fork_node *avoided)
@@ -282,7 +289,7 @@ static const struct fork_node *choose_other(const struct consensus *c, const str
         best = fork_node_parent(avoided);
     for (size_t i = 0; i < fork_choice_count(c->tree); i++) {
         const struct fork_node *node = fork_choice_node(c->tree, i);
-        if (fork_node_block(node)->height > fork_node_block(best)->height &&
+        if (fork_node_block(node)->height > fork_node_block(best)->height && !is_of_the_future(c, node) &&
             fork_node_leads_to(start, node) && !fork_node_leads_to(avoided, node))
             best = node;
     }
@@ -297,20 +304,19 @@ static const struct fork_node *step_towards(const struct fork_node *from, const 
     return node;
 }
 
-/* What the head should not stand on: a block that cannot be had, or one of the future. This node made such
- * blocks while its clock was ahead, and nobody else looks at them. */
-static const struct fork_node *choose_avoided(const struct consensus *c)
+/* What a head should not stand on: a block that cannot be had, or one of the future. */
+static const struct fork_node *choose_avoided(const struct consensus *c, const struct fork_node *head)
 {
     if (c->now_us < c->avoided_until_us)
         return fork_choice_find(c->tree, c->avoided);
-    const struct fork_node *head = tree_head(c), *newest = fork_node_at_time(head, c->now_us + FUTURE_US);
+    const struct fork_node *newest = fork_node_at_time(head, c->now_us + FUTURE_US);
     return newest == head ? NULL : step_towards(newest, head);
 }
 
 static const struct fork_node *choose(struct consensus *c)
 {
     const struct fork_node *target = c->switching ? fork_choice_find(c->tree, c->target) : NULL;
-    const struct fork_node *avoided = choose_avoided(c);
+    const struct fork_node *avoided = target ? choose_avoided(c, target) : NULL;
     if (target && !(avoided && fork_node_leads_to(avoided, target)))
         return target;
     c->switching = false;
@@ -318,6 +324,7 @@ static const struct fork_node *choose(struct consensus *c)
     if (!start)
         start = fork_choice_root(c->tree);
     const struct fork_node *best = fork_choice_head(c->tree, start, c->round);
+    avoided = choose_avoided(c, best);
     return avoided && fork_node_leads_to(avoided, best) ? choose_other(c, start, avoided) : best;
 }
 
@@ -401,6 +408,23 @@ static int enter(struct consensus *c, const struct fork_node *next, struct err *
     return err_set(err, rc, "%s", verdict.message);
 }
 
+/* Blocks of the future are left even where nobody has others. That the clock is right now, and was wrong
+ * then, only a peer shows: nodes whose clocks differ refuse each other. */
+static bool returns_to_the_present(const struct consensus *c, const struct fork_node *ancestor)
+{
+    const struct fork_node *justified = fork_choice_find(c->tree, finality_justified(c->finality)->block);
+    return c->peers_up && !is_of_the_future(c, ancestor) &&
+           is_of_the_future(c, step_towards(ancestor, tree_head(c))) &&
+           (!justified || fork_node_leads_to(justified, ancestor));
+}
+
+static void switch_begin(struct consensus *c, const struct fork_node *common, const struct fork_node *target)
+{
+    memcpy(c->target, fork_node_block(target)->hash, HASH_SIZE);
+    c->switching = true;
+    flight_depart_rewind(c, fork_node_block(common)->height);
+}
+
 int chain_advance(struct consensus *c, struct err *err)
 {
     if (!c->tree || !(c->head_stale || c->switching) || c->now_us < c->retry_us)
@@ -415,6 +439,10 @@ int chain_advance(struct consensus *c, struct err *err)
             return 0;
         }
         const struct fork_node *common = fork_node_common(head, target);
+        if (common == target && returns_to_the_present(c, target)) {
+            switch_begin(c, common, target);
+            return 0;
+        }
         if (common == target) { /* nothing better than an ancestor: the head stays */
             c->head_stale = c->advancing = false;
             missing_forget(c);
@@ -426,9 +454,7 @@ int chain_advance(struct consensus *c, struct err *err)
             return 0;
         }
         if (common != head) {
-            memcpy(c->target, fork_node_block(target)->hash, HASH_SIZE);
-            c->switching = true;
-            flight_depart_rewind(c, fork_node_block(common)->height);
+            switch_begin(c, common, target);
             return 0;
         }
         int rc = enter(c, next, err);

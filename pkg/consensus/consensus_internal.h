@@ -93,12 +93,15 @@ struct node {
     uint64_t told_height; /* of the newest block that it was told this node has */
     int64_t unknown_since_us;
     int64_t silent_until_us; /* it did not produce when it was its turn */
+    int64_t lags_since_us;   /* it lacks many blocks of this chain; 0: it does not */
     /* A question under way. */
     int64_t asked_until_us;
     int64_t avoid_until_us;         /* it could not answer */
     int64_t lacks_until_us;         /* it had not the bodies that were asked for */
     uint8_t newest[HASH_SIZE];      /* of the blocks that it sent */
     bool progress;                  /* it sent one since it was asked */
+    bool lacked;                    /* its last answer: what follows is pruned */
+    uint32_t brought;               /* new ones since then */
     uint64_t answered_height;       /* of the last block of the newest answer to its GET_CHAIN */
     uint64_t status_round;          /* in which it was told that this node is behind */
     struct vote attestation;        /* the newest; kind 0: none */
@@ -477,6 +480,10 @@ void sync_ask_blocks(struct consensus *c, const struct fork_node *last, uint8_t 
 void sync_tick(struct consensus *c);
 int64_t sync_wake(const struct consensus *c);
 bool sync_is_behind(const struct consensus *c, uint64_t blocks);
+/* A peer has sent a block that was not known. */
+void sync_brought(struct consensus *c, uint32_t node);
+/* Whether a validator does not catch up at the pace at which blocks are made. */
+bool sync_has_straggler(const struct consensus *c);
 void sync_head_changed(struct consensus *c);
 void receive_end(struct consensus *c, uint32_t from, const struct message *message);
 void receive_have(struct consensus *c, uint32_t from, const struct message *message);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define AHEAD_US (9 * 1000 * 1000) /* of the clock, at most */
+#define SPARING_US (100 * 1000)    /* between two blocks while somebody catches up; well below a turn */
 
 /* ---- turns ---- */
 
@@ -204,9 +205,13 @@ static int64_t oldest_own_since(struct consensus *c)
 }
 
 /* While the last block is on its way to another disk, transactions gather for the next one: nobody is
- * answered before that anyway, and a block costs every node much the same, however much is in it. */
+ * answered before that anyway, and a block costs every node much the same, however much is in it. For
+ * the same reason few and large blocks let a node catch up that never would with many small ones. */
 static int64_t batch_at(const struct consensus *c)
 {
+    int64_t spared = c->head.time_us + SPARING_US;
+    if (spared > c->now_us && c->head.time_us <= c->now_us + BATCH_US && sync_has_straggler(c))
+        return spared;
     uint32_t last = node_find(c, c->head.producer);
     if (last != c->self || answers_safe_height(c) >= c->head.height)
         return c->now_us;
@@ -237,6 +242,7 @@ int64_t produce_at(struct consensus *c)
         return INT64_MAX;
     /* Twice to a producer and back: the first one's slot may have been over. */
     int64_t at = since + (int64_t)turn * c->settings.turn_us + 2 * pace_distance_us(c);
+    at += sync_has_straggler(c) ? SPARING_US : 0;
     return at > c->now_us ? at : c->now_us;
 }
 

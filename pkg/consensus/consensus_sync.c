@@ -7,6 +7,10 @@
 
 #define BODIES_QUEUED_MAX 256 /* while more blocks wait to be written, none are asked for */
 #define LOCATOR_DENSE 32
+#define LOCATOR_TIPS 6
+#define LAG_BLOCKS 128      /* who lacks more lags, until it is ready again */
+#define LAG_MIN_US 3000000  /* most catch up in that time by themselves */
+#define LAG_MAX_US 60000000 /* who has not by then is not spared any longer */
 
 /* ---- who has what ---- */
 
@@ -135,7 +139,7 @@ void sync_peer_up(struct consensus *c, uint32_t node)
     struct node *n = &c->nodes[node];
     n->have_height = 0;
     n->have_known = false;
-    n->silent_until_us = 0;
+    n->silent_until_us = n->lags_since_us = 0;
     n->asked_until_us = n->avoid_until_us = 0;
     n->answered_height = 0;
     memset(n->newest, 0, HASH_SIZE);
@@ -155,9 +159,13 @@ void receive_end(struct consensus *c, uint32_t from, const struct message *messa
 {
     struct node *n = &c->nodes[from];
     bool asked = n->asked_until_us > 0;
+    n->lacked = false;
     n->asked_until_us = 0;
     if (asked && !n->progress)
         n->avoid_until_us = c->now_us + ASK_US;
+    else if (n->brought) /* late, since this node is slow to read */
+        n->avoid_until_us = 0;
+    n->brought = 0;
     sync_note_have(c, from, message->height, message->hash, asked && n->progress);
     if (n->have_known && c->asked_of == from)
         c->asked_of = NO_NODE;
@@ -214,6 +222,36 @@ bool sync_is_behind(const struct consensus *c, uint64_t blocks)
             return true;
     }
     return false;
+}
+
+static void lag_note(struct consensus *c, struct node *n)
+{
+    if (!n->up || n->common_height + READY_BLOCKS >= c->head.height)
+        n->lags_since_us = 0;
+    else if (!n->lags_since_us && n->common_height + LAG_BLOCKS < c->head.height)
+        n->lags_since_us = c->now_us;
+}
+
+bool sync_has_straggler(const struct consensus *c)
+{
+    for (uint32_t i = 0; i < c->node_count; i++) {
+        const struct node *n = &c->nodes[i];
+        int64_t lag_us = c->now_us - n->lags_since_us;
+        if (n->lags_since_us && lag_us >= LAG_MIN_US && lag_us < LAG_MAX_US && node_is_live(c, i))
+            return true;
+    }
+    return false;
+}
+
+/* An answer that is coming in is waited for: another peer would send the same again. */
+void sync_brought(struct consensus *c, uint32_t node)
+{
+    struct node *n = &c->nodes[node];
+    if (n->brought == SEND_BLOCKS_MAX)
+        return;
+    n->brought++;
+    if (n->asked_until_us)
+        n->asked_until_us = c->now_us + ASK_US + n->distance_us;
 }
 
 /* Who does not answer is left alone for a while. */
@@ -280,10 +318,26 @@ static size_t locate_back(const struct consensus *c, const struct fork_node *nod
     return count;
 }
 
+/* Names the ends of the branches that grew last, but for the head and one other. If the peer has one of them,
+ * it goes on where another one, or an earlier connection, has stopped. */
+static size_t locate_tips(const struct consensus *c, const struct fork_node *but,
+                          uint8_t (*hashes)[HASH_SIZE])
+{
+    const struct fork_node *head = tree_head(c);
+    size_t count = 0;
+    for (size_t i = fork_choice_count(c->tree); i-- > 0 && count < LOCATOR_TIPS;) {
+        const struct fork_node *node = fork_choice_node(c->tree, i);
+        if (fork_node_is_tip(node) && node != head && node != but)
+            memcpy(hashes[count++], fork_node_block(node)->hash, HASH_SIZE);
+    }
+    return count;
+}
+
 /*
  * What a question names, the newest first; the answer are the blocks behind the first one that the peer has.
- * It begins at the newest block that the peer is known to have, when that is on another branch: one that is
- * fetched piece by piece may well be shorter than this node's own for a while. Else at the head.
+ * After the tips it begins at the newest block that the peer is known to have, when that is on another
+ * branch: one that is fetched piece by piece may well be shorter than this node's own for a while. Else at
+ * the head.
  *
  * An answer may hold only what is known here already, when the branches part far above the block that it
  * begins at. The next question then asks where they part, from the answer's last block up. So each answer
@@ -293,11 +347,13 @@ static size_t locator(const struct consensus *c, uint32_t node, uint8_t (*hashes
 {
     const struct node *peer = &c->nodes[node];
     const struct fork_node *newest = fork_choice_find(c->tree, peer->newest), *head = tree_head(c);
-    if (newest && !fork_node_leads_to(newest, head))
-        return locate_back(c, newest, LOCATOR_DENSE, hashes, MESSAGE_LOCATOR_MAX);
-    if (!newest || c->asked_of != node || !peer->progress)
-        return locate_back(c, head, LOCATOR_DENSE, hashes, MESSAGE_LOCATOR_MAX);
-    size_t count = locate_fork(c, newest, hashes);
+    bool apart = newest && !fork_node_leads_to(newest, head);
+    /* That a snapshot is needed shows only in what a peer says of this chain. */
+    size_t count = peer->lacked ? 0 : locate_tips(c, newest, hashes);
+    if (apart || !newest || c->asked_of != node || !peer->progress)
+        return count + locate_back(c, apart ? newest : head, LOCATOR_DENSE - count, hashes + count,
+                                   MESSAGE_LOCATOR_MAX - count);
+    count += locate_fork(c, newest, hashes + count);
     return count + locate_back(c, newest, 1, hashes + count, MESSAGE_LOCATOR_MAX - count);
 }
 
@@ -315,6 +371,7 @@ void sync_ask_chain(struct consensus *c, uint32_t node)
     c->asked_of = node;
     n->asked_until_us = c->now_us + ASK_US + n->distance_us;
     n->progress = false;
+    n->brought = 0;
     out_send(c, node, &message);
 }
 
@@ -342,6 +399,7 @@ void sync_tick(struct consensus *c)
     for (uint32_t i = 0; c->peers_up && i < c->node_count; i++) {
         struct node *n = &c->nodes[i];
         question_expire(c, n);
+        lag_note(c, n);
         if (!n->up || n->have_known || n->have_height == 0 || have_update(c, n))
             continue;
         if (c->now_us - n->unknown_since_us >= patience(c))
@@ -389,6 +447,7 @@ void receive_lack(struct consensus *c, uint32_t from, const struct message *mess
         c->head_stale = true;
         return;
     }
+    n->lacked = true;
     n->asked_until_us = 0;
     n->avoid_until_us = c->now_us + UNAVAILABLE_US;
 }

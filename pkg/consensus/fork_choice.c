@@ -112,6 +112,11 @@ const struct fork_node *fork_node_parent(const struct fork_node *node)
     return node->parent;
 }
 
+bool fork_node_is_tip(const struct fork_node *node)
+{
+    return node->children == 0;
+}
+
 bool fork_node_leads_to(const struct fork_node *a, const struct fork_node *b)
 {
     while (b->block.height > a->block.height && b->parent)

@@ -46,6 +46,7 @@ const struct fork_node *fork_choice_find(const struct fork_choice *fc, const uin
 const struct fork_node *fork_choice_root(const struct fork_choice *fc);
 const struct fork_block *fork_node_block(const struct fork_node *node);
 const struct fork_node *fork_node_parent(const struct fork_node *node); /* NULL: the root */
+bool fork_node_is_tip(const struct fork_node *node);                    /* nothing stands on it */
 
 /* Whether a is b or an ancestor of it. */
 bool fork_node_leads_to(const struct fork_node *a, const struct fork_node *b);

@@ -625,6 +625,7 @@ static void test_nothing_but_blocks_of_the_future(void **state)
     cluster_run(c, 3000000);
     cluster_connect(c, 0);
     cluster_run(c, 1000000);
+    assert_true(cluster_agrees(c));
     size_t token = cluster_submit(c, 0, cluster_create(c, 0, "configmaps", "default", "right"));
     cluster_run(c, 3000000);
     assert_int_equal(c->codes[token], 0);
@@ -750,6 +751,64 @@ static void test_long_branches_without_a_final_block_between(void **state)
     assert_true(cluster_agrees(c));
     for (uint32_t i = 0; i < 4; i++)
         assert_int_equal(consensus_final_height(c->nodes[i].core), consensus_head(c->nodes[i].core)->height);
+}
+
+/* The lowest block on its way to a node; 0: none. */
+static uint64_t lowest_sent(const struct cluster *c, uint32_t to)
+{
+    uint64_t height = 0;
+    for (size_t i = 0; i < c->message_count && !height; i++) {
+        struct message m;
+        assert_int_equal(message_decode(&m, c->messages[i].bytes, c->messages[i].len, NULL), 0);
+        if (m.type == MESSAGE_BLOCK && c->messages[i].to == to)
+            height = m.block->header.height;
+        message_free(&m);
+    }
+    return height;
+}
+
+/* Node 0 is connected to a peer until one answer has come. Returns where that began. */
+static uint64_t fetch_once(struct cluster *c, uint32_t peer)
+{
+    cluster_link(c, 0, peer, true);
+    for (int i = 0; i < 1000 && !lowest_sent(c, 0); i++)
+        cluster_run(c, CLUSTER_DELAY_US / 2);
+    uint64_t first = lowest_sent(c, 0);
+    cluster_run(c, CLUSTER_DELAY_US);
+    cluster_link(c, 0, peer, false);
+    cluster_run(c, 2 * CLUSTER_DELAY_US);
+    return first;
+}
+
+static void test_another_peer_goes_on_with_a_branch(void **state)
+{
+    struct cluster *c = *state;
+    cluster_link(c, 0, 1, false);
+    cluster_link(c, 0, 2, false);
+    create_many(c, "cm", 100, 0, 1);
+    cluster_run(c, 1000000);
+    uint64_t first = fetch_once(c, 1);
+    assert_int_equal(fetch_once(c, 2), first + 64);
+}
+
+/* Its disk takes 20 blocks in a second, and clients would have 33 made. */
+static void test_a_slow_node_is_not_left_behind(void **state)
+{
+    struct cluster *c = *state;
+    char name[24];
+    cluster_kill(c, 2);
+    create_many(c, "cm", 150, 0, 0);
+    c->nodes[2].slow_us = 50000;
+    cluster_start(c, 2);
+    cluster_connect(c, 2);
+    for (uint32_t i = 0; i < 340; i++) {
+        snprintf(name, sizeof(name), "later-%u", i);
+        cluster_submit(c, 0, cluster_create(c, 0, "configmaps", "default", name));
+        cluster_run(c, 30000);
+    }
+    assert_in_range(consensus_head(c->nodes[0].core)->height - consensus_head(c->nodes[2].core)->height, 0,
+                    200);
+    assert_int_equal(c->nodes[0].switches + c->nodes[1].switches, 0);
 }
 
 /* The heights of the blocks that node 0 answers node 1 with, whose question names unknown blocks and then one
@@ -1144,6 +1203,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_long_branches_without_a_final_block_between, setup_four, teardown),
     cmocka_unit_test_setup_teardown(test_same_question_is_answered_with_what_comes_next, setup_joined,
                                     teardown),
+    cmocka_unit_test_setup_teardown(test_another_peer_goes_on_with_a_branch, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_a_slow_node_is_not_left_behind, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_return_under_load, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_epochs_get_seeds, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_new_seed_in_a_slot, setup_joined, teardown),
