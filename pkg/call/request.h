@@ -73,6 +73,7 @@ struct api_request {
     bool send_initial_events;
     bool send_initial_events_set;
     bool dry_run;
+    bool commit_final; /* the client waits until the write is irreversible */
     bool force;
     bool force_set;
     bool orphan_dependents; /* the old query parameters of delete */

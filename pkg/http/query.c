@@ -179,6 +179,7 @@ void query_apply(const struct query *query, struct api_request *request)
     request->resource_version = query->resource_version;
     request->resource_version_match = query->resource_version_match;
     request->continue_token = query->continue_token;
+    request->commit_final = query->commit_final;
     request->field_manager = query->field_manager;
     request->propagation_policy = query->propagation_policy;
     request->limit = query->limit;

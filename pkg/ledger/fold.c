@@ -188,11 +188,22 @@ static uint64_t seen_later(const struct seen *seen, const struct state_object *n
     return seen->rv > now->rv ? seen->rv : 0;
 }
 
+static const struct record *seen_last(const struct seen *seen)
+{
+    return seen->read.bytes ? &seen->read : &seen->told;
+}
+
+static bool was_seen_as(const struct seen *seen, const struct state_object *now)
+{
+    const struct record *last = seen_last(seen);
+    struct state_object then;
+    return last->bytes && state_record_decode(&then, last->bytes, last->len) && now->content_len &&
+           then.content_len == now->content_len && !memcmp(then.content, now->content, now->content_len);
+}
+
 int fold_each_backward(struct fold *fold, const struct state_store_ops *ops, struct state_snapshot *snapshot,
                        const struct fold_bounds *bounds, fold_backward_fn fn, void *arg, struct err *err)
 {
-    const struct seen *any = NULL;
-    bool behind = ops->snapshot_rv(snapshot) < bounds->told_rv;
     for (size_t i = 0; i < fold->count; i++) {
         const struct seen *seen = &fold->seen[i];
         struct resource_key key;
@@ -204,14 +215,10 @@ int fold_each_backward(struct fold *fold, const struct state_store_ops *ops, str
             return rc;
         if (rc || now.lock_len)
             continue;
-        any = seen;
         uint64_t seen_rv = seen_later(seen, &now, bounds);
         if (seen_rv)
-            fn(arg, seen->key, seen->key_len, seen_rv);
-        behind &= !seen_rv;
+            fn(arg, seen->key, seen->key_len, seen_rv, was_seen_as(seen, &now) ? &now : NULL);
     }
-    if (behind && any)
-        fn(arg, any->key, any->key_len, bounds->told_rv);
     return 0;
 }
 
@@ -220,7 +227,7 @@ void fold_copy_told(const struct fold *fold, const void *prefix, size_t prefix_l
 {
     for (size_t i = 0; i < fold->count; i++) {
         const struct seen *seen = &fold->seen[i];
-        const struct record *newest = seen->read.bytes ? &seen->read : &seen->told;
+        const struct record *newest = seen_last(seen);
         const size_t lens[] = {seen->key_len, newest->len};
         if (seen->key_len < prefix_len || memcmp(seen->key, prefix, prefix_len) != 0)
             continue;

@@ -97,6 +97,7 @@ int ledger_open(struct ledger **out, const struct ledger_options *options, struc
     int rc = dir_make(options->data_dir, err);
     atomic_store(&ledger->ahead_us, options->ahead_us);
     atomic_store(&ledger->versions_later, options->versions_later);
+    ledger->shown_path = mem_printf("%s/shown", dir);
     if (!rc)
         rc = blockstore_open(&ledger->store, &store_options, err);
     if (!rc)
@@ -135,6 +136,7 @@ void ledger_close(struct ledger *ledger)
     pthread_mutex_destroy(&ledger->told_lock);
     pthread_rwlock_destroy(&ledger->members_lock);
     explicit_bzero(ledger->secret_key, sizeof(ledger->secret_key));
+    free(ledger->shown_path);
     free(ledger);
 }
 
@@ -230,6 +232,17 @@ void ledger_subscribe_events(struct ledger *ledger, ledger_event_fn fn, void *ar
 uint64_t ledger_branch(const struct ledger *ledger)
 {
     return atomic_load(&ledger->branch);
+}
+
+uint64_t ledger_unordered_branch(const struct ledger *ledger)
+{
+    return atomic_load(&ledger->unordered_branch);
+}
+
+uint64_t ledger_switches(const struct ledger *ledger)
+{
+    uint64_t begun = (ledger_branch(ledger) + 1) / 2;
+    return atomic_load(&ledger->switching) ? 0 : begun + 1;
 }
 
 struct rbac_policy *ledger_policy(struct ledger *ledger)

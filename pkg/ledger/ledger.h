@@ -125,6 +125,22 @@ struct ledger_backward {
 void ledger_keep_versions(struct ledger *ledger, bool keeps);
 size_t ledger_backward(struct ledger *ledger, struct ledger_backward **out);
 
+/* How the intent of a transaction begins whose client waits until it is irreversible. He is told the version
+ * that it has then, and that stays though another branch had the same change at a later place. */
+#define LEDGER_INTENT_FINAL "{\"commit\":\"irreversible\""
+bool ledger_tx_wants_final(const struct tx *tx);
+
+/* The newest position that this node had shown when it lately left a branch, before a restart too; 0: none.
+ * The head is beyond it, or will be soon. Any thread. */
+uint64_t ledger_shown_rv(const struct ledger *ledger);
+
+/* The newest odd ledger_branch whose difference may have older versions than were seen; 0: none. Any thread.
+ */
+uint64_t ledger_unordered_branch(const struct ledger *ledger);
+
+/* A number that is another one after each switch, and 0 in the middle of one. Any thread. */
+uint64_t ledger_switches(const struct ledger *ledger);
+
 /* What a resourceVersion that somebody names is to this chain. */
 enum ledger_position {
     LEDGER_POSITION_KNOWN,     /* one of its positions */

@@ -8,6 +8,7 @@
  *   ledger_peers.c    peers and their messages
  *   ledger_write.c    what the core asks to persist, and who is told of it
  *   ledger_versions.c versions that must not run back in a switch
+ *   ledger_shown.c    the position that lists must not fall behind
  *   ledger_status.c   how far transactions and the chain are
  *   ledger_members.c  validators: who is there, whose work is whose
  *   ledger_registry.c the validators' objects
@@ -95,6 +96,7 @@ struct hold {
     struct fold *fold;           /* NULL: nothing is held */
     int64_t begun_us, latest_us; /* monotonic; told by the latter in any case */
     bool switched;               /* the new branch is whole */
+    bool moved;                  /* it has come nearer to its end since the last look */
     int64_t answers_us;          /* when answers go out, told or not */
     bool answers_go;
     /* The orphans of this switch, of which those that come back clean are waited for. */
@@ -105,6 +107,7 @@ struct hold {
     /* Then, what is to be written again. */
     uint64_t fork_rv; /* the newest position that all branches have */
     bool searched;
+    bool unordered; /* something stays in an older version */
     struct backward *backward;
     size_t backward_count, backward_at; /* all before the latter is done */
     struct held_answer *first, **last;
@@ -185,12 +188,17 @@ struct ledger {
     /* Held by the core's thread while what the hold knows changes, and by others who read it. */
     pthread_mutex_t told_lock;
     _Atomic bool keeps_versions, versions_later;
+    _Atomic uint64_t unordered_branch;
+    _Atomic uint64_t shown_rv;
+    _Atomic int64_t shown_until_us; /* monotonic */
+    char *shown_path;
 
     _Atomic int64_t newest_us; /* of all positions that anybody was told */
     _Atomic int64_t ahead_us;  /* the core's clock, of this machine's */
     bool only_member;          /* the core's thread's */
     _Atomic uint64_t branch;
     _Atomic uint64_t final_height;
+    _Atomic uint64_t top_height; /* of all blocks that the core has made or was given */
     _Atomic bool needs_snapshot;
     _Atomic bool leaving;           /* nobody waits for its answers any more */
     _Atomic int64_t stuck_until_us; /* monotonic; see struct ledger_state */
@@ -241,6 +249,9 @@ void ledger_give(struct ledger *ledger, struct work *work);
  * callback. */
 void ledger_call(struct ledger *ledger, void (*call)(struct ledger *ledger, void *arg), void *arg);
 
+/* ledger_peers.c; any thread. The core has, or is about to get, a block of that height. */
+void ledger_note_height(struct ledger *ledger, uint64_t height);
+
 /* chain_ops.c */
 const struct consensus_chain_ops *ledger_chain_ops(void);
 int ledger_place_of_tx(void *store, const uint8_t id[TX_ID_SIZE], uint64_t *height, uint32_t *index,
@@ -268,6 +279,15 @@ void ledger_emit(struct ledger *ledger, enum ledger_event event);
  * again; and whether any of it is left. */
 bool ledger_find_backward(struct ledger *ledger);
 bool ledger_any_backward(struct ledger *ledger);
+
+/* ledger_shown.c. What was seen while the clock was hours ahead is beyond any block that is made now. */
+uint64_t ledger_reachable_rv(const struct ledger *ledger);
+/* The head has some more time to get beyond what was shown. */
+void ledger_shown_renew(struct ledger *ledger);
+/* The caller has the core. At the start; before a rewind; whether something has to be written for it. */
+void ledger_shown_load(struct ledger *ledger);
+void ledger_shown_note(struct ledger *ledger);
+bool ledger_head_is_backward(const struct ledger *ledger);
 
 /* ledger_status.c */
 /* Calls those who wait for blocks that are final, and those whose time is over. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define QUEUED_BYTES_MAX (64u << 20) /* of messages */
+#define NEAR_BLOCKS 16               /* blocks overtake each other, and their own write */
 
 void ledger_attach_peers(struct ledger *ledger, const struct ledger_peer_ops *ops)
 {
@@ -89,6 +90,28 @@ static int verify(struct ledger *ledger, struct message *message, struct err *er
     return rc;
 }
 
+void ledger_note_height(struct ledger *ledger, uint64_t height)
+{
+    uint64_t top = atomic_load(&ledger->top_height);
+    while (top < height && !atomic_compare_exchange_weak(&ledger->top_height, &top, height))
+        continue;
+}
+
+/* A block whose parent cannot be here only tells how far its sender is. To check its signatures would keep a
+ * node that is far behind as busy as those that are not, with no time left to catch up. */
+static void reduce_far_block(struct ledger *ledger, struct message *message)
+{
+    const struct block_header *header = &message->block->header;
+    if (header->height <= atomic_load(&ledger->top_height) + NEAR_BLOCKS) {
+        ledger_note_height(ledger, header->height);
+        return;
+    }
+    struct message have = {.type = MESSAGE_HAVE, .height = header->height};
+    memcpy(have.hash, header->hash, HASH_SIZE);
+    message_free(message);
+    *message = have;
+}
+
 void ledger_peer_message(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len)
 {
     struct err err = {0};
@@ -100,6 +123,8 @@ void ledger_peer_message(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], 
         free(message);
         return;
     }
+    if (message->block)
+        reduce_far_block(ledger, message);
     if (verify(ledger, message, &err) < 0) {
         blame(ledger, key, err.message);
         message_free(message);

@@ -291,9 +291,8 @@ bool ledger_orphan_lost(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], con
 }
 
 /* Others may still replay what this node did not sign. */
-static void orphan_settled(struct ledger *ledger, void *arg)
+static void orphan_settled(struct ledger *ledger, const struct tx *tx)
 {
-    struct tx *tx = arg;
     struct ledger_tx_status status = {0};
     tx_memory_drop_orphan(ledger->memory, tx->id);
     ledger_orphan_settled(ledger, tx->id);
@@ -301,6 +300,15 @@ static void orphan_settled(struct ledger *ledger, void *arg)
         find_included(ledger, tx->id, &status) == ERR_NOT_FOUND)
         ledger_finals_reject(ledger, tx->id, ERR_CONFLICT,
                              "when histories were merged there was nothing left of it to be done");
+}
+
+static void on_orphan_done(struct ledger *ledger, void *arg)
+{
+    struct work *work = arg;
+    if (!blockstore_orphan_number(ledger->store, work->tx->id)) /* it may have become one again */
+        orphan_settled(ledger, work->tx);
+    tx_free(work->tx);
+    free(work);
 }
 
 int ledger_orphan_done(struct ledger *ledger, uint64_t number, struct err *err)
@@ -312,8 +320,13 @@ int ledger_orphan_done(struct ledger *ledger, uint64_t number, struct err *err)
     if (number && blockstore_orphan_next(ledger->store, number - 1, &found, &tx, &none))
         tx = NULL;
     int rc = blockstore_orphan_done(ledger->store, number, err);
-    if (!rc && tx && found == number)
-        ledger_call(ledger, orphan_settled, tx);
-    tx_free(tx);
-    return rc;
+    if (rc || !tx || found != number) {
+        tx_free(tx);
+        return rc;
+    }
+    /* A busy core is not waited for: that would be a block's time for each of thousands. */
+    struct work *work = mem_zalloc(sizeof(*work));
+    *work = (struct work){.type = WORK_CALL, .tx = tx, .call = on_orphan_done, .arg = work};
+    ledger_give(ledger, work);
+    return 0;
 }

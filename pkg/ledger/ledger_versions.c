@@ -21,24 +21,41 @@ static void look_again(struct ledger *ledger, void *arg)
 void ledger_keep_versions(struct ledger *ledger, bool keeps)
 {
     atomic_store(&ledger->keeps_versions, keeps);
-    if (atomic_exchange(&ledger->versions_later, false))
+    ledger_shown_renew(ledger);
+    if (atomic_exchange(&ledger->versions_later, false) || (keeps && ledger_shown_rv(ledger)))
         ledger_call(ledger, look_again, NULL);
 }
 
 /* ---- what is to be written again ---- */
 
-struct search {
-    struct hold *hold;
-    uint64_t reachable_rv;
-};
+/* Written again where only the head is too old: it is in every cluster, and nobody works with it. */
+static const struct resource_key bystander = {"", "namespaces", "", "kube-public"};
 
-/* What was seen while the clock was hours ahead stays the greater version, whatever is written now. */
-static void add_backward(void *arg, const void *key, size_t key_len, uint64_t seen_rv)
+bool ledger_tx_wants_final(const struct tx *tx)
 {
-    const struct search *search = arg;
-    struct hold *hold = search->hold;
-    if (seen_rv > search->reachable_rv)
+    size_t len = strlen(LEDGER_INTENT_FINAL);
+    return tx->intent && tx->intent_len >= len && !memcmp(tx->intent, LEDGER_INTENT_FINAL, len);
+}
+
+static bool keeps_its_version(struct ledger *ledger, const struct state_object *object)
+{
+    struct tx *tx;
+    if (blockstore_tx(ledger->store, object->tx_id, &tx, NULL))
+        return false;
+    bool keeps = ledger_tx_wants_final(tx);
+    tx_free(tx);
+    return keeps;
+}
+
+static void add_backward(void *arg, const void *key, size_t key_len, uint64_t seen_rv,
+                         const struct state_object *same)
+{
+    struct ledger *ledger = arg;
+    struct hold *hold = &ledger->hold;
+    if (seen_rv > ledger_reachable_rv(ledger) || (same && keeps_its_version(ledger, same))) {
+        hold->unordered = true;
         return;
+    }
     hold->backward = mem_reallocarray(hold->backward, hold->backward_count + 1, sizeof(*hold->backward));
     hold->backward[hold->backward_count++] = (struct backward){key, key_len, seen_rv};
 }
@@ -47,17 +64,16 @@ bool ledger_find_backward(struct ledger *ledger)
 {
     struct err err = {0};
     struct hold *hold = &ledger->hold;
-    struct search search = {hold, block_rv(ledger_clock_us(ledger) + LEDGER_AHEAD_MAX_US, 0)};
     const struct state_store_ops *ops = blockstore_ops();
     hold->searched = true;
     if (!atomic_load(&ledger->keeps_versions))
         return false;
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
     struct fold_bounds bounds = {.told_rv = ledger->told_rv, .fork_rv = hold->fork_rv};
-    if (fold_each_backward(hold->fold, ops, snapshot, &bounds, add_backward, &search, &err) < 0)
+    if (fold_each_backward(hold->fold, ops, snapshot, &bounds, add_backward, ledger, &err) < 0)
         log_error("ledger", "cannot tell which versions run back: %s", err.message);
     ops->snapshot_end(snapshot);
-    return hold->backward_count > 0;
+    return hold->backward_count > 0 || ledger_head_is_backward(ledger);
 }
 
 static uint64_t version_now(const struct state_store_ops *ops, struct state_snapshot *snapshot,
@@ -74,15 +90,17 @@ bool ledger_any_backward(struct ledger *ledger)
 {
     struct hold *hold = &ledger->hold;
     if (hold->backward_at == hold->backward_count)
-        return false;
+        return ledger_head_is_backward(ledger);
     const struct state_store_ops *ops = blockstore_ops();
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
     while (hold->backward_at < hold->backward_count &&
            version_now(ops, snapshot, &hold->backward[hold->backward_at]) >
-               hold->backward[hold->backward_at].seen_rv)
+               hold->backward[hold->backward_at].seen_rv) {
         hold->backward_at++;
+        hold->moved = true;
+    }
     ops->snapshot_end(snapshot);
-    return hold->backward_at < hold->backward_count;
+    return hold->backward_at < hold->backward_count || ledger_head_is_backward(ledger);
 }
 
 struct copying {
@@ -103,6 +121,8 @@ static void copy_backward(struct ledger *ledger, void *arg)
             buf_append(&c->list[c->count++].key, backward->key, backward->key_len);
     }
     ops->snapshot_end(snapshot);
+    if (!c->count && (hold->searched || !hold->fold) && ledger_head_is_backward(ledger))
+        key_encode(&c->list[c->count++].key, &bystander);
 }
 
 size_t ledger_backward(struct ledger *ledger, struct ledger_backward **out)

@@ -18,12 +18,10 @@
 #include <assert.h>
 #include <string.h>
 
-#define ORPHANS_US (8 * 1000 * 1000) /* after a switch, for orphans to come back */
+#define STALLED_US (8 * 1000 * 1000) /* a hold that comes no nearer to its end for so long is over */
+#define HOLD_US (30 * 1000 * 1000)   /* and so is any other, but for what is to be written again */
 #define ANSWERS_US (300 * 1000)      /* for answers: clients wait for them */
-#define SWITCH_US (5 * 1000 * 1000)  /* a switch that takes longer is told in parts */
-#define HOLD_US (15 * 1000 * 1000)   /* one switch after the other */
 #define STUCK_US (5 * 1000 * 1000)   /* after a failure; the core tries again each second */
-#define AGAIN_US (3 * 1000 * 1000)   /* for what is to be written again */
 #define FOLD_BYTES_MAX (64u << 20)
 #define ORPHANS_AWAITED_MAX 16384
 
@@ -82,6 +80,7 @@ void ledger_orphan_settled(struct ledger *ledger, const uint8_t id[TX_ID_SIZE])
         return;
     hold->settled[place] = true;
     hold->unsettled--;
+    hold->moved = true;
 }
 
 static void hold_add_orphan(struct hold *hold, const uint8_t id[TX_ID_SIZE])
@@ -105,10 +104,11 @@ static void hold_add_orphan(struct hold *hold, const uint8_t id[TX_ID_SIZE])
     hold->unsettled++;
 }
 
-static void hold_until(struct hold *hold, int64_t latest_us)
+static void hold_prolong(struct hold *hold, int64_t now_us)
 {
-    int64_t at_most = hold->begun_us + HOLD_US;
-    hold->latest_us = latest_us < at_most ? latest_us : at_most;
+    int64_t at_most = hold->begun_us + HOLD_US + (hold->searched ? STALLED_US : 0);
+    hold->latest_us = now_us + STALLED_US < at_most ? now_us + STALLED_US : at_most;
+    hold->moved = false;
 }
 
 static void hold_begin(struct ledger *ledger, uint64_t fork_rv)
@@ -127,7 +127,7 @@ static void hold_begin(struct ledger *ledger, uint64_t fork_rv)
     pthread_mutex_unlock(&ledger->told_lock);
     hold->switched = hold->searched = false;
     hold->backward_count = hold->backward_at = 0;
-    hold_until(hold, now + SWITCH_US);
+    hold_prolong(hold, now);
     atomic_store(&ledger->branch, branch + 2);
 }
 
@@ -156,8 +156,13 @@ static bool is_settled(struct ledger *ledger)
 static void hold_end(struct ledger *ledger)
 {
     struct err err = {0};
-    if (!is_settled(ledger) || ledger_any_backward(ledger))
+    if (!is_settled(ledger) || ledger_any_backward(ledger)) {
         log_info("ledger", "a chain switch is told before all is in place: clients may see older versions");
+        ledger->hold.unordered = true;
+    }
+    if (ledger->hold.unordered)
+        atomic_store(&ledger->unordered_branch, ledger_branch(ledger));
+    ledger_shown_renew(ledger);
     pthread_mutex_lock(&ledger->told_lock);
     struct hold hold = ledger->hold;
     const struct state_store_ops *ops = blockstore_ops();
@@ -192,7 +197,7 @@ static bool is_due(struct ledger *ledger, int64_t now_us)
     if (!is_settled(ledger) && !hold->searched && now_us < hold->latest_us)
         return false;
     if (!hold->searched && hold->switched && ledger_find_backward(ledger)) {
-        hold->latest_us = now_us + AGAIN_US;
+        hold_prolong(hold, now_us);
         ledger_emit(ledger, LEDGER_EVENT_BACKWARD);
     }
     return now_us >= hold->latest_us || !ledger_any_backward(ledger);
@@ -206,15 +211,18 @@ int64_t ledger_hold_check(struct ledger *ledger, int64_t now_us, bool always)
         ledger->orphans_new = false;
         ledger_emit(ledger, LEDGER_EVENT_ORPHANS);
     }
-    if (!hold->fold)
+    if (!hold->fold) {
+        if (ledger_head_is_backward(ledger))
+            ledger_emit(ledger, LEDGER_EVENT_BACKWARD);
         return INT64_MAX;
-    if (!switching && !hold->switched) {
-        hold->switched = true;
-        hold_until(hold, now_us + ORPHANS_US);
     }
+    if (!switching && !hold->switched)
+        hold->switched = hold->moved = true;
+    if (hold->moved || atomic_load(&ledger->versions_later))
+        hold_prolong(hold, now_us);
     if (always || is_due(ledger, now_us)) {
         hold_end(ledger);
-        return INT64_MAX;
+        return ledger_head_is_backward(ledger) ? now_us : INT64_MAX;
     }
     if (hold->answers_go)
         return hold->latest_us;
@@ -238,6 +246,7 @@ static void tell(struct ledger *ledger, const struct state_update *update)
     for (size_t i = 0; i < update->change_count; i++)
         fold_note(ledger->hold.fold, &update->changes[i]);
     pthread_mutex_unlock(&ledger->told_lock);
+    ledger->hold.moved |= !ledger->hold.switched || consensus_behind(ledger->core);
     if (fold_bytes(ledger->hold.fold) > FOLD_BYTES_MAX)
         hold_end(ledger);
 }
@@ -408,6 +417,7 @@ static int write_block(struct ledger *ledger, const struct consensus_persist *pe
     if (persist->final)
         ledger->finalized_height = persist->state.height;
     note_included(ledger, persist->block);
+    ledger_note_height(ledger, persist->state.height);
     for (size_t i = 0; i < persist->state.change_count; i++)
         ledger->members_changed |= is_about_members(&persist->state.changes[i]);
     ledger->members_changed |= ledger->unsaid;
@@ -460,9 +470,10 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
         rc = blockstore_header_at(ledger->store, height, &fork, err);
     if (rc < 0)
         return rc;
+    ledger_shown_note(ledger);
+    atomic_store(&ledger->switching, true);
     /* Whoever reads history from here on reads another chain than subscribers know. */
     hold_begin(ledger, block_head_rv(&fork));
-    atomic_store(&ledger->switching, true);
     rc = blockstore_rewind(ledger->store, height, err);
     if (rc < 0)
         return err_wrap(err, "the chain was not rewound to block %llu", (unsigned long long)height);
@@ -526,9 +537,12 @@ void ledger_write_init(struct ledger *ledger)
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
     ledger->told_rv = ops->snapshot_rv(snapshot);
     note_told(ledger, ledger->told_rv);
+    ledger_shown_load(ledger);
+    note_told(ledger, ledger_shown_rv(ledger));
     ops->snapshot_end(snapshot);
     ledger->finalized_height = consensus_final_height(ledger->core);
     atomic_store(&ledger->final_height, ledger->finalized_height);
+    ledger_note_height(ledger, consensus_head(ledger->core)->height);
     blockstore_on_undone(ledger->store, on_undone, ledger);
     note_orphans(ledger, false);
 }

@@ -57,7 +57,7 @@ static const char *patch_type(const struct api_call *call)
 static void write_intent(struct api_call *call, const struct call_write *write, const char *uid, bool sealed,
                          struct buf *out)
 {
-    buf_putc(out, '{');
+    buf_puts(out, call->wait_final || call->request->commit_final ? LEDGER_INTENT_FINAL : "{");
     write_fact(out, "verb", write->verb);
     write_fact(out, "fieldManager", call->manager);
     write_fact(out, "uid", uid);

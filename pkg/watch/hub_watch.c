@@ -298,7 +298,10 @@ static bool give_lost(struct api_watch *watch, struct api_watch_event *out)
  * has them all, at a position that is later than both. */
 static bool runs_back(const struct api_watch *watch)
 {
-    return watch->ordered && watch->current->rv < watch->given_rv;
+    const struct hub_event *event = watch->current;
+    bool unordered =
+        event->at.branch % 2 && event->at.branch <= ledger_unordered_branch(watch->hub->server->ledger);
+    return watch->ordered && (unordered || event->rv < watch->given_rv);
 }
 
 static bool next_change(struct api_watch *watch, struct api_watch_event *out)
@@ -535,6 +538,9 @@ static int begin(struct api_call *call, struct api_watch *watch, bool initial, u
             check_position(watch);
     } while (!rc && branch != branch_now(hub));
     watch->position.branch = branch;
+    /* A list of that position may have been read during a switch, with newer objects than follow on it. */
+    if (watch->ordered && !initial && named && named == ledger_shown_rv(hub->server->ledger))
+        watch->abandoned |= named != current_rv(call);
     return rc;
 }
 

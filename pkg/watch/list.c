@@ -669,6 +669,7 @@ int list_open(struct api_call *call, struct api_list **out)
     buf_auto struct buf prefix = BUF_INIT;
     key_encode(&prefix, &all);
     const char *token = call->request->continue_token;
+    uint64_t least = token && *token ? 0 : call_least_position(call);
     bool held = !(token && *token) && call_told(call, &prefix, &told, &told_rv);
     /* The call's snapshot, if it has one, becomes the list's. */
     list->snapshot = call_snapshot(call);
@@ -679,6 +680,10 @@ int list_open(struct api_call *call, struct api_list **out)
     if (held) {
         list->past = told;
         list->rv = told_rv;
+    }
+    if (!rc && list->rv < least) {
+        call->retry_after_s = 1;
+        rc = err_set(&call->err, ERR_TOO_MANY, "this node is merging histories, please try again later");
     }
     if (rc) {
         api_list_free(list);

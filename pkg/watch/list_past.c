@@ -121,6 +121,15 @@ static bool names_version(const struct api_request *request)
     return version && *version && (!rv_parse(version, &wanted) || wanted);
 }
 
+uint64_t call_least_position(struct api_call *call)
+{
+    struct ledger *ledger = call->server->ledger;
+    uint64_t least = call->request->in_process || names_version(call->request) ? 0 : ledger_shown_rv(ledger);
+    if (least && call->snapshot && ledger_store_ops(ledger)->snapshot_rv(call->snapshot) < least)
+        call_snapshot_end(call);
+    return least;
+}
+
 bool call_told(struct api_call *call, const struct buf *prefix, struct list_past *past, uint64_t *rv)
 {
     struct ledger *ledger = call->server->ledger;

@@ -33,4 +33,8 @@ void list_past_free(struct list_past *past);
 /* As list_past_told, for a request that names no version, with a snapshot that belongs to it. */
 bool call_told(struct api_call *call, const struct buf *prefix, struct list_past *past, uint64_t *rv);
 
+/* The position that a list for this request has to have at least. Ends a snapshot of the call that is older.
+ */
+uint64_t call_least_position(struct api_call *call);
+
 #endif

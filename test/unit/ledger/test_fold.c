@@ -214,9 +214,10 @@ static void test_same_name(void **state)
     fold_free(fold);
 }
 
-static void on_backward(void *arg, const void *key, size_t key_len, uint64_t seen_rv)
+static void on_backward(void *arg, const void *key, size_t key_len, uint64_t seen_rv,
+                        const struct state_object *same)
 {
-    (void)key, (void)key_len;
+    (void)key, (void)key_len, (void)same;
     *(uint64_t *)arg = seen_rv;
 }
 

@@ -168,12 +168,14 @@ static void stay_away(struct scene *s)
     begin(s);
     come_back(s, "a");
     look(s, 7 * SECOND_US);
-    look(s, 9 * SECOND_US);
+    look(s, 14 * SECOND_US); /* the time counts from the last one that came */
+    look(s, 16 * SECOND_US);
+    s->failed |= ledger_unordered_branch(s->ledger) + 1 != ledger_branch(s->ledger);
 }
 
 static void test_told_without_what_stays_away(void **state)
 {
-    expect(*state, stay_away, "+a +b | held | held | -b +c *a | ");
+    expect(*state, stay_away, "+a +b | held | held | held | -b +c *a | ");
 }
 
 /* The branch in which a pod came back is given up in turn, before all were back. */
