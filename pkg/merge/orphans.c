@@ -29,7 +29,10 @@ struct waiting {
     uint8_t signer[TX_KEY_SIZE];
     uint8_t subject[HASH_SIZE]; /* see subject_of */
     int64_t time_us;            /* of the transaction */
-    bool own;
+    int64_t accepted_us;        /* see struct orphan_writer */
+    uint8_t after[TX_ID_SIZE];  /* the orphan that it waits for; zeros: none */
+    bool own, awaited;
+    bool refused;     /* as it is, for what it was built on */
     bool merged;      /* a rebased form is in the chain: only what it lost may have to be told */
     int64_t since_us; /* clock_mono_us */
 };
@@ -50,6 +53,8 @@ struct trial {
     bool deletes;     /* others may have gone with it, … */
     bool takes;       /* … and there are some at the moment */
     uint64_t fork_rv; /* see ledger_orphan_fork */
+    struct orphan_writer writer;
+    uint8_t after[TX_ID_SIZE]; /* see struct waiting */
 };
 
 struct batch {
@@ -67,7 +72,8 @@ struct api_orphans {
     bool backward; /* versions would run back */
 
     /* The thread's own. */
-    uint64_t newest; /* the newest number that was looked at */
+    uint64_t newest;   /* the newest number that was looked at */
+    uint64_t switches; /* ledger_switches before that */
     struct waiting *waiting;
     size_t waiting_count;
     struct orphan_aliases aliases;
@@ -120,16 +126,39 @@ static void subject_of(uint8_t out[HASH_SIZE], const struct tx *tx)
     hash_content(out, bytes.data, bytes.len);
 }
 
+/* Also what another node has replayed for this one: that one may never have seen it in a block. */
+static bool is_own(const struct api_orphans *o, const struct trial *trial)
+{
+    const uint8_t *self = ledger_node_public(o->server->ledger);
+    return !memcmp(trial->tx->node_key, self, TX_KEY_SIZE) || !memcmp(trial->writer.node, self, TX_KEY_SIZE);
+}
+
+static void waiting_add(struct api_orphans *o, const struct waiting *item)
+{
+    o->waiting = mem_reallocarray(o->waiting, o->waiting_count + 1, sizeof(*o->waiting));
+    o->waiting[o->waiting_count++] = *item;
+}
+
+static bool is_refusal(int code)
+{
+    return code == ERR_STALE || code == ERR_CONFLICT || code == ERR_EXISTS || code == ERR_NOT_FOUND;
+}
+
 static void put_off(struct api_orphans *o, const struct trial *trial, int64_t since_us)
 {
-    struct waiting item = {.number = trial->number, .merged = trial->merged, .since_us = since_us};
-    item.time_us = trial->tx->time_us;
+    struct waiting item = {.number = trial->number,
+                           .time_us = trial->tx->time_us,
+                           .accepted_us = trial->writer.time_us,
+                           .own = is_own(o, trial),
+                           .awaited = trial->awaited,
+                           .refused = is_refusal(trial->code),
+                           .merged = trial->merged,
+                           .since_us = since_us};
     subject_of(item.subject, trial->tx);
     memcpy(item.id, trial->tx->id, TX_ID_SIZE);
     memcpy(item.signer, trial->tx->node_key, TX_KEY_SIZE);
-    item.own = !memcmp(item.signer, ledger_node_public(o->server->ledger), TX_KEY_SIZE);
-    o->waiting = mem_reallocarray(o->waiting, o->waiting_count + 1, sizeof(*o->waiting));
-    o->waiting[o->waiting_count++] = item;
+    memcpy(item.after, trial->after, TX_ID_SIZE);
+    waiting_add(o, &item);
 }
 
 /* As it is, or in a rebased form. */
@@ -152,30 +181,42 @@ static bool is_to_come(struct api_orphans *o, const uint8_t id[TX_ID_SIZE])
     return number && !is_included(o, id);
 }
 
+static bool waits_for(struct api_orphans *o, struct trial *trial, const uint8_t id[TX_ID_SIZE])
+{
+    bool waits = is_to_come(o, id);
+    if (waits)
+        memcpy(trial->after, id, TX_ID_SIZE);
+    return waits;
+}
+
+/* Nothing is decided against half a branch, nor while there are orphans that were not looked at. */
+static bool has_switched(const struct api_orphans *o)
+{
+    return !o->switches || o->switches != ledger_switches(o->server->ledger);
+}
+
 /* Whether it is built on something that is to come. The numbers do not tell: what came back and was abandoned
  * a second time has a later one than what was built on it. A deletion that does not wait for its object finds
  * nothing to delete, and the object comes after it. */
-static bool depends(struct api_orphans *o, const struct tx *tx)
+static bool depends(struct api_orphans *o, struct trial *trial)
 {
-    for (size_t i = 0; i < tx->input_count; i++)
-        if (is_to_come(o, tx->inputs[i].tx_id))
+    for (size_t i = 0; i < trial->tx->input_count; i++)
+        if (waits_for(o, trial, trial->tx->inputs[i].tx_id))
             return true;
     return false;
 }
 
 /* Whether an earlier change of its node to the same object is put off. The inputs do not tell: one of
- * somebody else may stand between the two, and be done. Replayed first, a client's later value would lose to
- * the old one. A rebased form has the time of its replay, which says nothing of the client's order. */
-static bool overtakes(struct api_orphans *o, const struct tx *tx)
+ * somebody else may stand between the two, and be done. */
+static bool overtakes(struct api_orphans *o, struct trial *trial)
 {
+    const struct tx *tx = trial->tx;
     uint8_t subject[HASH_SIZE];
-    if (!sodium_is_zero(tx->original, TX_ID_SIZE))
-        return false;
     subject_of(subject, tx);
     for (size_t i = 0; i < o->waiting_count; i++) {
         const struct waiting *item = &o->waiting[i];
         if (item->time_us < tx->time_us && !memcmp(item->subject, subject, HASH_SIZE) &&
-            clock_mono_us() - item->since_us < IN_ORDER_US && is_to_come(o, item->id))
+            clock_mono_us() - item->since_us < IN_ORDER_US && waits_for(o, trial, item->id))
             return true;
     }
     return false;
@@ -205,6 +246,7 @@ static void sort_out(struct api_orphans *o, struct trial *trial)
 {
     bool drop = true;
     trial->lets_go = true;
+    orphan_writer_of(&trial->writer, trial->tx);
     trial->fork_rv = ledger_orphan_fork(o->server->ledger, trial->number, trial->tx->time_us);
     for (size_t i = 0; i < trial->tx->output_count; i++) {
         struct orphan_part part;
@@ -323,17 +365,44 @@ static enum turn turn_of(struct api_orphans *o, const struct waiting *item, cons
                          int64_t now_us)
 {
     int64_t age_us = now_us - item->since_us;
+    if (item->merged && !sodium_is_zero(item->after, TX_ID_SIZE))
+        return is_to_come(o, item->after) ? TURN_LATER : TURN_NOW;
     if (item->merged)
         return age_us < TAKE_OVER_US ? TURN_LATER : TURN_NOW;
-    return is_included(o, item->id) ? TURN_NOW : turn_for(o, item->signer, age_us, members);
+    if (is_included(o, item->id))
+        return TURN_NOW;
+    enum turn turn = item->own ? TURN_NOW : turn_for(o, item->signer, age_us, members);
+    bool waits = turn == TURN_NOW && age_us < IN_ORDER_US && is_to_come(o, item->after);
+    return waits ? TURN_LATER : turn;
+}
+
+/* A node that the chain does not know (any more) can sign nothing: its registration may be among the orphans
+ * of others. */
+static bool may_sign(struct api_orphans *o)
+{
+    struct members members;
+    members_read(o, &members);
+    bool known = member_find(&members, ledger_node_public(o->server->ledger)) != NULL;
+    free(members.list);
+    return known;
+}
+
+/* Returns whether to come back to it soon. */
+static bool keep_versions(struct api_orphans *o)
+{
+    pthread_mutex_lock(&o->lock);
+    bool backward = o->backward;
+    o->backward = false;
+    pthread_mutex_unlock(&o->lock);
+    if (!backward || !may_sign(o) || !orphans_write_again(o->server))
+        return false;
+    pthread_mutex_lock(&o->lock);
+    o->backward = true;
+    pthread_mutex_unlock(&o->lock);
+    return true;
 }
 
 /* ---- replayed ---- */
-
-static bool is_own(const struct api_orphans *o, const struct tx *tx)
-{
-    return !memcmp(tx->node_key, ledger_node_public(o->server->ledger), TX_KEY_SIZE);
-}
 
 /* Validators come one at a time. */
 static bool waits_to_join(const struct trial *trial, int64_t since_us)
@@ -353,7 +422,7 @@ static bool settle(struct api_orphans *o, struct trial *trial, const struct orph
     if (!cascade && (past->as_is || !trial->tells))
         return true;
     trial->merged = true;
-    if (depends(o, trial->tx))
+    if (depends(o, trial))
         return false;
     members_read(o, &members);
     const uint8_t *key = past->tx ? past->tx->node_key : trial->tx->node_key;
@@ -372,7 +441,8 @@ static bool is_out_of_sight(const struct trial *trial, int64_t since_us)
     return trial->code == ERR_INCLUDED && !trial->indexed && clock_mono_us() - since_us >= JOIN_US;
 }
 
-/* True: done, but for what orphan_conflicts_untold has. takes: whoever signed it, this node does it. */
+/* True: done, but for what orphan_conflicts_untold has. takes: this node replays it now; not so at the first
+ * look, in which all that holds as it is comes back. */
 static bool take_care(struct api_orphans *o, struct trial *trial, int64_t since_us, bool takes,
                       struct err *err)
 {
@@ -396,18 +466,18 @@ static bool take_care(struct api_orphans *o, struct trial *trial, int64_t since_
     /* It was there when it was submitted: abandoned by now, or this node is behind. */
     if (trial->code == 0 || trial->code == ERR_INCLUDED)
         return false;
-    if (depends(o, trial->tx) || waits_to_join(trial, since_us))
+    if (depends(o, trial) || waits_to_join(trial, since_us))
         return false;
-    if (!takes && !is_own(o, trial->tx))
-        return trial->lets_go;
-    if (overtakes(o, trial->tx))
+    if (!takes)
+        return trial->lets_go && !is_own(o, trial);
+    if (overtakes(o, trial) || has_switched(o))
         return false;
     rc = orphan_replay(o->server, &o->aliases, o->conflicts, trial->tx, trial->fork_rv, err);
     if (rc == ERR_INCLUDED)
         err_clear(err); /* another node was faster */
     if (!rc && trial->takes)
         rc = orphan_tell_cascade(o->server, o->conflicts, trial->tx, trial->fork_rv, err);
-    return rc == 0 && !depends(o, trial->tx); /* the chain may have been switched meanwhile */
+    return rc == 0 && !has_switched(o);
 }
 
 static void resolve(struct api_orphans *o, struct trial *trial, int64_t since_us, bool takes)
@@ -456,7 +526,9 @@ static void take_new(struct api_orphans *o)
 {
     struct trial *trials = mem_calloc(BATCH_MAX, sizeof(*trials));
     size_t count;
+    o->switches = ledger_switches(o->server->ledger);
     do {
+        keep_versions(o);
         count = 0;
         memset(trials, 0, BATCH_MAX * sizeof(*trials));
         while (count < BATCH_MAX && next_new(o, &trials[count]))
@@ -469,7 +541,6 @@ static void take_new(struct api_orphans *o)
         if (orphan_conflicts_untold(o->conflicts) > UNTOLD_MAX)
             tell(o); /* otherwise the rest comes back first */
     } while (count == BATCH_MAX && !stopping(o));
-    tell(o);
     free(trials);
 }
 
@@ -484,15 +555,27 @@ static void try_again(struct api_orphans *o, const struct waiting *item)
         return;
     if (trial.number == item->number) {
         sort_out(o, &trial);
-        leave_awaited(o, &trial, 1);
+        if (item->awaited)
+            leave_awaited(o, &trial, 1);
         trial.indexed = is_included(o, item->id);
-        trial.code = ERR_INCLUDED;
-        if (!trial.indexed)
+        if (trial.indexed)
+            trial.code = ERR_INCLUDED;
+        else if (trial.tx && item->refused) /* to be refused once more takes as long as a block */
+            trial.code = orphan_check_inputs(o->server, trial.tx);
+        if (!trial.code)
             submit_all(o, &trial, 1);
         if (trial.tx)
             resolve(o, &trial, item->since_us, true);
     }
     tx_free(trial.tx);
+}
+
+static int by_acceptance(const void *a, const void *b)
+{
+    const struct waiting *x = a, *y = b;
+    if (x->accepted_us != y->accepted_us)
+        return x->accepted_us < y->accepted_us ? -1 : 1;
+    return (x->number > y->number) - (x->number < y->number);
 }
 
 /* In their order, since later ones may be built on earlier ones. */
@@ -504,31 +587,23 @@ static void look_again(struct api_orphans *o)
     size_t count = o->waiting_count;
     o->waiting = NULL;
     o->waiting_count = 0;
+    qsort(list, count, sizeof(*list), by_acceptance);
     for (size_t i = 0; i < count; i++) {
-        enum turn turn = stopping(o) ? TURN_LATER : turn_of(o, &list[i], &members, clock_mono_us());
+        enum turn turn =
+            stopping(o) || has_switched(o) ? TURN_LATER : turn_of(o, &list[i], &members, clock_mono_us());
         if (turn == TURN_NOW) {
+            keep_versions(o);
             try_again(o, &list[i]);
         } else if (turn == TURN_DONE) {
             finish(o, list[i].number);
         } else {
-            o->waiting = mem_reallocarray(o->waiting, o->waiting_count + 1, sizeof(*o->waiting));
-            o->waiting[o->waiting_count++] = list[i];
+            waiting_add(o, &list[i]);
         }
+        if (i % BATCH_MAX == 0 && orphan_conflicts_untold(o->conflicts) > UNTOLD_MAX)
+            tell(o);
     }
     free(list);
     free(members.list);
-    tell(o);
-}
-
-/* A node that the chain does not know (any more) can sign nothing: its registration may be among the orphans
- * of others. */
-static bool may_sign(struct api_orphans *o)
-{
-    struct members members;
-    members_read(o, &members);
-    bool known = member_find(&members, ledger_node_public(o->server->ledger)) != NULL;
-    free(members.list);
-    return known;
 }
 
 /* ---- the thread ---- */
@@ -567,21 +642,6 @@ static bool any_orphans(struct api_orphans *o)
     return rc != ERR_NOT_FOUND;
 }
 
-/* Returns whether to come back to it soon. */
-static bool keep_versions(struct api_orphans *o)
-{
-    pthread_mutex_lock(&o->lock);
-    bool backward = o->backward;
-    o->backward = false;
-    pthread_mutex_unlock(&o->lock);
-    if (!backward || !may_sign(o) || !orphans_write_again(o->server))
-        return false;
-    pthread_mutex_lock(&o->lock);
-    o->backward = true;
-    pthread_mutex_unlock(&o->lock);
-    return true;
-}
-
 /* One look; returns how long to sleep at most until the next, 0: until there is something new. */
 static int64_t look(struct api_orphans *o)
 {
@@ -591,9 +651,10 @@ static int64_t look(struct api_orphans *o)
     if (!may_sign(o))
         return LOOK_LATE_US;
     tell(o); /* what could not be written before */
+    take_new(o);
     if (o->waiting_count)
         look_again(o);
-    take_new(o);
+    tell(o);
     if (o->customs && !o->waiting_count && !stopping(o)) {
         orphan_misfits_tell(o->server, o->conflicts, &o->customs);
         tell(o);

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "chain/block.h"
+#include "call/custom_kinds.h"
 #include "client/kube.h"
 #include "object/registry.h"
 
@@ -48,6 +49,7 @@ static bool stays_as(struct api_server *server, const struct schema_kind *kind, 
 static bool owner_goes(struct api_server *server, const json_t *reference, const char *namespace)
 {
     const char *api_version = json_str_or_empty(reference, "apiVersion");
+    custom_kinds_await(server, NULL, NULL); /* its definition may just have come back */
     kind_set_auto const struct kind_set *kinds = kinds_now(server->kinds);
     const struct schema_kind *kind =
         kind_set_by_api_version(kinds, api_version, json_str_or_empty(reference, "kind"));

@@ -13,17 +13,21 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "blockstore/blockstore.h"
 #include "chain/block.h"
 #include "client/kube.h"
 #include "object/registry.h"
 #include "request/local.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 
 #define LOSSES_MAX 64
 #define VALUE_MAX 1024 /* bytes of a value's text; the rest is cut */
 #define CONFLICTS_MAX 10000
 #define CONFLICTS_AGE_US (7 * 24 * 3600 * INT64_C(1000000))
+#define WRITERS_MAX 7  /* threads, beside the caller */
+#define BETWEEN_MAX 64 /* versions between two losses of which one replaces the other */
 #define NAME_DIGITS 16
 /* Of conflicts of objects in no namespace, or in one that is gone: not everybody may read them. */
 #define FALLBACK_NAMESPACE "kube-system"
@@ -38,6 +42,8 @@ struct untold {
     const struct schema_kind *kind; /* NULL: there is to be none */
     json_t *event;                  /* made when they are written */
     bool replaced;                  /* on its own side: not told */
+    uint8_t tx_id[TX_ID_SIZE];
+    size_t built_on; /* the nearest one before it on its side, counted from 1; 0: none */
 };
 
 struct orphan_conflicts {
@@ -45,6 +51,7 @@ struct orphan_conflicts {
     struct client *client; /* NULL until there is something to tell */
     struct untold *untold; /* in the order of the orphans */
     size_t untold_count;
+    json_t *steps; /* see orphan_history; NULL: none */
 };
 
 struct orphan_conflicts *orphan_conflicts_new(struct api_server *server)
@@ -210,15 +217,49 @@ static void add_untold(struct orphan_conflicts *conflicts, struct untold item)
     conflicts->untold[conflicts->untold_count++] = item;
 }
 
+static bool is_about(const json_t *conflict, const struct orphan_part *part)
+{
+    return !strcmp(json_str_or_empty(conflict, "object", "name"), part->output->key.name) &&
+           !strcmp(json_str_or_empty(conflict, "object", "namespace"), part->output->key.namespace) &&
+           !strcmp(json_str_or_empty(conflict, "object", "kind"), part->kind->kind);
+}
+
+/* Orphans come from several branches, so the order does not tell who knew of whom. */
+static size_t find_built_on(const struct orphan_conflicts *conflicts, const struct orphan_part *part)
+{
+    struct blockstore *store = ledger_store(conflicts->server->ledger);
+    const struct tx_input *input = orphan_direct_input(part->tx, &part->output->key);
+    struct tx *between = NULL;
+    size_t found = 0;
+    for (int steps = 0; input && steps < BETWEEN_MAX; steps++) {
+        struct tx *before;
+        for (size_t i = 0; !found && i < conflicts->untold_count; i++)
+            if (!memcmp(conflicts->untold[i].tx_id, input->tx_id, TX_ID_SIZE) &&
+                is_about(conflicts->untold[i].conflict, part))
+                found = i + 1;
+        if (found || !blockstore_was_abandoned(store, input->tx_id) ||
+            blockstore_tx(store, input->tx_id, &before, NULL))
+            break;
+        tx_free(between);
+        between = before;
+        input = orphan_direct_input(between, &part->output->key);
+    }
+    tx_free(between);
+    return found;
+}
+
 void orphan_conflict_tell(struct orphan_conflicts *conflicts, const struct orphan_part *part,
                           const struct replay_decision *decision, const json_t *current, const char *reason,
                           const char *note)
 {
     const json_t *object = current ? current : part->orphan ? part->orphan : part->base;
-    add_untold(conflicts, (struct untold){.conflict = conflict_object(part, decision, current, reason, note),
-                                          .object = json_deep_copy(object),
-                                          .kinds = kind_set_hold(part->kinds),
-                                          .kind = part->kind});
+    struct untold item = {.conflict = conflict_object(part, decision, current, reason, note),
+                          .object = json_deep_copy(object),
+                          .kinds = kind_set_hold(part->kinds),
+                          .kind = part->kind,
+                          .built_on = find_built_on(conflicts, part)};
+    memcpy(item.tx_id, part->tx->id, TX_ID_SIZE);
+    add_untold(conflicts, item);
     const char *why = reason ? reason : note;
     log_warn("replay", "%s of %s %s/%s by %s lost %zu field%s%s%s", part->tx->verb,
              part->output->key.resource, part->output->key.namespace, part->output->key.name, part->tx->user,
@@ -244,15 +285,6 @@ void orphan_conflict_again(struct orphan_conflicts *conflicts, const json_t *con
 
 /* ---- what was replaced on its own side ---- */
 
-static bool same_object(const json_t *a, const json_t *b)
-{
-    static const char *const parts[] = {"apiVersion", "kind", "namespace", "name"};
-    bool same = true;
-    for (size_t i = 0; same && i < sizeof(parts) / sizeof(*parts); i++)
-        same = !strcmp(json_str_or_empty(a, "object", parts[i]), json_str_or_empty(b, "object", parts[i]));
-    return same;
-}
-
 static bool has_path(const json_t *conflict, const char *path)
 {
     const json_t *losses = json_object_get(conflict, "losses");
@@ -262,24 +294,18 @@ static bool has_path(const json_t *conflict, const char *path)
     return false;
 }
 
-static bool is_replaced(const struct orphan_conflicts *conflicts, size_t index, const char *path)
+/* Takes the fields of one from those that it was built on. */
+static void drop_replaced(struct orphan_conflicts *conflicts, const struct untold *later)
 {
-    const json_t *conflict = conflicts->untold[index].conflict;
-    for (size_t i = index + 1; i < conflicts->untold_count; i++)
-        if (same_object(conflict, conflicts->untold[i].conflict) &&
-            has_path(conflicts->untold[i].conflict, path))
-            return true;
-    return false;
-}
-
-static void drop_replaced(struct orphan_conflicts *conflicts, size_t index)
-{
-    json_t *losses = json_object_get(conflicts->untold[index].conflict, "losses");
-    size_t before = json_array_size(losses);
-    for (size_t i = before; i-- > 0;)
-        if (is_replaced(conflicts, index, json_str_or_empty(json_array_get(losses, i), "path")))
-            json_array_remove(losses, i);
-    conflicts->untold[index].replaced |= before && !json_array_size(losses);
+    for (size_t at = later->built_on; at; at = conflicts->untold[at - 1].built_on) {
+        struct untold *earlier = &conflicts->untold[at - 1];
+        json_t *losses = json_object_get(earlier->conflict, "losses");
+        size_t before = json_array_size(losses);
+        for (size_t i = before; i-- > 0;)
+            if (has_path(later->conflict, json_str_or_empty(json_array_get(losses, i), "path")))
+                json_array_remove(losses, i);
+        earlier->replaced |= before && !json_array_size(losses);
+    }
 }
 
 /* ---- their end ---- */
@@ -337,62 +363,70 @@ size_t orphan_conflicts_untold(const struct orphan_conflicts *conflicts)
     return conflicts->untold_count;
 }
 
-static bool write_conflicts(struct orphan_conflicts *conflicts)
+json_t *orphan_conflicts_steps(struct orphan_conflicts *conflicts)
 {
-    for (size_t i = 0; i < conflicts->untold_count; i++) {
-        const struct untold *it = &conflicts->untold[i];
-        if (!it->replaced && is_temporary(put(conflicts, &conflicts_resource, it->conflict)))
-            return false;
-    }
-    return true;
+    if (!conflicts->steps)
+        conflicts->steps = json_object();
+    return conflicts->steps;
 }
 
-struct events_job {
+struct writing {
     struct orphan_conflicts *conflicts;
-    bool written;
+    atomic_size_t next;
+    atomic_bool failed;
 };
 
-static void *write_events(void *arg)
+/* The Event first: whenever the node ends, there is no Conflict without one. */
+static void *write_some(void *arg)
 {
-    struct events_job *job = arg;
-    struct orphan_conflicts *conflicts = job->conflicts;
-    job->written = true;
-    for (size_t i = 0; job->written && i < conflicts->untold_count; i++) {
-        const struct untold *it = &conflicts->untold[i];
-        if (!it->replaced && it->event)
-            job->written = !is_temporary(put(conflicts, &kube_events, it->event));
+    struct writing *w = arg;
+    for (size_t i = w->next++; i < w->conflicts->untold_count && !w->failed; i = w->next++) {
+        const struct untold *it = &w->conflicts->untold[i];
+        if (it->replaced)
+            continue;
+        if ((it->event && is_temporary(put(w->conflicts, &kube_events, it->event))) ||
+            is_temporary(put(w->conflicts, &conflicts_resource, it->conflict)))
+            w->failed = true;
     }
     return NULL;
 }
 
-static void prepare(struct orphan_conflicts *conflicts, size_t index)
+/* Returns how many are to be written. */
+static size_t prepare(struct orphan_conflicts *conflicts)
 {
-    struct untold *it = &conflicts->untold[index];
-    if (!it->kind)
-        return;
-    drop_replaced(conflicts, index);
-    json_decref(it->event);
-    it->event = orphan_event(it->conflict, it->object, it->kind, conflicts->server->node_name);
+    size_t count = 0;
+    for (size_t i = 0; i < conflicts->untold_count; i++)
+        drop_replaced(conflicts, &conflicts->untold[i]);
+    for (size_t i = 0; i < conflicts->untold_count; i++) {
+        struct untold *it = &conflicts->untold[i];
+        count += !it->replaced;
+        if (!it->kind || it->replaced)
+            continue;
+        json_decref(it->event);
+        it->event = orphan_event(it->conflict, it->object, it->kind, conflicts->server->node_name);
+    }
+    return count;
 }
 
-/* Both at once, so that they share blocks. */
+/* Several at once, so that they share blocks. */
 static bool write_all(struct orphan_conflicts *conflicts)
 {
-    pthread_t thread;
-    struct events_job job = {.conflicts = conflicts};
-    for (size_t i = 0; i < conflicts->untold_count; i++)
-        prepare(conflicts, i);
-    bool apart = !pthread_create(&thread, NULL, write_events, &job);
-    bool written = write_conflicts(conflicts);
-    if (apart)
-        pthread_join(thread, NULL);
-    else
-        write_events(&job);
-    return written && job.written;
+    pthread_t threads[WRITERS_MAX];
+    struct writing writing = {.conflicts = conflicts};
+    size_t count = prepare(conflicts), started = 0;
+    while (started < WRITERS_MAX && started + 1 < count &&
+           !pthread_create(&threads[started], NULL, write_some, &writing))
+        started++;
+    write_some(&writing);
+    while (started > 0)
+        pthread_join(threads[--started], NULL);
+    return !writing.failed;
 }
 
 bool orphan_conflicts_write(struct orphan_conflicts *conflicts)
 {
+    json_decref(conflicts->steps);
+    conflicts->steps = NULL;
     if (!conflicts->untold_count)
         return true;
     start(conflicts);

@@ -54,6 +54,37 @@ json_t *orphan_content(struct api_server *server, const struct tx_output *output
 void orphan_part_open(struct api_server *server, struct orphan_part *part, const struct tx *tx, size_t index);
 void orphan_part_close(struct orphan_part *part);
 
+/* NULL: it makes that object. */
+const struct tx_input *orphan_direct_input(const struct tx *tx, const struct resource_key *key);
+/* ERR_STALE or ERR_EXISTS where this node can tell that a transaction does not hold as it is; else 0. */
+int orphan_check_inputs(struct api_server *server, const struct tx *tx);
+
+/* ---- orphans_writer.c ---- */
+
+/* Where and when a client's change was accepted. */
+struct orphan_writer {
+    uint8_t node[TX_KEY_SIZE];
+    int64_t time_us;
+    char manager[VERBS_MANAGER_MAX + 1];
+    bool known; /* false: a rebased form that does not say; the rest is of its replay */
+};
+
+void orphan_writer_of(struct orphan_writer *out, const struct tx *tx);
+/* Adds it to the intent of a rebased form that is not encoded yet. */
+void orphan_writer_pass_on(const struct orphan_writer *writer, struct tx *rebased);
+
+/* The versions of an object that a part is replayed against. All is borrowed. */
+struct orphan_history {
+    struct api_server *server;
+    const struct orphan_part *part;
+    const struct orphan_writer *writer;
+    uint8_t newest[TX_ID_SIZE];
+    json_t *steps; /* an object, in which what was read is kept for other orphans */
+};
+
+/* For replay_authors, with a struct orphan_history. */
+enum replay_author orphan_history_author(void *arg, const char *path);
+
 /* ---- orphans_policy.c ---- */
 
 /* The rest of part is filled. */
@@ -152,6 +183,8 @@ void orphan_conflict_again(struct orphan_conflicts *conflicts, const json_t *con
  * moment, and all of them stay untold. */
 bool orphan_conflicts_write(struct orphan_conflicts *conflicts);
 size_t orphan_conflicts_untold(const struct orphan_conflicts *conflicts);
+/* For orphan_history; emptied when they are written. */
+json_t *orphan_conflicts_steps(struct orphan_conflicts *conflicts);
 
 /* ---- orphans_misfit.c ---- */
 

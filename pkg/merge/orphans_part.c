@@ -33,12 +33,30 @@ json_t *orphan_content(struct api_server *server, const struct tx_output *output
     return output->content && output->content_len ? object_parse(server, &state, NULL) : NULL;
 }
 
-static const struct tx_input *direct_input(const struct tx *tx, const struct resource_key *key)
+const struct tx_input *orphan_direct_input(const struct tx *tx, const struct resource_key *key)
 {
     for (size_t i = 0; i < tx->input_count; i++)
         if (tx->inputs[i].kind == TX_INPUT_DIRECT && key_compare(&tx->inputs[i].key, key) == 0)
             return &tx->inputs[i];
     return NULL;
+}
+
+int orphan_check_inputs(struct api_server *server, const struct tx *tx)
+{
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    int rc = 0;
+    for (size_t i = 0; !rc && i < tx->output_count; i++) {
+        struct state_object now;
+        const struct tx_input *input = orphan_direct_input(tx, &tx->outputs[i].key);
+        bool there = !ops->get(snapshot, &tx->outputs[i].key, &now, NULL);
+        if (input && (!there || memcmp(input->tx_id, now.tx_id, TX_ID_SIZE) != 0))
+            rc = ERR_STALE;
+        else if (!input && there)
+            rc = ERR_EXISTS;
+    }
+    ops->snapshot_end(snapshot);
+    return rc;
 }
 
 /* The version that the input names: on the chain, on an abandoned branch, or among the orphans. */
@@ -86,7 +104,7 @@ void orphan_part_open(struct api_server *server, struct orphan_part *part, const
         part->policy = ORPHAN_AS_IS;
         return;
     }
-    const struct tx_input *input = direct_input(tx, &output->key);
+    const struct tx_input *input = orphan_direct_input(tx, &output->key);
     part->orphan = orphan_content(server, output);
     if (input)
         part->base = find_base(server, input);

@@ -34,6 +34,8 @@ struct attempt {
     const struct kind_set *kinds; /* a reference */
     struct orphan_aliases *aliases;
     const struct tx *original;
+    struct orphan_writer writer;
+    json_t *steps;    /* see orphan_history */
     uint64_t fork_rv; /* see ledger_orphan_fork */
     struct tx *tx;    /* what takes its place; NULL until there is something to put in */
     struct api_call call;
@@ -60,15 +62,7 @@ static void outcome_clear(struct outcome *o)
 
 /* ---- who the change is made for ---- */
 
-static void read_manager(struct attempt *a)
-{
-    json_auto_t *intent =
-        json_loadb((const char *)a->original->intent, a->original->intent_len, JSON_ALLOW_NUL, NULL);
-    const char *manager = json_str_or_empty(intent, "fieldManager");
-    snprintf(a->call.manager, sizeof(a->call.manager), "%s", *manager ? manager : "unknown");
-}
-
-static void attempt_begin(struct attempt *a)
+static void attempt_begin(struct attempt *a, struct orphan_conflicts *conflicts)
 {
     const struct tx *tx = a->original;
     a->request = (struct api_request){
@@ -78,11 +72,15 @@ static void attempt_begin(struct attempt *a)
         .namespace = "",
         .name = "",
         .grace_period_s = -1,
+        .commit_final = ledger_tx_wants_final(tx),
     };
     a->kinds = kinds_now(a->server->kinds);
     a->call = (struct api_call){
         .server = a->server, .request = &a->request, .kinds = a->kinds, .now_us = clock_wall_us()};
-    read_manager(a);
+    a->steps = orphan_conflicts_steps(conflicts);
+    orphan_writer_of(&a->writer, tx);
+    snprintf(a->call.manager, sizeof(a->call.manager), "%s",
+             *a->writer.manager ? a->writer.manager : "unknown");
     a->outcomes = mem_calloc(tx->output_count + 1, sizeof(*a->outcomes));
     a->count = tx->output_count;
 }
@@ -172,6 +170,19 @@ static struct replay_case case_of(const struct outcome *o)
                                 .current = o->current};
 }
 
+/* newest: the transaction that made o->current. */
+static void decide_against(struct attempt *a, struct outcome *o, const uint8_t newest[TX_ID_SIZE],
+                           bool strict)
+{
+    struct orphan_history history = {
+        .server = a->server, .part = &o->part, .writer = &a->writer, .steps = a->steps};
+    struct replay_case c = case_of(o);
+    memcpy(history.newest, newest, TX_ID_SIZE);
+    c.strict = strict;
+    c.authors = (struct replay_authors){orphan_history_author, &history};
+    replay_decide(&o->decision, &c);
+}
+
 /* Whatever was decided, it cannot be put. */
 static void lose(struct outcome *o, const char *reason)
 {
@@ -204,8 +215,7 @@ static void decide(struct attempt *a, struct outcome *o)
         lose(o, "the other side has stored the object in another version");
         return;
     }
-    struct replay_case c = case_of(o);
-    replay_decide(&o->decision, &c);
+    decide_against(a, o, a->call.live_state.tx_id, o->part.tx->strict);
     if (o->decision.outcome == REPLAY_LOST)
         lost(o, o->decision.reason);
     if (o->part.verb == REPLAY_CREATE && o->current)
@@ -328,6 +338,7 @@ static int submit(struct attempt *a, struct err *err)
     call_snapshot_end(&a->call);
     struct tx *tx = a->tx;
     a->tx = NULL;
+    orphan_writer_pass_on(&a->writer, tx);
     int rc = ledger_encode(a->server->ledger, tx, err);
     if (rc) {
         tx_free(tx);
@@ -396,7 +407,7 @@ int orphan_replay(struct api_server *server, struct orphan_aliases *aliases,
     bool again = true;
     for (int i = 0; again && i < TRIES_MAX; i++) {
         struct attempt a = {.server = server, .aliases = aliases, .original = tx, .fork_rv = fork_rv};
-        attempt_begin(&a);
+        attempt_begin(&a, conflicts);
         rc = try_once(&a, conflicts, &again, err);
         attempt_end(&a);
         if (again) /* whoever makes the blocks may be ahead of this node */
@@ -409,7 +420,8 @@ int orphan_replay(struct api_server *server, struct orphan_aliases *aliases,
 
 /* What the rebased form has is the winner's wherever the orphan lost, and the orphan's everywhere else; so
  * deciding against it finds again what was lost when it was made. */
-static void look_back_at(struct attempt *a, struct outcome *o, const struct tx_output *made)
+static void look_back_at(struct attempt *a, struct outcome *o, const struct tx *rebased,
+                         const struct tx_output *made)
 {
     if (o->part.verb == REPLAY_DELETE)
         return;
@@ -418,9 +430,7 @@ static void look_back_at(struct attempt *a, struct outcome *o, const struct tx_o
         lost(o, "what was made of it cannot be read on this node");
         return;
     }
-    struct replay_case c = case_of(o);
-    c.strict = false; /* or it would not be in the chain */
-    replay_decide(&o->decision, &c);
+    decide_against(a, o, rebased->id, false); /* had it failed as strict, it would not be in the chain */
     if (kind_rules(o->part.kind)->exclusive && !strcmp(made->uid, o->part.output->uid) &&
         o->part.verb == REPLAY_CREATE)
         orphan_terms_differences(o->part.orphan, o->current, &o->decision);
@@ -446,7 +456,7 @@ void orphan_tell_past(struct api_server *server, struct orphan_aliases *aliases,
                       struct orphan_conflicts *conflicts, const struct tx *tx, const struct orphan_past *past)
 {
     struct attempt a = {.server = server, .aliases = aliases, .original = tx};
-    attempt_begin(&a);
+    attempt_begin(&a, conflicts);
     if (!past->tx)
         a.note =
             "how it was merged is not known any more: this is how it differs from what stood there later";
@@ -461,7 +471,7 @@ void orphan_tell_past(struct api_server *server, struct orphan_aliases *aliases,
         if (!o->part.orphan && o->part.verb != REPLAY_DELETE)
             lost(o, unreadable);
         else if (made)
-            look_back_at(&a, o, made);
+            look_back_at(&a, o, past->tx, made);
         else
             look_at_now(&a, o, past);
     }

@@ -76,6 +76,8 @@ static void merge(struct replay_decision *out, const struct replay_case *c, cons
     if (created && c->kind && kind_rules(c->kind)->forget_given)
         kind_rules(c->kind)->forget_given(orphan);
     struct replay_walk walk = {.out = out, .kind = c->kind, .created = created};
+    if (c->verb == REPLAY_CHANGE)
+        walk.authors = c->authors;
     struct replay_three v = {base, orphan, c->current};
     json_auto_t *shared = merge_root(&walk, v);
     walk_free(&walk);

@@ -7,6 +7,7 @@
  *   2. disjoint fields: merged three ways, lists by their merge keys
  *   3. same value: nothing to do
  *   4. same field, other value: the winner stays, the loser is a conflict
+ *      (but of two values of one writer the later one stays, without a conflict)
  *   5. a create of what exists becomes an apply; a change of what was deleted is a conflict and never
  * resurrects
  *   6. with an explicit resourceVersion it is strict: a conflict
@@ -23,13 +24,22 @@
 
 enum replay_verb { REPLAY_CREATE, REPLAY_CHANGE, REPLAY_DELETE };
 
+/* Who gave a field the value that it has now, as seen from the orphan's writer. */
+enum replay_author { REPLAY_BY_OTHER, REPLAY_BY_NOBODY, REPLAY_BY_SAME_BEFORE, REPLAY_BY_SAME_AFTER };
+
+struct replay_authors {
+    enum replay_author (*of)(void *arg, const char *path); /* NULL: others, always */
+    void *arg;
+};
+
 struct replay_case {
     const struct schema_kind *kind;
     enum replay_verb verb;
-    bool strict;           /* the client gave a resourceVersion */
-    const json_t *base;    /* what it was built on; NULL for a create, or where that is lost */
-    const json_t *orphan;  /* what it made; NULL for a delete, unless that began with a mark */
-    const json_t *current; /* what is there now; NULL: nothing */
+    bool strict;                   /* the client gave a resourceVersion */
+    const json_t *base;            /* what it was built on; NULL for a create, or where that is lost */
+    const json_t *orphan;          /* what it made; NULL for a delete, unless that began with a mark */
+    const json_t *current;         /* what is there now; NULL: nothing */
+    struct replay_authors authors; /* asked where a change would lose a field */
 };
 
 enum replay_outcome {

@@ -24,11 +24,12 @@ enum replay_rule {
 struct replay_walk {
     struct replay_decision *out;
     const struct schema_kind *kind; /* NULL: unknown */
-    bool created;                   /* base is absent because two objects were made under one name */
-    unsigned rejecting;             /* inside of what keeps the current value, and tells */
-    unsigned quiet;                 /* inside of what does not tell */
-    struct buf path;                /* .spec.containers[name="web"].image */
-    struct buf pattern;             /* spec.containers[].image */
+    struct replay_authors authors;
+    bool created;       /* base is absent because two objects were made under one name */
+    unsigned rejecting; /* inside of what keeps the current value, and tells */
+    unsigned quiet;     /* inside of what does not tell */
+    struct buf path;    /* .spec.containers[name="web"].image */
+    struct buf pattern; /* spec.containers[].image */
 };
 
 /* A position in the schema. plain: the schema knows nothing here, so objects are taken apart and lists are

@@ -31,12 +31,24 @@ static json_t *take(const json_t *value)
     return json_incref((json_t *)value);
 }
 
+static enum replay_author author_of(struct replay_walk *walk, struct replay_three v)
+{
+    if (walk->rejecting || walk->quiet || !walk->authors.of)
+        return REPLAY_BY_OTHER;
+    enum replay_author author = walk->authors.of(walk->authors.arg, buf_str(&walk->path));
+    /* A change inside of something that never came to be does not bring all of that. */
+    bool brings_more = json_is_object(v.orphan) || json_is_array(v.orphan);
+    return author == REPLAY_BY_NOBODY && (v.current || brings_more) ? REPLAY_BY_OTHER : author;
+}
+
 static json_t *merge_whole(struct replay_walk *walk, struct replay_three v)
 {
     if (!walk->rejecting && replay_same(v.current, v.base))
         return take(v.orphan);
-    lose(walk, v);
-    return take(v.current);
+    enum replay_author author = author_of(walk, v);
+    if (author == REPLAY_BY_OTHER)
+        lose(walk, v);
+    return take(author == REPLAY_BY_NOBODY || author == REPLAY_BY_SAME_BEFORE ? v.orphan : v.current);
 }
 
 /* ---- members ---- */

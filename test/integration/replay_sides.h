@@ -65,6 +65,7 @@ static inline void cut(void (*prepare)(struct api_fixture *f))
     copy_dir(s.origin, s.winner.dir);
     api_fixture_start(&s.winner);
     api_fixture_start(&s.loser);
+    s.loser.user_agent = "other/1.0"; /* both sides have one key, and would be one writer */
     s.fork = head_of(&s.loser);
     s.fork_rv = version_of_head(&s.loser);
     s.conflicts = orphan_conflicts_new(s.winner.server);

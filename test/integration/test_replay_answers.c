@@ -6,7 +6,9 @@
 #include "json_text.h"
 #include "ledger_cluster.h"
 
-enum { WINNER = 0, LOSER = 2, NODES = 3 };
+#include "merge/orphans_internal.h"
+
+enum { WINNER = 0, THIRD = 1, LOSER = 2, NODES = 3 };
 
 static struct cluster *cluster;
 static struct api_fixture api[NODES];
@@ -217,8 +219,8 @@ static void write_as_other(const char *user)
                                           .content_len = now.content_len,
                                           .rv_offset = now.rv_offset});
     ops->snapshot_end(snapshot);
-    assert_int_equal(ledger_encode(cluster->nodes[1].ledger, tx, &err), 0);
-    assert_int_equal(tx_sign(tx, cluster->nodes[1].ledger->secret_key, &err), 0);
+    assert_int_equal(ledger_encode(cluster->nodes[THIRD].ledger, tx, &err), 0);
+    assert_int_equal(tx_sign(tx, cluster->nodes[THIRD].ledger->secret_key, &err), 0);
     assert_int_equal(ledger_submit_wait(api[LOSER].ledger, tx, NULL, &err), 0);
 }
 
@@ -236,6 +238,94 @@ static void test_changes_of_one_client_keep_their_order(void **state)
     json_auto_t *config = config_at(WINNER);
     assert_string_equal(json_str_or_empty(config, "data", "a"), "3");
     assert_conflicts(0);
+}
+
+/* The other side of the cut includes the same transaction, at a place of its own. */
+static void pass_on(size_t from, size_t to, const struct api_response *answer)
+{
+    struct tx *tx;
+    struct err err;
+    assert_int_equal(blockstore_tx(ledger_store(api[from].ledger), answer->tx_id, &tx, &err), 0);
+    assert_int_equal(ledger_submit_wait(api[to].ledger, tx, NULL, &err), 0);
+}
+
+/* What a node accepted is replayed by the winner. */
+static void replay_from(size_t node, const struct api_response *answer, struct orphan_conflicts *conflicts)
+{
+    struct tx *tx;
+    struct err err;
+    struct orphan_aliases aliases = {0};
+    assert_int_equal(blockstore_tx(ledger_store(api[node].ledger), answer->tx_id, &tx, &err), 0);
+    assert_int_equal(orphan_replay(api[WINNER].server, &aliases, conflicts, tx, 0, &err), 0);
+    tx_free(tx);
+}
+
+static void replay_at_winner(const struct api_response *answer)
+{
+    struct orphan_conflicts *conflicts = orphan_conflicts_new(api[WINNER].server);
+    replay_from(LOSER, answer, conflicts);
+    orphan_conflicts_free(conflicts);
+}
+
+static void assert_winner_has(const char *field, const char *value)
+{
+    json_auto_t *config = config_at(WINNER);
+    assert_string_equal(json_str_or_empty(config, "data", field), value);
+}
+
+/* Switches in the middle of a replay bring them in any order. */
+static void test_the_last_value_of_a_writer_stays(void **state)
+{
+    (void)state;
+    cluster_link_all(cluster, LOSER, false);
+    struct api_response *first = patch(LOSER, "{'a':'2'}");
+    struct api_response *second = patch(LOSER, "{'a':'3','new':'3'}");
+    struct api_response *third = patch(LOSER, "{'a':'4','new':'4'}");
+    replay_at_winner(first);
+    api_response_free(patch(WINNER, "{'w':'w'}"));
+    replay_at_winner(third);
+    replay_at_winner(second);
+    assert_winner_has("a", "4");
+    assert_winner_has("new", "4");
+    assert_conflicts(0);
+    api_response_free(first);
+    api_response_free(second);
+    api_response_free(third);
+}
+
+static void test_a_writer_does_not_replace_who_came_after_him(void **state)
+{
+    (void)state;
+    cluster_link_all(cluster, LOSER, false);
+    struct api_response *first = patch(LOSER, "{'a':'2'}");
+    replay_at_winner(first);
+    api_response_free(patch(WINNER, "{'a':'w'}"));
+    struct api_response *second = patch(LOSER, "{'a':'3'}");
+    replay_at_winner(second);
+    assert_winner_has("a", "w");
+    assert_conflicts(1);
+    api_response_free(first);
+    api_response_free(second);
+}
+
+/* Neither has replaced the other's value: they did not know of each other. */
+static void test_losses_of_two_branches_are_both_told(void **state)
+{
+    (void)state;
+    serve(THIRD);
+    await_rest();
+    cluster_link_all(cluster, LOSER, false);
+    cluster_link_all(cluster, THIRD, false);
+    api_response_free(patch(WINNER, "{'a':'w'}"));
+    struct orphan_conflicts *conflicts = orphan_conflicts_new(api[WINNER].server);
+    for (size_t node = THIRD; node <= LOSER; node++) {
+        struct api_response *answer = patch(node, node == THIRD ? "{'a':'t'}" : "{'a':'l'}");
+        replay_from(node, answer, conflicts);
+        api_response_free(answer);
+    }
+    orphan_conflicts_free(conflicts);
+    api_fixture_end(&api[THIRD]);
+    assert_conflicts(2);
 }
 
 /* ---- versions ---- */
@@ -284,13 +374,10 @@ static void test_versions_do_not_run_back(void **state)
 static void test_versions_do_not_run_back_in_a_start(void **state)
 {
     (void)state;
-    struct tx *tx;
-    struct err err;
     cluster_link_all(cluster, LOSER, false);
     struct api_response *answer = patch(WINNER, "{'a':'w'}");
     assert_true(cluster_wait(winner_is_final, cluster, NULL));
-    assert_int_equal(blockstore_tx(ledger_store(api[WINNER].ledger), answer->tx_id, &tx, &err), 0);
-    assert_int_equal(ledger_submit_wait(api[LOSER].ledger, tx, NULL, &err), 0);
+    pass_on(WINNER, LOSER, answer);
     json_auto_t *seen = config_at(LOSER);
     assert_true(version(seen) > answer->rv);
     api_fixture_end(&api[LOSER]);
@@ -303,6 +390,61 @@ static void test_versions_do_not_run_back_in_a_start(void **state)
         json_auto_t *config = config_at(i);
         assert_true(version(config) > version(seen));
     }
+    api_response_free(answer);
+}
+
+static uint64_t position_at(size_t node)
+{
+    json_auto_t *list = api_ok(&api[node], 200, API_LIST, "configmaps", "default", "", NULL);
+    return version(list);
+}
+
+static void test_what_is_irreversible_keeps_its_version(void **state)
+{
+    (void)state;
+    cluster_link_all(cluster, LOSER, false);
+    struct api_response *answer =
+        api_ask(&api[WINNER], API_CREATE, "configmaps", "default", "",
+                "{\"metadata\":{\"name\":\"i\",\"annotations\":{\"katena.io/commit\":\"irreversible\"}}}");
+    assert_true(cluster_wait(winner_is_final, cluster, NULL));
+    pass_on(WINNER, LOSER, answer);
+    uint64_t seen = position_at(LOSER);
+    cluster_link_all(cluster, LOSER, true);
+    await_rest();
+    json_auto_t *config = api_ok(&api[LOSER], 200, API_GET, "configmaps", "default", "i", NULL);
+    assert_int_equal(version(config), answer->rv);
+    assert_true(position_at(LOSER) >= seen);
+    api_response_free(answer);
+}
+
+static bool lists_no_older(struct cluster *c, void *seen)
+{
+    (void)c;
+    struct api_response *response = api_ask(&api[LOSER], API_LIST, "configmaps", "default", "", NULL);
+    bool refused = response->status == 429;
+    api_response_free(response);
+    assert_true(refused || position_at(LOSER) >= *(uint64_t *)seen);
+    return !refused;
+}
+
+/* The node ends when it has gone over to an older head, and has written nothing again. */
+static void test_lists_do_not_run_back_over_a_restart(void **state)
+{
+    (void)state;
+    cluster_link_all(cluster, LOSER, false);
+    struct api_response *answer = patch(WINNER, "{'a':'w'}");
+    assert_true(cluster_wait(winner_is_final, cluster, NULL));
+    pass_on(WINNER, LOSER, answer);
+    uint64_t seen = position_at(LOSER);
+    ledger_keep_versions(api[LOSER].ledger, false);
+    cluster_link_all(cluster, LOSER, true);
+    await_rest();
+    lists_no_older(cluster, &seen);
+    api_fixture_end(&api[LOSER]);
+    cluster_close(&cluster->nodes[LOSER]);
+    cluster_open(&cluster->nodes[LOSER]);
+    serve(LOSER);
+    assert_true(cluster_wait(lists_no_older, cluster, &seen));
     api_response_free(answer);
 }
 
@@ -401,6 +543,11 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_changes_of_one_client_keep_their_order, setup, teardown),
     cmocka_unit_test_setup_teardown(test_versions_do_not_run_back, setup, teardown),
     cmocka_unit_test_setup_teardown(test_versions_do_not_run_back_in_a_start, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_the_last_value_of_a_writer_stays, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_writer_does_not_replace_who_came_after_him, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_what_is_irreversible_keeps_its_version, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_lists_do_not_run_back_over_a_restart, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_losses_of_two_branches_are_both_told, setup, teardown),
     cmocka_unit_test_setup_teardown(test_no_deletion_is_older_than_what_was_listed, setup, teardown),
     cmocka_unit_test_setup_teardown(test_what_is_refused_is_not_told, setup, teardown),
 };

@@ -23,6 +23,7 @@ struct api_fixture {
     struct pki *pki;
     struct api_server *server;
     const char *dns_address;  /* that the next start makes a Service for; NULL: none */
+    const char *user_agent;   /* NULL: "unit/1.0" */
     struct api_user user;     /* who asks; the administrator after api_fixture_open */
     struct api_request extra; /* options that the next request takes (selectors, dry_run, …); then cleared */
     json_t *warnings;         /* of the last response */
@@ -158,7 +159,7 @@ static inline struct api_response *api_ask(struct api_fixture *f, enum api_verb 
     if (!request.grace_period_s)
         request.grace_period_s = -1;
     if (!request.user_agent)
-        request.user_agent = "unit/1.0";
+        request.user_agent = f->user_agent ? f->user_agent : "unit/1.0";
     f->extra = (struct api_request){0};
     struct api_response *response = api_run(f->server, &request);
     json_decref(f->warnings);

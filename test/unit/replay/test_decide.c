@@ -68,7 +68,7 @@ static void check_row(const struct row *row)
     json_auto_t *orphan = value_of(row->orphan);
     json_auto_t *current = value_of(row->current);
     json_auto_t *expected = value_of(row->merged);
-    struct replay_case c = {kind_of(row->kind), row->verb, row->strict, base, orphan, current};
+    struct replay_case c = {kind_of(row->kind), row->verb, row->strict, base, orphan, current, {0}};
     struct replay_decision decision;
     replay_decide(&decision, &c);
     char *losses = losses_text(&decision);
@@ -479,7 +479,7 @@ static void test_losing_tells_all(void **state)
     json_auto_t *base = jq("{" META() ",'data':{'a':'1','b':'1','c':'1'}}");
     json_auto_t *orphan = jq("{" META() ",'data':{'a':'2','b':'2','c':'1'}}");
     json_auto_t *current = jq("{" META() ",'data':{'a':'1','b':'2','c':'1'}}");
-    struct replay_case c = {kind_of(CM), REPLAY_CHANGE, false, base, orphan, current};
+    struct replay_case c = {kind_of(CM), REPLAY_CHANGE, false, base, orphan, current, {0}};
     struct replay_decision decision;
     replay_lose(&decision, &c, "why");
     char *losses = losses_text(&decision);
@@ -494,7 +494,7 @@ static void test_losing_a_new_object(void **state)
 {
     (void)state;
     json_auto_t *orphan = jq("{'metadata':{'name':'x','uid':'u','labels':{'l':'1'}},'spec':{'replicas':1}}");
-    struct replay_case c = {kind_of(DEPLOY), REPLAY_CREATE, false, NULL, orphan, NULL};
+    struct replay_case c = {kind_of(DEPLOY), REPLAY_CREATE, false, NULL, orphan, NULL, {0}};
     struct replay_decision decision;
     replay_lose(&decision, &c, NULL);
     char *losses = losses_text(&decision);
