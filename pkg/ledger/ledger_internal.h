@@ -177,7 +177,7 @@ struct ledger {
     struct hold hold;
     _Atomic uint64_t told_rv;  /* of the head that subscribers know */
     uint64_t finalized_height; /* that the store knows */
-    bool members_changed, orphans_new;
+    bool members_changed, orphans_new, head_backward;
     struct program *program; /* what this node says of its own; NULL: nothing yet */
     bool unsaid;             /* that could not be written: it is said again after the next block */
     int64_t lacked_us; /* monotonic: since when peers lack what follows on lacked_height; 0: they do not */

@@ -203,6 +203,15 @@ static bool is_due(struct ledger *ledger, int64_t now_us)
     return now_us >= hold->latest_us || !ledger_any_backward(ledger);
 }
 
+/* A head may be too old without a hold: after one that ended early, and after a start. That is said once. */
+static void check_head(struct ledger *ledger)
+{
+    bool backward = !ledger->hold.fold && ledger_head_is_backward(ledger);
+    if (backward && !ledger->head_backward)
+        ledger_emit(ledger, LEDGER_EVENT_BACKWARD);
+    ledger->head_backward = backward;
+}
+
 int64_t ledger_hold_check(struct ledger *ledger, int64_t now_us, bool always)
 {
     struct hold *hold = &ledger->hold;
@@ -211,18 +220,17 @@ int64_t ledger_hold_check(struct ledger *ledger, int64_t now_us, bool always)
         ledger->orphans_new = false;
         ledger_emit(ledger, LEDGER_EVENT_ORPHANS);
     }
-    if (!hold->fold) {
-        if (ledger_head_is_backward(ledger))
-            ledger_emit(ledger, LEDGER_EVENT_BACKWARD);
+    check_head(ledger);
+    if (!hold->fold)
         return INT64_MAX;
-    }
     if (!switching && !hold->switched)
         hold->switched = hold->moved = true;
     if (hold->moved || atomic_load(&ledger->versions_later))
         hold_prolong(hold, now_us);
     if (always || is_due(ledger, now_us)) {
         hold_end(ledger);
-        return ledger_head_is_backward(ledger) ? now_us : INT64_MAX;
+        check_head(ledger);
+        return INT64_MAX;
     }
     if (hold->answers_go)
         return hold->latest_us;

@@ -661,6 +661,7 @@ static int64_t look(struct api_orphans *o)
     }
     if (!o->waiting_count || o->aliases.count > ALIASES_MAX)
         orphan_aliases_clear(&o->aliases);
+    soon = keep_versions(o);
     if (soon || o->waiting_count)
         return soon ? LOOK_SOON_US : LOOK_US;
     return o->unreadable || o->told_count || orphan_conflicts_untold(o->conflicts) ? LOOK_LATE_US : 0;
