@@ -88,6 +88,52 @@ static void print_node(const json_t *node, bool wide)
     putchar('\n');
 }
 
+/* How many nodes vote and are not there, and their names. */
+static size_t missing_voters(const json_t *answer, size_t *voting, struct buf *names)
+{
+    size_t i, down = 0;
+    const json_t *node;
+    *voting = 0;
+    json_array_foreach(json_object_get(answer, "items"), i, node)
+    {
+        if (!json_bool_at(node, "acting"))
+            continue;
+        ++*voting;
+        if (json_bool_at(node, "live") || json_bool_at(node, "self"))
+            continue;
+        down++;
+        buf_printf(names, "%s%s", names->len ? ", " : "", json_str_or_empty(node, "name"));
+    }
+    return down;
+}
+
+/* On stderr, since scripts read the table. Nodes of earlier releases do not tell their quorum. */
+static void tell_held_back(struct remote *remote, const json_t *answer)
+{
+    size_t voting;
+    struct err err;
+    json_auto_t *status = NULL;
+    buf_auto struct buf names = BUF_INIT;
+    size_t down = missing_voters(answer, &voting, &names);
+    if (!down || remote_ask(remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &status, &err))
+        return;
+    size_t quorum = (size_t)json_int_or(0, status, "quorum");
+    if (!quorum)
+        return;
+    fflush(stdout);
+    fprintf(stderr, "\nMissing: %s. Votes: %zu of %zu, %zu needed.\n", buf_str(&names), voting - down, voting,
+            quorum);
+    if (voting - down >= quorum)
+        fputs("Nothing is held back. If a node is gone for good: katena node remove NAME\n", stderr);
+    else
+        fprintf(stderr,
+                "Writes go on, but nothing becomes irreversible (blocks that wait: %lld). Until then no node "
+                "gains\n"
+                "or loses its vote, and these blocks are not pruned, so the disk fills.\n"
+                "If the missing nodes are gone for good: katena server --cluster-reset\n",
+                (long long)(json_int_or(0, status, "head") - json_int_or(0, status, "final")));
+}
+
 static int list_nodes(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
     const struct node_arguments *a = arguments;
@@ -107,6 +153,7 @@ static int list_nodes(struct remote *remote, const void *arguments, const char *
     printf("%-20s  %-8s  %-7s  %-7s  %8s  %6s  %9s  %9s  %6s  %s%s\n", "NAME", "KEY", "PHASE", "STATE",
            "HEAD", "BEHIND", "CLOCK", "ROUNDTRIP", "FAULTS", "ADDRESS", wide ? "  ROLE  LAST ERROR" : "");
     json_array_foreach(json_object_get(answer, "items"), i, node) print_node(node, wide);
+    tell_held_back(remote, answer);
     return 0;
 }
 
@@ -124,22 +171,12 @@ static json_t *find_node(const json_t *answer, const char *name)
     return NULL;
 }
 
-/* Which nodes a removal waits for, as far as one can tell: those that vote and are not there. */
+/* Which nodes a removal waits for, as far as one can tell. */
 static void tell_waiting(const json_t *answer, const char *name)
 {
-    size_t i, down = 0, voting = 0;
-    const json_t *node;
+    size_t voting;
     buf_auto struct buf names = BUF_INIT;
-    json_array_foreach(json_object_get(answer, "items"), i, node)
-    {
-        if (!json_bool_at(node, "acting"))
-            continue;
-        voting++;
-        if (json_bool_at(node, "live") || json_bool_at(node, "self"))
-            continue;
-        down++;
-        buf_printf(&names, "%s%s", names.len ? ", " : "", json_str_or_empty(node, "name"));
-    }
+    size_t down = missing_voters(answer, &voting, &names);
     fprintf(
         stderr,
         "%s is leaving: waiting until that is final, which more than half of the %zu voting nodes have to "

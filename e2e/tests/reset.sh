@@ -48,6 +48,9 @@ member_end 2 KILL
 cp -a "$(member_dir 2)" lost
 member_wipe 2
 mk 1 -n reset create configmap not-final --from-literal=c=3
+held_back=$(mkatena 1 node list 2>&1)
+check_contains "$held_back" "Missing: member-2. Votes: 1 of 2, 2 needed."
+check_contains "$held_back" "nothing becomes irreversible"
 check_equal "$(post 1 '{"metadata": {"name": "waits"}}' 'commit=irreversible&commitTimeout=1s')" 504
 mkatena 1 node remove member-2 --timeout 2s >removal 2>&1 || true
 not_ready() { mk 1 get node member-2 -o json | jq -e '.status.conditions[] | select(.type == "Ready" and .status != "True")'; }

@@ -223,6 +223,7 @@ json_t *nodes_status(struct api_server *server)
     json_set_int(value, "behind", (int64_t)state->behind);
     set_bool(value, "switching", state->switching);
     json_set_int(value, "validators", view.registered_count ? (int64_t)view.registered_count : 1);
+    json_set_int(value, "quorum", state->quorum);
     json_set_int(value, "live", live ? (int64_t)live : 1);
     view_free(&view);
     return value;

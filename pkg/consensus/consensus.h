@@ -190,6 +190,7 @@ bool consensus_is_persisting(const struct consensus *c);
 /* The newest durable block's header, and the last finalized block's. */
 const struct block_header *consensus_head(const struct consensus *c);
 uint64_t consensus_final_height(const struct consensus *c);
+uint32_t consensus_quorum(const struct consensus *c); /* of the validators that act at the head */
 
 /* The current chain is being exchanged for another: between a rewind and the last block of the new branch. */
 bool consensus_is_switching(const struct consensus *c);

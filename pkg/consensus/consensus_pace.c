@@ -24,7 +24,7 @@ static bool acts(const struct consensus *c, uint32_t node)
     return membership_has(&c->sets[c->head_set]->acting, node);
 }
 
-static uint32_t quorum_of(const struct consensus *c)
+uint32_t consensus_quorum(const struct consensus *c)
 {
     return finality_quorum(c->sets[c->head_set]->acting.count, c->chain.byzantine);
 }
@@ -38,7 +38,7 @@ static int compare_numbers(const void *a, const void *b)
 /* The least that a quorum of these numbers does not exceed; of fewer, the greatest. Sorts them. */
 static uint64_t least_of_quorum(const struct consensus *c, uint64_t *numbers, uint32_t count)
 {
-    uint32_t quorum = quorum_of(c);
+    uint32_t quorum = consensus_quorum(c);
     qsort(numbers, count, sizeof(*numbers), compare_numbers);
     return count ? numbers[(count < quorum ? count : quorum) - 1] : 0;
 }
@@ -99,7 +99,7 @@ static bool may_succeed(const struct consensus *c, uint64_t round, uint32_t more
         uint32_t alike = more;
         for (size_t k = i; k < c->vote_count && c->votes[i].round == round; k++)
             alike += vote_same_statement(&c->votes[i], &c->votes[k]);
-        if (alike >= quorum_of(c))
+        if (alike >= consensus_quorum(c))
             return true;
     }
     return false;
@@ -128,7 +128,7 @@ static uint64_t round_after_open(struct consensus *c)
     if (c->round >= c->pace.cast_in + c->settings.patience_rounds)
         return c->round;
     struct standing s = standing_of(c, last);
-    if (s.passed < quorum_of(c))
+    if (s.passed < consensus_quorum(c))
         return 0;
     if (!c->pace.grace_until_us)
         c->pace.grace_until_us = c->now_us + c->settings.round_us / 2 + pace_distance_us(c);

@@ -289,6 +289,7 @@ static void publish_state(struct ledger *ledger, int64_t deadline_us)
     ledger->head = *consensus_head(ledger->core);
     ledger->state.pending = consensus_pending(ledger->core);
     ledger->state.behind = consensus_behind(ledger->core);
+    ledger->state.quorum = consensus_quorum(ledger->core);
     ledger->state.heard = consensus_has_heard(ledger->core);
     ledger->state.switching = consensus_is_switching(ledger->core);
 }
