@@ -190,6 +190,9 @@ bool consensus_is_persisting(const struct consensus *c);
 /* The newest durable block's header, and the last finalized block's. */
 const struct block_header *consensus_head(const struct consensus *c);
 uint64_t consensus_final_height(const struct consensus *c);
+/* A height that most peers have made final, where this node's chain lacks that block and has been left far
+ * behind; else 0. */
+uint64_t consensus_outrun(const struct consensus *c);
 uint32_t consensus_quorum(const struct consensus *c); /* of the validators that act at the head */
 
 /* The current chain is being exchanged for another: between a rewind and the last block of the new branch. */

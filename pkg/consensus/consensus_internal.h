@@ -15,6 +15,7 @@
  *   consensus_seed.c        the seeds of epochs
  *   consensus_record.c      what of the votes has to survive a restart
  *   consensus_sync.c        asking peers for what is missing, and answering them
+ *   consensus_lag.c         who is far behind
  *   consensus_validators.c  known nodes, the registry at the head, the sets at the blocks of the tree
  *
  * A node is known by its place, a number in this process. While this node acts alone and no peer is there,
@@ -90,6 +91,8 @@ struct node {
     uint64_t have_height, common_height;
     uint8_t have[HASH_SIZE];
     bool have_known;
+    struct checkpoint final; /* as it said last */
+    uint64_t final_height;
     uint64_t told_height; /* of the newest block that it was told this node has */
     int64_t unknown_since_us;
     int64_t silent_until_us; /* it did not produce when it was its turn */
@@ -482,8 +485,6 @@ int64_t sync_wake(const struct consensus *c);
 bool sync_is_behind(const struct consensus *c, uint64_t blocks);
 /* A peer has sent a block that was not known. */
 void sync_brought(struct consensus *c, uint32_t node);
-/* Whether a validator does not catch up at the pace at which blocks are made. */
-bool sync_has_straggler(const struct consensus *c);
 void sync_head_changed(struct consensus *c);
 void receive_end(struct consensus *c, uint32_t from, const struct message *message);
 void receive_have(struct consensus *c, uint32_t from, const struct message *message);
@@ -491,6 +492,12 @@ void receive_status(struct consensus *c, uint32_t from, const struct message *me
 void receive_lack(struct consensus *c, uint32_t from, const struct message *message);
 void answer_chain(struct consensus *c, uint32_t to, const struct message *message);
 void answer_blocks(struct consensus *c, uint32_t to, const struct message *message);
+
+/* ---- consensus_lag.c ---- */
+
+void lag_note(const struct consensus *c, struct node *n);
+/* Whether a validator does not catch up at the pace at which blocks are made. */
+bool lag_has_straggler(const struct consensus *c);
 
 /* ---- consensus_validators.c ---- */
 

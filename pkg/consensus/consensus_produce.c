@@ -210,7 +210,7 @@ static int64_t oldest_own_since(struct consensus *c)
 static int64_t batch_at(const struct consensus *c)
 {
     int64_t spared = c->head.time_us + SPARING_US;
-    if (spared > c->now_us && c->head.time_us <= c->now_us + BATCH_US && sync_has_straggler(c))
+    if (spared > c->now_us && c->head.time_us <= c->now_us + BATCH_US && lag_has_straggler(c))
         return spared;
     uint32_t last = node_find(c, c->head.producer);
     if (last != c->self || answers_safe_height(c) >= c->head.height)
@@ -242,7 +242,7 @@ int64_t produce_at(struct consensus *c)
         return INT64_MAX;
     /* Twice to a producer and back: the first one's slot may have been over. */
     int64_t at = since + (int64_t)turn * c->settings.turn_us + 2 * pace_distance_us(c);
-    at += sync_has_straggler(c) ? SPARING_US : 0;
+    at += lag_has_straggler(c) ? SPARING_US : 0;
     return at > c->now_us ? at : c->now_us;
 }
 

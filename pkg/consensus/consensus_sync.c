@@ -8,9 +8,6 @@
 #define BODIES_QUEUED_MAX 256 /* while more blocks wait to be written, none are asked for */
 #define LOCATOR_DENSE 32
 #define LOCATOR_TIPS 6
-#define LAG_BLOCKS 128      /* who lacks more lags, until it is ready again */
-#define LAG_MIN_US 3000000  /* most catch up in that time by themselves */
-#define LAG_MAX_US 60000000 /* who has not by then is not spared any longer */
 
 /* ---- who has what ---- */
 
@@ -137,7 +134,7 @@ void sync_status(struct consensus *c, uint32_t to)
 void sync_peer_up(struct consensus *c, uint32_t node)
 {
     struct node *n = &c->nodes[node];
-    n->have_height = 0;
+    n->have_height = n->final_height = 0;
     n->have_known = false;
     n->silent_until_us = n->lags_since_us = 0;
     n->asked_until_us = n->avoid_until_us = 0;
@@ -188,6 +185,8 @@ static int status_compare(const struct consensus *c, const struct message *messa
  * final. Who is ahead learns from the answer what to send. */
 void receive_status(struct consensus *c, uint32_t from, const struct message *message)
 {
+    c->nodes[from].final = message->finalized;
+    c->nodes[from].final_height = message->finalized_height;
     sync_note_have(c, from, message->height, message->hash, true);
     answers_release(c);
     if (c->alone || !c->tree)
@@ -219,25 +218,6 @@ bool sync_is_behind(const struct consensus *c, uint64_t blocks)
         const struct node *n = &c->nodes[i];
         if (n->up && !n->have_known && n->have_height > c->head.height + blocks &&
             n->avoid_until_us <= c->now_us && node_is_registered(c, i))
-            return true;
-    }
-    return false;
-}
-
-static void lag_note(struct consensus *c, struct node *n)
-{
-    if (!n->up || n->common_height + READY_BLOCKS >= c->head.height)
-        n->lags_since_us = 0;
-    else if (!n->lags_since_us && n->common_height + LAG_BLOCKS < c->head.height)
-        n->lags_since_us = c->now_us;
-}
-
-bool sync_has_straggler(const struct consensus *c)
-{
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        const struct node *n = &c->nodes[i];
-        int64_t lag_us = c->now_us - n->lags_since_us;
-        if (n->lags_since_us && lag_us >= LAG_MIN_US && lag_us < LAG_MAX_US && node_is_live(c, i))
             return true;
     }
     return false;

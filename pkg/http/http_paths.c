@@ -105,7 +105,7 @@ static bool is_behind(const struct http_request *request)
 {
     struct ledger_state state;
     ledger_state(request->http->server->ledger, &state);
-    return state.stuck || state.needs_snapshot;
+    return state.stuck || state.needs_snapshot || state.outrun;
 }
 
 static enum MHD_Result reply_not_ready(struct http_request *request)

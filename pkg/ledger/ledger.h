@@ -208,6 +208,7 @@ void ledger_on_final(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], int64_
                      ledger_final_fn fn, void *arg);
 
 struct ledger_state {
+    bool outrun;     /* far behind what the others have made final: writes wait until it has caught up */
     uint32_t quorum; /* votes that make a block final */
     uint64_t head_height, final_height;
     uint8_t head_hash[TX_ID_SIZE], final_hash[TX_ID_SIZE];

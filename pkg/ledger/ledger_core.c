@@ -290,6 +290,7 @@ static void publish_state(struct ledger *ledger, int64_t deadline_us)
     ledger->state.pending = consensus_pending(ledger->core);
     ledger->state.behind = consensus_behind(ledger->core);
     ledger->state.quorum = consensus_quorum(ledger->core);
+    atomic_store_explicit(&ledger->outrun_height, consensus_outrun(ledger->core), memory_order_relaxed);
     ledger->state.heard = consensus_has_heard(ledger->core);
     ledger->state.switching = consensus_is_switching(ledger->core);
 }

@@ -123,6 +123,13 @@ void ledger_peer_message(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], 
         free(message);
         return;
     }
+    /* Votes for blocks that cannot be here count for nothing yet, and are said again to who lacks them. */
+    uint64_t outrun = atomic_load(&ledger->outrun_height);
+    if (message->type == MESSAGE_VOTES && outrun > atomic_load(&ledger->top_height)) {
+        message_free(message);
+        free(message);
+        return;
+    }
     if (message->block)
         reduce_far_block(ledger, message);
     if (verify(ledger, message, &err) < 0) {
@@ -134,5 +141,8 @@ void ledger_peer_message(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], 
     struct work *work = peer_work(WORK_MESSAGE, key);
     work->message = message;
     work->bytes = len;
-    ledger_give(ledger, work);
+    if (outrun) /* the next block is checked while the core takes this one */
+        ledger_enqueue(ledger, work);
+    else
+        ledger_give(ledger, work);
 }

@@ -780,6 +780,23 @@ static uint64_t fetch_once(struct cluster *c, uint32_t peer)
     return first;
 }
 
+static void test_who_is_outrun_knows_it(void **state)
+{
+    struct cluster *c = *state;
+    cluster_link(c, 0, 1, false);
+    cluster_link(c, 0, 2, false);
+    create_many(c, "longer", 20, 0, 0);
+    cluster_run(c, 4000000);
+    create_many(c, "cm", 150, 0, 1);
+    cluster_run(c, 1000000);
+    cluster_connect(c, 0);
+    cluster_run(c, 2 * CLUSTER_DELAY_US);
+    assert_int_equal(consensus_outrun(c->nodes[0].core), consensus_final_height(c->nodes[1].core));
+    assert_int_equal(consensus_outrun(c->nodes[1].core), 0);
+    cluster_run(c, 2000000);
+    assert_int_equal(consensus_outrun(c->nodes[0].core), 0);
+}
+
 static void test_another_peer_goes_on_with_a_branch(void **state)
 {
     struct cluster *c = *state;
@@ -1205,6 +1222,7 @@ static const struct CMUnitTest tests[] = {
                                     teardown),
     cmocka_unit_test_setup_teardown(test_another_peer_goes_on_with_a_branch, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_a_slow_node_is_not_left_behind, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_who_is_outrun_knows_it, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_return_under_load, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_epochs_get_seeds, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_new_seed_in_a_slot, setup_joined, teardown),

@@ -1,0 +1,50 @@
+/* Who is far behind: a peer, or this node. See consensus_internal.h. */
+#include "consensus/consensus_internal.h"
+
+#define LAG_BLOCKS 128      /* who lacks more lags, until it is ready again */
+#define LAG_MIN_US 3000000  /* most catch up in that time by themselves */
+#define LAG_MAX_US 60000000 /* who has not by then is not spared any longer */
+
+void lag_note(const struct consensus *c, struct node *n)
+{
+    if (!n->up || n->common_height + READY_BLOCKS >= c->head.height)
+        n->lags_since_us = 0;
+    else if (!n->lags_since_us && n->common_height + LAG_BLOCKS < c->head.height)
+        n->lags_since_us = c->now_us;
+}
+
+bool lag_has_straggler(const struct consensus *c)
+{
+    for (uint32_t i = 0; i < c->node_count; i++) {
+        const struct node *n = &c->nodes[i];
+        int64_t lag_us = c->now_us - n->lags_since_us;
+        if (n->lags_since_us && lag_us >= LAG_MIN_US && lag_us < LAG_MAX_US && node_is_live(c, i))
+            return true;
+    }
+    return false;
+}
+
+/* By blocks and by time: a busy cluster makes hundreds final at once, an idle one none for hours. */
+static bool has_outrun(const struct consensus *c, const struct node *n)
+{
+    if (n->final_height <= c->final_height + LAG_BLOCKS)
+        return false;
+    int64_t final_us = fork_node_block(fork_choice_root(c->tree))->time_us;
+    const struct fork_node *theirs = fork_choice_find(c->tree, n->final.block);
+    return n->final.round > round_at(c, final_us + LAG_MIN_US) &&
+           !(theirs && fork_node_leads_to(theirs, tree_head(c)));
+}
+
+uint64_t consensus_outrun(const struct consensus *c)
+{
+    uint64_t least = UINT64_MAX;
+    uint32_t count = 0;
+    for (uint32_t i = 0; c->tree && !c->alone && i < c->node_count; i++) {
+        const struct node *n = &c->nodes[i];
+        if (!n->up || !has_outrun(c, n))
+            continue;
+        count++;
+        least = n->final_height < least ? n->final_height : least;
+    }
+    return 2 * count > c->peers_up ? least : 0;
+}
