@@ -13,14 +13,20 @@ struct log_walk {
     long left;
 };
 
+static bool is_meant(const struct log_walk *walk, const struct resource_key *key)
+{
+    return walk->filtered ? chain_filter_matches(&walk->filter, key)
+                          : !strcmp(walk->arguments->namespace, key->namespace);
+}
+
 static bool is_wanted(const struct log_walk *walk, const struct tx *tx)
 {
     if (walk->arguments->user && strcmp(walk->arguments->user, tx->user) != 0)
         return false;
-    if (!walk->filtered)
+    if (!walk->filtered && !walk->arguments->namespace)
         return true;
     for (size_t i = 0; i < tx->output_count; i++)
-        if (chain_filter_matches(&walk->filter, &tx->outputs[i].key))
+        if (is_meant(walk, &tx->outputs[i].key))
             return true;
     return false;
 }

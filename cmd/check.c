@@ -1,5 +1,6 @@
 /* katena check: what this host lacks for the node that it is configured for. It changes nothing: what the
  * kernel can is tried in network namespaces that go away at once. */
+#include "check_room.h"
 #include "commands.h"
 #include "server.h"
 
@@ -7,7 +8,6 @@
 #include "base/listener.h"
 #include "base/mem.h"
 #include "base/tool.h"
-#include "kubelet/disk_usage.h"
 #include "peer/peer.h"
 
 #include <libgen.h>
@@ -154,13 +154,6 @@ static void check_disk(struct check *c)
          "%lld MiB are free", room);
 }
 
-static long long mib_below(const char *dir, const char *part)
-{
-    static const atomic_bool never;
-    mem_auto char *path = mem_printf("%s/%s", dir, part);
-    return (disk_usage_below(path, &never) + (1 << 20) - 1) >> 20;
-}
-
 static int check_host(const struct node_options *node)
 {
     struct check c = {.node = node};
@@ -184,10 +177,7 @@ static int check_host(const struct node_options *node)
          "nodes refuse a clock that is 10 s off: apt install systemd-timesyncd",
          "a clock that is kept right");
     if (access(dir, R_OK) == 0)
-        printf(
-            "\nThe node keeps %lld MiB: chain %lld, images and containers %lld, logs %lld, volumes %lld.\n",
-            mib_below(dir, "."), mib_below(dir, "chain"), mib_below(dir, "containerd"),
-            mib_below(dir, "pods-logs"), mib_below(dir, "storage"));
+        check_room(dir);
     return c.failures ? 1 : 0;
 }
 

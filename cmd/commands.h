@@ -5,6 +5,7 @@
 int cmd_server(int argc, char **argv);
 int cmd_check(int argc, char **argv);
 int cmd_kubectl(int argc, char **argv);
+int cmd_ui(int argc, char **argv);
 int cmd_demo(int argc, char **argv);
 int cmd_kubeconfig(int argc, char **argv);
 int cmd_chain(int argc, char **argv);
@@ -17,6 +18,7 @@ int cmd_backup(int argc, char **argv);
 int cmd_restore(int argc, char **argv);
 int cmd_import(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
+int cmd_support_bundle(int argc, char **argv);
 int cmd_version(int argc, char **argv);
 int cmd_leader_guard(int argc, char **argv);
 int cmd_takes_port(int argc, char **argv);  /* for the program before: see server_replace.c */

@@ -12,6 +12,7 @@ static const struct command {
     {"server", cmd_server, "run a node: API server, scheduler, controllers, kubelet"},
     {"check", cmd_check, "tell what this host lacks for a node, and how to mend it"},
     {"kubectl", cmd_kubectl, "run kubectl against this host's node"},
+    {"ui", cmd_ui, "print a link that signs you in to the page of a node"},
     {"demo", cmd_demo, "deploy a sample application, and fetch a page from it"},
     {"token", cmd_token, "make tokens with which nodes join the cluster"},
     {"node", cmd_node, "list and remove nodes, renew their keys"},
@@ -24,6 +25,7 @@ static const struct command {
     {"kubeconfig", cmd_kubeconfig, "print the administrator's kubeconfig, or make one for a user"},
     {"manifest", cmd_manifest, "delete what a file of the manifests folder has made"},
     {"chain", cmd_chain, "read, verify and prove the history of the cluster"},
+    {"support-bundle", cmd_support_bundle, "write an archive for whoever helps you, without secrets"},
     {"version", cmd_version, "print the version"},
     {"oci-runtime", cmd_oci_runtime, NULL}, /* for containerd, not for users */
     {"leader-guard", cmd_leader_guard, NULL},
@@ -37,7 +39,7 @@ static void print_usage(FILE *out)
           out);
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
         if (commands[i].summary)
-            fprintf(out, "  %-12s %s\n", commands[i].name, commands[i].summary);
+            fprintf(out, "  %-15s %s\n", commands[i].name, commands[i].summary);
     fputs("\n`katena COMMAND --help` tells the options of a command.\n", out);
 }
 

@@ -101,6 +101,10 @@ static const char usage[] =
     "lost\n"
     "                                      for good; the others are dropped and have to join anew\n"
     "  --cleanup                           do not run: end the pods of a stopped node and clean the host up\n"
+    "  --alerts URL|ADDRESS                who is told of troubles, by POST or by mail; may be repeated\n"
+    "  --alerts-smtp URL                   smtp[s]://[USER:PASSWORD@]HOST[:PORT] (default smtp://localhost)\n"
+    "  --alerts-after DURATION             how long a trouble lasts before it is told (default 1m)\n"
+    "  --log-format FORMAT                 text (the default) or json\n"
     "  --debug                             log more\n";
 
 enum {
@@ -141,6 +145,10 @@ enum {
     OPT_AGGREGATE_VOTES,
     OPT_CLUSTER_RESET,
     OPT_CLEANUP,
+    OPT_ALERTS,
+    OPT_ALERTS_SMTP,
+    OPT_ALERTS_AFTER,
+    OPT_LOG_FORMAT,
     OPT_DEBUG,
     OPT_HELP,
 };
@@ -183,6 +191,10 @@ static const struct option long_options[] = {
     {"aggregate-votes", no_argument, NULL, OPT_AGGREGATE_VOTES},
     {"cluster-reset", no_argument, NULL, OPT_CLUSTER_RESET},
     {"cleanup", no_argument, NULL, OPT_CLEANUP},
+    {"alerts", required_argument, NULL, OPT_ALERTS},
+    {"alerts-smtp", required_argument, NULL, OPT_ALERTS_SMTP},
+    {"alerts-after", required_argument, NULL, OPT_ALERTS_AFTER},
+    {"log-format", required_argument, NULL, OPT_LOG_FORMAT},
     {"debug", no_argument, NULL, OPT_DEBUG},
     {"help", no_argument, NULL, OPT_HELP},
     BACKUP_OPTIONS(BACKUP_OPTION){NULL, 0, NULL, 0},
@@ -487,10 +499,39 @@ static int parse_option(struct arguments *arguments, int option)
     }
 }
 
+static int take_alerts(struct node_options *node, const char *name)
+{
+    struct err err;
+    if (!alert_options_take(&node->alerts, name, optarg, &err))
+        return -1;
+    fprintf(stderr, "katena: --%s %s\n", name, err.message);
+    return 2;
+}
+
+/* Whom the node tells what, and how. Returns as parse_option does. */
+static int parse_telling_option(struct arguments *arguments, int option)
+{
+    switch (option) {
+    case OPT_ALERTS:
+        return take_alerts(&arguments->node, "alerts");
+    case OPT_ALERTS_SMTP:
+        return take_alerts(&arguments->node, "alerts-smtp");
+    case OPT_ALERTS_AFTER:
+        return take_alerts(&arguments->node, "alerts-after");
+    case OPT_LOG_FORMAT:
+        if (log_set_format(optarg))
+            return -1;
+        fprintf(stderr, "katena: --log-format takes text or json, not \"%s\"\n", optarg);
+        return 2;
+    default:
+        return parse_option(arguments, option);
+    }
+}
+
 static int take_option(void *arguments, int option)
 {
     int status = parse_network_option(arguments, option);
-    return status == -2 ? parse_option(arguments, option) : status;
+    return status == -2 ? parse_telling_option(arguments, option) : status;
 }
 
 static void free_arguments(struct arguments *arguments)

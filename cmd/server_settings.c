@@ -15,7 +15,8 @@
 static const char *const commands[] = {"cleanup", "cluster-reset", "config", "help", NULL};
 static const char *const for_joining[] = {"join", "token", "token-file", "replace", NULL};
 /* They take one value at a time. To other options a list is given with commas. */
-static const char *const repeated[] = {"tls-san", "kube-apiserver-arg", "peer-address", "disable", NULL};
+static const char *const repeated[] = {"alerts",       "tls-san", "kube-apiserver-arg",
+                                       "peer-address", "disable", NULL};
 /* With other values the next program would be another node, or would not start. */
 static const char *const lasting[] = {"data-dir", "node-name", "cluster-cidr", "service-cidr", NULL};
 static const char *const of_the_port[] = {"bind-address", "https-listen-port", NULL};

@@ -3,7 +3,7 @@
 _katena_words() {
     local program=${COMP_WORDS[0]} command=${COMP_WORDS[1]}
     if [ "$COMP_CWORD" = 1 ]; then
-        "$program" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'
+        "$program" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z-]*\) .*/\1/p'
     elif [ "$command" = kubectl ]; then
         "$program" kubectl __completeNoDesc "${COMP_WORDS[@]:2:COMP_CWORD-1}" | grep -v '^:'
     elif [[ $1 == -* ]]; then

@@ -6,6 +6,8 @@ k patch configmap told -p '{"data":{"word":"three"}}' --as $'boss\xe2\x80\xae (s
 check_contains "$(chain log configmaps/told -n "$NS" --limit 1)" 'User:   "boss\u202e (system:masters)" (system:masters'
 k patch configmap told --type merge -p '{"data":{"word":"two"}}'
 log=$(chain log configmaps/told -n "$NS")
+check_contains "$(chain log -n "$NS" --oneline)" "$NS/told"
+check_lacks "$(chain log -n kube-public --oneline)" "$NS/told"
 check_contains "$log" "system:admin"
 check_contains "$log" "told"
 check_contains "$(chain status)" "height"

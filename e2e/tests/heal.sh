@@ -17,6 +17,7 @@ net_wait_ready 3
 wait_for 20 net_agree
 check_equal "$(nk 3 -n heal get configmap while-three-is-away -o name)" configmap/while-three-is-away
 [ "$(ls -d "$(net_dir 3)"/chain.damaged-* | wc -l)" = 1 ] || fail "the damaged store was not set aside: $(ls "$(net_dir 3)")"
+wait_for 60 sh -c "$KUBECTL --kubeconfig $(net_dir 3)/kubeconfig get --raw /katena/v1/ui/troubles | grep DiskForgets"
 nk 3 -n heal create configmap after-healing >/dev/null
 
 # LMDB has no checksums: what the disk gives back is compared with what the chain says.

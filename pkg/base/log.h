@@ -5,10 +5,15 @@
 #ifndef KATENA_BASE_LOG_H
 #define KATENA_BASE_LOG_H
 
+#include <stdbool.h>
+
 enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERROR };
 
 /* The lowest level that is written; LOG_LEVEL_INFO until set. Any thread. */
 void log_set_level(enum log_level level);
+
+/* "text", or "json": {"time", "level", "component", "msg"}. False for any other. Any thread. */
+bool log_set_format(const char *name);
 
 /* Writes one line; component is a short name such as "kubelet". Any thread. */
 void log_write(enum log_level level, const char *component, const char *format, ...)

@@ -13,6 +13,7 @@
  *     http_pump.c      the same for answers that are made while they are sent
  *     http_chain.c     katena chain, for those who are not on the node
  *     http_katena.c    joining, the nodes of the cluster, what became of a transaction
+ *     http_page.c      the page, with http_page_session.c and http_page_watch.c
  *     http_final.c     answers that wait until a change is final
  *     http_work.c      answers that a thread of their own works out
  *     http_usage.c     one of them: what nodes and pods use
@@ -129,6 +130,7 @@ struct http_request {
     struct http_aside *aside; /* being computed on another thread: http_aside.c */
     struct http_job *job;     /* work on a thread of its own: http_upgrade.c, http_logs.c */
     struct http_chain *chain;
+    struct http_watches *watches;
     struct http_relay *relay;
     struct http_turn *turn; /* http_fairness.h; NULL: it is exempt, or has not asked yet */
     bool in_ledger;         /* it waits for its block, and keeps its seat meanwhile */
@@ -170,6 +172,8 @@ struct api_http {
     struct MHD_Daemon *daemon;
     struct task_pool *tasks;
     struct http_fairness *fairness;
+    struct sessions *sessions; /* of the page */
+    struct cuts *cuts;
     void (*on_aside)(
         void *arg); /* tests: called before what costs much is computed, on the thread that does it */
     void *on_aside_arg;

@@ -10,6 +10,7 @@
 #include "http/http_aggregate.h"
 #include "object/openapi.h"
 #include "http/http_fairness.h"
+#include "trouble/survey.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>
@@ -291,7 +292,7 @@ static enum MHD_Result reply_openid(struct http_request *request)
     return reply_json(request, &body);
 }
 
-static enum MHD_Result reply_metrics(struct http_request *request)
+static void make_metrics(struct http_request *request, struct buf *body)
 {
     struct api_http *http = request->http;
     const struct state_store_ops *ops = ledger_store_ops(http->server->ledger);
@@ -302,12 +303,28 @@ static enum MHD_Result reply_metrics(struct http_request *request)
     unsigned watchers = http->stream_count;
     unsigned connections = http->connection_count;
     pthread_mutex_unlock(&http->lock);
+    metrics_write(&http->metrics, body, watchers, connections, head_rv);
+    nodes_metrics(http->server, body);
+    survey_node_metrics(http->server, body);
+    http_fairness_metrics(http, body);
+    metrics_process(body);
+}
+
+static void make_metrics_with_troubles(struct http_request *request, struct buf *body)
+{
+    make_metrics(request, body);
+    survey_trouble_metrics(request->http->server, body);
+}
+
+/* Counting troubles reads every pod, so it is done only for who asks. */
+static enum MHD_Result reply_metrics(struct http_request *request)
+{
+    static const char type[] = "text/plain; version=0.0.4; charset=utf-8";
     struct buf body = BUF_INIT;
-    metrics_write(&http->metrics, &body, watchers, connections, head_rv);
-    nodes_metrics(http->server, &body);
-    http_fairness_metrics(http, &body);
-    metrics_process(&body);
-    return http_reply(request, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", &body);
+    if (!strcmp(http_argument(request, "troubles") ?: "", "true"))
+        return http_reply_made(request, type, "", make_metrics_with_troubles);
+    make_metrics(request, &body);
+    return http_reply(request, MHD_HTTP_OK, type, &body);
 }
 
 enum MHD_Result http_paths_run(struct http_request *request)

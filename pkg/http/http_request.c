@@ -15,6 +15,7 @@
 #include "codec/json.h"
 #include "http/http_aggregate.h"
 #include "http/http_neighbours.h"
+#include "http/http_page.h"
 #include "http/http_relay.h"
 #include "http/http_audit.h"
 #include "http/http_fairness.h"
@@ -116,20 +117,10 @@ static const struct api_identity *certificate_identity(struct http_request *requ
     return connection->has_identity ? &connection->identity : NULL;
 }
 
-/* The token of "Authorization: Bearer TOKEN"; NULL when there is none. */
-static const char *bearer_token(struct http_request *request)
-{
-    const char *value = http_header(request, "Authorization");
-    if (!value || strncasecmp(value, "Bearer ", 7) != 0)
-        return NULL;
-    value += 7;
-    return value + strspn(value, " ");
-}
-
 static bool anonymous_may_ask(const struct http_request *request)
 {
     return request->route.what == ROUTE_HEALTH || request->route.what == ROUTE_VERSION ||
-           http_katena_public(request);
+           request->route.what == ROUTE_PAGE || http_katena_public(request);
 }
 
 /* A certificate that names nobody is no better than a token that does. */
@@ -146,11 +137,10 @@ static int authenticate(struct http_request *request)
     if (request->who)
         return 0;
     request->who = &request->own;
-    const char *token = bearer_token(request);
+    mem_auto char *token = http_bearer_token(request);
     if (token) {
         struct err err = {0};
-        int rc = api_authn_bearer(request->http->server, token, NULL, 0, clock_wall_us() / 1000000,
-                                  &request->own, &err);
+        int rc = http_bearer_identify(request, token, &err);
         if (!rc)
             return 0;
         if (rc == ERR_TOO_MANY)
@@ -286,7 +276,7 @@ static int prepare(struct http_request *request)
     http_aggregate_find(request);
     if (request->route.what == ROUTE_RESOURCE)
         return request->elsewhere ? http_aggregate_prepare(request) : http_resource_prepare(request);
-    if (http_katena_public(request))
+    if (http_katena_public(request) || http_page_handles(request))
         return 0;
     return authorize_path(request);
 }
@@ -339,6 +329,8 @@ static enum MHD_Result run(struct http_request *request)
         return http_neighbours_run(request);
     if (http_katena_handles(request))
         return http_katena_run(request);
+    if (http_page_handles(request))
+        return http_page_run(request);
     return http_paths_run(request);
 }
 
@@ -376,6 +368,8 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
         return MHD_NO;
     if (request->relay)
         return http_relay_resume(request);
+    if (atomic_load(&request->meeting) == HTTP_DONE && http_page_handles(request))
+        return http_page_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE && http_katena_handles(request))
         return request->work ? http_work_resume(request) : http_katena_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE)
@@ -401,6 +395,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     http_turn_free(request);
     http_audit_end(request);
     http_watch_socket_free(request->watch_socket);
+    http_watches_free(request->watches);
     http_relay_free(request->relay);
     if (request->job)
         http_pod_free(request->job);

@@ -7,6 +7,8 @@
 #include "http/http.h"
 #include "http/http_fairness.h"
 #include "pki/own_cert.h"
+#include "page/cuts.h"
+#include "page/sessions.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -209,6 +211,8 @@ static void http_free(struct api_http *http)
         close(http->listen_fd);
     task_pool_free(http->tasks);
     http_fairness_free(http->fairness);
+    sessions_free(http->sessions);
+    cuts_stop(http->cuts);
     json_decref(http->relays_by_user);
     json_decref(http->page_bytes_by_user);
     pthread_mutex_destroy(&http->lock);
@@ -227,6 +231,8 @@ int api_http_start(struct api_server *server, struct err *err)
     raise_descriptor_limit();
     http->tasks = task_pool_new();
     http->fairness = http_fairness_new();
+    http->sessions = sessions_new();
+    http->cuts = cuts_start(server);
     http->relays_by_user = json_object();
     http->page_bytes_by_user = json_object();
     int code = 0;

@@ -23,6 +23,8 @@ enum route_what {
     ROUTE_OPENAPI_V3,       /* /openapi/v3/api/v1, /openapi/v3/apis/GROUP/VERSION */
     ROUTE_JWKS,             /* /openid/v1/jwks */
     ROUTE_OPENID,           /* /.well-known/openid-configuration */
+    ROUTE_PAGE,             /* /ui, /ui/FILE (its name) */
+    ROUTE_PAGE_VIEW,        /* /katena/v1/ui/NAME */
     ROUTE_CHAIN,            /* /katena/v1/chain, /katena/v1/chain/SUBCOMMAND (its name) */
     ROUTE_CA,               /* /katena/v1/ca */
     ROUTE_JOIN,             /* /katena/v1/join */

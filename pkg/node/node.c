@@ -360,6 +360,8 @@ static int start_all(struct node *node, struct err *err)
         rc = start_control_loops(node, err);
     if (!rc)
         node_start_components(node);
+    if (!rc)
+        node->alerts = alerts_start(node->api, &node->options.alerts);
     if (!rc && !node->options.control_plane_only)
         rc = start_dns(node, err);
     if (!rc && !node->options.control_plane_only)
@@ -436,6 +438,7 @@ static void stop(struct node *node, struct node_options *next)
     manifests_stop(node->manifests);
     updater_stop(node->updater);
     backup_stop(node->backup);
+    alerts_stop(node->alerts);
     ingress_stop(node->ingress);
     if (node->manager)
         manager_stop(node->manager);

@@ -10,6 +10,7 @@
 #define KATENA_NODE_NODE_H
 
 #include "backup/options.h"
+#include "alert/alerts.h"
 #include "base/err.h"
 #include "audit/audit.h"
 #include "request/authn_options.h"
@@ -76,6 +77,7 @@ struct node_options {
     struct backup_options backup; /* its texts outlive the node */
     struct authn_options authn;
     struct audit_options audit;
+    struct alert_options alerts;
 };
 
 enum node_outcome {

@@ -6,6 +6,7 @@
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
 #include "ledger/ledger.h"
+#include "trouble/survey.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -115,6 +116,7 @@ static bool on_damaged(void *arg, const char *why)
     struct blockstore_stats stats;
     struct err err;
     bool has_log = !blockstore_stats(ledger_store(node->ledger), &stats, &err) && !stats.oldest_body;
+    survey_note_damage(node->data_dir, why);
     if (!has_log && !node->has_others) {
         log_error("node",
                   "%s. The block log does not go back to the beginning, and there are no other nodes to get "

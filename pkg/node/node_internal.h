@@ -64,6 +64,7 @@ struct node {
     struct backup *backup;
     struct updater *updater;
     struct client *backup_client, *update_client;
+    struct alerts *alerts;
     struct helm *helm;
     _Atomic enum node_outcome outcome;
 };

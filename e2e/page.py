@@ -1,0 +1,176 @@
+"""What users do on the page: page.py SCENE LINK. e2e/tests/page.sh and e2e/tests/long/page*.sh set the stage."""
+
+import os
+import sys
+import time
+
+from browser import Browser, kubectl
+from selenium.webdriver import Keys
+
+NS = os.environ["NS"]
+ANSWERED = "performance.getEntries().find(entry => entry.name.includes('/troubles')).responseEnd"
+MARKUP = "<img src=x onerror=alert(1)>"
+
+
+def short(page: Browser) -> None:
+    page.sees(f"Pod {NS}/lost has no node")
+    assert "katena-ui-" not in page.driver.current_url
+    page.press("/marzipan" + Keys.ENTER)
+    page.sees("Summary", "marzipan")
+
+    kubectl("patch", "configmap", "prices", "-p", '{"data": {"cake": "nougat"}}')
+    kubectl("patch", "configmap", "prices", "-p", f'{{"data": {{"note": "{MARKUP}"}}}}')
+    page.sees("nougat", MARKUP)
+    page.click("History")
+    page.click("Undo", beside="nougat")
+    page.sees("Undone.")
+    assert kubectl("get", "configmap", "prices", "-o", "jsonpath={.data.cake} {.data.note}") == f"marzipan {MARKUP}"
+
+    page.click("Sign out")
+    page.until("a new page", lambda: page.driver.current_url.endswith("/ui/"))
+    page.field("Or paste a token").send_keys(kubectl("create", "token", "guest") + Keys.ENTER)
+    page.sees("1 thing needs attention", f"In the namespace {NS}")
+    page.go(f"/configmaps/{NS}/prices/history")
+    page.sees("Somebody changed it")
+    for word in ("Undo", "Delete", "Secrets", "Nodes", "Chain", "kube-system", "system:admin"):
+        assert word not in page.text(), word
+
+
+def edit(page: Browser) -> None:
+    page.click("YAML")
+    text = page.until("the text", lambda: page.field("YAML").get_property("value"))
+    assert "managedFields" not in text
+    page.fill("YAML", text.replace("revisionHistoryLimit: 10", "revisionHistoryLimit: -1"))
+    page.click("Save")
+    page.sees("spec.revisionHistoryLimit: Invalid value")
+    page.look("yaml")
+    page.fill("YAML", text.replace("revisionHistoryLimit: 10", "revisionHistoryLimit: 4"))
+    page.click("Save")
+    page.sees("Saved.")
+    kubectl("patch", "deployment", "web", "-p", '{"spec": {"revisionHistoryLimit": 777}}')
+    page.click("Save")
+    page.sees("the object has been modified")
+
+
+def workload(page: Browser) -> None:
+    page.go(f"/deployments.apps/{NS}/web")
+    page.fill("Replicas", "3")
+    page.click("Scale")
+    page.sees("3 of 3")
+    page.look("deployment")
+    pods = kubectl("get", "pods", "-l", "app=web", "-o", "jsonpath={.items[*].metadata.name}").split()
+    page.click("Logs")
+    page.sees(*(f"{pod} serves {MARKUP}" for pod in pods))
+    page.look("logs")
+    edit(page)
+
+    page.go(f"/pods/{NS}/{pods[0]}/shell")
+    page.click("Open a shell in busybox")
+    page.sees("/ #")
+    page.press("expr 6000 + 543" + Keys.ENTER)
+    page.sees("6543")
+    page.look("shell")
+
+    page.go(f"/deployments.apps/{NS}/web/history")
+    page.click("Restart")
+    page.sees("restartedAt")
+    page.click("Undo", beside="revisionHistoryLimit10→4")
+    page.sees("spec.revisionHistoryLimit has been changed again since")
+    page.look("history")
+    page.click("Fields")
+    page.sees("Set by", "deployment-controller", "system:admin")
+    page.look("fields")
+
+
+def tour(page: Browser) -> None:
+    page.sees("keeps failing", "The certificate in Secret", "BackOff")
+    page.look("overview")
+    workload(page)
+
+    page.click("All kinds")
+    page.sees("Crates")
+    page.look("kinds")
+    page.click("Crates")
+    page.sees("No Crates here")
+    kubectl("create", "-f", "crate.yaml")
+    page.click("apples")
+    page.sees('{"nodeName":"hr"}')
+    page.click("Delete")
+    page.driver.switch_to.alert.accept()
+    page.sees("No Crates here")
+    page.click("Chain")
+    page.click("Bring back", beside="apples")
+    page.sees("Crate apples is back.")
+    kubectl("get", "crate", "apples")
+
+    page.device(1200, 760, "dark")
+    page.click("Pods")
+    page.press("/web")
+    page.sees("Deployment in", "Running")
+    page.look("search-dark")
+    page.press(Keys.ESCAPE)
+    page.device(390, 760, "dark")
+    page.look("phone-pods")
+    page.device(390, 760)
+    page.go(f"/deployments.apps/{NS}/web")
+    page.sees("Conditions", "Running")
+    page.look("phone-deployment")
+    page.field("Menu").click()
+    page.click("Overview")
+    page.sees("attention")
+    page.look("phone-overview")
+    page.field("Menu").click()
+    page.click("Sign out")
+    page.until("a new page", lambda: page.driver.current_url.endswith("/ui/"))
+    page.sees("Sign in")
+    page.look("phone-door")
+
+
+def merge(page: Browser) -> None:
+    page.sees("lost in a merge")
+    page.click("Chain")
+    page.sees("was cut off", "came back", "made during the cut")
+    page.device(1200, 900)
+    page.look("chain")
+    page.click("Conflicts")
+    page.sees("What was lost")
+    page.look("conflicts")
+    values = "jsonpath={.metadata.annotations.shop\\.example/side} {.spec.template.spec.containers[0].image}"
+    stayed = kubectl("get", "deployment", "web", "-o", values)
+    page.click("Take this one")
+    page.sees("No conflicts.")
+    assert {stayed, kubectl("get", "deployment", "web", "-o", values)} == {"n1 web:1", "n2 web:2"}
+
+
+def crowd(page: Browser) -> None:
+    page.sees("of 10,000 healthy")
+    page.driver.refresh()
+    page.sees("healthy")
+    print(f"overview after {page.value(ANSWERED):.0f} ms")
+    began = time.monotonic()
+    page.click("Pods")
+    page.sees("Pending")
+    print(f"first rows after {time.monotonic() - began:.1f} s")
+    page.sees("100 of 10,000")
+    print(f"all after {time.monotonic() - began:.1f} s")
+    page.fill("Filter", "colour=red")
+    page.sees("Nothing matches.")
+    kubectl("label", "pod", "the-last", "colour=red")
+    page.sees("the-last")
+    page.press("/the-la")
+    page.sees(f"Pod in {NS}")
+
+
+def main() -> None:
+    scene = {scene.__name__: scene for scene in (short, tour, merge, crowd)}[sys.argv[1]]
+    page = Browser()
+    try:
+        page.driver.get(sys.argv[2])
+        scene(page)
+        page.finish()
+    finally:
+        page.driver.quit()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,15 @@
+/* The files of the page, which cmake/bundle_page.py makes of ui/. */
+#ifndef KATENA_PAGE_FILES_H
+#define KATENA_PAGE_FILES_H
+
+#include <stddef.h>
+
+struct page_file {
+    const char *name; /* NULL: the end of the table */
+    const char *type, *tag;
+    const unsigned char *gzip;
+    size_t gzip_len, len;
+};
+extern const struct page_file page_files[];
+
+#endif

@@ -1,0 +1,37 @@
+/*
+ * Who is signed in to the page. A user asks for a link, whose secret is good once and for some minutes; the
+ * browser trades it for that of a session. Both live in this node's memory only, and stand for the credential
+ * that asked: they end no later than its certificate, and its token is checked again at each request.
+ *
+ * Any thread.
+ */
+#ifndef KATENA_PAGE_SESSIONS_H
+#define KATENA_PAGE_SESSIONS_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define SESSIONS_PREFIX "katena-ui-" /* of all secrets */
+#define SESSIONS_LINK_S 600
+#define SESSIONS_SESSION_S 43200
+#define SESSIONS_OF_USER_MAX 16 /* for one more, the user's oldest one ends */
+#define SESSIONS_MAX 512
+
+struct sessions;
+struct sessions *sessions_new(void);
+void sessions_free(struct sessions *sessions);
+
+/* The secret of a new link, the caller's; NULL with ERR_TOO_MANY. credential is copied, and has at least
+ * "username". until_s is when it ends. */
+char *sessions_link(struct sessions *sessions, const json_t *credential, int64_t until_s, int64_t now_s,
+                    struct err *err);
+/* Uses a link up, and returns the secret of its session, the caller's; NULL: it is none, or no longer. */
+char *sessions_begin(struct sessions *sessions, const char *link, int64_t now_s);
+/* A copy of the credential behind a link or a session; NULL: there is none. */
+json_t *sessions_find(struct sessions *sessions, const char *secret, bool link, int64_t now_s);
+void sessions_end(struct sessions *sessions, const char *secret);
+
+#endif

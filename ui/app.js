@@ -1,0 +1,146 @@
+// The frame of the page: signing in, the menu, and which screen an address means.
+import {render} from 'preact';
+import {VIEWS, ask, discover, kinds, learnRights, linkIn, may, signIn, signOut} from './api.js';
+import {Chain} from './chain.js';
+import {Conflicts} from './conflicts.js';
+import {Kinds, List} from './list.js';
+import {ObjectScreen} from './object.js';
+import {Overview} from './overview.js';
+import {Component, button, h, heading, icon, notify, problem} from './parts.js';
+import {Search} from './search.js';
+
+const AGES_MS = 10000;
+const CONFLICTS = 'conflicts.katena.io';
+const MENU = {
+  Workloads: ['pods', 'deployments.apps', 'statefulsets.apps', 'daemonsets.apps', 'jobs.batch', 'cronjobs.batch'],
+  'Network and data': ['services', 'ingresses.networking.k8s.io', 'configmaps', 'secrets', 'persistentvolumeclaims'],
+  Cluster: ['nodes', 'namespaces', 'events'],
+};
+
+// #/, #/chain, #/kinds, #/pods, #/pods/NAMESPACE/NAME/TAB
+function readRoute() {
+  try {
+    const [id = '', namespace = '-', name, tab] = location.hash.split('/').slice(1).map(decodeURIComponent);
+    return {id, namespace: namespace === '-' ? '' : namespace, name, tab};
+  } catch {
+    return {id: '?', namespace: ''};
+  }
+}
+
+function screenOf(route, namespace) {
+  const kind = kinds.get(route.id);
+  if (!route.id) return h(Overview, {namespace});
+  if (route.id === 'chain') return h(Chain);
+  if (route.id === 'kinds') return h(Kinds, {namespace});
+  if (!kind) return heading('Nothing is here', 'The cluster has no such kind.');
+  if (route.id === CONFLICTS) return h(Conflicts, {kind, namespace: route.namespace || namespace});
+  if (!route.name) return h(List, {key: kind.id, kind, namespace});
+  return h(ObjectScreen, {key: [kind.id, route.namespace, route.name].join('/'), kind, ...route});
+}
+
+const brand = () => h('a.brand', {href: '#/'}, h('img', {src: '/ui/icon.svg', alt: ''}), 'katena');
+
+function Menu({self, route, namespace, open, close}) {
+  const item = (id, title) => h('a', {href: `#/${id}`, onClick: close, 'aria-current': id === route.id && 'page'}, title);
+  const items = ids => ids.map(id => kinds.get(id)).filter(kind => kind && may('list', kind, namespace))
+    .map(kind => item(kind.id, kind.title.replace('PersistentVolumeC', 'Volume c')));
+  return h('nav.menu', {'aria-label': 'Main', class: open && 'open'},
+    brand(),
+    item('', 'Overview'),
+    self.seesChain && item('chain', 'Chain'),
+    items([CONFLICTS]),
+    Object.entries(MENU).map(([title, ids]) => items(ids).length > 0 && [h('p', null, title), items(ids)]),
+    item('kinds', 'All kinds'),
+    h('div.user', null, h('span', {title: self.user}, self.user), button('Sign out', signOut, 'quiet')));
+}
+
+function SignIn({error, enter}) {
+  const onSubmit = event => {
+    event.preventDefault();
+    enter(event.target.elements.token.value.trim());
+    event.target.reset();
+  };
+  return h('main.door', null, h('form.card', {onSubmit},
+    brand(),
+    h('h1', null, 'Sign in'),
+    h('p.muted', null, 'Run this on a node, or wherever your kubeconfig is, and open the link that it prints.'),
+    h('pre', null, 'katena ui'),
+    h('label', null, 'Or paste a token', h('input', {name: 'token', type: 'password', required: true, autocomplete: 'off'})),
+    problem(error),
+    h('button.primary', null, 'Sign in')));
+}
+
+class App extends Component {
+  state = {route: readRoute(), namespace: localStorage.getItem('katena-namespace') ?? '', reached: true};
+
+  componentDidMount() {
+    addEventListener('hashchange', () => this.navigate());
+    addEventListener('signedout', () => this.setState({self: null, outside: true}));
+    addEventListener('reach', ({detail}) => detail === this.state.reached || this.setState({reached: detail}));
+    setInterval(() => document.hidden || this.setState({}), AGES_MS);
+    this.navigate();
+  }
+
+  componentDidUpdate() {
+    const {id, name} = this.state.route;
+    document.title = `${name ?? kinds.get(id)?.title ?? (id || 'Overview')} · katena`;
+  }
+
+  async enter(secret) {
+    const refused = new Error('That link or token is not valid. A link works once, and for ten minutes.');
+    const error = await signIn(secret).catch(error => (error.code === 401 ? refused : error));
+    this.setState({error});
+    await this.learn();
+  }
+
+  // Kinds, namespaces and rights change, so each screen asks again, without waiting for the answer.
+  async learn() {
+    try {
+      const [self] = await Promise.all([ask(`${VIEWS}/self`), discover(), learnRights('')]);
+      let {namespace, route} = this.state;
+      if (!self.namespaces.includes(namespace)) namespace = self.everywhere ? '' : self.namespaces[0] ?? '';
+      await Promise.all([...new Set([namespace, route.namespace])].filter(Boolean).map(learnRights));
+      this.setState({self, namespace, error: null});
+    } catch (error) {
+      if (error.code !== 401) this.setState({error, outside: true});
+    }
+  }
+
+  navigate() {
+    const link = linkIn(location.hash);
+    if (link) history.replaceState(null, '', '#/');
+    const route = readRoute();
+    if (route.id !== this.state.route.id || route.name !== this.state.route.name) this.focusMain();
+    notify('');
+    this.setState({route, menuOpen: false}, () => (link ? this.enter(link) : this.learn()));
+  }
+
+  focusMain() {
+    document.querySelector('main')?.focus({preventScroll: true});
+    scrollTo(0, 0);
+  }
+
+  choose(namespace) {
+    localStorage.setItem('katena-namespace', namespace);
+    this.setState({namespace}, () => this.learn());
+  }
+
+  render(_, {self, outside, error, route, namespace, menuOpen, reached}) {
+    if (!self) return outside ? h(SignIn, {error, enter: secret => this.enter(secret)}) : null;
+    const namespaces = self.everywhere || !namespace ? ['', ...self.namespaces] : self.namespaces;
+    const toggle = () => this.setState({menuOpen: !menuOpen});
+    return h('div.frame', null,
+      button('Skip to the content', () => this.focusMain(), 'skip'),
+      h('header', null,
+        h('button.burger', {'aria-label': 'Menu', 'aria-expanded': String(menuOpen), onClick: toggle}, icon('menu')),
+        h(Search, {namespace}),
+        h('select', {'aria-label': 'Namespace', value: namespace, onChange: event => this.choose(event.target.value)},
+          namespaces.map(name => h('option', {key: name, value: name}, name || 'All namespaces')))),
+      h(Menu, {self, route, namespace, open: menuOpen, close: () => this.setState({menuOpen: false})}),
+      h('main', {tabIndex: -1, key: self.user},
+        !reached && problem({message: 'The connection is lost, so this may be out of date. Trying again…'}),
+        screenOf(route, namespace)));
+  }
+}
+
+render(h(App), document.getElementById('app'));

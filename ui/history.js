@@ -1,0 +1,75 @@
+// What the chain knows of an object: its changes, who set each field, and the way back.
+import {VIEWS, ask, may, pathOf, write} from './api.js';
+import {checkExact, differences, same, undone} from './fields.js';
+import {ago, asked, button, empty, h, table} from './parts.js';
+
+const IDENTITY = /^(kind|apiVersion|metadata\.(namespace|uid|creationTimestamp))$/;
+const DONE = {create: 'created', delete: 'deleted', apply: 'applied', scale: 'scaled', binding: 'placed', status: 'reported on'};
+export const deed = ({verb, subresource}) => DONE[subresource] ?? DONE[verb] ?? 'changed';
+export const who = user => h('strong', {title: user}, user?.replace('system:serviceaccount:kube-system:', '') ?? 'Somebody');
+export const shown = value => (typeof value === 'string' && value ? value : JSON.stringify(value));
+
+// Writes what change makes of an object, again if somebody else was faster. False: it is so already.
+export async function rewrite(path, change, tries = 3) {
+  const now = await ask(path);
+  const next = checkExact(change(now));
+  if (same(now, next)) return false;
+  return write('PUT', path, next).catch(error =>
+    (error.code === 409 && tries > 1 ? rewrite(path, change, tries - 1) : Promise.reject(error)));
+}
+
+// Makes anew what the transaction `id` has deleted.
+export async function bringBack(kind, {id, group, resource, namespace, name}) {
+  const {versions} = await ask(`${VIEWS}/history`, {params: {group, resource, namespace, name, from: id}});
+  const last = versions.find(version => version.object)?.object;
+  if (!last) throw new Error('What it was is sealed, or older than the chain keeps.');
+  const {labels, annotations} = last.metadata;
+  const object = checkExact({...last, metadata: {name, labels, annotations}});
+  await write('POST', pathOf({...kind, apiVersion: last.apiVersion}, namespace), object);
+  return `${kind.kind} ${name} is back.`;
+}
+
+function withVersions({kind: {group, resource}, namespace, name, object}, show) {
+  const version = object.metadata.resourceVersion;
+  return asked({path: `${VIEWS}/history`, params: {group, resource, namespace, name}, version}, show);
+}
+
+const difference = ({path, before, after}) =>
+  h('div.difference', null,
+    h('span.muted', null, path),
+    before !== undefined && h('del', null, shown(before)),
+    before !== undefined && after !== undefined && h('span.muted', null, '→'),
+    after !== undefined && h('ins', null, shown(after)));
+
+function change({kind, namespace, name}, version, older) {
+  const comparable = version.object && version.object.apiVersion === older?.object?.apiVersion;
+  const undo = async () => {
+    const path = pathOf({...kind, apiVersion: version.object.apiVersion}, namespace, name);
+    return (await rewrite(path, now => undone(now, older.object, version.object))) ? 'Undone.' : 'That is undone already.';
+  };
+  const undoable = comparable && ['', 'scale'].includes(version.subresource) && may('update', kind, namespace, name);
+  return h('li', {key: version.id},
+    h('div.spread', null,
+      h('p', null, who(version.user), ` ${deed(version)} it `, h('span.muted', null, ago(version.timeUs / 1000)), ' ',
+        h('code.muted', {title: 'Its transaction'}, version.id.slice(0, 12))),
+      undoable && button('Undo', undo)),
+    comparable && differences(older.object, version.object).map(difference));
+}
+
+export const History = subject => withVersions(subject, ({versions, whole}) =>
+  h('ol.card.rows', null,
+    versions.map((version, index) => change(subject, version, versions[index + 1])),
+    !whole && h('li.muted', null, 'Earlier changes are too far back.')));
+
+export const Fields = subject => withVersions(subject, ({versions, whole}) => {
+  if (!versions[0]?.object) return h('div.card', null, empty('Its fields are sealed, or were set too far back.'));
+  const changed = versions.map((version, index) =>
+    new Set(differences(versions[index + 1]?.object, version.object).map(({path}) => path)));
+  const rows = differences(undefined, versions[0].object).filter(({path}) => !IDENTITY.test(path)).map(({path, after}) => {
+    const version = versions[changed.findIndex(paths => paths.has(path))];
+    const known = version && (whole || version !== versions.at(-1));
+    return [h('code.muted', null, path), h('code', null, shown(after)), known ? who(version.user) : '–',
+      known ? ago(version.timeUs / 1000) : 'earlier'];
+  });
+  return h('div.card', null, table(['Field', 'Value', 'Set by', 'When'], rows));
+});

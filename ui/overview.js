@@ -1,0 +1,45 @@
+// The first screen: what is wrong now.
+import {VIEWS, kinds, may} from './api.js';
+import {events} from './list.js';
+import {asked, counted, h, icon, linkTo, number, section} from './parts.js';
+
+const TILES = [
+  ['Nodes', 'nodes'],
+  ['Deployments', 'deployments.apps'],
+  ['StatefulSets', 'statefulsets.apps'],
+  ['DaemonSets', 'daemonsets.apps'],
+  ['Pods', 'pods'],
+];
+
+function verdict({troubles, all}, namespace) {
+  const tone = !all ? 'good' : troubles[0].urgent ? 'bad' : 'warn';
+  return h('div.verdict', {role: 'status'},
+    h('span.seal', {class: tone}, icon(all ? 'bad' : 'good')),
+    h('div', null,
+      h('h1', null, all ? `${counted(all, 'thing')} need${all === 1 ? 's' : ''} attention` : 'All is well'),
+      h('p.muted', null, namespace ? `In the namespace ${namespace}` : 'In all that you may see of this cluster')));
+}
+
+const trouble = ({title, detail, urgent, count, object}) =>
+  h('li.trouble', {class: urgent ? 'bad' : 'warn'},
+    h('strong', null, object ? linkTo(object, title) : title),
+    count > 1 && h('span.chip', null, `and ${number(count - 1)} more`),
+    h('p.muted', null, detail));
+
+function tile(title, id, count) {
+  return count && h('a.card.tile', {href: `#/${id}`},
+    h('span.muted', null, title),
+    h('span', null, h('b', null, number(count.well)), h('span.muted', null, ` of ${number(count.all)} healthy`)),
+    h('span.bar', null, h('span', {style: {width: `${(100 * count.well) / count.all}%`}})));
+}
+
+export function Overview({namespace}) {
+  return asked({path: `${VIEWS}/troubles`, params: {namespace}, every: 2000}, survey => [
+    verdict(survey, namespace),
+    survey.all > 0 && h('ul.card.rows', null,
+      survey.troubles.map(trouble),
+      survey.all > survey.troubles.length && h('li.muted', null, `and ${number(survey.all - survey.troubles.length)} more`)),
+    h('div.tiles', null, TILES.map(([title, id]) => tile(title, id, survey.counts[id.split('.')[0]]))),
+    may('list', kinds.get('events'), namespace) && section('Recent warnings', events(namespace, 'type=Warning', 6)),
+  ]);
+}
