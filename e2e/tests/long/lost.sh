@@ -37,7 +37,7 @@ image_pack "$(net_dir 1)/images/sqlite.tar" katena.local/sqlite:1 rootfs /bin/sh
 net_spawn 1
 net_wait_ready 1
 
-# Each sale is one transaction over two databases on two volumes.
+# Each sale is one transaction over two databases on two volumes. Five files grow in step all the time.
 nk 1 apply -f - <<'YAML'
 apiVersion: v1
 kind: List
@@ -57,7 +57,11 @@ items:
       - sh
       - -c
       - |
-        while sleep 0.02; do
+        mkfifo /tmp/never
+        while read -t 0.002 x || true; do
+          [ ! -e /tmp/open ] || for file in /data/a /data/b /data/y /data/z /till/a; do echo >>$file.ticks; done
+        done <>/tmp/never &
+        while sleep 0.2; do
           [ ! -e /tmp/open ] || sqlite3 /data/shop.db "attach '/till/till.db' as t; begin;
             insert into sales(item) values (hex(randomblob(99))); update till set sold = sold + 1; commit"
         done
@@ -110,6 +114,8 @@ check_fails "is missing" katena restore --backup "$TEST_DIR/buckets/shops/high-s
 check_fails "is not finished" katena server
 mv chunks buckets/shops/high-street/node1/
 katena restore --at "$moment"
+ticks=$(stat -c %s "$(net_dir 1)"/storage/*/*.ticks | sort -n | xargs)
+[ $((${ticks##* } - ${ticks%% *})) -le 1 ] || fail "the files are not of one moment: $ticks"
 check_equal "$(cat "$(net_dir 1)"/storage/*_dump/file)" dumped
 net_spawn 1
 net_wait_ready 1
