@@ -111,6 +111,7 @@ static int restore(struct vault *vault, int64_t at_us, const json_t *settings, s
 {
     struct restore r = {.vault = vault, .data_dir = data_dir_of(settings), .at_us = at_us, .report = stdout};
     bool whole = !settings_last(settings, "data-only");
+    r.joins = !whole;
     uint8_t chain_id[HASH_SIZE];
     char time[TIMEFMT_MAX];
     int rc = restore_data(&r, err);

@@ -27,6 +27,15 @@
 
 static const char *const of_a_node[] = {"chain", "pki", "node.json", NULL};
 
+/* Other nodes may have newer copies of a kept volume, which its holder would replace by what it finds. */
+static void put_beside(const struct restore *r, json_t *volume)
+{
+    mem_auto char *path = mem_printf("%s/storage/from-backup/%s", r->data_dir, kube_name(volume));
+    fprintf(r->report, "%s is kept by other nodes, so its backup goes to %s\n", local_volume_path(volume),
+            path);
+    json_set_str(json_object_ensure(json_at(volume, "spec"), "local"), "path", path);
+}
+
 /* The node's volumes as they were at the moment; the caller's. */
 static json_t *find_volumes(const struct restore *r, const json_t *point)
 {
@@ -41,8 +50,11 @@ static json_t *find_volumes(const struct restore *r, const json_t *point)
             continue;
         json_auto_t *volume = json_parse_stored(o->content, o->content_len, NULL);
         bool ours = json_at(point, "volumes", o->key.name) || local_volume_has_own_directory(volume);
-        if (ours && backup_volume_is_on(volume, node))
-            json_array_append(volumes, volume);
+        if (!ours || !backup_volume_is_on(volume, node))
+            continue;
+        if (r->joins && storage_is_kept(volume))
+            put_beside(r, volume);
+        json_array_append(volumes, volume);
     }
     return volumes;
 }

@@ -15,6 +15,7 @@ struct restore {
     struct vault *vault;
     const char *data_dir;
     int64_t at_us;
+    bool joins;   /* the node is to join a cluster that lives */
     FILE *report; /* is told what comes back */
 
     struct moment moment; /* from restore_data on; the caller's to free, whatever is returned */
@@ -22,7 +23,7 @@ struct restore {
 
 /* Volumes, images and the folders of the data directory. */
 int restore_data(struct restore *restore, struct err *err);
-/* Then, unless the node is to join a cluster that lives: the keys, node.json as it was, and a new chain that
+/* Then, unless it joins: the keys, node.json as it was, and a new chain that
  * begins with the objects, and has no member yet. */
 int restore_cluster(struct restore *restore, uint8_t chain_id[HASH_SIZE], struct err *err);
 int restore_finish(struct restore *restore, struct err *err);

@@ -42,8 +42,8 @@ nk 1 apply -f - <<'YAML'
 apiVersion: v1
 kind: List
 items:
-- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: &claim {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
-- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: till}, spec: *claim}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: till}, spec: {storageClassName: kept, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
 - {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: dump}, spec: {storageClassName: limited, accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}}
 - {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: limited}, provisioner: rancher.io/local-path, volumeBindingMode: WaitForFirstConsumer, parameters: {sizeLimit: Always}}
 - apiVersion: v1
@@ -141,5 +141,6 @@ echo "the data alone, for a node that joins"
 lose
 katena restore --data-only
 check_equal "$(sqlite3 "$(net_dir 1)"/storage/*_data/shop.db "select * from sales where id <= $sold" | sha256sum)" "$rows"
+check_contains "$(find "$(net_dir 1)/storage" -name till.db)" /from-backup/
 [ ! -e "$(net_dir 1)/pki" ] || fail "the keys have come along"
 katena server --cleanup
