@@ -18,6 +18,7 @@
 #define NO_HELM "NoHelm"
 #define RETRY_MIN_US INT64_C(2000000)
 #define RETRY_MAX_US INT64_C(600000000)
+#define STAND_BY_US INT64_C(30000000)
 #define LOOK_US INT64_C(30000000) /* for what no watch tells: Helm, or a ConfigMap, that was missing */
 
 static const struct client_resource charts = {"helm.cattle.io", "v1", "helmcharts"};
@@ -30,7 +31,7 @@ struct helm {
     struct worker worker;              /* all below is its thread's */
     struct client_watch *secret_watch; /* from when a chart has named one */
     /* By the uid of a chart: {"of": the digest that failed, "count", "pause", "until"; "others": until when
-     * another node may work}. */
+     * another node may work; "standBy": until when it may begin}. */
     json_t *delays;
 };
 
@@ -40,6 +41,7 @@ struct turn {
     struct helm_input in; /* as it was found */
     json_t *chart;        /* as it is by now */
     json_t *delay;        /* its own */
+    bool stands_by;       /* the chart is another node's */
 };
 
 static void wake(void *arg)
@@ -152,6 +154,18 @@ static int64_t others_time_left(struct turn *t)
     return json_int_or(0, t->delay, "others") - clock_mono_us();
 }
 
+/* Nothing tells that a node has `--disable helm`, but that it leaves undone what is due. */
+static int64_t stand_by_left(struct turn *t, bool due)
+{
+    if (!t->stands_by || !due) {
+        json_object_del(t->delay, "standBy");
+        return 0;
+    }
+    if (!json_at(t->delay, "standBy"))
+        json_set_int(t->delay, "standBy", clock_mono_us() + STAND_BY_US);
+    return json_int_or(0, t->delay, "standBy") - clock_mono_us();
+}
+
 /* plan NULL: the release is to go. */
 static int64_t carry_out(struct turn *t, const struct helm_plan *plan)
 {
@@ -186,22 +200,32 @@ static int64_t deploy(struct turn *t)
     t->in.config = config;
     if (!rc || rc == ERR_NOT_FOUND)
         rc = helm_plan_make(&plan, &t->in, &err);
-    if (rc) {
+    bool due = rc || strcmp(plan.digest, json_str_or_empty(t->chart, "status", "digest")) != 0;
+    int64_t wait_us = stand_by_left(t, due);
+    if (wait_us > 0) {
+        again_us = wait_us;
+    } else if (rc) {
         report(t, "BadInput", err.message, NULL);
         again_us = LOOK_US;
-    } else if (strcmp(plan.digest, json_str_or_empty(t->chart, "status", "digest")) != 0) {
+    } else if (due) {
         again_us = carry_out(t, &plan);
     }
     helm_plan_free(&plan);
     return again_us;
 }
 
-static int64_t take_turn(struct helm *h, json_t *chart, json_t *delay)
+static int64_t uninstall(struct turn *t)
 {
-    struct turn t = {.h = h, .chart = json_incref(chart), .delay = delay};
+    int64_t wait_us = stand_by_left(t, true);
+    return wait_us > 0 ? wait_us : carry_out(t, NULL);
+}
+
+static int64_t take_turn(struct helm *h, json_t *chart, json_t *delay, bool stands_by)
+{
+    struct turn t = {.h = h, .chart = json_incref(chart), .delay = delay, .stands_by = stands_by};
     t.in = (struct helm_input){.chart = chart, .data_dir = h->data_dir, .get = get_beside, .arg = &t};
     int64_t again_us = !kube_deleting(chart)                  ? deploy(&t)
-                       : kube_has_finalizer(chart, FINALIZER) ? carry_out(&t, NULL)
+                       : kube_has_finalizer(chart, FINALIZER) ? uninstall(&t)
                                                               : WORKER_NEVER;
     json_decref(t.chart);
     return again_us;
@@ -225,6 +249,17 @@ static bool is_for_this_node(struct helm *h, const json_t *chart)
     return program || offered || client_liveness(h->client, last) != CLIENT_LIVE;
 }
 
+/* Not while a live node is at work on this version of the chart, or has failed at it. */
+static bool may_stand_in(struct helm *h, const json_t *chart)
+{
+    const json_t *ready = kube_condition(chart, "Ready");
+    mem_auto char *program = tool_find("helm");
+    return program &&
+           (!strcmp(json_str_or_empty(ready, "reason"), HELM_DEPLOYED) ||
+            json_int_or(0, ready, "observedGeneration") != json_int_or(0, chart, "metadata", "generation") ||
+            client_liveness(h->client, json_str_or_empty(chart, "status", "node")) != CLIENT_LIVE);
+}
+
 static int64_t run_pass(void *arg)
 {
     struct helm *h = arg;
@@ -240,10 +275,11 @@ static int64_t run_pass(void *arg)
     h->delays = json_object();
     for (size_t i = 0; i < json_array_size(all) && !h->worker.stopping; i++) {
         json_t *chart = json_array_get(all, i);
-        if (!is_for_this_node(h, chart))
+        bool stands_by = !is_for_this_node(h, chart);
+        if (stands_by && !may_stand_in(h, chart))
             continue;
         json_t *delay = json_incref(json_at(before, kube_uid(chart))) ?: json_object();
-        int64_t again_us = take_turn(h, chart, delay);
+        int64_t again_us = take_turn(h, chart, delay, stands_by);
         json_object_set_new(h->delays, kube_uid(chart), delay);
         next_us = again_us < next_us ? again_us : next_us;
     }
