@@ -117,8 +117,9 @@ static void test_stream_delivers_all_before_its_end(void **state)
     mem_auto uint8_t *bytes = mem_alloc(LARGE), *got = mem_alloc(LARGE);
     randombytes_buf(bytes, LARGE);
     int client = tunnel_connect(a.peers, "b");
-    assert_int_equal(shutdown(client, SHUT_WR), 0);
+    assert_int_equal(poll(&(struct pollfd){api_fd, POLLIN, 0}, 1, PEER_PATIENCE_MS), 1);
     int server = accept(api_fd, NULL, NULL);
+    assert_int_equal(shutdown(client, SHUT_WR), 0);
     EVENTUALLY(has_ended(server));
     for (size_t sent = 0, read = 0; read < LARGE;) {
         ssize_t n = sent < LARGE ? send(server, bytes + sent, LARGE - sent, MSG_DONTWAIT) : 0;
