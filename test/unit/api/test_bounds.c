@@ -133,6 +133,7 @@ static void test_unclear_lengths(void **state)
         int status;
     } cases[] = {{"Content-Length: 2\r\nContent-Length: 3\r\n", 400},
                  {"Content-Length: 2\r\nContent-Length: 2\r\n", 422},
+                 {"Content-Length: -1\r\n", 400},
                  {"Transfer-Encoding: gzip\r\n", 400},
                  {"Transfer-Encoding: gzip, chunked\r\n", 400},
                  {"Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n", 400}};
