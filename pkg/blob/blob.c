@@ -13,7 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define RESERVE_MAX (UINT64_C(1) << 30)
+#define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
 
 bool blob_named(struct blob *out, const char *digest, int64_t size)
 {
@@ -79,17 +79,18 @@ static bool make_directory(const char *path)
     return mkdir(path, 0700) == 0 ? flow_sync(above) : errno == EEXIST;
 }
 
-/* The chain is on the same disk, and comes first. */
+/* The chain and the pods are on the same disk, and come first. */
 static int check_room(int fd, size_t len, struct err *err)
 {
     struct statvfs disk;
     if (fstatvfs(fd, &disk) != 0 || !disk.f_blocks)
         return 0;
-    uint64_t share = (uint64_t)disk.f_blocks * disk.f_frsize / 20,
+    uint64_t spare = (uint64_t)disk.f_blocks * disk.f_frsize / 100 * SPARE_PERCENT,
              left = (uint64_t)disk.f_bavail * disk.f_frsize;
-    if (left >= len + (share < RESERVE_MAX ? share : RESERVE_MAX))
+    if (left >= len + spare)
         return 0;
-    return err_set(err, ERR_TOO_LARGE, "the disk has only %ju MiB free", (uintmax_t)(left >> 20));
+    return err_set(err, ERR_TOO_LARGE, "the disk has only %ju MiB free, and %d %% of it are left to pods",
+                   (uintmax_t)(left >> 20), SPARE_PERCENT);
 }
 
 static int add_to_hash(void *arg, const void *data, size_t len, struct err *err)
