@@ -3,12 +3,15 @@
 
 #include "base/hex.h"
 #include "base/mem.h"
+#include "keep/keep_internal.h"
 
 #include <endian.h>
+#include <sys/statvfs.h>
 #include <zstd.h>
 
 #define INDEX_MAX (INT64_C(512) << 20) /* enough for more than a terabyte */
 #define FETCH_AT_ONCE 64
+#define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
 
 char *copy_id(const struct blob *index)
 {
@@ -96,11 +99,22 @@ void copy_keep_only(const struct copy_place *at, const json_t *ids)
 
 struct restoring {
     const struct copy_place *at;
+    const char *folder;
     struct source index; /* at the next piece of the pack */
     uint64_t pieces_left;
     char *pack_piece, *file_piece;
     struct source_bytes unread; /* of pack_piece */
 };
+
+/* Not for a snapshot, whose folder may have a size of its own, and may fill that. */
+static int check_room(const struct restoring *r, struct err *err)
+{
+    struct statvfs disk;
+    if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || statvfs(r->folder, &disk) != 0 ||
+        disk.f_bavail >= disk.f_blocks / 100 * SPARE_PERCENT)
+        return 0;
+    return err_set(err, ERR_TOO_LARGE, "the disk has no room for the volume");
+}
 
 static int load(const struct copy_place *at, const struct copy_piece *piece, char *out, size_t *len,
                 struct err *err)
@@ -119,7 +133,7 @@ static int get_file(void *arg, int fd, const struct buf *note, struct err *err)
     const struct copy_piece *pieces = (const void *)note->data;
     int rc = 0;
     for (size_t i = 0, len; !rc && i < note->len / sizeof(*pieces); i++) {
-        rc = load(r->at, &pieces[i], r->file_piece, &len, err);
+        rc = check_room(r, err) ?: load(r->at, &pieces[i], r->file_piece, &len, err);
         rc = rc ?: pack_write_piece(fd, le64toh(pieces[i].offset), r->file_piece, len, err);
     }
     return rc;
@@ -131,8 +145,8 @@ static int next_of_pack(struct restoring *r, struct err *err)
     if (!r->pieces_left--)
         return err_set(err, ERR_CORRUPT, "the copy ends early");
     r->unread.data = r->pack_piece;
-    return r->index.read(r->index.arg, &piece, sizeof(piece), err)
-               ?: load(r->at, &piece, r->pack_piece, &r->unread.len, err);
+    int rc = check_room(r, err) ?: r->index.read(r->index.arg, &piece, sizeof(piece), err);
+    return rc ?: load(r->at, &piece, r->pack_piece, &r->unread.len, err);
 }
 
 static int read_pack(void *arg, void *out, size_t len, struct err *err)
@@ -153,8 +167,11 @@ int copy_restore(const struct copy_place *at, const struct blob *index, const ch
     mem_auto char *room = mem_alloc(2 * PACK_PIECE);
     int rc = blob_read(at->blobs, at->shelf, index, &text, err);
     struct source_bytes bytes = {text.data, text.len};
-    struct restoring r = {
-        .at = at, .index = source_of_bytes(&bytes), .pack_piece = room, .file_piece = room + PACK_PIECE};
+    struct restoring r = {.at = at,
+                          .folder = folder,
+                          .index = source_of_bytes(&bytes),
+                          .pack_piece = room,
+                          .file_piece = room + PACK_PIECE};
     const struct pack_elsewhere elsewhere = {.get = get_file, .arg = &r};
     const struct pack_options options = {.elsewhere = &elsewhere, .durable = true};
     rc = rc ?: flow_read_number(r.index, &r.pieces_left, err);
