@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #define ROOM_LEFT (128u << 20)
+#define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
 
 void spool_free(struct spool *spool)
 {
@@ -26,17 +27,25 @@ static FILE *open_nameless(const char *dir)
     return fdopen(fd, "w+");
 }
 
-int spool_check_room(const char *dir, uint64_t bytes, struct err *err)
+static int check_room(const char *dir, uint64_t bytes, unsigned spare_percent, struct err *err)
 {
     struct statvfs disk;
-    if (!statvfs(dir, &disk) && (uint64_t)disk.f_bavail * disk.f_frsize < ROOM_LEFT + bytes)
+    if (!statvfs(dir, &disk) &&
+        (uint64_t)disk.f_bavail * disk.f_frsize <
+            ROOM_LEFT + bytes + (uint64_t)disk.f_blocks * disk.f_frsize / 100 * spare_percent)
         return err_set(err, ERR_UNAVAILABLE, "the disk of %s is too full to make a copy on", dir);
     return 0;
 }
 
+int spool_check_room(const char *dir, uint64_t bytes, struct err *err)
+{
+    return check_room(dir, bytes, SPARE_PERCENT, err);
+}
+
+/* Also on a disk that is nearly full: objects and volumes are to be had nowhere else. */
 int spool_add(struct spool *spool, const void *bytes, size_t len, struct err *err)
 {
-    if (spool_check_room(spool->dir, len, err))
+    if (check_room(spool->dir, len, 0, err))
         return err->code;
     if (!spool->file)
         spool->file = open_nameless(spool->dir);
