@@ -22,6 +22,8 @@ mkdir "$disk"
 mkatena 1 backup now
 check_equal "$(late)" False
 
+pulls='[{"name": "shop.example/private:1"}]'
+echo "$pulls" >"$(member_dir 1)/image-pulls.json"
 mk 1 create secret generic till --from-literal=pin=4711
 mk 1 create service clusterip shop --tcp=80
 mk 1 create configmap prices --from-literal=tea=1
@@ -47,6 +49,7 @@ member_wipe 1
 check_fails "another backup-key" mkatena 1 restore --backup-key none
 check_fails "reaches back to" mkatena 1 restore --at 2001-01-01T00:00:00Z
 mkatena 1 restore
+check_equal "$(cat "$(member_dir 1)/image-pulls.json")" "$pulls"
 member_start 1
 check_equal "$(price) $(identities)" "2 $before"
 check_fails NotFound "$KUBECTL" --kubeconfig old-kubeconfig get configmap mistake

@@ -127,6 +127,7 @@ static int write_head(struct journal *j, struct err *err)
     json_object_set(head, "files", files);
     int rc =
         add_keys(files, j->setup->data_dir, err) ?: add_file(files, j->setup->data_dir, "node.json", err);
+    rc = rc ?: add_file(files, j->setup->data_dir, "image-pulls.json", err);
     if (!rc && !json_equal(head, j->head))
         rc = vault_put_json(&j->vault, vault_numbered(RUN_HEADS, j->run).text, head, err);
     if (!rc)

@@ -11,6 +11,7 @@
 #include "base/timefmt.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
+#include "codec/base64.h"
 #include "codec/json.h"
 #include "kubelet/local_volume_plan.h"
 #include "kubelet/size_limit.h"
@@ -174,6 +175,19 @@ static int bring_image(const struct restore *r, const char *id, const json_t *im
     return lost ? 0 : rc;
 }
 
+/* Without these records, a private image would count as imported, and be any pod's. */
+static int bring_pulls(const struct restore *r, struct err *err)
+{
+    const char *text = json_str(r->moment.head, "files", "image-pulls.json");
+    mem_auto char *path = mem_printf("%s/image-pulls.json", r->data_dir);
+    buf_auto struct buf bytes = BUF_INIT;
+    if (!text || !access(path, F_OK))
+        return 0;
+    if (!base64_decode(&bytes, text))
+        return err_set(err, ERR_CORRUPT, "image-pulls.json of the backup cannot be read");
+    return file_replace_durably(path, buf_str(&bytes), bytes.len, err);
+}
+
 static int bring_folder(const struct restore *r, const char *name, const json_t *copy, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s", r->data_dir, name);
@@ -192,7 +206,7 @@ int restore_data(struct restore *r, struct err *err)
     const char *id;
     json_t *each;
     size_t i;
-    rc = take_places(r, volumes, err);
+    rc = take_places(r, volumes, err) ?: bring_pulls(r, err);
     json_array_foreach(volumes, i, each) rc =
         rc ?: bring_volume(r, each, json_at(point, "volumes", kube_name(each)), err);
     json_object_foreach(json_at(point, "images"), id, each) rc = rc ?: bring_image(r, id, each, err);

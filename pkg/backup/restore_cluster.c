@@ -17,6 +17,8 @@ static int bring_file(const char *data_dir, const char *name, const json_t *text
 {
     mem_auto char *path = mem_printf("%s/%s", data_dir, name);
     buf_auto struct buf bytes = BUF_INIT;
+    if (!strcmp(name, "image-pulls.json"))
+        return 0; /* it has come with the images */
     bool ours = !strcmp(name, "node.json") || (!strncmp(name, "pki/", 4) && !strchr(name + 4, '/'));
     if (!ours || !base64_decode(&bytes, json_or_empty_(text)))
         return err_set(err, ERR_CORRUPT, "the backup has a file that no node has: %s", name);
