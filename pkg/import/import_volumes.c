@@ -124,6 +124,7 @@ static int bring(struct import *im, struct item *item, const char *node, json_t 
 void import_volumes(struct import *im)
 {
     json_auto_t *staged = json_object();
+    mem_auto char *storage = mem_printf("%s/storage", im->options->data_dir);
     struct err err;
     const char *beside;
     json_t *to;
@@ -135,7 +136,7 @@ void import_volumes(struct import *im)
     }
     json_object_foreach(staged, beside, to)
     {
-        if (!im->failed && rename(beside, json_or_empty_(to)) != 0) {
+        if (!im->failed && (rename(beside, json_or_empty_(to)) != 0 || !flow_sync(storage))) {
             err_set_errno(&err, "cannot make %s", json_or_empty_(to));
             import_failed(im, &(struct item){.resource = "persistentvolumes"}, &err);
         }
