@@ -4,7 +4,7 @@
  * They lie on shelves, <data-dir>/blobs/SHELF. A shelf has one owner in the program, who says what stays on
  * it; nothing goes by itself. Its name is of small letters, digits, "-" and ".", and begins with the owner's
  * word: "volume-…". A blob that has its name is whole and on the disk. Nothing is written that would leave
- * less than a twentieth of the disk free, or 1 GiB if that is less: ERR_TOO_LARGE.
+ * less than 6 % of the disk free, just above where pods are evicted: ERR_TOO_LARGE.
  *
  * Any thread, but one at a time writes to a shelf. The calls block.
  */
