@@ -26,6 +26,7 @@ def kubectl(*words: str) -> str:
 class Browser:
     def __init__(self) -> None:
         options = webdriver.ChromeOptions()
+        options.binary_location = shutil.which("chromium-headless-shell")  # starts much faster than the whole
         options.accept_insecure_certs = True
         options.set_capability("goog:loggingPrefs", {"browser": "SEVERE"})
         for flag in FLAGS.split() + (["--no-sandbox"] if os.geteuid() == 0 else []):
