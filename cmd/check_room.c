@@ -36,7 +36,7 @@ static void print_kept(const char *dir)
         {"containerd", "images and containers", "unused images go when less than 15 % is free"},
         {"pods-logs", "logs", "five files of 10 MiB for each container"},
         {"pods", "pods' own files", "they go with their pods"},
-        {"storage", "volumes", "as much as is claimed"},
+        {"storage", "volumes and their copies", "as much as is claimed"},
         {"blobs", "blobs", "none are taken when the disk is nearly full"},
     };
     int64_t rest = bytes_below(dir, ".");

@@ -49,7 +49,10 @@ wait_equal 60 "firing resolved" told "The disk of node member-2 fills up"
 echo "a node goes, and comes back"
 member_end 2 KILL
 wait_for 60 grep "^Node member-2 is away" mails
-member_start 2
+openssl req -new -newkey ed25519 -nodes -keyout tls.key -subj /CN=shop.example -addext subjectAltName=DNS:shop.example |
+    openssl x509 -req -key tls.key -days 0 -copy_extensions copy -out tls.crt
+member_start 2 --tls-cert-file tls.crt --tls-private-key-file tls.key
+wait_for 60 grep '^The certificate "tls-cert-file" of node member-2 ended' mails
 wait_for 60 grep "^Over: Node member-2 is away" mails
 check_contains "$(cat mails)" "owner@shop.example: The disk of node"
 

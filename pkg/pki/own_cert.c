@@ -95,6 +95,15 @@ int own_cert_load(struct pki *pki, const char *cert_file, const char *key_file, 
     return 0;
 }
 
+bool own_cert_lifetime(const struct pki *pki, int64_t *from_s, int64_t *until_s)
+{
+    if (!pki->own)
+        return false;
+    *from_s = gnutls_x509_crt_get_activation_time(pki->own->cert);
+    *until_s = gnutls_x509_crt_get_expiration_time(pki->own->cert);
+    return true;
+}
+
 bool own_cert_replaced(const struct pki *pki, const char *cert_file, const char *key_file)
 {
     struct err err;

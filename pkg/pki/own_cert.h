@@ -22,6 +22,9 @@ int own_cert_load(struct pki *pki, const char *cert_file, const char *key_file, 
 /* Whether the files have another certificate by now, which could be loaded. */
 bool own_cert_replaced(const struct pki *pki, const char *cert_file, const char *key_file);
 
+/* The time that it is good for, in seconds since 1970. False: there is none. */
+bool own_cert_lifetime(const struct pki *pki, int64_t *from_s, int64_t *until_s);
+
 /* For a server's session, before its handshake. Does nothing when there is none. */
 void own_cert_offer(const struct pki *pki, struct gnutls_session_int *session);
 

@@ -7,6 +7,7 @@
 #include "call/object_bytes.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "pki/own_cert.h"
 
 #include <glob.h>
 #include <sys/statvfs.h>
@@ -129,10 +130,12 @@ static void look_at_disk(struct api_server *server, json_t *troubles)
     }
 }
 
-static const char *const certificates[] = {"ca", "serving", "peer", NULL};
+static const char *const certificates[] = {"ca", "serving", "peer", "tls-cert-file", NULL};
 
 static bool read_certificate(struct trouble_lifetime *out, const struct api_server *server, const char *name)
 {
+    if (!strcmp(name, "tls-cert-file"))
+        return own_cert_lifetime(server->pki, &out->from_s, &out->until_s);
     mem_auto char *path = mem_printf("%s/pki/%s.crt", server->data_dir, name);
     buf_auto struct buf pem = BUF_INIT;
     return !file_read(&pem, path, NULL) && trouble_lifetime_read(out, buf_str(&pem));
