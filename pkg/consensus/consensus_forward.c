@@ -245,12 +245,30 @@ static void reject_now(struct consensus *c, const uint8_t tx_id[TX_ID_SIZE], int
     tx_free(item.tx);
 }
 
+/* Whether it is built on something that a chain of that height does not have yet. */
+static bool is_built_above(const struct consensus *c, const struct tx *tx, uint64_t height)
+{
+    for (size_t i = 0; height < c->head.height && i < tx->input_count; i++) {
+        uint64_t at;
+        uint32_t index;
+        if (!c->chain_ops->place_of_tx(c->store, tx->inputs[i].tx_id, &at, &index, NULL) && at > height)
+            return true;
+    }
+    return false;
+}
+
 /* The submitter of what "already exists" can see what exists once the block is here. */
 void receive_reject(struct consensus *c, uint32_t from, struct message *message)
 {
     struct pending_item *item = pending_find(c->pending, message->tx_id);
     if (!item || item->sent_to != from + 1)
         return;
+    /* A producer that lags refuses what holds, and what the one before it may be including. */
+    if (is_built_above(c, item->tx, message->height)) {
+        item->sent_to = 0;
+        c->forward_due = true;
+        return;
+    }
     if (!flight_is_rewind(c) && chain_has(c, message->height, message->hash)) {
         reject_now(c, message->tx_id, message->code, message->text);
         return;

@@ -780,6 +780,28 @@ static uint64_t fetch_once(struct cluster *c, uint32_t peer)
     return first;
 }
 
+/* The refusal names a block before the one that the transaction is built on. */
+static void test_refusal_of_a_producer_that_lags(void **state)
+{
+    struct cluster *c = *state;
+    const struct block_header before = *consensus_head(c->nodes[0].core);
+    size_t made = cluster_submit(c, 0, cluster_create(c, 0, "configmaps", "default", "one"));
+    cluster_run(c, 50000);
+    uint32_t producer = producer_now(c), at = (producer + 1) % 3;
+    struct tx *tx =
+        tx_fixture_delete(&c->tx, tx_fixture_key_of("configmaps", "default", "one"), c->answers[made].tx_id);
+    struct message refusal = {
+        .type = MESSAGE_REJECT, .height = before.height, .code = ERR_NOT_FOUND, .verified = true};
+    memcpy(refusal.hash, before.hash, HASH_SIZE);
+    memcpy(refusal.tx_id, tx->id, TX_ID_SIZE);
+    size_t token = cluster_submit(c, at, tx);
+    cluster_step(c, at,
+                 (struct consensus_event){
+                     .type = CONSENSUS_MESSAGE, .peer = c->nodes[producer].public_key, .message = &refusal});
+    cluster_run(c, 1000000);
+    assert_int_equal(c->codes[token], 0);
+}
+
 static void test_who_is_outrun_knows_it(void **state)
 {
     struct cluster *c = *state;
@@ -1223,6 +1245,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_another_peer_goes_on_with_a_branch, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_a_slow_node_is_not_left_behind, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_who_is_outrun_knows_it, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_refusal_of_a_producer_that_lags, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_return_under_load, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_epochs_get_seeds, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_new_seed_in_a_slot, setup_joined, teardown),
