@@ -87,6 +87,12 @@ static int verify(struct ledger *ledger, struct message *message, struct err *er
     int rc = message_verify(message, &known, err);
     for (size_t i = 0; i < batches.count && i < TX_BATCHES_SEEN; i++)
         known_signed_note(ledger->known_batches, &batches.seen[i]);
+    /* Orphans come by the hundred, each with a signature of its own, and then once more in a block. */
+    for (size_t i = 0; !rc && batches.count > TX_BATCHES_SEEN && i < message->tx_count; i++) {
+        struct tx_batch batch;
+        tx_batch_of(&batch, message->txs[i]);
+        known_signed_note(ledger->known_batches, &batch);
+    }
     return rc;
 }
 

@@ -22,6 +22,11 @@ void ledger_submit_again(struct ledger *ledger, const struct ledger_again *list,
     for (size_t i = 0; i < count; i++) {
         struct work *work = submission_new(list[i].tx, done, list[i].arg);
         work->again = true;
+        if (work->tx->trusted && work->tx->batch.count) { /* it comes back in another's block */
+            struct tx_batch batch;
+            tx_batch_of(&batch, work->tx);
+            known_signed_note(ledger->known_batches, &batch);
+        }
         *last = work;
         last = &work->next;
     }

@@ -44,6 +44,7 @@ struct trial {
     struct tx *tx; /* NULL: nothing is to be done */
     int code;      /* of the transaction as it is; 0 also when a rebased form is in the chain */
     bool skip_as_is;
+    bool hopeful;     /* it is submitted as it is, and may hold */
     bool lets_go;     /* nobody replays what is left of it */
     bool tells;       /* what is lost of it is told */
     bool indexed;     /* it was in the chain already when it was looked at again */
@@ -292,8 +293,27 @@ static void leave_awaited(struct api_orphans *o, struct trial *trials, size_t co
     }
 }
 
+/* Whether an earlier one, which may hold, changes what this one finds. */
+static bool follows_hopeful(const struct trial *trials, size_t index)
+{
+    const struct tx *tx = trials[index].tx;
+    for (const struct trial *earlier = trials; earlier < trials + index; earlier++) {
+        if (!earlier->hopeful)
+            continue;
+        if (!key_compare(&earlier->tx->outputs[0].key, &tx->outputs[0].key))
+            return true;
+        for (size_t i = 0; i < tx->input_count; i++)
+            if (!memcmp(tx->inputs[i].tx_id, earlier->tx->id, TX_ID_SIZE))
+                return true;
+    }
+    return false;
+}
+
+/* Each costs the producer the check of a signature, so of those that cannot hold only one is submitted: with
+ * its refusal this node has the producer's chain, against which all are decided. */
 static void submit_all(struct api_orphans *o, struct trial *trials, size_t count)
 {
+    bool refusal_asked = false;
     struct ledger_again list[BATCH_MAX] = {{0}};
     struct batch batch = {.lock = PTHREAD_MUTEX_INITIALIZER, .done = PTHREAD_COND_INITIALIZER};
     for (size_t i = 0; i < count; i++) {
@@ -301,9 +321,17 @@ static void submit_all(struct api_orphans *o, struct trial *trials, size_t count
         struct tx *copy;
         trial->batch = &batch;
         trial->code = ERR_STALE;
-        if (trial->tx && !trial->awaited && !trial->skip_as_is && !trial->tx->pruned &&
-            !tx_decode(&copy, trial->tx->encoded, trial->tx->encoded_len, NULL))
+        if (!trial->tx || trial->awaited || trial->skip_as_is || trial->tx->pruned)
+            continue;
+        int foreseen = follows_hopeful(trials, i) ? 0 : orphan_check_inputs(o->server, trial->tx);
+        trial->hopeful = !foreseen;
+        if (foreseen && refusal_asked) {
+            trial->code = foreseen;
+        } else if (!tx_decode(&copy, trial->tx->encoded, trial->tx->encoded_len, NULL)) {
+            copy->trusted = true; /* it was checked with its block */
             list[batch.open++] = (struct ledger_again){copy, trial};
+            refusal_asked |= foreseen && !is_included(o, copy->id);
+        }
     }
     ledger_submit_again(o->server->ledger, list, batch.open, on_done);
     pthread_mutex_lock(&batch.lock);
@@ -473,8 +501,10 @@ static bool take_care(struct api_orphans *o, struct trial *trial, int64_t since_
     if (overtakes(o, trial) || has_switched(o))
         return false;
     rc = orphan_replay(o->server, &o->aliases, o->conflicts, trial->tx, trial->fork_rv, err);
-    if (rc == ERR_INCLUDED)
-        err_clear(err); /* another node was faster */
+    if (rc == ERR_INCLUDED) { /* another node was faster */
+        trial->code = rc;
+        err_clear(err);
+    }
     if (!rc && trial->takes)
         rc = orphan_tell_cascade(o->server, o->conflicts, trial->tx, trial->fork_rv, err);
     return rc == 0 && !has_switched(o);

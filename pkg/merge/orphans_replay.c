@@ -418,13 +418,30 @@ int orphan_replay(struct api_server *server, struct orphan_aliases *aliases,
 
 /* ---- what is in the chain already ---- */
 
+/* What a deletion took along is in the version that it removed. */
+static void look_back_at_deleted(struct attempt *a, struct outcome *o, const struct tx *rebased,
+                                 const struct tx_output *made)
+{
+    struct orphan_part removal;
+    if (o->part.orphan)
+        return;
+    orphan_part_open(a->server, &removal, rebased, (size_t)(made - rebased->outputs));
+    if (json_at(removal.base, "metadata", "name")) { /* of what is pruned only the uid is known */
+        o->current = json_incref(removal.base);
+        decide_against(a, o, rebased->id, false);
+    }
+    orphan_part_close(&removal);
+}
+
 /* What the rebased form has is the winner's wherever the orphan lost, and the orphan's everywhere else; so
  * deciding against it finds again what was lost when it was made. */
 static void look_back_at(struct attempt *a, struct outcome *o, const struct tx *rebased,
                          const struct tx_output *made)
 {
-    if (o->part.verb == REPLAY_DELETE)
+    if (o->part.verb == REPLAY_DELETE) {
+        look_back_at_deleted(a, o, rebased, made);
         return;
+    }
     o->current = orphan_content(a->server, made);
     if (!o->current) {
         lost(o, "what was made of it cannot be read on this node");

@@ -207,6 +207,21 @@ static void test_what_was_lost_as_a_whole(void **state)
 }
 
 /* It was merged, and then deleted by somebody who saw it. */
+static void test_what_a_deletion_took_along_is_told(void **state)
+{
+    (void)state;
+    cut(make_config);
+    patch(&s.winner, "configmaps", "c", "{'data':{'a':'w'}}");
+    api_do(&s.loser, 200, API_DELETE, "configmaps", "default", "c", NULL);
+    bring();
+    crash();
+    heal();
+    json_auto_t *list = await_conflicts(1);
+    json_auto_t *expected = jq("[{'path':'.data.a','loser':'\\'w\\''}]");
+    assert_true(json_equal(json_object_get(json_array_get(list, 0), "losses"), expected));
+    end();
+}
+
 static void test_what_was_deleted_after_it_was_merged(void **state)
 {
     (void)state;
@@ -284,6 +299,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_two_objects_of_one_name),
     cmocka_unit_test(test_a_service_lost_its_address),
     cmocka_unit_test(test_what_was_lost_as_a_whole),
+    cmocka_unit_test(test_what_a_deletion_took_along_is_told),
     cmocka_unit_test(test_what_was_deleted_after_it_was_merged),
     cmocka_unit_test(test_what_was_made_of_it_is_not_known),
 };
