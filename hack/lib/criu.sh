@@ -1,0 +1,56 @@
+# CRIU, the program that saves and resumes running pods (docs/moving.md). Debian 12's own does not work on newer
+# kernels, so a newer one is built from the source package of Debian's unstable suite. Sourced, not run.
+
+CRIU_VERSION=4.2.1
+CRIU_SUITE=sid
+CRIU_SUM=29ec0ee09e296479fe7048c80980e8ef1d0684d0b0204c2b101dfea19f6725b9
+CRIU_BUILD_PACKAGES=(
+    make xz-utils libprotobuf-dev protobuf-compiler libprotobuf-c-dev protobuf-c-compiler libnl-3-dev libnet1-dev
+    libcap-dev uuid-dev libnftables-dev
+)
+CRIU_RUN_PACKAGES=(libprotobuf-c1 libnl-3-200 libnet1 libuuid1 libnftables1)
+CRIU_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/criu-$CRIU_VERSION-$(uname -m)
+
+# criu_fetch DIR: the tarball, from the archive that this machine takes its packages from. The lists of the other suite
+# stay below DIR.
+criu_fetch() {
+    local dir=$1 archive options
+    # shellcheck disable=SC2016 # a field of apt's
+    archive=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep '/debian/$' | sed -n 1p) || return 1
+    mkdir -p "$dir/lists/partial" "$dir/none"
+    echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $CRIU_SUITE main" >"$dir/sources.list"
+    options=(-qq -o "Dir::Etc::SourceList=$dir/sources.list" -o "Dir::Etc::SourceParts=$dir/none"
+        -o "Dir::State::Lists=$dir/lists" -o "Dir::Cache=$dir")
+    apt-get "${options[@]}" update && (cd "$dir" && apt-get "${options[@]}" source --download-only --tar-only criu)
+    # apt's verdict is about Debian's packaging, too, which is not needed.
+    sha256sum --check --quiet <<<"$CRIU_SUM  $dir/criu_$CRIU_VERSION.orig.tar.xz"
+}
+
+# criu_build DIR: from the tarball in DIR into the cache. The tarball is kept, since whoever passes the program on
+# owes its source.
+criu_build() {
+    local tarball=$1/criu_$CRIU_VERSION.orig.tar.xz source=$1/source
+    mkdir -p "$source" "$CRIU_CACHE" &&
+        tar -C "$source" --strip-components=1 -xf "$tarball" &&
+        make -C "$source" -j"$(nproc)" WERROR=0 NO_GNUTLS=1 NETWORK_LOCK_DEFAULT=NETWORK_LOCK_NFTABLES criu &&
+        cp "$tarball" "$source/COPYING" "$CRIU_CACHE" &&
+        strip -o "$CRIU_CACHE/criu.$$" "$source/criu/criu" &&
+        mv "$CRIU_CACHE/criu.$$" "$CRIU_CACHE/criu"
+}
+
+# criu_install: $CRIU_CACHE/criu, and on the PATH, where nodes look for it. Builds once for each machine, which takes
+# minutes. Fails, and says why, when it cannot be had.
+criu_install() {
+    local work rc=0
+    if [ ! -x "$CRIU_CACHE/criu" ]; then
+        (install_packages "${CRIU_BUILD_PACKAGES[@]}") || return 1
+        step "building CRIU $CRIU_VERSION"
+        work=$(mktemp -d)
+        { criu_fetch "$work" && criu_build "$work"; } >"$work/log" 2>&1 || rc=1
+        [ $rc = 0 ] || tail -20 "$work/log" >&2
+        rm -rf "$work"
+        [ $rc = 0 ] || return 1
+    fi
+    (install_packages "${CRIU_RUN_PACKAGES[@]}") || return 1
+    PATH=$CRIU_CACHE:$PATH
+}
