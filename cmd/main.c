@@ -21,6 +21,7 @@ static const struct command {
     {"backup", cmd_backup, "see and check what the backup has, and bring it up to date"},
     {"restore", cmd_restore, "bring a node back from its backup"},
     {"import", cmd_import, "take over the objects and volumes of another cluster, such as one of k3s"},
+    {"move", cmd_move, "move a running pod to another node"},
     {"wait", cmd_wait, "wait until a change is irreversible"},
     {"kubeconfig", cmd_kubeconfig, "print the administrator's kubeconfig, or make one for a user"},
     {"manifest", cmd_manifest, "delete what a file of the manifests folder has made"},

@@ -75,6 +75,7 @@ static const struct step {
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaims", admission_device_requests},
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaimtemplates", admission_device_requests},
     {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},
+    {VALIDATE, CREATE, "katena.io", "moves", admission_move},
     {VALIDATE, CREATE | UPDATE, "", "namespaces", admission_security_namespace},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_security_pod},
     {VALIDATE, CREATE | UPDATE, "", "*+", admission_security_template},

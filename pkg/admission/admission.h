@@ -80,6 +80,12 @@ int admission_policies(struct api_call *call, json_t *object);
 int admission_policy_param_kind(struct api_call *call, json_t *policy);
 int admission_policy_param_ref(struct api_call *call, json_t *binding);
 
+/* Moves; and for evictions, which make some: what stands in the way of one, and a Node (NULL: there is none).
+ */
+int admission_move(struct api_call *call, json_t *move);
+int admission_move_possible(struct api_call *call, const json_t *move, const json_t *pod, struct err *err);
+json_t *admission_move_node(struct api_call *call, const char *name);
+
 /* ResourceQuotas, which have the last word. */
 int admission_quota(struct api_call *call, json_t *object);
 

@@ -3,6 +3,7 @@
 
 #include "client/budget.h"
 #include "client/kube.h"
+#include "client/move.h"
 #include "codec/json.h"
 
 bool disruption_needs_scale(const json_t *budget)
@@ -12,11 +13,13 @@ bool disruption_needs_scale(const json_t *budget)
 }
 
 /* When the eviction of a pod was allowed; 0: it was not. An entry that is older than the pod was for another
- * one of its name. */
+ * one of its name, and one that is older than its binding has made it move. */
 static int64_t allowed_at(const struct disruption_view *view, const json_t *pod)
 {
     int64_t at = kube_time(json_str(view->budget, "status", "disruptedPods", kube_name(pod)));
-    return kube_deleting(pod) || at < kube_created(pod) ? 0 : at;
+    int64_t bound = kube_time(json_str(kube_condition(pod, "PodScheduled"), "lastTransitionTime"));
+    bool moved = kube_annotation(pod, MOVE_ANNOTATION) && at <= bound;
+    return kube_deleting(pod) || moved || at < kube_created(pod) ? 0 : at;
 }
 
 bool disruption_failed(const struct disruption_view *view, const json_t *pod)

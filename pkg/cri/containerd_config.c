@@ -6,6 +6,7 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "cri/carry.h"
 #include "cri/oci_runtime.h"
 
 #include <stdlib.h>
@@ -78,7 +79,7 @@ static bool overlay_works(const struct containerd__paths *paths)
     return works;
 }
 
-static const char *find_runc(void)
+const char *containerd__find_runc(void)
 {
     static const char *const places[] = {"/usr/sbin/runc", "/usr/bin/runc", "/usr/local/sbin/runc",
                                          "/usr/local/bin/runc"};
@@ -114,18 +115,30 @@ static void handlers_text(struct buf *out, const char *data_dir)
     }
 }
 
-/* Scripts, since containerd gives no arguments of ours to a runtime. Only programs with a piped stdin, and
- * those with sealed variables, are worth a start of katena. */
+/* Its last argument is the container, for which there may be an order (carry.h). */
+static void begin_script(struct buf *out, const struct containerd__paths *paths)
+{
+    buf_puts(out, "#!/bin/sh\nfor id; do :; done\norder=");
+    put_word(out, paths->dir);
+    buf_puts(out,
+             "/" CARRY_ORDERS "/$id\n[ ! -f \"$order\" ] || export " CARRY_ORDER_VARIABLE "=\"$order\"\n");
+}
+
+/* Scripts, since containerd gives no arguments of ours to a runtime. Only programs with a piped stdin, sealed
+ * variables or an order are worth a start of katena. */
 static int write_runtimes(const struct containerd__paths *paths, const char *seal_key_file, struct err *err)
 {
-    const char *runc = find_runc();
+    const char *runc = containerd__find_runc();
     struct buf katena buf_auto = BUF_INIT, plain buf_auto = BUF_INIT, sealed buf_auto = BUF_INIT;
     put_word(&katena, child_program());
+    begin_script(&plain, paths);
+    begin_script(&sealed, paths);
+    buf_printf(&plain, "[ ! -f \"$order\" ] || exec %s oci-runtime '%s' '' \"$@\"\n", buf_str(&katena), runc);
     buf_printf(&plain,
-               "#!/bin/sh\n[ ! -p /proc/self/fd/0 ] || [ ! -x %s ] || exec %s oci-runtime '%s' '' \"$@\"\n"
+               "[ ! -p /proc/self/fd/0 ] || [ ! -x %s ] || exec %s oci-runtime '%s' '' \"$@\"\n"
                "exec '%s' \"$@\"\n",
                buf_str(&katena), buf_str(&katena), runc, runc);
-    buf_printf(&sealed, "#!/bin/sh\nexec %s oci-runtime '%s' ", buf_str(&katena), runc);
+    buf_printf(&sealed, "exec %s oci-runtime '%s' ", buf_str(&katena), runc);
     put_word(&sealed, seal_key_file);
     buf_puts(&sealed, " \"$@\"\n");
     int rc = containerd__write_file(paths->runc, buf_str(&plain), 0755, err);
@@ -158,7 +171,7 @@ static void config_text(struct buf *out, const struct containerd__paths *paths, 
     put_path(out, "  conf_dir", own_network ? data_dir : "/etc", own_network ? "/cni" : "/cni/net.d");
     buf_printf(out, CRI_PLUGIN ".containerd]\n  snapshotter = \"%s\"\n  default_runtime_name = \"runc\"\n",
                overlay_works(paths) ? "overlayfs" : "native");
-    runtime_text(out, OCI_RUNTIME_USUAL, own ? paths->runc : find_runc());
+    runtime_text(out, OCI_RUNTIME_USUAL, own ? paths->runc : containerd__find_runc());
     if (own)
         runtime_text(out, OCI_RUNTIME_HANDLER, paths->sealed);
     handlers_text(out, data_dir);

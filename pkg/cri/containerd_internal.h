@@ -75,4 +75,6 @@ int containerd__make_dirs(const char *path, struct err *err);
 char *containerd__read_file(const char *path); /* NULL when it cannot be read; the caller frees */
 int containerd__run(const char *const *argv, struct err *err);
 
+const char *containerd__find_runc(void);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "cri/carry.h"
 #include "cri/oci_hold.h"
 
 #include <errno.h>
@@ -161,10 +162,16 @@ static int open_exec(char **argv, const uint8_t *key, struct err *err)
 
 int oci_runtime_exec(const char *runc, const uint8_t key[SEALED_KEY_SIZE], char **argv, struct err *err)
 {
+    const char *order = getenv(CARRY_ORDER_VARIABLE);
+    char **bundle = option_value(argv, "--bundle", "-b");
+    if (order && carry_obey(order, bundle ? *bundle : NULL, &argv, err))
+        return err->code;
+    if (!argv)
+        _exit(0);
     char **pid_file = option_value(argv, "--pid-file", "--pid-file");
     int rc = pid_file ? oci_hold_streams(*pid_file, err) : 0;
     for (char **arg = argv + 1; *arg && !rc && key; arg++) {
-        if (!strcmp(*arg, "create") || !strcmp(*arg, "run"))
+        if (!strcmp(*arg, "create") || !strcmp(*arg, "run") || !strcmp(*arg, "restore"))
             rc = open_create(arg, key, err);
         else if (!strcmp(*arg, "exec"))
             rc = open_exec(arg, key, err);

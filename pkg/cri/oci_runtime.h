@@ -1,8 +1,8 @@
 /*
  * An OCI runtime in front of runc: containerd calls it as it calls runc. It sees to it that a program with a
  * piped stdin can read it to its end (oci_hold.h). In containers whose configuration holds sealed texts
- * (sealed.h), what `create` and `exec` read of the container's process is opened in memory. All the rest is
- * runc's own.
+ * (sealed.h), what `create` and `exec` read of the container's process is opened in memory. Containers that
+ * have moved here start from what they have brought along (carry.h). All the rest is runc's own.
  */
 #ifndef KATENA_CRI_OCI_RUNTIME_H
 #define KATENA_CRI_OCI_RUNTIME_H

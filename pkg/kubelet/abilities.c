@@ -3,8 +3,10 @@
  * kernel has. In the form of a Node, of which it becomes a part (client/needs.h).
  */
 #include "base/mem.h"
+#include "client/move.h"
 #include "client/needs.h"
 #include "codec/json.h"
+#include "cri/carry.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 
@@ -22,13 +24,17 @@ static bool has_apparmor(void)
            access("/sbin/apparmor_parser", F_OK) == 0;
 }
 
-static json_t *declared_features(void)
+static json_t *declared_features(const struct kubelet *k)
 {
     json_t *list = json_pack("[ssss]", NEEDS_VOLUMES, NEEDS_DRIVERS, NEEDS_RUNTIME_CLASSES, NEEDS_CLAIMS);
     if (has_apparmor())
         json_array_append_new(list, json_string(NEEDS_APPARMOR));
     if (pod_cgroup_usable())
         json_array_append_new(list, json_string(NEEDS_POD_RESOURCES));
+    if (k->moves)
+        json_array_append_new(list, json_string(MOVE_FEATURE));
+    if (k->moves && carry_possible())
+        json_array_append_new(list, json_string(MOVE_FEATURE_MEMORY));
     return list;
 }
 
@@ -56,7 +62,7 @@ int kubelet_find_abilities(struct kubelet *k, struct err *err)
     k->abilities =
         json_pack("{s:{s:{s:s*}}, s:{s:o, s:{s:b}, s:o}}", "metadata", "annotations", NEEDS_SYSCTLS,
                   k->unsafe_sysctls, "status", "runtimeHandlers", runtime_handlers(status), "features",
-                  "supplementalGroupsPolicy", groups, "declaredFeatures", declared_features());
+                  "supplementalGroupsPolicy", groups, "declaredFeatures", declared_features(k));
     if (k->copies_volumes)
         json_array_append_new(json_at(k->abilities, "status", "declaredFeatures"), json_string(NEEDS_COPIES));
     cri_free(status);

@@ -11,6 +11,7 @@
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/move.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/static_pods.h"
 #include "kubelet/volume.h"
@@ -278,6 +279,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     snprintf(node_selector, sizeof(node_selector), "spec.nodeName=%s", k->node_name);
     int rc = pressure_parse(k->thresholds, options->eviction, err);
     if (rc == 0)
+        rc = moves_start(k, options, err);
+    if (rc == 0)
         rc = kubelet_find_abilities(k, err);
     if (rc == 0)
         rc = kubelet_adopt(k, err);
@@ -322,6 +325,7 @@ void kubelet_stop(struct kubelet *k)
     if (k->pleg_running)
         pthread_join(k->pleg_thread, NULL);
     pool_stop(k->pool);
+    moves_free(k->moves);
     csi_free(k->csi);
     devices_free(k->devices);
     dra_free(k->dra);

@@ -37,6 +37,10 @@ struct kubelet_options {
     const char *pod_cidr;
     const json_t *annotations; /* further ones for the Node, null for those to remove; may be NULL */
     struct kubelet_guard guard;
+    /* For pods that move, which needs the node's own containerd: a client of MOVE_USER (NULL: none do), and
+     * the way to other nodes. */
+    struct client *move_client;
+    struct neighbours *neighbours;
     const char *api_endpoint;   /* "HOST:PORT" by which other nodes reach this one's API; NULL: not told */
     const char *unsafe_sysctls; /* that pods may set, as NEEDS_SYSCTLS of client/needs.h; NULL: none */
     const char *eviction;       /* thresholds, as pressure_parse reads them; NULL: the usual */

@@ -145,6 +145,7 @@ struct kubelet_pod {
     int64_t status_until_us; /* … which the watch will have shown by then; wall clock */
     int write_failures;
     struct pod_resize resize;
+    struct pod_move *move;           /* NULL: it has never moved */
     struct kubelet_adopted *adopted; /* runs found in the runtime, until the object says what they are */
     size_t adopted_count;
 };
@@ -161,6 +162,7 @@ struct kubelet {
     struct event_recorder *events;
     struct pool *pool;
     struct wakeups *wakeups;
+    struct moves *moves; /* NULL: pods do not move */
     char *plugin_dir;
     struct plugin_calls *plugin_calls;
     struct csi *csi;
@@ -252,6 +254,7 @@ bool pleg_clock_moved(int64_t *offset_us, int64_t wall_us, int64_t mono_us);
 /* pod_sync.c */
 int64_t pod_sync(struct task *task);
 void pod_release(struct task *task);
+bool pod_prepare(struct kubelet_pod *pod, const json_t *object); /* volumes and sandbox; false: not now */
 void pod_containers_add(struct kubelet_pod *pod,
                         const json_t *object);                /* those of the object that are missing */
 const char *pod_container_list(enum pod_container_kind kind); /* "containers", … */
@@ -264,6 +267,9 @@ const json_t *pod_container_spec(const json_t *object, const struct kubelet_cont
 struct fields_context pod_fields(const struct kubelet_pod *pod, const json_t *object); /* borrows both */
 int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object);
 void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c);
+/* Of a container that was created when katena or the runtime ended. False: it has not started yet. */
+bool pod_finish_start(struct kubelet_container *c, const json_t *object);
+int pod_ask_guard(const struct kubelet_pod *pod, const json_t *object, struct err *err);
 int pod_sandbox_refresh(struct kubelet_pod *pod);
 /* Sets why the container waits, tells it, and when to try again. */
 void container_start_failed(struct kubelet_container *c, const json_t *object, const char *reason,
@@ -277,6 +283,8 @@ void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct ku
 int64_t pod_kill_task(struct task *task);
 /* SIGTERM, and SIGKILL after the grace period, which is never shorter than Kubernetes' two seconds. */
 int pod_stop_container(struct kubelet *k, const char *id, int64_t grace_s, struct err *err);
+/* The same with its hook and the pod's grace period, if it still runs; waits for that. */
+int pod_end_container(struct kubelet_container *c, const json_t *object, const char *id, struct err *err);
 int pod_remove_all(struct kubelet_pod *pod, const json_t *object);
 
 /* instance.c */

@@ -24,7 +24,12 @@ static const struct freezer {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static json_t *holders; /* under lock: how many hold each cgroup; NULL: nobody any */
 
-static bool set_frozen(const char *cgroup, bool frozen)
+const char *pod_freezer_mount(void)
+{
+    return freezers[pod_cgroup_v2()].mount;
+}
+
+bool pod_freezer_set(const char *cgroup, bool frozen)
 {
     const struct freezer *f = &freezers[pod_cgroup_v2()];
     const char *word = frozen ? f->freeze : f->thaw;
@@ -37,13 +42,13 @@ static bool set_frozen(const char *cgroup, bool frozen)
 }
 
 /* Version 1 wants to be told again when a process was not to be caught. */
-static int freeze(const char *cgroup, struct err *err)
+int pod_freezer_halt(const char *cgroup, struct err *err)
 {
     const struct freezer *f = &freezers[pod_cgroup_v2()];
     mem_auto char *path = mem_printf("%s%s/%s", f->mount, cgroup, f->state);
     for (int looks = 0; looks < LOOKS; looks++, usleep(LOOK_US)) {
         buf_auto struct buf state = BUF_INIT;
-        if (!set_frozen(cgroup, true) || file_read(&state, path, err))
+        if (!pod_freezer_set(cgroup, true) || file_read(&state, path, err))
             return err_set_errno(err, "cannot freeze the cgroup %s", cgroup);
         if (strstr(buf_str(&state), f->frozen))
             return 0;
@@ -77,7 +82,7 @@ static int count_holders(const char *data_dir, const json_t *cgroups, int more, 
         int64_t count = json_int_or(0, holders, cgroup) + more;
         json_set_int(holders, cgroup, count);
         if (!count) {
-            set_frozen(cgroup, false);
+            pod_freezer_set(cgroup, false);
             json_object_del(holders, cgroup);
         }
     }
@@ -105,7 +110,7 @@ int pod_freeze(const char *data_dir, const json_t *pods, json_t **held, struct e
     }
     int rc = count_holders(data_dir, cgroups, 1, err);
     for (i = 0; !rc && i < json_array_size(cgroups); i++)
-        rc = freeze(json_or_empty_(json_array_get(cgroups, i)), err);
+        rc = pod_freezer_halt(json_or_empty_(json_array_get(cgroups, i)), err);
     if (rc)
         pod_thaw(data_dir, cgroups);
     *held = rc ? NULL : cgroups;
@@ -128,6 +133,6 @@ void pod_thaw_left(const char *data_dir)
     json_auto_t *left = json_parse(buf_str(&text), text.len, NULL);
     const char *cgroup;
     json_t *count;
-    json_object_foreach(left, cgroup, count) set_frozen(cgroup, false);
+    json_object_foreach(left, cgroup, count) pod_freezer_set(cgroup, false);
     unlink(note);
 }

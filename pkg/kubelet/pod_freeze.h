@@ -11,6 +11,7 @@
 #include "base/err.h"
 
 #include <jansson.h>
+#include <stdbool.h>
 
 /* Freezes the containers that the statuses of an array of pods name. *held is for pod_thaw, which frees it,
  * and NULL after a failure, on which nothing stays frozen. */
@@ -19,5 +20,10 @@ void pod_thaw(const char *data_dir, json_t *held); /* NULL is fine */
 
 /* At the start of a node: thaws what a process that was killed has left frozen. */
 void pod_thaw_left(const char *data_dir);
+
+/* One cgroup, neither counted nor noted: for what has to stay frozen over a restart. */
+const char *pod_freezer_mount(void);
+bool pod_freezer_set(const char *cgroup, bool frozen);     /* false with errno */
+int pod_freezer_halt(const char *cgroup, struct err *err); /* returns when all stand still */
 
 #endif

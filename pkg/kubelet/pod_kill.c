@@ -39,7 +39,8 @@ void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct ku
 }
 
 /* The hook takes its time out of the grace period. */
-static int64_t run_pre_stop(struct kubelet_container *c, const json_t *object, int64_t grace_s)
+static int64_t run_pre_stop(struct kubelet_container *c, const json_t *object, const char *id,
+                            int64_t grace_s)
 {
     const json_t *spec = object ? pod_container_spec(object, c) : NULL;
     const json_t *hook = json_at(spec, "lifecycle", "preStop");
@@ -47,7 +48,7 @@ static int64_t run_pre_stop(struct kubelet_container *c, const json_t *object, i
     if (!hook || grace_s <= 0)
         return grace_s;
     int64_t start = clock_mono_us();
-    if (hook_run(c->pod, c, spec, hook, c->kill_id, grace_s, &err))
+    if (hook_run(c->pod, c, spec, hook, id, grace_s, &err))
         container_event(c, object, EVENT_WARNING, "FailedPreStopHook", "PreStopHook failed");
     return grace_s - (clock_mono_us() - start) / 1000000;
 }
@@ -57,6 +58,17 @@ int pod_stop_container(struct kubelet *k, const char *id, int64_t grace_s, struc
     return k->rt->ops->stop_container(k->rt, id, grace_s < GRACE_MIN_S ? GRACE_MIN_S : grace_s, err);
 }
 
+int pod_end_container(struct kubelet_container *c, const json_t *object, const char *id, struct err *err)
+{
+    int64_t grace_s = json_int_or(0, object, "spec", "terminationGracePeriodSeconds");
+    instance_refresh(c);
+    if (c->now.state == POD_STATE_EXITED)
+        return 0;
+    grace_s = run_pre_stop(c, object, id, grace_s > GRACE_MAX_S ? GRACE_MAX_S : grace_s);
+    int rc = pod_stop_container(c->pod->kubelet, id, grace_s, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 int64_t pod_kill_task(struct task *task)
 {
     struct kubelet_container *c =
@@ -64,7 +76,7 @@ int64_t pod_kill_task(struct task *task)
     struct kubelet *k = c->pod->kubelet;
     struct err err;
     json_t *object = kubelet_pod_object(c->pod);
-    int64_t grace_s = run_pre_stop(c, object, c->kill_grace_s);
+    int64_t grace_s = run_pre_stop(c, object, c->kill_id, c->kill_grace_s);
     json_decref(object);
     int rc = pod_stop_container(k, c->kill_id, grace_s, &err);
     if (rc && rc != ERR_NOT_FOUND && !k->stopping) {

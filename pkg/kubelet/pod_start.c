@@ -10,6 +10,7 @@
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/move.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_dns.h"
@@ -269,7 +270,7 @@ static int check_needs(const struct kubelet_container *c, const json_t *spec, st
     return unmet ? err_set(err, ERR_INVALID, "the node does not support %s", unmet->what) : 0;
 }
 
-static int ask_guard(const struct kubelet_pod *pod, const json_t *object, struct err *err)
+int pod_ask_guard(const struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
     const struct kubelet_guard *guard = &pod->kubelet->guard;
     return guard->ask && !json_bool_at(object, "spec", "hostNetwork")
@@ -464,7 +465,6 @@ static void after_start(struct kubelet_container *c, const json_t *object, const
 
 void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c)
 {
-    struct kubelet *k = pod->kubelet;
     struct err err = {0};
     const json_t *spec = pod_container_spec(object, c);
     const char *reason = "CreateContainerConfigError";
@@ -478,8 +478,8 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         return;
     }
     rc = check_needs(c, spec, &err);
-    if (rc == 0)
-        rc = ask_guard(c->pod, object, &err);
+    if (rc == 0 && !move_restores(pod))
+        rc = pod_ask_guard(c->pod, object, &err);
     if (rc == 0)
         rc = check_non_root(c, object, spec, image->image, &err);
     if (rc == 0)
@@ -500,7 +500,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         json_at(object, "spec", "securityContext", "seLinuxOptions", "level"))
         container_event(c, object, EVENT_WARNING, "SELinuxLevelNotApplied",
                         "The container runs without its SELinux level: the node has no support for SELinux");
-    rc = k->rt->ops->start_container(k->rt, id, &err);
+    rc = move_start_container(c, &err);
     container_set_wait(c, NULL, NULL);
     c->start_failures = 0;
     c->retry_us = 0;
@@ -517,8 +517,24 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         c->now.reason = mem_strdup("StartError");
         instance_set_message(&c->now, err.message, strlen(err.message));
     }
+    if (move_restores(pod))
+        return;
     if (c->now.state == POD_STATE_RUNNING)
         probe_container_started(c, spec);
     if (rc == 0)
         after_start(c, object, spec);
+}
+
+bool pod_finish_start(struct kubelet_container *c, const json_t *object)
+{
+    const json_t *spec = pod_container_spec(object, c);
+    struct err err;
+    if (!c->pod->ips || !pod_ask_guard(c->pod, object, &err))
+        move_start_container(c, &err); /* refused while the earlier start goes on */
+    instance_refresh(c);
+    if (c->now.state == POD_STATE_RUNNING) {
+        probe_container_started(c, spec);
+        after_start(c, object, spec);
+    }
+    return c->now.state != POD_STATE_CREATED;
 }

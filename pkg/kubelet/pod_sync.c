@@ -11,6 +11,7 @@
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/move.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_status.h"
 #include "kubelet/restart_policy.h"
@@ -216,6 +217,8 @@ static void refresh(struct turn *turn)
         c->dirty = false;
         pthread_mutex_unlock(&pod->lock);
         int again_ms = dirty && c->now.id && c->now.state != POD_STATE_EXITED ? instance_refresh(c) : 0;
+        if (c->now.state == POD_STATE_CREATED && !pod_finish_start(c, turn->object))
+            again_ms = 1000;
         if (again_ms) {
             c->dirty = true;
             wake(turn, clock_wall_us() + again_ms * INT64_C(1000));
@@ -237,6 +240,8 @@ static bool deleting(const struct turn *turn)
 bool pod_container_changed(const struct kubelet_container *c, const json_t *object)
 {
     char hash[17];
+    if (move_start_owed(c))
+        return true;
     if (c->kind == POD_CONTAINER_INIT || c->kind == POD_CONTAINER_EPHEMERAL || !c->now.hash)
         return false;
     pod_config_hash(hash, pod_container_spec(object, c));
@@ -559,6 +564,14 @@ static bool act(struct turn *turn, const struct pod_action *action)
     return false;
 }
 
+bool pod_prepare(struct kubelet_pod *pod, const json_t *object)
+{
+    json_auto_t *copy = json_deep_copy(object);
+    struct turn turn = {.pod = pod, .object = copy, .wake_us = INT64_MAX};
+    return act(&turn, &(struct pod_action){.type = POD_ACTION_CREATE_SANDBOX}) &&
+           pod->sandbox == POD_SANDBOX_READY;
+}
+
 /* The object was deleted at once (grace 0) while a container was being stopped with more patience. */
 static void hurry_kills(struct turn *turn)
 {
@@ -711,7 +724,10 @@ int64_t pod_sync(struct task *task)
 {
     struct kubelet_pod *pod = (struct kubelet_pod *)((char *)task - offsetof(struct kubelet_pod, task));
     struct turn turn = {.pod = pod, .wake_us = INT64_MAX};
+    bool unwatched = move_unwatched(pod);
     pthread_mutex_lock(&pod->lock);
+    if (unwatched && !pod->gone)
+        pod->vanish_due_us = clock_mono_us();
     int64_t vanish_due_us = pod->vanish_due_us, look_us;
     pthread_mutex_unlock(&pod->lock);
     look_for_vanished(pod, vanish_due_us, &look_us);
@@ -727,11 +743,16 @@ int64_t pod_sync(struct task *task)
         first_turn(&turn);
     else
         pod_containers_add(pod, turn.object);
-    run_rounds(&turn);
-    release_volumes(&turn);
-    bool over = deleting(&turn) || pod->sandbox != POD_SANDBOX_READY; /* nobody refreshes its volumes */
+    enum move_verdict verdict = move_advance(pod, turn.object, deleting(&turn), &turn.wake_us);
+    if (verdict == MOVE_RUN) {
+        run_rounds(&turn);
+        release_volumes(&turn);
+        move_notice(pod, turn.object, &turn.wake_us);
+    }
+    /* Nobody refreshes its volumes then. */
+    bool over = verdict != MOVE_RUN || deleting(&turn) || pod->sandbox != POD_SANDBOX_READY;
     json_decref(turn.object);
-    if (turn.gone && pod->removed) {
+    if (verdict == MOVE_FORGET || (turn.gone && pod->removed)) {
         kubelet_pod_unlink(pod->kubelet, pod);
         return POOL_RELEASE;
     }
@@ -765,6 +786,7 @@ void pod_release(struct task *task)
         free(pod->adopted[i].name);
         instance_clear(&pod->adopted[i].instance);
     }
+    move_release(pod);
     free(pod->adopted);
     pod_resize_clear(&pod->resize);
     free(pod->containers);

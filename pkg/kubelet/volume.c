@@ -103,6 +103,11 @@ static char *volume_path(const char *pod_dir, enum volume_kind kind, const json_
     return mem_printf("%s/volumes/%s/%s", pod_dir, kinds[kind].directory, json_str_or_empty(volume, "name"));
 }
 
+char *volume_empty_dir(const char *pod_dir, const json_t *volume)
+{
+    return kind_of(volume) == EMPTY_DIR ? volume_path(pod_dir, EMPTY_DIR, volume) : NULL;
+}
+
 static bool is_linked(enum volume_kind kind)
 {
     return kind == CLAIM || kind == OWN_CLAIM || kind == CSI || kind == NFS;

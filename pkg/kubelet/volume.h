@@ -35,6 +35,9 @@ int volume_mounts(struct pod_mounts *mounts, const json_t *pod, const json_t *co
 /* Whether the pod has a volume (or one of a projection) from this config map or secret. */
 bool volume_uses(const json_t *pod, bool secret, const char *name);
 
+/* Where a volume is, if it is an emptyDir, else NULL. The caller frees it. */
+char *volume_empty_dir(const char *pod_dir, const json_t *volume);
+
 /* Makes what the type of the hostPath in volume wants at path, or checks it. */
 int volume_setup_host_path(const json_t *volume, const char *path, struct err *err);
 

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "blob/blob.h"
+#include "client/move.h"
 #include "client/client.h"
 #include "client/network.h"
 #include "controller/manager.h"
@@ -216,6 +217,7 @@ static int start_containers(struct node *node, struct err *err)
     pod_thaw_left(node->data_dir);
     node_import_images(endpoint, node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
+    node->move_client = node->containerd ? make_client(node, MOVE_USER) : NULL;
     mem_auto char *reached_at = api_endpoint(node);
     json_auto_t *annotations = network_annotations(node);
     const struct images_sharing sharing = {node->neighbours, node->blobs, node->scheduler_client};
@@ -230,6 +232,8 @@ static int start_containers(struct node *node, struct err *err)
         .external_address = node->external_ips,
         .annotations = annotations,
         .guard = {guard_pod, node->proxy},
+        .move_client = node->move_client,
+        .neighbours = node->neighbours,
         .pod_cidr = node->pod_cidr,
         .api_endpoint = reached_at,
         .plugin_dir = node->options.plugin_dir,
@@ -468,6 +472,7 @@ static void stop(struct node *node, struct node_options *next)
     free_client(node->controller_client);
     free_client(node->scheduler_client);
     free_client(node->kubelet_client);
+    free_client(node->move_client);
     free_client(node->storage_client);
     blobs_free(node->blobs);
     if (node->api) {

@@ -47,6 +47,7 @@ struct node {
     struct neighbours *neighbours; /* the API's */
     struct blobs *blobs;
     struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client, *storage_client;
+    struct client *move_client;
     struct client *dns_client, *ingress_client, *manifests_client, *helm_client;
     struct containerd *containerd;
     struct kubelet *kubelet;

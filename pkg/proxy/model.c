@@ -362,7 +362,8 @@ static json_t *find_pod(const struct proxy_model *m, const json_t *pod)
 static json_t *pod_of(const json_t *pod, const json_t *before)
 {
     json_auto_t *ports = network_pod_ports(pod);
-    bool told = json_bool_at(before, "told");
+    bool told =
+        json_bool_at(before, "told") && json_equal(json_at(before, "node"), json_at(pod, "spec", "nodeName"));
     json_t *ips =
         told ? json_incref(json_object_get(before, "ips"))
              : pair_of(address_of(network_pod_ip(pod, IP_V4)), address_of(network_pod_ip(pod, IP_V6)));
@@ -376,6 +377,11 @@ bool proxy_model_pod(struct proxy_model *m, const json_t *pod, bool gone)
 {
     bool counts = !gone && !kube_pod_terminal(pod) && !json_bool_at(pod, "spec", "hostNetwork");
     return store_for_policies(m, m->pods, pod, counts ? pod_of(pod, find_pod(m, pod)) : NULL);
+}
+
+const char *proxy_model_pod_node(const struct proxy_model *m, const json_t *pod)
+{
+    return json_str_or_empty(find_pod(m, pod), "node");
 }
 
 bool proxy_model_pod_addresses(struct proxy_model *m, const json_t *pod, const char *addresses)

@@ -53,6 +53,8 @@ proxy_model_note proxy_model_service, proxy_model_slice, proxy_model_node, proxy
 void proxy_model_far(struct proxy_model *m, json_t *far);
 #define PROXY_MODEL_API "default/kubernetes"
 
+/* Where a pod is known to be; "": nowhere. */
+const char *proxy_model_pod_node(const struct proxy_model *m, const json_t *pod);
 /* Gives a pod its addresses, a text with commas, ahead of its status. False: the pod is not known. */
 bool proxy_model_pod_addresses(struct proxy_model *m, const json_t *pod, const char *addresses);
 

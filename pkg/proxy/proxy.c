@@ -9,6 +9,7 @@
 #include "proxy/nft.h"
 
 #include <pthread.h>
+#include <string.h>
 #include <time.h>
 
 #define NEVER INT64_MAX
@@ -214,6 +215,8 @@ static bool is_guarded(struct proxy *p, const json_t *pod, const char *addresses
         return false;
     if (json_object_size(p->model.policies) == 0)
         return true;
+    if (strcmp(proxy_model_pod_node(&p->model, pod), p->options.node_name) != 0) /* it is moving here */
+        return false;
     if (!*version && proxy_model_pod_addresses(&p->model, pod, addresses)) {
         changed(p, 0);
         *version = p->version;

@@ -2,6 +2,7 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "client/move.h"
 #include "object/registry.h"
 
 #include <stdio.h>
@@ -13,6 +14,21 @@ static void set_scheduled(struct api_call *call, json_t *pod)
     json_object_del(condition, "message");
     /* It said where the pod would go. */
     json_object_del(json_object_get(pod, "status"), "nominatedNodeName");
+}
+
+/* Nodes that hand a pod over say so by a binding (docs/moving.md). */
+static bool is_move(const struct api_call *call)
+{
+    return call->request->in_process && !strcmp(call->request->user.name, MOVE_USER);
+}
+
+/* What the node before has said of the pod, and the next one will say anew. */
+static void forget_node(struct api_call *call, json_t *pod)
+{
+    static const char *const members[] = {"hostIP", "hostIPs", "podIP", "podIPs"};
+    for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++)
+        json_object_del(json_object_get(pod, "status"), members[i]);
+    json_set_str(call_pod_condition(call, pod, "Ready"), "status", "False");
 }
 
 static int refuse_binding(struct api_call *call, const char *format, const char *name, const char *node)
@@ -43,7 +59,7 @@ static int check_binding(struct api_call *call, const json_t *binding)
         return refuse_binding(call, "pod %s has another UID than the binding's %s", name, uid);
     if (json_at(call->live, "metadata", "deletionTimestamp"))
         return refuse_binding(call, "pod %s is being deleted, cannot be assigned to a host%s", name, "");
-    if (*node)
+    if (*node && (!is_move(call) || !strcmp(node, json_str(binding, "target", "name"))))
         return refuse_binding(call, "pod %s is already assigned to node \"%s\"", name, node);
     return 0;
 }
@@ -84,6 +100,8 @@ int verbs_binding(struct api_call *call)
     if (json_object_size(annotations) > 0)
         json_object_update(json_object_ensure(json_object_get(pod, "metadata"), "annotations"), annotations);
     set_scheduled(call, pod);
+    if (is_move(call))
+        forget_node(call, pod);
     admission_topology(call, pod);
     meta_track(call, pod, "binding");
     struct call_write write = {

@@ -14,6 +14,7 @@
 #include "client/budget.h"
 #include "client/kube.h"
 #include "object/registry.h"
+#include "request/eviction_move.h"
 
 #include <stdio.h>
 
@@ -188,8 +189,13 @@ int verbs_eviction(struct api_call *call)
                                      .resource_version = json_str(sent, "preconditions", "resourceVersion"),
                                      .mark = tell_pod};
     bool taken = false;
+    json_auto_t *move = NULL;
     rc = delete_check_preconditions(call, &options);
+    if (!rc)
+        rc = eviction_move_plan(call, &move);
     if (!rc && !goes_freely(call->live))
         rc = ask_budget(call, &taken);
+    if (!rc && !taken && move && !call->dry_run)
+        return eviction_move_create(call, move);
     return rc || taken ? rc : delete_live(call, &options, "create", "eviction", call_success(201));
 }

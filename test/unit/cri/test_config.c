@@ -68,8 +68,8 @@ static void test_a_program_that_was_replaced(void **state)
         assert_int_equal(unlink(replaced), 0);
         write_config(&dir, "10.42.0.0/24", false);
         mem_auto char *runtime = containerd__read_file(scratch_file(&dir, "containerd/katena-sealed"));
-        mem_auto char *start = mem_printf("#!/bin/sh\nexec '%s' oci-runtime ", replaced);
-        assert_memory_equal(runtime, start, strlen(start));
+        mem_auto char *start = mem_printf("\nexec '%s' oci-runtime ", replaced);
+        assert_non_null(strstr(runtime, start));
     } else {
         const char *program = scratch_file(&dir, "program");
         const char *const again[] = {program, "test_a_program_that_was_replaced", NULL};

@@ -1,0 +1,162 @@
+/* katena move: makes a Move, and tells how it goes. */
+#include "commands.h"
+#include "subcommand.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "client/move.h"
+#include "codec/json.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static const char usage[] =
+    "Move a running pod to another node.\n\n"
+    "Usage:\n"
+    "  katena move pod/NAME [--to NODE]\n\n"
+    "Options:\n"
+    "  --to NODE                     where to (default: the best node that fits)\n"
+    "  --mode memory|files|restart   what goes along (default: memory where that can be, else files)\n"
+    "  --connections close|refuse    if it has open TCP connections (default close)\n"
+    "  --timeout DURATION            after which it stays where it is (default 2m)\n"
+    "  --dry-run                     only say what stands in the way\n"
+    "  -n, --namespace NS            of the pod (default default)\n"
+    "  --data-dir DIR                ask the node of this data directory; else\n"
+    "  --kubeconfig FILE             the one of this kubeconfig, $KUBECONFIG or ~/.kube/config\n";
+
+#define LOOK_US 100000
+#define ASK_TIMEOUT_S 60L
+#define OVERTIME_US INT64_C(60000000)
+
+enum { OPT_TO = 256, OPT_MODE, OPT_CONNECTIONS, OPT_TIMEOUT, OPT_DRY_RUN };
+
+static const struct option own_options[] = {
+    {"to", required_argument, NULL, OPT_TO},
+    {"mode", required_argument, NULL, OPT_MODE},
+    {"connections", required_argument, NULL, OPT_CONNECTIONS},
+    {"timeout", required_argument, NULL, OPT_TIMEOUT},
+    {"dry-run", no_argument, NULL, OPT_DRY_RUN},
+    {"namespace", required_argument, NULL, 'n'},
+    {0},
+};
+
+struct arguments {
+    struct remote_options remote;
+    const char *namespace;
+    json_t *spec;
+    bool dry_run;
+};
+
+static int take_option(void *arguments, int option)
+{
+    struct arguments *a = arguments;
+    int64_t timeout_us;
+    switch (option) {
+    case OPT_TO:
+        json_set_str(a->spec, "node", optarg);
+        return -1;
+    case OPT_MODE:
+    case OPT_CONNECTIONS: /* the API says which there are */
+        *optarg = (char)toupper((unsigned char)*optarg);
+        json_set_str(a->spec, option == OPT_MODE ? "mode" : "connections", optarg);
+        return -1;
+    case OPT_DRY_RUN:
+        a->dry_run = true;
+        return -1;
+    case 'n':
+        a->namespace = optarg;
+        return -1;
+    default: /* --timeout */
+        if (!timefmt_duration(optarg, &timeout_us)) {
+            fprintf(stderr, "katena: --timeout takes a duration, not \"%s\"\n", optarg);
+            return 2;
+        }
+        json_set_int(a->spec, "timeoutSeconds", timeout_us / 1000000);
+        return -1;
+    }
+}
+
+static double seconds(const json_t *status, const char *member)
+{
+    return (double)json_int_or(0, status, member) / 1000;
+}
+
+static void print_result(const json_t *move)
+{
+    const json_t *status = json_at(move, "status");
+    long long closed = json_int_or(0, status, "closedConnections");
+    printf("%s moved from %s to %s in mode %s\n", json_str_or_empty(move, "spec", "pod"),
+           json_str_or_empty(status, "from"), json_str_or_empty(status, "to"),
+           json_str_or_empty(status, "mode"));
+    printf("saved    %6.2f s\n", seconds(status, "savedMillis"));
+    printf("sent     %6.2f s   %.1f MiB\n", seconds(status, "sentMillis"),
+           (double)json_int_or(0, status, "bytes") / (1 << 20));
+    printf("resumed  %6.2f s\n", seconds(status, "resumedMillis"));
+    printf("away     %6.2f s\n", seconds(status, "awayMillis"));
+    if (closed)
+        printf("%lld open %s closed\n", closed, closed == 1 ? "connection was" : "connections were");
+}
+
+static int follow(struct remote *remote, const char *moves, const json_t *made, struct err *err)
+{
+    mem_auto char *path = mem_printf("%s/%s", moves, kube_name(made));
+    int64_t until_us = clock_mono_us() + move_timeout_us(made) + OVERTIME_US;
+    for (; clock_mono_us() < until_us; usleep(LOOK_US)) {
+        json_auto_t *move = NULL;
+        if (remote_ask(remote, "GET", path, NULL, ASK_TIMEOUT_S, &move, err))
+            return err_wrap(err, "follow the Move %s", kube_name(made));
+        if (!strcmp(json_str_or_empty(move, "status", "phase"), "Failed"))
+            return err_set(err, ERR_CONFLICT, "the pod was not moved: %s",
+                           json_str_or_empty(move, "status", "reason"));
+        if (move_ended(move)) {
+            print_result(move);
+            return 0;
+        }
+    }
+    return err_set(err, ERR_TIMEOUT, "the Move %s waits for a node that does not answer", kube_name(made));
+}
+
+static int run(const struct arguments *a, const char *pod, struct err *err)
+{
+    struct remote remote;
+    mem_auto char *moves = mem_printf("/apis/katena.io/v1alpha1/namespaces/%s/moves", a->namespace);
+    mem_auto char *path = mem_printf("%s%s", moves, a->dry_run ? "?dryRun=All" : "");
+    json_set_str(a->spec, "pod", pod);
+    json_auto_t *made = NULL,
+                *move = json_pack("{ss ss s{ss+} sO}", "apiVersion", "katena.io/v1alpha1", "kind", "Move",
+                                  "metadata", "generateName", pod, "-", "spec", a->spec);
+    if (remote_open_options(&remote, &a->remote, err))
+        return err->code;
+    int rc = remote_ask(&remote, "POST", path, move, ASK_TIMEOUT_S, &made, err);
+    if (!rc && a->dry_run)
+        printf("%s may move, if there is room for it (dry run)\n", pod);
+    else if (!rc)
+        rc = follow(&remote, moves, made, err);
+    remote_close(&remote);
+    return rc;
+}
+
+int cmd_move(int argc, char **argv)
+{
+    static const struct command_options options = {"move", usage, "n:", own_options, take_option};
+    json_auto_t *spec = json_object();
+    struct arguments a = {.namespace = "default", .spec = spec};
+    struct err err;
+    int status = command_options_read(&options, &a.remote, &a, argc, argv);
+    if (status >= 0)
+        return status;
+    const char *pod = optind + 1 == argc ? argv[optind] : "";
+    if (!strncmp(pod, "pod/", strlen("pod/")) || !strncmp(pod, "pods/", strlen("pods/")))
+        pod = strchr(pod, '/') + 1;
+    if (!*pod || strchr(pod, '/')) {
+        fputs(usage, stderr);
+        return 2;
+    }
+    if (!run(&a, pod, &err))
+        return 0;
+    fprintf(stderr, "katena: %s\n", err.message);
+    return 1;
+}

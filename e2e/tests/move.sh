@@ -1,0 +1,22 @@
+# A running pod goes to another node with its memory, and a drain brings it back with its files.
+. "$ROOT/e2e/moving.sh"
+moving_begin 2
+counter_start one 4 '.metadata.annotations["katena.io/move"] = "Files"'
+born=$(life one)
+uid=$(pod_field one .metadata.uid)
+
+check_fails 'pods "none" not found' move pod/none
+check_fails "node node1 has the pod already" move pod/one --to node1 --dry-run
+
+if has_criu; then
+    check_contains "$(move pod/one --to node2)" "one moved from node1 to node2 in mode Memory"
+    wait_equal 60 "$born" life one
+else
+    move pod/one --to node2 --mode files
+fi
+
+nk 1 drain node2 --force --delete-emptydir-data --timeout 120s
+wait_for 60 life one
+check_equal "$(pod_field one '.spec.nodeName} {.metadata.uid')" "node1 $uid"
+check_counts one
+wait_equal 60 1 counters

@@ -1,0 +1,82 @@
+/* A new Move: whether who asks may do this to the pod, and what stands in the way. */
+#include "admission/admission.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "client/move.h"
+#include "object/registry.h"
+#include "validator/registry.h"
+
+/* NULL: there is none. */
+static json_t *read_object(struct api_call *call, const struct schema_kind *kind, const char *name)
+{
+    struct state_object state;
+    struct err err;
+    if (!*name || call_find(call, kind, kind->namespaced ? call->request->namespace : "", name, &state))
+        return NULL;
+    return object_parse(call->server, &state, &err);
+}
+
+json_t *admission_move_node(struct api_call *call, const char *name)
+{
+    return read_object(call, registry_by_resource("", "v1", "nodes"), name);
+}
+
+static json_t *read_move(struct api_call *call, const char *name)
+{
+    return read_object(call, registry_by_resource(kube_moves.group, kube_moves.version, kube_moves.resource),
+                       name);
+}
+
+/* A move can cost the pod what it has, as a deletion does. */
+static bool may_disrupt(struct api_call *call, const char *pod)
+{
+    struct rbac_attributes right = {.verb = "delete",
+                                    .group = "",
+                                    .resource = "pods",
+                                    .subresource = "",
+                                    .namespace = call->request->namespace,
+                                    .name = pod};
+    return !api_authorize(call->server, &call->request->user, &right, NULL);
+}
+
+/* Older programs take a pod's node for fixed. One that is down counts, too. */
+static int check_programs(struct api_call *call, struct err *err)
+{
+    mem_auto struct registry_validator *nodes = NULL;
+    size_t count = registry_load(&nodes, ledger_store_ops(call->server->ledger), call_snapshot(call));
+    for (size_t i = 0; i < count; i++)
+        if (!program_serves(nodes[i].program.kinds, kube_moves.group, kube_moves.resource))
+            return err_set(err, ERR_INVALID, "no pod moves while node %s has an older program",
+                           nodes[i].name);
+    return 0;
+}
+
+int admission_move_possible(struct api_call *call, const json_t *move, const json_t *pod, struct err *err)
+{
+    mem_auto char *name = move_of_pod(pod);
+    json_auto_t *other = read_move(call, name ?: "");
+    if (other && !move_ended(other))
+        return err_set(err, ERR_CONFLICT, "pod %s is being moved by the Move %s", kube_name(pod), name);
+    json_auto_t *from = admission_move_node(call, json_str_or_empty(pod, "spec", "nodeName"));
+    json_auto_t *to = admission_move_node(call, json_str_or_empty(move, "spec", "node"));
+    enum move_mode mode;
+    return move_check(move, pod, from, to, &mode, err) ?: check_programs(call, err);
+}
+
+int admission_move(struct api_call *call, json_t *move)
+{
+    const struct schema_kind *pods = registry_by_resource("", "v1", "pods");
+    const char *name = json_str_or_empty(move, "spec", "pod");
+    if (!may_disrupt(call, name))
+        return call_forbidden(call, admission_name(move), "only who may delete pod %s may move it", name);
+    json_auto_t *pod = read_object(call, pods, name);
+    if (!pod)
+        return call_not_found(call, pods, name);
+    struct err err;
+    int rc = admission_move_possible(call, move, pod, &err);
+    if (rc == ERR_INVALID)
+        return call_invalid_field(call, admission_name(move), "FieldValueForbidden", "spec", "Forbidden: %s",
+                                  err.message);
+    return rc ? err_set(&call->err, rc, "%s", err.message) : 0;
+}

@@ -1,0 +1,49 @@
+/*
+ * Moves (docs/moving.md): what the API, their controller and the kubelet agree on. Pure; objects are
+ * borrowed.
+ */
+#ifndef KATENA_CLIENT_MOVE_H
+#define KATENA_CLIENT_MOVE_H
+
+#include "client/client.h"
+
+/* As whom nodes write about moves. Only it may give a pod another node, and only in process. */
+#define MOVE_USER "system:katena:moves"
+/* Of a pod that is to be moved instead of evicted: the mode. */
+#define MOVE_ANNOTATION "katena.io/move"
+/* Of a pod that has a Move under way. It is how its node hears of that, which watches no Moves. */
+#define MOVE_CONDITION "katena.io/Moving"
+/* In a Node's status.declaredFeatures. */
+#define MOVE_FEATURE "Moves"
+#define MOVE_FEATURE_MEMORY "MemoryMoves"
+
+#define MOVE_LATE "it took longer than spec.timeoutSeconds"
+
+extern const struct client_resource kube_moves;
+
+enum move_mode { MOVE_AUTO, MOVE_MEMORY, MOVE_FILES, MOVE_RESTART, MOVE_MODES };
+
+const char *move_mode_name(enum move_mode mode);
+enum move_mode move_mode_named(const char *name); /* in any case; MOVE_MODES: none is */
+
+/* What stands in the way, as ERR_INVALID. The nodes are Node objects. */
+int move_check_pod(const json_t *pod, enum move_mode mode, struct err *err);
+int move_check_target(const json_t *pod, const json_t *from, const json_t *to, enum move_mode mode,
+                      struct err *err);
+/* All of that, and the mode that the Move comes to. to is NULL where it names none, or one that is not there.
+ */
+int move_check(const json_t *move, const json_t *pod, const json_t *from, const json_t *to,
+               enum move_mode *mode, struct err *err);
+
+int64_t move_timeout_us(const json_t *move);
+bool move_ended(const json_t *move);
+/* Whether it is under way for this pod, with the node as its "from" or "to". */
+bool move_is_for(const json_t *move, const char *pod_uid, const char *side, const char *node);
+/* Ends a status. failure NULL: it has succeeded. */
+void move_end(json_t *status, const char *failure, int64_t now_us);
+
+/* The message of MOVE_CONDITION, and the name of the Move in a pod's (NULL: none). Both are the caller's. */
+char *move_pointer(const json_t *move);
+char *move_of_pod(const json_t *pod);
+
+#endif

@@ -1,0 +1,104 @@
+/* The controller of Moves: gives one at a time its nodes, points its pod at it, and removes those that are
+ * long over. The two kubelets do the rest. Keys: pods. */
+#include "controller/manager_internal.h"
+
+#include "base/mem.h"
+#include "codec/json.h"
+#include "controller/move_plan.h"
+
+#include <string.h>
+
+static void move_event(struct controller *self, const struct watched *kind, enum client_event event,
+                       const json_t *object)
+{
+    (void)event;
+    if (kind == self->own) {
+        mem_auto char *key =
+            mem_printf("%s/%s", kube_namespace(object), json_str_or_empty(object, "spec", "pod"));
+        controller_add(self, key);
+    } else if (kind->id == KIND_POD && kube_condition(object, MOVE_CONDITION)) {
+        controller_add_object(self, object);
+    }
+}
+
+static int place(struct controller *self, json_t *move, const json_t *pod, int64_t now_us, struct err *err)
+{
+    json_auto_t *nodes = NULL, *namespaces = NULL, *pods = NULL, *moves = NULL;
+    struct err refusal;
+    if (client_list(self->client, &kube_nodes, NULL, NULL, NULL, &nodes, err) ||
+        client_list(self->client, &kube_namespaces, NULL, NULL, NULL, &namespaces, err) ||
+        client_list(self->client, &kube_pods, NULL, NULL, NULL, &pods, err) ||
+        client_list(self->client, &kube_moves, NULL, NULL, "status.phase!=Succeeded", &moves, err))
+        return err->code;
+    if (move_place(move, pod, &(struct move_cluster){nodes, namespaces, pods, moves}, &refusal))
+        move_end(json_at(move, "status"), refusal.message, now_us);
+    return client_update(self->client, &kube_moves, "status", move, NULL, err);
+}
+
+static int expire(struct controller *self, const json_t *move, int64_t now_us, int64_t *due_us,
+                  struct err *err)
+{
+    *due_us = kube_time(json_str(move, "status", "completionTime")) + MOVE_KEPT_US;
+    if (now_us < *due_us || kube_deleting(move))
+        return 0;
+    json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(move));
+    return client_delete(self->client, &kube_moves, kube_namespace(move), kube_name(move), options, err);
+}
+
+static int sync_move(struct controller *self, json_t *move, const json_t *first, const json_t *pod,
+                     int64_t now_us, int64_t *due_us, struct err *err)
+{
+    if (move_ended(move))
+        return expire(self, move, now_us, due_us, err);
+    const char *failure = move_hopeless(move, first, pod, now_us, due_us);
+    if (!failure)
+        return json_at(move, "status", "to") ? 0 : place(self, move, pod, now_us, err);
+    move_end(json_object_ensure(move, "status"), failure, now_us);
+    return client_update(self->client, &kube_moves, "status", move, NULL, err);
+}
+
+/* move NULL: at none. */
+static int point(struct controller *self, const json_t *pod, const json_t *move, struct err *err)
+{
+    mem_auto char *message = move ? move_pointer(move) : NULL;
+    if (!strcmp(json_str_or_empty(kube_condition(pod, MOVE_CONDITION), "message"), message ?: ""))
+        return 0;
+    json_t *condition =
+        move ? json_pack("{ss ss ss sO}", "type", MOVE_CONDITION, "status", "True", "message", message,
+                         "lastTransitionTime", json_at(move, "metadata", "creationTimestamp"))
+             : json_pack("{ss ss}", "type", MOVE_CONDITION, "$patch", "delete");
+    json_auto_t *patch =
+        json_pack("{s{ss} s{s[o]}}", "metadata", "uid", kube_uid(pod), "status", "conditions", condition);
+    return client_patch(self->client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),
+                        CLIENT_PATCH_STRATEGIC, patch, NULL, err);
+}
+
+static int move_sync(struct controller *self, const struct sync_in *in, int64_t *again_us, struct err *err)
+{
+    mem_auto char *key = mem_strdup(in->key);
+    const char *namespace, *name;
+    kube_key_split(key, &namespace, &name);
+    mem_auto char *selector = mem_printf("spec.pod=%s", name);
+    json_auto_t *moves = NULL, *pod = NULL;
+    if (client_list(self->client, &kube_moves, namespace, NULL, selector, &moves, err) ||
+        (client_get(self->client, &kube_pods, namespace, name, &pod, err) && err->code != ERR_NOT_FOUND))
+        return err->code;
+    const json_t *first = move_first(moves);
+    for (size_t i = 0; i < json_array_size(moves); i++) {
+        int64_t due_us;
+        if (sync_move(self, json_array_get(moves, i), first, pod, in->now_us, &due_us, err))
+            return err->code;
+        if (due_us > in->now_us && (!*again_us || due_us - in->now_us < *again_us))
+            *again_us = due_us - in->now_us;
+    }
+    return pod ? point(self, pod, move_first(moves), err) : 0;
+}
+
+const struct controller_type move_controller = {
+    .name = "move",
+    .account = "move-controller",
+    .size = sizeof(struct controller),
+    .kind = &kube_moves,
+    .event = move_event,
+    .sync = move_sync,
+};

@@ -1,0 +1,134 @@
+/* See move_plan.h. */
+#include "controller/move_plan.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "scheduler/decide.h"
+
+#include <string.h>
+
+static int progress(const json_t *move)
+{
+    return (json_at(move, "status", "to") != NULL) +
+           (strcmp(json_str_or_empty(move, "status", "phase"), "Pending") != 0);
+}
+
+json_t *move_first(const json_t *moves)
+{
+    json_t *first = NULL, *move;
+    size_t i;
+    json_array_foreach(moves, i, move)
+    {
+        if (!move_ended(move) && (!first || progress(move) > progress(first)))
+            first = move;
+    }
+    return first;
+}
+
+const char *move_hopeless(const json_t *move, const json_t *first, const json_t *pod, int64_t now_us,
+                          int64_t *due_us)
+{
+    const char *uid = json_str(move, "status", "podUID");
+    *due_us = 0;
+    if (!pod || (uid && strcmp(uid, kube_uid(pod)) != 0))
+        return "the pod was deleted";
+    if (move != first)
+        return "another Move of the pod is under way";
+    /* Once it has begun, only the two nodes know how it ends. */
+    if (strcmp(json_str_or_empty(move, "status", "phase"), "Pending") != 0)
+        return NULL;
+    *due_us = kube_created(move) + move_timeout_us(move) + 1000000;
+    return now_us >= *due_us ? "the pod's node has not begun within spec.timeoutSeconds" : NULL;
+}
+
+static const json_t *named(const json_t *objects, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(objects); i++)
+        if (!strcmp(kube_name(json_array_get(objects, i)), name))
+            return json_array_get(objects, i);
+    return NULL;
+}
+
+/* All but the one that is placed. Those that are on their way count where they go. */
+static void add_pods(struct sched_model *model, const struct move_cluster *cluster, const json_t *placed)
+{
+    json_auto_t *targets = json_object();
+    size_t i;
+    json_t *move, *pod;
+    json_array_foreach(cluster->moves, i, move)
+    {
+        if (!move_ended(move))
+            json_object_set(targets, json_str_or_empty(move, "status", "podUID"),
+                            json_at(move, "status", "to"));
+    }
+    json_array_foreach(cluster->pods, i, pod)
+    {
+        const char *node = json_str(targets, kube_uid(pod)) ?: json_str_or_empty(pod, "spec", "nodeName");
+        if (*node && !kube_pod_terminal(pod) && strcmp(kube_uid(pod), kube_uid(placed)) != 0)
+            sched_model_assume(model, pod, node);
+    }
+}
+
+/* Nodes that are out of the question stay in the picture, for what their pods mean to others. Returns whether
+ * any is not; else err says why one is. */
+static bool add_nodes(struct sched_model *model, const struct move_cluster *cluster, const json_t *pod,
+                      const json_t *to, enum move_mode mode, struct err *err)
+{
+    const json_t *from = named(cluster->nodes, json_str_or_empty(pod, "spec", "nodeName"));
+    bool any = false;
+    size_t i;
+    json_t *node;
+    err_set(err, ERR_INVALID, "there is no other node");
+    json_array_foreach(cluster->nodes, i, node)
+    {
+        bool open = to ? node == to : node != from && !move_check_target(pod, from, node, mode, err);
+        sched_model_set_node(model, node);
+        struct sched_node *seen = sched_model_node(model, kube_name(node));
+        seen->unschedulable = !open;
+        if (!open) /* for pods that tolerate a cordon */
+            seen->allocatable_pods = 0;
+        any = any || open;
+    }
+    return any;
+}
+
+static int choose(json_t *status, const struct sched_model *model, const json_t *pod, struct err *err)
+{
+    json_auto_t *unbound = json_deep_copy(pod);
+    struct sched_decision decision;
+    json_object_del(json_at(unbound, "spec"), "nodeName");
+    json_set_str(json_at(unbound, "spec"), "preemptionPolicy", "Never");
+    sched_decide(&decision, model, unbound, NULL);
+    mem_auto char *message = decision.message;
+    free(decision.victims);
+    if (!decision.node)
+        return err_set(err, ERR_INVALID, "%s", message);
+    json_set_str(status, "to", decision.node->name);
+    return 0;
+}
+
+int move_place(json_t *move, const json_t *pod, const struct move_cluster *cluster, struct err *err)
+{
+    const json_t *from = named(cluster->nodes, json_str_or_empty(pod, "spec", "nodeName"));
+    const json_t *to = named(cluster->nodes, json_str_or_empty(move, "spec", "node"));
+    json_t *status = json_object_ensure(move, "status"), *namespace;
+    enum move_mode mode;
+    size_t i;
+    if (move_check(move, pod, from, to, &mode, err))
+        return ERR_INVALID;
+    json_set_str(status, "podUID", kube_uid(pod));
+    json_set_str(status, "from", kube_name(from));
+    json_set_str(status, "mode", move_mode_name(mode));
+    struct sched_model model;
+    sched_model_init(&model);
+    json_array_foreach(cluster->namespaces, i, namespace)
+    {
+        sched_model_set_namespace(&model, kube_name(namespace), json_at(namespace, "metadata", "labels"));
+    }
+    bool any = add_nodes(&model, cluster, pod, to, mode, err);
+    add_pods(&model, cluster, pod);
+    int rc = any ? choose(status, &model, pod, err) : ERR_INVALID;
+    sched_model_free(&model);
+    return rc;
+}

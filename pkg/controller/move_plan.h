@@ -1,0 +1,25 @@
+/* What becomes of the Moves of one pod, and where it goes. Pure; objects are borrowed. */
+#ifndef KATENA_CONTROLLER_MOVE_PLAN_H
+#define KATENA_CONTROLLER_MOVE_PLAN_H
+
+#include "client/move.h"
+
+/* How long a Move stays after its end. */
+#define MOVE_KEPT_US (3600 * INT64_C(1000000))
+
+/* The one that is carried out; NULL: all have ended. */
+json_t *move_first(const json_t *moves);
+
+/* Why one that has not ended never will by itself; NULL: it may. pod may be NULL. *due_us: when that changes
+ * by time alone; 0: never. */
+const char *move_hopeless(const json_t *move, const json_t *first, const json_t *pod, int64_t now_us,
+                          int64_t *due_us);
+
+struct move_cluster {
+    json_t *nodes, *namespaces, *pods, *moves; /* lists of all */
+};
+/* Puts nodes and mode into the status, by the scheduler's rules, but nobody is preempted. ERR_INVALID: why
+ * the pod cannot go. */
+int move_place(json_t *move, const json_t *pod, const struct move_cluster *cluster, struct err *err);
+
+#endif

@@ -1,0 +1,49 @@
+/*
+ * Saving a container of the node's own containerd, and starting one from what was saved, by runc and CRIU.
+ *
+ * CRI has no call for the second. So the kubelet leaves an order under the new container's id, and the
+ * runtime in front of runc (oci_runtime.h) turns `create` into `restore`. To containerd it is an ordinary
+ * start.
+ *
+ * Any thread; the calls block. Texts that come out are the caller's.
+ */
+#ifndef KATENA_CRI_CARRY_H
+#define KATENA_CRI_CARRY_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#define CARRY_ORDERS "orders"               /* a folder in containerd's */
+#define CARRY_ORDER_VARIABLE "KATENA_ORDER" /* tells the runtime the path of one */
+
+/* Whether the node has CRIU. */
+bool carry_possible(void);
+
+/* Where the writable layer of a running container is, until that is removed. */
+int carry_upper_dir(const char *data_dir, const char *id, char **out, struct err *err);
+/* Where a sandbox has its /dev/shm. */
+char *carry_shared_memory(const char *data_dir, const char *sandbox_id);
+
+/* Saves the processes of a frozen container into a new folder, and leaves them frozen. To interrupt CRIU
+ * would damage them, so it goes on when this process ends: nobody may thaw them while it is under way. */
+int carry_save(const char *id, const char *dir, struct err *err);
+bool carry_under_way(const char *dir);
+/* Puts what CRIU has complained of in a log of dir, if anything, in the place of err's message. */
+int carry_explain(const char *dir, const char *log, struct err *err);
+
+/* The container that was created is to start with a packed layer, and from memory, a folder of
+ * carry_save (NULL: afresh). Processes that are restored are stopped until they get SIGCONT. */
+int carry_order(const char *data_dir, const char *id, const char *layer, const char *memory, struct err *err);
+void carry_order_remove(const char *data_dir, const char *id);
+
+/* For the runtime, with runc's arguments: carries an order out. *argv become those that runc is to have, for
+ * the life of the process; NULL: nothing is left to do. bundle: NULL where they name none. */
+int carry_obey(const char *order_path, const char *bundle, char ***argv, struct err *err);
+
+/* Ends a restore. ERR_FORBIDDEN unless all of these restored processes keep within the container's
+ * configuration. */
+int carry_verify(const char *data_dir, const char *id, const json_t *pids, struct err *err);
+
+#endif

@@ -1,0 +1,233 @@
+/* The part of a pod's turn that moves it. See move.h. */
+#include "kubelet/move_internal.h"
+
+#include "base/log.h"
+#include "cri/carry.h"
+#include "kubelet/volume.h"
+
+#include <sys/mount.h>
+
+int moves_start(struct kubelet *k, const struct kubelet_options *options, struct err *err)
+{
+    if (!options->move_client)
+        return 0;
+    struct moves *moves = k->moves = mem_alloc(sizeof(*moves));
+    *moves = (struct moves){.kubelet = k,
+                            .client = options->move_client,
+                            .neighbours = options->neighbours,
+                            .dir = mem_printf("%s/moves", k->data_dir),
+                            .offer_lock = PTHREAD_MUTEX_INITIALIZER,
+                            .lock = PTHREAD_MUTEX_INITIALIZER,
+                            .changed = PTHREAD_COND_INITIALIZER,
+                            .records = json_object()};
+    int rc = move_records_load(moves, err);
+    const char *uid;
+    json_t *record;
+    pthread_mutex_lock(&k->lock);
+    json_object_foreach(moves->records, uid, record)
+    {
+        if (!move_at_rest(move_side_of(record).state) && !kubelet_pod_find(k, uid))
+            kubelet_pod_add(k, uid, json_str_or_empty(record, "namespace"), json_str_or_empty(record, "pod"));
+    }
+    pthread_mutex_unlock(&k->lock);
+    if (!rc)
+        move_serve(moves);
+    return rc;
+}
+
+void moves_free(struct moves *moves)
+{
+    if (!moves)
+        return;
+    move_withdraw(moves);
+    json_decref(moves->records);
+    free(moves->dir);
+    free(moves);
+}
+
+void move_release(struct kubelet_pod *pod)
+{
+    if (!pod->move)
+        return;
+    json_decref(pod->move->record);
+    json_decref(pod->move->heard);
+    free(pod->move);
+    pod->move = NULL;
+}
+
+/* ---- what the actions share ---- */
+
+json_t *move_status(const struct kubelet_pod *pod)
+{
+    return json_object_ensure(pod->move->record, "status");
+}
+
+enum move_mode move_mode(const struct kubelet_pod *pod)
+{
+    return move_mode_named(json_str_or_empty(move_status(pod), "mode"));
+}
+
+void move_blame(struct kubelet_pod *pod, const char *reason)
+{
+    if (!json_at(pod->move->record, "reason"))
+        json_set_str(pod->move->record, "reason", reason);
+}
+
+json_t *move_facts(const struct kubelet_container *c)
+{
+    return json_at(c->pod->move->record, "containers", c->name);
+}
+
+bool move_carries(const struct kubelet_container *c)
+{
+    return c->kind == POD_CONTAINER_APP || c->kind == POD_CONTAINER_SIDECAR;
+}
+
+char *move_path(const struct kubelet_pod *pod, const char *part, const char *container)
+{
+    mem_auto char *dir = kubelet_pod_dir(pod);
+    return mem_printf("%s/move/%s%s%s", dir, part, *container ? "/" : "", container);
+}
+
+/* Memory has keys in it, and stays off the disk. */
+static int add_memory(const struct kubelet_pod *pod, json_t *folders, struct err *err)
+{
+    mem_auto char *memory = move_path(pod, "memory", "");
+    mem_auto char *shared = carry_shared_memory(pod->kubelet->data_dir, pod->sandbox_id);
+    json_array_append_new(folders, json_string(memory));
+    json_array_append_new(folders, json_string(shared));
+    move_forget_memory(pod);
+    int rc = volume_make_dirs(memory, 0700, err);
+    if (!rc && mount("tmpfs", memory, "tmpfs", MS_NOSUID | MS_NODEV, "mode=0700"))
+        rc = err_set_errno(err, "mount tmpfs at %s", memory);
+    return rc;
+}
+
+void move_forget_memory(const struct kubelet_pod *pod)
+{
+    mem_auto char *memory = move_path(pod, "memory", "");
+    umount2(memory, MNT_DETACH);
+}
+
+int move_folders(const struct kubelet_pod *pod, const json_t *object, json_t **out, struct err *err)
+{
+    mem_auto char *dir = kubelet_pod_dir(pod), *layers = move_path(pod, "layers", "");
+    size_t i;
+    json_t *volume;
+    *out = json_array();
+    if (move_mode(pod) == MOVE_RESTART)
+        return 0;
+    json_array_append_new(*out, json_string(layers));
+    json_array_foreach(json_at(object, "spec", "volumes"), i, volume)
+    {
+        mem_auto char *path = volume_empty_dir(dir, volume);
+        if (path)
+            json_array_append_new(*out, json_string(path));
+    }
+    int rc = volume_make_dirs(layers, 0700, err);
+    return rc || move_mode(pod) != MOVE_MEMORY ? rc : add_memory(pod, *out, err);
+}
+
+/* ---- the turn ---- */
+
+static enum move_state state_of(const struct kubelet_pod *pod)
+{
+    return move_side_of(pod->move->record).state;
+}
+
+static bool is_bound_here(const struct kubelet_pod *pod, const json_t *object)
+{
+    return !strcmp(json_str_or_empty(object, "spec", "nodeName"), pod->kubelet->node_name);
+}
+
+static void fail(struct kubelet_pod *pod, const char *what)
+{
+    mem_auto char *reason = mem_printf("node %s: %s", pod->kubelet->node_name, what);
+    pod->move->trouble = true;
+    move_blame(pod, reason);
+}
+
+bool move_unwatched(struct kubelet_pod *pod)
+{
+    struct moves *moves = pod->kubelet->moves;
+    json_t *record = moves && !pod->move ? move_record_get(moves, pod->uid) : NULL;
+    if (record) {
+        pod->move = mem_zalloc(sizeof(*pod->move));
+        pod->move->record = record;
+        if (!json_object_del(record, "restarted") && !move_at_rest(state_of(pod)))
+            fail(pod, "katena was restarted");
+    }
+    if (!pod->move)
+        return false;
+    json_auto_t *object = kubelet_pod_object(pod);
+    return !is_bound_here(pod, object);
+}
+
+static struct move_step decide(struct kubelet_pod *pod)
+{
+    struct pod_move *move = pod->move;
+    enum move_state state = state_of(pod);
+    if (move_at_rest(state))
+        return (struct move_step){MOVE_REST, state};
+    if (pod->kubelet->stopping)
+        fail(pod, "katena was stopped");
+    else if ((state == MOVE_OFFERED || state == MOVE_SAVED) && move_called_off(pod))
+        fail(pod, "the move was called off");
+    const struct move_view view = {.own = move_side_of(move->record),
+                                   .other = move_side_of(move->heard),
+                                   .heard = move->heard != NULL,
+                                   .trouble = move->trouble,
+                                   .late = clock_wall_us() > json_int_or(0, move->record, "deadline"),
+                                   .deleted = move->deleted};
+    if (view.other.attempt == view.own.attempt && json_str(move->heard, "reason"))
+        move_blame(pod, json_str(move->heard, "reason"));
+    if (view.deleted || view.late)
+        move_blame(pod, view.deleted ? "the pod was deleted" : MOVE_LATE);
+    if (state == MOVE_SAVED && view.other.state != MOVE_RESTORED && !view.trouble && !view.late)
+        move_tell_phase(pod, view.other.state == MOVE_RECEIVED ? "Resuming" : "Sending");
+    return move_plan(&view);
+}
+
+/* False: it is to be tried again later. */
+static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move_step step)
+{
+    static move_action_fn *const actions[MOVE_ACTIONS] = {
+        [MOVE_SURVEY] = move_survey,   [MOVE_SAVE] = move_save,       [MOVE_BIND] = move_give,
+        [MOVE_RETURN] = move_return,   [MOVE_PREPARE] = move_prepare, [MOVE_FETCH] = move_fetch,
+        [MOVE_RESTORE] = move_restore, [MOVE_CONFIRM] = move_confirm, [MOVE_WAKE] = move_wake,
+        [MOVE_CLEAR] = move_clear};
+    struct err err;
+    int rc = actions[step.action] ? actions[step.action](pod, object, &err) : 0;
+    if (!rc)
+        rc = move_record_put(pod->kubelet->moves, pod->uid, pod->move->record, step.next, &err);
+    if (!rc && move_at_rest(step.next))
+        move_records_sweep(pod->kubelet->moves);
+    if (!rc)
+        return true;
+    log_warn("kubelet", "moving %s/%s: %s", pod->namespace, pod->name, err.message);
+    fail(pod, err.message);
+    return !move_at_rest(step.next);
+}
+
+enum move_verdict move_advance(struct kubelet_pod *pod, const json_t *object, bool deleted, int64_t *due_us)
+{
+    if (!pod->move)
+        return MOVE_RUN;
+    struct err err;
+    struct move_step step;
+    pod->move->deleted = deleted;
+    do
+        step = decide(pod);
+    while (step.action != MOVE_REST && step.action != MOVE_LISTEN && take_step(pod, object, step));
+    if (step.action != MOVE_REST) {
+        bool heard = step.action == MOVE_LISTEN && !move_listen(pod, &err);
+        int64_t again_us = clock_wall_us() + (heard ? 0 : MOVE_SECOND);
+        *due_us = again_us < *due_us ? again_us : *due_us;
+    }
+    if (state_of(pod) == MOVE_AWAY) /* the end of a pod is confirmed by the node that it names */
+        return deleted && is_bound_here(pod, object) ? MOVE_RUN : MOVE_FORGET;
+    if (!move_lets_run(state_of(pod)))
+        return MOVE_HOLD;
+    move_inherit(pod);
+    return MOVE_RUN;
+}

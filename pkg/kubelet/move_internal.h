@@ -1,0 +1,91 @@
+/*
+ * What the files of moving share.
+ *
+ *     move.c           a pod's turn: asks move_plan.h, acts, records
+ *     move_api.c       the Move and the pod's binding
+ *     move_records.c   <data-dir>/moves/<uid of the pod>
+ *     move_talk.c      the other node
+ *     move_source.c, move_target.c   the actions
+ *
+ * A record is JSON: namespace, pod, state, attempt, other (the node), move and moveUID, spec and status (of
+ * the Move), deadline and stopped (this node's wall clock), containers (by name: id, upper, restarts,
+ * ready, started; or id and ended), folders (that the source sends), images (that the target has), reason.
+ */
+#ifndef KATENA_KUBELET_MOVE_INTERNAL_H
+#define KATENA_KUBELET_MOVE_INTERNAL_H
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "client/move.h"
+#include "codec/json.h"
+#include "kubelet/move.h"
+#include "kubelet/move_plan.h"
+
+#define MOVE_SECOND INT64_C(1000000)
+
+struct moves {
+    struct kubelet *kubelet;
+    struct client *client; /* of MOVE_USER */
+    struct neighbours *neighbours;
+    char *dir;
+    pthread_mutex_t offer_lock; /* one offer at a time; before all other locks */
+    pthread_mutex_t lock;       /* of records; after all others */
+    pthread_cond_t changed;
+    json_t *records; /* by the uids of pods */
+};
+
+/* Of a pod that has a record; its task's. */
+struct pod_move {
+    json_t *record;
+    json_t *heard;    /* the other node's, with its clock as "now"; NULL: nothing yet */
+    int64_t heard_us; /* monotonic */
+    bool trouble, deleted;
+};
+
+/* move_records.c; any thread. Records are copied on their way in and out. */
+int move_records_load(struct moves *moves, struct err *err);
+json_t *move_record_get(struct moves *moves, const char *uid); /* NULL: there is none */
+/* The same, after a second or as soon as it says something else than known. */
+json_t *move_record_await(struct moves *moves, const char *uid, struct move_side known);
+/* Fails, and changes nothing, when a state that must last cannot be written. */
+int move_record_put(struct moves *moves, const char *uid, json_t *record, enum move_state state,
+                    struct err *err);
+void move_records_sweep(struct moves *moves); /* those of pods that are long gone */
+struct move_side move_side_of(const json_t *record);
+json_t *move_record_new(const json_t *move, const char *other, int64_t attempt); /* other: "from" or "to" */
+
+/* move.c */
+enum move_mode move_mode(const struct kubelet_pod *pod);
+json_t *move_status(const struct kubelet_pod *pod);           /* in its record */
+void move_blame(struct kubelet_pod *pod, const char *reason); /* the first one stays */
+json_t *move_facts(const struct kubelet_container *c);        /* in the record; NULL: none */
+bool move_carries(const struct kubelet_container *c);         /* it is one that runs on */
+char *move_path(const struct kubelet_pod *pod, const char *part, const char *container); /* may be "" */
+/* The paths of all that travels, in the same order on both nodes. Makes those that are the move's own. */
+int move_folders(const struct kubelet_pod *pod, const json_t *object, json_t **out, struct err *err);
+void move_forget_memory(const struct kubelet_pod *pod);
+
+/* move_api.c */
+int move_bind(struct kubelet_pod *pod, const char *node, struct err *err);
+void move_tell_phase(struct kubelet_pod *pod, const char *phase);
+bool move_called_off(struct kubelet_pod *pod);
+
+/* move_talk.c */
+void move_serve(struct moves *moves);
+void move_withdraw(struct moves *moves);
+/* Waits a second for news of the other node. */
+int move_listen(struct kubelet_pod *pod, struct err *err);
+
+/* The actions of move_plan.h. Those that cannot be given up can be repeated. */
+typedef int move_action_fn(struct kubelet_pod *pod, const json_t *object, struct err *err);
+move_action_fn move_survey, move_save, move_give, move_return;
+move_action_fn move_prepare, move_fetch, move_restore, move_confirm, move_wake, move_clear;
+
+/* move_target.c: probes go on where they were; containers that are new here get their past. */
+void move_resume_probes(struct kubelet_container *c, const json_t *object);
+void move_inherit(struct kubelet_pod *pod);
+move_action_fn move_guard;                    /* waits until the pod's NetworkPolicies are in force here */
+void move_note_away(struct kubelet_pod *pod); /* from the stop at the source until now */
+
+#endif

@@ -1,0 +1,86 @@
+/*
+ * How two nodes hand a pod over (docs/moving.md). Pure.
+ *
+ * The chain cannot say who may run the pod: in a cut each side has its own. So the two settle it between
+ * themselves. Each keeps a state on its disk, and reads the other's. Attempts to move a pod are numbered by
+ * the node that has it.
+ *
+ *     source   Here  Offered          Saving  Saved                      Given            Clearing  Away
+ *     target   Away    Preparing  Ready          Received  Restored         Waking  Here
+ *
+ * Before Given the source may take the pod back by itself (Returning), after it only when the target has
+ * given up (Clearing), which that may do until Waking. Silence never gives anybody the pod.
+ */
+#ifndef KATENA_KUBELET_MOVE_PLAN_H
+#define KATENA_KUBELET_MOVE_PLAN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum move_state {
+    MOVE_AWAY, /* this node must not run the pod, whatever the API says */
+    MOVE_HERE, /* it runs the pod, whatever the API says */
+    MOVE_OFFERED,
+    MOVE_SAVING,
+    MOVE_SAVED,
+    MOVE_GIVEN,
+    MOVE_RETURNING,
+    MOVE_PREPARING,
+    MOVE_READY,
+    MOVE_RECEIVED,
+    MOVE_RESTORED,
+    MOVE_WAKING,
+    MOVE_CLEARING,
+    MOVE_STATES,
+};
+
+enum move_action {
+    MOVE_REST,   /* no move is under way */
+    MOVE_LISTEN, /* to the other node */
+    MOVE_PASS,   /* only the state changes */
+    MOVE_SURVEY, /* what is to be saved */
+    MOVE_SAVE,   /* the programs stand still from here */
+    MOVE_BIND,
+    MOVE_RETURN, /* they go on at the source */
+    MOVE_PREPARE,
+    MOVE_FETCH,
+    MOVE_RESTORE, /* they are at the target, too, and stand still */
+    MOVE_CONFIRM, /* that they still are */
+    MOVE_WAKE,    /* they go on at the target */
+    MOVE_CLEAR,   /* nothing of the pod stays on this node */
+    MOVE_ACTIONS,
+};
+
+struct move_side {
+    enum move_state state;
+    int64_t attempt; /* 0: it knows of none */
+};
+
+struct move_view {
+    struct move_side own, other;
+    bool heard;   /* other is what that node said at some time during this attempt */
+    bool trouble; /* an action has failed, the node has restarted, or the Move was deleted */
+    bool late;
+    bool deleted; /* the pod */
+};
+
+/* When the action has succeeded, the state becomes next. */
+struct move_step {
+    enum move_action action;
+    enum move_state next;
+};
+
+struct move_step move_plan(const struct move_view *view);
+
+/* Whether a node becomes the target of an attempt that is offered to it. */
+bool move_accepts(struct move_side own, int64_t attempt);
+/* Whether a state counts only once it is on the disk. From the others a restart may fall back. */
+bool move_must_last(enum move_state state);
+/* Whether the kubelet looks after the pod as after any other. */
+bool move_lets_run(enum move_state state);
+bool move_at_rest(enum move_state state);
+
+const char *move_state_name(enum move_state state);
+enum move_state move_state_named(const char *name); /* MOVE_STATES: none is */
+
+#endif

@@ -1,0 +1,220 @@
+/* What the node does that a pod leaves. It keeps all that the pod needs to go on, until it runs elsewhere. */
+#include "kubelet/move_internal.h"
+
+#include "base/tree_remove.h"
+#include "cri/carry.h"
+#include "kubelet/processes.h"
+#include "kubelet/sandbox_net.h"
+#include "pack/pack.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* The run that is saved; NULL: the container has none. */
+static const char *saved_id(const struct kubelet_container *c)
+{
+    return move_carries(c) ? json_str(move_facts(c), "id") : NULL;
+}
+
+static int describe_running(struct kubelet_container *c, json_t *facts, struct err *err)
+{
+    struct kubelet *k = c->pod->kubelet;
+    pthread_mutex_lock(&c->pod->lock);
+    bool runs = c->now.state == POD_STATE_RUNNING && !c->killing;
+    json_object_set_new(facts, "ready", json_boolean(c->ready));
+    json_object_set_new(facts, "started", json_boolean(c->started));
+    pthread_mutex_unlock(&c->pod->lock);
+    if (move_mode(c->pod) == MOVE_RESTART)
+        return 0;
+    if (!runs)
+        return err_set(err, ERR_CONFLICT, "container %s does not run", c->name);
+    mem_auto char *upper = NULL;
+    Cri__ImageStatusResponse *image = NULL;
+    if (carry_upper_dir(k->data_dir, c->now.id, &upper, err) ||
+        k->rt->ops->image_status(k->rt, c->now.image_ref ?: "", &image, err))
+        return err->code;
+    bool same =
+        image->image && !strcmp(image->image->id, json_str_or_empty(c->pod->move->heard, "images", c->name));
+    cri_free(image);
+    json_set_str(facts, "upper", upper);
+    return same || move_mode(c->pod) != MOVE_MEMORY
+               ? 0
+               : err_set(err, ERR_CONFLICT, "the image of container %s is another one on the target",
+                         c->name);
+}
+
+static int describe(struct kubelet_container *c, json_t *facts, struct err *err)
+{
+    json_set_str(facts, "id", c->now.id);
+    json_set_int(facts, "restarts", c->restarts);
+    if (move_carries(c))
+        return describe_running(c, facts, err);
+    if (c->now.state != POD_STATE_EXITED)
+        return err_set(err, ERR_CONFLICT, "container %s has to end first", c->name);
+    if (c->kind == POD_CONTAINER_EPHEMERAL || move_mode(c->pod) != MOVE_RESTART)
+        json_object_set_new(facts, "ended",
+                            json_pack("{si sI sI}", "code", c->now.exit_code, "from",
+                                      (json_int_t)c->now.started_us, "until",
+                                      (json_int_t)c->now.finished_us));
+    return 0;
+}
+
+static int count_connections(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    int count =
+        json_bool_at(object, "spec", "hostNetwork") ? 0 : sandbox_net_connections(object, pod->sandbox_id);
+    if (count && !strcmp(json_str_or_empty(pod->move->record, "spec", "connections"), "Refuse"))
+        return err_set(err, ERR_CONFLICT, "the pod has open connections (%d), and spec.connections is Refuse",
+                       count);
+    json_set_int(move_status(pod), "closedConnections", count);
+    return 0;
+}
+
+int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    json_auto_t *containers = json_object();
+    mem_auto char *layers = move_path(pod, "layers", "");
+    if (pod->ended || pod->sandbox != POD_SANDBOX_READY)
+        return err_set(err, ERR_CONFLICT, "the pod does not run");
+    for (size_t i = 0; i < pod->container_count; i++) {
+        struct kubelet_container *c = pod->containers[i];
+        if (!c->now.id)
+            return err_set(err, ERR_CONFLICT, "container %s has not started", c->name);
+        if (describe(c, json_object_ensure(containers, c->name), err))
+            return err->code;
+    }
+    if (count_connections(pod, object, err))
+        return err->code;
+    json_object_set(pod->move->record, "containers", containers);
+    move_tell_phase(pod, "Saving");
+    return tree_remove(layers) ? err_set_errno(err, "remove %s", layers) : 0;
+}
+
+/* The file is there only when it is whole. */
+static int save_layer(const struct kubelet_container *c, struct err *err)
+{
+    const char *upper = json_str(move_facts(c), "upper");
+    mem_auto char *path = move_path(c->pod, "layers", c->name), *fresh = mem_printf("%s.new", path);
+    if (!upper || !access(path, F_OK))
+        return 0;
+    flow_auto_fd int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return err_set_errno(err, "create %s", fresh);
+    int rc = pack_folder(upper, sink_of_fd(&fd), &(struct pack_options){.layer = true}, err);
+    if (!rc && rename(fresh, path))
+        rc = err_set_errno(err, "rename %s", fresh);
+    unlink(fresh);
+    return rc;
+}
+
+static int save_memory(const struct kubelet_container *c, struct err *err)
+{
+    mem_auto char *dir = move_path(c->pod, "memory", c->name);
+    return carry_save(saved_id(c), dir, err) ? err_wrap(err, "save container %s", c->name) : 0;
+}
+
+/* From the last to the first, so that sidecars outlast those who need them. */
+static int halt(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    int rc = 0;
+    for (size_t i = pod->container_count; !rc && i-- > 0;) {
+        struct kubelet_container *c = pod->containers[i];
+        if (!saved_id(c))
+            continue;
+        probe_container_ended(c);
+        rc = move_mode(pod) == MOVE_MEMORY ? processes_freeze(object, saved_id(c), err)
+                                           : pod_end_container(c, object, saved_id(c), err);
+    }
+    return rc;
+}
+
+int move_save(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    bool memory = move_mode(pod) == MOVE_MEMORY;
+    int64_t began_us = clock_mono_us();
+    json_t *folders = NULL;
+    int rc = move_folders(pod, object, &folders, err);
+    json_object_set_new(pod->move->record, "folders", folders);
+    json_set_int(pod->move->record, "stopped", clock_wall_us());
+    if (!rc)
+        rc = halt(pod, object, err);
+    if (!rc && memory)
+        rc = sandbox_net_shut(object, pod->sandbox_id, true, err);
+    if (!rc && memory)
+        rc = count_connections(pod, object, err);
+    for (size_t i = 0; !rc && memory && i < pod->container_count; i++)
+        rc = saved_id(pod->containers[i]) ? save_memory(pod->containers[i], err) : 0;
+    for (size_t i = 0; !rc && i < pod->container_count; i++)
+        rc = save_layer(pod->containers[i], err);
+    json_set_int(move_status(pod), "savedMillis", (clock_mono_us() - began_us) / 1000);
+    return rc;
+}
+
+int move_give(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    (void)object;
+    return move_bind(pod, json_str_or_empty(pod->move->record, "other"), err);
+}
+
+static int reopen(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    for (size_t i = 0; i < pod->container_count; i++) {
+        mem_auto char *memory = move_path(pod, "memory", pod->containers[i]->name);
+        if (carry_under_way(memory))
+            return err_set(err, ERR_UNAVAILABLE, "the pod is still being saved");
+    }
+    if (move_guard(pod, object, err))
+        return err->code;
+    return sandbox_net_shut(object, pod->sandbox_id, false, err);
+}
+
+static int thaw(struct kubelet_container *c, const json_t *object, struct err *err)
+{
+    mem_auto char *layer = move_path(c->pod, "layers", c->name);
+    unlink(layer);
+    int rc = processes_thaw(object, saved_id(c), err);
+    if (!rc)
+        move_resume_probes(c, object);
+    return rc;
+}
+
+/* One that was ended starts again as if it had arrived: with its files, whatever its restart policy says. */
+static int renew(struct kubelet_container *c, const json_t *object, struct err *err)
+{
+    struct kubelet *k = c->pod->kubelet;
+    json_auto_t *folders = NULL;
+    if (move_folders(c->pod, object, &folders, err) || pod_end_container(c, object, c->now.id, err))
+        return err->code;
+    int rc = save_layer(c, err);
+    if (rc == ERR_IO) /* room can be made */
+        return rc;
+    if (rc)
+        container_event(c, object, EVENT_WARNING, "FailedMove", "Starts without its files: %s", err->message);
+    const char *const ids[] = {c->last.id, c->now.id};
+    for (size_t i = 0; i < 2; i++)
+        if (ids[i] && k->rt->ops->remove_container(k->rt, ids[i], err) && err->code != ERR_NOT_FOUND)
+            return err->code;
+    pthread_mutex_lock(&c->pod->lock);
+    instance_clear(&c->last);
+    instance_clear(&c->now);
+    pthread_mutex_unlock(&c->pod->lock);
+    return 0;
+}
+
+int move_return(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    /* Mostly it is bound here anyway. Else move_notice tries again. */
+    move_bind(pod, pod->kubelet->node_name, err);
+    if (move_mode(pod) == MOVE_MEMORY && reopen(pod, object, err))
+        return err->code;
+    for (size_t i = pod->container_count; i-- > 0;) {
+        struct kubelet_container *c = pod->containers[i];
+        if (!saved_id(c) || (c->now.id && strcmp(saved_id(c), c->now.id) != 0))
+            continue;
+        if (move_mode(pod) == MOVE_MEMORY ? thaw(c, object, err) : c->now.id && renew(c, object, err))
+            return err->code;
+    }
+    move_forget_memory(pod);
+    return 0;
+}

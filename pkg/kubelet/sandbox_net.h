@@ -1,0 +1,20 @@
+/*
+ * The network of a sandbox, from within. pod is the object, id that of the sandbox. Where that is gone, there
+ * is nothing to do. Any thread; the calls block.
+ */
+#ifndef KATENA_KUBELET_SANDBOX_NET_H
+#define KATENA_KUBELET_SANDBOX_NET_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* While it is shut, no packet comes or goes. The kernel would else speak for programs that stand still, and
+ * take connections that no NetworkPolicy has seen. */
+int sandbox_net_shut(const json_t *pod, const char *id, bool shut, struct err *err);
+
+/* How many of its TCP sockets are connected. */
+int sandbox_net_connections(const json_t *pod, const char *id);
+
+#endif

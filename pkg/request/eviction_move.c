@@ -1,0 +1,92 @@
+/* See eviction_move.h. */
+#include "request/eviction_move.h"
+
+#include "admission/admission.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "client/move.h"
+#include "object/registry.h"
+#include "request/verbs.h"
+
+#define EVICTED_LABEL "katena.io/evicted" /* the uid of the pod */
+#define AGAIN_US INT64_C(30000000)        /* after a move that has failed */
+
+static const struct schema_kind *moves(void)
+{
+    return registry_by_resource(kube_moves.group, kube_moves.version, kube_moves.resource);
+}
+
+static bool is_cordoned(struct api_call *call, const char *name)
+{
+    json_auto_t *node = admission_move_node(call, name);
+    return json_bool_at(node, "spec", "unschedulable");
+}
+
+static int stays(struct api_call *call, const char *why)
+{
+    return err_set(&call->err, ERR_TOO_MANY,
+                   "Cannot move the pod: %s. Without its annotation " MOVE_ANNOTATION " it is evicted.", why);
+}
+
+/* What a Move of the pod has to say to an eviction; 0: nothing. */
+static int judge(struct api_call *call, const json_t *move, bool cordoned)
+{
+    const json_t *status = json_at(move, "status");
+    const char *from = json_str_or_empty(status, "from");
+    if (!move_ended(move)) {
+        call->retry_after_s = 1;
+        return err_set(&call->err, ERR_TOO_MANY, "The pod is being moved by the Move %s.", kube_name(move));
+    }
+    bool recent = call->now_us < kube_time(json_str(status, "completionTime")) + AGAIN_US;
+    if (!strcmp(json_str_or_empty(status, "phase"), "Failed"))
+        return cordoned && recent && kube_label(move, EVICTED_LABEL)
+                   ? stays(call, json_str_or_empty(status, "reason"))
+                   : 0;
+    if (cordoned || !(recent || is_cordoned(call, from)))
+        return 0;
+    return err_set(&call->err, ERR_NOT_FOUND, "pod %s has moved away from node %s", kube_name(call->live),
+                   from);
+}
+
+int eviction_move_plan(struct api_call *call, json_t **move)
+{
+    const json_t *pod = call->live;
+    const char *wish = kube_annotation(pod, MOVE_ANNOTATION);
+    if (!wish || !kube_pod_active(pod))
+        return 0;
+    bool cordoned = is_cordoned(call, json_str_or_empty(pod, "spec", "nodeName"));
+    json_auto_t *all = NULL;
+    int rc = call_find_all(call, moves(), &all);
+    for (size_t i = 0; !rc && i < json_array_size(all); i++) {
+        const json_t *one = json_array_get(all, i);
+        if (!strcmp(kube_label(one, EVICTED_LABEL) ?: json_str_or_empty(one, "status", "podUID"),
+                    kube_uid(pod)))
+            rc = judge(call, one, cordoned);
+    }
+    if (rc || !cordoned || strcmp(json_str_or_empty(pod, "status", "phase"), "Running") != 0)
+        return rc;
+    if (move_mode_named(wish) == MOVE_MODES)
+        return stays(call, "the modes are Auto, Memory, Files and Restart");
+    struct err err;
+    *move = json_pack("{ss ss s{ss+ ss s{ss}} s{ss ss}}", "apiVersion", "katena.io/v1alpha1", "kind", "Move",
+                      "metadata", "generateName", kube_name(pod), "-", "namespace", kube_namespace(pod),
+                      "labels", EVICTED_LABEL, kube_uid(pod), "spec", "pod", kube_name(pod), "mode",
+                      move_mode_name(move_mode_named(wish)));
+    return admission_move_possible(call, *move, pod, &err) ? stays(call, err.message) : 0;
+}
+
+int eviction_move_create(struct api_call *call, json_t *move)
+{
+    static const struct api_user mover = {.name = MOVE_USER};
+    call->kind = moves();
+    json_decref(call->live);
+    call->live = NULL;
+    call->has_live = false;
+    call->more = call->generated = true;
+    defaults_apply(call->kind, move);
+    int rc = meta_prepare_create(call, move);
+    call->name = mem_strdup(kube_name(move));
+    struct call_write write = {
+        .verb = "create", .subresource = "", .object = move, .status = 201, .user = &mover};
+    return rc ? rc : call_commit(call, &write);
+}
