@@ -1,5 +1,5 @@
 # The package is installed into a root of its own, what it brings works from there, and a purge leaves nothing.
-deb=$(DPKG_DEB_COMPRESSOR_TYPE=none "$ROOT/hack/package" --katena "$KATENA" --kubectl "$KUBECTL" --helm "$HELM" --output out)
+deb=$(DPKG_DEB_COMPRESSOR_TYPE=none "$ROOT/hack/package" --katena "$KATENA" --kubectl "$KUBECTL" --helm "$HELM" --criu /bin/true --output out)
 check_contains "$(dpkg-deb --field "$deb" Depends)" libnftables1
 mkdir -p root/var/lib/dpkg
 ln -s usr/lib root/lib
