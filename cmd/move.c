@@ -20,7 +20,7 @@ static const char usage[] =
     "Options:\n"
     "  --to NODE                     where to (default: the best node that fits)\n"
     "  --mode memory|files|restart   what goes along (default: memory where that can be, else files)\n"
-    "  --connections close|refuse    if it has open TCP connections (default close)\n"
+    "  --connections WHAT            close (default); keep, with the address; refuse to move with any\n"
     "  --timeout DURATION            after which it stays where it is (default 2m)\n"
     "  --dry-run                     only say what stands in the way\n"
     "  -n, --namespace NS            of the pod (default default)\n"
@@ -96,6 +96,9 @@ static void print_result(const json_t *move)
            (double)json_int_or(0, status, "bytes") / (1 << 20));
     printf("resumed  %6.2f s\n", seconds(status, "resumedMillis"));
     printf("away     %6.2f s\n", seconds(status, "awayMillis"));
+    if (move_keeps_address(move))
+        printf("it has kept its address, and open connections: %lld\n",
+               (long long)json_int_or(0, status, "keptConnections"));
     if (closed)
         printf("%lld open %s closed\n", closed, closed == 1 ? "connection was" : "connections were");
 }

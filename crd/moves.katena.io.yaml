@@ -62,8 +62,8 @@ spec:
                 default: "Auto"
               connections:
                 type: "string"
-                enum: ["Close", "Refuse"]
-                description: "Close: open TCP connections end. Refuse: a pod that has some stays."
+                enum: ["Close", "Keep", "Refuse"]
+                description: "Close: open TCP connections end. Keep: they go along, and so does the address; in mode Memory. Refuse: a pod that has some stays."
                 default: "Close"
               timeoutSeconds:
                 type: "integer"
@@ -118,6 +118,10 @@ spec:
                 type: "integer"
                 format: "int32"
                 description: "How many TCP connections were open, and ended by the move."
+              keptConnections:
+                type: "integer"
+                format: "int32"
+                description: "How many TCP sockets were connected, and went along."
               completionTime:
                 type: "string"
                 format: "date-time"

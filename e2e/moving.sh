@@ -22,7 +22,7 @@ nodes_open() {
     nk 1 get nodes -o json | jq '[.items[] | select(.status.declaredFeatures and (.spec.taints | not))] | length'
 }
 
-# moving_begin NODES. The file "witnessed" gets what counters say, wherever they run.
+# moving_begin NODES [FAR]: node FAR is behind a router. The file "witnessed" gets what counters say, wherever they run.
 moving_begin() {
     local i
     net_begin "$1"
@@ -37,7 +37,12 @@ while True:
     counter_image
     for i in $(seq "$1"); do
         install -D counter.tar "$(net_dir "$i")/images/counter.tar"
-        net_node_start "$i"
+        if [ "$i" = "${2:-}" ]; then
+            net_behind_router "$i"
+            net_spawn_member "$i" --bind-address 0.0.0.0
+        else
+            net_node_start "$i"
+        fi
     done
     wait_equal 120 "$1" nodes_open
 }

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
+#include "client/network.h"
 #include "client/placement.h"
 #include "codec/json.h"
 
@@ -151,6 +152,25 @@ static int check_all(const json_t *pod, const json_t *from, const json_t *to, en
     return check_node(from, mode, err) ?: to ? move_check_target(pod, from, to, mode, err) : 0;
 }
 
+static int check_address(const json_t *pod, const json_t *from, enum move_mode mode, struct err *err)
+{
+    json_auto_t *ports = network_pod_ports(pod);
+    if (mode != MOVE_MEMORY)
+        return err_set(err, ERR_INVALID, "connections are kept only in mode Memory");
+    if (network_pod_ip(pod, IP_V6) || !kube_annotation(from, NETWORK_LINK))
+        return err_set(err, ERR_INVALID,
+                       "connections are kept only in katena's own network on Ethernet, without IPv6");
+    for (size_t i = 0; i < json_array_size(ports); i++)
+        if (json_int_or(0, json_array_get(ports, i), "hostPort"))
+            return err_set(err, ERR_INVALID, "the connections of a pod with a hostPort cannot be kept");
+    return 0;
+}
+
+bool move_keeps_address(const json_t *move)
+{
+    return !strcmp(json_str_or_empty(move, "spec", "connections"), "Keep");
+}
+
 int move_check(const json_t *move, const json_t *pod, const json_t *from, const json_t *to,
                enum move_mode *mode, struct err *err)
 {
@@ -159,8 +179,10 @@ int move_check(const json_t *move, const json_t *pod, const json_t *from, const 
     if (*named && !to)
         return err_set(err, ERR_INVALID, "there is no node %s", named);
     if (*mode == MOVE_AUTO)
-        *mode = check_all(pod, from, to, MOVE_MEMORY, NULL) ? MOVE_FILES : MOVE_MEMORY;
-    return check_all(pod, from, to, *mode, err);
+        *mode = !move_keeps_address(move) && check_all(pod, from, to, MOVE_MEMORY, NULL) ? MOVE_FILES
+                                                                                         : MOVE_MEMORY;
+    int rc = check_all(pod, from, to, *mode, err);
+    return rc || !move_keeps_address(move) ? rc : check_address(pod, from, *mode, err);
 }
 
 /* ---- its course ---- */

@@ -11,6 +11,8 @@
 #define MOVE_USER "system:katena:moves"
 /* Of a pod that is to be moved instead of evicted: the mode. */
 #define MOVE_ANNOTATION "katena.io/move"
+/* The same for spec.connections. As a label of a Binding: the address stays. */
+#define MOVE_CONNECTIONS "katena.io/move-connections"
 /* Of a pod that has a Move under way. It is how its node hears of that, which watches no Moves. */
 #define MOVE_CONDITION "katena.io/Moving"
 /* In a Node's status.declaredFeatures. */
@@ -36,6 +38,7 @@ int move_check(const json_t *move, const json_t *pod, const json_t *from, const 
                enum move_mode *mode, struct err *err);
 
 int64_t move_timeout_us(const json_t *move);
+bool move_keeps_address(const json_t *move);
 bool move_ended(const json_t *move);
 /* Whether it is under way for this pod, with the node as its "from" or "to". */
 bool move_is_for(const json_t *move, const char *pod_uid, const char *side, const char *node);

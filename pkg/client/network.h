@@ -18,6 +18,8 @@
 /* Behind that address: it does so without any load balancer, too. An older program reads past it, and takes
  * it away when the node goes back to that. */
 #define NETWORK_LINK_NODE_PORTS " node-ports"
+/* Of a Node: addresses of its network that pods may have on other nodes, "ADDRESS=UID" with commas. */
+#define NETWORK_LENT "katena.io/lent-addresses"
 /* Of a Service, "true": its pods see the address of a node in place of the client's. */
 #define NETWORK_MASQUERADE "katena.io/masquerade"
 /* The condition of a Service whose load balancer the nodes are. */

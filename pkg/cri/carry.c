@@ -23,8 +23,14 @@
 #define COMPLAINTS_MAX 3
 #define COMPLAINT_MAX 250
 
-/* Connections are not saved, so no packet has to be held back. */
-#define SETTINGS "tcp-close\nskip-in-flight\nnetwork-lock skip\ncpu-cap=fpu,ins\nghost-limit 1G\n"
+/* The kubelet holds packets back, for all containers of a pod at once. */
+#define SETTINGS "skip-in-flight\nnetwork-lock skip\ncpu-cap=fpu,ins\nghost-limit 1G\n"
+
+static int write_settings(const char *path, bool connections, const char *more, struct err *err)
+{
+    mem_auto char *text = mem_printf(SETTINGS "%s%s", connections ? "" : "tcp-close\n", more);
+    return containerd__write_file(path, text, 0600, err);
+}
 
 bool carry_possible(void)
 {
@@ -84,7 +90,7 @@ int carry_explain(const char *dir, const char *log, struct err *err)
     return said.len ? err_set(err, err->code, "CRIU: %s", said.data) : err->code;
 }
 
-int carry_save(const char *id, const char *dir, struct err *err)
+int carry_save(const char *id, const char *dir, bool connections, struct err *err)
 {
     mem_auto char *settings = mem_printf("%s/settings", dir), *places = search_path();
     mem_auto char *path = mem_printf("PATH=%s", places),
@@ -106,7 +112,7 @@ int carry_save(const char *id, const char *dir, struct err *err)
                                 id,
                                 NULL};
     const char *const env[] = {path, config, NULL};
-    if (containerd__make_dirs(dir, err) || containerd__write_file(settings, SETTINGS, 0600, err))
+    if (containerd__make_dirs(dir, err) || write_settings(settings, connections, "", err))
         return err->code;
     int rc = tool_run(&(struct tool_call){.argv = argv, .env = env, .timeout_us = SAVE_US}, NULL, err);
     return rc ? carry_explain(dir, "dump.log", err) : 0;
@@ -123,11 +129,13 @@ static char *order_path_of(const char *data_dir, const char *id)
     return mem_printf("%s/containerd/" CARRY_ORDERS "/%s", data_dir, id);
 }
 
-int carry_order(const char *data_dir, const char *id, const char *layer, const char *memory, struct err *err)
+int carry_order(const char *data_dir, const char *id, const char *layer, const char *memory, bool connections,
+                struct err *err)
 {
     mem_auto char *dir = order_path_of(data_dir, ""), *path = order_path_of(data_dir, id);
     mem_auto char *places = search_path();
-    json_auto_t *order = json_pack("{ss ss* ss}", "layer", layer, "memory", memory, "path", places);
+    json_auto_t *order = json_pack("{sb ss ss* ss}", "connections", connections, "layer", layer, "memory",
+                                   memory, "path", places);
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, order);
     int rc = containerd__make_dirs(dir, err);
@@ -220,7 +228,7 @@ int carry_obey(const char *order_path, const char *bundle, char ***argv, struct 
     setenv("CRIU_CONFIG_FILE", settings, 1);
     setenv("PATH", json_str_or_empty(order, "path"), 1);
     *argv = restore_arguments(*argv, verb, memory);
-    return containerd__write_file(settings, SETTINGS "leave-stopped\n", 0600, err);
+    return write_settings(settings, json_bool_at(order, "connections"), "leave-stopped\n", err);
 }
 
 int carry_verify(const char *data_dir, const char *id, const json_t *pids, struct err *err)

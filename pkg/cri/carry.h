@@ -5,6 +5,8 @@
  * runtime in front of runc (oci_runtime.h) turns `create` into `restore`. To containerd it is an ordinary
  * start.
  *
+ * connections: those of TCP go along, which takes the same address. Else they are found closed.
+ *
  * Any thread; the calls block. Texts that come out are the caller's.
  */
 #ifndef KATENA_CRI_CARRY_H
@@ -28,14 +30,15 @@ char *carry_shared_memory(const char *data_dir, const char *sandbox_id);
 
 /* Saves the processes of a frozen container into a new folder, and leaves them frozen. To interrupt CRIU
  * would damage them, so it goes on when this process ends: nobody may thaw them while it is under way. */
-int carry_save(const char *id, const char *dir, struct err *err);
+int carry_save(const char *id, const char *dir, bool connections, struct err *err);
 bool carry_under_way(const char *dir);
 /* Puts what CRIU has complained of in a log of dir, if anything, in the place of err's message. */
 int carry_explain(const char *dir, const char *log, struct err *err);
 
 /* The container that was created is to start with a packed layer, and from memory, a folder of
  * carry_save (NULL: afresh). Processes that are restored are stopped until they get SIGCONT. */
-int carry_order(const char *data_dir, const char *id, const char *layer, const char *memory, struct err *err);
+int carry_order(const char *data_dir, const char *id, const char *layer, const char *memory, bool connections,
+                struct err *err);
 void carry_order_remove(const char *data_dir, const char *id);
 
 /* For the runtime, with runc's arguments: carries an order out. *argv become those that runc is to have, for

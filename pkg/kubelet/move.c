@@ -15,6 +15,7 @@ int moves_start(struct kubelet *k, const struct kubelet_options *options, struct
     *moves = (struct moves){.kubelet = k,
                             .client = options->move_client,
                             .neighbours = options->neighbours,
+                            .loans = loans_new(k),
                             .dir = mem_printf("%s/moves", k->data_dir),
                             .offer_lock = PTHREAD_MUTEX_INITIALIZER,
                             .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -40,6 +41,7 @@ void moves_free(struct moves *moves)
     if (!moves)
         return;
     move_withdraw(moves);
+    loans_free(moves->loans);
     json_decref(moves->records);
     free(moves->dir);
     free(moves);
@@ -65,6 +67,11 @@ json_t *move_status(const struct kubelet_pod *pod)
 enum move_mode move_mode(const struct kubelet_pod *pod)
 {
     return move_mode_named(json_str_or_empty(move_status(pod), "mode"));
+}
+
+bool move_keeps(const struct kubelet_pod *pod)
+{
+    return move_keeps_address(pod->move->record);
 }
 
 void move_blame(struct kubelet_pod *pod, const char *reason)

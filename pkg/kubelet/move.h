@@ -27,6 +27,10 @@ enum move_verdict move_advance(struct kubelet_pod *pod, const json_t *object, bo
 void move_notice(struct kubelet_pod *pod, const json_t *object, int64_t *due_us);
 void move_release(struct kubelet_pod *pod);
 
+/* Of a sandbox that is ready: the address that the pod has brought along into it; NULL: it has its own. */
+const char *move_address(const struct kubelet_pod *pod);
+void move_notice_sandbox(struct kubelet_pod *pod); /* a new one */
+
 /* Starts the container that was just created, with what it has brought along. */
 int move_start_container(struct kubelet_container *c, struct err *err);
 /* Whether that has failed, and is tried again whatever the restart policy says. */

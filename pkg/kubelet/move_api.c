@@ -8,6 +8,8 @@ int move_bind(struct kubelet_pod *pod, const char *node, struct err *err)
     json_auto_t *binding =
         json_pack("{ss ss s{ss ss} s{ss ss}}", "apiVersion", "v1", "kind", "Binding", "metadata", "name",
                   pod->name, "uid", pod->uid, "target", "kind", "Node", "name", node);
+    if (move_keeps(pod))
+        json_set_str(json_object_ensure(json_at(binding, "metadata"), "labels"), MOVE_CONNECTIONS, "Keep");
     const struct client_request request = {.verb = CLIENT_CREATE,
                                            .resource = kube_pods,
                                            .subresource = "binding",
@@ -78,6 +80,8 @@ static int begin(struct kubelet_pod *pod, const json_t *move, struct err *err)
     json_auto_t *record = move_record_new(move, "to", move_side_of(before).attempt + 1);
     if (json_at(before, "containers"))
         json_object_set(record, "containers", json_at(before, "containers"));
+    if (json_at(before, "guest"))
+        json_object_set(record, "guest", json_at(before, "guest"));
     int rc = move_record_put(pod->kubelet->moves, pod->uid, record, MOVE_OFFERED, err);
     if (rc)
         return rc;

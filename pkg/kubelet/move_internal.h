@@ -9,7 +9,8 @@
  *
  * A record is JSON: namespace, pod, state, attempt, other (the node), move and moveUID, spec and status (of
  * the Move), deadline and stopped (this node's wall clock), containers (by name: id, upper, restarts,
- * ready, started; or id and ended), folders (that the source sends), images (that the target has), reason.
+ * ready, started; or id and ended), folders (that the source sends), images (that the target has), reason,
+ * guest (address, and sandbox that has it).
  */
 #ifndef KATENA_KUBELET_MOVE_INTERNAL_H
 #define KATENA_KUBELET_MOVE_INTERNAL_H
@@ -19,6 +20,7 @@
 #include "client/kube.h"
 #include "client/move.h"
 #include "codec/json.h"
+#include "kubelet/loans.h"
 #include "kubelet/move.h"
 #include "kubelet/move_plan.h"
 
@@ -28,6 +30,7 @@ struct moves {
     struct kubelet *kubelet;
     struct client *client; /* of MOVE_USER */
     struct neighbours *neighbours;
+    struct loans *loans;
     char *dir;
     pthread_mutex_t offer_lock; /* one offer at a time; before all other locks */
     pthread_mutex_t lock;       /* of records; after all others */
@@ -57,6 +60,7 @@ json_t *move_record_new(const json_t *move, const char *other, int64_t attempt);
 
 /* move.c */
 enum move_mode move_mode(const struct kubelet_pod *pod);
+bool move_keeps(const struct kubelet_pod *pod);               /* its address and connections */
 json_t *move_status(const struct kubelet_pod *pod);           /* in its record */
 void move_blame(struct kubelet_pod *pod, const char *reason); /* the first one stays */
 json_t *move_facts(const struct kubelet_container *c);        /* in the record; NULL: none */

@@ -8,7 +8,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -72,23 +71,17 @@ json_t *move_record_await(struct moves *moves, const char *uid, struct move_side
     return move_record_get(moves, uid);
 }
 
-static int sync_dir(const char *path, struct err *err)
-{
-    flow_auto_fd int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd < 0 || fsync(fd) ? err_set_errno(err, "sync %s", path) : 0;
-}
-
 static int store(const struct moves *moves, const char *uid, const json_t *record, struct err *err)
 {
-    mem_auto char *path = mem_printf("%s/%s", moves->dir, uid), *fresh = mem_printf("%s.new", path);
+    mem_auto char *path = mem_printf("%s/%s", moves->dir, uid);
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, record);
-    if (!mkdir(moves->dir, 0700) && sync_dir(moves->kubelet->data_dir, err))
-        return err->code;
-    flow_auto_fd int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0 || write(fd, text.data, text.len) != (ssize_t)text.len || fdatasync(fd) || rename(fresh, path))
-        return err_set_errno(err, "write %s", path);
-    return sync_dir(moves->dir, err);
+    if (!mkdir(moves->dir, 0700)) {
+        flow_auto_fd int parent = open(moves->kubelet->data_dir, O_RDONLY | O_CLOEXEC);
+        if (parent < 0 || fsync(parent))
+            return err_set_errno(err, "sync %s", moves->kubelet->data_dir);
+    }
+    return file_replace_durably(path, text.data, text.len, err);
 }
 
 int move_record_put(struct moves *moves, const char *uid, json_t *record, enum move_state state,

@@ -67,8 +67,16 @@ static int count_connections(struct kubelet_pod *pod, const json_t *object, stru
     if (count && !strcmp(json_str_or_empty(pod->move->record, "spec", "connections"), "Refuse"))
         return err_set(err, ERR_CONFLICT, "the pod has open connections (%d), and spec.connections is Refuse",
                        count);
-    json_set_int(move_status(pod), "closedConnections", count);
+    json_set_int(move_status(pod), move_keeps(pod) ? "keptConnections" : "closedConnections", count);
     return 0;
+}
+
+/* The target has taken it from the pod's status, which others may write. */
+static int lend_address(struct kubelet_pod *pod, struct err *err)
+{
+    if (!pod->ips || strcmp(pod->ips, json_str_or_empty(pod->move->heard, "guest", "address")) != 0)
+        return err_set(err, ERR_CONFLICT, "the pod has another address than its status says");
+    return loans_grant(pod->kubelet->moves->loans, pod, err);
 }
 
 int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
@@ -84,7 +92,7 @@ int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
         if (describe(c, json_object_ensure(containers, c->name), err))
             return err->code;
     }
-    if (count_connections(pod, object, err))
+    if (count_connections(pod, object, err) || (move_keeps(pod) && lend_address(pod, err)))
         return err->code;
     json_object_set(pod->move->record, "containers", containers);
     move_tell_phase(pod, "Saving");
@@ -111,7 +119,8 @@ static int save_layer(const struct kubelet_container *c, struct err *err)
 static int save_memory(const struct kubelet_container *c, struct err *err)
 {
     mem_auto char *dir = move_path(c->pod, "memory", c->name);
-    return carry_save(saved_id(c), dir, err) ? err_wrap(err, "save container %s", c->name) : 0;
+    return carry_save(saved_id(c), dir, move_keeps(c->pod), err) ? err_wrap(err, "save container %s", c->name)
+                                                                 : 0;
 }
 
 /* From the last to the first, so that sidecars outlast those who need them. */

@@ -17,6 +17,22 @@ static int start_failure(const struct kubelet_container *c, struct err *err)
                    c->wait_message ?: c->now.message ?: "it has ended");
 }
 
+const char *move_address(const struct kubelet_pod *pod)
+{
+    const json_t *guest = pod->move ? json_at(pod->move->record, "guest") : NULL;
+    return strcmp(json_str_or_empty(guest, "sandbox"), pod->sandbox_id ?: "") != 0
+               ? NULL
+               : json_str(guest, "address");
+}
+
+void move_notice_sandbox(struct kubelet_pod *pod)
+{
+    if (pod->kubelet->moves)
+        loans_notice_bridge(pod->kubelet->moves->loans);
+    if (pod->move && move_keeps(pod) && move_side_of(pod->move->record).state == MOVE_PREPARING)
+        json_set_str(json_at(pod->move->record, "guest"), "sandbox", pod->sandbox_id);
+}
+
 int move_prepare(struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
     json_t *images = json_object_ensure(pod->move->record, "images");
@@ -34,6 +50,9 @@ int move_prepare(struct kubelet_pod *pod, const json_t *object, struct err *err)
         if (rc)
             return start_failure(c, err);
     }
+    if (move_keeps(pod))
+        json_set_str(json_object_ensure(pod->move->record, "guest"), "address",
+                     json_str_or_empty(object, "status", "podIP"));
     if (!pod_prepare(pod, object))
         return err_set(err, ERR_UNAVAILABLE, "the pod's %s cannot be made",
                        pod->volumes_ready ? "sandbox" : "volumes");
@@ -73,7 +92,7 @@ int move_start_container(struct kubelet_container *c, struct err *err)
     mem_auto char *memory = move_restores(c->pod) ? move_path(c->pod, "memory", c->name) : NULL;
     if (!memory && (!layer || access(layer, F_OK)))
         return k->rt->ops->start_container(k->rt, c->now.id, err);
-    int rc = carry_order(k->data_dir, c->now.id, layer, memory, err);
+    int rc = carry_order(k->data_dir, c->now.id, layer, memory, move_keeps(c->pod), err);
     if (!rc)
         rc = k->rt->ops->start_container(k->rt, c->now.id, err);
     if (!rc)
@@ -109,6 +128,9 @@ int move_restore(struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
     if (move_mode(pod) != MOVE_MEMORY)
         return 0;
+    if (move_keeps(pod) &&
+        sandbox_net_readdress(object, pod->sandbox_id, pod->ip, pod->kubelet->pod_cidr, err))
+        return err->code;
     json_auto_t *copy = json_deep_copy(object), *granted = pod_resize_granted(pod, copy);
     int64_t began_us = clock_mono_us();
     move_inherit(pod);
@@ -177,6 +199,8 @@ int move_wake(struct kubelet_pod *pod, const json_t *object, struct err *err)
         move_resume_probes(c, object);
     }
     move_note_away(pod);
+    if (move_address(pod)) /* else they ask after a while */
+        sandbox_net_greet(object, pod->sandbox_id, move_address(pod), err);
     move_forget_memory(pod);
     return 0;
 }
@@ -184,8 +208,12 @@ int move_wake(struct kubelet_pod *pod, const json_t *object, struct err *err)
 /* On either node. The programs get no word of it: they live on elsewhere. */
 int move_clear(struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
-    if (move_mode(pod) == MOVE_MEMORY) /* so that clients hear of the end of their connections */
+    if (move_keeps(pod)) {
+        sandbox_net_readdress(object, pod->sandbox_id, NULL, NULL, err);
+        loans_redirect(pod->kubelet->moves->loans, json_str_or_empty(object, "status", "podIP"));
+    } else if (move_mode(pod) == MOVE_MEMORY) { /* so that clients hear of the end of their connections */
         sandbox_net_shut(object, pod->sandbox_id, false, err);
+    }
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
         probe_container_ended(c);

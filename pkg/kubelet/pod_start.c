@@ -110,7 +110,7 @@ int pod_sandbox_refresh(struct kubelet_pod *pod)
         pthread_mutex_lock(&pod->lock);
         free(pod->ip);
         free(pod->ips);
-        pod->ips = addresses_of(k, status->network);
+        pod->ips = mem_strdup(move_address(pod)) ?: addresses_of(k, status->network);
         pod->ip = mem_strndup(pod->ips, strcspn(pod->ips, ","));
         pthread_mutex_unlock(&pod->lock);
     }
@@ -243,6 +243,7 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
     pod->sandbox_id = id;
     pthread_mutex_unlock(&k->lock);
     pod->sandbox_failures = 0;
+    move_notice_sandbox(pod);
     rc = pod_sandbox_refresh(pod);
     if (rc == 0)
         rc = write_hosts(pod, object, dir, &err);

@@ -8,6 +8,7 @@
 #include "client/event.h"
 #include "codec/json.h"
 #include "proxy/firewall.h"
+#include "proxy/guests.h"
 #include "proxy/health.h"
 #include "proxy/host_settings.h"
 #include "proxy/nft.h"
@@ -117,6 +118,7 @@ static void tell_too_large(struct kernel *k)
 
 void kernel_plan(struct kernel *k, struct proxy_model *m)
 {
+    guests_follow(m);
     if (m->stale_nodes && k->options->far_nodes)
         find_far(k, m);
     json_t *ways = routes_ways_back(m, &k->ruleset, k->options->sends_back, k->options->arg);
@@ -130,6 +132,8 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
         k->routes = routes_plan(m, &k->ruleset, ways);
         free(k->far.items);
         k->far = routes_far(m, &k->ruleset);
+        guests_add_routes(&k->routes, m, &k->ruleset);
+        guests_add_far(&k->far, m, k->options->node_name);
         k->routes_due = true;
     }
     if (k->ruleset.bridge_bypasses && json_object_size(m->policies))

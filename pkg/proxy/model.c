@@ -27,8 +27,8 @@ void proxy_model_init(struct proxy_model *m)
 
 void proxy_model_free(struct proxy_model *m)
 {
-    json_t *all[] = {m->services, m->slices,     m->slice_services, m->nodes,         m->far,
-                     m->policies, m->namespaces, m->pods,           m->stale_services};
+    json_t *all[] = {m->guests, m->services, m->slices,     m->slice_services, m->nodes,
+                     m->far,    m->policies, m->namespaces, m->pods,           m->stale_services};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);
 }
@@ -275,16 +275,18 @@ static json_t *node_of(const json_t *node)
     json_t *pods = pair_of(network_of(json_str_or_empty(node, "spec", "podCIDR")),
                            network_of(json_or_empty_(json_array_get(json_at(node, "spec", "podCIDRs"), 1))));
     const char *link = kube_annotation(node, NETWORK_LINK);
-    return json_pack("{so so so ss* so* sb sI}", "pods", pods, "inner", node_ips(node, "InternalIP"), "outer",
-                     node_ips(node, "ExternalIP"), "zone", kube_label(node, "topology.kubernetes.io/zone"),
-                     "link", link_of(link), "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS),
-                     "created", (json_int_t)kube_created(node));
+    return json_pack("{ss* so so so ss* so* sb sI}", "lent", kube_annotation(node, NETWORK_LENT), "pods",
+                     pods, "inner", node_ips(node, "InternalIP"), "outer", node_ips(node, "ExternalIP"),
+                     "zone", kube_label(node, "topology.kubernetes.io/zone"), "link", link_of(link),
+                     "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS), "created",
+                     (json_int_t)kube_created(node));
 }
 
 bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)
 {
     bool changed = store(m->nodes, node, gone ? NULL : node_of(node));
     m->stale_nodes |= changed;
+    m->lends |= kube_annotation(node, NETWORK_LENT) != NULL;
     return changed;
 }
 

@@ -36,6 +36,9 @@ struct proxy_model {
      * hosts' networks and those that have ended. told: the addresses are from the kubelet itself. */
     json_t *pods;
 
+    json_t *guests; /* address to the node that has it (guests.h); may be NULL */
+    bool lends;     /* some node does, or did: it has "lent" then */
+
     /* What has changed since the rules were made. */
     json_t *stale_services; /* names as members */
     bool stale_nodes, stale_policies;

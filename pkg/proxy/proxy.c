@@ -20,7 +20,7 @@
 #define GUARD_US 10000000LL
 #define THREAD_STACK (1024 * 1024) /* libnftables parses on it */
 
-/* In the order in which they are watched: the last two only from the first policy on. */
+/* In the order in which they are watched: the last two only from the first policy or lent address on. */
 enum source_id { SERVICES, SLICES, NODES, POLICIES, NAMESPACES, PODS, SOURCES };
 
 static const struct {
@@ -89,6 +89,8 @@ static bool wait_until(struct proxy *p, pthread_cond_t *condition, int64_t until
 
 static size_t sources_needed(const struct proxy *p)
 {
+    if (p->model.lends)
+        return SOURCES;
     return !p->options.policies ? POLICIES : json_object_size(p->model.policies) ? SOURCES : NAMESPACES;
 }
 
@@ -102,7 +104,8 @@ static void object_event(void *arg, enum client_event event, const json_t *objec
     if (event == CLIENT_SYNCED) {
         p->synced++;
         pthread_cond_signal(&p->wake);
-    } else if (source->note(&p->model, object, event == CLIENT_DELETED)) {
+    } else if ((p->options.policies || source != &p->sources[POLICIES]) &&
+               source->note(&p->model, object, event == CLIENT_DELETED)) {
         changed(p, COALESCE_US);
     }
     pthread_mutex_unlock(&p->lock);
@@ -213,7 +216,7 @@ static bool is_guarded(struct proxy *p, const json_t *pod, const char *addresses
 {
     if (p->synced < sources_needed(p))
         return false;
-    if (json_object_size(p->model.policies) == 0)
+    if (json_object_size(p->model.policies) == 0 && !p->model.lends)
         return true;
     if (strcmp(proxy_model_pod_node(&p->model, pod), p->options.node_name) != 0) /* it is moving here */
         return false;

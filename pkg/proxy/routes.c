@@ -208,7 +208,9 @@ static int follow(const struct netlink *nl, const struct routes *have, const str
         return err_set_errno(err, "list the addresses of this host");
     for (size_t i = 0; i < wanted->count; i++) {
         const struct route *route = &wanted->items[i];
-        if (!contains(have, route) && !host_interface(here, &route->gateway) && change(nl, route, true, err))
+        bool needed = !host_interface(here, &route->gateway) ||
+                      !memcmp(&route->gateway, &wanted->bridge, sizeof(struct ip));
+        if (needed && !contains(have, route) && change(nl, route, true, err))
             rc = err->code;
     }
     for (size_t i = 0; i < have->count; i++)

@@ -36,14 +36,15 @@ struct route {
 struct routes {
     struct route *items; /* the owner frees it */
     size_t count;
+    struct ip bridge; /* its address, which as a gateway means: on the bridge */
 };
 
 /* The pods' networks that are behind the tunnel. */
 struct far_networks {
     struct far_network {
         struct ip network;
-        char node[254];
-    } * items; /* the owner frees it */
+        char node[254]; /* "": a guest of this node */
+    } * items;          /* the owner frees it */
     size_t count;
 };
 

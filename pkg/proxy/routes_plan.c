@@ -196,5 +196,6 @@ const char *routes_packet_from(const struct far_networks *far, const struct ip_p
 {
     struct ip from, to;
     const struct ip *own = read_ends(&from, &to, bytes, len) ? ip_pair_find(pods, to.family) : NULL;
-    return own && ip_within(&to, own) ? node_with(far, &from) : NULL;
+    const char *host = own ? node_with(far, &to) : NULL;
+    return own && (host ? !*host : ip_within(&to, own)) ? node_with(far, &from) : NULL;
 }

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "proxy/flows.h"
+#include "proxy/guests.h"
 #include "proxy/nft.h"
 
 #include <string.h>
@@ -100,8 +101,10 @@ static void plan_family(struct family *f, const struct proxy_model *m, const jso
     }
     if (m->stale_policies || !f->policies)
         replace(&f->policies, ruleset_policies(&f->scope, m, too_large));
-    if (m->stale_nodes || !f->returns)
+    if (m->stale_nodes || !f->returns) {
         replace(&f->returns, ruleset_return(&f->scope, m, json_array_get(ways, f->scope.family)));
+        guests_add_rules(f->returns, &f->scope, m);
+    }
     replace(&f->planned.table, join_parts(f));
     replace(&f->planned.udp_services, ruleset_udp_services(&f->scope, m));
 }

@@ -67,11 +67,15 @@ int eviction_move_plan(struct api_call *call, json_t **move)
         return rc;
     if (move_mode_named(wish) == MOVE_MODES)
         return stays(call, "the modes are Auto, Memory, Files and Restart");
+    const char *connections = kube_annotation(pod, MOVE_CONNECTIONS) ?: "Close";
+    if (!schema_has_text((const char *const[]){"Close", "Keep", "Refuse", NULL}, connections))
+        return stays(call, MOVE_CONNECTIONS " is one of Close, Keep and Refuse");
     struct err err;
     *move = json_pack("{ss ss s{ss+ ss s{ss}} s{ss ss}}", "apiVersion", "katena.io/v1alpha1", "kind", "Move",
                       "metadata", "generateName", kube_name(pod), "-", "namespace", kube_namespace(pod),
                       "labels", EVICTED_LABEL, kube_uid(pod), "spec", "pod", kube_name(pod), "mode",
                       move_mode_name(move_mode_named(wish)));
+    json_set_str(json_at(*move, "spec"), "connections", connections);
     return admission_move_possible(call, *move, pod, &err) ? stays(call, err.message) : 0;
 }
 

@@ -100,7 +100,7 @@ int verbs_binding(struct api_call *call)
     if (json_object_size(annotations) > 0)
         json_object_update(json_object_ensure(json_object_get(pod, "metadata"), "annotations"), annotations);
     set_scheduled(call, pod);
-    if (is_move(call))
+    if (is_move(call) && !json_at(binding, "metadata", "labels", MOVE_CONNECTIONS))
         forget_node(call, pod);
     admission_topology(call, pod);
     meta_track(call, pod, "binding");

@@ -1,0 +1,130 @@
+/* See guests.h. */
+#include "proxy/guests.h"
+
+#include "base/mem.h"
+#include "client/network.h"
+#include "codec/json.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Adds "ADDRESS=UID" with the node's name, for what is the node's to lend. */
+static void add_loans(json_t *loans, const char *name, const json_t *node)
+{
+    json_auto_t *list = network_split(json_str_or_empty(node, "lent"));
+    struct ip network, address;
+    if (!ip_parse_network(&network, proxy_model_ip(node, "pods", IP_V4)))
+        return;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *loan = json_or_empty_(json_array_get(list, i));
+        mem_auto char *text = mem_strndup(loan, strcspn(loan, "="));
+        if (ip_parse(&address, text) && ip_within(&address, &network))
+            json_set_str(loans, loan, name);
+    }
+}
+
+void guests_follow(struct proxy_model *m)
+{
+    if (!m->lends || !(m->stale_nodes || m->stale_policies))
+        return;
+    json_auto_t *loans = json_object();
+    json_t *guests = json_object(), *each;
+    const char *name;
+    json_object_foreach(m->nodes, name, each) add_loans(loans, name, each);
+    json_object_foreach(m->pods, name, each)
+    {
+        const char *address = proxy_model_ip(each, "ips", IP_V4) ?: "",
+                   *node = json_str_or_empty(each, "node");
+        mem_auto char *loan = mem_printf("%s=%s", address, json_str_or_empty(each, "uid"));
+        if (strcmp(json_str(loans, loan) ?: node, node) != 0)
+            json_set_str(guests, address, node);
+    }
+    m->stale_nodes |= !json_equal(guests, m->guests);
+    json_decref(m->guests);
+    m->guests = guests;
+}
+
+void guests_add_routes(struct routes *routes, const struct proxy_model *m,
+                       const struct ruleset_options *options)
+{
+    struct ip own, cluster;
+    const char *address;
+    json_t *host;
+    if (!ip_parse_network(&own, options->pod_cidr) || !ip_parse_network(&cluster, options->cluster_cidr))
+        return;
+    routes->bridge = ip_part(&own, ip_family_bits(own.family), 1);
+    json_object_foreach(m->guests, address, host)
+    {
+        const char *name = json_string_value(host);
+        struct route route = {.kind = ROUTE_PODS, .gateway = routes->bridge};
+        if (!ip_parse(&route.network, address) || !ip_within(&route.network, &cluster))
+            continue;
+        if (json_at(m->far, name))
+            routes_add(routes, &(struct route){.kind = ROUTE_FAR, .network = route.network});
+        else if (!strcmp(name, options->node_name) ||
+                 ip_parse(&route.gateway, proxy_model_ip(json_at(m->nodes, name), "inner", IP_V4)))
+            routes_add(routes, &route);
+    }
+}
+
+void guests_add_far(struct far_networks *far, const struct proxy_model *m, const char *node_name)
+{
+    size_t count = far->count ? json_object_size(m->guests) : 0;
+    const char *address;
+    json_t *host;
+    if (!count)
+        return;
+    struct far_network *next = far->items = mem_reallocarray(far->items, far->count + count, sizeof(*next));
+    memmove(next + count, next, far->count * sizeof(*next));
+    far->count += count;
+    json_object_foreach(m->guests, address, host)
+    {
+        const char *name = json_string_value(host);
+        ip_parse(&next->network, address);
+        snprintf(next->node, sizeof(next->node), "%s", strcmp(name, node_name) != 0 ? name : "");
+        next++;
+    }
+}
+
+/* What ruleset.c does for the node's own network. Of two translations of a connection, the first one counts.
+ */
+static void add_chains(json_t *t, const struct ruleset_scope *s)
+{
+    table_chain(t, "guests_out", "nat hook postrouting priority 99");
+    if (s->options->tunnel) {
+        table_rule(t, "guests_out", "oifname \"%s\" ip saddr @guests_here snat to ip saddr",
+                   s->options->tunnel);
+        table_rule(t, "guests_out", "oifname \"%s\" return", s->options->tunnel);
+    }
+    table_rule(t, "guests_out", "ip saddr @guests_here ip daddr != { %s, 224.0.0.0/4 } masquerade",
+               s->cluster);
+    /* Guests have no ways back. */
+    table_rule(t, "guests_out", "ip daddr @guests meta mark and %#x != 0 masquerade fully-random",
+               RULESET_MASQUERADE);
+    /* A pod that is told that a guest is its neighbour would not find it after its next move. */
+    table_chain(t, "guests_redirects", "filter hook output priority 0");
+    table_rule(t, "guests_redirects", "icmp type redirect ip daddr %s drop", s->cluster);
+    if (!s->dns)
+        return;
+    table_chain(t, "guests_dns", "nat hook prerouting priority -99");
+    table_rule(t, "guests_dns",
+               "ip saddr @guests_here ip daddr %s meta l4proto { tcp, udp } th dport 53 redirect to :%d",
+               s->dns, s->options->dns_port);
+}
+
+void guests_add_rules(json_t *table, const struct ruleset_scope *scope, const struct proxy_model *m)
+{
+    const char *address;
+    json_t *host;
+    if (scope->family != IP_V4 || !json_object_size(m->guests))
+        return;
+    table_set(table, "guests", "%s", scope->type);
+    table_set(table, "guests_here", "%s", scope->type);
+    json_object_foreach(m->guests, address, host)
+    {
+        table_element(table, "guests", NULL, "%s", address);
+        if (!strcmp(json_string_value(host), scope->options->node_name))
+            table_element(table, "guests_here", NULL, "%s", address);
+    }
+    add_chains(table, scope);
+}

@@ -1,0 +1,21 @@
+/*
+ * Guests: pods that have taken their address along to another node (docs/moving.md). IPv4. Pure.
+ *
+ * An address is routed to a pod's node only while the node of whose network it is lends it to that very pod,
+ * so a pod's status alone draws no traffic.
+ */
+#ifndef KATENA_PROXY_GUESTS_H
+#define KATENA_PROXY_GUESTS_H
+
+#include "proxy/routes.h"
+
+/* Brings m->guests up to date; when they are others, the nodes are stale. */
+void guests_follow(struct proxy_model *m);
+
+/* Add what guests need: routes of their own; their places at the beginning of far; rules. */
+void guests_add_routes(struct routes *routes, const struct proxy_model *m,
+                       const struct ruleset_options *options);
+void guests_add_far(struct far_networks *far, const struct proxy_model *m, const char *node_name);
+void guests_add_rules(json_t *table, const struct ruleset_scope *scope, const struct proxy_model *m);
+
+#endif
