@@ -48,6 +48,16 @@ static bool travels(const json_t *volume)
     return false;
 }
 
+/* What it has been told there would no longer be true when it goes on (docs/components.md). */
+static bool may_lead(const json_t *container)
+{
+    const json_t *mounts = json_at(container, "volumeMounts");
+    for (size_t i = 0; i < json_array_size(mounts); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(mounts, i), "mountPath"), "/var/run/katena"))
+            return true;
+    return false;
+}
+
 static int check_containers(const json_t *containers, enum move_mode mode, struct err *err)
 {
     size_t i;
@@ -60,6 +70,8 @@ static int check_containers(const json_t *containers, enum move_mode mode, struc
             if (strchr(resource, '/'))
                 return tied(err, "the device ", resource);
         }
+        if (mode != MOVE_RESTART && may_lead(container))
+            return err_set(err, ERR_INVALID, "a member of a ComponentNetwork moves only in mode Restart");
         if (mode == MOVE_MEMORY && (json_bool_at(container, "tty") || json_bool_at(container, "stdin")))
             return unsaved(err, "tty or stdin");
         if (mode == MOVE_MEMORY && json_bool_at(container, "securityContext", "privileged"))

@@ -176,7 +176,7 @@ static struct move_step decide(struct kubelet_pod *pod)
     enum move_state state = state_of(pod);
     if (move_at_rest(state))
         return (struct move_step){MOVE_REST, state};
-    if (pod->kubelet->stopping)
+    if (pod->kubelet->stopping || pod->kubelet->halt_us)
         fail(pod, "katena was stopped");
     else if ((state == MOVE_OFFERED || state == MOVE_SAVED) && move_called_off(pod))
         fail(pod, "the move was called off");

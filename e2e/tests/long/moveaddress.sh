@@ -34,11 +34,20 @@ for node in 2 3 1; do
     nk 1 exec one -- sh -c 'nslookup one.default.svc.cluster.local && ping -c 1 10.99.0.254' >/dev/null
     check_equal "$(cat "node1/cni/networks/katena/$address")" lent
 done
+
+echo "a move that breaks off leaves them open, too"
+lines=$(wc -l <node2.log)
+move pod/one --to node2 --connections keep &
+moving=$!
+grep -q ": Received" <(timeout 120 tail -n "+$lines" -f node2.log)
+kill_target 1 2
+wait $moving || true
+all_hear at-home by-service far
 check_counts one
 
 echo "the address is free again when the pod has another"
 check_fails "only in mode Memory" move pod/one --mode files --connections keep
-move pod/one --to node2
+move pod/one --to node3
 wait_equal 60 "$born" life one
 kill_source 1
 wait_for 60 test ! -e "node1/cni/networks/katena/$address"
