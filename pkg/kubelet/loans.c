@@ -5,6 +5,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/worker.h"
 #include "client/away.h"
 #include "client/kube.h"
 #include "client/network.h"
@@ -16,6 +17,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#define REVIEW_MIN_US INT64_C(1000000)
 #define REVIEW_US (300 * INT64_C(1000000))
 
 struct loans {
@@ -25,6 +27,7 @@ struct loans {
     char *taken;          /* the folder of the plugin host-local */
     pthread_mutex_t lock; /* one review at a time; held over calls of the API, and before all other locks */
     atomic_bool any;
+    int64_t pause_us; /* the task's: short at first, since other nodes are away at a start */
 };
 
 struct loan {
@@ -147,7 +150,8 @@ static int64_t review_task(struct task *task)
     if (review(loans, &err))
         log_warn("kubelet", "lent addresses: %s", err.message);
     pthread_mutex_unlock(&loans->lock);
-    return loans->any ? clock_mono_us() + REVIEW_US : POOL_NEVER;
+    loans->pause_us = worker_backoff(loans->pause_us, REVIEW_MIN_US, REVIEW_US);
+    return loans->any ? clock_mono_us() + loans->pause_us : POOL_NEVER;
 }
 
 int loans_grant(struct loans *loans, const struct kubelet_pod *pod, struct err *err)

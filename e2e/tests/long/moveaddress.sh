@@ -50,5 +50,5 @@ check_fails "only in mode Memory" move pod/one --mode files --connections keep
 move pod/one --to node3
 wait_equal 60 "$born" life one
 kill_source 1
-wait_for 60 test ! -e "node1/cni/networks/katena/$address"
+wait_for 180 test ! -e "node1/cni/networks/katena/$address"
 wait_equal 60 "" in_net 2 ip route show "$address"

@@ -4,7 +4,7 @@
 has_criu || return 0
 moving_begin 2
 
-report() { cat >>"${MOVE_REPORT:-/dev/stdout}"; }
+report() { tee -a "${MOVE_REPORT:-/dev/null}"; }
 
 # series POD MODE TITLE PAPER: to and fro. PAPER: its medians for save, transmit and resume, as JSON.
 series() {
