@@ -1,5 +1,5 @@
 /*
- * What every cluster begins with: its namespaces, the built-in roles (api/bootstrap/rbac.json, compiled in),
+ * What every cluster begins with: its namespaces, the built-in roles (api/bootstrap, compiled in),
  * priority classes, a class for storage, and the Services of the API itself and of the cluster's DNS. Each
  * start makes what is missing and changes nothing that is there, so an idle restart writes nothing.
  *
@@ -22,6 +22,8 @@
 
 extern const unsigned char bootstrap_rbac[];
 extern const size_t bootstrap_rbac_len;
+extern const unsigned char bootstrap_controllers[];
+extern const size_t bootstrap_controllers_len;
 extern const unsigned char bootstrap_flowcontrol[];
 extern const size_t bootstrap_flowcontrol_len;
 
@@ -210,7 +212,8 @@ static void add_controllers(json_t *data)
 {
     const char *account;
     json_t *rules;
-    json_object_foreach(json_object_get(data, "controllers"), account, rules)
+    json_auto_t *controllers = json_parse(bootstrap_controllers, bootstrap_controllers_len, NULL);
+    json_object_foreach(controllers, account, rules)
     {
         mem_auto char *name = mem_printf("system:controller:%s", account);
         json_array_append_new(rules, json_pack("{s[ss] s[s] s[sss]}", "apiGroups", "", "events.k8s.io",

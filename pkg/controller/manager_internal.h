@@ -80,8 +80,8 @@ struct controller_type {
     const struct client_resource *kind; /* whose objects its keys are about: nodes that serve it share the
                                            work. NULL: they are about all kinds */
     bool metadata_only; /* is all that event and again read of its kind, whose objects are large */
-    /* The service account of kube-system as which it writes, with rules in api/bootstrap/rbac.json. NULL: it
-     * writes as the manager. */
+    /* The service account of kube-system as which it writes, with rules in api/bootstrap/controllers. NULL:
+     * it writes as the manager. */
     const char *account;
     /* NEEDS of the kinds beside its own of which it must have heard all before it decides anything. */
     uint64_t needs;
