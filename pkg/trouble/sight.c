@@ -1,6 +1,21 @@
 /* See sight.h. */
 #include "trouble/sight.h"
 
+#include "admission/kubelets.h"
+#include "base/mem.h"
+
+/* What its group gives a kubelet from outside holds only for the present objects of its own node. */
+static bool allows_kubelet(const struct sight *sight, const struct rbac_attributes *asked)
+{
+    const struct api_user *user = sight->user;
+    mem_auto const char **groups = mem_calloc(user->group_count, sizeof(*groups));
+    struct api_user without = {.name = user->name, .groups = groups};
+    for (size_t i = 0; i < user->group_count; i++)
+        if (strcmp(user->groups[i], "system:nodes") != 0)
+            groups[without.group_count++] = user->groups[i];
+    return !api_authorize(sight->server, &without, asked, NULL);
+}
+
 static bool allows(const struct sight *sight, const char *verb, const struct resource_key *key,
                    const char *path)
 {
@@ -11,6 +26,8 @@ static bool allows(const struct sight *sight, const char *verb, const struct res
                                           .namespace = key->namespace,
                                           .name = key->name,
                                           .path = path};
+    if (sight->user && kubelet_node(sight->user))
+        return allows_kubelet(sight, &asked);
     return !sight->user || !api_authorize(sight->server, sight->user, &asked, NULL);
 }
 
