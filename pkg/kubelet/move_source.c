@@ -193,6 +193,8 @@ static int renew(struct kubelet_container *c, const json_t *object, struct err *
 {
     struct kubelet *k = c->pod->kubelet;
     json_auto_t *folders = NULL;
+    if (c->pod->move->deleted) /* its end must not wait for room on the disk */
+        return 0;
     if (move_folders(c->pod, object, &folders, err) || pod_end_container(c, object, c->now.id, err))
         return err->code;
     int rc = save_layer(c, err);
