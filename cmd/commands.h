@@ -8,6 +8,7 @@ int cmd_kubectl(int argc, char **argv);
 int cmd_ui(int argc, char **argv);
 int cmd_demo(int argc, char **argv);
 int cmd_kubeconfig(int argc, char **argv);
+int cmd_capacity(int argc, char **argv);
 int cmd_chain(int argc, char **argv);
 int cmd_manifest(int argc, char **argv);
 int cmd_token(int argc, char **argv);

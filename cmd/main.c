@@ -11,6 +11,7 @@ static const struct command {
 } commands[] = {
     {"server", cmd_server, "run a node: API server, scheduler, controllers, kubelet"},
     {"check", cmd_check, "tell what this host lacks for a node, and how to mend it"},
+    {"capacity", cmd_capacity, "tell whether a node may fail, and whether a manifest fits"},
     {"kubectl", cmd_kubectl, "run kubectl against this host's node"},
     {"ui", cmd_ui, "print a link that signs you in to the page of a node"},
     {"demo", cmd_demo, "deploy a sample application, and fetch a page from it"},

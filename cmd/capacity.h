@@ -1,0 +1,16 @@
+/* What katena capacity asks a node. */
+#ifndef KATENA_CMD_CAPACITY_H
+#define KATENA_CMD_CAPACITY_H
+
+#include "remote.h"
+
+#include "scheduler/forecast.h"
+
+int capacity_read_cluster(struct remote *remote, struct snapshot *world, struct err *err);
+
+/* Appends the pods that the workloads of a file would have, and puts its claims and classes into the world.
+ * The API judges and completes all of them in dry runs. namespace is for objects that name none. */
+int capacity_read_manifest(struct remote *remote, struct snapshot *world, const char *path,
+                           const char *namespace, json_t *pods, struct err *err);
+
+#endif

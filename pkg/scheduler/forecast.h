@@ -1,0 +1,37 @@
+/*
+ * What the controllers and the scheduler would do if nodes went or pods came, tried on a snapshot of the
+ * cluster: for `katena capacity`. Pure.
+ *
+ * Outcomes are appended to a list: {pod, node} for one that finds a place, {pod, reason} for one that does
+ * not, either with a `note` where there is more to say.
+ */
+#ifndef KATENA_SCHEDULER_FORECAST_H
+#define KATENA_SCHEDULER_FORECAST_H
+
+#include "scheduler/claims.h"
+#include "scheduler/snapshot.h"
+
+/* What the snapshot is to have; NULL ends it. */
+extern const struct client_resource *const forecast_resources[];
+
+/* Both leave the snapshot as the cluster would be afterwards. */
+void forecast_place(struct snapshot *world, const json_t *pods, json_t *outcomes);
+void forecast_lose(struct snapshot *world, const json_t *node_names, json_t *outcomes);
+
+/* Takes a pod away, and frees the devices that it alone had. */
+void forecast_remove(struct snapshot *world, const json_t *pod);
+
+/* The pods that a workload would have, in a new list: as `sample`, which is its template as a pod. They take
+ * the place of those that it has, and their claims are put into the snapshot. NULL: they are more than max.
+ */
+json_t *forecast_pods_of(struct snapshot *world, const json_t *workload, const json_t *sample, size_t max);
+
+/* For the parts: makes the claims that a new pod brings along. */
+void forecast__make_claims(struct snapshot *world, json_t *pod);
+/* Binds an open claim; chosen NULL: to a volume that is made for the node. */
+void forecast__give_volume(struct snapshot *world, const struct sched_claim *item, const json_t *chosen,
+                           const char *node);
+/* On a pod whose template names its node. */
+#define FORECAST__PINNED "katena.io/pinned"
+
+#endif
