@@ -42,13 +42,19 @@ static char *point_of(char *line)
 
 void mounts_detach_below(const char *dir)
 {
+    mounts_detach_chosen(dir, NULL);
+}
+
+void mounts_detach_chosen(const char *dir, bool (*chosen)(const char *point, const char *relative))
+{
     FILE *list = fopen("/proc/self/mountinfo", "re");
     size_t prefix = strlen(dir), count = 0, cap = 0;
     char **points = NULL;
     mem_auto char *line = NULL;
     while (list && getline(&line, &cap, list) >= 0) {
         const char *point = point_of(line);
-        if (!point || strncmp(point, dir, prefix) != 0 || point[prefix] != '/')
+        if (!point || strncmp(point, dir, prefix) != 0 || point[prefix] != '/' ||
+            (chosen && !chosen(point, point + prefix + 1)))
             continue;
         points = mem_reallocarray(points, count + 1, sizeof(*points));
         points[count++] = mem_strdup(point);

@@ -14,5 +14,7 @@ bool mounts_share(const char *dir);
 /* Unmounts everything below dir, not dir itself, the newest mounts first. What is in use goes when it no
  * longer is. */
 void mounts_detach_below(const char *dir);
+/* The same for some of them; relative is the part of point that is below dir. */
+void mounts_detach_chosen(const char *dir, bool (*chosen)(const char *point, const char *relative));
 
 #endif

@@ -11,12 +11,14 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <net/if.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <linux/sockios.h>
 #include <unistd.h>
 
@@ -140,6 +142,27 @@ static pid_t ensure_running(const struct containerd__paths *paths)
     return pid;
 }
 
+/* Anywhere else an administrator may have put a disk: for images, volumes, the chain. */
+static bool is_own_mount(const char *point, const char *relative)
+{
+    static const char *const places[] = {"pods/*",
+                                         "kubelet/pods/*",
+                                         "kubelet/plugins/*",
+                                         "containerd/state",
+                                         "containerd/state/*",
+                                         "containerd/probe/*",
+                                         "containerd/*/tmpmounts/*",
+                                         NULL};
+    for (const char *const *place = places; *place; place++)
+        if (fnmatch(*place, relative, 0) == 0)
+            return true;
+    mem_auto char *image = mem_printf("%s.img", point), *parent = mem_printf("%s/..", point);
+    struct stat inner, outer;
+    if (!strcmp(relative, "kubelet")) /* mounts_share binds it onto itself */
+        return stat(point, &inner) == 0 && stat(parent, &outer) == 0 && inner.st_dev == outer.st_dev;
+    return fnmatch("*/pvc-*", point, 0) == 0 && access(image, F_OK) == 0; /* a volume with a size */
+}
+
 int containerd_stop_all(const char *data_dir, struct err *err)
 {
     (void)err;
@@ -153,7 +176,7 @@ int containerd_stop_all(const char *data_dir, struct err *err)
         unlink(paths.pid);
     }
     containerd__release_results(data_dir);
-    mounts_detach_below(data_dir);
+    mounts_detach_chosen(data_dir, is_own_mount);
     char *bridge mem_auto = containerd__read_file(paths.bridge);
     if (bridge)
         containerd__remove_bridge(bridge);

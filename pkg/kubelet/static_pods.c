@@ -98,12 +98,21 @@ static int check_successor(struct client *client, const json_t *pod, struct err 
                : 0; /* a quota may have room once the old one is gone */
 }
 
+/* One that was evicted for what it took of the disk is made anew once there is room. */
+static bool is_to_return(struct pass *p, const json_t *pod)
+{
+    const struct kubelet *k = p->s->kubelet;
+    bool evicted = kube_pod_terminal(pod) && !strcmp(json_str_or_empty(pod, "status", "reason"), "Evicted");
+    p->again |= evicted;
+    return evicted && !k->disk_pressure;
+}
+
 static void keep_or_delete(struct pass *p, const json_t *pod)
 {
     struct client *client = p->s->kubelet->client;
     const json_t *wanted = json_object_get(p->wanted, static_pod_file(pod));
     struct err err;
-    if (kube_deleting(pod) || json_is_null(wanted) || static_pod_same(wanted, pod))
+    if (kube_deleting(pod) || json_is_null(wanted) || (static_pod_same(wanted, pod) && !is_to_return(p, pod)))
         return;
     json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));
     int rc = wanted ? check_successor(client, wanted, &err) : 0;
