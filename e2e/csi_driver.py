@@ -56,11 +56,12 @@ driver = serve(
     ENDPOINT,
     "csi.v1.Node",
     NodeGetInfo=lambda _: field(1, "id-7") + field(2, 9) + field(3, field(1, field(1, "test.io/rack") + field(2, "a"))),
-    NodeGetCapabilities=lambda _: b"".join(field(1, field(1, field(1, kind))) for kind in (1, 3)),
+    NodeGetCapabilities=lambda _: b"".join(field(1, field(1, field(1, kind))) for kind in (1, 2, 3)),
     NodeStageVolume=stage,
     NodeUnstageVolume=unstage,
     NodePublishVolume=publish,
     NodeUnpublishVolume=unpublish,
+    NodeGetVolumeStats=lambda _: field(1, field(1, 3) + field(2, 10) + field(3, 7) + field(4, 1)),
     NodeExpandVolume=lambda request: print("expand", text(request, 1), *decode(request[3][0])[1]),
 )
 serve(

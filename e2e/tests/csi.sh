@@ -69,6 +69,8 @@ inline() { k logs stays | jq -r '[.colour, .key, .["csi.storage.k8s.io/pod.name"
 wait_equal 60 'red sesame stays ey' inline
 in_use() { k get node "$node" -o 'jsonpath={.status.volumesInUse[*]},{.status.volumesAttached[*].name}'; }
 wait_equal 60 'kubernetes.io/csi/test.io^h1,kubernetes.io/csi/test.io^h1' in_use
+used() { k get --raw /metrics/volumes | grep "^kubelet_volume_stats_used_bytes{namespace=.$NS.,persistentvolumeclaim=.data.} 7$"; }
+wait_for 60 used
 
 # A pod that has ended gives its volumes back, but the other pod's stays staged. It mounts as a driver's pod does.
 node_configure

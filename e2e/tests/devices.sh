@@ -21,6 +21,7 @@ pod first true "$(container init 2 true)"
 wait_equal 60 b k logs first -c c
 pod stays 'sleep 1000 & wait'
 wait_equal 60 b k logs stays
+check_equal "$(/usr/bin/python3 -B "$ROOT/e2e/pod_resources.py" "$DATA_DIR/kubelet" "$NS" stays)" 'b a b'
 
 node_configure
 check_equal "$(counts)" '0 0'

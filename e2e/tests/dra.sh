@@ -15,6 +15,7 @@ with_port() { sed 's/name: c,/& ports: [{containerPort: 80, hostPort: 21017}],/'
     dra_claim other 'deviceClassName: cam'
 } | k create -f -
 wait_equal 60 cam2 k logs first
+check_equal "$(/usr/bin/python3 -B "$ROOT/e2e/pod_resources.py" "$DATA_DIR/kubelet" "$NS" first)" cam2
 {
     dra_pod second 'resourceClaimTemplateName: cam' true
     dra_pod clash 'resourceClaimName: other' true "nodeName: $node" | with_port

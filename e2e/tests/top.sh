@@ -17,3 +17,9 @@ check_contains "$("$KUBECTL" top pods -A)" "$NS"
 check_fails 'not found' k top pod nobody
 check_fails 'cannot list resource "pods" in API group "metrics.k8s.io"' k top pods --as=nobody
 check_equal "$(k auth can-i list pods.metrics.k8s.io --as=nobody || true)" no
+
+# As metrics-server asks a kubelet.
+check_fails 'cannot get resource "nodes/metrics"' k get --raw /metrics/resource --as=nobody
+k get --raw "/api/v1/nodes/$node/proxy/metrics/resource" >scraped
+grep -E "^container_cpu_usage_seconds_total\{container=.busy.,namespace=.$NS.,pod=.busy.\} [0-9.]*[1-9]0* [0-9]{13}$" scraped
+grep -E '^node_memory_working_set_bytes [1-9][0-9]+ [0-9]{13}$' scraped

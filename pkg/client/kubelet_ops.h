@@ -35,6 +35,8 @@ struct api_kubelet_ops {
                         struct err *err);
     /* {"nodes": [NodeMetrics], "pods": [PodMetrics, …]} of this node, the caller's. Takes a second. */
     int (*usage)(void *kubelet, json_t **out, struct err *err);
+    /* A kubelet's Summary, the caller's. With volumes it may wait for drivers. */
+    int (*summary)(void *kubelet, bool volumes, json_t **out, struct err *err);
 };
 
 #endif

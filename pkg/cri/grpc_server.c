@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "cri/grpc.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
 #include <poll.h>
@@ -16,7 +17,7 @@
 
 #define PATIENCE_US INT64_C(10000000)
 #define REQUEST_MAX 16384
-#define PREFIX_SIZE 5 /* of a message; all there is of an empty one */
+#define PREFIX_SIZE 5 /* of a message: a flag and its length */
 
 #define HEADER(name, value)                                                                      \
     {                                                                                            \
@@ -26,8 +27,8 @@
 struct connection {
     const struct grpc_server *server;
     int32_t stream; /* of the call; 0: none yet */
-    bool known;     /* it is for the method */
-    struct buf request;
+    const struct grpc_server_method *method;
+    struct buf request, answer;
     size_t sent; /* of the answer */
 };
 
@@ -66,16 +67,16 @@ int grpc_server_listen(int *fd, const char *path, struct err *err)
 
 /* ---- the answer ---- */
 
-static ssize_t give_empty(nghttp2_session *session, int32_t stream, uint8_t *out, size_t room,
-                          uint32_t *flags, nghttp2_data_source *source, void *arg)
+static ssize_t give_answer(nghttp2_session *session, int32_t stream, uint8_t *out, size_t room,
+                           uint32_t *flags, nghttp2_data_source *source, void *arg)
 {
     (void)source;
     struct connection *c = arg;
     const nghttp2_nv trailer = HEADER("grpc-status", "0");
-    size_t len = room < PREFIX_SIZE - c->sent ? room : PREFIX_SIZE - c->sent;
-    memset(out, 0, len);
+    size_t left = c->answer.len - c->sent, len = room < left ? room : left;
+    memcpy(out, c->answer.data + c->sent, len);
     c->sent += len;
-    if (c->sent == PREFIX_SIZE) {
+    if (len == left) {
         *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
         nghttp2_submit_trailer(session, stream, &trailer, 1);
     }
@@ -85,11 +86,16 @@ static ssize_t give_empty(nghttp2_session *session, int32_t stream, uint8_t *out
 static int call(struct connection *c, struct err *err)
 {
     long len = grpc_frame_length(c->request.data, c->request.len);
-    if (!c->known)
-        return err_set(err, ERR_METHOD, "only %s is served", c->server->method);
+    if (!c->method->path)
+        return err_set(err, ERR_METHOD, "the method is not served");
     if (len < PREFIX_SIZE)
         return err_set(err, ERR_INVALID, "malformed request");
-    return c->server->fn(c->server->arg, c->request.data + PREFIX_SIZE, (size_t)len - PREFIX_SIZE, err);
+    buf_append(&c->answer, (char[PREFIX_SIZE]){0}, PREFIX_SIZE);
+    int rc = c->method->fn(&(struct grpc_served){c->server->arg, c->request.data + PREFIX_SIZE,
+                                                 (size_t)len - PREFIX_SIZE, &c->answer, err});
+    uint32_t size = htonl((uint32_t)(c->answer.len - PREFIX_SIZE));
+    memcpy(c->answer.data + 1, &size, sizeof(size));
+    return rc;
 }
 
 /* An error is one block of headers: UNIMPLEMENTED or INVALID_ARGUMENT. */
@@ -103,9 +109,9 @@ static int answer(nghttp2_session *session, struct connection *c)
     const char *status = rc == ERR_METHOD ? "12" : "3";
     const nghttp2_nv headers[] = {HEADER(":status", "200"), HEADER("content-type", "application/grpc"),
                                   HEADER("grpc-status", status), HEADER("grpc-message", buf_str(&message))};
-    const nghttp2_data_provider empty = {.read_callback = give_empty};
+    const nghttp2_data_provider body = {.read_callback = give_answer};
     nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE, c->stream, NGHTTP2_NO_ERROR, NULL, 0);
-    return nghttp2_submit_response(session, c->stream, headers, rc ? 4 : 2, rc ? NULL : &empty);
+    return nghttp2_submit_response(session, c->stream, headers, rc ? 4 : 2, rc ? NULL : &body);
 }
 
 /* ---- the request ---- */
@@ -117,7 +123,8 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     struct connection *c = arg;
     if (!c->stream && !strcmp((const char *)name, ":path")) {
         c->stream = frame->hd.stream_id;
-        c->known = !strcmp((const char *)value, c->server->method);
+        while (c->method->path && strcmp((const char *)value, c->method->path) != 0)
+            c->method++;
     }
     return 0;
 }
@@ -155,7 +162,7 @@ static nghttp2_session *session_new(struct connection *c)
     return session;
 }
 
-/* All that is ever said fits into the socket. */
+/* What is said of all pods of a node fits into the socket. */
 static bool flush(nghttp2_session *session, int fd)
 {
     const uint8_t *data;
@@ -169,7 +176,7 @@ static bool flush(nghttp2_session *session, int fd)
 /* The client hangs up first: one whose last write fails may not read the answer any more. */
 void grpc_server_serve(const struct grpc_server *server, int fd)
 {
-    struct connection c = {.server = server};
+    struct connection c = {.server = server, .method = server->methods};
     struct pollfd fds[] = {{fd, POLLIN, 0}, {server->cancel_fd, POLLIN, 0}};
     nghttp2_session *session = session_new(&c);
     int64_t deadline_us = clock_mono_us() + PATIENCE_US;
@@ -186,4 +193,5 @@ void grpc_server_serve(const struct grpc_server *server, int fd)
     }
     nghttp2_session_del(session);
     buf_free(&c.request);
+    buf_free(&c.answer);
 }

@@ -1,5 +1,5 @@
 /*
- * The least of a gRPC server, by nghttp2: one method with an empty answer, on a Unix socket. A connection is
+ * The least of a gRPC server, by nghttp2: methods with one answer, on a Unix socket. A connection is
  * good for one call, and its client is told so; gRPC connects anew for the next.
  *
  * Threads: any.
@@ -7,6 +7,7 @@
 #ifndef KATENA_CRI_GRPC_SERVER_H
 #define KATENA_CRI_GRPC_SERVER_H
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #include <stdbool.h>
@@ -18,10 +19,21 @@ bool grpc_server_is_at(const char *path);
 /* *fd does not block, and is the caller's. */
 int grpc_server_listen(int *fd, const char *path, struct err *err);
 
+struct grpc_served {
+    void *arg;
+    const void *request;
+    size_t len;
+    struct buf *answer; /* to append the message to */
+    struct err *err;    /* the client is told its message */
+};
+
+struct grpc_server_method {
+    const char *path; /* "/package.Service/Method"; NULL ends a list */
+    int (*fn)(const struct grpc_served *call);
+};
+
 struct grpc_server {
-    const char *method; /* "/package.Service/Method" */
-    /* The client is told the message of an error. */
-    int (*fn)(void *arg, const void *request, size_t len, struct err *err);
+    const struct grpc_server_method *methods;
     void *arg;
     int cancel_fd; /* serving ends when it can be read; -1: none */
 };

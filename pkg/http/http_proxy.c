@@ -11,6 +11,7 @@
 #include "base/rand.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "http/http_kubelet.h"
 #include "http/node_link.h"
 #include "object/registry.h"
 #include "base/ip.h"
@@ -205,7 +206,9 @@ static char *kubelet_target(const struct proxied *p)
         return NULL;
     if (!strcmp(path, "/pods") || !strcmp(path, "/pods/"))
         return mem_printf("/api/v1/pods?fieldSelector=spec.nodeName%%3D%s", p->name);
-    return !strcmp(path, "/healthz") || !strcmp(path, "/metrics") ? mem_strdup(path) : NULL;
+    return !strcmp(path, "/healthz") || !strcmp(path, "/metrics") || http_kubelet_subresource(path)
+               ? mem_strdup(path)
+               : NULL;
 }
 
 static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
@@ -219,7 +222,9 @@ static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
     char address[NODE_LINK_ADDRESS_MAX];
     mem_auto char *target = kubelet_target(p), *cert = NULL, *key = NULL;
     if (!target)
-        err_set(err, ERR_NOT_FOUND, "the kubelet answers GET for /healthz, /metrics and /pods");
+        err_set(err, ERR_NOT_FOUND,
+                "the kubelet answers GET for /healthz, /metrics, /metrics/resource, /metrics/volumes, "
+                "/stats/summary and /pods");
     if (!target || node_link_address(address, server, p->name, err) ||
         node_link_certificate(server, &cert, &key, err))
         return http_reply_err(p->request);

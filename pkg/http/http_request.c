@@ -6,6 +6,7 @@
  * before the first byte of a body is kept (http_body.c).
  */
 #include "http/http_internal.h"
+#include "http/http_kubelet.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -234,6 +235,12 @@ struct rbac_attributes http_attributes(struct http_request *request)
         request->path};
     for (size_t i = 0; request->method[i] && i < sizeof(request->path_verb) - 1; i++)
         request->path_verb[i] = (char)tolower((unsigned char)request->method[i]);
+    if (route->what != ROUTE_RESOURCE && http_kubelet_subresource(request->path)) {
+        a.resource = "nodes";
+        a.subresource = http_kubelet_subresource(request->path);
+        a.name = request->http->server->node_name;
+        a.path = NULL;
+    }
     if (route->what != ROUTE_RESOURCE)
         return a;
     const char *watch =
@@ -331,6 +338,8 @@ static enum MHD_Result run(struct http_request *request)
         return http_katena_run(request);
     if (http_page_handles(request))
         return http_page_run(request);
+    if (http_kubelet_subresource(request->path))
+        return http_kubelet_run(request);
     return http_paths_run(request);
 }
 
@@ -370,6 +379,9 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
         return http_relay_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE && http_page_handles(request))
         return http_page_resume(request);
+    if (request->work && atomic_load(&request->meeting) == HTTP_DONE &&
+        http_kubelet_subresource(request->path))
+        return http_kubelet_run(request);
     if (atomic_load(&request->meeting) == HTTP_DONE && http_katena_handles(request))
         return request->work ? http_work_resume(request) : http_katena_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE)

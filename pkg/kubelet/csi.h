@@ -36,4 +36,8 @@ int csi_setup(const struct volume_context *context, const struct csi_source *sou
 /* Gives back the volumes of a pod whose containers have ended. Cheap where it has none. */
 int csi_release(struct csi *csi, const char *uid, const char *pod_dir, struct err *err);
 
+/* Whether a driver has published a volume at path. *out, the caller's, says in the words of a Summary how
+ * full it is; NULL: the driver does not tell. */
+bool csi_stats(struct csi *csi, const char *path, json_t **out);
+
 #endif

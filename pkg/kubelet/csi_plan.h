@@ -12,6 +12,7 @@
 
 enum csi_capability {
     CSI_STAGES = 1,
+    CSI_STATS = 2,
     CSI_EXPANDS = 3,
     CSI_COUNTS_WRITERS = 5,
     CSI_SETS_GROUP = 6,

@@ -125,10 +125,11 @@ static bool is_extended(const char *resource)
            name_check_label_key(&faults, resource);
 }
 
-static int on_registration(void *arg, const void *bytes, size_t len, struct err *err)
+static int on_registration(const struct grpc_served *call)
 {
-    struct devices *d = arg;
-    json_auto_t *request = plugin_message_read(&plugin__registration__descriptor, bytes, len);
+    struct devices *d = call->arg;
+    struct err *err = call->err;
+    json_auto_t *request = plugin_message_read(&plugin__registration__descriptor, call->request, call->len);
     const char *resource = json_str_or_empty(request, "resource_name"),
                *endpoint = json_str_or_empty(request, "endpoint");
     if (strcmp(json_str_or_empty(request, "version"), API_VERSION) != 0)
@@ -150,18 +151,35 @@ static int on_registration(void *arg, const void *bytes, size_t len, struct err 
     return rc;
 }
 
+static const struct grpc_server_method registration[] = {{"/v1beta1.Registration/Register", on_registration},
+                                                         {0}};
+
 static int64_t take_connections(struct task *task)
 {
-    struct devices *d = (struct devices *)((char *)task - offsetof(struct devices, listener_task));
-    const struct grpc_server server = {"/v1beta1.Registration/Register", on_registration, d,
-                                       wakeups_stop_fd(d->kubelet->wakeups)};
-    for (int fd; !d->kubelet->stopping && (fd = accept4(d->listener, NULL, NULL, SOCK_CLOEXEC)) >= 0;
+    const struct device_listener *listener = (struct device_listener *)task;
+    struct devices *d = listener->devices;
+    const struct grpc_server server = {listener->methods, d, wakeups_stop_fd(d->kubelet->wakeups)};
+    for (int fd; !d->kubelet->stopping && (fd = accept4(listener->fd, NULL, NULL, SOCK_CLOEXEC)) >= 0;
          close(fd))
         grpc_server_serve(&server, fd);
     return POOL_NEVER;
 }
 
 /* ---- beginning and end ---- */
+
+static void listener_init(struct device_listener *listener, struct devices *d,
+                          const struct grpc_server_method *methods)
+{
+    *listener = (struct device_listener){.devices = d, .methods = methods, .fd = -1};
+    task_init(&listener->task, take_connections, NULL);
+}
+
+static void listener_free(struct device_listener *listener)
+{
+    pool_cancel(listener->devices->kubelet->pool, &listener->task);
+    if (listener->fd >= 0)
+        close(listener->fd);
+}
 
 static char *saved_path(const struct devices *d)
 {
@@ -185,10 +203,11 @@ struct devices *devices_new(struct kubelet *k)
     struct devices *d = mem_alloc(sizeof(*d));
     size_t i;
     json_t *item;
-    *d = (struct devices){.kubelet = k, .listener = -1, .grants = json_array()};
+    *d = (struct devices){.kubelet = k, .grants = json_array()};
     pthread_mutex_init(&d->choosing, NULL);
     pthread_mutex_init(&d->lock, NULL);
-    task_init(&d->listener_task, take_connections, NULL);
+    listener_init(&d->registration, d, registration);
+    listener_init(&d->reports, d, devices__reports);
     mem_auto char *path = saved_path(d);
     json_auto_t *saved = json_load_file(path, 0, NULL);
     json_array_foreach(json_object_get(saved, "resources"), i, item) ensure_plugin(d, json_or_empty_(item));
@@ -213,23 +232,30 @@ static void remove_sockets(const char *path)
     closedir(dir);
 }
 
-void devices_start(struct devices *d)
+static void listener_start(struct device_listener *listener, const char *below)
 {
-    struct kubelet *k = d->kubelet;
-    mem_auto char *dir = mem_printf("%s" DEVICES_DIR, k->plugin_dir),
-                  *socket = mem_printf("%s" DEVICES_SOCKET, k->plugin_dir);
+    struct kubelet *k = listener->devices->kubelet;
+    mem_auto char *dir = mem_printf("%s%s", k->plugin_dir, below),
+                  *socket = mem_printf("%s/kubelet.sock", dir);
     struct err err;
     remove_sockets(dir);
-    if (volume_make_dirs(dir, 0750, &err) || grpc_server_listen(&d->listener, socket, &err) ||
-        wakeups_on_connection(k->wakeups, d->listener, &d->listener_task, &err))
-        log_warn("kubelet", "no device plugin can register: %s", err.message);
+    if (volume_make_dirs(dir, 0750, &err) || grpc_server_listen(&listener->fd, socket, &err) ||
+        wakeups_on_connection(k->wakeups, listener->fd, &listener->task, &err))
+        log_warn("kubelet", "plug-ins get no answers: %s", err.message);
+}
+
+void devices_start(struct devices *d)
+{
+    listener_start(&d->registration, DEVICES_DIR);
+    listener_start(&d->reports, "/pod-resources");
 }
 
 void devices_free(struct devices *d)
 {
     if (!d)
         return;
-    pool_cancel(d->kubelet->pool, &d->listener_task);
+    listener_free(&d->registration);
+    listener_free(&d->reports);
     for (struct device_plugin *plugin; (plugin = d->plugins); free(plugin)) {
         d->plugins = plugin->next;
         pool_cancel(d->kubelet->pool, &plugin->task);
@@ -237,8 +263,6 @@ void devices_free(struct devices *d)
         free(plugin->socket);
         free(plugin->resource);
     }
-    if (d->listener >= 0)
-        close(d->listener);
     json_decref(d->grants);
     pthread_mutex_destroy(&d->choosing);
     pthread_mutex_destroy(&d->lock);

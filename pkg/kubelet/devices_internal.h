@@ -1,5 +1,5 @@
 /*
- * What device_plugins.c and device_grants.c share.
+ * What the files device_*.c share.
  *
  * A *grant* is what one container has of one resource: pod, sandbox, container, resource, ids, allocation,
  * pre_start. The grants and the names of the resources outlast the program in <data-dir>/devices.json.
@@ -7,6 +7,7 @@
 #ifndef KATENA_KUBELET_DEVICES_INTERNAL_H
 #define KATENA_KUBELET_DEVICES_INTERNAL_H
 
+#include "cri/grpc_server.h"
 #include "cri/plugin.h"
 #include "kubelet/devices.h"
 #include "kubelet/kubelet_internal.h"
@@ -26,10 +27,17 @@ struct device_plugin {
     json_t *health; /* by id: whether the device is healthy; NULL: the plugin is away */
 };
 
+/* A socket at which the kubelet answers. */
+struct device_listener {
+    struct task task;
+    struct devices *devices;
+    const struct grpc_server_method *methods;
+    int fd;
+};
+
 struct devices {
     struct kubelet *kubelet;
-    int listener;
-    struct task listener_task;
+    struct device_listener registration, reports;
     pthread_mutex_t choosing; /* from the choice of devices until they are granted; before lock */
     pthread_mutex_t lock;
     struct device_plugin *plugins; /* under lock; they stay */
@@ -39,5 +47,7 @@ struct devices {
 /* All under lock. devices__plugin is NULL for a resource that never had one. */
 struct device_plugin *devices__plugin(const struct devices *d, const char *resource);
 int devices__save(const struct devices *d, struct err *err);
+
+extern const struct grpc_server_method devices__reports[];
 
 #endif

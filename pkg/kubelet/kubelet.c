@@ -79,6 +79,20 @@ void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod)
     pthread_mutex_unlock(&k->lock);
 }
 
+json_t *kubelet_active_pods(struct kubelet *k)
+{
+    json_t *objects = json_array();
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
+        pthread_mutex_lock(&pod->lock);
+        if (!pod->gone && !kube_pod_terminal(pod->object))
+            json_array_append_new(objects, json_deep_copy(pod->object));
+        pthread_mutex_unlock(&pod->lock);
+    }
+    pthread_mutex_unlock(&k->lock);
+    return objects;
+}
+
 void kubelet_wake_pods(struct kubelet *k)
 {
     pthread_mutex_lock(&k->lock);
@@ -326,13 +340,13 @@ void kubelet_stop(struct kubelet *k)
         pthread_join(k->pleg_thread, NULL);
     pool_stop(k->pool);
     moves_free(k->moves);
+    while (k->readers > 0)
+        poll(NULL, 0, 10);
     csi_free(k->csi);
     devices_free(k->devices);
     dra_free(k->dra);
     static_pods_free(k->static_pods);
     plugin_calls_free(k->plugin_calls);
-    while (k->log_readers > 0)
-        poll(NULL, 0, 10);
     while (k->pods) {
         struct kubelet_pod *pod = k->pods;
         k->pods = pod->next;

@@ -96,7 +96,7 @@ static void *log_thread(void *arg)
     sigaddset(&set, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &set, NULL);
     log_read(job->path, &job->options, job->fd);
-    atomic_fetch_sub(&job->kubelet->log_readers, 1);
+    atomic_fetch_sub(&job->kubelet->readers, 1);
     job_free(job);
     return NULL;
 }
@@ -108,12 +108,12 @@ static int start_log_thread(struct log_job *job, struct err *err)
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     pthread_attr_setstacksize(&attributes, 128 * 1024);
-    atomic_fetch_add(&job->kubelet->log_readers, 1);
+    atomic_fetch_add(&job->kubelet->readers, 1);
     int rc = pthread_create(&thread, &attributes, log_thread, job);
     pthread_attr_destroy(&attributes);
     if (rc == 0)
         return 0;
-    atomic_fetch_sub(&job->kubelet->log_readers, 1);
+    atomic_fetch_sub(&job->kubelet->readers, 1);
     job_free(job);
     return err_set(err, ERR_INTERNAL, "cannot start a thread");
 }
@@ -213,7 +213,20 @@ static int api_port_forward(void *context, const json_t *pod, const int *ports, 
 
 static int api_usage(void *context, json_t **out, struct err *err)
 {
-    return usage_measure(context, out, err);
+    struct kubelet *k = context;
+    atomic_fetch_add(&k->readers, 1);
+    int rc = usage_measure(k, out, err);
+    atomic_fetch_sub(&k->readers, 1);
+    return rc;
+}
+
+static int api_summary(void *context, bool volumes, json_t **out, struct err *err)
+{
+    struct kubelet *k = context;
+    atomic_fetch_add(&k->readers, 1);
+    int rc = usage_summary(k, volumes, out, err);
+    atomic_fetch_sub(&k->readers, 1);
+    return rc;
 }
 
 const struct api_kubelet_ops *kubelet_api_ops(void)
@@ -222,6 +235,7 @@ const struct api_kubelet_ops *kubelet_api_ops(void)
                                                .exec = api_exec,
                                                .attach = api_attach,
                                                .port_forward = api_port_forward,
-                                               .usage = api_usage};
+                                               .usage = api_usage,
+                                               .summary = api_summary};
     return &ops;
 }

@@ -200,7 +200,7 @@ struct kubelet {
     pthread_t pleg_thread;
     bool pleg_running;
     atomic_bool stopping;
-    atomic_int log_readers;
+    atomic_int readers;                        /* of logs and of usage, on threads of others */
     _Atomic int64_t halt_us, halt_critical_us; /* see shutdown_deadline_us */
     int64_t memory_bytes;                      /* of the host */
     int cpus, cpus_max;                        /* online; that it can have */
@@ -218,6 +218,7 @@ struct kubelet_pod *kubelet_pod_add(struct kubelet *k, const char *uid, const ch
 void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod);
 void kubelet_wake_pods(struct kubelet *k); /* all: what they wait for may have come */
 void kubelet_watch_configs(struct kubelet *k);
+json_t *kubelet_active_pods(struct kubelet *k); /* the objects of those that have not ended; a new list */
 json_t *kubelet_pod_object(struct kubelet_pod *pod); /* a new reference; NULL: none */
 
 /* usage.c: the working sets of all containers in bytes, by their ids; *out is the caller's, also on failure

@@ -28,7 +28,7 @@ struct reading {
 
 /* proc(5), /proc/stat: the first line adds up all processors, in ticks; the fourth figure is idle time, the
  * fifth that of waiting for disks, and guests are counted twice. */
-static int64_t node_cpu_ns(void)
+int64_t usage_node_cpu_ns(void)
 {
     unsigned long long ticks[8] = {0};
     FILE *file = fopen("/proc/stat", "re");
@@ -77,7 +77,15 @@ static int take_reading(struct kubelet *k, struct reading *out, struct err *err)
     }
     cri_free(response);
     out->at_us = clock_mono_us();
-    out->node_ns = node_cpu_ns();
+    out->node_ns = usage_node_cpu_ns();
+    return rc;
+}
+
+int usage_counters(struct kubelet *k, json_t **out, struct err *err)
+{
+    struct reading reading;
+    int rc = take_reading(k, &reading, err);
+    *out = reading.containers;
     return rc;
 }
 

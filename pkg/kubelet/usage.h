@@ -5,10 +5,19 @@
 #include "base/err.h"
 
 #include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
 
 struct kubelet;
 
 /* {"nodes": [NodeMetrics], "pods": [PodMetrics, …]} of metrics.k8s.io, the caller's. Takes a second. */
 int usage_measure(struct kubelet *k, json_t **out, struct err *err);
+
+/* By the ids of containers {"at", "cpu": nanoseconds, "memory": bytes}; the caller's, also on failure. */
+int usage_counters(struct kubelet *k, json_t **out, struct err *err);
+int64_t usage_node_cpu_ns(void);
+
+/* summary.c: see api_kubelet_ops. */
+int usage_summary(struct kubelet *k, bool volumes, json_t **out, struct err *err);
 
 #endif

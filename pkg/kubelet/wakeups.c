@@ -11,7 +11,7 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#define SOURCES_MAX 4
+#define SOURCES_MAX 8
 
 struct source {
     struct task *task;

@@ -8,11 +8,11 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static int take(void *arg, const void *request, size_t len, struct err *err)
+static int take(const struct grpc_served *call)
 {
-    (void)arg;
-    json_auto_t *value = plugin_message_read(&plugin__registration__descriptor, request, len);
-    return value ? 0 : err_set(err, ERR_INVALID, "%.*s", (int)len, (const char *)request);
+    json_auto_t *value = plugin_message_read(&plugin__registration__descriptor, call->request, call->len);
+    buf_append(call->answer, call->request, call->len);
+    return value ? 0 : err_set(call->err, ERR_INVALID, "%.*s", (int)call->len, (const char *)call->request);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -24,7 +24,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     send(fds[0], data, size, MSG_DONTWAIT);
     shutdown(fds[0], SHUT_WR);
-    grpc_server_serve(&(struct grpc_server){"/", take, NULL, -1}, fds[1]);
+    grpc_server_serve(&(struct grpc_server){(struct grpc_server_method[]){{"/", take}, {0}}, NULL, -1},
+                      fds[1]);
     close(fds[0]);
     close(fds[1]);
     return 0;

@@ -1,0 +1,13 @@
+/* The paths at which a kubelet tells what its pods use. They are on the port of the API, which is the one
+ * that the Node names as its kubelet's. On a connection's thread. */
+#ifndef KATENA_HTTP_HTTP_KUBELET_H
+#define KATENA_HTTP_HTTP_KUBELET_H
+
+#include "http/http_internal.h"
+
+/* The subresource of this node that one needs the right to for a path; NULL: it is none of these. */
+const char *http_kubelet_subresource(const char *path);
+/* Also after the suspension. */
+enum MHD_Result http_kubelet_run(struct http_request *request);
+
+#endif
