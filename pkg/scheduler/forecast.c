@@ -263,7 +263,7 @@ static void lose_pod(struct trial *t, const json_t *pod)
         add_outcome(t, pod, "it tolerates an unreachable node for ever", NULL);
     } else if (away_matters(pod)) {
         remove_pod(t, pod);
-        replace(t, pod, "once the node is removed or tainted out-of-service");
+        replace(t, pod, "once the node is removed, or the pod deleted by force");
     } else {
         char key[KUBE_KEY_MAX];
         kube_key(key, pod);
