@@ -79,3 +79,21 @@ image_build() {
         rm -rf "$rootfs"
     done
 }
+
+# image_build_redis TAR: katena.local/redis:1, made once.
+image_build_redis() {
+    [ ! -e "$1" ] || return 0
+    local rootfs program library
+    install_packages redis-tools
+    rootfs=$(mktemp -d)
+    image_rootfs_busybox "$rootfs"
+    for program in /usr/bin/redis-{cli,check-rdb}; do
+        install "$program" "$rootfs/bin/"
+        for library in $(ldd "$program" | grep -o '/[^ ]*'); do install -D "$library" "$rootfs$library"; done
+    done
+    mv "$rootfs"/bin/redis-{check-rdb,server} # one program, which goes by its name
+    mkdir -p "${1%/*}"
+    image_pack "$1.new" katena.local/redis:1 "$rootfs" /bin/redis-server
+    mv "$1.new" "$1"
+    rm -rf "$rootfs"
+}
