@@ -19,7 +19,7 @@ make_image() (
 make_image
 kept_begin 3 "$TEST_DIR/postgres.tar"
 TOLERATED=10 kept_set katena.local/postgres:1 65534 "[ -e /data/pg ] || initdb -k -N /data/pg; exec postgres -D /data/pg -k /tmp"
-sql() { nk "$1" exec db-0 -- psql -h /tmp -qAtc "$2" postgres; }
+sql() { db_exec "$1" psql -h /tmp -qAtc "$2" postgres; }
 wait_for 240 sql 1 "select 1"
 old=$(runs_on 1)
 other=$((old % 3 + 1))
