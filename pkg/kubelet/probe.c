@@ -3,11 +3,14 @@
  * pod when its verdict changes. Liveness and readiness wait for the startup probe.
  */
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "kubelet/grpc_health.h"
 #include "kubelet/http_get.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/pod_cgroup.h"
+#include "kubelet/pod_freeze.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -208,6 +211,16 @@ static void report(struct kubelet_probe *probe, const json_t *object, enum verdi
                     "%s probe %s%s", titles[probe->kind], formats[verdict], err->message);
 }
 
+/* A container that the node holds still, as for a copy of its volume, cannot answer. */
+static bool is_frozen(const struct probe_view *view)
+{
+    mem_auto char *parent = pod_cgroup_path(view->object);
+    mem_auto char *path = mem_printf("%s%s/%s/%s", pod_freezer_mount(), parent, view->id,
+                                     pod_cgroup_v2() ? "cgroup.freeze" : "freezer.self_freezing");
+    buf_auto struct buf state = BUF_INIT;
+    return !file_read(&state, path, NULL) && *buf_str(&state) == '1';
+}
+
 static bool too_early(const struct kubelet_probe *probe, const json_t *definition, int64_t start)
 {
     return json_int_or(0, definition, "initialDelaySeconds") == 0 && start - probe->first_us < EARLY_US;
@@ -236,9 +249,10 @@ int64_t probe_task(struct task *task)
     const json_t *definition = json_object_get(spec, members[probe->kind]);
     enum verdict verdict = probe_with_retries(probe, spec, view.id, view.ip, &err);
     bool early = verdict >= SICK && too_early(probe, definition, start);
+    bool excused = verdict >= SICK && is_frozen(&view);
     bool changed = false, current, active, started;
     pthread_mutex_lock(&c->pod->lock);
-    current = probe->active && view.attempt == probe->attempt && !c->killing;
+    current = probe->active && view.attempt == probe->attempt && !c->killing && !excused;
     if (current && !early && verdict != UNKNOWN)
         changed = record(probe, definition, verdict != SICK);
     active = probe->active;
