@@ -9,7 +9,13 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
+
+/* What is left free of the disk, which has the chain too: by a move that begins, and by one that has stopped
+ * its pod. Below 5, pods are evicted. */
+#define SPARE_PERCENT 6
+#define LAST_SPARE_PERCENT 5
 
 /* The run that is saved; NULL: the container has none. */
 static const char *saved_id(const struct kubelet_container *c)
@@ -79,6 +85,64 @@ static int lend_address(struct kubelet_pod *pod, struct err *err)
     return loans_grant(pod->kubelet->moves->loans, pod, err);
 }
 
+static int check_room(const struct kubelet *k, uint64_t bytes, int spare_percent, struct err *err)
+{
+    struct statvfs disk;
+    if (!bytes || statvfs(k->data_dir, &disk) || !disk.f_blocks)
+        return 0;
+    uint64_t needed = bytes + (uint64_t)disk.f_blocks * disk.f_frsize / 100 * spare_percent;
+    uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
+    if (left >= needed)
+        return 0;
+    return err_set(
+        err, ERR_IO,
+        "no room to copy the pod's writable layers and leave %d %% of the disk free: free at least %ju MiB",
+        spare_percent, (uintmax_t)((needed - left) >> 20) + 1);
+}
+
+struct layer_copy {
+    const struct kubelet *kubelet;
+    int fd;
+    uint64_t bytes;
+};
+
+static int count_bytes(void *arg, const void *data, size_t len, struct err *err)
+{
+    struct layer_copy *copy = arg;
+    (void)data;
+    copy->bytes += len;
+    return copy->kubelet->stopping ? err_set(err, ERR_IO, "katena was stopped") : 0;
+}
+
+/* Others write meanwhile: a drain saves many pods at once. */
+static int write_sparing(void *arg, const void *data, size_t len, struct err *err)
+{
+    struct layer_copy *copy = arg;
+    struct sink file = sink_of_fd(&copy->fd);
+    return check_room(copy->kubelet, len, LAST_SPARE_PERCENT, err) ?: file.write(file.arg, data, len, err);
+}
+
+/* Adds the size of its copy, which holes and hard links make another than that on the disk. */
+static int measure_layer(struct layer_copy *copy, const json_t *facts, struct err *err)
+{
+    const char *upper = json_str(facts, "upper");
+    return upper ? pack_folder(upper, (struct sink){count_bytes, copy}, &(struct pack_options){.layer = true},
+                               err)
+                 : 0;
+}
+
+/* Also finds a layer that cannot be packed, which a container that was ended would lose. */
+static int check_layers(const struct kubelet_pod *pod, const json_t *containers, struct err *err)
+{
+    struct layer_copy all = {.kubelet = pod->kubelet};
+    for (size_t i = 0; i < pod->container_count; i++)
+        if (measure_layer(&all, json_at(containers, pod->containers[i]->name), err))
+            return err->code;
+    if (clock_wall_us() > json_int_or(0, pod->move->record, "deadline"))
+        return err_set(err, ERR_TIMEOUT, MOVE_LATE);
+    return check_room(pod->kubelet, all.bytes, SPARE_PERCENT, err);
+}
+
 int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
     json_auto_t *containers = json_object();
@@ -92,7 +156,8 @@ int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
         if (describe(c, json_object_ensure(containers, c->name), err))
             return err->code;
     }
-    if (count_connections(pod, object, err) || (move_keeps(pod) && lend_address(pod, err)))
+    if (check_layers(pod, containers, err) || count_connections(pod, object, err) ||
+        (move_keeps(pod) && lend_address(pod, err)))
         return err->code;
     json_object_set(pod->move->record, "containers", containers);
     move_tell_phase(pod, "Saving");
@@ -109,7 +174,9 @@ static int save_layer(const struct kubelet_container *c, struct err *err)
     flow_auto_fd int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return err_set_errno(err, "create %s", fresh);
-    int rc = pack_folder(upper, sink_of_fd(&fd), &(struct pack_options){.layer = true}, err);
+    struct layer_copy copy = {.kubelet = c->pod->kubelet, .fd = fd};
+    int rc =
+        pack_folder(upper, (struct sink){write_sparing, &copy}, &(struct pack_options){.layer = true}, err);
     if (!rc && rename(fresh, path))
         rc = err_set_errno(err, "rename %s", fresh);
     unlink(fresh);
@@ -188,6 +255,22 @@ static int thaw(struct kubelet_container *c, const json_t *object, struct err *e
     return rc;
 }
 
+/* This is tried every second, so it measures once, and writes nothing until all fits. */
+static int save_ended_layer(const struct kubelet_container *c, struct err *err)
+{
+    mem_auto char *path = move_path(c->pod, "layers", c->name);
+    json_t *facts = move_facts(c);
+    struct layer_copy copy = {.kubelet = c->pod->kubelet, .bytes = json_int_or(0, facts, "layerBytes")};
+    if (!access(path, F_OK))
+        return 0;
+    if (!copy.bytes && measure_layer(&copy, facts, err))
+        return err->code;
+    json_set_int(facts, "layerBytes", (int64_t)copy.bytes);
+    mem_auto char *fresh = mem_printf("%s.new", path);
+    unlink(fresh); /* what a crash has left takes room */
+    return check_room(copy.kubelet, copy.bytes, LAST_SPARE_PERCENT, err) ?: save_layer(c, err);
+}
+
 /* One that was ended starts again as if it had arrived: with its files, whatever its restart policy says. */
 static int renew(struct kubelet_container *c, const json_t *object, struct err *err)
 {
@@ -197,7 +280,7 @@ static int renew(struct kubelet_container *c, const json_t *object, struct err *
         return 0;
     if (move_folders(c->pod, object, &folders, err) || pod_end_container(c, object, c->now.id, err))
         return err->code;
-    int rc = save_layer(c, err);
+    int rc = save_ended_layer(c, err);
     if (rc == ERR_IO) /* room can be made */
         return rc;
     if (rc)

@@ -32,6 +32,12 @@ check_fails "connected 0" in_net 1 curl -s --noproxy "*" -m 2 -w "connected %{nu
 move pod/one --mode memory
 move pod/one --mode memory
 
+echo "a layer that cannot be packed is found before the pod is stopped"
+in_pod "mkdir -p /tmp/deep$(printf '/d%.0s' {1..260})"
+check_fails "directories in each other" move pod/one --mode files
+wait_equal 60 "$born" life one
+in_pod 'rm -r /tmp/deep'
+
 echo "what CRIU cannot save goes on where it is"
 nk 1 exec one -c side -- sh -c 'uevent </dev/null >/dev/null 2>&1 &'
 check_fails "CRIU" move pod/one --mode memory
