@@ -2,13 +2,17 @@
 #include "kubelet/move_internal.h"
 
 #include "blob/neighbours.h"
+#include "kubelet/disk_usage.h"
 #include "pack/pack.h"
+
+#include <sys/statvfs.h>
 
 #define SERVICE_STATE "move"
 #define SERVICE_FOLDERS "move-folders"
 #define PATIENCE_S 5
 #define FOLDERS_PATIENCE_S 30
 #define OFFER_PAUSE_MS 20
+#define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
 
 /* ---- how far the other is ---- */
 
@@ -116,7 +120,18 @@ static int answer_folders(void *arg, const json_t *question, struct sink answer,
     return rc;
 }
 
+static int check_disk(const struct kubelet *k, uint64_t bytes, struct err *err)
+{
+    struct statvfs disk;
+    if (statvfs(k->data_dir, &disk) || !disk.f_blocks ||
+        disk.f_bavail >= bytes / disk.f_frsize + disk.f_blocks / 100 * SPARE_PERCENT)
+        return 0;
+    return err_set(err, ERR_IO, "no room to take the pod's files and leave %d %% of the disk free",
+                   SPARE_PERCENT);
+}
+
 struct meter {
+    const struct kubelet *kubelet;
     struct source from;
     int64_t bytes, deadline_us;
 };
@@ -126,6 +141,8 @@ static int read_metered(void *arg, void *out, size_t len, struct err *err)
     struct meter *meter = arg;
     if (clock_wall_us() > meter->deadline_us)
         return err_set(err, ERR_TIMEOUT, MOVE_LATE);
+    if (len > sizeof(uint64_t) && check_disk(meter->kubelet, len, err)) /* not for each number */
+        return err->code;
     meter->bytes += (int64_t)len;
     return meter->from.read(meter->from.arg, out, len, err);
 }
@@ -140,7 +157,7 @@ int move_fetch(struct kubelet_pod *pod, const json_t *object, struct err *err)
         neighbours_ask(pod->kubelet->moves->neighbours, json_str_or_empty(move->record, "other"),
                        SERVICE_FOLDERS, question, FOLDERS_PATIENCE_S, &call, err))
         return err->code;
-    struct meter meter = {neighbours_source(call), 0, json_int_or(0, move->record, "deadline")};
+    struct meter meter = {pod->kubelet, neighbours_source(call), 0, json_int_or(0, move->record, "deadline")};
     int rc = 0;
     for (size_t i = 0; !rc && i < json_array_size(folders); i++)
         rc = pack_unpack(json_string_value(json_array_get(folders, i)), (struct source){read_metered, &meter},
@@ -148,6 +165,10 @@ int move_fetch(struct kubelet_pod *pod, const json_t *object, struct err *err)
     if (!rc)
         rc = neighbours_finish(call, err);
     neighbours_hang_up(call);
+    /* In mode Files they are unpacked after the handover, when there is no way back. */
+    mem_auto char *layers = move_path(pod, "layers", "");
+    if (!rc && move_mode(pod) != MOVE_RESTART)
+        rc = check_disk(pod->kubelet, disk_usage_below(layers, &pod->kubelet->stopping), err);
     json_object_set(move->record, "containers", json_object_ensure(move->heard, "containers"));
     json_object_update_missing(move_status(pod), json_at(move->heard, "status"));
     json_set_int(move_status(pod), "bytes", meter.bytes);
