@@ -156,6 +156,9 @@ int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
         if (describe(c, json_object_ensure(containers, c->name), err))
             return err->code;
     }
+    /* It is open already. But a frozen pod is thawed only after this has worked. */
+    if (move_mode(pod) == MOVE_MEMORY && sandbox_net_shut(object, pod->sandbox_id, false, err))
+        return err_wrap(err, "mode Memory needs a working nft; try mode Files");
     if (check_layers(pod, containers, err) || count_connections(pod, object, err) ||
         (move_keeps(pod) && lend_address(pod, err)))
         return err->code;
