@@ -16,6 +16,7 @@ else
 fi
 
 nk 1 drain node2 --force --delete-emptydir-data --timeout 120s
+check_equal "$(nk 1 get moves -l katena.io/evicted -o 'jsonpath={.items[0].spec.timeoutSeconds}')" $((120 + 30))
 wait_for 60 life one
 check_equal "$(pod_field one '.spec.nodeName} {.metadata.uid')" "node1 $uid"
 check_counts one

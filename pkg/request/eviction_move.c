@@ -10,6 +10,8 @@
 
 #define EVICTED_LABEL "katena.io/evicted" /* the uid of the pod */
 #define AGAIN_US INT64_C(30000000)        /* after a move that has failed */
+#define TIMEOUT_S 120                     /* a Move's default */
+#define TIMEOUT_MAX_S 86400               /* and its limit */
 
 static const struct schema_kind *moves(void)
 {
@@ -48,6 +50,22 @@ static int judge(struct api_call *call, const json_t *move, bool cordoned)
                    from);
 }
 
+/* Containers end one after the other, and each has the whole grace period. In mode Memory none ends. */
+static int64_t timeout_s(struct api_call *call, const json_t *move, const json_t *pod)
+{
+    const json_t *spec = json_at(pod, "spec"), *inits = json_at(spec, "initContainers");
+    json_auto_t *from = admission_move_node(call, json_str_or_empty(spec, "nodeName"));
+    int64_t grace_s = json_int_or(0, spec, "terminationGracePeriodSeconds");
+    int64_t count = (int64_t)json_array_size(json_at(spec, "containers"));
+    enum move_mode mode;
+    struct err err;
+    if (grace_s <= 0 || move_check(move, pod, from, NULL, &mode, &err) || mode == MOVE_MEMORY)
+        return TIMEOUT_S;
+    for (size_t i = 0; i < json_array_size(inits); i++)
+        count += !strcmp(json_str_or_empty(json_array_get(inits, i), "restartPolicy"), "Always");
+    return count > (TIMEOUT_MAX_S - TIMEOUT_S) / grace_s ? TIMEOUT_MAX_S : TIMEOUT_S + count * grace_s;
+}
+
 int eviction_move_plan(struct api_call *call, json_t **move)
 {
     const json_t *pod = call->live;
@@ -76,6 +94,7 @@ int eviction_move_plan(struct api_call *call, json_t **move)
                       "labels", EVICTED_LABEL, kube_uid(pod), "spec", "pod", kube_name(pod), "mode",
                       move_mode_name(move_mode_named(wish)));
     json_set_str(json_at(*move, "spec"), "connections", connections);
+    json_set_int(json_at(*move, "spec"), "timeoutSeconds", timeout_s(call, *move, pod));
     return admission_move_possible(call, *move, pod, &err) ? stays(call, err.message) : 0;
 }
 
