@@ -1,4 +1,5 @@
-# A running pod goes to another node with its memory, and a drain brings it back with its files.
+# A running pod goes to another node with its memory, a drain brings it back with its files, and it leaves with nothing.
+# One short case of each mode: all others are in long/.
 . "$ROOT/e2e/moving.sh"
 moving_begin 2
 counter_start one 4 '.metadata.annotations["katena.io/move"] = "Files"'
@@ -20,4 +21,10 @@ check_equal "$(nk 1 get moves -l katena.io/evicted -o 'jsonpath={.items[0].spec.
 wait_for 60 life one
 check_equal "$(pod_field one '.spec.nodeName} {.metadata.uid')" "node1 $uid"
 check_counts one
+
+nk 1 uncordon node2
+nk 1 exec one -- touch /volume/old
+wait_equal 60 2 nodes_open
+check_contains "$(move pod/one --mode restart)" "one moved from node1 to node2 in mode Restart"
+wait_equal 60 counts nk 1 exec one -- ls /volume
 wait_equal 60 1 counters
