@@ -45,7 +45,7 @@ push web one
 push books hush
 for i in $(seq $late); do net_node_start "$i"; done
 wait_equal 120 $late net_acting $late
-for i in $(seq $late); do wait_for 60 nk 1 get node "node$i"; done
+for i in $(seq $late); do wait_for 120 nk 1 wait --for=condition=Ready "node/node$i"; done
 nk 1 create secret docker-registry good --docker-server=$private --docker-username=ann --docker-password=secret
 nk 1 create secret docker-registry bad --docker-server=$private --docker-username=ann --docker-password=guess
 
