@@ -14,7 +14,7 @@ k scale deployment web --replicas=0
 wait_equal 30 "" k get endpointslices -l kubernetes.io/service-name=web -o 'jsonpath={.items[*].endpoints[*].addresses}'
 wait_for 10 sh -c "! curl -sf --max-time 1 http://$ip:8080/"
 
-# A client outside of the cluster comes by a node port. With externalTrafficPolicy Local the pod sees its address.
+# A client outside of the cluster comes by a node port, and the pod sees its address unless the Service says otherwise.
 ip netns add visitor
 trap 'ip netns del visitor' EXIT
 ip link add visitor0 type veth peer name eth0 netns visitor
@@ -33,8 +33,10 @@ port=$(k get service who -o 'jsonpath={.spec.ports[0].nodePort}')
 visit() {
     ip netns exec visitor curl -s --max-time 2 "http://203.0.113.1:$port/cgi-bin/who" | sed 's/[][]//g; s/^::ffff://' | grep .
 }
-wait_for 30 visit
-check_lacks "$(visit)" 203.0.113.2
+hidden() { visit | grep -vxF 203.0.113.2; }
+wait_equal 30 203.0.113.2 visit
+k annotate service who katena.io/masquerade=true
+wait_for 30 hidden
 # The host itself comes by its loopback address, too. That opens no way for others to what listens there.
 wait_for 10 curl -sf --max-time 2 "http://127.0.0.1:$port/cgi-bin/who"
 ip netns exec visitor sh -c 'echo 1 >/proc/sys/net/ipv4/conf/all/route_localnet'
