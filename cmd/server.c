@@ -19,12 +19,10 @@
 
 #include <errno.h>
 #include <getopt.h>
-#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #define TLS_SAN_MAX 32
@@ -706,8 +704,6 @@ static int run_until_signal(struct arguments *arguments)
 
 int cmd_server(int argc, char **argv)
 {
-    /* By default each of the node's threads has a heap of its own, and keeps what it once needed. */
-    mallopt(M_ARENA_MAX, get_nprocs());
     json_memory_start();
     child_program();
     arguments_auto struct arguments arguments;
