@@ -21,7 +21,7 @@ static void test_repositories(void **state)
     expect_repository("nginx", "docker.io/library/nginx");
     expect_repository("nginx:1.27", "docker.io/library/nginx");
     expect_repository("grafana/grafana:latest", "docker.io/grafana/grafana");
-    expect_repository("ghcr.io/a/b:1@sha256:00", "ghcr.io/a/b");
+    expect_repository("images.example/a/b:1@sha256:00", "images.example/a/b");
     expect_repository("localhost/a", "localhost/a");
     expect_repository("registry:5000/a", "registry:5000/a");
 }
@@ -39,7 +39,7 @@ static void test_full_names(void **state)
     expect_full("grafana/grafana:1", "docker.io/grafana/grafana:1");
     expect_full("registry:5000/a", "registry:5000/a:latest");
     expect_full("registry:5000/a@sha256:00", "registry:5000/a@sha256:00");
-    expect_full("ghcr.io/a/b:1@sha256:00", "ghcr.io/a/b@sha256:00");
+    expect_full("images.example/a/b:1@sha256:00", "images.example/a/b@sha256:00");
 }
 
 static void expect_problem(const char *name, const char *wanted)
@@ -91,15 +91,15 @@ static void test_credentials(void **state)
     (void)state;
     json_auto_t *secrets = json_array();
     add_secret(secrets, ".dockerconfigjson",
-               "{\"auths\":{\"ghcr.io\":{\"username\":\"ann\",\"password\":\"1\"},"
-               "\"https://ghcr.io/team\":{\"auth\":\"Ym9iOjI6Mw==\"},\"ghcr.io/none\":{},"
+               "{\"auths\":{\"images.example\":{\"username\":\"ann\",\"password\":\"1\"},"
+               "\"https://images.example/team\":{\"auth\":\"Ym9iOjI6Mw==\"},\"images.example/none\":{},"
                "\"*.example.com:5000\":{\"username\":\"eve\",\"password\":\"4\"}}}");
     add_secret(secrets, ".dockercfg",
                "{\"https://index.docker.io/v1/\":{\"username\":\"hub\",\"password\":\"5\",\"email\":\"x\"}}");
     add_secret(secrets, ".dockerconfigjson", "no JSON");
     json_array_append_new(secrets, json_pack("{s:{s:s}}", "data", ".dockercfg", "no base64"));
-    expect_credentials(secrets, "ghcr.io/other/a:1", "ann:1");
-    expect_credentials(secrets, "ghcr.io/team/a:1", "bob:2:3 ann:1");
+    expect_credentials(secrets, "images.example/other/a:1", "ann:1");
+    expect_credentials(secrets, "images.example/team/a:1", "bob:2:3 ann:1");
     expect_credentials(secrets, "r.example.com:5000/a", "eve:4");
     expect_credentials(secrets, "r.s.example.com:5000/a", "");
     expect_credentials(secrets, "r.example.com/a", "");
