@@ -546,6 +546,12 @@ static int expired(struct api_call *call, const struct api_list *list, uint64_t 
                    "the rest then shows a later state than the pages before.");
 }
 
+static int merging(struct api_call *call)
+{
+    call->retry_after_s = 1;
+    return err_set(&call->err, ERR_TOO_MANY, "this node is merging histories, please try again later");
+}
+
 /* resourceVersion and resourceVersionMatch (API concepts: "Semantics for get and list"). *exact: the list
  * is of that position; otherwise of the newest one. */
 static void choose_version(const struct api_call *call, uint64_t *rv, bool *exact)
@@ -590,7 +596,10 @@ static int choose_position(struct api_call *call, struct api_list *list)
         return expired(call, list, head);
     if (!exact)
         return 0;
+    uint64_t branch = ledger_branch(call->server->ledger);
     rc = list_past_read(call->server, list->kind, wanted, head, &list->past, &call->err);
+    if (rc == ERR_EXPIRED && branch != ledger_branch(call->server->ledger))
+        return merging(call); /* most switches leave only the last block: the position may well hold */
     return rc == ERR_EXPIRED ? expired(call, list, head) : rc;
 }
 
@@ -681,10 +690,8 @@ int list_open(struct api_call *call, struct api_list **out)
         list->past = told;
         list->rv = told_rv;
     }
-    if (!rc && list->rv < least) {
-        call->retry_after_s = 1;
-        rc = err_set(&call->err, ERR_TOO_MANY, "this node is merging histories, please try again later");
-    }
+    if (!rc && list->rv < least)
+        rc = merging(call);
     if (rc) {
         api_list_free(list);
         return rc;
