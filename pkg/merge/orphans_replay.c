@@ -487,7 +487,7 @@ void orphan_tell_past(struct api_server *server, struct orphan_aliases *aliases,
         follow_alias(&a, &o->part);
         if (!o->part.orphan && o->part.verb != REPLAY_DELETE)
             lost(o, unreadable);
-        else if (made)
+        else if (past->tx && made)
             look_back_at(&a, o, past->tx, made);
         else
             look_at_now(&a, o, past);
