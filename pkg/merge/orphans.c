@@ -672,6 +672,13 @@ static bool any_orphans(struct api_orphans *o)
     return rc != ERR_NOT_FOUND;
 }
 
+/* Not after a look that a switch has cut short: what is still to come may replace what was lost so far. */
+static void tell_if_whole(struct api_orphans *o)
+{
+    if (!o->waiting_count || !has_switched(o))
+        tell(o);
+}
+
 /* One look; returns how long to sleep at most until the next, 0: until there is something new. */
 static int64_t look(struct api_orphans *o)
 {
@@ -680,11 +687,11 @@ static int64_t look(struct api_orphans *o)
         return soon ? LOOK_SOON_US : 0;
     if (!may_sign(o))
         return LOOK_LATE_US;
-    tell(o); /* what could not be written before */
+    tell_if_whole(o); /* what could not be written before */
     take_new(o);
     if (o->waiting_count)
         look_again(o);
-    tell(o);
+    tell_if_whole(o);
     if (o->customs && !o->waiting_count && !stopping(o)) {
         orphan_misfits_tell(o->server, o->conflicts, &o->customs);
         tell(o);
