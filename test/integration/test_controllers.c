@@ -1,5 +1,6 @@
 /* The controllers and the scheduler over the real API and a real ledger. */
 #include "controllers_fixture.h"
+#include "controller/role_plan.h"
 
 #include <stdatomic.h>
 
@@ -641,12 +642,25 @@ static size_t rule_count(const char *role)
     return json_array_size(json_object_get(object, "rules"));
 }
 
+/* From the innermost out, so that each is compared with what changes no more. */
+static bool are_aggregated(const struct client_resource *roles)
+{
+    static const char *const names[] = {"view", "edit", "admin"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        json_auto_t *all = list(roles, NULL, NULL), *role = get(roles, NULL, names[i]);
+        json_auto_t *rules = role_aggregate(role, all);
+        if (!json_equal(rules, json_object_get(role, "rules")))
+            return false;
+    }
+    return true;
+}
+
 /* What is added to "view" also reaches "edit" and "admin", and goes again. */
 static void test_roles_aggregate(void **state)
 {
     (void)state;
     static const struct client_resource roles = {"rbac.authorization.k8s.io", "v1", "clusterroles"};
-    assert_true(manager_settle(c.manager, 20000));
+    eventually(are_aggregated(&roles));
     size_t before = rule_count("admin"), view = rule_count("view");
     assert_true(view > 0 && before > view);
     create(&roles, NULL,
