@@ -67,14 +67,16 @@ static void create_missing(struct batch *batch, const char *group, const char *p
                              .no_out = true};
 }
 
-/* Another node may have been faster. */
+/* Another node may have been faster; of a Service the refusal is then that its address is taken. */
 static int write_missing(struct batch *batch, struct client *client, struct err *err)
 {
     int rc = 0;
     client_do_all(client, batch->calls, batch->count);
     for (size_t i = 0; i < batch->count && !rc; i++) {
         const struct client_call *call = &batch->calls[i];
-        if (call->err.code && call->err.code != ERR_EXISTS)
+        const struct client_resource *r = &call->request.resource;
+        if (call->err.code && call->err.code != ERR_EXISTS &&
+            !is_there(batch, registry_by_resource(r->group, r->version, r->resource), call->request.body))
             rc = err_set(err, ERR_INTERNAL, "bootstrap of %s %s: %s", call->request.resource.resource,
                          json_str_or_empty(call->request.body, "metadata", "name"), call->err.message);
     }
