@@ -136,6 +136,10 @@ static int make_change(struct ledger *ledger, const struct wanted *wanted, struc
     for (;;) {
         err_clear(err);
         int rc = try_change(ledger, wanted, err);
+        if (rc == ERR_EXISTS) { /* what has come meanwhile may be just what was wanted */
+            err_clear(err);
+            rc = try_change(ledger, wanted, err);
+        }
         bool again = rc == ERR_STALE || rc == ERR_CONFLICT || (rc == ERR_UNAVAILABLE && !wanted->dispensable);
         if (!again || atomic_load(&ledger->needs_snapshot) || clock_mono_us() >= end_us)
             return rc;
