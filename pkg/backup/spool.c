@@ -2,9 +2,9 @@
 #include "backup/spool.h"
 
 #include "base/mem.h"
+#include "base/space.h"
 
 #include <fcntl.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define ROOM_LEFT (128u << 20)
@@ -30,9 +30,7 @@ static FILE *open_nameless(const char *dir)
 static int check_room(const char *dir, uint64_t bytes, unsigned spare_percent, struct err *err)
 {
     struct statvfs disk;
-    if (!statvfs(dir, &disk) &&
-        (uint64_t)disk.f_bavail * disk.f_frsize <
-            ROOM_LEFT + bytes + (uint64_t)disk.f_blocks * disk.f_frsize / 100 * spare_percent)
+    if (!statvfs(dir, &disk) && space_free(&disk) < ROOM_LEFT + bytes + space_share(&disk, spare_percent))
         return err_set(err, ERR_UNAVAILABLE, "the disk of %s is too full to make a copy on", dir);
     return 0;
 }

@@ -5,12 +5,12 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "base/space.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
@@ -85,8 +85,7 @@ static int check_room(int fd, size_t len, struct err *err)
     struct statvfs disk;
     if (fstatvfs(fd, &disk) != 0 || !disk.f_blocks)
         return 0;
-    uint64_t spare = (uint64_t)disk.f_blocks * disk.f_frsize / 100 * SPARE_PERCENT,
-             left = (uint64_t)disk.f_bavail * disk.f_frsize;
+    uint64_t spare = space_share(&disk, SPARE_PERCENT), left = space_free(&disk);
     if (left >= len + spare)
         return 0;
     return err_set(err, ERR_TOO_LARGE, "the disk has only %ju MiB free, and %d %% of it are left to pods",

@@ -4,9 +4,9 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "keep/keep_internal.h"
+#include "base/space.h"
 
 #include <endian.h>
-#include <sys/statvfs.h>
 #include <zstd.h>
 
 #define INDEX_MAX (INT64_C(512) << 20) /* enough for more than a terabyte */
@@ -111,7 +111,7 @@ static int check_room(const struct restoring *r, struct err *err)
 {
     struct statvfs disk;
     if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || statvfs(r->folder, &disk) != 0 ||
-        disk.f_bavail >= disk.f_blocks / 100 * SPARE_PERCENT)
+        space_free(&disk) >= space_share(&disk, SPARE_PERCENT))
         return 0;
     return err_set(err, ERR_TOO_LARGE, "the disk has no room for the volume");
 }

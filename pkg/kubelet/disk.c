@@ -12,12 +12,12 @@
 #include "kubelet/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
 #include "object/quantity.h"
+#include "base/space.h"
 
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/statvfs.h>
 
 #define CHECK_US (10 * INT64_C(1000000))
 /* What pods take is measured so seldom that it costs a hundredth of the time. */
@@ -27,8 +27,8 @@ static void measure(const char *path, struct disk_state *out)
 {
     struct statvfs fs = {0};
     statvfs(path, &fs);
-    *out = (struct disk_state){.bytes = (int64_t)(fs.f_blocks * fs.f_frsize),
-                               .bytes_free = (int64_t)(fs.f_bavail * fs.f_frsize),
+    *out = (struct disk_state){.bytes = (int64_t)space_whole(&fs),
+                               .bytes_free = (int64_t)space_free(&fs),
                                .inodes = (int64_t)fs.f_files,
                                .inodes_free = (int64_t)fs.f_favail};
 }
@@ -166,7 +166,7 @@ int64_t kubelet_check_disk(struct task *task)
         find_images(k);
     measure(image_dir(k), &images);
     if (disk_wants_collection(&images))
-        image_collect(k, images_fit);
+        image_collect(k, disk_is_starved(&images), images_fit);
     measure(k->data_dir, &own);
     if (disk_is_starved(&own)) {
         k->starved_us = now_us;

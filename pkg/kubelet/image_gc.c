@@ -1,7 +1,8 @@
 /*
  * Removing images that no container uses, the one first that was not used for the longest time. Those that
  * came from archives on this host stay, as no registry has them, and so do those that were needed a moment
- * ago.
+ * ago. While there is room to work in, so does one that was first seen a moment ago: somebody has imported it
+ * for a pod that is about to come.
  */
 #include "base/clock.h"
 #include "base/log.h"
@@ -30,6 +31,22 @@ static int64_t last_use(struct kubelet *k, const char *id)
     int64_t us = json_int_or(0, k->images_used, id);
     pthread_mutex_unlock(&k->lock);
     return us;
+}
+
+/* Notes when each image was first seen. With `spared`, those that are new become its members. */
+static void note_seen(struct kubelet *k, const Cri__ListImagesResponse *images, json_t *spared)
+{
+    json_t *seen = json_object();
+    int64_t now_us = clock_mono_us();
+    for (size_t i = 0; i < images->n_images; i++) {
+        const char *id = images->images[i]->id;
+        int64_t first_us = json_int_or(now_us, k->images_seen, id);
+        json_object_set_new(seen, id, json_integer(first_us));
+        if (spared && now_us - first_us < RECENT_US)
+            json_object_set_new(spared, id, json_true());
+    }
+    json_decref(k->images_seen);
+    k->images_seen = seen;
 }
 
 /* The names of images that stay, as members. */
@@ -93,7 +110,7 @@ static const Cri__Image *oldest(struct kubelet *k, const Cri__ListImagesResponse
     return found;
 }
 
-int image_collect(struct kubelet *k, bool (*enough)(struct kubelet *))
+int image_collect(struct kubelet *k, bool starved, bool (*enough)(struct kubelet *))
 {
     struct err err = {0};
     json_auto_t *used = json_object(), *kept = kept_names(k);
@@ -102,6 +119,8 @@ int image_collect(struct kubelet *k, bool (*enough)(struct kubelet *))
     int removed = 0, rc = ids_in_use(k, used, &err);
     if (rc == 0)
         rc = k->rt->ops->list_images(k->rt, &images, &err);
+    if (rc == 0)
+        note_seen(k, images, starved ? NULL : used);
     while (rc == 0 && !enough(k) && (image = oldest(k, images, used, kept))) {
         const char *name = image->n_repo_tags ? image->repo_tags[0] : image->id;
         rc = k->rt->ops->remove_image(k->rt, image->id, &err);

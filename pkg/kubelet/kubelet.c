@@ -359,6 +359,7 @@ void kubelet_stop(struct kubelet *k)
     cri_disconnect(k->rt);
     pthread_mutex_destroy(&k->lock);
     json_decref(k->images_used);
+    json_decref(k->images_seen);
     free(k->image_dir);
     free(k->victim);
     free(k->data_dir);

@@ -196,6 +196,7 @@ struct kubelet {
     atomic_bool pressure[PRESSURE_KINDS];
     struct images *images; /* image/images.h */
     json_t *images_used;   /* under lock: id to when it was last needed, wall clock */
+    json_t *images_seen;   /* the disk's task: id to when it was first seen, monotonic clock */
     struct task node_task; /* registers the node again */
     pthread_t pleg_thread;
     bool pleg_running;
@@ -333,7 +334,7 @@ char *probe_output(const Cri__ExecSyncResponse *response);
 /* image_gc.c: notes that an image is needed; removes those that are not, until there is enough room. Returns
  * how many. */
 void image_used(struct kubelet *k, const char *id);
-int image_collect(struct kubelet *k, bool (*enough)(struct kubelet *));
+int image_collect(struct kubelet *k, bool starved, bool (*enough)(struct kubelet *));
 
 /* Paths; the caller frees. */
 char *kubelet_pod_dir(const struct kubelet_pod *pod);     /* <data-dir>/pods/<uid> */

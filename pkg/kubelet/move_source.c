@@ -6,10 +6,10 @@
 #include "kubelet/processes.h"
 #include "kubelet/sandbox_net.h"
 #include "pack/pack.h"
+#include "base/space.h"
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* What is left free of the disk, which has the chain too: by a move that begins, and by one that has stopped
@@ -90,8 +90,8 @@ static int check_room(const struct kubelet *k, uint64_t bytes, int spare_percent
     struct statvfs disk;
     if (!bytes || statvfs(k->data_dir, &disk) || !disk.f_blocks)
         return 0;
-    uint64_t needed = bytes + (uint64_t)disk.f_blocks * disk.f_frsize / 100 * spare_percent;
-    uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
+    uint64_t needed = bytes + space_share(&disk, spare_percent);
+    uint64_t left = space_free(&disk);
     if (left >= needed)
         return 0;
     return err_set(

@@ -4,8 +4,7 @@
 #include "blob/neighbours.h"
 #include "kubelet/disk_usage.h"
 #include "pack/pack.h"
-
-#include <sys/statvfs.h>
+#include "base/space.h"
 
 #define SERVICE_STATE "move"
 #define SERVICE_FOLDERS "move-folders"
@@ -124,7 +123,7 @@ static int check_disk(const struct kubelet *k, uint64_t bytes, struct err *err)
 {
     struct statvfs disk;
     if (statvfs(k->data_dir, &disk) || !disk.f_blocks ||
-        disk.f_bavail >= bytes / disk.f_frsize + disk.f_blocks / 100 * SPARE_PERCENT)
+        (space_free(&disk) >= bytes && space_free(&disk) - bytes >= space_share(&disk, SPARE_PERCENT)))
         return 0;
     return err_set(err, ERR_IO, "no room to take the pod's files and leave %d %% of the disk free",
                    SPARE_PERCENT);

@@ -9,6 +9,7 @@
 #include "base/mounts.h"
 #include "kubelet/host_program.h"
 #include "kubelet/volume.h"
+#include "base/space.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +20,6 @@
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -43,7 +43,7 @@ static int allocate(const char *image, int64_t bytes, struct err *err)
     if (fstat(fd, &st) != 0 || fstatvfs(fd, &fs) != 0)
         rc = err_set_errno(err, "look at %s", image);
     else if (bytes > st.st_size &&
-             (uint64_t)(bytes - st.st_size) / fs.f_frsize + fs.f_blocks * SPARE_PERCENT / 100 > fs.f_bavail)
+             (uint64_t)(bytes - st.st_size) + space_share(&fs, SPARE_PERCENT) > space_free(&fs))
         rc =
             err_set(err, ERR_TOO_LARGE, "the disk of %s has no room for %lld bytes", image, (long long)bytes);
     else if (fallocate(fd, 0, 0, bytes) != 0 || fsync(fd) != 0)

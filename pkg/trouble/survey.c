@@ -8,9 +8,9 @@
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "pki/own_cert.h"
+#include "base/space.h"
 
 #include <glob.h>
-#include <sys/statvfs.h>
 
 #define FREE_MIN_PERCENT 10 /* unused images have gone at 15, and pods go at 5 */
 #define SEALED_MAX 65536    /* no certificate, but many a release of Helm, is larger */
@@ -111,11 +111,11 @@ static void look_at_disk(struct api_server *server, json_t *troubles)
     const char *name = server->node_name;
     glob_auto glob_t damaged = {0};
     struct statvfs fs;
-    if (!statvfs(server->data_dir, &fs) && (fs.f_bavail < fs.f_blocks / 100 * FREE_MIN_PERCENT ||
+    if (!statvfs(server->data_dir, &fs) && (space_free(&fs) < space_share(&fs, FREE_MIN_PERCENT) ||
                                             fs.f_favail < fs.f_files / 100 * FREE_MIN_PERCENT)) {
         mem_auto char *detail =
             mem_printf("%llu MiB and %llu inodes are free. `katena check` tells what takes the room.",
-                       (unsigned long long)fs.f_bavail * fs.f_frsize >> 20, (unsigned long long)fs.f_favail);
+                       (unsigned long long)space_free(&fs) >> 20, (unsigned long long)fs.f_favail);
         json_set_str(
             trouble_add(troubles, TROUBLE_DISK_FILLS, name, detail, "The disk of node %s fills up", name),
             "node", name);
@@ -174,9 +174,9 @@ void survey_node_metrics(struct api_server *server, struct buf *out)
     struct statvfs fs;
     if (!statvfs(server->data_dir, &fs)) {
         put_head(out, "katena_disk_size_bytes", "Size of the file system of the data directory.");
-        buf_printf(out, "katena_disk_size_bytes %llu\n", (unsigned long long)fs.f_blocks * fs.f_frsize);
+        buf_printf(out, "katena_disk_size_bytes %llu\n", (unsigned long long)space_whole(&fs));
         put_head(out, "katena_disk_free_bytes", "What is free of it.");
-        buf_printf(out, "katena_disk_free_bytes %llu\n", (unsigned long long)fs.f_bavail * fs.f_frsize);
+        buf_printf(out, "katena_disk_free_bytes %llu\n", (unsigned long long)space_free(&fs));
     }
     put_head(out, "katena_certificate_end_time_seconds",
              "When a certificate of the node ends, in Unix time.");

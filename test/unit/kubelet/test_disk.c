@@ -7,14 +7,14 @@
 #include "fake_client.h"
 #include "kubelet/disk_policy.h"
 #include "kubelet/disk_usage.h"
-#include "kubelet/kubelet.h"
+#include "kubelet/kubelet_internal.h"
 #include "kubelet/pressure_plan.h"
+#include "base/space.h"
 
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #define SIZE_MB 400
 #define OTHER_IMAGE "katena.local/other:1"
@@ -43,6 +43,16 @@ static void test_policy(void **state)
     assert_false(disk_pressure(0, 5));
     assert_true(disk_pressure(1, DISK_PRESSURE_US));
     assert_false(disk_pressure(1, DISK_PRESSURE_US + 1));
+}
+
+/* Of 252 GB, 160 are kept back and 55 are used: the 37 that are free are no seventh, but two fifths. */
+static void test_blocks_that_are_kept_back(void **state)
+{
+    (void)state;
+    struct statvfs fs = {.f_frsize = 1000, .f_blocks = 252, .f_bfree = 197, .f_bavail = 37};
+    assert_int_equal(space_free(&fs), 37000);
+    assert_int_equal(space_whole(&fs), 92000);
+    assert_int_equal(space_share(&fs, 15), 13800);
 }
 
 static void expect_excess(const char *containers, const char *volumes, int64_t bytes, const char *wanted)
@@ -183,6 +193,12 @@ static void fill_disk(void)
     close(fd);
 }
 
+static bool never_enough(struct kubelet *k)
+{
+    (void)k;
+    return false;
+}
+
 static void test_full_disk(void **state)
 {
     (void)state;
@@ -193,6 +209,7 @@ static void test_full_disk(void **state)
     import_image(KEPT_IMAGE, kept);
     import_image(OTHER_IMAGE, other);
     await("both images are there", both_imported);
+    assert_int_equal(image_collect(kubelet, false, never_enough), 0); /* all are new */
     create_pod("calm", 1);
     create_pod("hog", SIZE_MB / 5);
     await("both pods are ready", both_ready);
@@ -275,8 +292,9 @@ static void test_thresholds_of_memory_and_processes(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest pure[] = {cmocka_unit_test(test_thresholds_of_memory_and_processes),
-                                      cmocka_unit_test(test_policy), cmocka_unit_test(test_limits)};
+    const struct CMUnitTest pure[] = {
+        cmocka_unit_test(test_thresholds_of_memory_and_processes), cmocka_unit_test(test_policy),
+        cmocka_unit_test(test_blocks_that_are_kept_back), cmocka_unit_test(test_limits)};
     const struct CMUnitTest real[] = {cmocka_unit_test(test_full_volume), cmocka_unit_test(test_full_disk)};
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
