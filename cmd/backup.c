@@ -120,7 +120,7 @@ static int restore(struct vault *vault, int64_t at_us, const json_t *settings, s
     if (!rc)
         rc = restore_finish(&r, err);
     timefmt_micro(time, r.moment.time_us);
-    moment_free(&r.moment);
+    restore_free(&r);
     if (!rc && whole)
         printf("%s is restored as the only member of its cluster, with the objects of %s. Start it; other "
                "nodes join anew.\n",

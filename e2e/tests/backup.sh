@@ -48,7 +48,15 @@ member_wipe 1
 
 check_fails "another backup-key" mkatena 1 restore --backup-key none
 check_fails "reaches back to" mkatena 1 restore --at 2001-01-01T00:00:00Z
-mkatena 1 restore
+
+echo "a restore that broke off is repeated, and what was put into its paths meanwhile is not lost"
+mkdir -p "$(member_dir 1)/image-pulls.json.new" # in the way of a file
+check_fails "image-pulls.json" mkatena 1 restore
+rmdir "$(member_dir 1)/image-pulls.json.new"
+install -D /dev/stdin "$(member_dir 1)/manifests/own" <<<precious
+check_fails "another katena is at work" flock "$(member_dir 1)" "$KATENA" restore --data-dir "$(member_dir 1)"
+check_contains "$(mkatena 1 restore)" "manifests.before-restore-"
+check_equal "$(cat "$(member_dir 1)"/manifests*/own)" precious
 check_equal "$(cat "$(member_dir 1)/image-pulls.json")" "$pulls"
 member_start 1
 check_equal "$(price) $(identities)" "2 $before"

@@ -9,7 +9,6 @@
 #include "base/fingerprint.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "base/tree_remove.h"
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
@@ -22,6 +21,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #define MARK "%s/restoring.json"
@@ -62,22 +62,50 @@ static json_t *find_volumes(const struct restore *r, const json_t *point)
 
 /* ---- making room ---- */
 
-/* Whether a path has nothing, or an empty folder. clear: what is there is removed for that; a mount point
- * stays. */
-static bool is_free(const char *path, bool clear)
+static bool is_content(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+    return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "lost+found") != 0;
+}
+
+/* Whether a path has nothing, or an empty folder. */
+static bool is_free(const char *path)
 {
     DIR *dir = opendir(path);
     if (!dir)
-        return errno == ENOENT || (clear && !unlink(path));
+        return errno == ENOENT;
     bool empty = true;
-    for (const struct dirent *entry; empty && (entry = readdir(dir));) {
-        const char *name = entry->d_name;
-        mem_auto char *inside = mem_printf("%s/%s", path, name);
-        empty = !strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found") ||
-                (clear && !tree_remove(inside));
-    }
+    for (const struct dirent *entry; empty && (entry = readdir(dir));)
+        empty = !is_content(entry);
     closedir(dir);
     return empty;
+}
+
+/* A folder itself stays, with its limit and the links to it. False with errno. */
+static bool move_contents(const char *path, int to)
+{
+    DIR *dir = opendir(path);
+    if (!dir)
+        return errno == ENOTDIR && !renameat(AT_FDCWD, path, to, strrchr(path, '/') + 1);
+    bool moved = true;
+    for (const struct dirent *entry; moved && (entry = readdir(dir));)
+        moved = !is_content(entry) || !renameat(dirfd(dir), entry->d_name, to, entry->d_name);
+    closedir(dir);
+    return moved;
+}
+
+/* What lies where an earlier attempt has written is never removed: somebody may have put the original data
+ * back since, and the backup may no longer have what it gave then. */
+static int set_aside(const struct restore *r, const char *path, struct err *err)
+{
+    mem_auto char *real = realpath(path, NULL), *aside = mem_printf("%s.before-restore-XXXXXX", real ?: path);
+    flow_auto_fd int to = mkdtemp(aside) ? open(aside, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    int rc = to >= 0 && move_contents(path, to)
+                 ? 0
+                 : err_set_errno(err, "empty %s yourself, since what it has cannot be set aside", path);
+    if (to >= 0 && rmdir(aside) != 0)
+        fprintf(r->report, "what was in %s is now in %s: remove that unless you need it\n", path, aside);
+    return rc;
 }
 
 static void add_paths(json_t *paths, const char *data_dir, const char *const *names)
@@ -94,32 +122,60 @@ static int sync_all(const char *data_dir, struct err *err)
     return fd < 0 || syncfs(fd) != 0 ? err_set_errno(err, "cannot write %s", data_dir) : 0;
 }
 
+/* All that is written to, as members; the caller's. */
+static json_t *find_places(const struct restore *r, const json_t *volumes)
+{
+    json_t *paths = json_object(), *volume;
+    size_t i;
+    add_paths(paths, r->data_dir, of_a_node);
+    add_paths(paths, r->data_dir, point_folders);
+    json_array_foreach(volumes, i, volume)
+    {
+        size_limit_open(volume,
+                        &(struct err){0}); /* an image, if there is one, looks empty until it is mounted */
+        json_object_set_new(paths, local_volume_path(volume), json_true());
+    }
+    return paths;
+}
+
+static int take_data_dir(struct restore *r, struct err *err)
+{
+    if (access(r->data_dir, F_OK) != 0 && volume_make_dirs(r->data_dir, 0700, err))
+        return err->code;
+    r->lock = open(r->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (r->lock >= 0 && !flock(r->lock, LOCK_EX | LOCK_NB))
+        return 0;
+    return errno == EWOULDBLOCK
+               ? err_set(err, ERR_CONFLICT,
+                         "another katena is at work in %s, and a restore overwrites nothing", r->data_dir)
+               : err_set_errno(err, "cannot open %s", r->data_dir);
+}
+
 static int take_places(const struct restore *r, const json_t *volumes, struct err *err)
 {
     mem_auto char *mark = mem_printf(MARK, r->data_dir);
     buf_auto struct buf text = BUF_INIT;
     json_auto_t *begun = file_read(&text, mark, NULL) ? NULL : json_parse(buf_str(&text), text.len, NULL);
-    json_auto_t *paths = json_copy(begun) ?: json_object();
+    json_auto_t *paths = find_places(r, volumes);
     const char *path;
     json_t *each;
-    size_t i;
-    add_paths(paths, r->data_dir, of_a_node);
-    add_paths(paths, r->data_dir, point_folders);
-    json_array_foreach(volumes, i, each) json_object_set_new(paths, local_volume_path(each), json_true());
     json_object_foreach(paths, path, each)
     {
-        if (!is_free(path, json_object_get(begun, path)))
+        if (!json_object_get(begun, path) && !is_free(path))
             return err_set(err, ERR_EXISTS,
                            "%s is not empty, and a restore overwrites nothing: stop katena, run `katena "
                            "server --cleanup`, and move it away, or the whole data directory",
                            path);
     }
+    json_object_foreach(paths, path, each)
+    {
+        if (!is_free(path) && set_aside(r, path, err))
+            return err->code;
+    }
+    json_object_update(paths, begun);
     buf_clear(&text);
     json_dump_buf(&text, paths);
-    int rc = access(r->data_dir, F_OK) != 0 ? volume_make_dirs(r->data_dir, 0700, err) : 0;
-    if (!rc)
-        rc = file_replace(mark, text.data, text.len, err);
-    return rc ? rc : sync_all(r->data_dir, err);
+    return file_replace(mark, text.data, text.len, err) ?: sync_all(r->data_dir, err);
 }
 
 /* ---- data ---- */
@@ -198,6 +254,7 @@ int restore_data(struct restore *r, struct err *err)
 {
     json_auto_t *point = NULL;
     int64_t point_us;
+    r->lock = -1;
     int rc = moment_load(&r->moment, r->vault, r->at_us, err)
                  ?: point_load(r->vault, r->at_us, &point, &point_us, err);
     if (rc)
@@ -206,7 +263,7 @@ int restore_data(struct restore *r, struct err *err)
     const char *id;
     json_t *each;
     size_t i;
-    rc = take_places(r, volumes, err) ?: bring_pulls(r, err);
+    rc = take_data_dir(r, err) ?: take_places(r, volumes, err) ?: bring_pulls(r, err);
     json_array_foreach(volumes, i, each) rc =
         rc ?: bring_volume(r, each, json_at(point, "volumes", kube_name(each)), err);
     json_object_foreach(json_at(point, "images"), id, each) rc = rc ?: bring_image(r, id, each, err);
@@ -222,6 +279,12 @@ int restore_finish(struct restore *r, struct err *err)
     if (!rc && unlink(mark) != 0)
         rc = err_set_errno(err, "cannot remove %s", mark);
     return rc ? rc : sync_all(r->data_dir, err);
+}
+
+void restore_free(struct restore *r)
+{
+    moment_free(&r->moment);
+    flow_close(&r->lock);
 }
 
 int restore_check_finished(const char *data_dir, struct err *err)

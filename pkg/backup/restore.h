@@ -1,6 +1,6 @@
 /*
- * From a backup to a data directory. Nothing that was there before is overwritten; a restore that was broken
- * off can be repeated, and until then no node starts on what it has left.
+ * From a backup to a data directory. Nothing that was there before is overwritten or removed; a restore that
+ * was broken off can be repeated, and until then no node starts on what it has left.
  *
  * One thread. Errors are for the user.
  */
@@ -18,7 +18,9 @@ struct restore {
     bool joins;   /* the node is to join a cluster that lives */
     FILE *report; /* is told what comes back */
 
-    struct moment moment; /* from restore_data on; the caller's to free, whatever is returned */
+    /* From restore_data, whatever it returns, until restore_free. */
+    struct moment moment;
+    int lock; /* of the data directory */
 };
 
 /* Volumes, images and the folders of the data directory. */
@@ -27,6 +29,7 @@ int restore_data(struct restore *restore, struct err *err);
  * begins with the objects, and has no member yet. */
 int restore_cluster(struct restore *restore, uint8_t chain_id[HASH_SIZE], struct err *err);
 int restore_finish(struct restore *restore, struct err *err);
+void restore_free(struct restore *restore);
 
 /* For a node that starts. ERR_CONFLICT: a restore has begun there, and is not finished. */
 int restore_check_finished(const char *data_dir, struct err *err);
