@@ -25,6 +25,11 @@ k wait --for=condition=Ready pod/first --timeout=60s
 sum=$(k exec first -- sh -c "seq 100000 | tee /data/numbers | md5sum")
 echo '{"apiVersion": "katena.io/v1alpha1", "kind": "ClaimSnapshot", "metadata": {"name": "monday"}, "spec": {"claim": "first"}}' | k create -f -
 k wait --for=jsonpath='{.status.readyToUse}'=true claimsnapshot/monday --timeout=60s
+k annotate pv "$(k get pvc first -o 'jsonpath={.spec.volumeName}')" kept.katena.io/freezeAtMost=1ms
+k exec first -- sh -c "for i in \$(seq 1000); do : >/data/\$i; done"
+echo '{"apiVersion": "katena.io/v1alpha1", "kind": "ClaimSnapshot", "metadata": {"name": "slow"}, "spec": {"claim": "first"}}' | k create -f -
+too_slow() { k get claimsnapshot slow -o wide | grep "longer than the pods may stand still"; }
+wait_for 60 too_slow
 k exec first -- sh -c "echo tuesday >/data/numbers"
 k delete pod,pvc first
 

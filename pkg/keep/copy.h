@@ -16,6 +16,7 @@ struct copy_place {
     struct blobs *blobs;
     const char *shelf;           /* NULL for copy_make: the copy is only named */
     const atomic_bool *stopping; /* ends the work */
+    int64_t deadline_us;         /* monotonic: copy_make ends then, with ERR_TIMEOUT; 0: never */
 };
 
 /* What one making leaves to the next, so that files that have not changed are not read. Begins as zeros, and

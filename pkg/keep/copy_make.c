@@ -30,12 +30,22 @@ struct making {
     size_t old_count;
 };
 
+static int check_time(const struct copy_place *at, struct err *err)
+{
+    if (*at->stopping)
+        return err_set(err, ERR_UNAVAILABLE, "the node stops");
+    return at->deadline_us && clock_mono_us() > at->deadline_us
+               ? err_set(err, ERR_TIMEOUT, "the time is over")
+               : 0;
+}
+
 /* old (may be NULL): what was at this place before. */
 static int add_piece(struct making *m, struct buf *to, uint64_t offset, const char *data, size_t len,
                      const struct copy_piece *old, struct err *err)
 {
-    if (*m->at->stopping)
-        return err_set(err, ERR_UNAVAILABLE, "the node stops");
+    int rc = check_time(m->at, err);
+    if (rc)
+        return rc;
     struct copy_piece piece = {.offset = htole64(offset)};
     struct blob blob = blob_of(data, len);
     hex_decode(piece.plain, sizeof(piece.plain), blob.digest);
@@ -46,7 +56,6 @@ static int add_piece(struct making *m, struct buf *to, uint64_t offset, const ch
     size_t size = ZSTD_compressCCtx(m->zstd, m->squeezed, ZSTD_compressBound(len), data, len, 1);
     if (ZSTD_isError(size))
         return err_set(err, ERR_INTERNAL, "compress: %s", ZSTD_getErrorName(size));
-    int rc = 0;
     if (m->at->shelf)
         rc = blob_stage(m->at->blobs, m->at->shelf, m->squeezed, size, &blob, err);
     else

@@ -53,10 +53,17 @@ static int copy_frozen(struct keep *k, const struct copy_place *at, const json_t
 {
     json_auto_t *pods = NULL;
     json_t *held = NULL;
-    int rc = keep_pods_of(k, volume, k->node, &pods, err) ?: pod_freeze(k->data_dir, pods, &held, err);
-    rc = rc ?: copy_make(at, local_volume_path(volume), memory, clock_wall_us(), index, err);
+    struct local_keeping keeping;
+    struct copy_place hurried = *at;
+    if (local_volume_keeping(volume, &keeping, err) || keep_pods_of(k, volume, k->node, &pods, err))
+        return err->code;
+    int64_t began_us = clock_mono_us();
+    if (pod_freeze(k->data_dir, pods, &held, err))
+        return err->code;
+    hurried.deadline_us = json_array_size(held) ? began_us + keeping.freeze_us : 0;
+    int rc = copy_make(&hurried, local_volume_path(volume), memory, clock_wall_us(), index, err);
     pod_thaw(k->data_dir, held);
-    return rc;
+    return rc == ERR_TIMEOUT ? err_set(err, rc, KEEP_TOO_SLOW) : rc;
 }
 
 /* Most is read while the pods run; they stand still for what has changed meanwhile. */

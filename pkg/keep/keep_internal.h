@@ -29,6 +29,10 @@
 #define KEPT_SERVICE "volume-copy"
 #define KEPT_SHELF "volume-"
 #define SNAPSHOT_SHELF "snapshots-"
+/* A failure of keep_copy that has cost the pods their time, and would again. */
+#define KEEP_TOO_SLOW                                                                               \
+    "the copy takes longer than the pods may stand still: raise the PersistentVolume's annotation " \
+    "kept.katena.io/freezeAtMost"
 
 extern const struct client_resource keep_volumes, keep_claims, keep_snapshots;
 

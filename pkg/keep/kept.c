@@ -140,7 +140,7 @@ int64_t kept_pass(struct kept *kept)
     }
     struct kept_pass p = {.keep = k,
                           .kept = kept,
-                          .place = {k->blobs, kept->shelf, &k->stopping},
+                          .place = {.blobs = k->blobs, .shelf = kept->shelf, .stopping = &k->stopping},
                           .view = {.nodes = json_object(), .live = json_object()},
                           .due_us = POOL_NEVER};
     struct err err = {0};

@@ -104,6 +104,8 @@ static bool is_due(struct kept_pass *p, const json_t *keepers, bool last)
     struct kept *kept = p->kept;
     if (!json_array_size(keepers))
         return false;
+    if (last && !strcmp(kept->trouble, KEEP_TOO_SLOW)) /* no pod is left to stand still */
+        return true;
     if (kept->copy_retry_us)
         return kept_waited(p, &kept->copied_us, kept->copy_retry_us);
     if (!kept->copied_us || (last && !json_object_get(p->view.state, "last")))
@@ -123,6 +125,8 @@ static void copy_when_due(struct kept_pass *p, bool used, bool last)
     kept->at_rest = !rc && !used;
     kept->copied_us = clock_mono_us();
     kept->copy_retry_us = rc ? worker_backoff(kept->copy_retry_us, RETRY_MIN_US, p->keeping.every_us) : 0;
+    if (rc && !strcmp(err.message, KEEP_TOO_SLOW))
+        kept->copy_retry_us = p->keeping.every_us;
     bool lasts = kept->copy_retry_us > 2 * RETRY_MIN_US || kept->copy_retry_us == p->keeping.every_us;
     snprintf(kept->trouble, sizeof(kept->trouble), "%.500s", lasts && !p->keep->stopping ? err.message : "");
     keep_plain(kept->trouble);

@@ -45,7 +45,9 @@ int kept_serve(void *arg, const json_t *question, struct sink answer, struct err
         rc = err_set(err, ERR_CONFLICT, "it knows the volume to be on node %s", local_volume_node(volume));
     json_auto_t *state = kept_state(volume);
     rc =
-        rc ?: take_copy(k, &(struct copy_place){k->blobs, shelf, &k->stopping}, question, state, answer, err);
+        rc
+            ?: take_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
+                         question, state, answer, err);
     keep_leave_shelf(k, shelf);
     return rc;
 }

@@ -43,8 +43,8 @@ static int copy_volume(struct keep *k, const json_t *volume, json_t **status, st
     char now[TIMEFMT_MAX];
     if (!keep_take_shelf(k, shelf))
         return err_set(err, ERR_CONFLICT, "another snapshot of the volume is being restored");
-    int rc =
-        keep_copy(k, &(struct copy_place){k->blobs, shelf, &k->stopping}, volume, &memory, NULL, &index, err);
+    int rc = keep_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
+                       volume, &memory, NULL, &index, err);
     keep_leave_shelf(k, shelf);
     copy_forget(&memory);
     if (rc)
@@ -75,6 +75,13 @@ static int make(struct keep *k, json_t *snapshot, struct err *err)
     return client_update(k->client, &keep_snapshots, "status", snapshot, NULL, err) ?: rc;
 }
 
+/* One that took too long is not tried again: its pods would stand still for nothing, time after time. */
+static bool is_open(const json_t *snapshot)
+{
+    return !json_bool_at(snapshot, "status", "readyToUse") && !kube_deleting(snapshot) &&
+           strcmp(json_str_or_empty(snapshot, "status", "message"), KEEP_TOO_SLOW) != 0;
+}
+
 /* After a failure not at once, though writing it down wakes the task. Returns when to come again. */
 static int64_t make_all(struct keep *k, const json_t *snapshots)
 {
@@ -86,7 +93,7 @@ static int64_t make_all(struct keep *k, const json_t *snapshots)
         return k->snapshots_due_us;
     json_array_foreach(snapshots, i, snapshot)
     {
-        if (!json_bool_at(snapshot, "status", "readyToUse") && !kube_deleting(snapshot) && !k->stopping)
+        if (is_open(snapshot) && !k->stopping)
             failed |= make(k, snapshot, &err) != 0;
     }
     k->snapshots_retry_us = failed ? worker_backoff(k->snapshots_retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
@@ -123,7 +130,8 @@ static bool sweep(struct keep *k, const json_t *wanted)
             done = false;
             continue;
         }
-        copy_keep_only(&(struct copy_place){k->blobs, shelf, &k->stopping}, ids);
+        copy_keep_only(&(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
+                       ids);
         keep_leave_shelf(k, shelf);
     }
     return done;
@@ -193,7 +201,7 @@ int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct er
         return err_set(err, ERR_INVALID, "the claim asks for less than the %s of the snapshot %s",
                        json_str_or_empty(size, "storage"), name);
     mem_auto char *shelf = shelf_of(snapshot);
-    const struct copy_place at = {k->blobs, shelf, &k->stopping};
+    const struct copy_place at = {.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping};
     if (!keep_take_shelf(k, shelf))
         return err_set(err, ERR_CONFLICT, "another snapshot of its volume is being made");
     rc = copy_fetch(&at, json_str_or_empty(snapshot, "status", "node"), &index, NULL, err);

@@ -36,6 +36,7 @@ int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct
     const char *copies = kube_annotation(volume, KEEPING "copies") ?: "2";
     const char *every = kube_annotation(volume, KEEPING "every") ?: "5m";
     const char *failover = kube_annotation(volume, KEEPING "failoverAfter") ?: "5m";
+    const char *freeze = kube_annotation(volume, KEEPING "freezeAtMost") ?: "15s";
     if (*copies < '1' || *copies > '9' || copies[1])
         return err_set(err, ERR_INVALID, "copies \"%s\" is no number from 1 to 9", copies);
     out->copies = (size_t)(*copies - '0');
@@ -43,21 +44,28 @@ int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct
         return err_set(err, ERR_INVALID, "every \"%s\" is no duration of 1s or more", every);
     if (!timefmt_duration(failover, &out->failover_us))
         return err_set(err, ERR_INVALID, "failoverAfter \"%s\" is no duration", failover);
+    if (!timefmt_duration(freeze, &out->freeze_us) || out->freeze_us <= 0)
+        return err_set(err, ERR_INVALID, "freezeAtMost \"%s\" is no duration above zero", freeze);
     return 0;
+}
+
+void local_volume_set_keeping(json_t *volume, const json_t *class)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(json_object_get(class, "parameters"), name, value)
+    {
+        mem_auto char *annotation = mem_printf(KEEPING "%s", name);
+        json_object_set(json_at(volume, "metadata", "annotations"), annotation, value);
+    }
 }
 
 /* Its directory has a short name, which leaves room for the ending of the note. */
 static int make_kept(json_t *volume, const json_t *class, const char *root, const char *node, struct err *err)
 {
-    json_t *annotations = json_at(volume, "metadata", "annotations"), *value;
     mem_auto char *path = mem_printf("%s/%s_0", root, kube_name(volume));
-    const char *name;
-    json_object_foreach(json_object_get(class, "parameters"), name, value)
-    {
-        mem_auto char *annotation = mem_printf(KEEPING "%s", name);
-        json_object_set(annotations, annotation, value);
-    }
-    json_set_str(annotations, STORAGE_MADE_BY, STORAGE_KEPT);
+    local_volume_set_keeping(volume, class);
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_MADE_BY, STORAGE_KEPT);
     local_volume_place(volume, node, path);
     return local_volume_keeping(volume, &(struct local_keeping){0}, err);
 }
@@ -102,7 +110,8 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
     }
     json_object_foreach(json_object_get(class, "parameters"), name, value)
     {
-        if (keeps(class) ? !strcmp(name, "copies") || !strcmp(name, "every") || !strcmp(name, "failoverAfter")
+        if (keeps(class) ? !strcmp(name, "copies") || !strcmp(name, "every") ||
+                               !strcmp(name, "failoverAfter") || !strcmp(name, "freezeAtMost")
                          : !strcmp(name, "sizeLimit"))
             continue;
         if (keeps(class) || strcmp(name, "nodePath") != 0)

@@ -17,9 +17,10 @@ const char *local_volume_limit(const json_t *class);
 /* The parameters of a class of kept volumes, which each of them has as annotations. */
 struct local_keeping {
     size_t copies;
-    int64_t every_us, failover_us;
+    int64_t every_us, failover_us, freeze_us;
 };
 int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct err *err);
+void local_volume_set_keeping(json_t *volume, const json_t *class);
 /* Behind the path of a kept volume's directory, that of its note (keep/kept_plan.h). */
 #define LOCAL_KEPT_NOTE ".kept"
 

@@ -13,8 +13,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* Freezes the containers that the statuses of an array of pods name. *held is for pod_thaw, which frees it,
- * and NULL after a failure, on which nothing stays frozen. */
+/* Freezes the containers that the statuses of an array of pods name. *held, an array of them, is for
+ * pod_thaw, which frees it, and NULL after a failure, on which nothing stays frozen. */
 int pod_freeze(const char *data_dir, const json_t *pods, json_t **held, struct err *err);
 void pod_thaw(const char *data_dir, json_t *held); /* NULL is fine */
 

@@ -25,7 +25,7 @@ static void a_second_copy_adds_what_has_changed(void **state)
     struct copy_memory memory = {0};
     scratch_make_in_memory(&dir);
     assert_int_equal(chdir(dir.path), 0);
-    struct copy_place at = {blobs_new(dir.path, NULL), "s", &stopping};
+    struct copy_place at = {.blobs = blobs_new(dir.path, NULL), .shelf = "s", .stopping = &stopping};
     sh("mkdir a b; head -c 4M /dev/urandom >a/large; head -c 3M /dev/urandom | split -b 8k - a/small; "
        "truncate -s 1M a/hole");
     struct blob first = copy_of(&at, "a", &memory);
@@ -47,6 +47,8 @@ static void a_second_copy_adds_what_has_changed(void **state)
 
     assert_int_equal(copy_make(&at, "b", &memory, clock_wall_us(), &again, NULL), 0);
     assert_int_equal(copy_make(&at, "b", &memory, 1, &again, NULL), ERR_CONFLICT);
+    at.deadline_us = 1;
+    assert_int_equal(copy_make(&at, "b", &memory, clock_wall_us(), &again, NULL), ERR_TIMEOUT);
     blobs_free(at.blobs);
     scratch_remove(&dir);
 }
