@@ -8,6 +8,14 @@ NET_PORTS[3]=7443
 net_begin 3
 for i in 1 2; do net_node_start "$i"; done
 
+echo "it would restore a snapshot as an empty volume"
+wait_equal 60 2 net_acting 1
+check_fails "node node2 has an older program" nk 1 create -f - <<<'---
+{apiVersion: katena.io/v1alpha1, kind: ClaimSnapshot, metadata: {name: s}, spec: {claim: c}}'
+check_fails "node node2 has an older program" nk 1 create -f - <<<'---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: c}, spec: {accessModes: [ReadWriteOnce],
+ resources: {requests: {storage: 1Gi}}, dataSource: {apiGroup: katena.io, kind: ClaimSnapshot, name: s}}}'
+
 echo "a token of the first release holds when its writer may let nodes join"
 nk 1 create rolebinding editor -n kube-system --clusterrole edit --user editor >/dev/null
 old_token() { "${NET_PROGRAMS[2]}" token create --data-dir "$(net_dir 2)" | tail -1; }

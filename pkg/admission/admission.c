@@ -72,6 +72,8 @@ static const struct step {
     {VALIDATE, CREATE, CRD_GROUP, CRD_RESOURCE, admission_definition_scope},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_limits_valid},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
+    {VALIDATE, CREATE, "", "persistentvolumeclaims", admission_claim_source},
+    {VALIDATE, CREATE, "katena.io", "claimsnapshots", admission_snapshot},
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaims", admission_device_requests},
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaimtemplates", admission_device_requests},
     {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},

@@ -86,6 +86,13 @@ int admission_move(struct api_call *call, json_t *move);
 int admission_move_possible(struct api_call *call, const json_t *move, const json_t *pod, struct err *err);
 json_t *admission_move_node(struct api_call *call, const char *name);
 
+/* The name of a node, up or down, whose program does not serve a kind; the caller's. NULL: all do. */
+char *admission_node_without(struct api_call *call, const char *group, const char *resource);
+
+/* ClaimSnapshots, and claims that begin with one. */
+int admission_snapshot(struct api_call *call, json_t *object);
+int admission_claim_source(struct api_call *call, json_t *claim);
+
 /* ResourceQuotas, which have the last word. */
 int admission_quota(struct api_call *call, json_t *object);
 

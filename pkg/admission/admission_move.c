@@ -40,16 +40,21 @@ static bool may_disrupt(struct api_call *call, const char *pod)
     return !api_authorize(call->server, &call->request->user, &right, NULL);
 }
 
-/* Older programs take a pod's node for fixed. One that is down counts, too. */
-static int check_programs(struct api_call *call, struct err *err)
+char *admission_node_without(struct api_call *call, const char *group, const char *resource)
 {
     mem_auto struct registry_validator *nodes = NULL;
     size_t count = registry_load(&nodes, ledger_store_ops(call->server->ledger), call_snapshot(call));
     for (size_t i = 0; i < count; i++)
-        if (!program_serves(nodes[i].program.kinds, kube_moves.group, kube_moves.resource))
-            return err_set(err, ERR_INVALID, "no pod moves while node %s has an older program",
-                           nodes[i].name);
-    return 0;
+        if (!program_serves(nodes[i].program.kinds, group, resource))
+            return mem_strdup(nodes[i].name);
+    return NULL;
+}
+
+/* Older programs take a pod's node for fixed. */
+static int check_programs(struct api_call *call, struct err *err)
+{
+    mem_auto char *older = admission_node_without(call, kube_moves.group, kube_moves.resource);
+    return older ? err_set(err, ERR_INVALID, "no pod moves while node %s has an older program", older) : 0;
 }
 
 int admission_move_possible(struct api_call *call, const json_t *move, const json_t *pod, struct err *err)

@@ -7,6 +7,7 @@
 
 #include "object/registry.h"
 #include "object/storage.h"
+#include "base/mem.h"
 
 static const struct schema_kind *class_kind(void)
 {
@@ -75,4 +76,22 @@ int admission_claim_size(struct api_call *call, json_t *claim)
     return call_forbidden(call, admission_name(claim),
                           "only dynamically provisioned pvc can be resized and the storageclass that "
                           "provisions the pvc must support resize");
+}
+
+/* An older program overlooks a claim's data source. Its own API takes such a claim, too, so there must be no
+ * snapshot to name. */
+int admission_snapshot(struct api_call *call, json_t *object)
+{
+    mem_auto char *older = admission_node_without(call, STORAGE_SNAPSHOT_GROUP, "claimsnapshots");
+    if (!older)
+        return 0;
+    return call_forbidden(call, admission_name(object),
+                          "node %s has an older program, which would restore a ClaimSnapshot as an empty "
+                          "volume: upgrade or remove it first",
+                          older);
+}
+
+int admission_claim_source(struct api_call *call, json_t *claim)
+{
+    return storage_snapshot_of(claim) ? admission_snapshot(call, claim) : 0;
 }

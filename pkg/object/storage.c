@@ -217,6 +217,7 @@ const json_t *storage_best(const json_t *claim, const json_t *volumes, bool kept
     struct selector *selector = NULL;
     if (terms && selector_from_object(&selector, terms, NULL))
         return NULL;
+    kept_only |= storage_snapshot_of(claim) != NULL; /* a free one has not its data */
     size_t i;
     json_t *volume;
     json_array_foreach(volumes, i, volume)

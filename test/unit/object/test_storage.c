@@ -22,6 +22,8 @@ static void expect(const char *claim_text, const char *volumes_text, bool kept_o
 static void test_smallest_that_is_large_enough(void **state)
 {
     (void)state;
+    expect(CLAIM(",'dataSourceRef':{'apiGroup':'katena.io','kind':'ClaimSnapshot','name':'s'}"),
+           VOLUME("a", "2Gi", ""), false, "");
     expect(CLAIM(""), VOLUME("a", "1Gi", "") "," VOLUME("b", "9Gi", "") "," VOLUME("c", "3Gi", ""), false,
            "c");
     expect(CLAIM(""), VOLUME("b", "3Gi", "") "," VOLUME("a", "3Gi", ""), false, "a");
