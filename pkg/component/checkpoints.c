@@ -41,13 +41,15 @@ static struct blob *blobs_of(const json_t *checkpoints, size_t *count)
     return blobs;
 }
 
-static int fetch(struct components *c, const char *node, const char *shelf, const json_t *checkpoints,
+/* work: as the node knows it that wants them here. */
+static int fetch(struct components *c, const char *node, const json_t *work, const json_t *checkpoints,
                  struct err *err)
 {
+    mem_auto char *shelf = shelf_of(work);
     size_t count;
     mem_auto struct blob *blobs = blobs_of(checkpoints, &count);
     pthread_mutex_lock(&c->shelf_lock);
-    json_object_set_new(c->announced, shelf, json_deep_copy(checkpoints));
+    work_announce(json_object_ensure(c->announced, shelf), work, checkpoints);
     int rc = blob_fetch(c->o.blobs, node, shelf, blobs, count, err);
     pthread_mutex_unlock(&c->shelf_lock);
     return rc;
@@ -86,7 +88,7 @@ int checkpoints_restore(struct components *c, const json_t *work, int dir, const
         int said =
             !json_at(nodes, node) ? ERR_NOT_FOUND
             : json_bool_at(nodes, node, "live")
-                ? fetch(c, node, shelf, checkpoints, err)
+                ? fetch(c, node, work, checkpoints, err)
                 : err_set(err, ERR_UNAVAILABLE, "it waits for node %s, which has its checkpoints", node);
         rc = said == ERR_NOT_FOUND ? rc : said;
     }
@@ -193,7 +195,7 @@ int checkpoints_store(struct components *c, const json_t *work, int dir, json_t 
     json_object_update(known, seen);
     mem_auto char *shelf = shelf_of(work);
     pthread_mutex_lock(&c->shelf_lock);
-    json_object_set_new(c->announced, shelf, json_deep_copy(checkpoints));
+    work_announce(json_object_ensure(c->announced, shelf), work, checkpoints);
     pthread_mutex_unlock(&c->shelf_lock);
     if (!rc && s.any_new) {
         json_object_set(status, "checkpoints", checkpoints);
@@ -211,8 +213,12 @@ int checkpoints_answer(void *arg, const json_t *question, struct sink answer, st
     (void)answer;
     int rc = client_get(c->o.client, &component_works, json_str_or_empty(question, "namespace"),
                         json_str_or_empty(question, "name"), &work, err);
-    mem_auto char *shelf = shelf_of(work);
-    return rc ?: fetch(c, json_str_or_empty(question, "node"), shelf, json_at(question, "checkpoints"), err);
+    const json_t *theirs = json_at(question, "work");
+    if (!rc &&
+        (strcmp(kube_uid(work), kube_uid(theirs)) != 0 || plan_says("Failed", work, "status", "phase") ||
+         plan_says("Finished", work, "status", "phase")))
+        return err_set(err, ERR_CONFLICT, "it does not know the Work to be open"); /* and would sweep them */
+    return rc ?: fetch(c, json_str_or_empty(question, "node"), theirs, json_at(question, "checkpoints"), err);
 }
 
 int checkpoints_copy(struct components *c, const json_t *work, const json_t *nodes, json_t *status,
@@ -232,9 +238,12 @@ int checkpoints_copy(struct components *c, const json_t *work, const json_t *nod
         bool has_most = json_has_text(json_at(work, "status", "copies"), name);
         json_array_insert_new(others, has_most ? 0 : json_array_size(others), json_string(name));
     }
+    json_t *known = json_pack("{s{ss sO*} s{sO*}}", "metadata", "uid", kube_uid(work), "resourceVersion",
+                              json_at(work, "metadata", "resourceVersion"), "status", "checkpoints",
+                              json_at(work, "status", "checkpoints"));
     json_auto_t *question =
-        json_pack("{ss ss ss sO}", "namespace", kube_namespace(work), "name", kube_name(work), "node", own,
-                  "checkpoints", json_at(status, "checkpoints"));
+        json_pack("{ss ss ss so sO}", "namespace", kube_namespace(work), "name", kube_name(work), "node", own,
+                  "work", known, "checkpoints", json_at(status, "checkpoints"));
     for (size_t i = 0; i < json_array_size(others); i++) {
         name = json_string_value(json_array_get(others, i));
         if (!neighbours_ask_json(c->o.neighbours, name, SERVICE_CHECKPOINTS, question, COPY_PATIENCE_S, NULL,
@@ -257,13 +266,16 @@ static void sweep_shelves(struct components *c, const json_t *shelves, const jso
     json_array_foreach(works, i, item)
     {
         mem_auto char *shelf = shelf_of(item);
-        json_array_extend(json_array_ensure(needed, shelf), json_at(item, "status", "checkpoints"));
-        json_array_extend(json_at(needed, shelf), json_at(announced, shelf));
+        json_object_set_new(needed, shelf,
+                            work_checkpoints_needed(item, json_at(announced, shelf)) ?: json_true());
         json_object_set(c->announced, shelf, json_at(announced, shelf));
     }
     json_array_foreach(shelves, i, item)
     {
-        mem_auto struct blob *blobs = blobs_of(json_at(needed, json_string_value(item)), &count);
+        const json_t *checkpoints = json_at(needed, json_string_value(item));
+        if (json_is_true(checkpoints))
+            continue;
+        mem_auto struct blob *blobs = blobs_of(checkpoints, &count);
         blob_keep_only(c->o.blobs, json_string_value(item), blobs, count);
     }
 }

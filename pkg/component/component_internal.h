@@ -38,7 +38,7 @@ struct components {
     json_t *carried;            /* the porter's: what it remembers of each attempt at a Work */
 
     pthread_mutex_t shelf_lock; /* for writing blobs, and for … */
-    json_t *announced;          /* … checkpoints that are here before a status names them, by shelf */
+    json_t *announced;          /* … what work_announce has noted, by shelf */
 };
 
 /* ---- component.c; any thread ---- */

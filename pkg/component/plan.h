@@ -80,4 +80,11 @@ void work_give_back(json_t *status, const json_t *work, const char *why, int64_t
  * does not exist. */
 json_t *work_plan(const json_t *works, const json_t *network, const json_t *nodes, struct plan_time *time);
 
+/* Notes in an object that checkpoints come to this node before a status names them, from one that knows the
+ * Work so. */
+void work_announce(json_t *announced, const json_t *work, const json_t *checkpoints);
+/* The checkpoints of an open Work that this node has to keep; the caller's. NULL: all that it has, since it
+ * lags behind who brought them, or cannot tell: announced is NULL after a start. */
+json_t *work_checkpoints_needed(const json_t *work, const json_t *announced);
+
 #endif

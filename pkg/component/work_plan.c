@@ -105,3 +105,31 @@ json_t *work_plan(const json_t *works, const json_t *network, const json_t *node
     }
     return statuses;
 }
+
+/* ---- which checkpoints stay ---- */
+
+static int64_t version_of(const json_t *work)
+{
+    return strtoll(json_str_or_empty(work, "metadata", "resourceVersion"), NULL, 10);
+}
+
+static json_t *with_those_named(const json_t *checkpoints, const json_t *work)
+{
+    json_auto_t *all = json_array();
+    json_array_extend(all, (json_t *)checkpoints);
+    json_array_extend(all, json_at(work, "status", "checkpoints"));
+    return json_deep_copy(all);
+}
+
+void work_announce(json_t *announced, const json_t *work, const json_t *checkpoints)
+{
+    if (version_of(work) > json_int_or(0, announced, "version"))
+        json_set_int(announced, "version", version_of(work));
+    json_object_set_new(announced, "checkpoints", with_those_named(checkpoints, work));
+}
+
+json_t *work_checkpoints_needed(const json_t *work, const json_t *announced)
+{
+    bool lags = !announced || version_of(work) < json_int_or(0, announced, "version");
+    return lags ? NULL : with_those_named(json_at(announced, "checkpoints"), work);
+}

@@ -6,6 +6,7 @@
 #include "component/folder.h"
 #include "component/guard.h"
 #include "component/plan.h"
+#include "codec/json_texts.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -215,6 +216,21 @@ static void test_no_link_leads_out_of_a_folder(void **state)
     tree_remove(path);
 }
 
+static void test_a_node_that_lags_keeps_all_checkpoints(void **state)
+{
+    (void)state;
+    json_auto_t *first = jq("{'metadata':{'resourceVersion':'9'},'status':{'checkpoints':['a']}}");
+    json_auto_t *second = jq("{'metadata':{'resourceVersion':'10'},'status':{'checkpoints':['b']}}");
+    json_auto_t *announced = json_object(), *third = jq("['c']");
+    assert_null(work_checkpoints_needed(first, NULL));
+    work_announce(announced, first, json_at(second, "status", "checkpoints"));
+    work_announce(announced, second, third);
+    assert_null(work_checkpoints_needed(first, announced));
+    json_auto_t *needed = work_checkpoints_needed(second, announced);
+    assert_false(json_has_text(needed, "a"));
+    assert_true(json_has_text(needed, "b") && json_has_text(needed, "c"));
+}
+
 #define NETWORK_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 static const struct CMUnitTest tests[] = {
@@ -223,6 +239,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_terms_of_both_sides_are_used_up),
     NETWORK_TEST(test_a_node_promises_to_one_at_a_time),
     NETWORK_TEST(test_who_works),
+    cmocka_unit_test(test_a_node_that_lags_keeps_all_checkpoints),
     cmocka_unit_test(test_no_link_leads_out_of_a_folder),
 };
 
