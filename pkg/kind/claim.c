@@ -94,10 +94,15 @@ bool pod_claim(const json_t *pod, struct tx_claim *out)
 
 bool node_claim(const json_t *node, struct tx_claim *out)
 {
-    *out = (struct tx_claim){0};
     const json_t *allocatable = json_at(node, "status", "allocatable");
-    if (!json_object_size(allocatable))
-        return false;
+    if (!json_object_size(allocatable)) {
+        const int64_t most = (INT64_C(1) << 53) - 1; /* that the chain's format holds */
+        *out = (struct tx_claim){.node = json_str_or_empty(node, "metadata", "name"),
+                                 .cpu_milli = most,
+                                 .memory_bytes = most,
+                                 .pods = most};
+        return true;
+    }
     struct amounts a = read_amounts(allocatable);
     *out = (struct tx_claim){.node = json_str_or_empty(node, "metadata", "name"),
                              .cpu_milli = a.cpu_milli,

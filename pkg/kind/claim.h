@@ -11,7 +11,7 @@
  * borrowed from pod. */
 bool pod_claim(const json_t *pod, struct tx_claim *out);
 
-/* status.allocatable of a node; false (and an empty claim) while it is unknown. out->node is borrowed. */
+/* status.allocatable of a node; while that is unknown, it refuses no pod. out->node is borrowed. */
 bool node_claim(const json_t *node, struct tx_claim *out);
 
 /* What such a pod takes beside: other resources of its node than those, and a place among the users of each

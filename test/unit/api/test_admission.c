@@ -108,6 +108,11 @@ static void test_pod_without_room_on_its_node(void **state)
     assert_string_equal(json_str(pod, "status", "phase"), "Failed");
     assert_string_equal(json_str(pod, "status", "reason"), "OutOfpods");
     json_decref(pod);
+    /* One that has not told its room has refused nothing. */
+    api_do(&f, 201, API_CREATE, "nodes", "", "", "{\"metadata\":{\"name\":\"new\"}}");
+    pod = api_ok(&f, 201, API_CREATE, "pods", "default", "", POD("early", "\"nodeName\":\"new\","));
+    assert_string_equal(json_str(pod, "status", "phase"), "Pending");
+    json_decref(pod);
     /* A controller would make another one at once. */
     api_fails(&f, 409, "Operation cannot be fulfilled on pods \"q\": node \"n\" has not enough pods",
               API_CREATE, "pods", "default", "",
