@@ -1,11 +1,13 @@
 /*
  * Collection of pods that nobody else ends: those bound to a node that is gone, those deleted before they
- * were bound, and the oldest of too many that have ended. Keys: "node/name", "pod/ns/name", "ended".
+ * were bound or on a node that is out of service, and the oldest of too many that have ended. Keys:
+ * "node/name", "off/name", "pod/ns/name", "ended".
  */
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "controller/attachment_plan.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +18,7 @@
 struct pod_gc_controller {
     struct controller base;
     pthread_mutex_t lock;
-    json_t *nodes; /* set of names */
+    json_t *nodes; /* by name: whether it is out of service */
     json_t *ended; /* set of keys of pods that have ended */
 };
 
@@ -51,16 +53,31 @@ static void add_unbound_key(struct controller *self, const json_t *pod)
     controller_add(self, pod_key);
 }
 
+/* Somebody has said that it is off, and it does not say otherwise. */
+static bool is_out_of_service(const json_t *node)
+{
+    return attachment_node_given_up(node) && strcmp(kube_condition_status(node, "Ready"), "True") != 0;
+}
+
+static void add_off_key(struct controller *self, const char *node)
+{
+    mem_auto char *key = mem_printf("off/%s", node);
+    controller_add(self, key);
+}
+
 static void node_event(struct pod_gc_controller *c, enum client_event event, const json_t *node)
 {
+    bool off = is_out_of_service(node);
     pthread_mutex_lock(&c->lock);
     if (event == CLIENT_DELETED)
         json_object_del(c->nodes, kube_name(node));
     else
-        json_object_set_new(c->nodes, kube_name(node), json_true());
+        json_object_set_new(c->nodes, kube_name(node), json_boolean(off));
     pthread_mutex_unlock(&c->lock);
     if (event == CLIENT_DELETED)
         add_node_key(&c->base, kube_name(node));
+    else if (off)
+        add_off_key(&c->base, kube_name(node));
 }
 
 static void pod_event(struct pod_gc_controller *c, enum client_event event, const json_t *pod)
@@ -75,10 +92,13 @@ static void pod_event(struct pod_gc_controller *c, enum client_event event, cons
     else
         json_object_del(c->ended, key);
     bool too_many = json_object_size(c->ended) > ENDED_MAX;
+    bool off = json_bool_at(c->nodes, node);
     bool lost = !deleted && *node && !json_object_get(c->nodes, node);
     pthread_mutex_unlock(&c->lock);
     if (lost)
         add_node_key(&c->base, node);
+    if (off && !deleted && kube_deleting(pod))
+        add_off_key(&c->base, node);
     if (too_many)
         controller_add_after(&c->base, "ended", 1000000);
     if (!deleted && !*node && kube_deleting(pod))
@@ -103,10 +123,13 @@ static void pod_gc_again(struct controller *self, const struct watched *kind, co
     const char *node = json_str_or_empty(object, "spec", "nodeName");
     pthread_mutex_lock(&c->lock);
     bool too_many = json_object_size(c->ended) > ENDED_MAX;
+    bool off = json_bool_at(c->nodes, node);
     bool lost = *node && !json_object_get(c->nodes, node);
     pthread_mutex_unlock(&c->lock);
     if (lost)
         add_node_key(self, node);
+    if (off && kube_deleting(object))
+        add_off_key(self, node);
     if (too_many)
         controller_add_after(self, "ended", 1000000);
     if (!*node && kube_deleting(object))
@@ -133,6 +156,35 @@ static int sync_node(struct controller *self, const char *name, struct err *err)
     rc = client_list(self->client, &kube_pods, NULL, NULL, selector, &pods, err);
     for (size_t i = 0; !rc && i < json_array_size(pods); i++)
         rc = delete_pod(self, json_array_get(pods, i), err);
+    return rc;
+}
+
+/* One that a finalizer holds has to be seen to have ended: a Job may wait for that. */
+static int fail_pod(struct controller *self, const json_t *pod, struct err *err)
+{
+    if (kube_pod_terminal(pod))
+        return 0;
+    json_auto_t *patch =
+        json_pack("{s{ss} s{ss}}", "metadata", "uid", kube_uid(pod), "status", "phase", "Failed");
+    int rc = client_patch(self->client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),
+                          CLIENT_PATCH_MERGE, patch, NULL, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* The taint evicts the pods that do not tolerate it; no kubelet is there to confirm their end. */
+static int sync_off(struct controller *self, const char *name, struct err *err)
+{
+    mem_auto char *selector = mem_printf("spec.nodeName=%s", name);
+    json_auto_t *node = NULL, *pods = NULL;
+    int rc = client_get(self->client, &kube_nodes, NULL, name, &node, err);
+    if (rc || !is_out_of_service(node))
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    rc = client_list(self->client, &kube_pods, NULL, NULL, selector, &pods, err);
+    for (size_t i = 0; !rc && i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+        if (kube_deleting(pod))
+            rc = fail_pod(self, pod, err) ?: delete_pod(self, pod, err);
+    }
     return rc;
 }
 
@@ -181,6 +233,8 @@ static int pod_gc_sync(struct controller *self, const struct sync_in *in, int64_
     mem_auto char *key = mem_strdup(in->key);
     if (!strncmp(key, "node/", 5))
         return sync_node(self, key + 5, err);
+    if (!strncmp(key, "off/", 4))
+        return sync_off(self, key + 4, err);
     if (!strncmp(key, "pod/", 4))
         return sync_unbound(self, key + 4, err);
     return sync_ended(self, err);
