@@ -2,13 +2,12 @@
 #include "backup/spool.h"
 
 #include "base/mem.h"
-#include "base/space.h"
+#include "pack/room.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
 #define ROOM_LEFT (128u << 20)
-#define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
 
 void spool_free(struct spool *spool)
 {
@@ -27,24 +26,21 @@ static FILE *open_nameless(const char *dir)
     return fdopen(fd, "w+");
 }
 
-static int check_room(const char *dir, uint64_t bytes, unsigned spare_percent, struct err *err)
+static int too_full(const char *dir, struct err *err)
 {
-    struct statvfs disk;
-    if (!statvfs(dir, &disk) && space_free(&disk) < ROOM_LEFT + bytes + space_share(&disk, spare_percent))
-        return err_set(err, ERR_UNAVAILABLE, "the disk of %s is too full to make a copy on", dir);
-    return 0;
+    return err_set(err, ERR_UNAVAILABLE, "the disk of %s is too full to make a copy on", dir);
 }
 
 int spool_check_room(const char *dir, uint64_t bytes, struct err *err)
 {
-    return check_room(dir, bytes, SPARE_PERCENT, err);
+    return room_lacking(dir, ROOM_LEFT + bytes) ? too_full(dir, err) : 0;
 }
 
 /* Also on a disk that is nearly full: objects and volumes are to be had nowhere else. */
 int spool_add(struct spool *spool, const void *bytes, size_t len, struct err *err)
 {
-    if (check_room(spool->dir, len, 0, err))
-        return err->code;
+    if (room_lacking_urgently(spool->dir, ROOM_LEFT + len, 0))
+        return too_full(spool->dir, err);
     if (!spool->file)
         spool->file = open_nameless(spool->dir);
     if (!spool->file || fwrite(&len, sizeof(len), 1, spool->file) != 1 ||

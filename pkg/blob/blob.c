@@ -5,15 +5,13 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "base/rand.h"
-#include "base/space.h"
+#include "pack/room.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
 
 bool blob_named(struct blob *out, const char *digest, int64_t size)
 {
@@ -79,17 +77,12 @@ static bool make_directory(const char *path)
     return mkdir(path, 0700) == 0 ? flow_sync(above) : errno == EEXIST;
 }
 
-/* The chain and the pods are on the same disk, and come first. */
-static int check_room(int fd, size_t len, struct err *err)
+static int check_room(const char *path, size_t len, struct err *err)
 {
-    struct statvfs disk;
-    if (fstatvfs(fd, &disk) != 0 || !disk.f_blocks)
+    if (!room_lacking(path, len))
         return 0;
-    uint64_t spare = space_share(&disk, SPARE_PERCENT), left = space_free(&disk);
-    if (left >= len + spare)
-        return 0;
-    return err_set(err, ERR_TOO_LARGE, "the disk has only %ju MiB free, and %d %% of it are left to pods",
-                   (uintmax_t)(left >> 20), SPARE_PERCENT);
+    return err_set(err, ERR_TOO_LARGE, "the disk is too full: %d %% of it are left to pods",
+                   ROOM_SPARE_PERCENT);
 }
 
 static int add_to_hash(void *arg, const void *data, size_t len, struct err *err)
@@ -105,7 +98,7 @@ static int add(void *arg, const void *data, size_t len, struct err *err)
 {
     struct blob_writer *w = arg;
     struct sink file = sink_of_fd(&w->fd);
-    int rc = check_room(w->fd, len, err) ?: file.write(file.arg, data, len, err);
+    int rc = check_room(w->path, len, err) ?: file.write(file.arg, data, len, err);
     return rc ?: add_to_hash(w, data, len, err);
 }
 
@@ -185,7 +178,7 @@ int blob_stage(struct blobs *b, const char *shelf, const void *data, size_t len,
     if (!w)
         return rc;
     struct sink file = sink_of_fd(&w->fd);
-    rc = check_room(w->fd, len, err) ?: file.write(file.arg, data, len, err);
+    rc = check_room(w->path, len, err) ?: file.write(file.arg, data, len, err);
     if (rc)
         unlink(w->path);
     blob__pause(w);

@@ -4,14 +4,13 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "keep/keep_internal.h"
-#include "base/space.h"
+#include "pack/room.h"
 
 #include <endian.h>
 #include <zstd.h>
 
 #define INDEX_MAX (INT64_C(512) << 20) /* enough for more than a terabyte */
 #define FETCH_AT_ONCE 64
-#define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
 
 char *copy_id(const struct blob *index)
 {
@@ -109,9 +108,7 @@ struct restoring {
 /* Not for a snapshot, whose folder may have a size of its own, and may fill that. */
 static int check_room(const struct restoring *r, struct err *err)
 {
-    struct statvfs disk;
-    if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || statvfs(r->folder, &disk) != 0 ||
-        space_free(&disk) >= space_share(&disk, SPARE_PERCENT))
+    if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || !room_lacking(r->folder, 0))
         return 0;
     return err_set(err, ERR_TOO_LARGE, "the disk has no room for the volume");
 }

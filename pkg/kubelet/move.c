@@ -6,6 +6,7 @@
 #include "kubelet/volume.h"
 
 #include <sys/mount.h>
+#include <sys/stat.h>
 
 int moves_start(struct kubelet *k, const struct kubelet_options *options, struct err *err)
 {
@@ -51,6 +52,7 @@ void move_release(struct kubelet_pod *pod)
 {
     if (!pod->move)
         return;
+    room_give_back(&pod->move->room, ROOM_ALL);
     json_decref(pod->move->record);
     json_decref(pod->move->heard);
     free(pod->move);
@@ -94,6 +96,13 @@ char *move_path(const struct kubelet_pod *pod, const char *part, const char *con
 {
     mem_auto char *dir = kubelet_pod_dir(pod);
     return mem_printf("%s/move/%s%s%s", dir, part, *container ? "/" : "", container);
+}
+
+uint64_t move_layer_bytes(const struct kubelet_container *c)
+{
+    mem_auto char *path = move_path(c->pod, "layers", c->name);
+    struct stat st;
+    return stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
 /* Memory has keys in it, and stays off the disk. */
@@ -207,6 +216,9 @@ static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move
     int rc = actions[step.action] ? actions[step.action](pod, object, &err) : 0;
     if (!rc)
         rc = move_record_put(pod->kubelet->moves, pod->uid, pod->move->record, step.next, &err);
+    /* A pod that has arrived needs its room until its containers start. */
+    if (!rc && (step.next == MOVE_SAVED || (move_at_rest(step.next) && step.action != MOVE_WAKE)))
+        room_give_back(&pod->move->room, ROOM_ALL);
     if (!rc && move_at_rest(step.next))
         move_records_sweep(pod->kubelet->moves);
     if (!rc)

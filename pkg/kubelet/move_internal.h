@@ -23,6 +23,7 @@
 #include "kubelet/loans.h"
 #include "kubelet/move.h"
 #include "kubelet/move_plan.h"
+#include "pack/room.h"
 
 #define MOVE_SECOND INT64_C(1000000)
 
@@ -43,6 +44,7 @@ struct pod_move {
     json_t *record;
     json_t *heard;    /* the other node's, with its clock as "now"; NULL: nothing yet */
     int64_t heard_us; /* monotonic */
+    struct room room; /* for the layers that this node has yet to pack, or to unpack */
     bool trouble, deleted;
 };
 
@@ -68,6 +70,7 @@ bool move_carries(const struct kubelet_container *c);         /* it is one that 
 char *move_path(const struct kubelet_pod *pod, const char *part, const char *container); /* may be "" */
 /* The paths of all that travels, in the same order on both nodes. Makes those that are the move's own. */
 int move_folders(const struct kubelet_pod *pod, const json_t *object, json_t **out, struct err *err);
+uint64_t move_layer_bytes(const struct kubelet_container *c); /* of its packed layer; 0: there is none */
 void move_forget_memory(const struct kubelet_pod *pod);
 
 /* move_api.c */

@@ -6,15 +6,12 @@
 #include "kubelet/processes.h"
 #include "kubelet/sandbox_net.h"
 #include "pack/pack.h"
-#include "base/space.h"
 
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
-/* What is left free of the disk, which has the chain too: by a move that begins, and by one that has stopped
- * its pod. Below 5, pods are evicted. */
-#define SPARE_PERCENT 6
+/* What a move that has stopped its pod leaves free of the disk. Below that, pods are evicted. */
 #define LAST_SPARE_PERCENT 5
 
 /* The run that is saved; NULL: the container has none. */
@@ -85,24 +82,25 @@ static int lend_address(struct kubelet_pod *pod, struct err *err)
     return loans_grant(pod->kubelet->moves->loans, pod, err);
 }
 
-static int check_room(const struct kubelet *k, uint64_t bytes, int spare_percent, struct err *err)
+static int no_room(uint64_t lacking, int spare_percent, struct err *err)
 {
-    struct statvfs disk;
-    if (!bytes || statvfs(k->data_dir, &disk) || !disk.f_blocks)
-        return 0;
-    uint64_t needed = bytes + space_share(&disk, spare_percent);
-    uint64_t left = space_free(&disk);
-    if (left >= needed)
-        return 0;
     return err_set(
         err, ERR_IO,
         "no room to copy the pod's writable layers and leave %d %% of the disk free: free at least %ju MiB",
-        spare_percent, (uintmax_t)((needed - left) >> 20) + 1);
+        spare_percent, (uintmax_t)(lacking >> 20) + 1);
+}
+
+/* Reservations do not count: two pods that are stopped would wait for each other's. */
+static int check_last_room(const struct kubelet *k, uint64_t bytes, struct err *err)
+{
+    uint64_t lacking = bytes ? room_lacking_urgently(k->data_dir, bytes, LAST_SPARE_PERCENT) : 0;
+    return lacking ? no_room(lacking, LAST_SPARE_PERCENT, err) : 0;
 }
 
 struct layer_copy {
     const struct kubelet *kubelet;
     int fd;
+    struct room *room;
     uint64_t bytes;
 };
 
@@ -114,12 +112,14 @@ static int count_bytes(void *arg, const void *data, size_t len, struct err *err)
     return copy->kubelet->stopping ? err_set(err, ERR_IO, "katena was stopped") : 0;
 }
 
-/* Others write meanwhile: a drain saves many pods at once. */
+/* Pods write meanwhile, and heed no reservation. */
 static int write_sparing(void *arg, const void *data, size_t len, struct err *err)
 {
     struct layer_copy *copy = arg;
     struct sink file = sink_of_fd(&copy->fd);
-    return check_room(copy->kubelet, len, LAST_SPARE_PERCENT, err) ?: file.write(file.arg, data, len, err);
+    int rc = check_last_room(copy->kubelet, len, err) ?: file.write(file.arg, data, len, err);
+    room_give_back(copy->room, len);
+    return rc;
 }
 
 /* Adds the size of its copy, which holes and hard links make another than that on the disk. */
@@ -132,7 +132,7 @@ static int measure_layer(struct layer_copy *copy, const json_t *facts, struct er
 }
 
 /* Also finds a layer that cannot be packed, which a container that was ended would lose. */
-static int check_layers(const struct kubelet_pod *pod, const json_t *containers, struct err *err)
+static int reserve_layers(const struct kubelet_pod *pod, const json_t *containers, struct err *err)
 {
     struct layer_copy all = {.kubelet = pod->kubelet};
     for (size_t i = 0; i < pod->container_count; i++)
@@ -140,7 +140,8 @@ static int check_layers(const struct kubelet_pod *pod, const json_t *containers,
             return err->code;
     if (clock_wall_us() > json_int_or(0, pod->move->record, "deadline"))
         return err_set(err, ERR_TIMEOUT, MOVE_LATE);
-    return check_room(pod->kubelet, all.bytes, SPARE_PERCENT, err);
+    uint64_t lacking = room_reserve(&pod->move->room, pod->kubelet->data_dir, all.bytes);
+    return lacking ? no_room(lacking, ROOM_SPARE_PERCENT, err) : 0;
 }
 
 int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
@@ -159,7 +160,7 @@ int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
     /* It is open already. But a frozen pod is thawed only after this has worked. */
     if (move_mode(pod) == MOVE_MEMORY && sandbox_net_shut(object, pod->sandbox_id, false, err))
         return err_wrap(err, "mode Memory needs a working nft; try mode Files");
-    if (check_layers(pod, containers, err) || count_connections(pod, object, err) ||
+    if (reserve_layers(pod, containers, err) || count_connections(pod, object, err) ||
         (move_keeps(pod) && lend_address(pod, err)))
         return err->code;
     json_object_set(pod->move->record, "containers", containers);
@@ -177,7 +178,7 @@ static int save_layer(const struct kubelet_container *c, struct err *err)
     flow_auto_fd int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return err_set_errno(err, "create %s", fresh);
-    struct layer_copy copy = {.kubelet = c->pod->kubelet, .fd = fd};
+    struct layer_copy copy = {.kubelet = c->pod->kubelet, .fd = fd, .room = &c->pod->move->room};
     int rc =
         pack_folder(upper, (struct sink){write_sparing, &copy}, &(struct pack_options){.layer = true}, err);
     if (!rc && rename(fresh, path))
@@ -271,7 +272,7 @@ static int save_ended_layer(const struct kubelet_container *c, struct err *err)
     json_set_int(facts, "layerBytes", (int64_t)copy.bytes);
     mem_auto char *fresh = mem_printf("%s.new", path);
     unlink(fresh); /* what a crash has left takes room */
-    return check_room(copy.kubelet, copy.bytes, LAST_SPARE_PERCENT, err) ?: save_layer(c, err);
+    return check_last_room(copy.kubelet, copy.bytes, err) ?: save_layer(c, err);
 }
 
 /* One that was ended starts again as if it had arrived: with its files, whatever its restart policy says. */

@@ -2,16 +2,13 @@
 #include "kubelet/move_internal.h"
 
 #include "blob/neighbours.h"
-#include "kubelet/disk_usage.h"
 #include "pack/pack.h"
-#include "base/space.h"
 
 #define SERVICE_STATE "move"
 #define SERVICE_FOLDERS "move-folders"
 #define PATIENCE_S 5
 #define FOLDERS_PATIENCE_S 30
 #define OFFER_PAUSE_MS 20
-#define SPARE_PERCENT 6 /* of the disk: below 5, pods are evicted */
 
 /* ---- how far the other is ---- */
 
@@ -119,14 +116,19 @@ static int answer_folders(void *arg, const json_t *question, struct sink answer,
     return rc;
 }
 
-static int check_disk(const struct kubelet *k, uint64_t bytes, struct err *err)
+static int no_room(struct err *err)
 {
-    struct statvfs disk;
-    if (statvfs(k->data_dir, &disk) || !disk.f_blocks ||
-        (space_free(&disk) >= bytes && space_free(&disk) - bytes >= space_share(&disk, SPARE_PERCENT)))
-        return 0;
     return err_set(err, ERR_IO, "no room to take the pod's files and leave %d %% of the disk free",
-                   SPARE_PERCENT);
+                   ROOM_SPARE_PERCENT);
+}
+
+/* In mode Files the layers are unpacked after the handover, when there is no way back. */
+static int reserve_unpacking(struct kubelet_pod *pod, struct err *err)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < pod->container_count; i++)
+        bytes += move_layer_bytes(pod->containers[i]);
+    return room_reserve(&pod->move->room, pod->kubelet->data_dir, bytes) ? no_room(err) : 0;
 }
 
 struct meter {
@@ -140,8 +142,8 @@ static int read_metered(void *arg, void *out, size_t len, struct err *err)
     struct meter *meter = arg;
     if (clock_wall_us() > meter->deadline_us)
         return err_set(err, ERR_TIMEOUT, MOVE_LATE);
-    if (len > sizeof(uint64_t) && check_disk(meter->kubelet, len, err)) /* not for each number */
-        return err->code;
+    if (len > sizeof(uint64_t) && room_lacking(meter->kubelet->data_dir, len)) /* not for each number */
+        return no_room(err);
     meter->bytes += (int64_t)len;
     return meter->from.read(meter->from.arg, out, len, err);
 }
@@ -164,10 +166,7 @@ int move_fetch(struct kubelet_pod *pod, const json_t *object, struct err *err)
     if (!rc)
         rc = neighbours_finish(call, err);
     neighbours_hang_up(call);
-    /* In mode Files they are unpacked after the handover, when there is no way back. */
-    mem_auto char *layers = move_path(pod, "layers", "");
-    if (!rc && move_mode(pod) != MOVE_RESTART)
-        rc = check_disk(pod->kubelet, disk_usage_below(layers, &pod->kubelet->stopping), err);
+    rc = rc ?: reserve_unpacking(pod, err);
     json_object_set(move->record, "containers", json_object_ensure(move->heard, "containers"));
     json_object_update_missing(move_status(pod), json_at(move->heard, "status"));
     json_set_int(move_status(pod), "bytes", meter.bytes);

@@ -95,8 +95,10 @@ int move_start_container(struct kubelet_container *c, struct err *err)
     int rc = carry_order(k->data_dir, c->now.id, layer, memory, move_keeps(c->pod), err);
     if (!rc)
         rc = k->rt->ops->start_container(k->rt, c->now.id, err);
-    if (!rc)
+    if (!rc) {
+        room_give_back(&c->pod->move->room, move_layer_bytes(c));
         unlink(layer);
+    }
     if (!rc || !memory) /* else the runtime may still be at it, and must not start the program afresh */
         carry_order_remove(k->data_dir, c->now.id);
     return rc;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "pack/pack_internal.h"
 #include "scratch.h"
+#include "pack/room.h"
 
 #include <sched.h>
 #include <sys/mount.h>
@@ -154,10 +155,29 @@ static void half_a_pack_and_endless_depth_are_refused(void **state)
     assert_int_equal(unpack((struct pack_options){0}), 0);
 }
 
+static void room_is_reserved_once(void **state)
+{
+    (void)state;
+    const uint64_t mib = 1 << 20;
+    struct room first = {0}, second = {0};
+    assert_int_equal(mount("tmpfs", "a", "tmpfs", 0, "size=100m"), 0);
+    assert_int_equal(room_reserve(&first, "a", 60 * mib), 0);
+    assert_int_equal(room_reserve(&second, "a", 60 * mib), 26 * mib);
+    assert_int_equal(room_lacking("a", 35 * mib), mib);
+    assert_int_equal(room_lacking_urgently("a", 95 * mib, 5), 0);
+    room_give_back(&first, 26 * mib);
+    assert_int_equal(room_reserve(&second, "a", 60 * mib), 0);
+    room_give_back(&first, ROOM_ALL);
+    room_give_back(&second, ROOM_ALL);
+    assert_int_equal(room_lacking("a", 95 * mib), mib);
+    assert_int_equal(umount("a"), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 static const struct CMUnitTest tests[] = {
     TEST(all_of_a_folder_comes_back),
     TEST(a_layer_is_laid_over_a_root),
+    TEST(room_is_reserved_once),
     TEST(mounts_are_not_entered),
     TEST(links_that_are_there_are_replaced),
     TEST(a_forged_pack_stays_in_its_folder),
