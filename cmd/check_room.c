@@ -5,8 +5,11 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "kubelet/disk_usage.h"
+#include "pack/room.h"
 
+#include <glob.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/statvfs.h>
 
 #define DAY_US INT64_C(86400000000)
@@ -20,11 +23,21 @@ static long long mib(int64_t bytes)
     return (bytes + (1 << 20) - 1) >> 20;
 }
 
-static int64_t bytes_below(const char *dir, const char *part)
+/* Of the folders that match a pattern of the shell. */
+static int64_t bytes_below(const char *dir, const char *folders)
 {
     static const atomic_bool never;
-    mem_auto char *path = mem_printf("%s/%s", dir, part);
-    return disk_usage_below(path, &never);
+    buf_auto struct buf pattern = BUF_INIT;
+    glob_t found = {0};
+    int64_t bytes = 0;
+    for (; *dir; dir++)
+        buf_printf(&pattern, "%s%c", strchr("*?[\\", *dir) ? "\\" : "", *dir);
+    buf_printf(&pattern, "/%s", folders);
+    glob(pattern.data, GLOB_NOSORT, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        bytes += disk_usage_below(found.gl_pathv[i], &never);
+    globfree(&found);
+    return bytes;
 }
 
 static void print_kept(const char *dir)
@@ -36,8 +49,13 @@ static void print_kept(const char *dir)
         {"containerd", "images and containers", "unused images go when less than 15 % is free"},
         {"pods-logs", "logs", "five files of 10 MiB for each container"},
         {"pods", "pods' own files", "they go with their pods"},
-        {"storage", "volumes and their copies", "as much as is claimed"},
-        {"blobs", "blobs", "none are taken when the disk is nearly full"},
+        {"images", "archives of images", "yours to remove, also those of a restore"},
+        {"storage", "volumes", "what pods write; the claim's size where that is enforced"},
+        {"blobs/volume-*", "copies of kept volumes", "the last two of each, compressed"},
+        {"blobs/snapshots-*", "snapshots", "they go with their ClaimSnapshots"},
+        {"blobs/work-*", "checkpoints", "they go with their Works"},
+        {"blobs/image-*", "images on their way", "they go when the image is there"},
+        {"blobs/update", "an update", "the programs of one release"},
     };
     int64_t rest = bytes_below(dir, ".");
     printf("\nThe node keeps %lld MiB:\n", mib(rest));
@@ -47,6 +65,11 @@ static void print_kept(const char *dir)
         rest -= bytes;
     }
     printf("%8lld all else\n", mib(rest > 0 ? rest : 0));
+    printf("Copies, snapshots and other blobs do not grow with time, and take nothing of the last %d %% of "
+           "the disk.\n"
+           "While a backup sends, it also holds one image, the objects, or what has just changed in a pod's "
+           "volumes.\n",
+           ROOM_SPARE_PERCENT);
 }
 
 static void print_year(struct blockstore *store, const char *dir)
