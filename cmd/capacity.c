@@ -98,6 +98,7 @@ static int foretell(json_t *cases, struct remote *remote, const struct capacity_
         forecast_place(&world, pods, add_case(cases, NULL));
     for (size_t i = 0; !rc && i < json_array_size(losses); i++) {
         snapshot_init(&after, &world);
+        capacity_move_kept(&after, json_array_get(losses, i));
         forecast_lose(&after, json_array_get(losses, i), add_case(cases, json_array_get(losses, i)));
         snapshot_free(&after);
     }

@@ -1,4 +1,4 @@
-/* What katena capacity asks a node. */
+/* What katena capacity asks a node, and what it knows beside the scheduler. */
 #ifndef KATENA_CMD_CAPACITY_H
 #define KATENA_CMD_CAPACITY_H
 
@@ -12,5 +12,8 @@ int capacity_read_cluster(struct remote *remote, struct snapshot *world, struct 
  * The API judges and completes all of them in dry runs. namespace is for objects that name none. */
 int capacity_read_manifest(struct remote *remote, struct snapshot *world, const char *path,
                            const char *namespace, json_t *pods, struct err *err);
+
+/* Before forecast_lose: puts the kept volumes of these nodes where they would go on. */
+void capacity_move_kept(struct snapshot *world, const json_t *lost);
 
 #endif

@@ -5,8 +5,8 @@ member_start 1 --node-monitor-grace-period 1h
 capacity() { mkatena 1 capacity "$@"; }
 node_of() { # NAME MEMORY
     echo "---
-{apiVersion: v1, kind: Node, metadata: {name: $1, labels: {host: $1}},
- status: {allocatable: {cpu: 4, memory: $2, pods: 20}, conditions: [{type: Ready, status: 'True'}]}}"
+{apiVersion: v1, kind: Node, metadata: {name: $1, labels: {host: $1, kubernetes.io/hostname: $1}},
+ status: {declaredFeatures: [VolumeCopies], allocatable: {cpu: 4, memory: $2, pods: 20}, conditions: [{type: Ready, status: 'True'}]}}"
 }
 workload() { # KIND NAME MEMORY SPEC POD_SPEC
     echo "---
@@ -51,3 +51,15 @@ echo '---
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: late}, provisioner: rancher.io/local-path, volumeBindingMode: WaitForFirstConsumer}' >>db.yaml
 check_contains "$(capacity -f db.yaml)" '1 of 1 pods fit, 1 on gate'
 check_fails "PersistentVolume's node affinity" capacity -f db.yaml --without gate
+sed -i s,rancher.io/local-path,katena.io/kept, db.yaml
+check_fails "db-0" capacity -f db.yaml --without gate,barn
+check_equal "$(capacity -f db.yaml --without gate -o json | jq -r '.cases[1].pods[] | select(.pod == "default/db-0") | .node')" barn
+
+echo "no kubelet ends the pods of a node that is out of service"
+on_shed() { mk 1 run "$1" --image none --overrides '{"spec": {"nodeName": "shed", "tolerations": [{"operator": "Exists", "key": "'"$2"'"}]}}'; }
+on_shed evicted node.kubernetes.io/unreachable
+on_shed stays ""
+on_shed ending ""
+mk 1 delete pod ending --wait=false
+mk 1 taint node shed node.kubernetes.io/out-of-service=nodeshutdown:NoExecute
+wait_equal 60 pod/stays mk 1 get pods -l run -o name

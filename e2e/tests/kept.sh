@@ -11,10 +11,14 @@ in_db "$old" "ln -s copied /data/word" # one step, so the next copy has all of i
 wait_for 60 copied "$other" 2 "$before"
 nk 1 wait --for=condition=Kept pvc/data-db-0 --timeout=60s
 
+"$KATENA" check --data-dir "$(net_dir "$other")" >check.txt || true # this host may lack something
+check_contains "$(cat check.txt)" " 1 copies of kept volumes"
+foretold=$("$KATENA" capacity --data-dir "$(net_dir 1)" --without "node$old" -o json | jq -r '.cases[].pods[].node')
 net_end "$old" KILL
 echo late >"$(nk "$other" get pv -o 'jsonpath={..local.path}')/more"
 nk "$other" delete pod db-0 --wait=false # as its toleration would in five minutes
 wait_for 120 runs_elsewhere "$other" "$old"
+check_equal "node$(runs_on "$other")" "$foretold"
 check_equal "$(in_db "$other" "ls /data; readlink /data/word; stat -c %u /data/word" | xargs)" "word copied 70"
 wait_for 30 told "$other" "VolumeRestored.*Node node$old is lost.*at most [0-9].* is missing"
 

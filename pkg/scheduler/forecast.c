@@ -240,7 +240,7 @@ void forecast_place(struct snapshot *world, const json_t *pods, json_t *outcomes
 
 /* ---- nodes that go ---- */
 
-static bool stays_for_ever(const json_t *pod)
+bool forecast_stays(const json_t *pod)
 {
     json_auto_t *taint = json_pack("{ss ss}", "key", UNREACHABLE, "effect", "NoExecute");
     size_t i;
@@ -256,14 +256,16 @@ static bool stays_for_ever(const json_t *pod)
 /* No kubelet confirms the end of an evicted pod, so it keeps what it has. */
 static void lose_pod(struct trial *t, const json_t *pod)
 {
+    const char *forced = kube_annotation(pod, FORECAST_FORCED);
     const char *maker = json_str_or_empty(kube_controller(pod), "kind");
     if (!strcmp(maker, "DaemonSet") || !strcmp(maker, "Node"))
         return;
-    if (stays_for_ever(pod)) {
+    if (forecast_stays(pod)) {
         add_outcome(t, pod, "it tolerates an unreachable node for ever", NULL);
-    } else if (away_matters(pod)) {
+    } else if (forced || away_matters(pod)) {
         remove_pod(t, pod);
-        replace(t, pod, "once the node is removed, or the pod deleted by force");
+        replace(t, pod,
+                forced ?: "once the node is removed or tainted out-of-service, or the pod deleted by force");
     } else {
         char key[KUBE_KEY_MAX];
         kube_key(key, pod);

@@ -18,6 +18,11 @@ extern const struct client_resource *const forecast_resources[];
 void forecast_place(struct snapshot *world, const json_t *pods, json_t *outcomes);
 void forecast_lose(struct snapshot *world, const json_t *node_names, json_t *outcomes);
 
+/* Whether a pod stays on a node that is lost. */
+bool forecast_stays(const json_t *pod);
+/* On a pod, before forecast_lose: it is deleted by force when its node is lost. The value is its note. */
+#define FORECAST_FORCED "katena.io/forced"
+
 /* Takes a pod away, and frees the devices that it alone had. */
 void forecast_remove(struct snapshot *world, const json_t *pod);
 

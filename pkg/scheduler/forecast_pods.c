@@ -70,10 +70,11 @@ static json_t *selector_of(const char *node)
 /* Which nodes will reach a driver's volume is not known: all, then. */
 static json_t *volume_new(const struct sched_claim *item, const char *node)
 {
-    bool local = !strcmp(json_str_or_empty(item->class, "provisioner"), STORAGE_LOCAL);
-    return json_pack("{s{ss++} s{so*}}", "metadata", "name", kube_namespace(item->claim), ":",
-                     kube_name(item->claim), "spec", "nodeAffinity",
-                     local ? json_pack("{so}", "required", selector_of(node)) : NULL);
+    const char *maker = json_str_or_empty(item->class, "provisioner");
+    return json_pack("{s{ss++ s{ss}} s{ss so*}}", "metadata", "name", kube_namespace(item->claim), ":",
+                     kube_name(item->claim), "annotations", STORAGE_MADE_BY, maker, "spec",
+                     "storageClassName", kube_name(item->class), "nodeAffinity",
+                     storage_is_built_in(maker) ? json_pack("{so}", "required", selector_of(node)) : NULL);
 }
 
 void forecast__give_volume(struct snapshot *world, const struct sched_claim *item, const json_t *chosen,
