@@ -75,11 +75,12 @@ int eviction_move_plan(struct api_call *call, json_t **move)
     bool cordoned = is_cordoned(call, json_str_or_empty(pod, "spec", "nodeName"));
     json_auto_t *all = NULL;
     int rc = call_find_all(call, moves(), &all);
-    for (size_t i = 0; !rc && i < json_array_size(all); i++) {
+    /* That an earlier Move has taken it away counts only if none is under way. */
+    for (size_t i = 0; (!rc || rc == ERR_NOT_FOUND) && i < json_array_size(all); i++) {
         const json_t *one = json_array_get(all, i);
         if (!strcmp(kube_label(one, EVICTED_LABEL) ?: json_str_or_empty(one, "status", "podUID"),
                     kube_uid(pod)))
-            rc = judge(call, one, cordoned);
+            rc = judge(call, one, cordoned) ?: rc;
     }
     if (rc || !cordoned || strcmp(json_str_or_empty(pod, "status", "phase"), "Running") != 0)
         return rc;
