@@ -6,6 +6,7 @@
 #include "client/move.h"
 #include "object/registry.h"
 #include "validator/registry.h"
+#include "object/storage.h"
 
 /* NULL: there is none. */
 static json_t *read_object(struct api_call *call, const struct schema_kind *kind, const char *name)
@@ -57,6 +58,26 @@ static int check_programs(struct api_call *call, struct err *err)
     return older ? err_set(err, ERR_INVALID, "no pod moves while node %s has an older program", older) : 0;
 }
 
+static int check_claims(struct api_call *call, const json_t *pod, struct err *err)
+{
+    const json_t *entry;
+    size_t i;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, entry)
+    {
+        bool own;
+        mem_auto char *name = storage_pod_claim(pod, entry, &own);
+        if (!name)
+            continue;
+        json_auto_t *claim =
+            read_object(call, registry_by_resource("", "v1", "persistentvolumeclaims"), name);
+        json_auto_t *volume = read_object(call, registry_by_resource("", "v1", "persistentvolumes"),
+                                          json_str_or_empty(claim, "spec", "volumeName"));
+        if (move_check_volume(name, volume, err))
+            return ERR_INVALID;
+    }
+    return 0;
+}
+
 int admission_move_possible(struct api_call *call, const json_t *move, const json_t *pod, struct err *err)
 {
     mem_auto char *name = move_of_pod(pod);
@@ -66,7 +87,7 @@ int admission_move_possible(struct api_call *call, const json_t *move, const jso
     json_auto_t *from = admission_move_node(call, json_str_or_empty(pod, "spec", "nodeName"));
     json_auto_t *to = admission_move_node(call, json_str_or_empty(move, "spec", "node"));
     enum move_mode mode;
-    return move_check(move, pod, from, to, &mode, err) ?: check_programs(call, err);
+    return move_check(move, pod, from, to, &mode, err) ?: check_claims(call, pod, err) ?: check_programs(call, err);
 }
 
 int admission_move(struct api_call *call, json_t *move)

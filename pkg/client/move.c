@@ -7,6 +7,8 @@
 #include "client/network.h"
 #include "client/placement.h"
 #include "codec/json.h"
+#include "codec/json_texts.h"
+#include "object/storage.h"
 
 #include <string.h>
 
@@ -46,6 +48,31 @@ static bool travels(const json_t *volume)
         if (json_object_get(volume, kinds[i]))
             return true;
     return false;
+}
+
+/* Its data is not in the pod's directory, and the target may get at it. */
+static bool lies_elsewhere(const json_t *volume)
+{
+    return json_at(volume, "nfs") || json_at(volume, "persistentVolumeClaim") || json_at(volume, "ephemeral");
+}
+
+/* A hostPath is often said to be for many nodes, and is another directory on each. */
+int move_check_volume(const char *claim, const json_t *volume, struct err *err)
+{
+    const json_t *spec = json_at(volume, "spec"), *access = json_at(spec, "accessModes");
+    bool shared = json_has_text(access, "ReadWriteMany") || json_has_text(access, "ReadOnlyMany");
+    if (storage_is_kept(volume) || json_at(spec, "nfs") || (shared && !json_at(spec, "hostPath")))
+        return 0;
+    return tied(err, "the claim ", claim);
+}
+
+bool move_brings(const json_t *pod, const char *path)
+{
+    const char *names = kube_annotation(pod, MOVE_BRINGS), *slash = strrchr(path, '/');
+    if (!names || !slash)
+        return false;
+    mem_auto char *all = mem_printf(",%s,", names), *one = mem_printf(",%s,", slash + 1);
+    return strstr(all, one);
 }
 
 /* What it has been told there would no longer be true when it goes on (docs/components.md). */
@@ -95,7 +122,9 @@ int move_check_pod(const json_t *pod, enum move_mode mode, struct err *err)
         return tied(err, "resourceClaims", "");
     json_array_foreach(json_at(spec, "volumes"), i, volume)
     {
-        if (!travels(volume))
+        if (lies_elsewhere(volume) && mode == MOVE_MEMORY) /* locks and unwritten pages would stay behind */
+            return unsaved(err, "a claim or NFS");
+        if (!travels(volume) && !lies_elsewhere(volume))
             return tied(err, "the volume ", json_str_or_empty(volume, "name"));
     }
     if (mode != MOVE_RESTART &&

@@ -15,6 +15,9 @@
 #define MOVE_CONNECTIONS "katena.io/move-connections"
 /* Of a pod that has a Move under way. It is how its node hears of that, which watches no Moves. */
 #define MOVE_CONDITION "katena.io/Moving"
+/* Of a pod, from its handover on: the directories of kept volumes that are to follow it, by their last names,
+ * with commas. A volume that has followed has another one. */
+#define MOVE_BRINGS "katena.io/brings"
 /* In a Node's status.declaredFeatures. */
 #define MOVE_FEATURE "Moves"
 #define MOVE_FEATURE_MEMORY "MemoryMoves"
@@ -32,10 +35,17 @@ enum move_mode move_mode_named(const char *name); /* in any case; MOVE_MODES: no
 int move_check_pod(const json_t *pod, enum move_mode mode, struct err *err);
 int move_check_target(const json_t *pod, const json_t *from, const json_t *to, enum move_mode mode,
                       struct err *err);
-/* All of that, and the mode that the Move comes to. to is NULL where it names none, or one that is not there.
+/* Of the PersistentVolume that a claim of the pod has; NULL: it has none. The other checks let claims pass.
+ */
+int move_check_volume(const char *claim, const json_t *volume, struct err *err);
+/* Pod and nodes together, and the mode that the Move comes to. to is NULL where it names none, or one that is
+ * not there.
  */
 int move_check(const json_t *move, const json_t *pod, const json_t *from, const json_t *to,
                enum move_mode *mode, struct err *err);
+
+/* Whether MOVE_BRINGS names the directory at path. */
+bool move_brings(const json_t *pod, const char *path);
 
 int64_t move_timeout_us(const json_t *move);
 bool move_keeps_address(const json_t *move);

@@ -30,9 +30,15 @@ static int place(struct controller *self, json_t *move, const json_t *pod, int64
         client_list(self->client, &kube_pods, NULL, NULL, NULL, &pods, err) ||
         client_list(self->client, &kube_moves, NULL, NULL, "status.phase!=Succeeded", &moves, err))
         return err->code;
-    if (move_place(move, pod, &(struct move_cluster){nodes, namespaces, pods, moves}, &refusal))
+    struct sched_claims *claims;
+    int rc = sched_claims_read(&claims, self->client, pod, err);
+    if (!rc && claims && claims->limits)
+        rc = sched_claims_read_mounted(claims, self->client, err);
+    if (!rc &&
+        move_place(move, pod, &(struct move_cluster){nodes, namespaces, pods, moves, claims}, &refusal))
         move_end(json_at(move, "status"), refusal.message, now_us);
-    return client_update(self->client, &kube_moves, "status", move, NULL, err);
+    sched_claims_free(claims);
+    return rc ?: client_update(self->client, &kube_moves, "status", move, NULL, err);
 }
 
 static int expire(struct controller *self, const json_t *move, int64_t now_us, int64_t *due_us,

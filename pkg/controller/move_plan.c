@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "scheduler/decide.h"
+#include "object/storage.h"
 
 #include <string.h>
 
@@ -93,13 +94,45 @@ static bool add_nodes(struct sched_model *model, const struct move_cluster *clus
     return any;
 }
 
-static int choose(json_t *status, const struct sched_model *model, const json_t *pod, struct err *err)
+/* NULL: no other pod has the claim. */
+static const json_t *other_user(const json_t *pods, const json_t *pod, const char *claim)
+{
+    size_t i;
+    json_t *other;
+    json_array_foreach(pods, i, other)
+    {
+        if (!strcmp(kube_namespace(other), kube_namespace(pod)) &&
+            strcmp(kube_uid(other), kube_uid(pod)) != 0 && !kube_pod_terminal(other) &&
+            storage_pod_uses(other, claim))
+            return other;
+    }
+    return NULL;
+}
+
+static int check_claims(const struct move_cluster *cluster, const json_t *pod, struct err *err)
+{
+    for (size_t i = 0; cluster->claims && i < cluster->claims->count; i++) {
+        struct sched_claim *item = &cluster->claims->items[i];
+        const char *name = kube_name(item->claim);
+        if (move_check_volume(name, item->volume, err))
+            return ERR_INVALID;
+        item->follows = storage_is_kept(item->volume);
+        const json_t *other = item->follows ? other_user(cluster->pods, pod, name) : NULL;
+        if (other)
+            return err_set(err, ERR_INVALID, "pod %s has the claim %s, too, which can be on one node only",
+                           kube_name(other), name);
+    }
+    return 0;
+}
+
+static int choose(json_t *status, const struct sched_model *model, const json_t *pod,
+                  const struct sched_claims *claims, struct err *err)
 {
     json_auto_t *unbound = json_deep_copy(pod);
     struct sched_decision decision;
     json_object_del(json_at(unbound, "spec"), "nodeName");
     json_set_str(json_at(unbound, "spec"), "preemptionPolicy", "Never");
-    sched_decide(&decision, model, unbound, NULL);
+    sched_decide(&decision, model, unbound, claims);
     mem_auto char *message = decision.message;
     free(decision.victims);
     if (!decision.node)
@@ -115,7 +148,7 @@ int move_place(json_t *move, const json_t *pod, const struct move_cluster *clust
     json_t *status = json_object_ensure(move, "status"), *namespace;
     enum move_mode mode;
     size_t i;
-    if (move_check(move, pod, from, to, &mode, err))
+    if (move_check(move, pod, from, to, &mode, err) || check_claims(cluster, pod, err))
         return ERR_INVALID;
     json_set_str(status, "podUID", kube_uid(pod));
     json_set_str(status, "from", kube_name(from));
@@ -128,7 +161,7 @@ int move_place(json_t *move, const json_t *pod, const struct move_cluster *clust
     }
     bool any = add_nodes(&model, cluster, pod, to, mode, err);
     add_pods(&model, cluster, pod);
-    int rc = any ? choose(status, &model, pod, err) : ERR_INVALID;
+    int rc = any ? choose(status, &model, pod, cluster->claims, err) : ERR_INVALID;
     sched_model_free(&model);
     return rc;
 }

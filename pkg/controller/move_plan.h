@@ -3,6 +3,7 @@
 #define KATENA_CONTROLLER_MOVE_PLAN_H
 
 #include "client/move.h"
+#include "scheduler/claims.h"
 
 /* How long a Move stays after its end. */
 #define MOVE_KEPT_US (3600 * INT64_C(1000000))
@@ -17,6 +18,7 @@ const char *move_hopeless(const json_t *move, const json_t *first, const json_t 
 
 struct move_cluster {
     json_t *nodes, *namespaces, *pods, *moves; /* lists of all */
+    struct sched_claims *claims; /* of the pod, or NULL; move_place notes which of them follow it */
 };
 /* Puts nodes and mode into the status, by the scheduler's rules, but nobody is preempted. ERR_INVALID: why
  * the pod cannot go. */

@@ -9,6 +9,7 @@
 #include "codec/json.h"
 #include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
+#include "client/move.h"
 
 #define LEFT_BY "katena.io/left-by" /* a label: the volume whose data it was */
 
@@ -150,14 +151,31 @@ static bool suits(const struct kept_view *v, const json_t *node)
     return !json_bool_at(node, "spec", "unschedulable");
 }
 
+const char *kept_follows_to(const struct kept_view *v)
+{
+    size_t i;
+    json_t *pod;
+    json_array_foreach(v->pods, i, pod)
+    {
+        const char *node = json_str_or_empty(pod, "spec", "nodeName");
+        if (*node && strcmp(node, local_volume_node(v->volume)) != 0 && !kube_deleting(pod) &&
+            move_brings(pod, local_volume_path(v->volume)))
+            return node;
+    }
+    return NULL;
+}
+
 bool kept_drained(const struct kept_view *v)
 {
-    return json_bool_at(v->nodes, local_volume_node(v->volume), "spec", "unschedulable") &&
-           kept_wanted_elsewhere(v);
+    bool cordoned = json_bool_at(v->nodes, local_volume_node(v->volume), "spec", "unschedulable");
+    return (cordoned || kept_follows_to(v)) && kept_wanted_elsewhere(v);
 }
 
 int kept_rank(const struct kept_view *v, const char *node)
 {
+    const char *target = kept_follows_to(v);
+    if (target)
+        return strcmp(target, node) != 0 ? -1 : 0;
     json_auto_t *all = candidates(v, NULL);
     int rank = 0;
     for (size_t i = 0; i < json_array_size(all); i++) {

@@ -38,6 +38,8 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
 
 /* Whether some pod wants it, and none that is to stay is on its holder. */
 bool kept_wanted_elsewhere(const struct kept_view *v);
+/* The node to which a pod has moved that the volume is to follow; NULL: none has. */
+const char *kept_follows_to(const struct kept_view *v);
 /* Whether the holder is to give it away. */
 bool kept_drained(const struct kept_view *v);
 /* How many nodes come before this one in going on with it; -1: it is not to. */

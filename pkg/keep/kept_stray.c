@@ -112,7 +112,9 @@ static int mind_stray(struct kept_pass *p, const char *path, const json_t *note,
 {
     mem_auto char *file = mem_printf("%s" LOCAL_KEPT_NOTE, path);
     bool used = claim_volume_used(p->keep->data_dir, path);
-    int rc = used || !local_volume_is_here(p->view.volume, p->keep->node) ? end_pods_here(p, err) : 0;
+    bool served = local_volume_is_here(p->view.volume, p->keep->node) ||
+                  !strcmp(kept_follows_to(&p->view) ?: "", p->keep->node);
+    int rc = used || !served ? end_pods_here(p, err) : 0;
     if (rc || used) {
         kept_waited(p, &(int64_t){0}, LOOK_US);
         return rc;

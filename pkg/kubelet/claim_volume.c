@@ -10,6 +10,7 @@
 #include "kubelet/nfs_volume.h"
 #include "kubelet/size_limit.h"
 #include "object/storage.h"
+#include "kubelet/local_volume_plan.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -60,7 +61,7 @@ static int read_volume(const struct volume_context *context, const json_t *claim
 static int check_node(const struct volume_context *context, const json_t *volume, struct err *err)
 {
     const json_t *terms = json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms");
-    const char *name = json_str_or_empty(context->fields->pod, "spec", "nodeName");
+    const char *name = context->node;
     json_auto_t *node = NULL;
     int rc = terms ? client_get(context->client, &kube_nodes, NULL, name, &node, err) : 0;
     size_t i;
@@ -154,6 +155,10 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
     int rc = claimed ? read_claim(context, volume, made, &claim, err) : 0;
     if (!rc && claimed)
         rc = read_volume(context, claim, &found, err);
+    if (!rc && context->follow && storage_is_kept(found)) {
+        json_array_append_new(context->follow, json_string(local_volume_path(found)));
+        return 0;
+    }
     if (!rc)
         rc = check_node(context, found, err);
     if (!rc)

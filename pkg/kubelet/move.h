@@ -31,6 +31,11 @@ void move_release(struct kubelet_pod *pod);
 const char *move_address(const struct kubelet_pod *pod);
 void move_notice_sandbox(struct kubelet_pod *pod); /* a new one */
 
+/* While this node prepares for the pod: the array for volume_context's follow, borrowed. Else NULL. */
+json_t *move_volumes_to_follow(const struct kubelet_pod *pod);
+/* Whether the pod has arrived, and the kept volumes that follow it are not late yet. */
+bool move_volumes_expected(const struct kubelet_pod *pod);
+
 /* Starts the container that was just created, with what it has brought along. */
 int move_start_container(struct kubelet_container *c, struct err *err);
 /* Whether that has failed, and is tried again whatever the restart policy says. */

@@ -3,6 +3,17 @@
 
 #include "base/log.h"
 
+/* In the same write as the pod's new node. The volumes' own nodes do the rest (keep/kept_plan.h). */
+static void name_volumes(const struct pod_move *move, json_t *metadata)
+{
+    const json_t *paths = json_at(move->record, "follow") ?: json_at(move->heard, "follow");
+    buf_auto struct buf names = BUF_INIT;
+    for (size_t i = 0; i < json_array_size(paths); i++)
+        buf_printf(&names, "%s%s", i ? "," : "", basename(json_or_empty_(json_array_get(paths, i))));
+    if (names.len)
+        json_set_str(json_object_ensure(metadata, "annotations"), MOVE_BRINGS, names.data);
+}
+
 int move_bind(struct kubelet_pod *pod, const char *node, struct err *err)
 {
     json_auto_t *binding =
@@ -10,6 +21,7 @@ int move_bind(struct kubelet_pod *pod, const char *node, struct err *err)
                   pod->name, "uid", pod->uid, "target", "kind", "Node", "name", node);
     if (move_keeps(pod))
         json_set_str(json_object_ensure(json_at(binding, "metadata"), "labels"), MOVE_CONNECTIONS, "Keep");
+    name_volumes(pod->move, json_at(binding, "metadata"));
     const struct client_request request = {.verb = CLIENT_CREATE,
                                            .resource = kube_pods,
                                            .subresource = "binding",
@@ -104,7 +116,7 @@ static int follow(struct kubelet_pod *pod, const json_t *object, struct err *err
     if (rc || move_ended(move))
         return rc == ERR_NOT_FOUND ? 0 : rc;
     if (is_recorded(pod, move))
-        return tell_end(pod, object, err);
+        return move_lacks_volumes(pod) ? 0 : tell_end(pod, object, err);
     return move_is_for(move, pod->uid, "from", pod->kubelet->node_name) ? begin(pod, move, err) : 0;
 }
 

@@ -10,7 +10,8 @@
  * A record is JSON: namespace, pod, state, attempt, other (the node), move and moveUID, spec and status (of
  * the Move), deadline and stopped (this node's wall clock), containers (by name: id, upper, restarts,
  * ready, started; or id and ended), folders (that the source sends), images (that the target has), reason,
- * guest (address, and sandbox that has it).
+ * guest (address, and sandbox that has it), follow (the target's: paths of kept volumes at the source),
+ * followBytes (the source's).
  */
 #ifndef KATENA_KUBELET_MOVE_INTERNAL_H
 #define KATENA_KUBELET_MOVE_INTERNAL_H
@@ -94,5 +95,6 @@ void move_resume_probes(struct kubelet_container *c, const json_t *object);
 void move_inherit(struct kubelet_pod *pod);
 move_action_fn move_guard;                    /* waits until the pod's NetworkPolicies are in force here */
 void move_note_away(struct kubelet_pod *pod); /* from the stop at the source until now */
+bool move_lacks_volumes(const struct kubelet_pod *pod); /* it is here, and they have not followed yet */
 
 #endif

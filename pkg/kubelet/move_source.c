@@ -6,6 +6,8 @@
 #include "kubelet/processes.h"
 #include "kubelet/sandbox_net.h"
 #include "pack/pack.h"
+#include "kubelet/claim_volume.h"
+#include "kubelet/disk_usage.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -144,6 +146,21 @@ static int reserve_layers(const struct kubelet_pod *pod, const json_t *container
     return lacking ? no_room(lacking, ROOM_SPARE_PERCENT, err) : 0;
 }
 
+/* The target has their paths from its own chain. Under another one a volume would not follow. */
+static int measure_volumes(struct kubelet_pod *pod, struct err *err)
+{
+    const json_t *paths = json_at(pod->move->heard, "follow");
+    int64_t bytes = 0;
+    for (size_t i = 0; i < json_array_size(paths); i++) {
+        const char *path = json_or_empty_(json_array_get(paths, i));
+        if (!claim_volume_used(pod->kubelet->data_dir, path))
+            return err_set(err, ERR_CONFLICT, "the target knows a kept volume to be elsewhere");
+        bytes += disk_usage_below(path, &pod->kubelet->stopping);
+    }
+    json_set_int(pod->move->record, "followBytes", bytes);
+    return 0;
+}
+
 int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
     json_auto_t *containers = json_object();
@@ -160,8 +177,8 @@ int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
     /* It is open already. But a frozen pod is thawed only after this has worked. */
     if (move_mode(pod) == MOVE_MEMORY && sandbox_net_shut(object, pod->sandbox_id, false, err))
         return err_wrap(err, "mode Memory needs a working nft; try mode Files");
-    if (reserve_layers(pod, containers, err) || count_connections(pod, object, err) ||
-        (move_keeps(pod) && lend_address(pod, err)))
+    if (measure_volumes(pod, err) || reserve_layers(pod, containers, err) ||
+        count_connections(pod, object, err) || (move_keeps(pod) && lend_address(pod, err)))
         return err->code;
     json_object_set(pod->move->record, "containers", containers);
     move_tell_phase(pod, "Saving");

@@ -122,12 +122,16 @@ static int no_room(struct err *err)
                    ROOM_SPARE_PERCENT);
 }
 
-/* In mode Files the layers are unpacked after the handover, when there is no way back. */
+/* In mode Files the layers are unpacked after the handover, when there is no way back. Kept volumes come
+ * then, too, each as a copy and as a directory. */
 static int reserve_unpacking(struct kubelet_pod *pod, struct err *err)
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < pod->container_count; i++)
         bytes += move_layer_bytes(pod->containers[i]);
+    uint64_t volumes = 2 * (uint64_t)json_int_or(0, pod->move->heard, "followBytes");
+    if (volumes && room_lacking(pod->kubelet->data_dir, bytes + volumes))
+        return no_room(err);
     return room_reserve(&pod->move->room, pod->kubelet->data_dir, bytes) ? no_room(err) : 0;
 }
 

@@ -33,6 +33,23 @@ void move_notice_sandbox(struct kubelet_pod *pod)
         json_set_str(json_at(pod->move->record, "guest"), "sandbox", pod->sandbox_id);
 }
 
+json_t *move_volumes_to_follow(const struct kubelet_pod *pod)
+{
+    bool prepares = pod->move && move_side_of(pod->move->record).state == MOVE_PREPARING;
+    return prepares ? json_array_ensure(pod->move->record, "follow") : NULL;
+}
+
+bool move_lacks_volumes(const struct kubelet_pod *pod)
+{
+    return pod->move && move_side_of(pod->move->record).state == MOVE_HERE &&
+           json_array_size(json_at(pod->move->record, "follow")) && !pod->volumes_ready && !pod->ended;
+}
+
+bool move_volumes_expected(const struct kubelet_pod *pod)
+{
+    return move_lacks_volumes(pod) && clock_wall_us() < json_int_or(0, pod->move->record, "deadline");
+}
+
 int move_prepare(struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
     json_t *images = json_object_ensure(pod->move->record, "images");
@@ -55,7 +72,7 @@ int move_prepare(struct kubelet_pod *pod, const json_t *object, struct err *err)
                      json_str_or_empty(object, "status", "podIP"));
     if (!pod_prepare(pod, object))
         return err_set(err, ERR_UNAVAILABLE, "the pod's %s cannot be made",
-                       pod->volumes_ready ? "sandbox" : "volumes");
+                       pod->volume_failures ? "volumes" : "sandbox");
     return move_mode(pod) == MOVE_MEMORY ? sandbox_net_shut(object, pod->sandbox_id, true, err) : 0;
 }
 

@@ -178,6 +178,8 @@ static bool prepare_volumes(struct turn *turn)
     struct volume_context context = {.client = k->client,
                                      .fields = &fields,
                                      .pod_dir = dir,
+                                     .node = k->node_name,
+                                     .follow = move_volumes_to_follow(pod),
                                      .csi = k->csi,
                                      .cancel_fd = wakeups_stop_fd(k->wakeups),
                                      .now_us = clock_wall_us(),
@@ -185,9 +187,13 @@ static bool prepare_volumes(struct turn *turn)
     if (uses_configs(turn->object))
         kubelet_watch_configs(k);
     if (volume_setup_all(&context, &failed, &err) == 0) {
-        pod->volumes_ready = true;
+        pod->volumes_ready = !json_array_size(context.follow);
         pod->volume_failures = 0;
         return true;
+    }
+    if (move_volumes_expected(pod)) {
+        wake(turn, clock_wall_us() + SECOND / 4);
+        return false;
     }
     int64_t delay = SECOND / 10;
     for (int i = 0; i < pod->volume_failures && delay < 120 * SECOND; i++)

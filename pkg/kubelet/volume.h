@@ -14,7 +14,9 @@
 struct volume_context {
     struct client *client;
     const struct fields_context *fields;
-    const char *pod_dir;
+    const char *pod_dir, *node;
+    json_t
+        *follow; /* not NULL: the pod is yet to move here. Kept volumes are left out, and their paths added */
     struct csi *csi;
     int cancel_fd;   /* ends programs that take long, see base/tool.h */
     int64_t now_us;  /* wall clock */

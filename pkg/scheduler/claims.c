@@ -216,7 +216,9 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
         if (!item->class) {
             if (!item->volume)
                 return NO_VOLUME;
-            if (!reaches(item->volume, node))
+            if (item->follows && !needs_copies_met(node->told))
+                return CANNOT_MOUNT;
+            if (!item->follows && !reaches(item->volume, node))
                 return OUT_OF_REACH;
             if (!needs_source_met(json_object_get(item->volume, "spec"), node->told))
                 return CANNOT_MOUNT;

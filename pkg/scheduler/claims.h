@@ -16,6 +16,7 @@ struct sched_claim {
     const json_t *class;  /* where it has none yet */
     json_t *capacities;   /* all CSIStorageCapacities, where the driver of its class tells them; else NULL */
     bool taken;           /* only one pod may have it, and another one has */
+    bool follows;         /* the pod moves, and takes this kept volume along */
 };
 
 struct sched_claims {

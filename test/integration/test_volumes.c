@@ -239,7 +239,7 @@ static void test_data_that_is_not_there(void **state)
     volume_of("data", &name, &path);
     json_auto_t *pod = get(&kube_pods, "default", "one");
     struct fields_context fields = {.pod = pod};
-    struct volume_context context = {.client = c.client, .fields = &fields};
+    struct volume_context context = {.client = c.client, .fields = &fields, .node = "node"};
     const json_t *volume = json_array_get(json_at(pod, "spec", "volumes"), 0);
     assert_int_equal(claim_volume_setup(&context, volume, link, &err), 0);
     assert_int_equal(rmdir(path), 0);

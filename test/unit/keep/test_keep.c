@@ -91,6 +91,15 @@ static void it_follows_an_evicted_pod_to_where_that_may_run(void **state)
     assert_int_equal(kept_rank(&v, "c"), 0);
     json_object_set_new(v.live, "a", json_true());
     assert_false(kept_wanted_elsewhere(&v)); /* it still ends there */
+
+    /* One that has moved is followed, but only from the directory that it left. */
+    json_array_set_new(
+        v.pods, 0, jq("{'metadata':{'annotations':{'katena.io/brings':'w_0,v_0'}},'spec':{'nodeName':'b'}}"));
+    assert_true(kept_drained(&v));
+    assert_int_equal(kept_rank(&v, "b"), 0);
+    assert_int_equal(kept_rank(&v, "c"), -1);
+    local_volume_place(v.volume, "a", "/a/v_0x");
+    assert_false(kept_drained(&v));
 }
 
 static void an_own_directory_counts_unless_a_copy_is_newer(void **state)
