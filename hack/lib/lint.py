@@ -22,7 +22,15 @@ BUILD = ROOT / "build"
 TOOLS = BUILD / "tools/lint/bin"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "katena/lint"
 CACHE_MAX = 20000  # results; an empty file each
-API_ROOMS = ["admission", "api", "call", "cluster", "http", "merge", "request", "watch"]
+API_ROOMS = ["admission", "aggregator", "api", "audit", "call", "cluster", "fairness", "http", "merge", "request", "watch"]
+FOR_ALL_KINDS = [*(f"{room}/*" for room in API_ROOMS), "replay/*", "controller/garbage*", "controller/namespace*"]
+# Among those, the files whose whole subject are the kinds that they name.
+FOR_THEIR_KINDS = [
+    "admission/kubelets_scope.c",  # what a pod refers to
+    "admission/limits.c",  # what a LimitRange says of pods and claims
+    "http/http_usage.c",  # serves metrics.k8s.io
+    "merge/orphans_conflict.c",  # writes Conflicts
+]
 
 
 def run(*command: str | Path) -> str:
@@ -198,8 +206,16 @@ def lint_scripts(changes: Changes) -> bool:
 
 def lint_kinds() -> bool:
     """What the API does with one kind stands among the kind's rules (pkg/kind): no code of the API asks which it has."""
-    asks = r'kind_is|str[a-z]*cmp\([^"]*kind->(kind|plural), "'
-    found = run("git", "grep", "--untracked", "-nE", asks, "--", *(f"pkg/{room}" for room in API_ROOMS))
+    its_name = r"(?:[\w.>\[\]()-]+(?:\.|->)(?:kind|plural|singular|resource|group)|resource|plural)"
+    constant = r'(?:"[A-Za-z][^"]*"|[A-Z][A-Z_]+|(?:kube_\w+|\w+_resource)\.\w+)'
+    asks = re.compile(rf"\bkind_is\b|cmp\(\s*(?:{its_name},\s*{constant}|{constant},\s*{its_name})[,)]")
+    files = {file for pattern in FOR_ALL_KINDS for file in ROOT.glob(f"pkg/{pattern}.[ch]")}
+    found = ""
+    for file in sorted(files - {ROOT / "pkg" / name for name in FOR_THEIR_KINDS}):
+        text = file.read_text()
+        for match in asks.finditer(text):
+            line = text.count("\n", 0, match.start()) + 1
+            found += f"{file.relative_to(ROOT)}:{line}: {match[0]}\n"
     if found:
         print(f"{found}these ask for a kind by its name; see docs/adding-a-kind.md#rules", flush=True)
     return not found

@@ -3,13 +3,14 @@
 
 #include "admission/attributes.h"
 #include "codec/json_texts.h"
+#include "kind/kind.h"
 
 bool match_is_exempt(const struct api_call *call)
 {
     const struct api_request *request = call->request;
     bool of_the_node =
         !strcmp(request->user.name, "system:apiserver") || !strcmp(request->user.name, "system:katena");
-    bool configures = !call->kind->custom && !strcmp(call->kind->group, ADMISSION_GROUP);
+    bool configures = kind_rules(call->kind)->configures_admission;
     return call->admission.inner || configures || (request->in_process && of_the_node);
 }
 

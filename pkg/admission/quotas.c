@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "client/quota.h"
 #include "object/registry.h"
+#include "kind/kind.h"
 
 #include <string.h>
 
@@ -61,7 +62,8 @@ static void drop(struct api_quotas *quotas, struct line **at)
 
 bool quotas_is_key(const struct resource_key *key)
 {
-    return !*key->group && !strcmp(key->resource, "resourcequotas");
+    const struct schema_kind *kind = registry_by_resource(key->group, NULL, key->resource);
+    return kind && kind_rules(kind)->is_charged;
 }
 
 struct api_quotas *quotas_new(void)
@@ -158,18 +160,14 @@ static struct quota_object written(const struct api_call *call, const json_t *ob
         .group = call->kind->group, .resource = call->kind->plural, .object = object, .now_us = call->now_us};
 }
 
-/* Whatever is made, and what may take more when it changes. Events are never counted: they tell of refusals,
- * too; nor is what the API itself needs. */
+/* Whatever is made, and what may take more when it changes; never what the API itself needs. */
 static bool may_take(const struct api_call *call)
 {
-    const char *resource = call->kind->plural;
-    if (!call->kind->namespaced || (!*call->kind->group && !strcmp(resource, "events")) ||
+    const struct kind_rules *rules = kind_rules(call->kind);
+    if (!call->kind->namespaced || rules->free_of_quota ||
         !strcmp(call->request->user.name, "system:apiserver"))
         return false;
-    if (!strcmp(call->request->subresource, "resize"))
-        return true;
-    return !call->has_live || (!*call->kind->group && (!strcmp(resource, "services") ||
-                                                       !strcmp(resource, "persistentvolumeclaims")));
+    return !call->has_live || rules->grows_in_quota || !strcmp(call->request->subresource, "resize");
 }
 
 int admission_quota(struct api_call *call, json_t *object)

@@ -15,7 +15,7 @@ static json_t *local_services(const struct kind_set *kinds)
     for (size_t i = 0; i < kind_set_count(kinds); i++) {
         const struct schema_kind *kind = kind_set_at(kinds, i);
         mem_auto char *name = mem_printf("%s.%s", kind->version, kind->group);
-        if (kind->hidden || json_object_get(all, name) || !strcmp(kind->group, API_SERVICE_METRICS))
+        if (kind->hidden || json_object_get(all, name) || api_service_may_take_over(kind->group))
             continue;
         bool built_in = api_service_stays_local(kind->group, kind->version);
         json_object_set_new(all, name,

@@ -10,6 +10,7 @@
 #include "object/registry.h"
 #include "state/contents.h"
 #include "validator/registry.h"
+#include "kind/custom.h"
 
 #define STAND_IN_US (600 * 1000000LL) /* at least: nothing wakes to end one */
 
@@ -318,7 +319,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     bool wanted = branch != c->branch; /* a round may have seen a state between the two chains */
     c->branch = branch;
     for (size_t i = 0; i < count && !wanted; i++)
-        wanted = !strcmp(changes[i].object.key.group, CRD_GROUP);
+        wanted = custom_is_definition(&changes[i].object.key);
     if (wanted)
         c->last_defining = c->asked + 1;
     for (size_t i = 0; i < count && !wanted; i++)

@@ -273,6 +273,7 @@ KIND_RULES(admissionregistration_policy) = {
     .enumerates = true,
     .status = validate_status,
     .cells = cells,
+    .configures_admission = true,
 };
 
 KIND_RULES(admissionregistration_policy_binding) = {
@@ -281,4 +282,5 @@ KIND_RULES(admissionregistration_policy_binding) = {
     .validate = validate_binding,
     .enumerates = true,
     .cells = cells,
+    .configures_admission = true,
 };

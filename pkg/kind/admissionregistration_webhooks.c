@@ -85,4 +85,5 @@ KIND_RULES(admissionregistration_webhooks) = {
     .defaults = defaults,
     .validate = validate,
     .enumerates = true,
+    .configures_admission = true,
 };

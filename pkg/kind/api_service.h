@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define API_SERVICE_METRICS "metrics.k8s.io" /* the one built-in group that another server may take over */
-
+/* Whether it is the one built-in group that another server may take over. */
+bool api_service_may_take_over(const char *group);
 /* Whether no APIService can send a group version elsewhere. */
 bool api_service_stays_local(const char *group, const char *version);
 

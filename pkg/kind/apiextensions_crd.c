@@ -5,6 +5,7 @@
 #include "codec/json.h"
 #include "kind/validate_webhook.h"
 #include "object/crd_status.h"
+#include "kind/custom.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -381,6 +382,11 @@ static void warn(json_t *out, const json_t *object, const json_t *old)
     if (!json_equal(versions, json_at(old, "spec", "versions")))
         json_array_foreach(versions, i, version)
             crd_schema_warn(out, json_at(version, "schema", "openAPIV3Schema"));
+}
+
+bool custom_is_definition(const struct resource_key *key)
+{
+    return !strcmp(key->group, CRD_GROUP);
 }
 
 KIND_RULES(apiextensions_crd) = {

@@ -8,11 +8,16 @@
 #include "codec/json.h"
 #include "object/registry.h"
 
+bool api_service_may_take_over(const char *group)
+{
+    return !strcmp(group, "metrics.k8s.io");
+}
+
 bool api_service_stays_local(const char *group, const char *version)
 {
     for (size_t i = 0; *group && i < registry_count(); i++)
         if (!strcmp(registry_at(i)->group, group) && !strcmp(registry_at(i)->version, version))
-            return strcmp(group, API_SERVICE_METRICS) != 0;
+            return !api_service_may_take_over(group);
     return !*group;
 }
 

@@ -139,4 +139,5 @@ KIND_RULES(core_persistent_volume_claim) = {
     .enumerates = true,
     .cells = cells,
     .offers = volume_claim_offers,
+    .grows_in_quota = true,
 };

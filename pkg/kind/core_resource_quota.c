@@ -226,4 +226,5 @@ KIND_RULES(core_resource_quota) = {
     .enumerates = true,
     .status = validate_status,
     .cells = cells,
+    .is_charged = true,
 };

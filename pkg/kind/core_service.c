@@ -447,4 +447,5 @@ KIND_RULES(core_service) = {
     .exclusive = exclusive,
     .release = release,
     .one_sided = one_sided,
+    .grows_in_quota = true,
 };

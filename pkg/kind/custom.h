@@ -23,4 +23,8 @@ json_t *custom_cell(const struct schema_column *column, const json_t *object, in
 /* A name that is to be a kind's. */
 void check_kind_name(struct field_errors *errors, const struct where *at, const char *name);
 
+/* Whether the object with this key defines a kind. */
+struct resource_key;
+bool custom_is_definition(const struct resource_key *key);
+
 #endif

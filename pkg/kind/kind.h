@@ -90,6 +90,13 @@ struct kind_rules {
     void (*warn)(json_t *out, const json_t *object, const json_t *old);
     const struct table__function *cells; /* for its columns: see table_internal.h */
 
+    /* ---- its admission ---- */
+
+    bool configures_admission; /* no webhook or policy judges it, so that a broken one can be taken away */
+    bool free_of_quota;        /* no quota counts it */
+    bool grows_in_quota;       /* an update may take more of one */
+    bool is_charged;           /* it is written along with objects that take of it */
+
     /* ---- its form, where its objects are stored as another kind: see form.h ---- */
 
     /* Moves members to where the stored form has them, and back. Any may be missing. Left out: both forms

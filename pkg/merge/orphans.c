@@ -252,8 +252,7 @@ static void sort_out(struct api_orphans *o, struct trial *trial)
     for (size_t i = 0; i < trial->tx->output_count; i++) {
         struct orphan_part part;
         orphan_part_open(o->server, &part, trial->tx, i);
-        trial->joins |= !strcmp(part.output->key.resource, REGISTRY_VALIDATORS) &&
-                        !strcmp(part.output->key.group, REGISTRY_GROUP) && !strcmp(trial->tx->verb, "create");
+        trial->joins |= registry_is_key(&part.output->key) && !strcmp(trial->tx->verb, "create");
         drop &= part.policy == ORPHAN_DROP;
         trial->tells |= part.policy == ORPHAN_MERGE;
         trial->lets_go &=

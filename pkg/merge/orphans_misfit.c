@@ -25,7 +25,7 @@ static void note_fork(json_t **noted, const char *name, uint64_t fork_rv)
 void orphan_misfits_note(json_t **noted, const struct orphan_part *part, uint64_t fork_rv)
 {
     const struct resource_key *key = &part->output->key;
-    bool defines = !strcmp(key->group, CRD_GROUP), custom = false;
+    bool defines = custom_is_definition(key), custom = false;
     for (size_t i = 0; i < part->output->term_count; i++)
         custom |= !strcmp(part->output->terms[i].name, CRD_TERM);
     note_fork(noted, ANY, fork_rv);
