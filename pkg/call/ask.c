@@ -77,6 +77,8 @@ int call_ask(struct api_call *call, const char *label, const struct webhook_ques
     struct inquiry *inquiry = inquire(request->asked, label, question);
     inquiry->wanted = true;
     inquiry->question.own = request->in_process;
+    /* No failure policy sees a question that was cut short: the request is over when it is handled again. */
+    inquiry->question.until_us = request->until_us;
     *response = inquiry->response;
     return inquiry->code ? err_set(err, inquiry->code, "%s", inquiry->failure ? inquiry->failure : "") : 0;
 }

@@ -8,6 +8,7 @@
 #include "call/custom.h"
 #include "client/kube.h"
 #include "object/quote.h"
+#include "base/clock.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -99,6 +100,9 @@ int call_check_left(struct api_call *call)
     if (cel_ration_spent()) /* the edge wants no answer to this try, and makes another on a thread that has
                                time */
         return err_set(&call->err, ERR_UNAVAILABLE, "its rules cost too much for this thread");
+    if (call->request->until_us && clock_mono_us() >= call->request->until_us)
+        return err_set(&call->err, ERR_TIMEOUT,
+                       "Timeout: request did not complete within the allotted timeout");
     if (!left || !atomic_load(left))
         return 0;
     return err_set(&call->err, ERR_UNAVAILABLE,

@@ -129,7 +129,8 @@ int call_live(struct api_call *call);
 /* The same for a deletion, which takes away what cannot be read, too. */
 int call_live_to_delete(struct api_call *call);
 
-/* An error once nobody waits for the answer: asked before each part that may take long. */
+/* An error once nobody waits for the answer, or its time is over: asked before each part that may take long.
+ */
 int call_check_left(struct api_call *call);
 
 /* 404, 409 and 422 with Kubernetes' texts; they return the code. */

@@ -101,6 +101,7 @@ struct api_request {
     bool submitted;          /* set by the thread that has called api_handle: the ledger has the write */
     const atomic_bool *left; /* becomes true when nobody waits for the answer any more: work that has written
                                 nothing yet ends; NULL: never */
+    int64_t until_us;        /* monotonic: such work ends then, too; 0: never */
 };
 
 struct api_list;  /* watch/list.h */

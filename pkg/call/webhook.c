@@ -96,6 +96,7 @@ static int post(struct api_server *server, const struct webhook_question *questi
                                     .headers = headers,
                                     .body = &body,
                                     .timeout_ms = question->timeout_s * 1000LL,
+                                    .until_us = question->until_us,
                                     .answer_max = question->answer_max};
     return https_pool_send(question->own ? server->own_outside : server->outside, &options, &request,
                            on_answer, asking, err);

@@ -14,6 +14,7 @@ struct webhook_question {
     json_t *config; /* url or service, and caBundle */
     json_t *review; /* kind, apiVersion and request; the request's uid is set here */
     int timeout_s;
+    int64_t until_us;  /* as in struct https_request */
     size_t answer_max; /* bytes */
     bool own;          /* an in-process client asks */
 };

@@ -3,6 +3,7 @@
 
 #include "base/timefmt.h"
 #include "base/timezone.h"
+#include "cel/duration.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -89,8 +90,7 @@ static int64_t unit_nanos(struct cel_value name)
     return 0;
 }
 
-/* "-1h30.5m" */
-bool cel__parse_duration(struct cel_value *out, const char *text)
+bool cel_duration_parse(int64_t *nanos, const char *text)
 {
     bool negative = *text == '-';
     const char *p = text + (negative || *text == '+');
@@ -108,7 +108,16 @@ bool cel__parse_duration(struct cel_value *out, const char *text)
             return false;
         p = name + name_len;
     }
-    *out = CEL__VALUE(CEL_DURATION, .integer = (int64_t)(negative ? -total : total));
+    *nanos = (int64_t)(negative ? -total : total);
+    return true;
+}
+
+bool cel__parse_duration(struct cel_value *out, const char *text)
+{
+    int64_t nanos;
+    if (!cel_duration_parse(&nanos, text))
+        return false;
+    *out = CEL__VALUE(CEL_DURATION, .integer = nanos);
     return true;
 }
 

@@ -375,6 +375,8 @@ void http_poller_stop(struct api_http *http);
 void http_poller_until(struct api_http *http, int64_t until_us);
 
 void http_stream_open(struct http_stream *stream, struct http_request *request, int64_t deadline_us);
+/* Gives it another deadline. Any thread; without effect once it is closed. */
+void http_stream_limit(struct http_stream *stream, int64_t deadline_us);
 /* After it returns, nobody else touches stream. */
 void http_stream_close(struct http_stream *stream);
 /* A content reader begins with http_stream_begin; when it has nothing to give, it ends with http_stream_wait,

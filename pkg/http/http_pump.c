@@ -8,6 +8,7 @@
  */
 #include "http/http_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "http/http_gzip.h"
 
@@ -29,6 +30,7 @@ struct http_pump {
     struct http_stream stream; /* notices that the client hangs up */
     struct http_gzip_source source;
     struct block front, back;
+    int64_t budget_us; /* what is left for making blocks: a slow link takes nothing of it */
     atomic_int meeting;
     atomic_uint holders;
 };
@@ -48,6 +50,8 @@ static void make_block(struct task *task)
 {
     struct http_pump *pump = (struct http_pump *)task; /* its first member */
     struct block *block = &pump->back;
+    int64_t until_us = clock_mono_us() + pump->budget_us;
+    http_stream_limit(&pump->stream, until_us);
     if (pump->http->on_aside)
         pump->http->on_aside(pump->http->on_aside_arg);
     *block = (struct block){.bytes = block->bytes ? block->bytes : mem_alloc(BLOCK)};
@@ -58,6 +62,8 @@ static void make_block(struct task *task)
         block->len += n > 0 ? (size_t)n : 0;
         block->end = n < 0 ? n : 0;
     }
+    http_stream_limit(&pump->stream, 0);
+    pump->budget_us = until_us - clock_mono_us();
     http_meeting_done(pump->http, pump->mhd, &pump->meeting);
     release(pump);
 }
@@ -113,6 +119,7 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
     pump->user = mem_strdup(request->who->name);
     pump->source =
         packed ? (struct http_gzip_source){http_gzip_read, http_gzip_free, http_gzip_new(source)} : *source;
+    pump->budget_us = request->query.budget_us;
     pump->stream.in_work = true;
     atomic_init(&pump->holders, 1);
     http_stream_open(&pump->stream, request, 0);

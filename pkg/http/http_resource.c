@@ -319,6 +319,8 @@ enum MHD_Result http_resource_run(struct http_request *request)
     if (level && query_put_commit(&request->query, level, &request->err))
         return http_reply_err(request);
     query_apply(&request->query, &request->api);
+    if (request->verb != API_WATCH)
+        request->api.until_us = clock_mono_us() + request->query.budget_us;
     if (request->verb == API_WATCH && *route->name)
         request->api.field_selector = name_selector(request);
     return call(request);

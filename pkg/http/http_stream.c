@@ -57,6 +57,16 @@ void http_stream_open(struct http_stream *stream, struct http_request *request, 
     pthread_mutex_unlock(&http->lock);
 }
 
+void http_stream_limit(struct http_stream *stream, int64_t deadline_us)
+{
+    struct api_http *http = stream->http;
+    pthread_mutex_lock(&http->lock);
+    stream->deadline_us = deadline_us;
+    if (deadline_us && http->poller_runs)
+        http_poller_until(http, deadline_us);
+    pthread_mutex_unlock(&http->lock);
+}
+
 void http_stream_close(struct http_stream *stream)
 {
     struct api_http *http = stream->http;

@@ -2,6 +2,7 @@
 #include "http/query.h"
 
 #include "base/timefmt.h"
+#include "cel/duration.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 void query_init(struct query *query)
 {
     *query = (struct query){.include_object = "Metadata",
+                            .budget_us = QUERY_BUDGET_US,
                             .grace_period_s = -1,
                             .field_validation = API_FIELDS_WARN,
                             .commit_timeout_us = QUERY_COMMIT_TIMEOUT_US};
@@ -145,12 +147,27 @@ static int put_commit_timeout(struct query *query, const char *value, struct err
     return 0;
 }
 
+/* A client may shorten its budget, not lengthen it. */
+static int put_budget(struct query *query, const char *value, struct err *err)
+{
+    int64_t nanos = 0;
+    if (*value && !cel_duration_parse(&nanos, value))
+        return err_set(err, ERR_BAD_REQUEST,
+                       "invalid timeout specified in the request URL - time: invalid duration \"%.200s\"",
+                       value);
+    if (nanos > 0 && nanos / 1000 < query->budget_us)
+        query->budget_us = nanos / 1000;
+    return 0;
+}
+
 int query_put(struct query *query, const char *name, const char *value, struct err *err)
 {
     if (put_text(query, name, value) || put_bool(query, name, value))
         return 0;
     if (strcmp(name, "limit") == 0)
         return int_value(&query->limit, value, err);
+    if (strcmp(name, "timeout") == 0)
+        return put_budget(query, value, err);
     if (strcmp(name, "timeoutSeconds") == 0)
         return int_value(&query->timeout_s, value, err);
     if (strcmp(name, "gracePeriodSeconds") == 0) {

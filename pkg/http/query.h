@@ -7,6 +7,7 @@
 
 #include "call/request.h"
 
+#define QUERY_BUDGET_US 60000000LL
 #define QUERY_COMMIT_TIMEOUT_US 30000000LL
 #define QUERY_COMMIT_TIMEOUT_MAX_US 3600000000LL
 
@@ -21,6 +22,7 @@ struct query {
     const char *include_object; /* of a Table: "Metadata" unless given */
     int64_t limit;
     int64_t timeout_s;
+    int64_t budget_us;      /* timeout= */
     int64_t grace_period_s; /* -1: not given */
     bool watch;
     bool allow_bookmarks;

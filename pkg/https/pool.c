@@ -219,6 +219,8 @@ static void put(struct lane *lane, struct https_request request, https_done_fn d
     struct exchange *exchange = mem_alloc(sizeof(*exchange));
     *exchange =
         (struct exchange){.until_us = clock_mono_us() + request.timeout_ms * 1000, .done = done, .arg = arg};
+    if (request.until_us && request.until_us < exchange->until_us)
+        exchange->until_us = request.until_us;
     if (request.body) {
         buf_append(&exchange->body, buf_str(request.body), request.body->len);
         request.body = &exchange->body;

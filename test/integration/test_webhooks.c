@@ -2,6 +2,7 @@
 #include "controllers_fixture.h"
 #include "https_server.h"
 
+#include "base/clock.h"
 #include "codec/base64.h"
 #include "request/handle.h"
 
@@ -267,6 +268,9 @@ static void test_a_webhook_that_never_answers(void **state)
                                   .body_value = body};
     api_handle(c.api.server, &request, api_waiting_done, &waiting);
     expect(201, "", API_CREATE, "configmaps", "", named("b"));
+    /* Who gives it little time does not get past it, and is answered before who came first. */
+    c.api.extra.until_us = clock_mono_us() + 50000;
+    expect(504, "allotted timeout", API_CREATE, "configmaps", "", named("a"));
     assert_null(waiting.response);
     /* That the server stops is no failure of the webhook, to be ignored. */
     api_server_end_waits(c.api.server);

@@ -100,6 +100,23 @@ static void test_others_are_served_meanwhile(void **state)
     }
 }
 
+static void open_gate(void)
+{
+    atomic_store(&gated, false);
+    sem_post(&opened);
+}
+
+static void open_gate_when_ended(void)
+{
+    for (bool ended = false; !ended; usleep(1000)) { /* the poller notices */
+        pthread_mutex_lock(&f.server->http->lock);
+        const struct http_stream *stream = f.server->http->streams;
+        ended = stream && atomic_load(&stream->ended);
+        pthread_mutex_unlock(&f.server->http->lock);
+    }
+    open_gate();
+}
+
 /* What its client does not wait for any more is not done. */
 static void test_work_ends_when_its_client_leaves(void **state)
 {
@@ -110,17 +127,49 @@ static void test_work_ends_when_its_client_leaves(void **state)
     begin(&c, f.admin, "POST", CONFIGMAPS, NULL, large);
     sem_wait(&arrived);
     http_disconnect(&c);
-    for (bool ended = false; !ended; usleep(1000)) { /* the poller notices */
-        pthread_mutex_lock(&f.server->http->lock);
-        const struct http_stream *stream = f.server->http->streams;
-        ended = stream && atomic_load(&stream->ended);
-        pthread_mutex_unlock(&f.server->http->lock);
-    }
-    atomic_store(&gated, false);
-    sem_post(&opened);
+    open_gate_when_ended();
     while (atomic_load(&f.server->http->active) > 0)
         usleep(1000);
     json_decref(http_json(&f, 404, "GET", CONFIGMAPS "/left", NULL, NULL));
+}
+
+static void test_work_ends_with_its_budget(void **state)
+{
+    (void)state;
+    mem_auto char *large = large_configmap("late");
+    struct http_client c;
+    atomic_store(&gated, true);
+    begin(&c, f.admin, "POST", CONFIGMAPS "?timeout=1.5ms", NULL, large);
+    sem_wait(&arrived);
+    usleep(2000);
+    open_gate();
+    assert_true(http_receive(&c));
+    assert_int_equal(c.status, 504);
+    http_disconnect(&c);
+    json_decref(http_json(&f, 400, "POST", CONFIGMAPS "?timeout=soon", NULL, large));
+    json_decref(http_json(&f, 201, "POST", CONFIGMAPS "?timeout=0s", NULL, large));
+}
+
+static void test_a_list_ends_with_its_budget(void **state)
+{
+    (void)state;
+    for (char name[] = "a"; *name < 'd'; ++*name) {
+        mem_auto char *large = large_configmap(name);
+        json_decref(http_json(&f, 201, "POST", CONFIGMAPS, NULL, large));
+    }
+    struct http_client c;
+    atomic_store(&gated, true);
+    for (bool begun = false; !begun;) { /* on a busy machine the time may be over before */
+        begin(&c, f.admin, "GET", CONFIGMAPS "?timeout=50ms", NULL, NULL);
+        assert_true(http_receive_head(&c));
+        begun = c.status != 504;
+        if (!begun)
+            http_disconnect(&c);
+    }
+    sem_wait(&arrived);
+    open_gate_when_ended();
+    assert_false(http_line(&c, &c.body)); /* not even the last chunk, which would say that all is well */
+    http_disconnect(&c);
 }
 
 static void configure(const char *resource, json_t *object)
@@ -160,6 +209,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_others_are_served_meanwhile),
         cmocka_unit_test(test_work_ends_when_its_client_leaves),
+        cmocka_unit_test(test_work_ends_with_its_budget),
+        cmocka_unit_test(test_a_list_ends_with_its_budget),
         cmocka_unit_test(test_a_costly_rule_is_computed_aside),
     };
     if (argc > 1)
