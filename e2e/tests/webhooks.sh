@@ -37,12 +37,13 @@ check_fails 'admission webhook "guard.example.com" denied the request: no rm x' 
 
 echo "another program takes over, and a request that is at a webhook is not made to come again"
 webhook Validating slow CREATE resourcequotas 30
-k create quota patient &
+# The second comes when the node has seen a lull, and has begun to stop.
+printf '{"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "%s"}}' first second | k create -f - &
 creating=$!
 wait_for 60 test -s asked
 node_configure
 wait $creating
-check_equal "$(cat asked)" patient
+check_equal "$(xargs <asked)" "first second"
 
 k delete endpointslice extension
 check_fails 'no endpoints available for service "extension"' k create configmap b

@@ -94,6 +94,12 @@ void api_server_end_waits(struct api_server *server)
     neighbours_interrupt(server->neighbours);
 }
 
+void api_server_drain(struct api_server *server)
+{
+    if (server->http)
+        api_http_drain(server->http);
+}
+
 int api_server_hand_over(struct api_server *server)
 {
     return server->http ? api_http_hand_over(server->http) : 0;

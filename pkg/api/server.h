@@ -40,6 +40,9 @@ void api_server_end_waits(struct api_server *server);
  * and leaves who comes from now on waiting for that one. Returns the socket that listens, the caller's; 0:
  * there is none. */
 int api_server_hand_over(struct api_server *server);
+/* Its first part, which takes as long as slow requests do, a minute at most: for who has to stop something in
+ * between that they may need. api_server_hand_over has to follow. */
+void api_server_drain(struct api_server *server);
 
 /* Joins the kubelet to the API, any time after the start. */
 void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_ops *ops, void *kubelet);

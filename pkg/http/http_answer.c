@@ -90,6 +90,9 @@ static void add_retry_after(const struct http_request *request, int status, stru
      * change first names no time. */
     int seconds = request->response ? request->response->retry_after_s : status == MHD_HTTP_TOO_MANY_REQUESTS;
     char text[12];
+    if (!seconds && !request->api.submitted && status == MHD_HTTP_SERVICE_UNAVAILABLE &&
+        atomic_load(&request->http->leaving_port))
+        seconds = 1; /* nothing was written, and the next program answers */
     if (!seconds)
         return;
     snprintf(text, sizeof(text), "%d", seconds);
@@ -99,6 +102,7 @@ static void add_retry_after(const struct http_request *request, int status, stru
 enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_Response *response)
 {
     request->status = status;
+    http_holds_port(request, false);
     http_audit_head(request, response);
     http_turn_tell(request, response);
     http_turn_leave(request);

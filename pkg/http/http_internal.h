@@ -2,6 +2,7 @@
  * The HTTP edge over libmicrohttpd.
  *
  *     http_server.c    the daemon: start, stop, connections, limits
+ *     http_handover.c  how its port goes to the next program
  *     http_request.c   one request, from its headers to its answer
  *     http_body.c      what a client sends, and from whom it is taken
  *     http_answer.c    how an answer leaves
@@ -114,12 +115,13 @@ struct http_request {
     bool has_body;
     bool ambiguous; /* where it ends is not certain: nothing more is read from the connection */
     char content_type[128];
-    char *selector; /* made for a watch of one object */
-    struct err err; /* set: the request fails, whatever its body */
-    bool lasting;   /* the answer may be kept for a day */
-    int status;     /* of the answer, for the metrics */
-    bool upgraded;  /* the connection has left HTTP: nothing can be answered on it any more */
-    bool counted;   /* in http->active */
+    char *selector;  /* made for a watch of one object */
+    struct err err;  /* set: the request fails, whatever its body */
+    bool lasting;    /* the answer may be kept for a day */
+    int status;      /* of the answer, for the metrics */
+    bool upgraded;   /* the connection has left HTTP: nothing can be answered on it any more */
+    bool counted;    /* in http->active */
+    bool holds_port; /* in http->port_holders */
 
     atomic_int meeting;
     struct api_request api;
@@ -179,7 +181,11 @@ struct api_http {
     void *on_aside_arg;
     struct metrics metrics;
     int listen_fd;
-    atomic_bool leaving_port; /* another server takes it over: connections end with their next answer */
+    atomic_bool leaving_port;      /* another server takes it over: connections end with their next answer */
+    atomic_int port_holders;       /* requests for which that one waits */
+    int64_t leaving_us, let_in_us; /* since when, and the last round; the usher's while it runs */
+    pthread_t usher;
+    atomic_bool usher_runs;
     atomic_bool stopping;
     atomic_uint active;  /* requests being worked on, without the streams */
     atomic_uint waiting; /* suspended requests, jobs and upgraded connections */
@@ -263,6 +269,12 @@ void http_meet_done(struct http_request *request);
 /* The same for what outlives its request. */
 bool http_meeting_wait(struct api_http *http, struct MHD_Connection *mhd, atomic_int *meeting);
 void http_meeting_done(struct api_http *http, struct MHD_Connection *mhd, atomic_int *meeting);
+
+/* ---- http_handover.c ---- */
+
+/* Whether the next program waits for this request: while the server works on it, but not for what lasts as
+ * long as the client likes. */
+void http_holds_port(struct http_request *request, bool holds);
 
 /* ---- http_body.c ---- */
 

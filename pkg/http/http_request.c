@@ -345,6 +345,7 @@ static enum MHD_Result run(struct http_request *request)
 
 static enum MHD_Result run_in_turn(struct http_request *request)
 {
+    http_holds_port(request, request->route.what == ROUTE_RESOURCE && !request->err.code);
     if (!http_turn_take(request))
         return MHD_YES;
     enum MHD_Result result = run(request);
@@ -402,6 +403,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     unsigned verb = resource ? (unsigned)request->verb : METRICS_VERBS - 1;
     int64_t duration_us = verb == API_WATCH ? -1 : clock_mono_us() - request->started_us;
     metrics_count(&http->metrics, verb, request->status, duration_us);
+    http_holds_port(request, false);
     http_request_streams(request);
     http_aside_end(request);
     http_turn_free(request);

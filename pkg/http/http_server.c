@@ -25,7 +25,6 @@
 #define STOP_WAIT_MS 10000
 #define STOP_ANSWER_MS 500
 #define STOP_WRITES_MS 1500
-#define FAREWELL_MS 100
 #define CROWD 128 /* connections whose memory is worth giving back */
 #define TLS_PRIORITIES \
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305"
@@ -295,32 +294,6 @@ static void wait_until_idle(struct api_http *http)
         http_stream_end_all(http, false);
         usleep(2000);
     }
-}
-
-/* Whoever was let in gets an answer. */
-static bool has_unanswered(struct api_http *http)
-{
-    bool young = false;
-    pthread_mutex_lock(&http->lock);
-    for (const struct http_connection *c = http->connections; c && !young; c = c->next)
-        young = !atomic_load(&c->requested);
-    pthread_mutex_unlock(&http->lock);
-    return young || atomic_load(&http->active) > 0;
-}
-
-/* Who keeps a connection hears with an answer that it was the last one. Whoever is busy asks again within a
- * moment; were the connection closed before, the next request could be on its way already. */
-int api_http_hand_over(struct api_http *http)
-{
-    atomic_store(&http->leaving_port, true);
-    MHD_quiesce_daemon(http->daemon);
-    int fd = http->listen_fd;
-    http->listen_fd = -1;
-    for (int ms = 0; ms < FAREWELL_MS || (ms < STOP_ANSWER_MS && has_unanswered(http)); ms += 2) {
-        http_stream_end_all(http, false);
-        usleep(2000);
-    }
-    return fd;
 }
 
 void api_http_stop(struct api_server *server)

@@ -211,6 +211,7 @@ static enum MHD_Result leave_http(struct http_request *request, struct upgraded 
     upgraded_add(u->http, &u->node);
     atomic_store(&request->meeting, HTTP_RUNNING);
     request->upgraded = true;
+    http_holds_port(request, false);
     request->status = MHD_HTTP_SWITCHING_PROTOCOLS;
     http_audit_head(request, NULL);
     if (start_thread(u) != 0) {

@@ -451,6 +451,8 @@ static void stop(struct node *node, struct node_options *next)
     keep_interrupt(node->keep);
     local_volumes_stop(node->local_volumes);
     keep_stop(node->keep);
+    if (next)
+        api_server_drain(node->api); /* while pods still have their kubelet, their tunnel and their names */
     if (node->kubelet) {
         api_server_set_kubelet(node->api, NULL, NULL);
         kubelet_stop(node->kubelet);

@@ -4,6 +4,7 @@
 
 #include "http/http_internal.h"
 #include "base/clock.h"
+#include "http/http.h"
 #include "http_fixture.h"
 #include "json_text.h"
 
@@ -204,6 +205,36 @@ static void test_a_costly_rule_is_computed_aside(void **state)
     http_disconnect(&c);
 }
 
+static void *hand_over(void *fd)
+{
+    *(atomic_int *)fd = api_http_hand_over(f.server->http);
+    return NULL;
+}
+
+/* The last one: the server has no port afterwards. */
+static void test_the_port_stays_for_a_slow_request(void **state)
+{
+    (void)state;
+    mem_auto char *review = large_review();
+    struct http_client slow;
+    pthread_t thread;
+    atomic_int fd = 0;
+    api_http_drain(f.server->http);
+    atomic_store(&gated, true);
+    begin(&slow, f.stranger, "POST", REVIEWS, NULL, review);
+    sem_wait(&arrived);
+    assert_int_equal(pthread_create(&thread, NULL, hand_over, &fd), 0);
+    for (int round = 0; round < 2; round++)
+        json_decref(http_json(&f, 200, "GET", "/api/v1/namespaces/default", NULL, NULL));
+    assert_int_equal(fd, 0);
+    open_gate();
+    assert_true(http_receive(&slow));
+    assert_int_equal(slow.status, 201);
+    http_disconnect(&slow);
+    pthread_join(thread, NULL);
+    close(fd);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -212,6 +243,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_work_ends_with_its_budget),
         cmocka_unit_test(test_a_list_ends_with_its_budget),
         cmocka_unit_test(test_a_costly_rule_is_computed_aside),
+        cmocka_unit_test(test_the_port_stays_for_a_slow_request),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
