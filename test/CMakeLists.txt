@@ -17,6 +17,9 @@ target_link_libraries(unit_https_client PRIVATE katena_pki PkgConfig::MICROHTTPD
 # It says itself which names are generated.
 target_link_options(unit_api_generated PRIVATE -Wl,--wrap=rand_suffix)
 
+# It counts what lists read.
+target_link_options(unit_api_watch PRIVATE -Wl,--wrap=ledger_store_ops)
+
 if(KATENA_BLS)
   target_link_libraries(unit_chain_vote_aggregate PRIVATE blst) # for keys that bls.h does not make
 endif()

@@ -1,6 +1,7 @@
 /* Lists and watches: selectors, pages, and that no event is missed or repeated at any seam. */
 #include "api_fixture.h"
 
+#include "blockstore/blockstore.h"
 #include "watch/hub_internal.h"
 
 #define PATIENCE_MS 20000
@@ -96,6 +97,48 @@ static void test_pages_tell_what_remains(void **state)
     }
     free(token);
     api_fixture_close(&f);
+}
+
+/* The real store, but the objects that this thread walks over are counted. */
+static _Thread_local struct state_store_ops counting;
+static _Thread_local unsigned walked;
+
+const struct state_store_ops *__real_ledger_store_ops(const struct ledger *ledger);
+const struct state_store_ops *__wrap_ledger_store_ops(const struct ledger *ledger);
+
+const struct state_store_ops *__wrap_ledger_store_ops(const struct ledger *ledger)
+{
+    return counting.iter_next ? &counting : __real_ledger_store_ops(ledger);
+}
+
+static bool count_next(struct state_iter *iter, struct state_object *out)
+{
+    walked++;
+    return blockstore_ops()->iter_next(iter, out);
+}
+
+static void test_a_page_does_not_read_what_follows(void **state)
+{
+    (void)state;
+    enum { COUNT = 30, PAGE_MAX = 4 }; /* its two, and a look ahead */
+    struct api_fixture f;
+    api_fixture_open(&f);
+    for (int i = 0; i < COUNT; i++)
+        api_do(&f, 201, API_CREATE, "configmaps", "default", "", "{\"metadata\":{\"generateName\":\"c\"}}");
+    counting = *blockstore_ops();
+    counting.iter_next = count_next;
+    assert_int_equal(remaining_after_two(&f, "default", NULL, NULL), COUNT - 2);
+    assert_in_range(walked, COUNT, COUNT + PAGE_MAX);
+    make(&f, "later", "x");
+    mem_auto char *token = NULL;
+    for (int left = COUNT - 1; left > 0; left -= 2) {
+        mem_auto char *before = token;
+        walked = 0;
+        assert_int_equal(remaining_after_two(&f, "default", before, &token), left);
+        assert_in_range(walked, 2, PAGE_MAX);
+    }
+    api_fixture_close(&f);
+    counting.iter_next = NULL;
 }
 
 static void test_list_selectors_and_pages(void **state)
@@ -581,6 +624,7 @@ static void test_no_event_is_lost(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_pages_tell_what_remains),
+    cmocka_unit_test(test_a_page_does_not_read_what_follows),
     cmocka_unit_test(test_a_bounded_watch_sees_all),
     cmocka_unit_test(test_a_paused_search_goes_on),
     cmocka_unit_test(test_a_search_ends_behind_a_large_object),
