@@ -15,6 +15,24 @@ spec:
       readinessProbe: {exec: {command: [test, -e, /tmp/ready]}, periodSeconds: 1}
       volumeMounts: [{name: live, mountPath: /live}]
   volumes: [{name: live, configMap: {name: live}}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: redirects}
+spec:
+  terminationGracePeriodSeconds: 1
+  containers:
+    - name: c
+      image: katena.local/busybox:1
+      command:
+        - sh
+        - -c
+        - |
+          mkdir -p /www/cgi-bin
+          printf '%s\n' '#!/bin/sh' 'printf "Status: 302 Found\r\nLocation: http://127.0.0.2/\r\n\r\n"' >/www/cgi-bin/away
+          chmod +x /www/cgi-bin/away
+          exec httpd -f -p 0.0.0.0:80 -h /www
+      startupProbe: {httpGet: {path: /cgi-bin/away, port: 80}, periodSeconds: 1, timeoutSeconds: 30, failureThreshold: 100}
 Y
 k apply -f p.yaml
 wait_equal 30 Running k get pod probed -o 'jsonpath={.status.phase}'
@@ -30,7 +48,10 @@ wait_equal 90 new k exec probed -- cat /live/word
 k exec probed -- rm /tmp/alive
 wait_equal 30 1 k get pod probed -o 'jsonpath={.status.containerStatuses[0].restartCount}'
 check_contains "$(k describe pod probed)" "Liveness probe failed"
-k delete pod probed
+# A probe that is sent to another host does not go there: it succeeds, with a warning.
+k wait --for=condition=Ready pod/redirects --timeout=60s
+wait_equal 60 redirects k get events --field-selector reason=ProbeWarning -o 'jsonpath={.items[0].involvedObject.name}'
+k delete pod probed redirects
 
 k run eater --image=katena.local/busybox:1 --restart=Never --overrides='{"spec":{"containers":[{"name":"eater","image":"katena.local/busybox:1","command":["sh","-c","tail /dev/zero"],"resources":{"limits":{"memory":"16Mi"}}}]}}'
 wait_equal 30 OOMKilled k get pod eater -o 'jsonpath={.status.containerStatuses[0].state.terminated.reason}'
