@@ -320,6 +320,8 @@ static int check_output(struct validator *v, const struct tx *tx, size_t index, 
     rc = exists ? check_change(v, tx, output, input, &old, err) : check_create(v, tx, index, err);
     if (!rc)
         rc = check_counters(v, tx, index, err);
+    if (!rc)
+        rc = validator_check_plan(v, tx, output, exists ? &old : NULL, err);
     return rc ? rc : check_claim(v, tx, index, exists ? &old : NULL, err);
 }
 
