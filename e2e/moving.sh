@@ -127,3 +127,26 @@ move_despite() {
     done
 }
 MOVES=0
+
+# ---- balancing ----
+
+# policy_apply NAME SPEC [OPTION...]
+policy_apply() {
+    nk 1 apply "${@:3}" -f - <<<"{\"apiVersion\": \"katena.io/v1alpha1\", \"kind\": \"MovePolicy\", \"metadata\": {\"name\": \"$1\"},
+        \"spec\": $(jq -n "{selector: {}} + $2")}"
+}
+
+# planned_moves NODE...: makes these nodes look so small that a counter's memory is a load, on any machine, and prints how
+# planned Moves stand. A kubelet may write the true size again at any time.
+planned_moves() {
+    local i
+    for i in "$@"; do
+        nk "$i" patch node "node$i" --subresource status -p '{"status": {"allocatable": {"memory": "64Mi", "cpu": "1000"}}}' >/dev/null
+    done
+    nk 1 get moves -l katena.io/plan -o json | jq -r '[.items[].status | "\(.to) \(.phase)"] | sort | join(", ")'
+}
+
+# has_plan NODE: 1 or 0.
+has_plan() {
+    "$KATENA" chain log --oneline --user system:katena --data-dir "$(net_dir "$1")" | grep -cm1 plans || true
+}

@@ -78,6 +78,7 @@ static const struct step {
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaimtemplates", admission_device_requests},
     {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},
     {VALIDATE, CREATE, "katena.io", "moves", admission_move},
+    {VALIDATE, CREATE | UPDATE, "katena.io", "movepolicies", admission_move_policy},
     {VALIDATE, CREATE | UPDATE, "", "namespaces", admission_security_namespace},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_security_pod},
     {VALIDATE, CREATE | UPDATE, "", "*+", admission_security_template},

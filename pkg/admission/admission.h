@@ -85,6 +85,9 @@ int admission_policy_param_ref(struct api_call *call, json_t *binding);
 int admission_move(struct api_call *call, json_t *move);
 int admission_move_possible(struct api_call *call, const json_t *move, const json_t *pod, struct err *err);
 json_t *admission_move_node(struct api_call *call, const char *name);
+/* MovePolicies; and those of a pod, the caller's. */
+int admission_move_policy(struct api_call *call, json_t *policy);
+int admission_move_policies(struct api_call *call, const json_t *pod, json_t **out);
 
 /* The name of a node, up or down, whose program does not serve a kind; the caller's. NULL: all do. */
 char *admission_node_without(struct api_call *call, const char *group, const char *resource);

@@ -1,12 +1,12 @@
-/* A new Move: whether who asks may do this to the pod, and what stands in the way. */
+/* Moves and their policies: whether who asks may do this to the pod, and what stands in the way. */
 #include "admission/admission.h"
 
 #include "base/mem.h"
 #include "client/kube.h"
-#include "client/move.h"
+#include "client/move_policy.h"
 #include "object/registry.h"
-#include "validator/registry.h"
 #include "object/storage.h"
+#include "validator/plan.h"
 
 /* NULL: there is none. */
 static json_t *read_object(struct api_call *call, const struct schema_kind *kind, const char *name)
@@ -78,6 +78,15 @@ static int check_claims(struct api_call *call, const json_t *pod, struct err *er
     return 0;
 }
 
+int admission_move_policies(struct api_call *call, const json_t *pod, json_t **out)
+{
+    const struct client_resource *r = &kube_move_policies;
+    json_auto_t *all = NULL;
+    int rc = call_find_all(call, registry_by_resource(r->group, r->version, r->resource), &all);
+    *out = move_policies_of(all, pod);
+    return rc;
+}
+
 int admission_move_possible(struct api_call *call, const json_t *move, const json_t *pod, struct err *err)
 {
     mem_auto char *name = move_of_pod(pod);
@@ -87,6 +96,11 @@ int admission_move_possible(struct api_call *call, const json_t *move, const jso
     json_auto_t *from = admission_move_node(call, json_str_or_empty(pod, "spec", "nodeName"));
     json_auto_t *to = admission_move_node(call, json_str_or_empty(move, "spec", "node"));
     enum move_mode mode;
+    json_auto_t *policies = NULL;
+    if (admission_move_policies(call, pod, &policies))
+        return err_set(err, call->err.code, "%s", call->err.message);
+    if (move_policies_check(policies, to, err))
+        return ERR_INVALID;
     return move_check(move, pod, from, to, &mode, err) ?: check_claims(call, pod, err) ?: check_programs(call, err);
 }
 
@@ -105,4 +119,32 @@ int admission_move(struct api_call *call, json_t *move)
         return call_invalid_field(call, admission_name(move), "FieldValueForbidden", "spec", "Forbidden: %s",
                                   err.message);
     return rc ? err_set(&call->err, rc, "%s", err.message) : 0;
+}
+
+static int warn_of_zones(struct api_call *call, const json_t *zones)
+{
+    json_auto_t *nodes = NULL, *known = json_object();
+    int rc = zones ? call_find_all(call, registry_by_resource("", "v1", "nodes"), &nodes) : 0;
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        json_object_set_new(known, kube_label(json_array_get(nodes, i), MOVE_ZONE) ?: "", json_true());
+    for (size_t i = 0; !rc && i < json_array_size(zones); i++) {
+        const char *zone = json_string_value(json_array_get(zones, i)) ?: "";
+        if (!json_object_get(known, zone))
+            call_warn(call, "spec.zones[%zu]: no node has the label " MOVE_ZONE "=%s", i, zone);
+    }
+    return rc;
+}
+
+int admission_move_policy(struct api_call *call, json_t *policy)
+{
+    if (json_equal(json_at(policy, "spec"), json_at(call->live, "spec")))
+        return 0;
+    if (!may_disrupt(call, ""))
+        return call_forbidden(call, admission_name(policy),
+                              "only who may delete all pods of the namespace may say how they move");
+    if (move_policy_when(policy) == MOVE_BALANCE && ledger_level(call->server->ledger) < PLAN_LEVEL)
+        return call_invalid_field(
+            call, admission_name(policy), "FieldValueForbidden", "spec.when",
+            "Forbidden: Balance takes a cluster of level %d: run `katena upgrade finish`", PLAN_LEVEL);
+    return warn_of_zones(call, json_at(policy, "spec", "zones"));
 }

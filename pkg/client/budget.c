@@ -2,6 +2,7 @@
 #include "client/budget.h"
 
 #include "base/timefmt.h"
+#include "client/kube.h"
 #include "codec/json.h"
 #include "object/selector.h"
 
@@ -15,6 +16,18 @@ bool budget_covers(const json_t *budget, const json_t *labels)
                   selector_matches_labels(selector, labels);
     selector_free(selector);
     return covers;
+}
+
+json_t *budgets_of(const json_t *all, const json_t *pod)
+{
+    json_t *own = json_array();
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        json_t *one = json_array_get(all, i);
+        if (!strcmp(kube_namespace(one), kube_namespace(pod)) &&
+            budget_covers(one, json_at(pod, "metadata", "labels")))
+            json_array_append(own, one);
+    }
+    return own;
 }
 
 static json_t *find_condition(json_t *conditions)

@@ -11,6 +11,8 @@
 
 /* Whether a budget is for the pods of its namespace that have these labels (NULL: none). */
 bool budget_covers(const json_t *budget, const json_t *labels);
+/* Those of a list (NULL: none) that are for a pod, as a new one. */
+json_t *budgets_of(const json_t *all, const json_t *pod);
 
 /* Sets how many pods may be evicted now, and the condition that tells of it. */
 void budget_allow(json_t *status, int64_t disruptions, int64_t now_us);

@@ -12,6 +12,9 @@
 
 #include <string.h>
 
+#define TIMEOUT_S 120       /* a Move's default */
+#define TIMEOUT_MAX_S 86400 /* and its limit */
+
 const struct client_resource kube_moves = {"katena.io", "v1alpha1", "moves"};
 
 static const char *const modes[MOVE_MODES] = {"Auto", "Memory", "Files", "Restart"};
@@ -227,6 +230,21 @@ int move_check(const json_t *move, const json_t *pod, const json_t *from, const 
 }
 
 /* ---- its course ---- */
+
+/* Containers end one after the other, and each has the whole grace period. In mode Memory none ends. */
+int64_t move_fair_timeout_s(const json_t *move, const json_t *pod, const json_t *from)
+{
+    const json_t *spec = json_at(pod, "spec"), *inits = json_at(spec, "initContainers");
+    int64_t grace_s = json_int_or(0, spec, "terminationGracePeriodSeconds");
+    int64_t count = (int64_t)json_array_size(json_at(spec, "containers"));
+    enum move_mode mode;
+    struct err err;
+    if (grace_s <= 0 || move_check(move, pod, from, NULL, &mode, &err) || mode == MOVE_MEMORY)
+        return TIMEOUT_S;
+    for (size_t i = 0; i < json_array_size(inits); i++)
+        count += !strcmp(json_str_or_empty(json_array_get(inits, i), "restartPolicy"), "Always");
+    return count > (TIMEOUT_MAX_S - TIMEOUT_S) / grace_s ? TIMEOUT_MAX_S : TIMEOUT_S + count * grace_s;
+}
 
 int64_t move_timeout_us(const json_t *move)
 {

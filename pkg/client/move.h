@@ -47,6 +47,8 @@ int move_check(const json_t *move, const json_t *pod, const json_t *from, const 
 /* Whether MOVE_BRINGS names the directory at path. */
 bool move_brings(const json_t *pod, const char *path);
 
+/* The spec.timeoutSeconds of a Move that no user has written. */
+int64_t move_fair_timeout_s(const json_t *move, const json_t *pod, const json_t *from);
 int64_t move_timeout_us(const json_t *move);
 bool move_keeps_address(const json_t *move);
 bool move_ended(const json_t *move);

@@ -18,7 +18,7 @@ static int64_t allowed_at(const struct disruption_view *view, const json_t *pod)
 {
     int64_t at = kube_time(json_str(view->budget, "status", "disruptedPods", kube_name(pod)));
     int64_t bound = kube_time(json_str(kube_condition(pod, "PodScheduled"), "lastTransitionTime"));
-    bool moved = kube_annotation(pod, MOVE_ANNOTATION) && at <= bound;
+    bool moved = (kube_annotation(pod, MOVE_ANNOTATION) || kube_created(pod) < bound) && at <= bound;
     return kube_deleting(pod) || moved || at < kube_created(pod) ? 0 : at;
 }
 

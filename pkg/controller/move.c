@@ -3,6 +3,7 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
+#include "client/move_policy.h"
 #include "codec/json.h"
 #include "controller/move_plan.h"
 
@@ -23,19 +24,20 @@ static void move_event(struct controller *self, const struct watched *kind, enum
 
 static int place(struct controller *self, json_t *move, const json_t *pod, int64_t now_us, struct err *err)
 {
-    json_auto_t *nodes = NULL, *namespaces = NULL, *pods = NULL, *moves = NULL;
+    json_auto_t *nodes = NULL, *namespaces = NULL, *pods = NULL, *moves = NULL, *policies = NULL;
     struct err refusal;
     if (client_list(self->client, &kube_nodes, NULL, NULL, NULL, &nodes, err) ||
         client_list(self->client, &kube_namespaces, NULL, NULL, NULL, &namespaces, err) ||
         client_list(self->client, &kube_pods, NULL, NULL, NULL, &pods, err) ||
+        client_list(self->client, &kube_move_policies, kube_namespace(pod), NULL, NULL, &policies, err) ||
         client_list(self->client, &kube_moves, NULL, NULL, "status.phase!=Succeeded", &moves, err))
         return err->code;
     struct sched_claims *claims;
     int rc = sched_claims_read(&claims, self->client, pod, err);
     if (!rc && claims && claims->limits)
         rc = sched_claims_read_mounted(claims, self->client, err);
-    if (!rc &&
-        move_place(move, pod, &(struct move_cluster){nodes, namespaces, pods, moves, claims}, &refusal))
+    if (!rc && move_place(move, pod, &(struct move_cluster){nodes, namespaces, pods, moves, policies, claims},
+                          &refusal))
         move_end(json_at(move, "status"), refusal.message, now_us);
     sched_claims_free(claims);
     return rc ?: client_update(self->client, &kube_moves, "status", move, NULL, err);

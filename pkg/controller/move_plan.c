@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/move_policy.h"
 #include "codec/json.h"
 #include "scheduler/decide.h"
 #include "object/storage.h"
@@ -77,6 +78,7 @@ static bool add_nodes(struct sched_model *model, const struct move_cluster *clus
                       const json_t *to, enum move_mode mode, struct err *err)
 {
     const json_t *from = named(cluster->nodes, json_str_or_empty(pod, "spec", "nodeName"));
+    json_auto_t *policies = move_policies_of(cluster->policies, pod);
     bool any = false;
     size_t i;
     json_t *node;
@@ -84,6 +86,7 @@ static bool add_nodes(struct sched_model *model, const struct move_cluster *clus
     json_array_foreach(cluster->nodes, i, node)
     {
         bool open = to ? node == to : node != from && !move_check_target(pod, from, node, mode, err);
+        open = open && !move_policies_check(policies, node, err);
         sched_model_set_node(model, node);
         struct sched_node *seen = sched_model_node(model, kube_name(node));
         seen->unschedulable = !open;
@@ -91,6 +94,22 @@ static bool add_nodes(struct sched_model *model, const struct move_cluster *clus
             seen->allocatable_pods = 0;
         any = any || open;
     }
+    return any;
+}
+
+/* Returns as add_nodes. */
+static bool make_model(struct sched_model *model, const struct move_cluster *cluster, const json_t *pod,
+                       const json_t *to, enum move_mode mode, struct err *err)
+{
+    size_t i;
+    json_t *namespace;
+    sched_model_init(model);
+    json_array_foreach(cluster->namespaces, i, namespace)
+    {
+        sched_model_set_namespace(model, kube_name(namespace), json_at(namespace, "metadata", "labels"));
+    }
+    bool any = add_nodes(model, cluster, pod, to, mode, err);
+    add_pods(model, cluster, pod);
     return any;
 }
 
@@ -145,23 +164,31 @@ int move_place(json_t *move, const json_t *pod, const struct move_cluster *clust
 {
     const json_t *from = named(cluster->nodes, json_str_or_empty(pod, "spec", "nodeName"));
     const json_t *to = named(cluster->nodes, json_str_or_empty(move, "spec", "node"));
-    json_t *status = json_object_ensure(move, "status"), *namespace;
+    json_t *status = json_object_ensure(move, "status");
     enum move_mode mode;
-    size_t i;
     if (move_check(move, pod, from, to, &mode, err) || check_claims(cluster, pod, err))
         return ERR_INVALID;
     json_set_str(status, "podUID", kube_uid(pod));
     json_set_str(status, "from", kube_name(from));
     json_set_str(status, "mode", move_mode_name(mode));
     struct sched_model model;
-    sched_model_init(&model);
-    json_array_foreach(cluster->namespaces, i, namespace)
-    {
-        sched_model_set_namespace(&model, kube_name(namespace), json_at(namespace, "metadata", "labels"));
-    }
-    bool any = add_nodes(&model, cluster, pod, to, mode, err);
-    add_pods(&model, cluster, pod);
+    bool any = make_model(&model, cluster, pod, to, mode, err);
     int rc = any ? choose(status, &model, pod, cluster->claims, err) : ERR_INVALID;
     sched_model_free(&model);
     return rc;
+}
+
+json_t *move_targets(const json_t *move, const json_t *pod, const struct move_cluster *cluster)
+{
+    const json_t *from = named(cluster->nodes, json_str_or_empty(pod, "spec", "nodeName"));
+    enum move_mode mode;
+    if (move_check(move, pod, from, NULL, &mode, NULL))
+        return json_object();
+    json_auto_t *unbound = json_deep_copy(pod);
+    struct sched_model model;
+    json_object_del(json_at(unbound, "spec"), "nodeName");
+    json_t *names =
+        make_model(&model, cluster, pod, NULL, mode, NULL) ? sched_fitting(&model, unbound) : json_object();
+    sched_model_free(&model);
+    return names;
 }

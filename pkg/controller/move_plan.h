@@ -17,11 +17,13 @@ const char *move_hopeless(const json_t *move, const json_t *first, const json_t 
                           int64_t *due_us);
 
 struct move_cluster {
-    json_t *nodes, *namespaces, *pods, *moves; /* lists of all */
+    json_t *nodes, *namespaces, *pods, *moves, *policies; /* lists of all */
     struct sched_claims *claims; /* of the pod, or NULL; move_place notes which of them follow it */
 };
 /* Puts nodes and mode into the status, by the scheduler's rules, but nobody is preempted. ERR_INVALID: why
  * the pod cannot go. */
 int move_place(json_t *move, const json_t *pod, const struct move_cluster *cluster, struct err *err);
+/* The names of all nodes that a Move which names none could get, as the members of a new object. */
+json_t *move_targets(const json_t *move, const json_t *pod, const struct move_cluster *cluster);
 
 #endif

@@ -1,9 +1,12 @@
-/* Moves. Whether their pod can move is for admission to say. */
+/* Moves and MovePolicies. Whether a pod can move is for admission to say. */
 #include "kind/validate_internal.h"
 
+#include "base/hours.h"
+#include "base/timefmt.h"
 #include "codec/json.h"
 
 #define TIMEOUT_MAX_S (24 * INT64_C(3600))
+#define ZONES_MAX 64
 
 static void create(json_t *object, int64_t now_us)
 {
@@ -26,4 +29,40 @@ KIND_RULES(katena_move) = {
     .name = name_check_dns_subdomain,
     .create = create,
     .validate = validate,
+};
+
+static void check_zones(struct field_errors *errors, const struct where *at, const json_t *zones)
+{
+    if (json_array_size(zones) > ZONES_MAX)
+        error_too_many(errors, at, json_array_size(zones), ZONES_MAX);
+    for (size_t i = 0; i < json_array_size(zones) && i < ZONES_MAX; i++)
+        check_required_name(errors, AT_INDEX(at, i), json_string_value(json_array_get(zones, i)) ?: "",
+                            name_check_label_value);
+}
+
+static void validate_policy(struct field_errors *errors, const json_t *object, const json_t *old)
+{
+    (void)old;
+    const struct where *at = AT(NULL, "spec");
+    const json_t *spec = json_object_get(object, "spec");
+    const char *mode = text_at(spec, "mode"), *pause = text_at(spec, "notMoreOftenThan");
+    struct hours hours;
+    int64_t pause_us;
+    if (!json_is_object(json_at(spec, "selector")))
+        error_required(errors, AT(at, "selector"), "{} selects all pods of the namespace");
+    check_label_selector(errors, AT(at, "selector"), json_at(spec, "selector"));
+    check_zones(errors, AT(at, "zones"), json_at(spec, "zones"));
+    if (!strcmp(text_at(spec, "connections"), "Keep") && (!strcmp(mode, "Files") || !strcmp(mode, "Restart")))
+        error_forbidden(errors, AT(at, "connections"), "connections are kept only in mode Memory");
+    if (!timefmt_duration(pause, &pause_us))
+        error_invalid_text(errors, AT(at, "notMoreOftenThan"), pause,
+                           "must be a duration such as 10m or 1h30m");
+    if (*text_at(spec, "hours") && !hours_parse(&hours, text_at(spec, "hours")))
+        error_invalid_text(errors, AT(at, "hours"), text_at(spec, "hours"),
+                           "must be two different times of the day, such as 22:00-05:30");
+}
+
+KIND_RULES(katena_move_policy) = {
+    .name = name_check_dns_subdomain,
+    .validate = validate_policy,
 };

@@ -377,6 +377,8 @@ static int start_all(struct node *node, struct err *err)
     if (!rc && !node->options.control_plane_only)
         start_ingress(node);
     if (!rc)
+        node_start_balance(node);
+    if (!rc)
         start_backup(node);
     if (!rc)
         start_manifests(node);
@@ -439,6 +441,7 @@ static void stop(struct node *node, struct node_options *next)
         api_server_end_waits(node->api);
     helm_stop(node->helm);
     node_stop_components(node);
+    node_stop_balance(node);
     manifests_stop(node->manifests);
     updater_stop(node->updater);
     backup_stop(node->backup);

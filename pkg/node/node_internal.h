@@ -58,6 +58,8 @@ struct node {
     struct manager *manager;
     struct components *components;
     struct client *components_client;
+    struct balance *balance;
+    struct client *balance_client;
     struct proxy *proxy;
     struct dns *dns;
     struct ingress *ingress;
@@ -78,6 +80,10 @@ void node_leave_network(struct node *node);
 /* After the control loops, and before them (node_components.c). */
 void node_start_components(struct node *node);
 void node_stop_components(struct node *node);
+
+/* After the kubelet, and before it (node_balance.c). */
+void node_start_balance(struct node *node);
+void node_stop_balance(struct node *node);
 
 /* Finds the address of the API; and, once the node knows its cluster, the networks and all addresses
  * (node_addresses.c). */

@@ -4,14 +4,12 @@
 #include "admission/admission.h"
 #include "base/mem.h"
 #include "client/kube.h"
-#include "client/move.h"
+#include "client/move_policy.h"
 #include "object/registry.h"
 #include "request/verbs.h"
 
 #define EVICTED_LABEL "katena.io/evicted" /* the uid of the pod */
 #define AGAIN_US INT64_C(30000000)        /* after a move that has failed */
-#define TIMEOUT_S 120                     /* a Move's default */
-#define TIMEOUT_MAX_S 86400               /* and its limit */
 
 static const struct schema_kind *moves(void)
 {
@@ -26,8 +24,9 @@ static bool is_cordoned(struct api_call *call, const char *name)
 
 static int stays(struct api_call *call, const char *why)
 {
-    return err_set(&call->err, ERR_TOO_MANY,
-                   "Cannot move the pod: %s. Without its annotation " MOVE_ANNOTATION " it is evicted.", why);
+    return err_set(&call->err, ERR_TOO_MANY, "Cannot move the pod: %s. Without its %s it is evicted.", why,
+                   kube_annotation(call->live, MOVE_ANNOTATION) ? "annotation " MOVE_ANNOTATION
+                                                                : "MovePolicy");
 }
 
 /* What a Move of the pod has to say to an eviction; 0: nothing. */
@@ -50,26 +49,14 @@ static int judge(struct api_call *call, const json_t *move, bool cordoned)
                    from);
 }
 
-/* Containers end one after the other, and each has the whole grace period. In mode Memory none ends. */
-static int64_t timeout_s(struct api_call *call, const json_t *move, const json_t *pod)
-{
-    const json_t *spec = json_at(pod, "spec"), *inits = json_at(spec, "initContainers");
-    json_auto_t *from = admission_move_node(call, json_str_or_empty(spec, "nodeName"));
-    int64_t grace_s = json_int_or(0, spec, "terminationGracePeriodSeconds");
-    int64_t count = (int64_t)json_array_size(json_at(spec, "containers"));
-    enum move_mode mode;
-    struct err err;
-    if (grace_s <= 0 || move_check(move, pod, from, NULL, &mode, &err) || mode == MOVE_MEMORY)
-        return TIMEOUT_S;
-    for (size_t i = 0; i < json_array_size(inits); i++)
-        count += !strcmp(json_str_or_empty(json_array_get(inits, i), "restartPolicy"), "Always");
-    return count > (TIMEOUT_MAX_S - TIMEOUT_S) / grace_s ? TIMEOUT_MAX_S : TIMEOUT_S + count * grace_s;
-}
-
 int eviction_move_plan(struct api_call *call, json_t **move)
 {
     const json_t *pod = call->live;
-    const char *wish = kube_annotation(pod, MOVE_ANNOTATION);
+    json_auto_t *policies = NULL;
+    if (admission_move_policies(call, pod, &policies))
+        return call->err.code;
+    struct move_terms terms = move_terms_of(policies, pod);
+    const char *wish = terms.mode;
     if (!wish || !kube_pod_active(pod))
         return 0;
     bool cordoned = is_cordoned(call, json_str_or_empty(pod, "spec", "nodeName"));
@@ -86,7 +73,7 @@ int eviction_move_plan(struct api_call *call, json_t **move)
         return rc;
     if (move_mode_named(wish) == MOVE_MODES)
         return stays(call, "the modes are Auto, Memory, Files and Restart");
-    const char *connections = kube_annotation(pod, MOVE_CONNECTIONS) ?: "Close";
+    const char *connections = terms.connections;
     if (!schema_has_text((const char *const[]){"Close", "Keep", "Refuse", NULL}, connections))
         return stays(call, MOVE_CONNECTIONS " is one of Close, Keep and Refuse");
     struct err err;
@@ -95,7 +82,8 @@ int eviction_move_plan(struct api_call *call, json_t **move)
                       "labels", EVICTED_LABEL, kube_uid(pod), "spec", "pod", kube_name(pod), "mode",
                       move_mode_name(move_mode_named(wish)));
     json_set_str(json_at(*move, "spec"), "connections", connections);
-    json_set_int(json_at(*move, "spec"), "timeoutSeconds", timeout_s(call, *move, pod));
+    json_auto_t *from = admission_move_node(call, json_str_or_empty(pod, "spec", "nodeName"));
+    json_set_int(json_at(*move, "spec"), "timeoutSeconds", move_fair_timeout_s(*move, pod, from));
     return admission_move_possible(call, *move, pod, &err) ? stays(call, err.message) : 0;
 }
 

@@ -111,3 +111,20 @@ void sched_decide_with(struct sched_decision *out, const struct sched_model *mod
     sched_topology_free(attempt.topology);
     sched_pod_free(attempt.facts);
 }
+
+json_t *sched_fitting(const struct sched_model *model, const json_t *pod)
+{
+    json_auto_t *reasons = json_object();
+    json_t *names = json_object();
+    struct sched_attempt attempt = {.model = model,
+                                    .pod = pod,
+                                    .facts = sched_pod_new(pod),
+                                    .needs = needs_of(pod),
+                                    .topology = sched_topology_new(model, pod)};
+    for (size_t i = 0; i < model->node_count; i++)
+        if (sched_fit(&attempt, model->nodes[i], reasons) == SCHED_FITS)
+            json_object_set_new(names, model->nodes[i]->name, json_true());
+    sched_topology_free(attempt.topology);
+    sched_pod_free(attempt.facts);
+    return names;
+}
