@@ -1,6 +1,7 @@
 /* Figures 7 and 8 of the paper on application migration. */
 #include "paper.h"
 
+#include "balance/overlay.h"
 #include "base/mem.h"
 #include "net.h"
 #include "vdf/vdf.h"
@@ -8,9 +9,10 @@
 #include <math.h>
 #include <string.h>
 
-#define F7_NODES 25
+#define F7_NODES 50
 #define F7_SLOTS 1000
 #define F7_COMMITTEE 8
+#define F7_REPRESENTATIVE 3 /* beside enum role */
 #define F7_DIFFICULTY 2000
 
 /* The next epoch's seed: the delay function of this one's, evaluated and verified. */
@@ -46,7 +48,7 @@ static struct spread spread_of(const double *values, uint32_t n)
 
 bool paper_figure_7(const char *svg_path)
 {
-    static double counts[3][F7_NODES];
+    static double counts[4][F7_NODES];
     struct roles_settings settings = {1000000, 32, F7_COMMITTEE};
     uint8_t seed[VDF_SEED_SIZE] = "figure 7";
     bool ok = true;
@@ -57,23 +59,27 @@ bool paper_figure_7(const char *svg_path)
         roles_order(order, F7_NODES, seed, slot);
         for (uint32_t place = 0; place < F7_NODES; place++)
             counts[roles_at(&settings, place)][order[place]]++;
+        for (uint32_t group = 0; group < overlay_groups(F7_NODES); group++)
+            counts[F7_REPRESENTATIVE][order[overlay_first(F7_NODES, group)]]++;
     }
-    static const char *const names[] = {"producer", "committee", "validator"};
+    static const char *const names[] = {"producer", "committee", "validator", "representative"};
     printf("\nFigure 7: how often each of %d nodes has each role in %d slots (committee %d)\n", F7_NODES,
            F7_SLOTS, F7_COMMITTEE);
     printf("printed: all nodes have all roles; some variance among producers, from 1,000 slots only\n");
-    printf("%-10s %8s %8s %8s %30s\n", "role", "least", "mean", "most", "chi-square, 24 degrees");
-    for (unsigned role = 0; role < 3; role++) {
+    printf("the committee is the model's: see figure 8\n");
+    printf("%-14s %8s %8s %8s %30s\n", "role", "least", "mean", "most", "chi-square, 49 degrees");
+    for (unsigned role = 0; role < 4; role++) {
         struct spread s = spread_of(counts[role], F7_NODES);
-        printf("%-10s %8.0f %8.1f %8.0f %30.1f\n", names[role], s.least, s.mean, s.most, s.chi);
-        ok = ok && s.least > 0 && s.chi < 51.2; /* above it once in a thousand */
+        printf("%-14s %8.0f %8.1f %8.0f %30.1f\n", names[role], s.least, s.mean, s.most, s.chi);
+        ok = ok && s.least > 0 && s.chi < 85.4; /* above it once in a thousand */
     }
-    struct svg_panel panels[3] = {
+    struct svg_panel panels[4] = {
         {"producer", counts[ROLE_PRODUCER], F7_NODES, 80, "#2a6f97"},
         {"committee", counts[ROLE_COMMITTEE], F7_NODES, 500, "#e07a1f"},
         {"validator", counts[ROLE_VALIDATOR], F7_NODES, 1000, "#5b8c3a"},
+        {"representative", counts[F7_REPRESENTATIVE], F7_NODES, 120, "#7a4f9a"},
     };
-    return svg_bars(svg_path, "Times that each node has each role, 1,000 slots", panels, 3) && ok;
+    return svg_bars(svg_path, "Times that each node has each role, 1,000 slots", panels, 4) && ok;
 }
 
 /* Attestations of the slot's second round for the slot's block that have reached its producer. */
@@ -135,6 +141,10 @@ bool paper_figure_8(const char *svg_path, uint32_t nodes, uint32_t slots)
     printf("\nFigure 8: %u nodes, a committee of %d, slots of 16 s, delays of 1 to 80 ms, 2 %% up to 800 "
            "ms, 1 %% lost\n",
            nodes, ROLES_COMMITTEE_MAX);
+    printf("This is the simulator's model of the paper. A katena cluster has no committee: it has at most "
+           "256 validators,\n"
+           "and all attest. The paper awaits votes for two thirds of a slot in its text, for one third in "
+           "algorithm 3.\n");
     printf("%-44s %12s %28s\n", "", "printed", "simulated");
     printf("%-44s %12s %22u of %u\n", "blocks accepted by more than half", "all", accepted, slots);
     printf("%-44s %12s %28u\n", "skipped slots", "0", slots - made);

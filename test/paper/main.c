@@ -1,4 +1,4 @@
-/* paper table1|table2|table3|figure7 FILE|figure8 FILE [NODES SLOTS]; hack/paper runs all. */
+/* Prints one table or figure; hack/paper runs all. */
 #include "paper.h"
 
 #include <stdlib.h>
@@ -24,8 +24,20 @@ int main(int argc, char **argv)
     } else if (strcmp(what, "figure8") == 0) {
         uint32_t nodes = argc > 4 ? (uint32_t)strtoul(argv[3], NULL, 10) : 1000;
         ok = paper_figure_8(file, nodes, argc > 4 ? (uint32_t)strtoul(argv[4], NULL, 10) : 30);
+    } else if (strcmp(what, "figure9") == 0) {
+        ok = paper_figure_9(file);
+    } else if (strcmp(what, "figure11") == 0) {
+        ok = paper_figure_11(file);
+    } else if (strcmp(what, "figure12") == 0) {
+        ok = paper_figure_12(file);
+    } else if (strcmp(what, "plans") == 0) {
+        ok = argc > 3 ? paper_plans((uint32_t)strtoul(argv[2], NULL, 10), strtoull(argv[3], NULL, 10))
+                      : paper_plans(1000, 1);
     } else {
-        fprintf(stderr, "usage: %s table1|table2|table3|figure7 FILE|figure8 FILE [NODES SLOTS]\n", argv[0]);
+        fprintf(stderr,
+                "usage: %s table1|table2|table3|figure{7,9,11,12} FILE|figure8 FILE [NODES SLOTS]|plans "
+                "[NODES SEED]\n",
+                argv[0]);
         return 2;
     }
     if (!ok)

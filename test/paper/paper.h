@@ -16,6 +16,10 @@ bool paper_table_2(void);
 bool paper_table_3(uint64_t seed);
 bool paper_figure_7(const char *svg_path);
 bool paper_figure_8(const char *svg_path, uint32_t nodes, uint32_t slots);
+bool paper_figure_9(const char *svg_path);
+bool paper_figure_11(const char *svg_path);
+bool paper_figure_12(const char *svg_path);
+bool paper_plans(uint32_t nodes, uint64_t seed); /* 100 to 1,024 nodes */
 
 /* A panel of bars in a picture. */
 struct svg_panel {
