@@ -178,6 +178,11 @@ static void conn_frame(struct conn *conn, const struct frame *frame)
             conn_fault(conn, "it floods with control frames");
         else
             session_control(conn, frame->bytes, frame->len);
+    } else if (frame->channel == PEER_CHANNEL_NOTES) {
+        pthread_mutex_lock(&peers->listener_lock);
+        if (peers->on_note)
+            peers->on_note(peers->note_arg, conn->key, frame->bytes, frame->len);
+        pthread_mutex_unlock(&peers->listener_lock);
     } else if (frame->channel >= CHANNEL_RELAY) {
         tunnel_received(conn, frame);
     } else {

@@ -28,7 +28,8 @@ static size_t frame_limit(const struct frame_reader *reader)
 static bool channel_allowed(const struct frame_reader *reader, uint8_t channel)
 {
     int last = reader->tunnels ? CHANNEL_PACKETS : PEER_CHANNEL_SYNC;
-    return channel == PEER_CHANNEL_CONTROL || (reader->known && channel <= last);
+    return channel == PEER_CHANNEL_CONTROL ||
+           (reader->known && (channel <= last || channel == PEER_CHANNEL_NOTES));
 }
 
 /* The bytes of a header so far; true when it is whole. */

@@ -22,7 +22,7 @@
 #define FRAME_CONTROL_MAX (64u << 10)     /* a frame of channel 0 */
 #define FRAME_UNKNOWN_PEER_MAX (8u << 10) /* of channel 0, while the peer has not proved who it is */
 
-/* Behind the users' channels, and with frames as small as channel 0. */
+/* With frames as small as channel 0. */
 enum tunnel_channel { CHANNEL_RELAY = 3, CHANNEL_STREAMS = 4, CHANNEL_PACKETS = 5 };
 
 /* Writes a header; returns its length. len is below 2^28. */

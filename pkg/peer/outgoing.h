@@ -17,7 +17,7 @@
 
 #define OUTGOING_MAX (64u << 20)  /* bytes that may wait, and as many of the tunnel */
 #define OUTGOING_FRAMES_MAX 65536 /* frames that may wait on a channel */
-#define OUTGOING_CHANNELS (CHANNEL_PACKETS + 1)
+#define OUTGOING_CHANNELS (PEER_CHANNEL_NOTES + 1)
 
 /* A frame with its header; shared by the connections that it is for. */
 struct parcel {

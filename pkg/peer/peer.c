@@ -200,7 +200,7 @@ static bool push_to(struct peers *peers, struct conn *conn, struct parcel *parce
 static bool send_frame(struct peers *peers, const uint8_t *key, enum peer_channel channel, const void *bytes,
                        size_t len, bool brief)
 {
-    assert(channel > PEER_CHANNEL_CONTROL && channel <= PEER_CHANNEL_SYNC);
+    assert(channel != PEER_CHANNEL_CONTROL);
     bool in_loop = peers_in_loop(peers);
     bool sent = false, full = false;
     if (len > PEER_FRAME_MAX)
@@ -237,6 +237,14 @@ bool peers_send_brief(struct peers *peers, const uint8_t *key, enum peer_channel
                       size_t len)
 {
     return send_frame(peers, key, channel, bytes, len, true);
+}
+
+void peers_on_note(struct peers *peers, peers_note_fn fn, void *arg)
+{
+    pthread_mutex_lock(&peers->listener_lock);
+    peers->on_note = fn;
+    peers->note_arg = arg;
+    pthread_mutex_unlock(&peers->listener_lock);
 }
 
 void peers_flush(struct peers *peers)

@@ -41,7 +41,12 @@
 #define PEER_FRAME_MAX (33u << 20)
 #define PEER_PORT 6444
 
-enum peer_channel { PEER_CHANNEL_CONTROL = 0, PEER_CHANNEL_CONSENSUS = 1, PEER_CHANNEL_SYNC = 2 };
+enum peer_channel {
+    PEER_CHANNEL_CONTROL = 0,
+    PEER_CHANNEL_CONSENSUS = 1,
+    PEER_CHANNEL_SYNC = 2,
+    PEER_CHANNEL_NOTES = 6, /* of 64 KiB at most; programs below level 3 take it for a fault */
+};
 
 struct peers;
 
@@ -96,6 +101,11 @@ bool peers_send(struct peers *peers, const uint8_t *key, enum peer_channel chann
  * get it. On a slow link such frames would fill the queue, and keep what matters from coming at all. */
 bool peers_send_brief(struct peers *peers, const uint8_t *key, enum peer_channel channel, const void *bytes,
                       size_t len);
+
+/* Who gets the frames of PEER_CHANNEL_NOTES. NULL: they are dropped, and no call is under way when this
+ * returns. */
+typedef void (*peers_note_fn)(void *arg, const uint8_t key[PEER_KEY_SIZE], const void *bytes, size_t len);
+void peers_on_note(struct peers *peers, peers_note_fn fn, void *arg);
 
 /* Begins to write what was queued in a callback now, and not after it: for a callback that takes its time.
  * Elsewhere it does nothing. */

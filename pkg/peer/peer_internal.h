@@ -204,6 +204,8 @@ struct peers {
 
     pthread_mutex_t listener_lock; /* held during its calls, and taken before the lock */
     struct tunnel_listener listener;
+    peers_note_fn on_note;
+    void *note_arg;
 
     pthread_mutex_t lock;
     struct command *commands, **commands_tail; /* by the lock */
