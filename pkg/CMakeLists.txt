@@ -21,6 +21,7 @@ katena_component(pending DEPS chain)
 katena_component(factory DEPS pending validator)
 katena_component(consensus DEPS factory state)
 katena_component(kind DEPS cel object chain)
+katena_component(renewal DEPS chain)
 katena_component(replay DEPS kind)
 katena_component(client DEPS object)
 katena_component(scheduler DEPS client cel)
@@ -47,7 +48,7 @@ katena_component(proxy DEPS client LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTP
 katena_component(ingress DEPS client LIBS PkgConfig::OPENSSL)
 
 # The rooms of the API
-katena_component(call DEPS client https kind ledger pki)
+katena_component(call DEPS client https kind ledger pki renewal)
 katena_component(watch DEPS call)
 katena_component(admission DEPS call)
 katena_component(request DEPS admission https watch)
