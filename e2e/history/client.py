@@ -280,4 +280,5 @@ def main():
     args.settled.set()
 
 
-main()
+if __name__ == "__main__":
+    main()

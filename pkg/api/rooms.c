@@ -6,6 +6,7 @@
 #include "cluster/advertise.h"
 #include "https/pool.h"
 #include "merge/orphans.h"
+#include "request/renewals.h"
 #include "request/verbs.h"
 #include "watch/list_count.h"
 
@@ -37,14 +38,18 @@ int api_verbs_start(struct api_server *server, struct err *err)
     server->events = api_events_start(server->ledger);
     server->allocator = allocator_new(server->service_cidr, err);
     int rc = server->allocator ? hub_start(server, err) : err->code;
-    if (!rc)
+    if (!rc) {
+        renewals_start(server);
         rc = bootstrap_run(server, err);
+    }
     if (!rc)
         rc = orphans_start(server, err);
     if (!rc)
         rc = advertise_start(server, err);
     if (rc)
         api_verbs_stop(server);
+    else
+        renewals_await_sure(server);
     return rc;
 }
 
@@ -68,7 +73,9 @@ void api_verbs_stop(struct api_server *server)
     while (verbs->calls > 0)
         pthread_cond_wait(&verbs->idle, &verbs->lock);
     pthread_mutex_unlock(&verbs->lock);
+    renewals_stop(server);
     hub_stop(server);
+    renewals_free(server);
     custom_kinds_stop(server);
     api_events_stop(server->events);
     server->events = NULL;

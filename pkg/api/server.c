@@ -8,6 +8,8 @@
 #include "http/http.h"
 #include "http/http_neighbours.h"
 #include "https/pool.h"
+#include "peer/peer.h"
+#include "request/renewals.h"
 #include "request/authn.h"
 
 #include <unistd.h>
@@ -123,8 +125,28 @@ struct kinds *api_server_kinds(struct api_server *server)
     return server->kinds;
 }
 
+static bool reaches(void *peers, const uint8_t key[TX_KEY_SIZE])
+{
+    return peers_say_program(peers, key);
+}
+
+static void send_note(void *peers, const uint8_t *key, const void *bytes, size_t len)
+{
+    peers_send(peers, key, PEER_CHANNEL_NOTES, bytes, len);
+}
+
+static void on_note(void *server, const uint8_t key[PEER_KEY_SIZE], const void *bytes, size_t len)
+{
+    renewals_hear(server, key, bytes, len);
+}
+
 void api_server_set_peers(struct api_server *server, struct peers *peers)
 {
+    if (server->peers)
+        peers_on_note(server->peers, NULL, NULL);
+    renewals_attach(server, peers ? &(struct renewals_link){peers, reaches, send_note} : NULL);
+    if (peers)
+        peers_on_note(peers, on_note, server);
     pthread_rwlock_wrlock(&server->peers_lock);
     server->peers = peers;
     pthread_rwlock_unlock(&server->peers_lock);

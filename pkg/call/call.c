@@ -6,6 +6,7 @@
 #include "base/timefmt.h"
 #include "call/ask.h"
 #include "call/custom.h"
+#include "call/renewed.h"
 #include "client/kube.h"
 #include "object/quote.h"
 #include "base/clock.h"
@@ -91,6 +92,7 @@ int call_live(struct api_call *call)
     call->has_live = call->live != NULL;
     if (!call->live)
         return call->err.code;
+    renewed_live(call);
     return call->kind->custom ? custom_convert_live(call) : 0;
 }
 

@@ -78,7 +78,7 @@ struct api_call {
     bool has_live;
     struct state_object live_state; /* points into the snapshot */
     json_t *live;
-    bool live_outdated; /* a custom object that would be stored otherwise now, even if it is not changed */
+    bool live_outdated; /* it would be stored otherwise now, even if it is not changed */
 
     /* The write in the ledger's hands. */
     struct buf text; /* the object to answer with */
@@ -103,6 +103,12 @@ struct api_call {
         json_t *object; /* what is written */
         uint64_t line;  /* see quotas.c; 0: none */
     } quota;
+    struct {
+        uint64_t base;   /* the chain's version of live, where live_state may have a renewal's (renewed.h) */
+        bool overtaken;  /* live was renewed since it was read */
+        bool opens;      /* the version that is written may be renewed without a write */
+        int64_t time_us; /* of a renewal for which that is tried; 0: it is none */
+    } renewal;
 };
 
 static inline const struct schema_kind *call_form(const struct api_call *call)

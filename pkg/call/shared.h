@@ -44,6 +44,8 @@ struct api_server {
     struct api_allocator *allocator; /* admission/allocate.h */
     struct api_quotas *quotas;       /* admission/quotas.h */
     struct api_verbs *verbs;         /* request/verbs.h */
+    struct api_renewed *renewed;     /* call/renewed.h */
+    struct api_renewals *renewals;   /* request/renewals.h */
     struct api_orphans *orphans;     /* merge/orphans.h */
     struct api_advertise *advertise; /* cluster/advertise.h */
     struct api_bearers *bearers;     /* request/authn.h */

@@ -1,6 +1,7 @@
 /* Leases. */
 #include "kind/validate_internal.h"
 
+#include "base/timefmt.h"
 #include "codec/json.h"
 
 #include <string.h>
@@ -22,7 +23,30 @@ static void validate(struct field_errors *errors, const json_t *object, const js
         error_forbidden(errors, AT(at, "preferredHolder"), "may only be specified if `strategy` is defined");
 }
 
+static int64_t renew_time_us(const json_t *object)
+{
+    int64_t time_us = 0;
+    timefmt_parse(json_str_or_empty(object, "spec", "renewTime"), &time_us);
+    return time_us;
+}
+
+static int64_t duration_us(const json_t *object)
+{
+    int64_t seconds = json_int_or(0, object, "spec", "leaseDurationSeconds");
+    return seconds > 0 && seconds <= INT32_MAX ? seconds * 1000000 : 0;
+}
+
+static void renew(json_t *object, int64_t time_us)
+{
+    char text[TIMEFMT_MAX];
+    timefmt_micro(text, time_us);
+    json_set_str(json_object_ensure(object, "spec"), "renewTime", text);
+}
+
+static const struct kind_renewal renewal = {renew_time_us, duration_us, renew};
+
 KIND_RULES(coordination_lease) = {
     .name = name_check_dns_subdomain,
     .validate = validate,
+    .renewal = &renewal,
 };

@@ -62,6 +62,13 @@ struct kind_takes {
     size_t count;
 };
 
+/* Of a kind whose objects are kept alive by a time in them, which need not be written (docs/leases.md). */
+struct kind_renewal {
+    int64_t (*time_us)(const json_t *object);     /* 0: it has none */
+    int64_t (*duration_us)(const json_t *object); /* for which that is good; 0: it does not say */
+    void (*set)(json_t *object, int64_t time_us);
+};
+
 struct table__function;
 
 struct kind_rules {
@@ -136,6 +143,7 @@ struct kind_rules {
     int64_t (*offers)(const json_t *object, const char *name);
     /* What no other object of its kind may have, as the members of a new object. Takes NULL. */
     json_t *(*has_alone)(const json_t *object);
+    const struct kind_renewal *renewal;
 
     /* ---- after a partition ---- */
 

@@ -5,7 +5,6 @@
  */
 #include "merge/orphans_internal.h"
 
-#include "base/clock.h"
 #include "base/mem.h"
 
 struct round {
@@ -24,39 +23,9 @@ static void on_done(void *arg, const struct ledger_result *result)
     pthread_mutex_unlock(&round->lock);
 }
 
-static struct tx *make_tx(struct api_call *call, const struct resource_key *key)
-{
-    call->kind = kind_set_by_resource(call->kinds, key->group, NULL, key->resource);
-    if (!call->kind || call_find(call, call->kind, key->namespace, key->name, &call->live_state))
-        return NULL;
-    call->live = object_parse(call->server, &call->live_state, &call->err);
-    call->has_live = call->live != NULL;
-    const struct call_write write = {.verb = "update", .subresource = "", .object = call->live};
-    if (!call->live)
-        return NULL;
-    struct tx *tx = commit_begin(call, &write);
-    if (!commit_add(call, &write, tx) && !ledger_encode(call->server->ledger, tx, &call->err))
-        return tx;
-    tx_free(tx);
-    return NULL;
-}
-
 static void write_again(struct api_server *server, const struct buf *bytes, struct round *round)
 {
-    static const char *const groups[] = {"system:masters"};
-    struct api_request request = {
-        .user = {.name = "system:apiserver", .uid = "", .groups = groups, .group_count = 1},
-        .verb = API_UPDATE,
-        .subresource = "",
-        .namespace = "",
-        .name = ""};
-    kind_set_auto const struct kind_set *kinds = kinds_now(server->kinds);
-    struct api_call call = {.server = server, .request = &request, .kinds = kinds, .now_us = clock_wall_us()};
-    struct resource_key key;
-    struct tx *tx = key_decode(&key, bytes->data, bytes->len) ? make_tx(&call, &key) : NULL;
-    call_snapshot_end(&call);
-    json_decref(call.live);
-    buf_free(&call.text);
+    struct tx *tx = commit_again(server, bytes);
     if (!tx)
         return;
     pthread_mutex_lock(&round->lock);

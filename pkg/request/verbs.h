@@ -90,6 +90,12 @@ int custom_commit(struct api_call *call, const struct call_write *plan);
 struct tx *commit_begin(struct api_call *call, const struct call_write *write);
 int commit_add(struct api_call *call, const struct call_write *write, struct tx *tx);
 int commit_end(struct api_call *call, struct tx *tx);
+/* The part of commit_add for a live object of a kind that is renewed: fills call->renewal, and may change the
+ * times in write->object. 429 where the write might pass over a renewal. */
+int commit_renewal(struct api_call *call, const struct call_write *write);
+/* An encoded transaction by which the server writes the object with these key bytes again as it is; NULL: it
+ * cannot be read. */
+struct tx *commit_again(struct api_server *server, const struct buf *key_bytes);
 /* Answers with call->reply, or with call->text, at that version. */
 void commit_answer(struct api_call *call, uint64_t rv);
 /* Whether an object asks that its writes be answered when they are final: the annotation katena.io/commit. */

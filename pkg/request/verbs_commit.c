@@ -9,9 +9,11 @@
 #include "admission/admission.h"
 #include "admission/quotas.h"
 #include "admission/counters.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json_plain.h"
 #include "object/quote.h"
+#include "request/renewals.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -135,6 +137,8 @@ static int add_terms(struct api_call *call, const struct tx *tx, const json_t *o
                      struct tx_output *output, struct kind_terms *terms, struct counter_texts *texts)
 {
     kind_terms_collect(terms, call->kind, object);
+    if (call->renewal.opens)
+        kind_terms_add(terms, RENEWED_TERM, RENEWED_TERM_VALUE);
     int rc = counters_claim(call, object, !sodium_is_zero(tx->original, TX_ID_SIZE), terms, texts);
     output->terms = terms->items;
     output->term_count = terms->count;
@@ -156,6 +160,8 @@ bool commit_wants_final(const json_t *object)
 int commit_add(struct api_call *call, const struct call_write *write, struct tx *tx)
 {
     const json_t *object = write->object;
+    if (call->has_live && renewed_kind(call->kind) && commit_renewal(call, write))
+        return call->err.code;
     if (object) {
         buf_clear(&call->text);
         buf_reserve(&call->text, call->request->body_len + TEXT_ADDED);
@@ -284,7 +290,7 @@ static void on_done(void *arg, const struct ledger_result *result)
     struct api_verbs *verbs = call->server->verbs;
     if (call->quota.line)
         quotas_done(call, result);
-    if (!result->code) {
+    if (!result->code && (result->height || !call->renewal.time_us)) {
         call->has_tx = true;
         call->height = result->height;
         memcpy(call->tx_id, result->tx_id, TX_ID_SIZE);
@@ -315,6 +321,21 @@ static int answer_dry_run(struct api_call *call, const struct call_write *write)
     return 0;
 }
 
+static void submit(struct api_call *call, struct tx *tx)
+{
+    if (call->renewal.overtaken) {
+        tx_free(tx);
+        on_done(call, &(struct ledger_result){.code = ERR_STALE});
+    } else if (call->renewal.time_us) {
+        struct renewal wish = {call->renewal.base, call->live_state.rv, call->renewal.time_us};
+        renewals_submit(call->server, &wish, tx, on_done, call);
+    } else if (call->request->may_block) {
+        ledger_submit_inline(call->server->ledger, tx, on_done, call);
+    } else {
+        ledger_submit(call->server->ledger, tx, on_done, call);
+    }
+}
+
 int commit_end(struct api_call *call, struct tx *tx)
 {
     call->request->submitted = true;
@@ -333,10 +354,7 @@ int commit_end(struct api_call *call, struct tx *tx)
     pthread_mutex_lock(&verbs->lock);
     verbs->calls++;
     pthread_mutex_unlock(&verbs->lock);
-    if (call->request->may_block)
-        ledger_submit_inline(call->server->ledger, tx, on_done, call);
-    else
-        ledger_submit(call->server->ledger, tx, on_done, call);
+    submit(call, tx);
     return 0;
 }
 
@@ -362,4 +380,40 @@ int commit_stored(struct api_call *call, const struct call_write *write)
 int call_commit(struct api_call *call, const struct call_write *write)
 {
     return call->kind->custom ? custom_commit(call, write) : commit_stored(call, write);
+}
+
+static struct tx *make_again(struct api_call *call, const struct resource_key *key)
+{
+    call->kind = kind_set_by_resource(call->kinds, key->group, NULL, key->resource);
+    if (!call->kind || call_find(call, call->kind, key->namespace, key->name, &call->live_state))
+        return NULL;
+    call->live = object_parse(call->server, &call->live_state, &call->err);
+    call->has_live = call->live != NULL;
+    const struct call_write write = {.verb = "update", .subresource = "", .object = call->live};
+    if (!call->live)
+        return NULL;
+    struct tx *tx = commit_begin(call, &write);
+    if (!commit_add(call, &write, tx) && !ledger_encode(call->server->ledger, tx, &call->err))
+        return tx;
+    tx_free(tx);
+    return NULL;
+}
+
+struct tx *commit_again(struct api_server *server, const struct buf *key_bytes)
+{
+    static const char *const groups[] = {"system:masters"};
+    struct api_request request = {
+        .user = {.name = "system:apiserver", .uid = "", .groups = groups, .group_count = 1},
+        .verb = API_UPDATE,
+        .subresource = "",
+        .namespace = "",
+        .name = ""};
+    kind_set_auto const struct kind_set *kinds = kinds_now(server->kinds);
+    struct api_call call = {.server = server, .request = &request, .kinds = kinds, .now_us = clock_wall_us()};
+    struct resource_key key;
+    struct tx *tx = key_decode(&key, key_bytes->data, key_bytes->len) ? make_again(&call, &key) : NULL;
+    call_snapshot_end(&call);
+    json_decref(call.live);
+    buf_free(&call.text);
+    return tx;
 }

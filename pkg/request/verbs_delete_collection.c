@@ -7,6 +7,7 @@
 #include "admission/admission.h"
 #include "call/ask.h"
 #include "call/custom.h"
+#include "call/renewed.h"
 #include "object/selector.h"
 
 #define ROUND_MAX 128              /* outputs of one transaction; below TX_OUTPUTS_MAX */
@@ -65,6 +66,7 @@ static int add_one(struct api_call *call, struct round *round, const struct stat
     json_decref(call->live);
     call->live = object_parse_shown(call->server, state);
     call->has_live = true;
+    renewed_live(call);
     if (!matches(round, call->live))
         return 0;
     enum deletion outcome;

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "call/custom.h"
+#include "call/renewed.h"
 #include "call/rv.h"
 #include "object/quote.h"
 #include "watch/list_past.h"
@@ -47,6 +48,7 @@ static int check_version(struct api_call *call)
     uint64_t wanted = 0;
     if (!version || !*version || (rv_parse(version, &wanted) && !wanted))
         return 0;
+    wanted = renewed_gap(call->server, call->kind, wanted).head;
     uint64_t head = ledger_store_ops(call->server->ledger)->snapshot_rv(call_snapshot(call));
     if (wanted != head && ledger_position(call->server->ledger, wanted) == LEDGER_POSITION_ABANDONED)
         return err_set(&call->err, ERR_EXPIRED, "The resourceVersion for the provided read is too old.");
@@ -57,6 +59,8 @@ static int check_version(struct api_call *call)
 
 static void answer_stored(struct api_call *call, struct buf *text)
 {
+    if (renewed_kind(call->kind))
+        renewed_show_text(call->server, call->kind, text);
     if (custom_is_shown(call) && !custom_show(call->kind->custom, text))
         custom_answer(call, text);
     else

@@ -87,13 +87,35 @@ static void wake_all(struct api_hub *hub, size_t count)
 {
     if (!count)
         return;
+    hub->in_round = true;
     pthread_mutex_unlock(&hub->lock);
     for (size_t i = 0; i < count; i++)
         hub->waking[i]->wake(hub->waking[i]->wake_arg);
     pthread_mutex_lock(&hub->lock);
     for (size_t i = 0; i < count; i++)
         hub->waking[i]->waking = false;
+    hub->in_round = false;
     pthread_cond_broadcast(&hub->woken);
+}
+
+/* Takes the lock for a round of wake calls, of which there is one at a time. */
+static void lock_for_round(struct api_hub *hub)
+{
+    pthread_mutex_lock(&hub->lock);
+    while (hub->in_round)
+        pthread_cond_wait(&hub->woken, &hub->lock);
+}
+
+void hub_wake_kind(struct api_server *server, const struct schema_kind *kind)
+{
+    struct api_hub *hub = server->hub;
+    lock_for_round(hub);
+    struct hub_channel *channel = find_channel(hub, kind->group, kind->plural);
+    if (channel) {
+        channel->touched = true;
+        wake_all(hub, collect_waking(hub, false, false));
+    }
+    pthread_mutex_unlock(&hub->lock);
 }
 
 static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct state_change *changes,
@@ -103,7 +125,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     struct api_hub *hub = arg;
     int64_t now = clock_mono_us();
     uint64_t branch = ledger_branch(hub->server->ledger);
-    pthread_mutex_lock(&hub->lock);
+    lock_for_round(hub);
     bool switched = branch != hub->branch;
     for (size_t i = 0; i < count; i++) {
         struct hub_position on_branch = {branch, changes[i].object.rv}, between = {branch - 1, i + 1};

@@ -99,7 +99,17 @@ struct api_hub {
     int64_t bookmarked_us, trimmed_us;
     struct api_watch **waking; /* of the round under way */
     size_t waking_cap;
+    bool in_round;
     bool stopping;
+};
+
+/* What a watch of a kind that is renewed has besides. */
+struct hub_renewed {
+    uint64_t rv;                 /* every renewal up to here is delivered, outdated or none of ours */
+    bool holds;                  /* an event of the chain waits for the renewals before it: … */
+    struct api_watch_event held; /* … this one */
+    json_t *value;               /* the renewal that is given out; NULL: none */
+    struct buf text;
 };
 
 struct api_watch {
@@ -112,9 +122,10 @@ struct api_watch {
     struct selector *labels, *fields;
     bool selects; /* some selector has to look at the objects */
 
-    struct hub_custom *custom; /* NULL: events are given as they are stored */
-    struct api_list *initial;  /* still to be delivered as ADDED */
-    bool initial_end;          /* and then a bookmark that says so */
+    struct hub_custom *custom;   /* NULL: events are given as they are stored */
+    struct hub_renewed *renewed; /* NULL: the chain has all events */
+    struct api_list *initial;    /* still to be delivered as ADDED */
+    bool initial_end;            /* and then a bookmark that says so */
     bool bookmarks;
     bool ordered;      /* the client goes by the versions that it is given, so they must increase */
     uint64_t given_rv; /* the greatest of them */
@@ -157,6 +168,15 @@ bool hub_watch_next(struct api_watch *watch, struct api_watch_event *event);
 void hub_custom_begin(struct api_call *call, struct api_watch *watch);
 bool hub_custom_next(struct api_watch *watch, struct api_watch_event *out);
 void hub_custom_end(struct api_watch *watch);
+
+/* hub_renewed.c: the same with renewals. It begins when the watch has its position; named: by the client. */
+void hub_renewed_begin(struct api_watch *watch, uint64_t named);
+bool hub_renewed_next(struct api_watch *watch, struct api_watch_event *out);
+void hub_renewed_end(struct api_watch *watch);
+
+/* Whether an object is one of this watch, by its name and by the selectors. value may be NULL. */
+bool hub_key_matches(const struct api_watch *watch, const char *namespace, const char *name);
+bool hub_value_matches(const struct api_watch *watch, const json_t *value);
 
 /* Puts a watch into the channel of its kind. Returns the branch that the hub knows. */
 uint64_t hub_attach(struct api_hub *hub, struct api_watch *watch);

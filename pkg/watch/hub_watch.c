@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "call/custom.h"
+#include "call/renewed.h"
 #include "call/rv.h"
 #include "object/registry.h"
 #include "object/selector.h"
@@ -17,7 +18,7 @@
 
 /* ---- selecting ---- */
 
-static bool value_matches(const struct api_watch *watch, const json_t *value)
+bool hub_value_matches(const struct api_watch *watch, const json_t *value)
 {
     return value && selector_matches_labels(watch->labels, json_at(value, "metadata", "labels")) &&
            selector_matches_fields(watch->fields, value);
@@ -25,19 +26,19 @@ static bool value_matches(const struct api_watch *watch, const json_t *value)
 
 static bool matches_now(const struct api_watch *watch, struct hub_event *event)
 {
-    bool matches = value_matches(watch, hub_event_value(event));
+    bool matches = hub_value_matches(watch, hub_event_value(event));
     hub_event_return(event);
     return matches;
 }
 
 static bool matched_before(const struct api_watch *watch, struct hub_event *event)
 {
-    bool matches = value_matches(watch, hub_event_old_value(event));
+    bool matches = hub_value_matches(watch, hub_event_old_value(event));
     hub_event_return(event);
     return matches;
 }
 
-static bool key_matches(const struct api_watch *watch, const char *namespace, const char *name)
+bool hub_key_matches(const struct api_watch *watch, const char *namespace, const char *name)
 {
     return (!*watch->namespace || !strcmp(watch->namespace, namespace)) &&
            (!watch->only_name || !strcmp(watch->only_name, name));
@@ -67,7 +68,7 @@ static bool give_current(struct api_watch *watch, struct api_watch_event *out)
     static const char *const types[] = {
         [STATE_ADDED] = "ADDED", [STATE_MODIFIED] = "MODIFIED", [STATE_DELETED] = "DELETED"};
     struct hub_event *event = watch->current;
-    if (!key_matches(watch, event->namespace, event->name))
+    if (!hub_key_matches(watch, event->namespace, event->name))
         return false;
     if (!watch->selects) {
         give(watch, out, types[event->type], true);
@@ -91,12 +92,15 @@ static void give_bookmark(struct api_watch *watch, struct api_watch_event *out,
                           const struct schema_kind *kind, bool initial_end)
 {
     char api_version[256];
+    uint64_t rv = watch->position.rv;
+    if (watch->renewed && watch->renewed->rv > rv)
+        rv = watch->renewed->rv;
     registry_api_version(api_version, sizeof(api_version), kind);
     buf_clear(&watch->text);
     buf_printf(&watch->text,
                "{\"kind\":\"%s\",\"apiVersion\":\"%s\",\"metadata\":{\"resourceVersion\":\"%llu\","
                "\"creationTimestamp\":null%s}}",
-               kind->kind, api_version, (unsigned long long)watch->position.rv,
+               kind->kind, api_version, (unsigned long long)rv,
                initial_end ? ",\"annotations\":{\"k8s.io/initial-events-end\":\"true\"}" : "");
     give(watch, out, "BOOKMARK", false);
     out->initial_end = initial_end;
@@ -161,7 +165,7 @@ static bool on_past(void *arg, const struct state_change *change)
     r->reached = change->object.rv;
     const struct resource_key *key = &change->object.key;
     if (strcmp(key->resource, watch->channel->resource) != 0 ||
-        strcmp(key->group, watch->channel->group) != 0 || !key_matches(watch, key->namespace, key->name))
+        strcmp(key->group, watch->channel->group) != 0 || !hub_key_matches(watch, key->namespace, key->name))
         return true;
     struct hub_event *event = hub_event_new(watch->hub->server, change, watch->selects);
     if (watch->past_count == watch->past_cap) {
@@ -370,6 +374,8 @@ bool hub_watch_next(struct api_watch *watch, struct api_watch_event *event)
 
 bool api_watch_next(struct api_watch *watch, struct api_watch_event *event)
 {
+    if (watch->renewed)
+        return hub_renewed_next(watch, event);
     return watch->custom ? hub_custom_next(watch, event) : hub_watch_next(watch, event);
 }
 
@@ -396,6 +402,8 @@ bool api_watch_paused(const struct api_watch *watch)
 
 const json_t *api_watch_value(struct api_watch *watch, const struct api_watch_event *event)
 {
+    if (watch->renewed && watch->renewed->value)
+        return watch->renewed->value;
     if (!watch->current || !watch->current_shared) {
         if (!watch->value)
             watch->value = json_parse_stored(event->json, event->json_len, NULL);
@@ -419,6 +427,7 @@ void api_watch_close(struct api_watch *watch)
     if (!watch)
         return;
     hub_custom_end(watch);
+    hub_renewed_end(watch);
     hub_watch_detach(watch);
     end_event(watch);
     drop_past(watch);
@@ -500,7 +509,7 @@ static int open_initial(struct api_call *call, struct api_watch *watch)
     int rc = list_open(call, &watch->initial);
     call->request = original;
     if (!rc)
-        watch->position.rv = api_list_rv(watch->initial);
+        watch->position.rv = list_chain_rv(watch->initial);
     return rc;
 }
 
@@ -560,10 +569,14 @@ int hub_watch(struct api_call *call, struct api_watch **out)
         rc = parse_selectors(call, watch);
     if (!rc) {
         choose_start(call, watch, &initial);
+        uint64_t named = watch->position.rv;
+        watch->position.rv = renewed_gap(call->server, call->kind, named).head;
         watch->hub = hub;
         uint64_t told = hub_attach(hub, watch);
         rc = begin(call, watch, initial, told);
         watch->untold = watch->position.branch != told;
+        if (!rc && renewed_kind(call->kind))
+            hub_renewed_begin(watch, named);
     }
     if (rc) {
         api_watch_close(watch);

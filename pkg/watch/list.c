@@ -8,6 +8,7 @@
  */
 #include "call/call.h"
 #include "call/custom.h"
+#include "call/renewed.h"
 #include "call/rv.h"
 #include "watch/list_count.h"
 #include "watch/list_past.h"
@@ -47,7 +48,9 @@ struct api_list {
     size_t past_at;
     bool indexed; /* the iterator walks an index, over kinds and namespaces */
     struct buf start;
-    uint64_t rv;
+    uint64_t rv;       /* of the chain, … */
+    uint64_t shown_rv; /* … and with the renewals that follow there */
+    bool renewed;      /* the kind has such */
     int64_t limit, returned;
     int64_t snapshot_us; /* when the snapshot was begun */
     int64_t hold_us;
@@ -138,6 +141,8 @@ static void item_open(struct api_list *list, const struct item *item, struct buf
     } else {
         object_show(list->server, &list->ahead, out);
     }
+    if (list->renewed)
+        renewed_show_text(list->server, list->kind, out);
     if (list->shown)
         custom_show(list->shown, out);
 }
@@ -287,7 +292,7 @@ static void end_page(struct api_list *list)
     if (list->counting && is_whole(list))
         list_count_put(list->server, list->kind, list->namespace, list->rv, list->returned + list->remaining);
     list->counting = false;
-    list->next = make_token(list, list->rv, list->next_start, list->remaining);
+    list->next = make_token(list, list->shown_rv, list->next_start, list->remaining);
 }
 
 static void end_snapshot(struct api_list *list)
@@ -462,6 +467,11 @@ void list_set_hold(struct api_list *list, int64_t hold_us)
 
 uint64_t api_list_rv(const struct api_list *list)
 {
+    return list->shown_rv;
+}
+
+uint64_t list_chain_rv(const struct api_list *list)
+{
     return list->rv;
 }
 
@@ -585,6 +595,10 @@ static int choose_position(struct api_call *call, struct api_list *list)
     }
     if (rc)
         return rc;
+    if (exact && !continued && renewed_since(call->server, list->kind, wanted))
+        return expired(call, list, head);
+    list->shown_rv = exact ? wanted : renewed_gap(call->server, list->kind, head).last;
+    wanted = renewed_gap(call->server, list->kind, wanted).head;
     list->rv = exact ? wanted : head;
     /* What was read on a branch that is abandoned cannot be compared with this one. */
     if (wanted && wanted != head &&
@@ -665,6 +679,7 @@ int list_open(struct api_call *call, struct api_list **out)
     list->server = call->server;
     list->kinds = kind_set_hold(call->kinds);
     list->kind = call->kind;
+    list->renewed = renewed_kind(call->kind);
     list->shown = custom_is_shown(call) && !call->kind->custom->crd->webhook ? call->kind->custom : NULL;
     list->namespace = mem_strdup(call->kind->namespaced ? call->request->namespace : "");
     list->limit = call->request->limit > 0 ? call->request->limit : 0;
@@ -689,6 +704,7 @@ int list_open(struct api_call *call, struct api_list **out)
     if (held) {
         list->past = told;
         list->rv = told_rv;
+        list->shown_rv = renewed_gap(call->server, list->kind, told_rv).last;
     }
     if (!rc && list->rv < least)
         rc = merging(call);

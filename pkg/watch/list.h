@@ -20,6 +20,7 @@ bool api_list_paused(const struct api_list *list);
 bool api_list_mark(struct api_list *list);
 void api_list_return(struct api_list *list);
 uint64_t api_list_rv(const struct api_list *list);
+uint64_t list_chain_rv(const struct api_list *list); /* the same without renewals (call/renewed.h) */
 /* After the end: the continue token ("" when nothing remains) and how many remain (-1: unknown). */
 const char *api_list_continue(const struct api_list *list);
 int64_t api_list_remaining(const struct api_list *list);

@@ -39,6 +39,8 @@ const json_t *api_watch_metadata(struct api_watch *watch, const struct api_watch
 
 int hub_start(struct api_server *server, struct err *err);
 void hub_stop(struct api_server *server);
+/* Wakes the watches of a kind, for which there are renewals (call/renewed.h). Any thread. */
+void hub_wake_kind(struct api_server *server, const struct schema_kind *kind);
 /* Opens a watch for a request that is authorized. */
 int hub_watch(struct api_call *call, struct api_watch **out);
 
