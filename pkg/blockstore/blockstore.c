@@ -52,8 +52,11 @@ struct blockstore *blockstore_new(const struct blockstore_options *options)
 
 void blockstore_free(struct blockstore *store)
 {
+    bool ran = store->keeper_started; /* so `recent` is whole */
     lmdb_batch_stop(store);
     keeper_stop(store);
+    if (ran && store->pin)
+        lmdb_ids_leave(store);
     struct err err;
     if (!store->options.read_only && store->pin && blockstore_checkpoint(store, &err) < 0)
         log_warn("blockstore", "no checkpoint at the end: %s; the next start replays the block log",

@@ -72,6 +72,13 @@ struct lmdb_batch {
     struct err err;
 };
 
+/* How far the ids of `recent` have come into LMDB (lmdb_ids.c). */
+struct id_sweep {
+    uint64_t height; /* it takes those of the blocks up to here */
+    int64_t rest_us; /* the time of the block after them */
+    unsigned next;   /* those with a smaller first byte are in; 0: there is no sweep */
+};
+
 struct blockstore {
     struct blockstore_options options;
     char *dir;
@@ -82,8 +89,9 @@ struct blockstore {
     struct blocklog *log;
     struct recent *recent; /* transactions that `txs` does not have yet */
 
-    struct lmdb_head head; /* of what is in LMDB; under commit_lock, as the next */
-    uint64_t trimmed;      /* side blocks were looked at when this height was final */
+    struct lmdb_head head; /* of what is in LMDB; under commit_lock, as the next two */
+    struct id_sweep sweep;
+    uint64_t trimmed; /* side blocks were looked at when this height was final */
 
     /* Belong to the committing thread. */
     struct block_header head_header;
@@ -200,6 +208,14 @@ int lmdb_put_id(struct blockstore *store, MDB_txn *txn, const uint8_t id[HASH_SI
                 uint32_t index);
 int lmdb_put_hash(struct blockstore *store, MDB_txn *txn, const struct lthash *hash);
 int lmdb_put_number(struct blockstore *store, MDB_txn *txn, const char *name, uint64_t number);
+
+/* The ids whose turn it is, of the blocks before the newest; and, with `out`, that txn was committed. */
+int lmdb_ids_put(struct blockstore *store, MDB_txn *txn, const struct block_header *newest,
+                 struct id_sweep *out);
+void lmdb_ids_committed(struct blockstore *store, const struct id_sweep *sweep);
+
+/* All of them, for the next start: when the store's threads have ended, before its last checkpoint. */
+void lmdb_ids_leave(struct blockstore *store);
 int lmdb_put_segment(struct blockstore *store, MDB_txn *txn, const struct log_place *place);
 /* Blocks in one transaction, oldest first, under commit_lock; and where the newest record of the consensus
  * manager is that was written among them (NULL: none was). */

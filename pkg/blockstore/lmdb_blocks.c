@@ -403,7 +403,7 @@ static void find_recent(struct blockstore *store, const uint8_t *prefix, size_t 
                         uint8_t out[HASH_SIZE], int *matches)
 {
     size_t count;
-    mem_auto struct recent_entry *entries = recent_sorted(store->recent, &count);
+    mem_auto struct recent_entry *entries = recent_sorted(store->recent, prefix[0], prefix[0] + 1u, &count);
     for (size_t i = 0; i < count && *matches < 2; i++) {
         bool is_new = !*matches || memcmp(out, entries[i].id, HASH_SIZE) != 0; /* not found in LMDB already */
         is_new &= names_tx(entries[i].index);

@@ -194,23 +194,6 @@ int lmdb_put_id(struct blockstore *store, MDB_txn *txn, const uint8_t id[HASH_SI
     return mdb_put(txn, store->dbs.txs, &key, &value, 0);
 }
 
-/* Indexes the newest transactions together, up to the block before this one, when there are enough of them
- * or before their blocks may be pruned. */
-static int index_recent(struct blockstore *store, MDB_txn *txn, const struct block_header *header,
-                        bool *indexed)
-{
-    *indexed = recent_is_due(store->recent, header->time_us - (int64_t)store->options.retention_us);
-    if (!*indexed)
-        return 0;
-    size_t count;
-    mem_auto struct recent_entry *entries = recent_sorted(store->recent, &count);
-    int rc = 0;
-    for (size_t i = 0; !rc && i < count; i++)
-        if (entries[i].height < header->height)
-            rc = lmdb_put_id(store, txn, entries[i].id, entries[i].height, entries[i].index);
-    return rc ? rc : lmdb_put_number(store, txn, "indexed", header->height - 1);
-}
-
 /* Drops undo records of changes that are no history any more: a few per block, so that no block pays for
  * many. */
 static int trim_undo(struct blockstore *store, MDB_txn *txn, int64_t time_us)
@@ -276,9 +259,10 @@ static int put_block(struct blockstore *store, MDB_txn *txn, const struct late_b
 }
 
 /* What is to be done once for all blocks of a transaction. */
-static int put_rest(struct blockstore *store, MDB_txn *txn, const struct late_block *newest, bool *indexed)
+static int put_rest(struct blockstore *store, MDB_txn *txn, const struct late_block *newest,
+                    struct id_sweep *sweep)
 {
-    int rc = index_recent(store, txn, &newest->header, indexed);
+    int rc = lmdb_ids_put(store, txn, &newest->header, sweep);
     if (!rc)
         rc = trim_undo(store, txn, newest->header.time_us);
     return rc ? rc : lmdb_put_hash(store, txn, newest->update.hash);
@@ -340,7 +324,7 @@ int lmdb_commit(struct blockstore *store, const struct block *block, const struc
                 const struct state_update *update, bool tentative, struct err *err)
 {
     MDB_txn *txn;
-    bool indexed = false;
+    struct id_sweep sweep = store->sweep;
     struct lmdb_head head = store->head;
     struct lmdb_end end = {&head, place, block, tentative};
     const struct late_block at_once = {.header = block->header,
@@ -358,10 +342,10 @@ int lmdb_commit(struct blockstore *store, const struct block *block, const struc
     if (!rc)
         rc = lmdb_adopt_block(store, txn, block);
     if (!rc)
-        rc = put_rest(store, txn, &at_once, &indexed);
+        rc = put_rest(store, txn, &at_once, &sweep);
     rc = lmdb_finish(store, txn, rc, &end, err);
-    if (!rc && indexed)
-        recent_forget(store->recent, block->header.height - 1);
+    if (!rc)
+        lmdb_ids_committed(store, &sweep);
     return rc;
 }
 
@@ -376,7 +360,7 @@ int lmdb_commit_late(struct blockstore *store, struct late_block *const *blocks,
                      const struct log_place *record, struct err *err)
 {
     MDB_txn *txn;
-    bool indexed = false;
+    struct id_sweep sweep = store->sweep;
     const struct late_block *newest = count ? blocks[count - 1] : NULL;
     struct lmdb_head head = store->head;
     int rc = mdb_txn_begin(store->env, NULL, 0, &txn);
@@ -389,7 +373,7 @@ int lmdb_commit_late(struct blockstore *store, struct late_block *const *blocks,
     if (record)
         head_take_record(&head, record);
     if (!rc && newest)
-        rc = put_rest(store, txn, newest, &indexed);
+        rc = put_rest(store, txn, newest, &sweep);
     if (!rc)
         rc = trim_final(store, txn, head.final);
     if (!rc)
@@ -402,8 +386,7 @@ int lmdb_commit_late(struct blockstore *store, struct late_block *const *blocks,
         return lmdb_error(err, rc, "write to the state store");
     store->head = head;
     store->trimmed = head.final;
-    if (indexed)
-        recent_forget(store->recent, newest->header.height - 1);
+    lmdb_ids_committed(store, &sweep);
     return 0;
 }
 

@@ -194,6 +194,7 @@ int lmdb_rewind(struct blockstore *store, uint64_t height, const struct log_plac
     if (rc < 0)
         return rc;
     recent_drop(store->recent, height + 1);
+    store->sweep = (struct id_sweep){0};
     blockstore_note_head(store, &r.header);
     return 0;
 }

@@ -81,12 +81,20 @@ void recent_add(struct recent *recent, const struct block *block, bool with_hash
     pthread_mutex_unlock(&recent->lock);
 }
 
-bool recent_is_due(struct recent *recent, int64_t time_us)
+size_t recent_count(struct recent *recent)
 {
     pthread_mutex_lock(&recent->lock);
-    bool due = recent->count >= RECENT_MAX || (recent->count && recent->oldest_us < time_us);
+    size_t count = recent->count;
     pthread_mutex_unlock(&recent->lock);
-    return due;
+    return count;
+}
+
+bool recent_is_older(struct recent *recent, int64_t time_us)
+{
+    pthread_mutex_lock(&recent->lock);
+    bool older = recent->count && recent->oldest_us < time_us;
+    pthread_mutex_unlock(&recent->lock);
+    return older;
 }
 
 static int by_id(const void *a, const void *b)
@@ -94,13 +102,14 @@ static int by_id(const void *a, const void *b)
     return memcmp(((const struct recent_entry *)a)->id, ((const struct recent_entry *)b)->id, TX_ID_SIZE);
 }
 
-struct recent_entry *recent_sorted(struct recent *recent, size_t *count)
+struct recent_entry *recent_sorted(struct recent *recent, unsigned first, unsigned end, size_t *count)
 {
     pthread_mutex_lock(&recent->lock);
-    *count = recent->count;
-    struct recent_entry *sorted = mem_calloc(*count + 1, sizeof(*sorted));
-    if (*count)
-        memcpy(sorted, recent->entries, *count * sizeof(*sorted));
+    struct recent_entry *sorted = mem_reallocarray(NULL, recent->count, sizeof(*sorted));
+    *count = 0;
+    for (size_t i = 0; i < recent->count; i++)
+        if (recent->entries[i].id[0] >= first && recent->entries[i].id[0] < end)
+            sorted[(*count)++] = recent->entries[i];
     pthread_mutex_unlock(&recent->lock);
     qsort(sorted, *count, sizeof(*sorted), by_id);
     return sorted;
@@ -123,13 +132,14 @@ void recent_drop(struct recent *recent, uint64_t height)
     pthread_mutex_unlock(&recent->lock);
 }
 
-void recent_forget(struct recent *recent, uint64_t up_to_height)
+void recent_forget(struct recent *recent, uint64_t up_to_height, int64_t rest_us)
 {
     pthread_mutex_lock(&recent->lock);
     size_t gone = 0;
     while (gone < recent->count && recent->entries[gone].height <= up_to_height)
         gone++;
     recent->count -= gone;
+    recent->oldest_us = rest_us;
     memmove(recent->entries, recent->entries + gone, recent->count * sizeof(*recent->entries));
     link_all(recent);
     pthread_mutex_unlock(&recent->lock);

@@ -2,8 +2,8 @@
  * Where the newest transactions and blocks are, by id, until there are enough of them for LMDB's index.
  *
  * Ids are random, so indexing each one with its block would cost every commit a leaf page and the way to it
- * per transaction. Instead a few thousand are kept here and go into LMDB at once, in order. They are found
- * again after a restart by reading the blocks that are not indexed yet.
+ * per transaction. Instead a few thousand are kept here and go into LMDB together, in order. They are found
+ * again after a crash by reading the blocks that are not indexed yet.
  *
  * Threads: any; has its own lock.
  */
@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #define RECENT_MAX 2048 /* entries after which they are indexed */
+#define RECENT_FIRST_BYTES 256
 
 struct recent;
 
@@ -40,13 +41,16 @@ void recent_free(struct recent *recent);
 /* with_hash: the block's hash, too. */
 void recent_add(struct recent *recent, const struct block *block, bool with_hash);
 
-/* Whether it is time to index them: they are many, or the oldest is from before time_us. */
-bool recent_is_due(struct recent *recent, int64_t time_us);
+size_t recent_count(struct recent *recent);
 
-/* All entries ordered by id, an array that the caller frees; and forgetting the ones up to a height, when
- * they are indexed. */
-struct recent_entry *recent_sorted(struct recent *recent, size_t *count);
-void recent_forget(struct recent *recent, uint64_t up_to_height);
+/* Whether one may be from before time_us. */
+bool recent_is_older(struct recent *recent, int64_t time_us);
+
+/* The entries whose ids begin with a byte from `first` to before `end`, ordered by id, an array that the
+ * caller frees; and forgetting the ones up to a height, when they are indexed; rest_us is the time of the
+ * block after it. */
+struct recent_entry *recent_sorted(struct recent *recent, unsigned first, unsigned end, size_t *count);
+void recent_forget(struct recent *recent, uint64_t up_to_height, int64_t rest_us);
 
 /* Forgets the blocks from a height on: they were not committed, or are rewound. */
 void recent_drop(struct recent *recent, uint64_t height);

@@ -197,11 +197,60 @@ static void test_a_snapshot_stays(void **state)
     expect_names("", NULL, "a=1 ");
 }
 
+/* One block of new pods, in LMDB; their transactions' ids are added to `ids`. */
+static void put_many(size_t count, struct buf *ids)
+{
+    static int made;
+    struct err err;
+    struct tx *txs[1000];
+    for (size_t i = 0; i < count; i++) {
+        char name[32];
+        snprintf(name, sizeof(name), "p%d", made++);
+        txs[i] = store_fixture_pod(&f, store, name, "1", NULL);
+        if (ids)
+            buf_append(ids, txs[i]->id, TX_ID_SIZE);
+    }
+    assert_int_equal(store_fixture_commit(&f, store, txs, count, true, &err), 0);
+    assert_int_equal(lmdb_batch_settle(store, &err), 0);
+}
+
+static void expect_ids(const struct buf *ids, int rc)
+{
+    uint64_t height;
+    uint32_t index;
+    for (size_t at = 0; at < ids->len; at += TX_ID_SIZE)
+        assert_int_equal(
+            blockstore_height_of_tx(store, (const uint8_t *)ids->data + at, &height, &index, NULL), rc);
+}
+
+/* A rewind in the middle of a sweep, and closing after one, leave the ids of the chain and no others. */
+static void test_a_sweep_of_ids_is_broken_off(void **state)
+{
+    (void)state;
+    struct err err;
+    buf_auto struct buf kept = BUF_INIT, undone = BUF_INIT;
+    put_many(1000, &kept);
+    put_many(1000, &kept);
+    const int64_t indexed_us = store->head_time_us;
+    for (int i = 0; i < 4; i++)
+        put_many(40, &undone);
+    assert_int_not_equal(store->sweep.next, 0);
+    assert_int_equal(blockstore_rewind(store, 2, &err), 0);
+    for (int i = 0; i < 10; i++)
+        put_many(40, &kept);
+    assert_in_range(recent_count(store->recent), 1, 410);
+    assert_false(recent_is_older(store->recent, indexed_us));
+    blockstore_close(store);
+    open_store();
+    assert_int_equal(recent_count(store->recent), 0);
+    expect_ids(&kept, 0);
+    expect_ids(&undone, ERR_NOT_FOUND);
+}
+
 /* Ids leave memory for LMDB's index while somebody reads from an older state. */
 static void test_ids_move_to_the_index(void **state)
 {
     (void)state;
-    enum { COUNT = 1000 };
     struct err err;
     uint64_t height = 0;
     uint8_t id[TX_ID_SIZE];
@@ -209,16 +258,8 @@ static void test_ids_move_to_the_index(void **state)
     memcpy(id, tx->id, TX_ID_SIZE);
     assert_int_equal(store_fixture_commit(&f, store, &tx, 1, true, &err), 0);
     struct state_snapshot *snapshot = blockstore_ops()->snapshot_begin(store);
-    for (int block = 0; block < 4; block++) {
-        struct tx *txs[COUNT];
-        for (int i = 0; i < COUNT; i++) {
-            char name[32];
-            snprintf(name, sizeof(name), "p%d-%d", block, i);
-            txs[i] = store_fixture_pod(&f, store, name, "1", NULL);
-        }
-        assert_int_equal(store_fixture_commit(&f, store, txs, COUNT, true, &err), 0);
-        assert_int_equal(lmdb_batch_settle(store, &err), 0);
-    }
+    for (int block = 0; block < 5; block++)
+        put_many(1000, NULL);
     uint32_t index;
     assert_false(recent_find(store->recent, id, RECENT_TX, &height, &index));
     assert_true(blockstore_ops()->find_tx(snapshot, id, &height));
@@ -302,6 +343,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_reads_are_the_same, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_snapshot_stays, setup, teardown),
     cmocka_unit_test_setup_teardown(test_ids_move_to_the_index, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_sweep_of_ids_is_broken_off, setup, teardown),
     cmocka_unit_test_setup_teardown(test_records_come_along, setup, teardown),
     cmocka_unit_test_setup_teardown(test_killed_while_they_wait, setup, teardown),
 };
