@@ -41,7 +41,7 @@ against_turn() {
     : >"$work/katena.log"
     start_katena --control-plane-only
     {
-        katena_load katena-fill 2000 | each_us
+        katena_load katena-fill 4000 | each_us # more than the store keeps out of its index
         katena_load katena-get 8 0.3 | each_us
         printf '%s %s\n' "$(anon_kib "$katena_pid")" "$(ratio $(($(ready_ns) - started_ns)) 1000000)"
     } >>"$work/$1.figures"
