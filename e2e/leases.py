@@ -20,7 +20,11 @@ def version(thing):
 
 
 def get(at, rest):
-    status, answer = sessions[at].request("GET", PATH + rest)
+    for _ in range(600):
+        status, answer = sessions[at].request("GET", PATH + rest)
+        if status != 429:
+            break
+        time.sleep(0.1)
     assert status == 200, answer
     return answer
 

@@ -1,6 +1,7 @@
 /* See renewed.h. */
 #include "call/renewed.h"
 
+#include "base/clock.h"
 #include "call/rv.h"
 
 void renewed_apply(const struct schema_kind *kind, const struct renewal *renewal, json_t *object)
@@ -47,6 +48,21 @@ void renewed_live(struct api_call *call)
         return;
     call->live_state.rv = rv;
     call->live_outdated = call->request->commit_final; /* only what is written becomes final */
+}
+
+int renewed_check_read(struct api_call *call)
+{
+    const struct api_request *request = call->request;
+    if (!renewed_kind(call->kind) || request->in_process)
+        return 0;
+    struct api_renewed *renewed = call->server->renewed;
+    pthread_mutex_lock(&renewed->lock);
+    bool withheld = renewal_withholds(&renewed->table, request->namespace, request->name, clock_mono_us());
+    pthread_mutex_unlock(&renewed->lock);
+    if (!withheld)
+        return 0;
+    call->retry_after_s = 1;
+    return err_set(&call->err, ERR_TOO_MANY, "this node may have missed renewals, please try again later");
 }
 
 struct renewal_gap renewed_gap(struct api_server *server, const struct schema_kind *kind, uint64_t rv)

@@ -6,6 +6,9 @@
 
 #include <string.h>
 
+#define CLOCK_WAIT_US (9 * 1000 * 1000LL) /* for a clock to pass a version that was seen */
+#define WITHHOLD_US (60 * 1000 * 1000LL)  /* a node that cannot write is to serve reads in the end */
+
 void renewal_table_free(struct renewal_table *table)
 {
     for (size_t i = 0; i < table->count; i++) {
@@ -44,19 +47,23 @@ void renewal_advance(struct renewal_table *table, uint64_t head)
     table->head = head;
 }
 
-void renewal_replace(struct renewal_table *table, const char *namespace, const char *name)
+uint64_t renewal_replace(struct renewal_table *table, const char *namespace, const char *name)
 {
     for (size_t i = 0; i < table->count; i++) {
         struct renewal_entry *entry = &table->entries[i];
         if (strcmp(entry->name, name) != 0 || strcmp(entry->namespace, namespace) != 0)
             continue;
+        uint64_t seen = entry->shown.rv != entry->shown.base && entry->shown.rv > entry->seen
+                            ? entry->shown.rv
+                            : entry->seen;
         table->replaced =
             remember(table->replaced, &table->replaced_count, &entry->shown, sizeof(entry->shown));
         free(entry->namespace);
         free(entry->name);
         *entry = table->entries[--table->count];
-        return;
+        return seen;
     }
+    return 0;
 }
 
 void renewal_open(struct renewal_table *table, const char *namespace, const char *name, uint64_t base,
@@ -66,9 +73,23 @@ void renewal_open(struct renewal_table *table, const char *namespace, const char
                                   .name = mem_strdup(name),
                                   .shown = renewal_shown(table, base), /* a switch may bring one back */
                                   .state = witnessed ? RENEWAL_OPEN : RENEWAL_UNSURE,
-                                  .due_us = witnessed ? mono_us + RENEWAL_LAPSE_US : mono_us};
+                                  .due_us = witnessed ? mono_us + RENEWAL_LAPSE_US : mono_us,
+                                  .opened_us = mono_us};
     table->entries = mem_reallocarray(table->entries, table->count + 1, sizeof(entry));
     table->entries[table->count++] = entry;
+}
+
+void renewal_outdate(struct renewal_table *table, const char *namespace, const char *name, uint64_t base,
+                     uint64_t seen, const struct renewal_moment *now)
+{
+    renewal_open(table, namespace, name, base, false, now->mono_us);
+    struct renewal_entry *entry = &table->entries[table->count - 1];
+    int64_t seen_us = block_time_of_rv(seen);
+    int64_t wait_us = seen_us > block_time_of_rv(table->head) ? seen_us + 1 - now->chain_us : 0;
+    if (wait_us > CLOCK_WAIT_US)
+        return; /* no block gets there: one write, and no more */
+    entry->seen = seen;
+    entry->due_us += wait_us > 0 ? wait_us : 0;
 }
 
 /* ---- renewing and writing ---- */
@@ -92,9 +113,9 @@ static const struct renewal *find_replaced(const struct renewal_table *table, ui
 /* A block is later than its parent, and no earlier than its producer's clock. */
 static bool fits_gap(const struct renewal_table *table, uint64_t rv, int64_t chain_us)
 {
-    int64_t time_us = block_time_of_rv(rv);
-    return (head_gap(table) || table->newest < table->head) &&
-           (time_us == block_time_of_rv(table->head) || time_us < chain_us);
+    int64_t time_us = block_time_of_rv(rv), head_us = block_time_of_rv(table->head);
+    return (head_gap(table) || table->newest < table->head) && time_us < head_us + RENEWAL_GAP_US &&
+           (time_us == head_us || time_us < chain_us);
 }
 
 enum renewal_note_type renewal_consider(struct renewal_table *table, const struct renewal_note *note,
@@ -132,6 +153,18 @@ enum renewal_standing renewal_close(struct renewal_table *table, uint64_t base, 
 }
 
 /* ---- reading ---- */
+
+bool renewal_withholds(const struct renewal_table *table, const char *namespace, const char *name,
+                       int64_t mono_us)
+{
+    for (size_t i = 0; i < table->count; i++) {
+        const struct renewal_entry *entry = &table->entries[i];
+        if (entry->state == RENEWAL_UNSURE && mono_us < entry->opened_us + WITHHOLD_US &&
+            (!*namespace || !strcmp(entry->namespace, namespace)) && (!*name || !strcmp(entry->name, name)))
+            return true;
+    }
+    return false;
+}
 
 struct renewal renewal_shown(const struct renewal_table *table, uint64_t base)
 {

@@ -21,6 +21,7 @@
 #define RENEWAL_OPEN_MAX 256                   /* with so many, a node opens no further version */
 #define RENEWAL_PAST_MAX 256                   /* replaced versions, and gaps, that are remembered */
 #define RENEWAL_LAPSE_US (120 * 1000 * 1000LL) /* a version that is not renewed for so long is written */
+#define RENEWAL_GAP_US 1000 /* of block time: so far past the head do the versions of renewals reach */
 
 enum renewal_state {
     RENEWAL_OPEN,
@@ -33,7 +34,9 @@ struct renewal_entry {
     char *namespace, *name;
     struct renewal shown;
     enum renewal_state state;
-    int64_t due_us; /* monotonic: when it is to be written */
+    int64_t due_us;    /* monotonic: when it is to be written */
+    uint64_t seen;     /* a greater version than this one, which clients may know of the object; 0: none */
+    int64_t opened_us; /* monotonic */
 };
 
 /* The versions in (head, last] are renewals. */
@@ -44,7 +47,7 @@ struct renewal_gap {
 struct renewal_table {
     uint64_t head;                 /* of the chain */
     uint64_t newest;               /* the greatest version that a renewal has had */
-    struct renewal_entry *entries; /* the open versions at head */
+    struct renewal_entry *entries; /* the versions at head that are open, or to be written again */
     size_t count;
     struct renewal *replaced; /* for readers of older states; the oldest first, like the gaps */
     size_t replaced_count;
@@ -62,11 +65,14 @@ void renewal_table_free(struct renewal_table *table);
 /* ---- the chain ---- */
 
 void renewal_advance(struct renewal_table *table, uint64_t head);
-/* An object was written or deleted, … */
-void renewal_replace(struct renewal_table *table, const char *namespace, const char *name);
+/* An object was written or deleted (returns its newest renewal that clients may know, or 0), … */
+uint64_t renewal_replace(struct renewal_table *table, const char *namespace, const char *name);
 /* … and its version is an open one. witnessed: no renewal of it can have been answered yet. */
 void renewal_open(struct renewal_table *table, const char *namespace, const char *name, uint64_t base,
                   bool witnessed, int64_t mono_us);
+/* … or, open or not, it may be no greater than one that was seen: it is written again until it is. */
+void renewal_outdate(struct renewal_table *table, const char *namespace, const char *name, uint64_t base,
+                     uint64_t seen, const struct renewal_moment *now);
 
 /* ---- renewing and writing ---- */
 
@@ -87,6 +93,9 @@ enum renewal_standing renewal_close(struct renewal_table *table, uint64_t base, 
 
 /* ---- reading ---- */
 
+/* Whether a read has to wait for an unsure version to be written. "" is any namespace, or any name. */
+bool renewal_withholds(const struct renewal_table *table, const char *namespace, const char *name,
+                       int64_t mono_us);
 struct renewal renewal_shown(const struct renewal_table *table, uint64_t base);
 /* The entry with the least renewal in (after, until]; NULL: there is none. */
 const struct renewal_entry *renewal_next(const struct renewal_table *table, uint64_t after, uint64_t until);

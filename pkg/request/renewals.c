@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "chain/block.h"
 #include "object/registry.h"
 #include "renewal/round.h"
 #include "request/verbs.h"
@@ -92,6 +93,12 @@ static bool is_switching(const struct api_renewals *r)
     return ledger_branch(r->server->ledger) != r->branch;
 }
 
+static struct renewal_moment clocks_now(const struct api_renewals *r)
+{
+    return (struct renewal_moment){.chain_us = clock_wall_us() + ledger_ahead_us(r->server->ledger),
+                                   .mono_us = clock_mono_us()};
+}
+
 /* Read under the lock: who has seen a later block and then looks at the table finds the gap before it whole.
  */
 static struct renewal_moment moment_now(const struct api_renewals *r)
@@ -101,9 +108,9 @@ static struct renewal_moment moment_now(const struct api_renewals *r)
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
     uint64_t stored = ops->snapshot_rv(snapshot);
     ops->snapshot_end(snapshot);
-    return (struct renewal_moment){.stored = is_switching(r) ? 0 : stored,
-                                   .chain_us = clock_wall_us() + ledger_ahead_us(ledger),
-                                   .mono_us = clock_mono_us()};
+    struct renewal_moment now = clocks_now(r);
+    now.stored = is_switching(r) ? 0 : stored;
+    return now;
 }
 
 static void send_note(const struct api_renewals *r, const uint8_t *key, const struct renewal_note *note)
@@ -210,15 +217,32 @@ static void wake(struct api_renewals *r)
 
 /* ---- the chain ---- */
 
+static bool is_ours(const struct api_renewals *r, const struct resource_key *key)
+{
+    return !strcmp(key->resource, r->kind->plural) && !strcmp(key->group, r->kind->group);
+}
+
+/* The lock is held. */
+static void outdate(struct api_renewals *r, const struct state_object *object, uint64_t seen)
+{
+    struct renewal_moment now = clocks_now(r);
+    renewal_outdate(&r->shared.table, object->key.namespace, object->key.name, object->rv, seen, &now);
+    wake(r);
+}
+
 /* fresh: it comes with its own block. A node that is no member yet was not asked about what it catches up
  * with. The lock is held. */
 static void note_version(struct api_renewals *r, const struct state_object *object, bool deleted, bool fresh)
 {
     const struct resource_key *key = &object->key;
-    if (strcmp(key->resource, r->kind->plural) != 0 || strcmp(key->group, r->kind->group) != 0)
+    if (!is_ours(r, key))
         return;
-    renewal_replace(&r->shared.table, key->namespace, key->name);
+    uint64_t seen = renewal_replace(&r->shared.table, key->namespace, key->name);
     pthread_cond_broadcast(&r->changed);
+    if (!deleted && object->rv <= seen) { /* the ledger keeps only its own versions from running back */
+        outdate(r, object, seen);
+        return;
+    }
     if (deleted || !state_has_term(object, RENEWED_TERM, RENEWED_TERM_VALUE))
         return;
     size_t place;
@@ -253,8 +277,13 @@ static void read_open(struct api_renewals *r)
     const struct state_store_ops *ops = ledger_store_ops(r->server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(r->server->ledger));
     struct state_iter *iter = ops->iter_index(snapshot, RENEWED_TERM, RENEWED_TERM_VALUE);
-    for (struct state_object object; ops->iter_next(iter, &object);)
-        note_version(r, &object, false, false);
+    uint64_t gap_end = ops->snapshot_rv(snapshot) + block_rv(RENEWAL_GAP_US, 0);
+    for (struct state_object object; ops->iter_next(iter, &object);) {
+        if (!is_ours(r, &object.key))
+            continue;
+        renewal_replace(&r->shared.table, object.key.namespace, object.key.name);
+        outdate(r, &object, gap_end);
+    }
     ops->iter_end(iter);
     ops->snapshot_end(snapshot);
 }

@@ -94,7 +94,9 @@ static bool answer_told(struct api_call *call, int *rc)
 int verbs_get(struct api_call *call)
 {
     struct state_object state;
-    int rc = check_version(call);
+    int rc = renewed_check_read(call);
+    if (!rc)
+        rc = check_version(call);
     if (!rc && answer_told(call, &rc))
         return rc;
     if (!rc)
@@ -117,7 +119,9 @@ int verbs_list(struct api_call *call)
     if (custom_is_shown(call) && call->kind->custom->crd->webhook)
         return custom_list(call);
     struct api_list *list = NULL;
-    int rc = list_open(call, &list);
+    int rc = renewed_check_read(call);
+    if (!rc)
+        rc = list_open(call, &list);
     if (rc)
         return rc;
     call_reply_stream(call, list, NULL);
@@ -127,7 +131,9 @@ int verbs_list(struct api_call *call)
 int verbs_watch(struct api_call *call)
 {
     struct api_watch *watch = NULL;
-    int rc = hub_watch(call, &watch);
+    int rc = renewed_check_read(call);
+    if (!rc)
+        rc = hub_watch(call, &watch);
     if (rc)
         return rc;
     call_reply_stream(call, NULL, watch);

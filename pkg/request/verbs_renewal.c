@@ -24,12 +24,12 @@ static int64_t renewed_to(const struct api_call *call, const struct call_write *
     return meta_same(write->object, renewed) ? time_us : 0;
 }
 
-/* What is renewed seldom would lapse in between, and be written twice. */
+/* What is renewed seldom would lapse in between, and be written twice. Only the chain checks a lock. */
 static bool may_open(const struct api_call *call, int64_t time_us)
 {
     return time_us - kind_rules(call->kind)->renewal->time_us(call->live) < RENEWAL_LAPSE_US / 2 &&
            !call->request->commit_final && !commit_wants_final(call->live) && !call->quota.names &&
-           renewals_may_open(call->server, call->renewal.base);
+           !call->live_state.lock_len && renewals_may_open(call->server, call->renewal.base);
 }
 
 /* The server's own writes are made from what the chain has. They bring along what was renewed since, or may

@@ -4,6 +4,9 @@
 
 #include "request/verbs.h"
 #include "api/rooms.h"
+#include "base/clock.h"
+#include "call/renewed.h"
+#include "chain/block.h"
 #include "watch/await.h"
 
 #define FAR_US (600 * 1000 * 1000ll)
@@ -147,10 +150,47 @@ static void test_stop_ends_waits(void **state)
     sides_close(&s);
 }
 
+/* Of the Lease a; 0: it is withheld. */
+static uint64_t lease_version(struct api_fixture *f)
+{
+    struct api_response *response = api_ask(f, API_GET, "leases", "default", "a", NULL);
+    assert_true(response->status == 200 || response->status == 429);
+    json_auto_t *lease = json_parse_stored(buf_str(&response->body), response->body.len, NULL);
+    api_response_free(response);
+    return strtoull(json_str_or_empty(lease, "metadata", "resourceVersion"), NULL, 10);
+}
+
+/* The table is given what an abandoned branch leaves there: a renewal that is later than the next block. */
+static void test_a_lease_ends_above_its_renewals(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    api_do(&f, 201, API_CREATE, "leases", "default", "", "{\"metadata\":{\"name\":\"a\"}}");
+    uint64_t base = lease_version(&f), seen = block_rv(clock_wall_us() + 200000, 0), version = 0;
+    struct api_renewed *renewed = f.server->renewed;
+    pthread_mutex_lock(&renewed->lock);
+    renewal_open(&renewed->table, "default", "a", base, false, clock_mono_us());
+    renewal_find(&renewed->table, base)->shown.rv = seen;
+    pthread_mutex_unlock(&renewed->lock);
+    for (size_t i = 0; i < READS; i++)
+        api_do(&f, 429, reads[i], "leases", "default", reads[i] == API_GET ? "a" : "", NULL);
+    api_do(&f, 404, API_GET, "leases", "default", "b", NULL);
+    api_do(&f, 200, API_LIST, "leases", "kube-system", "", NULL);
+
+    f.extra.content_type = "application/merge-patch+json";
+    api_do(&f, 200, API_PATCH, "leases", "default", "a", "{\"spec\":{\"holderIdentity\":\"other\"}}");
+    while (!(version = lease_version(&f)))
+        usleep(10000);
+    assert_true(version > seen);
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_reads_wait_for_it),
     cmocka_unit_test(test_patience_ends),
     cmocka_unit_test(test_stop_ends_waits),
+    cmocka_unit_test(test_a_lease_ends_above_its_renewals),
 };
 
 UNIT_MAIN(tests)

@@ -345,6 +345,10 @@ static void test_versions_stay_before_the_next_block(void **state)
                      RENEWAL_AGREE);
     assert_int_equal(renewal_gap_at(&table, rv).head, head);
 
+    struct renewal_note far = {RENEWAL_PROPOSE, head, {head, block_rv(100 + RENEWAL_GAP_US, 0), 8}};
+    assert_int_equal(renewal_consider(&table, &far, false, &(struct renewal_moment){head, INT64_MAX, 0}),
+                     RENEWAL_REFUSE);
+
     /* The clock is set back, and a block comes to lie in the gap. */
     note.head = head = block_rv(101, 0);
     note.renewal.rv++;
@@ -355,10 +359,29 @@ static void test_versions_stay_before_the_next_block(void **state)
     renewal_table_free(&table);
 }
 
+static void test_a_smaller_version_waits_for_a_clock_that_is_near(void **state)
+{
+    (void)state;
+    const int64_t hour_us = 3600 * 1000000LL;
+    uint64_t head = block_rv(hour_us, 0), seen = block_rv(hour_us + 5, 0);
+    struct renewal_table table = {.head = head};
+    renewal_outdate(&table, "n", "a", head, seen, &(struct renewal_moment){.chain_us = hour_us - 10});
+    assert_int_equal(renewal_find(&table, head)->due_us, 16);
+    assert_true(renewal_withholds(&table, "", "", 0));
+    assert_false(renewal_withholds(&table, "", "", hour_us));
+    assert_int_equal(renewal_replace(&table, "n", "a"), seen);
+
+    renewal_outdate(&table, "n", "a", head, seen, &(struct renewal_moment){.chain_us = 0});
+    assert_int_equal(renewal_find(&table, head)->due_us, 0);
+    assert_int_equal(renewal_replace(&table, "n", "a"), 0);
+    renewal_table_free(&table);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_no_renewal_is_passed_over),
     cmocka_unit_test(test_each_broken_rule_is_noticed),
     cmocka_unit_test(test_versions_stay_before_the_next_block),
+    cmocka_unit_test(test_a_smaller_version_waits_for_a_clock_that_is_near),
 };
 
 UNIT_MAIN(tests)
