@@ -15,6 +15,8 @@
 #define MOVE_CONNECTIONS "katena.io/move-connections"
 /* Of a pod that has a Move under way. It is how its node hears of that, which watches no Moves. */
 #define MOVE_CONDITION "katena.io/Moving"
+/* The reason of the condition PodScheduled, where a move has bound the pod. */
+#define MOVE_BOUND "Moved"
 /* Of a pod, from its handover on: the directories of kept volumes that are to follow it, by their last names,
  * with commas. A volume that has followed has another one. */
 #define MOVE_BRINGS "katena.io/brings"

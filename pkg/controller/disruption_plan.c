@@ -13,12 +13,13 @@ bool disruption_needs_scale(const json_t *budget)
 }
 
 /* When the eviction of a pod was allowed; 0: it was not. An entry that is older than the pod was for another
- * one of its name, and one that is older than its binding has made it move. */
+ * one of its name, and one that is older than its last move is used up. */
 static int64_t allowed_at(const struct disruption_view *view, const json_t *pod)
 {
     int64_t at = kube_time(json_str(view->budget, "status", "disruptedPods", kube_name(pod)));
-    int64_t bound = kube_time(json_str(kube_condition(pod, "PodScheduled"), "lastTransitionTime"));
-    bool moved = (kube_annotation(pod, MOVE_ANNOTATION) || kube_created(pod) < bound) && at <= bound;
+    const json_t *bound = kube_condition(pod, "PodScheduled");
+    bool moved = !strcmp(json_str_or_empty(bound, "reason"), MOVE_BOUND) &&
+                 at <= kube_time(json_str(bound, "lastTransitionTime"));
     return kube_deleting(pod) || moved || at < kube_created(pod) ? 0 : at;
 }
 

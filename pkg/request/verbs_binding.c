@@ -2,6 +2,7 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "client/kube.h"
 #include "client/move.h"
 #include "object/registry.h"
 
@@ -100,6 +101,8 @@ int verbs_binding(struct api_call *call)
     if (json_object_size(annotations) > 0)
         json_object_update(json_object_ensure(json_object_get(pod, "metadata"), "annotations"), annotations);
     set_scheduled(call, pod);
+    if (is_move(call))
+        json_set_str(kube_condition(pod, "PodScheduled"), "reason", MOVE_BOUND);
     if (is_move(call) && !json_at(binding, "metadata", "labels", MOVE_CONNECTIONS))
         forget_node(call, pod);
     admission_topology(call, pod);

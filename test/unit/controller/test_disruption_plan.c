@@ -101,9 +101,33 @@ static void test_pods_that_are_about_to_go(void **state)
     assert_int_equal(due_us, 0);
 }
 
+static bool is_charged(const char *reason, int bound_s)
+{
+    json_auto_t *budget =
+        jq("{'spec':{'minAvailable':1},'status':{'disruptedPods':{'p0':'2026-01-01T00:59:30Z'}}}");
+    json_auto_t *list = pods(2, 0);
+    json_array_append_new(
+        json_at(json_array_get(list, 0), "status", "conditions"),
+        jq("{'type':'PodScheduled','reason':'%s','lastTransitionTime':'2026-01-01T00:59:%dZ'}", reason,
+           bound_s));
+    int64_t due_us;
+    json_auto_t *status = status_of(budget, list, 0, &due_us);
+    return json_int_or(-1, status, "disruptionsAllowed") == 0;
+}
+
+static void test_only_a_move_uses_an_eviction_up(void **state)
+{
+    (void)state;
+    assert_true(is_charged("", 30));
+    assert_true(is_charged("", 31)); /* the scheduler's clock is ahead */
+    assert_true(is_charged("Moved", 29));
+    assert_false(is_charged("Moved", 30));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_what_has_to_stay),
     cmocka_unit_test(test_the_condition),
     cmocka_unit_test(test_pods_that_are_about_to_go),
+    cmocka_unit_test(test_only_a_move_uses_an_eviction_up),
 };
 UNIT_MAIN(tests)
