@@ -3,8 +3,9 @@
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 
-# busy.py KUBECONFIG FILE kept|new: writes over one connection, or one for each request, until FILE is gone, and prints what
-# failed. As clients do, it does not use a connection that the other side has ended.
+# busy.py KUBECONFIG FILE MODE POD: asks until FILE is gone, never twice, and prints what failed. It writes over one connection
+# (kept) or one for each request (new), or asks the kubelet (log, exec, stats). As clients do, it does not use a connection
+# that the other side has ended.
 cat >busy.py <<'PY'
 import base64
 import http.client
@@ -14,7 +15,7 @@ import select
 import ssl
 import sys
 
-config, running, mode = sys.argv[1:]
+config, running, mode, pod = sys.argv[1:]
 with open(config) as file:
     text = dict(line.strip().split(": ", 1) for line in file if ": " in line)
 with open(f"{mode}.pem", "wb") as file:
@@ -24,35 +25,46 @@ context = ssl.create_default_context(cadata=base64.b64decode(text["certificate-a
 context.load_cert_chain(f"{mode}.pem")
 host = text["server"].strip('"').removeprefix("https://")
 connection = http.client.HTTPSConnection(host, context=context, timeout=10)
+websocket = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Key": "A" * 22 + "=="}
+path, status, wanted = {
+    "log": (f"{pod}/log", 200, b"steady"),
+    "exec": (f"{pod}/exec?stdout=1&command=echo&command=steady", 101, b"steady"),
+    "stats": ("/stats/summary", 200, b'"name":"busybox"'),
+}.get(mode, ("/api/v1/namespaces/default/configmaps", 201, b"busy"))
 count = 0
 while os.path.exists(running):
     count += 1
     body = json.dumps({"metadata": {"name": f"busy-{mode}-{count}"}})
-    if connection.sock and (mode == "new" or select.select([connection.sock], [], [], 0)[0]):
+    if connection.sock and (mode != "kept" or select.select([connection.sock], [], [], 0)[0]):
         connection.close()
     try:
-        connection.request("POST", "/api/v1/namespaces/default/configmaps", body, {"Content-Type": "application/json"})
-        answer = connection.getresponse()
-        answer.read()
-        if answer.status != 201:
-            print("status", answer.status)
+        if status == 201:
+            connection.request("POST", path, body, {"Content-Type": "application/json"})
+        else:
+            connection.request("GET", path, headers=websocket if mode == "exec" else {})
+        with connection.getresponse() as answer:
+            got = answer.fp.readline() if answer.status == 101 else answer.read()
+        if answer.status != status or wanted not in got:
+            print(mode, answer.status, got[:200])
     except (OSError, http.client.HTTPException) as error:
         print(mode, count, type(error).__name__, error)
         connection.close()
 PY
 
 echo "the same program again"
-k create deployment steady --image=katena.local/nginx:1 >/dev/null
+k create deployment steady --image=katena.local/busybox:1 -- sh -c 'trap exit TERM; echo steady; sleep 3600 & wait' >/dev/null
 k rollout status deployment/steady --timeout=60s >/dev/null
 started() { k get pods -l app=steady -o 'jsonpath={.items[*].metadata.name} {.items[*].status.containerStatuses[*].containerID}'; }
 before=$(started)
 pid=$(node_pid)
 since=$(k get configmap kube-root-ca.crt -o 'jsonpath={.metadata.resourceVersion}')
+wait_equal 30 steady k logs deployment/steady
 touch running
-python3 busy.py "$KUBECONFIG" running kept >failed-kept &
-kept=$!
-python3 busy.py "$KUBECONFIG" running new >failed-new &
-new=$!
+clients=()
+for mode in kept new log exec stats; do
+    python3 busy.py "$KUBECONFIG" running $mode "/api/v1/namespaces/$NS/pods/${before%% *}" >failed-$mode 2>&1 &
+    clients+=($!)
+done
 ready() { grep -c "server: ready" "$E2E_DIR/katena.log"; }
 for _ in 1 2 3; do
     count=$(ready)
@@ -60,7 +72,7 @@ for _ in 1 2 3; do
     wait_equal 30 $((count + 1)) ready
 done
 rm running
-wait $kept $new
+wait "${clients[@]}"
 check_equal "$(cat failed-*)" ""
 check_equal "$(node_pid) $(started)" "$pid $before"
 k create configmap later >/dev/null

@@ -7,6 +7,7 @@
 #include "cluster/sealing.h"
 #include "http/http.h"
 #include "http/http_neighbours.h"
+#include "http/kubelet_gate.h"
 #include "https/pool.h"
 #include "peer/peer.h"
 #include "request/renewals.h"
@@ -22,7 +23,7 @@ static void server_free(struct api_server *server)
     api_bearers_stop(server);
     if (server->listen_fd)
         close(server->listen_fd);
-    pthread_mutex_destroy(&server->kubelet_lock);
+    kubelet_gate_free(server->kubelet);
     pthread_rwlock_destroy(&server->peers_lock);
     free(server->data_dir);
     free(server->node_name);
@@ -49,7 +50,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->neighbours = neighbours_new(server->node_name, http_neighbours_dial, server);
     server->port = options->port;
     server->listen_fd = options->listen_fd;
-    pthread_mutex_init(&server->kubelet_lock, NULL);
+    server->kubelet = kubelet_gate_new(options->kubelet_comes);
     pthread_rwlock_init(&server->peers_lock, NULL);
 
     int code = api_bearers_start(server, &options->authn, err);
@@ -109,10 +110,7 @@ int api_server_hand_over(struct api_server *server)
 
 void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_ops *ops, void *kubelet)
 {
-    pthread_mutex_lock(&server->kubelet_lock);
-    server->kubelet_ops = ops;
-    server->kubelet = kubelet;
-    pthread_mutex_unlock(&server->kubelet_lock);
+    kubelet_gate_set(server->kubelet, ops, kubelet);
 }
 
 struct neighbours *api_server_neighbours(struct api_server *server)

@@ -23,7 +23,8 @@ struct api_options {
     int listen_fd; /* what api_server_hand_over gave, which becomes the server's; 0: none */
     struct authn_options authn;
     struct audit_options audit;
-    bool aggregates; /* APIServices are kept and followed, which writes in the background */
+    bool aggregates;    /* APIServices are kept and followed, which writes in the background */
+    bool kubelet_comes; /* requests for it wait for api_server_set_kubelet */
 };
 
 /* Makes the server; writes bootstrap objects (namespaces, built-in RBAC roles, the kubernetes Service) into
@@ -44,7 +45,8 @@ int api_server_hand_over(struct api_server *server);
  * between that they may need. api_server_hand_over has to follow. */
 void api_server_drain(struct api_server *server);
 
-/* Joins the kubelet to the API, any time after the start. */
+/* Joins the kubelet to the API, any time after the start. NULL before it is freed, which waits for the calls
+ * that are in it; or when it will not come. */
 void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_ops *ops, void *kubelet);
 
 /* Joins the peer manager to the API (node list, metrics), any time after the start; NULL before it stops. */

@@ -55,11 +55,7 @@ struct api_server {
     struct api_http *http;           /* http/http.h */
 
     struct api_aggregator *aggregator; /* aggregator/aggregator.h; NULL: there is none */
-
-    /* Set by api_server_set_kubelet, read by log and stream requests. */
-    pthread_mutex_t kubelet_lock;
-    const struct api_kubelet_ops *kubelet_ops;
-    void *kubelet;
+    struct kubelet_gate *kubelet;      /* http/kubelet_gate.h */
 
     /* Set by api_server_set_peers. */
     pthread_rwlock_t peers_lock;

@@ -16,6 +16,7 @@
 #define FAREWELL_MS 100
 #define ANSWER_MS 500
 #define ROUND_US (500 * 1000LL)
+#define SPARE_US (5 * 1000 * 1000LL)
 #define ROUNDS_US (30 * 1000 * 1000LL) /* then nobody is let in: slow requests may overlap for ever */
 #define LAST_US (30 * 1000 * 1000LL)   /* for those that are in by then: what a webhook may take */
 
@@ -24,6 +25,26 @@ void http_holds_port(struct http_request *request, bool holds)
     if (request->holds_port != holds)
         atomic_fetch_add(&request->http->port_holders, holds ? 1 : -1);
     request->holds_port = holds;
+}
+
+void http_spare(struct http_request *request)
+{
+    atomic_store(&request->connection->spared_us, clock_mono_us() + SPARE_US);
+}
+
+/* Answers are spared only while others are let in, so nobody waits for a slow reader. Holders are read first:
+ * they become spared before they let go. */
+static bool is_held(struct api_http *http)
+{
+    int64_t now_us = clock_mono_us(), closed_us = http->leaving_us + ROUNDS_US;
+    if (atomic_load(&http->port_holders))
+        return now_us < closed_us + LAST_US;
+    bool spared = false;
+    pthread_mutex_lock(&http->lock);
+    for (const struct http_connection *c = http->connections; c && !spared; c = c->next)
+        spared = now_us < atomic_load(&c->spared_us);
+    pthread_mutex_unlock(&http->lock);
+    return spared && now_us < closed_us;
 }
 
 static void let_in_when_due(struct api_http *http)
@@ -48,7 +69,7 @@ static void drain(struct api_http *http)
         MHD_quiesce_daemon(http->daemon);
         http->leaving_us = http->let_in_us = clock_mono_us();
     }
-    while (atomic_load(&http->port_holders) && clock_mono_us() < http->leaving_us + ROUNDS_US + LAST_US) {
+    while (is_held(http)) {
         let_in_when_due(http);
         usleep(STEP_MS * 1000);
     }
@@ -79,7 +100,7 @@ static bool has_unanswered(struct api_http *http)
     for (const struct http_connection *c = http->connections; c && !young; c = c->next)
         young = !atomic_load(&c->requested);
     pthread_mutex_unlock(&http->lock);
-    return young || atomic_load(&http->active) > 0;
+    return young || atomic_load(&http->active) > 0 || is_held(http);
 }
 
 /* Who keeps a connection hears with an answer that it was the last one. Whoever is busy asks again within a
@@ -96,6 +117,7 @@ int api_http_hand_over(struct api_http *http)
         drain(http);
         ms = http->let_in_us == round_us ? ms + STEP_MS : 0;
     }
+    http_stream_end_all(http, false); /* what was spared in vain */
     int fd = http->listen_fd;
     http->listen_fd = -1;
     return fd;

@@ -64,12 +64,13 @@ struct http_connection {
     struct http_connection *prev, *next;
     int fd;
     int64_t accepted_us;
-    atomic_bool requested; /* a whole request header has come; read by the poller, too */
-    atomic_bool named;     /* somebody has said who they are */
-    bool surplus;          /* beyond the limit: answered with 429 */
-    bool leaving;          /* cut for somebody else */
-    bool identity_known;   /* the client certificate has been looked at … */
-    bool has_identity;     /* … and named somebody */
+    _Atomic int64_t spared_us; /* until when its answer is: http_spare; 0: it is not */
+    atomic_bool requested;     /* a whole request header has come; read by the poller, too */
+    atomic_bool named;         /* somebody has said who they are */
+    bool surplus;              /* beyond the limit: answered with 429 */
+    bool leaving;              /* cut for somebody else */
+    bool identity_known;       /* the client certificate has been looked at … */
+    bool has_identity;         /* … and named somebody */
     struct api_identity identity;
     struct http_sender sender;
     struct buf uri;  /* of its request */
@@ -157,6 +158,7 @@ struct http_stream {
     int fd; /* of the connection */
     uint64_t id;
     int64_t deadline_us; /* monotonic; 0: none */
+    int64_t spared_us;   /* as the connection's */
     int source_fd;       /* watched for input when armed; -1: none */
     atomic_int meeting;
     atomic_bool ended; /* the client hung up, the time is over, or the server stops */
@@ -275,6 +277,9 @@ void http_meeting_done(struct api_http *http, struct MHD_Connection *mhd, atomic
 /* Whether the next program waits for this request: while the server works on it, but not for what lasts as
  * long as the client likes. */
 void http_holds_port(struct http_request *request, bool holds);
+/* For an answer that ends by itself, but nobody knows when: the next program waits for it during its first
+ * seconds. Before the answer is begun. */
+void http_spare(struct http_request *request);
 
 /* ---- http_body.c ---- */
 
@@ -399,7 +404,7 @@ bool http_stream_wait(struct http_stream *stream);
 /* The same, until fd has something to read. */
 void http_stream_wait_source(struct http_stream *stream, int fd);
 void http_stream_wake(struct http_stream *stream);
-/* Ends all streams: their readers are called and see `ended`. with_work: those in_work, too. */
+/* Ends all streams: their readers are called and see `ended`. with_work: those in_work or spared, too. */
 void http_stream_end_all(struct api_http *http, bool with_work);
 
 /* ---- http_pod.c: pods/log, pods/exec, pods/attach, pods/portforward ---- */
@@ -411,8 +416,9 @@ void http_pod_free(struct http_job *job);
 
 /* ---- http_logs.c ---- */
 
-/* Streams what can be read from fd, which is closed at the end. */
-enum MHD_Result http_logs_reply(struct http_request *request, int fd);
+/* Streams what can be read from fd, which is closed at the end. finite: the client is to see an error when it
+ * is cut short. */
+enum MHD_Result http_logs_reply(struct http_request *request, int fd, bool finite);
 
 /* The same for the log of a pod, in the messages of a WebSocket when the client wants that (http_pod.c). */
 enum MHD_Result http_pod_reply_log(struct http_request *request, int fd);

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "http/kubelet_gate.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -121,13 +122,12 @@ static int measure(struct http_work *work)
     struct api_server *server = request->http->server;
     const struct report *report = report_at(request->path);
     json_auto_t *summary = NULL;
-    pthread_mutex_lock(&server->kubelet_lock);
-    const struct api_kubelet_ops *ops = server->kubelet_ops;
-    void *kubelet = server->kubelet;
-    pthread_mutex_unlock(&server->kubelet_lock);
+    void *kubelet;
+    const struct api_kubelet_ops *ops = kubelet_gate_enter(server->kubelet, &kubelet);
     if (!ops)
         return err_set(&request->err, ERR_UNAVAILABLE, "this node runs no pods");
     int rc = ops->summary(kubelet, report->volumes, &summary, &request->err);
+    kubelet_gate_leave(server->kubelet);
     if (!rc)
         report->put(&work->body, summary);
     return rc;

@@ -10,6 +10,7 @@
 struct http_log {
     struct http_stream stream;
     int fd;
+    bool finite;
 };
 
 static ssize_t read_log(void *cls, uint64_t position, char *out, size_t max)
@@ -18,7 +19,7 @@ static ssize_t read_log(void *cls, uint64_t position, char *out, size_t max)
     (void)position;
     http_stream_begin(&log->stream);
     if (atomic_load(&log->stream.ended))
-        return MHD_CONTENT_READER_END_OF_STREAM;
+        return log->finite ? MHD_CONTENT_READER_END_WITH_ERROR : MHD_CONTENT_READER_END_OF_STREAM;
     for (;;) {
         ssize_t n = read(log->fd, out, max);
         if (n > 0)
@@ -40,10 +41,11 @@ static void log_free(void *cls)
     free(log);
 }
 
-enum MHD_Result http_logs_reply(struct http_request *request, int fd)
+enum MHD_Result http_logs_reply(struct http_request *request, int fd, bool finite)
 {
     struct http_log *log = mem_zalloc(sizeof(*log));
     log->fd = fd;
+    log->finite = finite;
     int flags = fcntl(fd, F_GETFL);
     if (flags >= 0)
         fcntl(fd, F_SETFL, flags | O_NONBLOCK);

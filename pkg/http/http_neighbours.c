@@ -28,7 +28,8 @@ static int begin_answer(struct http_request *request, int *fd, struct err *err)
 enum MHD_Result http_neighbours_run(struct http_request *request)
 {
     int fd = -1;
-    return begin_answer(request, &fd, &request->err) ? http_reply_err(request) : http_logs_reply(request, fd);
+    return begin_answer(request, &fd, &request->err) ? http_reply_err(request)
+                                                     : http_logs_reply(request, fd, false);
 }
 
 static int refusal(int status, const char *node, const char *service, struct err *err)

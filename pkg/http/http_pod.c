@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "http/kubelet_gate.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -28,8 +29,9 @@ struct http_job {
     struct http_request *request;
     enum job_kind kind;
     json_t *pod;
-    const struct api_kubelet_ops *ops;
+    const struct api_kubelet_ops *ops; /* while the job is inside the gate, as is the next */
     void *kubelet;
+    bool here;             /* the pod is on this node */
     const char *elsewhere; /* the node that the pod is on, when that is another; part of pod */
     struct http_forward *forward;
     const char *container; /* part of pod, or an argument */
@@ -285,7 +287,7 @@ static int choose_container(struct http_job *job)
     return 0;
 }
 
-/* The pod, its container, and the kubelet or the node that runs it. */
+/* The pod, its container, and the node that runs it. */
 static int find_target(struct http_job *job)
 {
     struct http_request *request = job->request;
@@ -305,16 +307,8 @@ static int find_target(struct http_job *job)
         return job->kind == JOB_LOG ? 0
                                     : err_set(&request->err, ERR_BAD_REQUEST,
                                               "pod %s does not have a host assigned", request->route.name);
-    if (strcmp(node, server->node_name) != 0) {
-        job->elsewhere = node;
-        return 0;
-    }
-    pthread_mutex_lock(&server->kubelet_lock);
-    job->ops = server->kubelet_ops;
-    job->kubelet = server->kubelet;
-    pthread_mutex_unlock(&server->kubelet_lock);
-    if (!job->ops)
-        return err_set(&request->err, ERR_UNAVAILABLE, "the kubelet of node %s cannot be reached", node);
+    job->here = strcmp(node, server->node_name) == 0;
+    job->elsewhere = job->here ? NULL : node;
     return 0;
 }
 
@@ -339,7 +333,7 @@ static int ask_attach(struct http_job *job)
     return code;
 }
 
-static int ask_kubelet(struct http_job *job)
+static int call_kubelet(struct http_job *job)
 {
     struct err *err = &job->request->err;
     const struct api_kubelet_ops *ops = job->ops;
@@ -358,6 +352,18 @@ static int ask_kubelet(struct http_job *job)
                    ? ops->port_forward(job->kubelet, job->pod, job->ports, job->port_count, &job->url, err)
                    : ERR_UNAVAILABLE;
     }
+}
+
+static int ask_kubelet(struct http_job *job)
+{
+    struct api_server *server = job->request->http->server;
+    job->ops = kubelet_gate_enter(server->kubelet, &job->kubelet);
+    if (!job->ops)
+        return err_set(&job->request->err, ERR_UNAVAILABLE, "the kubelet of node %s cannot be reached",
+                       server->node_name);
+    int code = call_kubelet(job);
+    kubelet_gate_leave(server->kubelet);
+    return code;
 }
 
 static void *job_main(void *arg)
@@ -408,7 +414,7 @@ enum MHD_Result http_pod_run(struct http_request *request)
         code = job->kind == JOB_LOG ? log_options(job) : stream_options(job);
     if (!code && job->elsewhere)
         code = http_forward_new(&job->forward, request, job->elsewhere, job->kind != JOB_LOG);
-    else if (!code && !job->ops)
+    else if (!code && !job->here)
         return reply_nothing(request); /* no node has run it yet */
     if (!code)
         code = start_job(job);
@@ -421,7 +427,7 @@ enum MHD_Result http_pod_reply_log(struct http_request *request, int fd)
 {
     struct http_job *job = request->job;
     if (!job->upgrade.websocket)
-        return http_logs_reply(request, fd);
+        return http_logs_reply(request, fd, !job->log.follow);
     job->fd = job->upgrade.log_fd = fd;
     return http_upgrade_reply(request, &job->upgrade, NULL);
 }
@@ -431,6 +437,8 @@ enum MHD_Result http_pod_resume(struct http_request *request)
     struct http_job *job = request->job;
     if (job->code)
         return http_reply_err(request);
+    if (job->kind == JOB_EXEC || (job->kind == JOB_LOG && !job->log.follow))
+        http_spare(request);
     if (job->forward)
         return http_forward_reply(request, job->forward);
     if (job->kind != JOB_LOG)

@@ -124,6 +124,7 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
     atomic_init(&pump->holders, 1);
     http_stream_open(&pump->stream, request, 0);
     *left = &pump->stream.ended;
+    http_spare(request);
     begin_block(pump);
     struct MHD_Response *response =
         MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_front, pump, pump_free);

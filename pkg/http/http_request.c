@@ -404,6 +404,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     int64_t duration_us = verb == API_WATCH ? -1 : clock_mono_us() - request->started_us;
     metrics_count(&http->metrics, verb, request->status, duration_us);
     http_holds_port(request, false);
+    atomic_store(&request->connection->spared_us, 0);
     http_request_streams(request);
     http_aside_end(request);
     http_turn_free(request);

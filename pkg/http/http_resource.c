@@ -205,7 +205,7 @@ static enum MHD_Result answer(struct http_request *request)
         api_response_free(response);
         return call(request);
     }
-    http_holds_port(request, false);
+    http_holds_port(request, http_pod_handles(request)); /* the kubelet is yet to be asked */
     if (request->api.connect && response->status == MHD_HTTP_OK) {
         atomic_store(&request->meeting, HTTP_RUNNING);
         return http_proxy_handles(request) ? http_proxy_run(request) : http_pod_run(request);

@@ -40,6 +40,7 @@ void http_stream_open(struct http_stream *stream, struct http_request *request, 
     stream->mhd = request->mhd;
     stream->fd = request->connection->fd;
     stream->deadline_us = deadline_us;
+    stream->spared_us = atomic_load(&request->connection->spared_us);
     stream->source_fd = -1;
     atomic_init(&stream->meeting, HTTP_RUNNING);
     atomic_init(&stream->ended, false);
@@ -142,9 +143,10 @@ static void stream_end(struct http_stream *stream)
 
 void http_stream_end_all(struct api_http *http, bool with_work)
 {
+    int64_t now_us = clock_mono_us();
     pthread_mutex_lock(&http->lock);
     for (struct http_stream *s = http->streams; s; s = s->next)
-        if (with_work || !s->in_work)
+        if (with_work || (!s->in_work && s->spared_us <= now_us))
             stream_end(s);
     pthread_mutex_unlock(&http->lock);
 }

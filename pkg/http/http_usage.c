@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "http/kubelet_gate.h"
 #include "http/node_link.h"
 #include "object/selector.h"
 #include "http/http.h"
@@ -32,14 +33,14 @@ struct question {
 
 static int own_usage(struct api_server *server, json_t **out, struct err *err)
 {
-    pthread_mutex_lock(&server->kubelet_lock);
-    const struct api_kubelet_ops *ops = server->kubelet_ops;
-    void *kubelet = server->kubelet;
-    pthread_mutex_unlock(&server->kubelet_lock);
-    if (!ops || !ops->usage)
-        return err_set(err, ERR_UNAVAILABLE,
-                       ops ? "metrics are disabled on this node" : "this node runs no pods");
-    return ops->usage(kubelet, out, err);
+    void *kubelet;
+    const struct api_kubelet_ops *ops = kubelet_gate_enter(server->kubelet, &kubelet);
+    if (!ops)
+        return err_set(err, ERR_UNAVAILABLE, "this node runs no pods");
+    int rc = ops->usage ? ops->usage(kubelet, out, err)
+                        : err_set(err, ERR_UNAVAILABLE, "metrics are disabled on this node");
+    kubelet_gate_leave(server->kubelet);
+    return rc;
 }
 
 static int usage_elsewhere(const struct question *q, json_t **out, struct err *err)

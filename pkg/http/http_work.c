@@ -23,6 +23,7 @@ enum MHD_Result http_work_run(struct http_request *request, int (*fn)(struct htt
     struct http_work *work = mem_zalloc(sizeof(*work));
     *work = (struct http_work){.request = request, .fn = fn, .status = MHD_HTTP_OK};
     request->work = work;
+    http_holds_port(request, true);
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     int rc = pthread_create(&thread, &attributes, work_main, work);

@@ -255,6 +255,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     if (k->seals)
         memcpy(k->seal_key, options->seal_key, sizeof(k->seal_key));
     k->rt = cri_connect(options->endpoint);
+    k->api_rt = cri_connect(options->endpoint);
     k->pool = pool_new();
     k->events = event_recorder_new(options->client, "kubelet", options->node_name);
     k->cpus = (int)sysconf(_SC_NPROCESSORS_ONLN);
@@ -324,11 +325,10 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     return 0;
 }
 
-void kubelet_stop(struct kubelet *k)
+void kubelet_retire(struct kubelet *k)
 {
-    if (!k)
+    if (!k || atomic_exchange(&k->stopping, true))
         return;
-    k->stopping = true;
     client_watch_stop(k->watch);
     client_watch_stop(k->configmap_watch);
     client_watch_stop(k->secret_watch);
@@ -340,6 +340,22 @@ void kubelet_stop(struct kubelet *k)
         pthread_join(k->pleg_thread, NULL);
     pool_stop(k->pool);
     moves_free(k->moves);
+}
+
+void kubelet_interrupt(struct kubelet *k)
+{
+    if (!k)
+        return;
+    k->interrupted = true;
+    cri_abort(k->api_rt);
+}
+
+void kubelet_stop(struct kubelet *k)
+{
+    if (!k)
+        return;
+    kubelet_retire(k);
+    kubelet_interrupt(k);
     while (k->readers > 0)
         poll(NULL, 0, 10);
     csi_free(k->csi);
@@ -357,6 +373,7 @@ void kubelet_stop(struct kubelet *k)
     event_recorder_free(k->events);
     images_free(k->images);
     cri_disconnect(k->rt);
+    cri_disconnect(k->api_rt);
     pthread_mutex_destroy(&k->lock);
     json_decref(k->images_used);
     json_decref(k->images_seen);

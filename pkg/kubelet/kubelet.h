@@ -57,6 +57,12 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
  * some seconds longer than grace_us. */
 void kubelet_halt_pods(struct kubelet *kubelet, int64_t grace_us);
 
+/* Two steps of kubelet_stop, for who has something to do in between. After the first it works on no pod any
+ * more, but kubelet_api_ops still answer; the second ends what those wait for. NULL is fine, and so is twice.
+ */
+void kubelet_retire(struct kubelet *kubelet);
+void kubelet_interrupt(struct kubelet *kubelet);
+
 /* Stops working and frees; containers go on running. NULL is fine. */
 void kubelet_stop(struct kubelet *kubelet);
 

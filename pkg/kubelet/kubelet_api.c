@@ -12,11 +12,37 @@
 #include <string.h>
 #include <unistd.h>
 
+#define ADOPTION_LOOK_US 2000
+#define ADOPTION_LOOKS 2500
+
+static bool is_adopting(struct kubelet *k, const char *uid)
+{
+    bool adopting = false;
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *pod = k->pods; pod && !adopting; pod = pod->next) {
+        if (uid && strcmp(pod->uid, uid) != 0)
+            continue;
+        pthread_mutex_lock(&pod->lock);
+        adopting = pod->adopted && (pod->object || !k->synced);
+        pthread_mutex_unlock(&pod->lock);
+    }
+    pthread_mutex_unlock(&k->lock);
+    return adopting;
+}
+
+/* Containers that ran before the start are known only after their pod's first turn. uid NULL: all pods. */
+static void await_adoption(struct kubelet *k, const char *uid)
+{
+    for (int looks = 0; looks < ADOPTION_LOOKS && !k->stopping && is_adopting(k, uid); looks++)
+        usleep(ADOPTION_LOOK_US);
+}
+
 /* The id of a running container, or of any when running is false; the caller's. */
 static char *find_container(struct kubelet *k, const json_t *pod_object, const char *name, bool previous,
                             uint32_t *attempt, enum pod_container_state *state)
 {
     char *id = NULL;
+    await_adoption(k, kube_uid(pod_object));
     pthread_mutex_lock(&k->lock);
     struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(pod_object));
     struct kubelet_container *c = pod ? pod_container_find(pod, name) : NULL;
@@ -72,7 +98,7 @@ static bool still_running(void *arg)
     struct log_job *job = arg;
     uint32_t attempt;
     enum pod_container_state state = POD_STATE_NONE;
-    if (job->kubelet->stopping)
+    if (job->kubelet->interrupted)
         return false;
     char *id mem_auto = find_container(job->kubelet, job->pod, job->container, false, &attempt, &state);
     return id && strcmp(id, job->id) == 0 && state != POD_STATE_EXITED;
@@ -170,7 +196,7 @@ static int api_logs(void *context, const json_t *pod, const struct api_pod_log_o
                                              .follow = options->follow && !options->previous,
                                              .running = still_running,
                                              .arg = job,
-                                             .stop = &k->stopping};
+                                             .stop = &k->interrupted};
     job->fd = pipe_fds[1];
     fcntl(job->fd, F_SETFL, O_NONBLOCK);
     int rc = start_log_thread(job, err);
@@ -188,7 +214,7 @@ static int api_exec(void *context, const json_t *pod, const char *container, con
     char *id mem_auto = NULL;
     struct cri_exec exec = {command, tty, stdin_, stdout_, stderr_ && !tty};
     int rc = running_container(k, pod, container, &id, err);
-    return rc ? rc : k->rt->ops->exec(k->rt, id, &exec, url, err);
+    return rc ? rc : k->api_rt->ops->exec(k->api_rt, id, &exec, url, err);
 }
 
 static int api_attach(void *context, const json_t *pod, const char *container, bool stdin_, bool stdout_,
@@ -198,7 +224,7 @@ static int api_attach(void *context, const json_t *pod, const char *container, b
     char *id mem_auto = NULL;
     struct cri_exec exec = {NULL, tty, stdin_, stdout_, stderr_ && !tty};
     int rc = running_container(k, pod, container, &id, err);
-    return rc ? rc : k->rt->ops->attach(k->rt, id, &exec, url, err);
+    return rc ? rc : k->api_rt->ops->attach(k->api_rt, id, &exec, url, err);
 }
 
 static int api_port_forward(void *context, const json_t *pod, const int *ports, size_t port_count, char **url,
@@ -208,7 +234,7 @@ static int api_port_forward(void *context, const json_t *pod, const int *ports, 
     char *id mem_auto = find_sandbox(k, pod);
     if (!id)
         return err_set(err, ERR_INTERNAL, "unable to upgrade connection: pod does not exist");
-    return k->rt->ops->port_forward(k->rt, id, ports, port_count, url, err);
+    return k->api_rt->ops->port_forward(k->api_rt, id, ports, port_count, url, err);
 }
 
 static int api_usage(void *context, json_t **out, struct err *err)
@@ -224,6 +250,7 @@ static int api_summary(void *context, bool volumes, json_t **out, struct err *er
 {
     struct kubelet *k = context;
     atomic_fetch_add(&k->readers, 1);
+    await_adoption(k, NULL);
     int rc = usage_summary(k, volumes, out, err);
     atomic_fetch_sub(&k->readers, 1);
     return rc;

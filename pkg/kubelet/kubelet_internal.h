@@ -159,6 +159,7 @@ struct kubelet_adopted {
 struct kubelet {
     struct client *client;
     struct cri_runtime *rt;
+    struct cri_runtime *api_rt; /* for what the API asks, which goes on when rt is aborted */
     struct event_recorder *events;
     struct pool *pool;
     struct wakeups *wakeups;
@@ -201,6 +202,7 @@ struct kubelet {
     pthread_t pleg_thread;
     bool pleg_running;
     atomic_bool stopping;
+    atomic_bool interrupted;
     atomic_int readers;                        /* of logs and of usage, on threads of others */
     _Atomic int64_t halt_us, halt_critical_us; /* see shutdown_deadline_us */
     int64_t memory_bytes;                      /* of the host */

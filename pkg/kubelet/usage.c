@@ -58,11 +58,11 @@ int64_t usage_node_memory(void)
     return (total - available) * 1024;
 }
 
-static int take_reading(struct kubelet *k, struct reading *out, struct err *err)
+static int take_reading(struct cri_runtime *rt, struct reading *out, struct err *err)
 {
     Cri__ListContainerStatsResponse *response = NULL;
     *out = (struct reading){.containers = json_object()};
-    int rc = k->rt->ops->list_stats(k->rt, &response, err);
+    int rc = rt->ops->list_stats(rt, &response, err);
     for (size_t i = 0; rc == 0 && i < response->n_stats; i++) {
         const Cri__ContainerStats *stats = response->stats[i];
         if (!stats->attributes || !stats->cpu || !stats->cpu->usage_core_nano_seconds)
@@ -84,7 +84,7 @@ static int take_reading(struct kubelet *k, struct reading *out, struct err *err)
 int usage_counters(struct kubelet *k, json_t **out, struct err *err)
 {
     struct reading reading;
-    int rc = take_reading(k, &reading, err);
+    int rc = take_reading(k->api_rt, &reading, err);
     *out = reading.containers;
     return rc;
 }
@@ -94,7 +94,7 @@ int usage_memory(struct kubelet *k, json_t **out, struct err *err)
     struct reading reading;
     const char *id;
     json_t *container;
-    int rc = take_reading(k, &reading, err);
+    int rc = take_reading(k->rt, &reading, err);
     *out = json_object();
     json_object_foreach(reading.containers, id, container)
         json_object_set(*out, id, json_object_get(container, "memory"));
@@ -169,10 +169,10 @@ static json_t *all_pods(struct kubelet *k, const struct reading *before, const s
 int usage_measure(struct kubelet *k, json_t **out, struct err *err)
 {
     struct reading before, after = {0};
-    int rc = take_reading(k, &before, err);
+    int rc = take_reading(k->api_rt, &before, err);
     if (!rc) {
         usleep(WINDOW_US);
-        rc = take_reading(k, &after, err);
+        rc = take_reading(k->api_rt, &after, err);
     }
     if (!rc) {
         json_t *node = metrics_new("NodeMetrics", json_pack("{s:s}", "name", k->node_name));

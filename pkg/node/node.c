@@ -73,6 +73,7 @@ static int start_api(struct node *node, struct err *err)
                               .dns_address = *node->dns_address ? node->dns_address : NULL,
                               .advertise_address = node->address,
                               .aggregates = true,
+                              .kubelet_comes = !node->options.control_plane_only,
                               .listen_fd = node->options.listen_fd};
     int rc = write_kubeconfig(node, err);
     if (rc)
@@ -434,11 +435,30 @@ static void free_client(struct client *client)
         api_local_client_free(client);
 }
 
+static void stop_kubelet(struct node *node)
+{
+    kubelet_interrupt(node->kubelet);
+    if (node->api)
+        api_server_set_kubelet(node->api, NULL, NULL);
+    kubelet_stop(node->kubelet);
+}
+
+/* Requests are answered to the last, so pods keep their tunnel and their names until then. The kubelet may
+ * take long to end its work, and does so while connections are still let in. */
+static int hand_port_over(struct node *node)
+{
+    api_server_drain(node->api);
+    kubelet_retire(node->kubelet);
+    return api_server_hand_over(node->api);
+}
+
 /* next: who takes the sockets over; NULL: nobody. */
 static void stop(struct node *node, struct node_options *next)
 {
     if (node->api)
         api_server_end_waits(node->api);
+    if (node->api && !node->kubelet)
+        api_server_set_kubelet(node->api, NULL, NULL); /* after a start that failed, some may wait for it */
     helm_stop(node->helm);
     node_stop_components(node);
     node_stop_balance(node);
@@ -455,11 +475,8 @@ static void stop(struct node *node, struct node_options *next)
     local_volumes_stop(node->local_volumes);
     keep_stop(node->keep);
     if (next)
-        api_server_drain(node->api); /* while pods still have their kubelet, their tunnel and their names */
-    if (node->kubelet) {
-        api_server_set_kubelet(node->api, NULL, NULL);
-        kubelet_stop(node->kubelet);
-    }
+        next->listen_fd = hand_port_over(node);
+    kubelet_retire(node->kubelet);
     node_tunnel_stop(node);
     proxy_stop(node->proxy);
     containerd_release(node->containerd);
@@ -467,6 +484,7 @@ static void stop(struct node *node, struct node_options *next)
         next->dns_fd = dns_stop_for_next(node->dns);
     else
         dns_stop(node->dns);
+    stop_kubelet(node);
     free_client(node->dns_client);
     free_client(node->ingress_client);
     free_client(node->manifests_client);
@@ -481,8 +499,6 @@ static void stop(struct node *node, struct node_options *next)
     free_client(node->storage_client);
     blobs_free(node->blobs);
     if (node->api) {
-        if (next)
-            next->listen_fd = api_server_hand_over(node->api);
         api_server_set_peers(node->api, NULL);
         api_server_on_rotate(node->api, NULL, NULL);
         api_server_stop(node->api);

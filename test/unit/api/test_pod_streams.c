@@ -4,6 +4,7 @@
  */
 #include "unit.h"
 
+#include "http/kubelet_gate.h"
 #include "http_fixture.h"
 
 #include <fcntl.h>
@@ -555,6 +556,59 @@ static void test_a_stop_ends_open_streams(void **state)
     http_disconnect(&log);
 }
 
+static void *take_kubelet_away(void *done)
+{
+    api_server_set_kubelet(f.server, NULL, NULL);
+    *(atomic_bool *)done = true;
+    return NULL;
+}
+
+static void test_the_kubelet_stays_under_a_call(void **state)
+{
+    (void)state;
+    struct kubelet_gate *gate = f.server->kubelet;
+    void *context;
+    pthread_t thread;
+    atomic_bool done = false;
+    assert_non_null(kubelet_gate_enter(gate, &context));
+    assert_int_equal(pthread_create(&thread, NULL, take_kubelet_away, &done), 0);
+    for (; kubelet_gate_enter(gate, &context); usleep(1000))
+        kubelet_gate_leave(gate);
+    json_decref(http_json(&f, 503, "GET", PODS "/one/log", NULL, NULL));
+    assert_false(done);
+    kubelet_gate_leave(gate);
+    pthread_join(thread, NULL);
+    api_server_set_kubelet(f.server, &ops, NULL);
+}
+
+static void *hand_over(void *server)
+{
+    close(api_server_hand_over(server));
+    return NULL;
+}
+
+/* The last one: the server has no port afterwards. */
+static void test_the_port_stays_for_a_log(void **state)
+{
+    (void)state;
+    struct http_client c;
+    pthread_t thread;
+    log_with("old\n");
+    api_server_drain(f.server);
+    http_connect(&c, &f, f.admin);
+    assert_true(http_send_text(&c, "GET " PODS "/one/log HTTP/1.1\r\nHost: a\r\n\r\n"));
+    assert_true(http_receive_head(&c));
+    assert_true(http_chunk(&c, &c.body));
+    assert_int_equal(pthread_create(&thread, NULL, hand_over, f.server), 0);
+    json_decref(http_json(&f, 200, "GET", PODS "/one", NULL, NULL)); /* a round later */
+    assert_int_equal(write(kubelet.log_fds[1], "new\n", 4), 4);
+    close(kubelet.log_fds[1]);
+    assert_true(http_chunk(&c, &c.body));
+    assert_string_equal(c.body.data, "old\nnew\n");
+    http_disconnect(&c);
+    pthread_join(thread, NULL);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest elsewhere[] = {
@@ -585,6 +639,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_nothing_is_lost_at_the_end_of_a_stream),
         cmocka_unit_test(test_a_large_input_arrives_whole),
         cmocka_unit_test(test_a_stop_ends_open_streams),
+        cmocka_unit_test(test_the_kubelet_stays_under_a_call),
+        cmocka_unit_test(test_the_port_stays_for_a_log),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
