@@ -19,6 +19,10 @@ int main(int argc, char **argv)
         ok = paper_table_2();
     } else if (strcmp(what, "table3") == 0) {
         ok = paper_table_3(1);
+    } else if (strcmp(what, "figure4.2") == 0) {
+        ok = paper_figure_4_2(file);
+    } else if (strcmp(what, "figure4.3") == 0) {
+        ok = paper_figure_4_3(file);
     } else if (strcmp(what, "figure7") == 0) {
         ok = paper_figure_7(file);
     } else if (strcmp(what, "figure8") == 0) {
@@ -34,10 +38,11 @@ int main(int argc, char **argv)
         ok = argc > 3 ? paper_plans((uint32_t)strtoul(argv[2], NULL, 10), strtoull(argv[3], NULL, 10))
                       : paper_plans(1000, 1);
     } else {
-        fprintf(stderr,
-                "usage: %s table1|table2|table3|figure{7,9,11,12} FILE|figure8 FILE [NODES SLOTS]|plans "
-                "[NODES SEED]\n",
-                argv[0]);
+        fprintf(
+            stderr,
+            "usage: %s table1|table2|table3|figure{4.2,4.3,7,9,11,12} FILE|figure8 FILE [NODES SLOTS]|plans "
+            "[NODES SEED]\n",
+            argv[0]);
         return 2;
     }
     if (!ok)

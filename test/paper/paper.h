@@ -1,7 +1,6 @@
 /*
  * The tables and figures of the papers, each beside what this code gives (hack/paper runs it).
- * Papers: "Blockchain Based Cloud Management Architecture for Maximum Availability" (tables) and the one on
- * decentralized application migration with roles from a verifiable delay function (figures).
+ * docs/papers.md says which paper each is of.
  */
 #ifndef KATENA_PAPER_H
 #define KATENA_PAPER_H
@@ -14,6 +13,8 @@
 bool paper_table_1(void);
 bool paper_table_2(void);
 bool paper_table_3(uint64_t seed);
+bool paper_figure_4_2(const char *svg_path);
+bool paper_figure_4_3(const char *svg_path);
 bool paper_figure_7(const char *svg_path);
 bool paper_figure_8(const char *svg_path, uint32_t nodes, uint32_t slots);
 bool paper_figure_9(const char *svg_path);
