@@ -1,0 +1,20 @@
+# What the runs of ./hack/paper with real nodes share (docs/papers.md). They leave their results in PAPER_DIR.
+. "$ROOT/e2e/moving.sh"
+: "${PAPER_DIR:?is set by ./hack/paper}"
+
+report() { tee -a "$PAPER_REPORT"; }
+now_ms() { date +%s%3N; }
+
+# Two nodes, whose pods the test can reach.
+pair_begin() {
+    local i
+    moving_begin 2
+    for i in 1 2; do ip route add "$(nk 1 get node "node$i" -o 'jsonpath={.spec.podCIDR}')" via "10.99.0.$i"; done
+}
+
+# to_and_fro POD MODE COUNT: a line for each move goes to POD.jsonl.
+to_and_fro() {
+    KUBECTL=$KUBECTL python3 -B "$ROOT/e2e/moves.py" "$(net_config 1)" "$@" >"$PAPER_DIR/$1.jsonl"
+    wait_equal 60 1 counters
+    check_counts "$1"
+}
