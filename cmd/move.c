@@ -91,6 +91,8 @@ static void print_result(const json_t *move)
     printf("%s moved from %s to %s in mode %s\n", json_str_or_empty(move, "spec", "pod"),
            json_str_or_empty(status, "from"), json_str_or_empty(status, "to"),
            json_str_or_empty(status, "mode"));
+    if (json_at(status, "bytesAhead"))
+        printf("ahead               %.1f MiB\n", (double)json_int_or(0, status, "bytesAhead") / (1 << 20));
     printf("saved    %6.2f s\n", seconds(status, "savedMillis"));
     printf("sent     %6.2f s   %.1f MiB\n", seconds(status, "sentMillis"),
            (double)json_int_or(0, status, "bytes") / (1 << 20));

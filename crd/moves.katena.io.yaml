@@ -126,3 +126,7 @@ spec:
                 type: "string"
                 format: "date-time"
                 description: "When it ended. It is deleted an hour later."
+              bytesAhead:
+                type: "integer"
+                format: "int64"
+                description: "How much memory was sent while the pod still ran. Absent where the source's kernel does not track written pages."

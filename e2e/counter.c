@@ -5,6 +5,9 @@
  * open, in its own layer and in a volume, and as a datagram to port 9000 of WITNESS. It answers each line at
  * port 8080 with "LIFE COUNT", where LIFE is drawn at its start. A new life goes on after the files' last
  * line.
+ *
+ * With each number it changes a page. It checks all pages before it answers, and aborts if one is out of
+ * date.
  */
 #include <arpa/inet.h>
 #include <poll.h>
@@ -19,10 +22,17 @@
 
 static volatile sig_atomic_t ending;
 static char *memory;
+static size_t pages, changes;
 
 static void end(int signal)
 {
     ending = signal;
+}
+
+/* How often a page was changed, plus its number. */
+static size_t *stamp(size_t page)
+{
+    return (size_t *)(memory + page * PAGE) + 1;
 }
 
 static void fill_memory(size_t size)
@@ -30,6 +40,21 @@ static void fill_memory(size_t size)
     memory = malloc(size + 1);
     for (size_t at = 0; at < size; at += PAGE)
         if (!memory || getrandom(memory + at, at & PAGE ? PAGE : 1, 0) < 0)
+            abort();
+    for (; pages < size / PAGE; pages++)
+        *stamp(pages) = pages;
+}
+
+static void change_memory(void)
+{
+    if (pages)
+        ++*stamp(changes++ % pages);
+}
+
+static void check_memory(void)
+{
+    for (size_t page = 0; page < pages; page++)
+        if (*stamp(page) != page + changes / pages + (page < changes % pages))
             abort();
 }
 
@@ -48,6 +73,7 @@ static void serve(struct pollfd fds[SOCKETS], const char *answer, int len)
     char line[64];
     if (poll(fds, SOCKETS, 50) <= 0)
         return;
+    check_memory();
     for (struct pollfd *client = fds + 1; client < fds + SOCKETS; client++) {
         if (client->fd < 0) {
             client->fd = accept(fds->fd, NULL, NULL);
@@ -81,6 +107,7 @@ int main(int argc, char **argv)
         dprintf(fileno(volume), "%u\n", count);
         if (argc > 2 && inet_aton(argv[2], &witness.sin_addr))
             sendto(datagrams, line, len, 0, (const struct sockaddr *)&witness, sizeof(witness));
+        change_memory();
         serve(fds, line, len);
     }
     return 0;

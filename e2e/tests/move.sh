@@ -12,6 +12,8 @@ check_fails "node node1 has the pod already" move pod/one --to node1 --dry-run
 if has_criu; then
     check_contains "$(move pod/one --to node2)" "one moved from node1 to node2 in mode Memory"
     wait_equal 60 "$born" life one
+    tracked=$(criu check --feature mem_dirty_track &>/dev/null && echo true || echo false)
+    check_equal "$(nk 1 get moves -o json | jq '.items[0].status | .bytesAhead > 0')" "$tracked"
 else
     move pod/one --to node2 --mode files
 fi

@@ -10,6 +10,7 @@
 #include "cri/containerd_internal.h"
 #include "pack/pack.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <mntent.h>
@@ -19,6 +20,8 @@
 
 #define RUNC_ROOT "/run/containerd/runc/k8s.io"
 #define OVERRIDES "criu-overrides.conf" /* in the bundle */
+#define PARENT "parent"                 /* the link from a save to the one before */
+#define SOFT_DIRTY (UINT64_C(1) << 55)  /* in an entry of /proc/PID/pagemap */
 #define SAVE_US INT64_C(600000000)
 #define COMPLAINTS_MAX 3
 #define COMPLAINT_MAX 250
@@ -36,6 +39,15 @@ bool carry_possible(void)
 {
     mem_auto char *criu = tool_find("criu");
     return criu != NULL;
+}
+
+/* Asks about a page that has just been written. */
+bool carry_tracks_memory(void)
+{
+    uint64_t entry = 0;
+    off_t at = (off_t)((uintptr_t)&entry / (uintptr_t)getpagesize() * sizeof(entry));
+    flow_auto_fd int fd = open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && pread(fd, &entry, sizeof(entry), at) == sizeof(entry) && (entry & SOFT_DIRTY);
 }
 
 /* On which runc finds our CRIU, and CRIU finds tar. */
@@ -79,6 +91,10 @@ int carry_explain(const char *dir, const char *log, struct err *err)
     mem_auto char *path = mem_printf("%s/%s", dir, log), *text = containerd__read_file(path);
     buf_auto struct buf said = BUF_INIT;
     char *rest = text;
+    if (text && strstr(text, "Can't get rlimit 0: Operation not permitted"))
+        return err_set(err, err->code,
+                       "CRIU cannot save processes of another user or group than root, since "
+                       "this node lacks CAP_SYS_RESOURCE; try mode Files");
     for (int count = 0; rest && count < COMPLAINTS_MAX;) {
         const char *error = strstr(strsep(&rest, "\n"), "Error (");
         const char *words = error ? strstr(error, "): ") : NULL;
@@ -90,7 +106,8 @@ int carry_explain(const char *dir, const char *log, struct err *err)
     return said.len ? err_set(err, err->code, "CRIU: %s", said.data) : err->code;
 }
 
-int carry_save(const char *id, const char *dir, bool connections, struct err *err)
+/* option: one more of runc's. */
+static int checkpoint(const char *id, const char *dir, const char *option, bool connections, struct err *err)
 {
     mem_auto char *settings = mem_printf("%s/settings", dir), *places = search_path();
     mem_auto char *path = mem_printf("PATH=%s", places),
@@ -105,6 +122,7 @@ int carry_save(const char *id, const char *dir, bool connections, struct err *er
                                 "--leave-running",
                                 "--tcp-established",
                                 "--file-locks",
+                                option,
                                 "--image-path",
                                 dir,
                                 "--work-path",
@@ -116,6 +134,33 @@ int carry_save(const char *id, const char *dir, bool connections, struct err *er
         return err->code;
     int rc = tool_run(&(struct tool_call){.argv = argv, .env = env, .timeout_us = SAVE_US}, NULL, err);
     return rc ? carry_explain(dir, "dump.log", err) : 0;
+}
+
+int carry_save(const char *id, const char *dir, const char *ahead, bool connections, struct err *err)
+{
+    mem_auto char *option = mem_printf("--parent-path=%s", ahead ?: "");
+    return checkpoint(id, dir, option, connections, err);
+}
+
+int carry_save_ahead(const char *id, const char *dir, struct err *err)
+{
+    return checkpoint(id, dir, "--pre-dump", true, err);
+}
+
+/* parent: NULL for none. */
+static int set_parent(const char *dir, const char *parent, struct err *err)
+{
+    flow_auto_fd int fd = open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 || (unlinkat(fd, PARENT, 0) && errno != ENOENT) || (parent && symlinkat(parent, fd, PARENT)))
+        return err_set_errno(err, "set %s/" PARENT, dir);
+    return 0;
+}
+
+int carry_join(const char *dir, const char *ahead, struct err *err)
+{
+    mem_auto char *first = ahead ? mem_printf("%s/%s", dir, ahead) : NULL;
+    int rc = set_parent(dir, ahead, err);
+    return rc || !first ? rc : set_parent(first, NULL, err);
 }
 
 bool carry_under_way(const char *dir)

@@ -6,6 +6,7 @@
  * start.
  *
  * connections: those of TCP go along, which takes the same address. Else they are found closed.
+ * ahead: a folder of carry_save_ahead, as a path relative to dir; NULL: there is none.
  *
  * Any thread; the calls block. Texts that come out are the caller's.
  */
@@ -22,6 +23,8 @@
 
 /* Whether the node has CRIU. */
 bool carry_possible(void);
+/* Whether its kernel tracks which pages a process writes, which carry_save_ahead needs. */
+bool carry_tracks_memory(void);
 
 /* Where the writable layer of a running container is, until that is removed. */
 int carry_upper_dir(const char *data_dir, const char *id, char **out, struct err *err);
@@ -30,10 +33,16 @@ char *carry_shared_memory(const char *data_dir, const char *sandbox_id);
 
 /* Saves the processes of a frozen container into a new folder, and leaves them frozen. To interrupt CRIU
  * would damage them, so it goes on when this process ends: nobody may thaw them while it is under way. */
-int carry_save(const char *id, const char *dir, bool connections, struct err *err);
+int carry_save(const char *id, const char *dir, const char *ahead, bool connections, struct err *err);
+/* The same for only the memory of a container that runs, and goes on. A save can leave out what has not been
+ * written since the last of these. */
+int carry_save_ahead(const char *id, const char *dir, struct err *err);
 bool carry_under_way(const char *dir);
 /* Puts what CRIU has complained of in a log of dir, if anything, in the place of err's message. */
 int carry_explain(const char *dir, const char *log, struct err *err);
+
+/* Has a save that came from another node take the rest of its pages from ahead, whatever it says itself. */
+int carry_join(const char *dir, const char *ahead, struct err *err);
 
 /* The container that was created is to start with a packed layer, and from memory, a folder of
  * carry_save (NULL: afresh). Processes that are restored are stopped until they get SIGCONT. */

@@ -106,13 +106,11 @@ uint64_t move_layer_bytes(const struct kubelet_container *c)
 }
 
 /* Memory has keys in it, and stays off the disk. */
-static int add_memory(const struct kubelet_pod *pod, json_t *folders, struct err *err)
+int move_add_memory(const struct kubelet_pod *pod, const char *part, json_t *folders, struct err *err)
 {
-    mem_auto char *memory = move_path(pod, "memory", "");
-    mem_auto char *shared = carry_shared_memory(pod->kubelet->data_dir, pod->sandbox_id);
+    mem_auto char *memory = move_path(pod, part, "");
     json_array_append_new(folders, json_string(memory));
-    json_array_append_new(folders, json_string(shared));
-    move_forget_memory(pod);
+    umount2(memory, MNT_DETACH);
     int rc = volume_make_dirs(memory, 0700, err);
     if (!rc && mount("tmpfs", memory, "tmpfs", MS_NOSUID | MS_NODEV, "mode=0700"))
         rc = err_set_errno(err, "mount tmpfs at %s", memory);
@@ -121,7 +119,8 @@ static int add_memory(const struct kubelet_pod *pod, json_t *folders, struct err
 
 void move_forget_memory(const struct kubelet_pod *pod)
 {
-    mem_auto char *memory = move_path(pod, "memory", "");
+    mem_auto char *memory = move_path(pod, "memory", ""), *ahead = move_path(pod, "ahead", "");
+    umount2(ahead, MNT_DETACH);
     umount2(memory, MNT_DETACH);
 }
 
@@ -141,7 +140,12 @@ int move_folders(const struct kubelet_pod *pod, const json_t *object, json_t **o
             json_array_append_new(*out, json_string(path));
     }
     int rc = volume_make_dirs(layers, 0700, err);
-    return rc || move_mode(pod) != MOVE_MEMORY ? rc : add_memory(pod, *out, err);
+    if (rc || move_mode(pod) != MOVE_MEMORY)
+        return rc;
+    mem_auto char *shared = carry_shared_memory(pod->kubelet->data_dir, pod->sandbox_id);
+    rc = move_add_memory(pod, "memory", *out, err);
+    json_array_append_new(*out, json_string(shared));
+    return rc;
 }
 
 /* ---- the turn ---- */
@@ -187,14 +191,16 @@ static struct move_step decide(struct kubelet_pod *pod)
         return (struct move_step){MOVE_REST, state};
     if (pod->kubelet->stopping || pod->kubelet->halt_us)
         fail(pod, "katena was stopped");
-    else if ((state == MOVE_OFFERED || state == MOVE_SAVED) && move_called_off(pod))
+    else if ((move_lets_run(state) || state == MOVE_SAVED) && move_called_off(pod))
         fail(pod, "the move was called off");
     const struct move_view view = {.own = move_side_of(move->record),
                                    .other = move_side_of(move->heard),
                                    .heard = move->heard != NULL,
                                    .trouble = move->trouble,
                                    .late = clock_wall_us() > json_int_or(0, move->record, "deadline"),
-                                   .deleted = move->deleted};
+                                   .deleted = move->deleted,
+                                   .ahead = state == MOVE_OFFERED && move_mode(pod) == MOVE_MEMORY &&
+                                            carry_tracks_memory()};
     if (view.other.attempt == view.own.attempt && json_str(move->heard, "reason"))
         move_blame(pod, json_str(move->heard, "reason"));
     if (view.deleted || view.late)
@@ -207,11 +213,19 @@ static struct move_step decide(struct kubelet_pod *pod)
 /* False: it is to be tried again later. */
 static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move_step step)
 {
-    static move_action_fn *const actions[MOVE_ACTIONS] = {
-        [MOVE_SURVEY] = move_survey,   [MOVE_SAVE] = move_save,       [MOVE_BIND] = move_give,
-        [MOVE_RETURN] = move_return,   [MOVE_PREPARE] = move_prepare, [MOVE_FETCH] = move_fetch,
-        [MOVE_RESTORE] = move_restore, [MOVE_CONFIRM] = move_confirm, [MOVE_WAKE] = move_wake,
-        [MOVE_CLEAR] = move_clear};
+    static move_action_fn *const actions[MOVE_ACTIONS] = {[MOVE_SURVEY] = move_survey,
+                                                          [MOVE_SAVE] = move_save,
+                                                          [MOVE_BIND] = move_give,
+                                                          [MOVE_RETURN] = move_return,
+                                                          [MOVE_PREPARE] = move_prepare,
+                                                          [MOVE_FETCH] = move_fetch,
+                                                          [MOVE_RESTORE] = move_restore,
+                                                          [MOVE_CONFIRM] = move_confirm,
+                                                          [MOVE_WAKE] = move_wake,
+                                                          [MOVE_CLEAR] = move_clear,
+                                                          [MOVE_SAVE_AHEAD] = move_save_ahead,
+                                                          [MOVE_FETCH_AHEAD] = move_fetch_ahead,
+                                                          [MOVE_RETRACT] = move_retract};
     struct err err;
     int rc = actions[step.action] ? actions[step.action](pod, object, &err) : 0;
     if (!rc)

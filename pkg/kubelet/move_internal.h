@@ -5,13 +5,13 @@
  *     move_api.c       the Move and the pod's binding
  *     move_records.c   <data-dir>/moves/<uid of the pod>
  *     move_talk.c      the other node
- *     move_source.c, move_target.c   the actions
+ *     move_source.c, move_target.c, move_ahead.c   the actions
  *
  * A record is JSON: namespace, pod, state, attempt, other (the node), move and moveUID, spec and status (of
  * the Move), deadline and stopped (this node's wall clock), containers (by name: id, upper, restarts,
  * ready, started; or id and ended), folders (that the source sends), images (that the target has), reason,
  * guest (address, and sandbox that has it), follow (the target's: paths of kept volumes at the source),
- * followBytes (the source's).
+ * followBytes (the source's), ahead (by the names of containers: the id of the run that was copied ahead).
  */
 #ifndef KATENA_KUBELET_MOVE_INTERNAL_H
 #define KATENA_KUBELET_MOVE_INTERNAL_H
@@ -72,6 +72,8 @@ char *move_path(const struct kubelet_pod *pod, const char *part, const char *con
 /* The paths of all that travels, in the same order on both nodes. Makes those that are the move's own. */
 int move_folders(const struct kubelet_pod *pod, const json_t *object, json_t **out, struct err *err);
 uint64_t move_layer_bytes(const struct kubelet_container *c); /* of its packed layer; 0: there is none */
+/* Makes a part anew, as a tmpfs, and adds its path to folders. */
+int move_add_memory(const struct kubelet_pod *pod, const char *part, json_t *folders, struct err *err);
 void move_forget_memory(const struct kubelet_pod *pod);
 
 /* move_api.c */
@@ -89,6 +91,12 @@ int move_listen(struct kubelet_pod *pod, struct err *err);
 typedef int move_action_fn(struct kubelet_pod *pod, const json_t *object, struct err *err);
 move_action_fn move_survey, move_save, move_give, move_return;
 move_action_fn move_prepare, move_fetch, move_restore, move_confirm, move_wake, move_clear;
+move_action_fn move_save_ahead, move_fetch_ahead, move_retract;
+
+/* move_ahead.c */
+char *move_ahead_of(const struct kubelet_container *c); /* as carry.h wants it; NULL: nothing was copied */
+/* After a save into dir has failed with err: clears the way for a whole one. */
+int move_do_without_ahead(const struct kubelet_container *c, const char *dir, struct err *err);
 
 /* move_target.c: probes go on where they were; containers that are new here get their past. */
 void move_resume_probes(struct kubelet_container *c, const json_t *object);

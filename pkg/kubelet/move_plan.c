@@ -8,7 +8,7 @@ static const char *const names[MOVE_STATES] = {
     [MOVE_SAVING] = "Saving",       [MOVE_SAVED] = "Saved",         [MOVE_GIVEN] = "Given",
     [MOVE_RETURNING] = "Returning", [MOVE_PREPARING] = "Preparing", [MOVE_READY] = "Ready",
     [MOVE_RECEIVED] = "Received",   [MOVE_RESTORED] = "Restored",   [MOVE_WAKING] = "Waking",
-    [MOVE_CLEARING] = "Clearing",
+    [MOVE_CLEARING] = "Clearing",   [MOVE_AHEAD] = "Ahead",         [MOVE_PRIMED] = "Primed",
 };
 
 const char *move_state_name(enum move_state state)
@@ -37,7 +37,7 @@ bool move_must_last(enum move_state state)
 
 bool move_lets_run(enum move_state state)
 {
-    return state == MOVE_HERE || state == MOVE_OFFERED;
+    return state == MOVE_HERE || state == MOVE_OFFERED || state == MOVE_AHEAD;
 }
 
 bool move_at_rest(enum move_state state)
@@ -65,8 +65,10 @@ static struct move_step plan_source(const struct move_view *view)
     enum move_state state = view->own.state;
     bool ends = view->trouble || view->late || view->deleted || other_let_go(view);
     if (ends)
-        return step(MOVE_PASS, state == MOVE_OFFERED ? MOVE_HERE : MOVE_RETURNING);
+        return move_lets_run(state) ? step(MOVE_RETRACT, MOVE_HERE) : step(MOVE_PASS, MOVE_RETURNING);
     if (state == MOVE_OFFERED && other_is(view, MOVE_READY))
+        return view->ahead ? step(MOVE_SAVE_AHEAD, MOVE_AHEAD) : step(MOVE_SURVEY, MOVE_SAVING);
+    if (state == MOVE_AHEAD && other_is(view, MOVE_PRIMED))
         return step(MOVE_SURVEY, MOVE_SAVING);
     if (state == MOVE_SAVING)
         return step(MOVE_SAVE, MOVE_SAVED);
@@ -96,7 +98,9 @@ static struct move_step plan_target(const struct move_view *view)
         return step(MOVE_PASS, MOVE_CLEARING);
     if (state == MOVE_PREPARING)
         return step(MOVE_PREPARE, MOVE_READY);
-    if (state == MOVE_READY && other_is(view, MOVE_SAVED))
+    if (state == MOVE_READY && other_is(view, MOVE_AHEAD))
+        return step(MOVE_FETCH_AHEAD, MOVE_PRIMED);
+    if ((state == MOVE_READY || state == MOVE_PRIMED) && other_is(view, MOVE_SAVED))
         return step(MOVE_FETCH, MOVE_RECEIVED);
     if (state == MOVE_RECEIVED)
         return step(MOVE_RESTORE, MOVE_RESTORED);
@@ -109,6 +113,7 @@ struct move_step move_plan(const struct move_view *view)
 {
     switch (view->own.state) {
     case MOVE_OFFERED:
+    case MOVE_AHEAD:
     case MOVE_SAVING:
     case MOVE_SAVED:
         return plan_source(view);
@@ -116,6 +121,7 @@ struct move_step move_plan(const struct move_view *view)
         return plan_given(view);
     case MOVE_PREPARING:
     case MOVE_READY:
+    case MOVE_PRIMED:
     case MOVE_RECEIVED:
     case MOVE_RESTORED:
         return plan_target(view);

@@ -8,6 +8,9 @@
  *     source   Here  Offered          Saving  Saved                      Given            Clearing  Away
  *     target   Away    Preparing  Ready          Received  Restored         Waking  Here
  *
+ * Where memory is copied ahead, the source goes from Offered to Ahead, and waits with Saving until the target
+ * has gone from Ready to Primed. The pod runs meanwhile.
+ *
  * Before Given the source may take the pod back by itself (Returning), after it only when the target has
  * given up (Clearing), which that may do until Waking. Silence never gives anybody the pod.
  */
@@ -21,12 +24,14 @@ enum move_state {
     MOVE_AWAY, /* this node must not run the pod, whatever the API says */
     MOVE_HERE, /* it runs the pod, whatever the API says */
     MOVE_OFFERED,
+    MOVE_AHEAD,
     MOVE_SAVING,
     MOVE_SAVED,
     MOVE_GIVEN,
     MOVE_RETURNING,
     MOVE_PREPARING,
     MOVE_READY,
+    MOVE_PRIMED,
     MOVE_RECEIVED,
     MOVE_RESTORED,
     MOVE_WAKING,
@@ -38,11 +43,14 @@ enum move_action {
     MOVE_REST,   /* no move is under way */
     MOVE_LISTEN, /* to the other node */
     MOVE_PASS,   /* only the state changes */
-    MOVE_SURVEY, /* what is to be saved */
-    MOVE_SAVE,   /* the programs stand still from here */
+    MOVE_SAVE_AHEAD,
+    MOVE_RETRACT, /* the offer: the programs have not been stopped */
+    MOVE_SURVEY,  /* what is to be saved */
+    MOVE_SAVE,    /* the programs stand still from here */
     MOVE_BIND,
     MOVE_RETURN, /* they go on at the source */
     MOVE_PREPARE,
+    MOVE_FETCH_AHEAD,
     MOVE_FETCH,
     MOVE_RESTORE, /* they are at the target, too, and stand still */
     MOVE_CONFIRM, /* that they still are */
@@ -62,6 +70,7 @@ struct move_view {
     bool trouble; /* an action has failed, the node has restarted, or the Move was deleted */
     bool late;
     bool deleted; /* the pod */
+    bool ahead;   /* this node can copy its memory ahead */
 };
 
 /* When the action has succeeded, the state becomes next. */

@@ -206,9 +206,12 @@ static int save_layer(const struct kubelet_container *c, struct err *err)
 
 static int save_memory(const struct kubelet_container *c, struct err *err)
 {
-    mem_auto char *dir = move_path(c->pod, "memory", c->name);
-    return carry_save(saved_id(c), dir, move_keeps(c->pod), err) ? err_wrap(err, "save container %s", c->name)
-                                                                 : 0;
+    mem_auto char *dir = move_path(c->pod, "memory", c->name), *ahead = move_ahead_of(c);
+    int rc = carry_save(saved_id(c), dir, ahead, move_keeps(c->pod), err);
+    if (rc && ahead)
+        rc =
+            move_do_without_ahead(c, dir, err) ?: carry_save(saved_id(c), dir, NULL, move_keeps(c->pod), err);
+    return rc ? err_wrap(err, "save container %s", c->name) : 0;
 }
 
 /* From the last to the first, so that sidecars outlast those who need them. */

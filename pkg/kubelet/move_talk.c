@@ -106,8 +106,9 @@ static int answer_folders(void *arg, const json_t *question, struct sink answer,
 {
     json_auto_t *record = move_record_get(arg, json_str_or_empty(question, "uid"));
     const json_t *folders = json_at(record, "folders");
-    struct move_side own = move_side_of(record);
-    if (own.state != MOVE_SAVED || own.attempt != move_side_of(question).attempt)
+    struct move_side own = move_side_of(record), asked = move_side_of(question);
+    if ((own.state != MOVE_SAVED && own.state != MOVE_AHEAD) || own.state != asked.state ||
+        own.attempt != asked.attempt)
         return err_set(err, ERR_GONE, "the source has taken the pod back");
     int rc = 0;
     for (size_t i = 0; !rc && i < json_array_size(folders); i++)
@@ -152,14 +153,13 @@ static int read_metered(void *arg, void *out, size_t len, struct err *err)
     return meter->from.read(meter->from.arg, out, len, err);
 }
 
-int move_fetch(struct kubelet_pod *pod, const json_t *object, struct err *err)
+/* Those that the source has in the state in which it was last heard. counter: a member of the status. */
+static int fetch_folders(struct kubelet_pod *pod, const json_t *folders, const char *counter, struct err *err)
 {
     struct pod_move *move = pod->move;
-    json_auto_t *question = question_about(pod), *folders = NULL;
+    json_auto_t *question = question_about(pod);
     struct neighbours_call *call = NULL;
-    int64_t began_us = clock_mono_us();
-    if (move_folders(pod, object, &folders, err) ||
-        neighbours_ask(pod->kubelet->moves->neighbours, json_str_or_empty(move->record, "other"),
+    if (neighbours_ask(pod->kubelet->moves->neighbours, json_str_or_empty(move->record, "other"),
                        SERVICE_FOLDERS, question, FOLDERS_PATIENCE_S, &call, err))
         return err->code;
     struct meter meter = {pod->kubelet, neighbours_source(call), 0, json_int_or(0, move->record, "deadline")};
@@ -170,10 +170,29 @@ int move_fetch(struct kubelet_pod *pod, const json_t *object, struct err *err)
     if (!rc)
         rc = neighbours_finish(call, err);
     neighbours_hang_up(call);
-    rc = rc ?: reserve_unpacking(pod, err);
+    json_set_int(move_status(pod), counter, meter.bytes);
+    return rc;
+}
+
+int move_fetch_ahead(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    json_auto_t *folders = json_array();
+    (void)object;
+    int rc = move_add_memory(pod, "ahead", folders, err) ?: fetch_folders(pod, folders, "bytesAhead", err);
+    return rc ? err_wrap(err, "fetch the pod's memory ahead") : 0;
+}
+
+int move_fetch(struct kubelet_pod *pod, const json_t *object, struct err *err)
+{
+    struct pod_move *move = pod->move;
+    json_auto_t *folders = NULL;
+    int64_t began_us = clock_mono_us();
+    if (move_folders(pod, object, &folders, err))
+        return err->code;
+    int rc = fetch_folders(pod, folders, "bytes", err) ?: reserve_unpacking(pod, err);
+    json_object_set(move->record, "ahead", json_object_ensure(move->heard, "ahead"));
     json_object_set(move->record, "containers", json_object_ensure(move->heard, "containers"));
     json_object_update_missing(move_status(pod), json_at(move->heard, "status"));
-    json_set_int(move_status(pod), "bytes", meter.bytes);
     json_set_int(move_status(pod), "sentMillis", (clock_mono_us() - began_us) / 1000);
     return rc ? err_wrap(err, "fetch the pod's state") : 0;
 }

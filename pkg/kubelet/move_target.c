@@ -132,8 +132,10 @@ bool move_start_owed(const struct kubelet_container *c)
 
 static int restore(struct kubelet_container *c, const json_t *object, struct err *err)
 {
-    mem_auto char *memory = move_path(c->pod, "memory", c->name);
+    mem_auto char *memory = move_path(c->pod, "memory", c->name), *ahead = move_ahead_of(c);
     json_auto_t *pids = NULL;
+    if (carry_join(memory, ahead, err))
+        return err->code;
     pod_start_container(c->pod, object, c);
     if (c->now.state != POD_STATE_RUNNING) {
         start_failure(c, err);

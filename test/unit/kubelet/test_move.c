@@ -55,13 +55,14 @@ static void reach(struct search *s, struct world w)
     s->slots[at] = s->count;
 }
 
-static struct move_step plan_of(const struct search *s, const struct node *n, bool late)
+static struct move_step plan_of(const struct search *s, const struct node *n, bool late, bool ahead)
 {
     return s->plan(&(struct move_view){.own = side_of(n->own),
                                        .other = side_of(n->other),
                                        .heard = n->heard,
                                        .trouble = n->trouble,
-                                       .late = late});
+                                       .late = late,
+                                       .ahead = ahead});
 }
 
 static struct world entered(struct world w, int i, enum move_state state, bool written)
@@ -123,8 +124,8 @@ static void explore_node(struct search *s, struct world w, int i)
         next.nodes[i].own.attempt++;
         reach(s, entered(next, i, MOVE_OFFERED, false));
     }
-    for (int late = 0; late < 2 && !move_at_rest(n->own.state); late++) {
-        struct move_step step = plan_of(s, n, late);
+    for (int way = 0; way < 4 && !move_at_rest(n->own.state); way++) {
+        struct move_step step = plan_of(s, n, way & 1, way & 2);
         next = step.action == MOVE_LISTEN ? listened(w, i) : acted(s, w, i, step.action);
         reach(s, entered(next, i, step.next, false));
         reach(s, entered(next, i, step.next, move_at_rest(step.next)));
@@ -143,7 +144,7 @@ static struct world settled(struct search *s, struct world w)
         w = offered(w, i);
         if (move_at_rest(w.nodes[0].own.state) && move_at_rest(w.nodes[1].own.state))
             return w;
-        struct move_step step = plan_of(s, &w.nodes[i], false);
+        struct move_step step = plan_of(s, &w.nodes[i], false, true);
         w = entered(step.action == MOVE_LISTEN ? listened(w, i) : acted(s, w, i, step.action), i, step.next,
                     true);
     }
