@@ -208,9 +208,10 @@ static int unpack_layer(const char *layer, const char *bundle, struct err *err)
     return pack_unpack(root, source_of_fd(&fd), &(struct pack_options){.layer = true}, err);
 }
 
-/* With cgroups of version 1, runc would show a restored container those of runc itself. Only settings that an
- * annotation names count more than runc's. */
-static int show_own_cgroups(const char *bundle, struct err *err)
+/* With cgroups of version 1, runc would show a restored container those of runc itself. With version 2 it
+ * would let CRIU put the processes into the cgroup that the save names. Only settings that an annotation
+ * names count more than runc's. */
+static int give_own_cgroups(const char *bundle, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/config.json", bundle),
                   *overrides = mem_printf("%s/" OVERRIDES, bundle);
@@ -226,6 +227,8 @@ static int show_own_cgroups(const char *bundle, struct err *err)
             buf_printf(&settings, "external mnt[%s]:%s%s\n", mount->mnt_dir, mount->mnt_dir,
                        json_str_or_empty(config, "linux", "cgroupsPath"));
     endmntent(mounts);
+    if (!settings.len)
+        buf_printf(&settings, "cgroup-root %s\n", json_str_or_empty(config, "linux", "cgroupsPath"));
     json_set_str(json_object_ensure(config, "annotations"), "org.criu.config", overrides);
     json_dump_buf(&text, config);
     return file_replace(overrides, buf_str(&settings), settings.len, err)
@@ -267,7 +270,7 @@ int carry_obey(const char *order_path, const char *bundle, char ***argv, struct 
         *argv = NULL;
         return 0;
     }
-    if (show_own_cgroups(bundle, err))
+    if (give_own_cgroups(bundle, err))
         return err->code;
     mem_auto char *settings = mem_printf("%s/criu.conf", bundle); /* never those that came along */
     setenv("CRIU_CONFIG_FILE", settings, 1);
