@@ -72,3 +72,14 @@ move pod/one --mode restart
 wait_equal 60 $'counts\ninit' in_pod 'ls /volume'
 nk 1 delete pod one
 wait_equal 60 "" find node1/pods node2/pods -mindepth 1
+
+echo "another user's processes move, or the node says what it lacks"
+counter_start two 1 '.spec.securityContext.runAsUser = 1000 | .spec.volumes += [{name: "t", emptyDir: {}}]
+    | .spec.containers[0].volumeMounts += [{name: "t", mountPath: "/tmp"}]'
+born=$(life two)
+if prlimit --pid "$(pgrep -xu 1000 counter)" &>/dev/null; then
+    move pod/two --mode memory
+else
+    check_fails "lacks CAP_SYS_RESOURCE" move pod/two --mode memory
+fi
+wait_equal 60 "$born" life two
