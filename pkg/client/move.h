@@ -13,6 +13,8 @@
 #define MOVE_ANNOTATION "katena.io/move"
 /* The same for spec.connections. As a label of a Binding: the address stays. */
 #define MOVE_CONNECTIONS "katena.io/move-connections"
+/* A label of a Move that a drain has made: the uid of the pod. */
+#define MOVE_EVICTED "katena.io/evicted"
 /* Of a pod that has a Move under way. It is how its node hears of that, which watches no Moves. */
 #define MOVE_CONDITION "katena.io/Moving"
 /* The reason of the condition PodScheduled, where a move has bound the pod. */

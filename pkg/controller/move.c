@@ -9,14 +9,26 @@
 
 #include <string.h>
 
+#define NEXT_TURN "next turn" /* a key that leads to those of Moves which need wait no more */
+
+static bool is_next_turn(const char *key)
+{
+    return !strcmp(key, NEXT_TURN);
+}
+
+static void add_pod_of(struct controller *self, const json_t *move)
+{
+    mem_auto char *key = mem_printf("%s/%s", kube_namespace(move), json_str_or_empty(move, "spec", "pod"));
+    controller_add(self, key);
+}
+
 static void move_event(struct controller *self, const struct watched *kind, enum client_event event,
                        const json_t *object)
 {
-    (void)event;
     if (kind == self->own) {
-        mem_auto char *key =
-            mem_printf("%s/%s", kube_namespace(object), json_str_or_empty(object, "spec", "pod"));
-        controller_add(self, key);
+        add_pod_of(self, object);
+        if (move_takes_turns(object) && (event == CLIENT_DELETED || move_ended(object)))
+            controller_add(self, NEXT_TURN);
     } else if (kind->id == KIND_POD && kube_condition(object, MOVE_CONDITION)) {
         controller_add_object(self, object);
     }
@@ -65,12 +77,37 @@ static int sync_move(struct controller *self, json_t *move, const json_t *first,
     return client_update(self->client, &kube_moves, "status", move, NULL, err);
 }
 
-/* move NULL: at none. */
-static int point(struct controller *self, const json_t *pod, const json_t *move, struct err *err)
+static int list_drained(struct controller *self, json_t **moves, struct err *err)
+{
+    return client_list(self->client, &kube_moves, NULL, MOVE_EVICTED,
+                       "status.phase!=Succeeded,status.phase!=Failed", moves, err);
+}
+
+static int call_next(struct controller *self, int64_t now_us, struct err *err)
+{
+    json_auto_t *moves = NULL;
+    int rc = list_drained(self, &moves, err);
+    for (size_t i = 0; i < json_array_size(moves); i++)
+        if (!move_wait_us(moves, kube_uid(json_array_get(moves, i)), now_us))
+            add_pod_of(self, json_array_get(moves, i));
+    return rc;
+}
+
+/* This makes the pod's node begin, so it waits for the Move's turn. move NULL: at none. */
+static int point(struct controller *self, const struct sync_in *in, const json_t *pod, const json_t *move,
+                 int64_t *again_us, struct err *err)
 {
     mem_auto char *message = move ? move_pointer(move) : NULL;
     if (!strcmp(json_str_or_empty(kube_condition(pod, MOVE_CONDITION), "message"), message ?: ""))
         return 0;
+    json_auto_t *drained = NULL;
+    if (move && move_takes_turns(move) && list_drained(self, &drained, err))
+        return err->code;
+    int64_t wait_us = drained ? move_wait_us(drained, kube_uid(move), in->now_us) : 0;
+    if (wait_us) {
+        *again_us = wait_us;
+        return 0;
+    }
     json_t *condition =
         move ? json_pack("{ss ss ss sO}", "type", MOVE_CONDITION, "status", "True", "message", message,
                          "lastTransitionTime", json_at(move, "metadata", "creationTimestamp"))
@@ -83,6 +120,8 @@ static int point(struct controller *self, const json_t *pod, const json_t *move,
 
 static int move_sync(struct controller *self, const struct sync_in *in, int64_t *again_us, struct err *err)
 {
+    if (is_next_turn(in->key))
+        return call_next(self, in->now_us, err);
     mem_auto char *key = mem_strdup(in->key);
     const char *namespace, *name;
     kube_key_split(key, &namespace, &name);
@@ -99,7 +138,7 @@ static int move_sync(struct controller *self, const struct sync_in *in, int64_t 
         if (due_us > in->now_us && (!*again_us || due_us - in->now_us < *again_us))
             *again_us = due_us - in->now_us;
     }
-    return pod ? point(self, pod, move_first(moves), err) : 0;
+    return pod ? point(self, in, pod, move_first(moves), again_us, err) : 0;
 }
 
 const struct controller_type move_controller = {
@@ -109,4 +148,5 @@ const struct controller_type move_controller = {
     .kind = &kube_moves,
     .event = move_event,
     .sync = move_sync,
+    .shared = is_next_turn,
 };

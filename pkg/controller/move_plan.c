@@ -44,6 +44,43 @@ const char *move_hopeless(const json_t *move, const json_t *first, const json_t 
     return now_us >= *due_us ? "the pod's node has not begun within spec.timeoutSeconds" : NULL;
 }
 
+bool move_takes_turns(const json_t *move)
+{
+    return kube_label(move, MOVE_EVICTED) &&
+           move_mode_named(json_str_or_empty(move, "status", "mode")) == MOVE_MEMORY;
+}
+
+/* 0: it has begun. The last write of one that waits has given it its nodes; times would tell only seconds. */
+static uint64_t place_in_line(const json_t *move)
+{
+    if (strcmp(json_str_or_empty(move, "status", "phase"), "Pending") != 0)
+        return 0;
+    return strtoull(json_str_or_empty(move, "metadata", "resourceVersion"), NULL, 10);
+}
+
+static int count_ahead(const json_t *moves, const json_t *own)
+{
+    int count = 0;
+    for (size_t i = 0; i < json_array_size(moves); i++) {
+        const json_t *other = json_array_get(moves, i);
+        count += move_takes_turns(other) && !move_ended(other) && place_in_line(other) < place_in_line(own) &&
+                 json_equal(json_at(other, "status", "from"), json_at(own, "status", "from"));
+    }
+    return count;
+}
+
+int64_t move_wait_us(const json_t *moves, const char *uid, int64_t now_us)
+{
+    for (size_t i = 0; i < json_array_size(moves); i++) {
+        const json_t *move = json_array_get(moves, i);
+        if (strcmp(kube_uid(move), uid) != 0)
+            continue;
+        int64_t left_us = kube_created(move) + MOVE_TURN_US - now_us;
+        return left_us > 0 && count_ahead(moves, move) >= MOVE_AT_ONCE ? left_us : 0;
+    }
+    return 0;
+}
+
 static const json_t *named(const json_t *objects, const char *name)
 {
     for (size_t i = 0; i < json_array_size(objects); i++)

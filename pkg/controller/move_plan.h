@@ -16,6 +16,14 @@ json_t *move_first(const json_t *moves);
 const char *move_hopeless(const json_t *move, const json_t *first, const json_t *pod, int64_t now_us,
                           int64_t *due_us);
 
+/* A drain asks for all pods at once. Frozen together, each would stand still until all are copied, and all
+ * their memory would be there twice. So they take turns, but wait only so long for those that are stuck. */
+#define MOVE_AT_ONCE 3
+#define MOVE_TURN_US (30 * INT64_C(1000000))
+bool move_takes_turns(const json_t *move);
+/* How long the Move with this uid has to wait for the others at most; 0: it may begin. */
+int64_t move_wait_us(const json_t *moves, const char *uid, int64_t now_us);
+
 struct move_cluster {
     json_t *nodes, *namespaces, *pods, *moves, *policies; /* lists of all */
     struct sched_claims *claims; /* of the pod, or NULL; move_place notes which of them follow it */

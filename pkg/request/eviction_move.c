@@ -8,8 +8,7 @@
 #include "object/registry.h"
 #include "request/verbs.h"
 
-#define EVICTED_LABEL "katena.io/evicted" /* the uid of the pod */
-#define AGAIN_US INT64_C(30000000)        /* after a move that has failed */
+#define AGAIN_US INT64_C(30000000) /* after a move that has failed */
 
 static const struct schema_kind *moves(void)
 {
@@ -40,7 +39,7 @@ static int judge(struct api_call *call, const json_t *move, bool cordoned)
     }
     bool recent = call->now_us < kube_time(json_str(status, "completionTime")) + AGAIN_US;
     if (!strcmp(json_str_or_empty(status, "phase"), "Failed"))
-        return cordoned && recent && kube_label(move, EVICTED_LABEL)
+        return cordoned && recent && kube_label(move, MOVE_EVICTED)
                    ? stays(call, json_str_or_empty(status, "reason"))
                    : 0;
     if (cordoned || !(recent || is_cordoned(call, from)))
@@ -65,7 +64,7 @@ int eviction_move_plan(struct api_call *call, json_t **move)
     /* That an earlier Move has taken it away counts only if none is under way. */
     for (size_t i = 0; (!rc || rc == ERR_NOT_FOUND) && i < json_array_size(all); i++) {
         const json_t *one = json_array_get(all, i);
-        if (!strcmp(kube_label(one, EVICTED_LABEL) ?: json_str_or_empty(one, "status", "podUID"),
+        if (!strcmp(kube_label(one, MOVE_EVICTED) ?: json_str_or_empty(one, "status", "podUID"),
                     kube_uid(pod)))
             rc = judge(call, one, cordoned) ?: rc;
     }
@@ -79,7 +78,7 @@ int eviction_move_plan(struct api_call *call, json_t **move)
     struct err err;
     *move = json_pack("{ss ss s{ss+ ss s{ss}} s{ss ss}}", "apiVersion", "katena.io/v1alpha1", "kind", "Move",
                       "metadata", "generateName", kube_name(pod), "-", "namespace", kube_namespace(pod),
-                      "labels", EVICTED_LABEL, kube_uid(pod), "spec", "pod", kube_name(pod), "mode",
+                      "labels", MOVE_EVICTED, kube_uid(pod), "spec", "pod", kube_name(pod), "mode",
                       move_mode_name(move_mode_named(wish)));
     json_set_str(json_at(*move, "spec"), "connections", connections);
     json_auto_t *from = admission_move_node(call, json_str_or_empty(pod, "spec", "nodeName"));

@@ -20,7 +20,7 @@ counter_start files 0
 nk 1 exec files -- sh -c '{ head -c 71100000 /dev/urandom; yes | head -c 71100000; } >/tmp/state'
 move_once files files
 
-pods=3
+pods=4 # one has to wait for its turn
 lives() { for i in $(seq "$pods"); do life "pod$i"; done; }
 for i in $(seq "$pods"); do counter_start "pod$i" 15 '.metadata.annotations["katena.io/move"] = "Memory"'; done
 born=$(lives)
