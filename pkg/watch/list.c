@@ -47,10 +47,10 @@ struct api_list {
     struct list_past past;
     size_t past_at;
     bool indexed; /* the iterator walks an index, over kinds and namespaces */
+    bool renewed; /* the kind has renewals that are not written */
     struct buf start;
     uint64_t rv;       /* of the chain, … */
     uint64_t shown_rv; /* … and with the renewals that follow there */
-    bool renewed;      /* the kind has such */
     int64_t limit, returned;
     int64_t snapshot_us; /* when the snapshot was begun */
     int64_t hold_us;
