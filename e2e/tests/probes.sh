@@ -80,3 +80,13 @@ k apply -f early.yaml
 k wait --for=condition=Ready pod/early --timeout=10s
 check_equal "$(k get pod early -o 'jsonpath={.status.containerStatuses[0].restartCount}')" 0
 check_lacks "$(k describe pod early)" Unhealthy
+
+echo "without a probe, a pod stays ready over a change of its image"
+k run changing --image=katena.local/busybox:1 --overrides='{"spec": {"terminationGracePeriodSeconds": 1}}' \
+    --command -- sleep 300
+k wait --for=condition=Ready pod/changing --timeout=60s
+since=$(k get pod changing -o 'jsonpath={.metadata.resourceVersion}')
+k set image pod/changing changing=katena.local/nginx:1
+wait_equal 60 "1 true" k get pod changing -o 'jsonpath={..restartCount} {..ready}'
+check_equal "$(k get --raw "/api/v1/watch/namespaces/$NS/pods/changing?resourceVersion=$since&timeoutSeconds=2" |
+    jq '.object.status.containerStatuses[0].ready' | sort -u)" true

@@ -660,6 +660,20 @@ static void release_devices(struct turn *turn)
     wake(turn, retry_time_us(++pod->claim_failures, SECOND, 120 * SECOND));
 }
 
+/* Whether a container that was stopped for its new image starts now. As in Kubernetes, the pod is told of
+ * after that: without a probe it stays ready. */
+static bool replaces_container(const struct turn *turn, const struct pod_plan *plan)
+{
+    for (size_t i = 0; i < plan->action_count; i++) {
+        if (plan->actions[i].type != POD_ACTION_START)
+            continue;
+        const struct kubelet_container *c = turn->pod->containers[plan->actions[i].index];
+        if (c->now.state == POD_STATE_EXITED && !move_start_owed(c) && pod_container_changed(c, turn->object))
+            return true;
+    }
+    return false;
+}
+
 static void run_rounds(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
@@ -679,11 +693,14 @@ static void run_rounds(struct turn *turn)
         if (!plan.over && grant_resize(turn, &plan))
             continue;
         report_waiting(turn, &plan);
-        if (!(pod->removed && plan.action_count))
+        bool tell_later = replaces_container(turn, &plan);
+        if (!tell_later && !(pod->removed && plan.action_count))
             write_status(turn, &plan);
         bool go_on = plan.action_count > 0;
         for (size_t i = 0; i < plan.action_count && go_on; i++)
             go_on = act(turn, &plan.actions[i]);
+        if (tell_later && !go_on)
+            write_status(turn, &plan);
         if (!go_on)
             return;
     }
