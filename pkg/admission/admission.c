@@ -101,6 +101,8 @@ static bool concerns(const struct step *step, const struct api_call *call)
 {
     const char *name = step->resource, *plural = call->kind->plural,
                *subresource = call->admission.subresource;
+    if (*name != '*' && *name != *plural) /* as for most steps of each write */
+        return false;
     size_t len = strcspn(name, "/+");
     if (*name != '*' &&
         (strncmp(name, plural, len) != 0 || plural[len] || strcmp(step->group, call->kind->group) != 0))
