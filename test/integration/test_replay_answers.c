@@ -23,6 +23,8 @@ static void serve(size_t node)
 static bool at_rest(struct cluster *c, void *arg)
 {
     (void)arg;
+    if (!cluster_agrees(c, NULL)) /* or a switch could begin after the look at a node */
+        return false;
     for (size_t i = 0; i < NODES; i++) {
         struct ledger_state state;
         ledger_state(c->nodes[i].ledger, &state);

@@ -9,6 +9,8 @@ static bool is_final(struct cluster *cluster, void *arg)
 {
     struct ledger_state state;
     (void)arg;
+    if (!cluster_agrees(cluster, NULL)) /* or a switch could begin after the look at a node */
+        return false;
     for (size_t i = 0; i < cluster->count; i++) {
         ledger_state(cluster->nodes[i].ledger, &state);
         if (state.final_height != state.head_height)

@@ -152,6 +152,8 @@ static void change(struct test *t, size_t node, unsigned mark)
 static bool quiet(struct cluster *cluster, void *arg)
 {
     (void)arg;
+    if (!cluster_agrees(cluster, NULL)) /* or a switch could begin after the look at a node */
+        return false;
     for (size_t i = 0; i < cluster->count; i++) {
         struct ledger_state state;
         ledger_state(cluster->nodes[i].ledger, &state);

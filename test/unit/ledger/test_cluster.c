@@ -45,6 +45,8 @@ static bool has(struct ledger *ledger, const char *name, const char *value)
 static bool all_final(struct cluster *cluster, void *arg)
 {
     (void)arg;
+    if (!cluster_agrees(cluster, NULL)) /* or a switch could begin after the look at a node */
+        return false;
     for (size_t i = 0; i < cluster->count; i++) {
         struct ledger_state state;
         if (!cluster->nodes[i].ledger)
