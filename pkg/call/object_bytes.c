@@ -44,14 +44,16 @@ static void write_escaped(struct buf *out, unsigned char c)
 
 static void write_string(struct buf *out, const char *s, size_t len)
 {
+    size_t at = json_plain_len(s, len, 0);
     buf_reserve(out, len + 2);
-    out->data[out->len++] = '"';
-    for (size_t at = 0; at < len;) {
+    out->data[out->len] = '"';
+    memcpy(out->data + out->len + 1, s, at);
+    out->len += 1 + at;
+    while (at < len) {
+        write_escaped(out, (unsigned char)s[at++]);
         size_t plain = json_plain_len(s + at, len - at, 0);
         buf_append(out, s + at, plain);
         at += plain;
-        if (at < len)
-            write_escaped(out, (unsigned char)s[at++]);
     }
     buf_putc(out, '"');
 }

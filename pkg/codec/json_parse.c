@@ -65,7 +65,8 @@ static bool refuse(struct parser *p, const char *where)
 
 static void skip_space(struct parser *p)
 {
-    while (p->at < p->end && (*p->at == ' ' || *p->at == '\n' || *p->at == '\t' || *p->at == '\r'))
+    while (p->at < p->end && *p->at <= ' ' &&
+           (*p->at == ' ' || *p->at == '\n' || *p->at == '\t' || *p->at == '\r'))
         p->at++;
 }
 
@@ -132,7 +133,6 @@ static bool parse_escape(struct parser *p)
 static bool parse_string(struct parser *p, const char **text, size_t *len)
 {
     const char *start = ++p->at, *copied = start;
-    buf_clear(&p->scratch);
     bool changed = false;
     for (;;) {
         p->at += json_plain_len(p->at, (size_t)(p->end - p->at), 1);
@@ -145,6 +145,8 @@ static bool parse_string(struct parser *p, const char **text, size_t *len)
             p->at += sequence;
             continue;
         }
+        if (!changed)
+            buf_clear(&p->scratch);
         changed = true;
         buf_append(&p->scratch, copied, (size_t)(p->at - copied));
         if (*p->at != '\\') {
@@ -287,12 +289,13 @@ static bool parse_member(struct parser *p, json_t *object, const struct step *pa
         return refuse(p, "looking for beginning of object key string");
     if (!parse_string(p, &text, &len))
         return false;
-    if (memchr(text, 0, len)) {
+    bool put_together = text == p->scratch.data;
+    if (put_together && memchr(text, 0, len)) {
         err_set(p->err, ERR_BAD_REQUEST, "invalid character '\\x00' in object key string");
         return false;
     }
     /* A name that was put together in scratch does not outlive the next string. */
-    mem_auto char *kept = text == p->scratch.data ? mem_strndup(text, len) : NULL;
+    mem_auto char *kept = put_together ? mem_strndup(text, len) : NULL;
     struct step step = {parent, kept ? kept : text, len};
     if (p->last && p->depth == 2 && is_name(&step, p->except)) {
         p->ended = true;

@@ -159,18 +159,18 @@ static void test_every_cut_is_refused(void **state)
     }
 }
 
-/* Every byte at every place of texts of every length around a word's. */
+/* Every byte at every place of texts of every length around two vectors'. */
 static void test_plain_ends_at_the_first_special_byte(void **state)
 {
     (void)state;
-    for (size_t len = 1; len < 20; len++) {
+    for (size_t len = 1; len < 36; len++) {
         for (size_t at = 0; at < len; at++) {
             for (int byte = 0; byte < 256; byte++) {
-                char text[20];
+                char text[36];
                 memset(text, 'a', sizeof(text));
                 text[at] = (char)byte;
                 if (at + 1 < len)
-                    text[at + 1] = (char)(byte % 3 ? 0x80 : 0x21); /* a borrow must not reach it */
+                    text[at + 1] = (char)(byte % 3 ? 0x80 : 0x21); /* the first one counts */
                 bool written = byte < 0x20 || byte == '"' || byte == '\\';
                 size_t expected = written || byte > 0x7f ? at : at + 1 < len && byte % 3 ? at + 1 : len;
                 assert_int_equal(json_plain_len(text, len, 1), expected);
