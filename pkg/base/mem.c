@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define THREAD_CACHED_MAX 1024
+
 static void *mem_check(void *p, size_t size)
 {
     if (!p && size) {
@@ -21,9 +23,15 @@ void *mem_alloc(size_t size)
     return mem_check(malloc(size ? size : 1), size ? size : 1);
 }
 
+/* glibc's calloc passes by the thread's cache of small blocks, and the compiler would make one of malloc and
+ * memset. */
 void *mem_zalloc(size_t size)
 {
-    return mem_calloc(1, size);
+    if (size > THREAD_CACHED_MAX)
+        return mem_calloc(1, size);
+    void *p = mem_alloc(size);
+    explicit_bzero(p, size);
+    return p;
 }
 
 void *mem_calloc(size_t n, size_t size)
