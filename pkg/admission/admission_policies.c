@@ -232,7 +232,7 @@ static int hear_policy(struct hearing *h, const struct compiled_set *bindings)
 int admission_policies(struct api_call *call, json_t *object)
 {
     compiled_auto struct compiled_set *bindings = NULL, *policies = NULL;
-    if (match_is_exempt(call) || call->kind->virtual_)
+    if (call->kind->virtual_ || match_is_nobody(call))
         return 0;
     int rc = compiled_find(&bindings, call->server, call_snapshot(call), &binding_type, &call->err);
     if (rc || !compiled_count(bindings))

@@ -226,7 +226,7 @@ struct turns {
 static int turns_find(struct turns *out, struct api_call *call, const struct compiled_type *type)
 {
     *out = (struct turns){0};
-    if (match_is_exempt(call))
+    if (match_is_nobody(call))
         return 0;
     int rc = compiled_find(&out->set, call->server, call_snapshot(call), type, &call->err);
     for (size_t i = 0; i < compiled_count(out->set); i++) {

@@ -14,6 +14,22 @@ bool match_is_exempt(const struct api_call *call)
     return call->admission.inner || configures || (request->in_process && of_the_node);
 }
 
+bool match_is_nobody(struct api_call *call)
+{
+    if (match_is_exempt(call))
+        return true;
+    struct state_snapshot *snapshot = call_snapshot(call);
+    if (call->unguarded)
+        return true;
+    const struct state_store_ops *ops = ledger_store_ops(call->server->ledger);
+    static const char prefix[] = ADMISSION_GROUP; /* with its NUL, as keys begin */
+    struct state_iter *iter = ops->iter_begin(snapshot, prefix, sizeof(prefix), NULL, 0);
+    struct state_object any;
+    call->unguarded = !ops->iter_next(iter, &any);
+    ops->iter_end(iter);
+    return call->unguarded;
+}
+
 /* ---- rules ---- */
 
 bool match_resource(const char *pattern, const char *resource, const char *subresource)

@@ -13,6 +13,8 @@
 /* What none of them has a say about: themselves, so that a bad one can be taken away, and what the API writes
  * of its own accord, so that a node starts and histories merge. */
 bool match_is_exempt(const struct api_call *call);
+/* Whether it is exempt, or the cluster has neither webhooks nor policies: one look into the store for all. */
+bool match_is_nobody(struct api_call *call);
 
 /* Whether "pods", "pods/status" or the same with stars names a resource and its subresource ("": none). */
 bool match_resource(const char *pattern, const char *resource, const char *subresource);

@@ -21,6 +21,7 @@ struct state_snapshot *call_snapshot(struct api_call *call)
         struct ledger *ledger = call->server->ledger;
         ledger_await_switch(ledger);
         call->snapshot = ledger_store_ops(ledger)->snapshot_begin(ledger_store(ledger));
+        call->unguarded = false;
     }
     return call->snapshot;
 }

@@ -51,6 +51,7 @@ struct api_call {
     const struct schema_kind *form; /* … and in whose form the client has it (kind/form.h); NULL: the same */
     struct state_snapshot *snapshot; /* NULL until call_snapshot, and again after the call was handed over */
     const struct state_object *parent; /* the namespace, once it was looked up; ends with the snapshot */
+    bool unguarded;                    /* the snapshot was found to have no webhook and no policy */
     struct state_object parent_state;
     json_t *parent_object; /* the same, once it was parsed */
     struct call_admission admission;
