@@ -53,7 +53,7 @@ static void let_in_when_due(struct api_http *http)
     if (now_us < http->let_in_us + ROUND_US || now_us > http->leaving_us + ROUNDS_US)
         return;
     http->let_in_us = now_us;
-    for (int i = 0; i < HTTP_CONNECTIONS_MAX; i++) {
+    for (unsigned i = 0; i < http->connections_max; i++) {
         struct sockaddr_storage from;
         socklen_t len = sizeof(from);
         int fd = accept4(http->listen_fd, (struct sockaddr *)&from, &len, SOCK_CLOEXEC | SOCK_NONBLOCK);

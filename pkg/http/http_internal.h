@@ -49,9 +49,6 @@
 
 #include <microhttpd.h>
 
-#define HTTP_CONNECTIONS_MAX 4096
-#define HTTP_CONNECTIONS_HARD_MAX \
-    (HTTP_CONNECTIONS_MAX + 512)   /* the surplus is answered with 429 and closed */
 #define HTTP_POOL_SIZE (24 * 1024) /* of a connection: bounds its headers */
 #define HTTP_BLOCK_SIZE (32 * 1024)
 #define HTTP_FIRST_REQUEST_US                                                     \
@@ -197,9 +194,9 @@ struct api_http {
     pthread_mutex_t lock;
     struct http_connection *connections;
     unsigned connection_count;
-    unsigned connections_max;
-    unsigned leaving;         /* of them */
-    unsigned connection_peak; /* since memory was last given back */
+    unsigned connections_max, strangers_max; /* those that have named nobody */
+    unsigned leaving;                        /* of them */
+    unsigned connection_peak;                /* since memory was last given back */
     struct http_stream *streams;
     unsigned stream_count; /* without those in_work */
     uint64_t stream_last_id;

@@ -16,11 +16,18 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define BACKLOG 1024
+#define STRANGERS_MAX 4096
+#define CONNECTIONS_LEAST 4096
+#define CONNECTIONS_MOST 32768
+#define CONNECTIONS_SURPLUS 512                       /* are answered with 429 and closed */
+#define MEMORY_FOR_CONNECTION (512 * 1024)            /* of the machine's: some ten times what one takes */
+#define DESCRIPTORS_ELSE (4608 + CONNECTIONS_SURPLUS) /* for the rest of the node */
 #define THREADS_MAX 16
 #define STOP_WAIT_MS 10000
 #define STOP_ANSWER_MS 500
@@ -31,15 +38,22 @@
 
 /* ---- connections ---- */
 
-/* At the limit, the oldest connection that never named anybody goes: so who has no credentials keeps nobody
- * out who has. The lock is held. */
+/* At either limit, the oldest connection that never named anybody goes: so who has no credentials keeps
+ * nobody out who has. The lock is held. */
 static void make_room(struct api_http *http)
 {
+    unsigned count = http->connection_count - http->leaving, strangers = 0;
+    bool full = count >= http->connections_max;
+    if (!full && count < http->strangers_max)
+        return;
     struct http_connection *oldest = NULL;
-    for (struct http_connection *c = http->connections; c; c = c->next)
-        if (!atomic_load(&c->named) && !c->leaving && !c->surplus && c->fd >= 0)
+    for (struct http_connection *c = http->connections; c; c = c->next) {
+        if (!atomic_load(&c->named) && !c->leaving && !c->surplus && c->fd >= 0) {
             oldest = c;
-    if (!oldest)
+            strangers++;
+        }
+    }
+    if (!oldest || (!full && strangers < http->strangers_max))
         return;
     oldest->leaving = true;
     http->leaving++;
@@ -49,8 +63,7 @@ static void make_room(struct api_http *http)
 static void connection_add(struct api_http *http, struct http_connection *connection)
 {
     pthread_mutex_lock(&http->lock);
-    if (http->connection_count - http->leaving >= http->connections_max)
-        make_room(http);
+    make_room(http);
     connection->next = http->connections;
     if (connection->next)
         connection->next->prev = connection;
@@ -167,16 +180,28 @@ static int listen_on(struct api_http *http, const char *address, int port, struc
     return code;
 }
 
-/* Room for as many descriptors as connections, and for the rest of the node. */
-static void raise_descriptor_limit(void)
+/* Returns how many descriptors there may be now. */
+static rlim_t raise_descriptor_limit(rlim_t wanted)
 {
     struct rlimit limit;
-    const rlim_t wanted = HTTP_CONNECTIONS_HARD_MAX * 2;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= wanted)
-        return;
-    limit.rlim_cur = limit.rlim_max < wanted ? limit.rlim_max : wanted;
-    if (setrlimit(RLIMIT_NOFILE, &limit) != 0)
-        log_warn("http", "cannot raise the limit of open files: %s", strerror(errno));
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return 0;
+    rlim_t before = limit.rlim_cur;
+    limit.rlim_cur = MAX(before, MIN(wanted, limit.rlim_max));
+    if (setrlimit(RLIMIT_NOFILE, &limit) == 0)
+        return limit.rlim_cur;
+    log_warn("http", "cannot raise the limit of open files: %s", strerror(errno));
+    return before;
+}
+
+/* Each watch takes a connection, so a large machine gets many. */
+static unsigned connections_that_fit(void)
+{
+    uint64_t memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    rlim_t least = CONNECTIONS_LEAST + DESCRIPTORS_ELSE;
+    rlim_t wanted = MAX(least, MIN(memory / MEMORY_FOR_CONNECTION, CONNECTIONS_MOST) + DESCRIPTORS_ELSE);
+    rlim_t given = raise_descriptor_limit(wanted);
+    return (unsigned)(MAX(least, MIN(wanted, given)) - DESCRIPTORS_ELSE);
 }
 
 static unsigned thread_count(void)
@@ -194,13 +219,13 @@ static int daemon_start(struct api_http *http, struct err *err)
     http->daemon = MHD_start_daemon(
         flags, 0, NULL, NULL, http_access, http, MHD_OPTION_EXTERNAL_LOGGER, on_log, NULL,
         MHD_OPTION_LISTEN_SOCKET, http->listen_fd, MHD_OPTION_THREAD_POOL_SIZE, thread_count(),
-        MHD_OPTION_CONNECTION_LIMIT, (unsigned)HTTP_CONNECTIONS_HARD_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-        (unsigned)HTTP_IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_POOL_SIZE,
-        MHD_OPTION_NOTIFY_CONNECTION, on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, http_completed, http,
-        MHD_OPTION_UNESCAPE_CALLBACK, on_unescape, NULL, MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki),
-        MHD_OPTION_HTTPS_MEM_CERT, pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_ca_cert(pki),
-        MHD_OPTION_HTTPS_PRIORITIES, TLS_PRIORITIES, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
-        MHD_OPTION_END);
+        MHD_OPTION_CONNECTION_LIMIT, http->connections_max + CONNECTIONS_SURPLUS,
+        MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)HTTP_IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+        (size_t)HTTP_POOL_SIZE, MHD_OPTION_NOTIFY_CONNECTION, on_connection, http,
+        MHD_OPTION_NOTIFY_COMPLETED, http_completed, http, MHD_OPTION_UNESCAPE_CALLBACK, on_unescape, NULL,
+        MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki), MHD_OPTION_HTTPS_MEM_CERT, pki_serving_cert(pki),
+        MHD_OPTION_HTTPS_MEM_TRUST, pki_ca_cert(pki), MHD_OPTION_HTTPS_PRIORITIES, TLS_PRIORITIES,
+        MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL, MHD_OPTION_END);
     return http->daemon ? 0 : err_set(err, ERR_INTERNAL, "the HTTP server does not start");
 }
 
@@ -225,9 +250,9 @@ int api_http_start(struct api_server *server, struct err *err)
     http->listen_fd = -1;
     http->epoll_fd = -1;
     http->wake_fd = -1;
-    http->connections_max = HTTP_CONNECTIONS_MAX;
+    http->connections_max = connections_that_fit();
+    http->strangers_max = STRANGERS_MAX;
     pthread_mutex_init(&http->lock, NULL);
-    raise_descriptor_limit();
     http->tasks = task_pool_new();
     http->fairness = http_fairness_new();
     http->sessions = sessions_new();

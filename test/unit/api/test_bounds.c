@@ -45,6 +45,7 @@ static void test_idle_strangers_make_room(void **state)
     struct http_client strangers[MAX], admins[MAX], late;
     while (connections() > 0)
         usleep(1000);
+    unsigned before = f.server->http->connections_max;
     f.server->http->connections_max = MAX;
     for (int i = 0; i < MAX; i++) {
         http_connect(&strangers[i], &f, f.anonymous);
@@ -57,12 +58,41 @@ static void test_idle_strangers_make_room(void **state)
     }
     http_connect(&late, &f, f.admin);
     assert_int_equal(ask(&late, "/api/v1/namespaces/default"), 429);
-    f.server->http->connections_max = HTTP_CONNECTIONS_MAX;
+    f.server->http->connections_max = before;
     http_disconnect(&late);
     for (int i = 0; i < MAX; i++) {
         assert_int_equal(ask(&admins[i], "/api/v1/namespaces/default"), 200);
         http_disconnect(&admins[i]);
         http_disconnect(&strangers[i]);
+    }
+}
+
+/* Who has named somebody does not count among them, however many do. */
+static void test_strangers_have_a_limit_of_their_own(void **state)
+{
+    (void)state;
+    enum { ADMINS = 4, STRANGERS = 3 };
+    struct http_client strangers[STRANGERS], admins[ADMINS];
+    unsigned before = f.server->http->strangers_max;
+    while (connections() > 0)
+        usleep(1000);
+    f.server->http->strangers_max = STRANGERS - 1;
+    for (int i = 0; i < ADMINS; i++) {
+        http_connect(&admins[i], &f, f.admin);
+        assert_int_equal(ask(&admins[i], "/api/v1/namespaces/default"), 200);
+    }
+    for (int i = 0; i < STRANGERS; i++) {
+        http_connect(&strangers[i], &f, f.anonymous);
+        assert_int_equal(ask(&strangers[i], "/healthz"), 200);
+    }
+    assert_false(http_more(&strangers[0]));
+    assert_int_equal(ask(&strangers[1], "/healthz"), 200);
+    f.server->http->strangers_max = before;
+    for (int i = 0; i < STRANGERS; i++)
+        http_disconnect(&strangers[i]);
+    for (int i = 0; i < ADMINS; i++) {
+        assert_int_equal(ask(&admins[i], "/api/v1/namespaces/default"), 200);
+        http_disconnect(&admins[i]);
     }
 }
 
@@ -170,8 +200,11 @@ static void test_plain_http_is_told(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_idle_strangers_make_room),     cmocka_unit_test(test_no_memory_for_who_may_not),
-        cmocka_unit_test(test_bodies_have_a_bound_together), cmocka_unit_test(test_unclear_lengths),
+        cmocka_unit_test(test_idle_strangers_make_room),
+        cmocka_unit_test(test_strangers_have_a_limit_of_their_own),
+        cmocka_unit_test(test_no_memory_for_who_may_not),
+        cmocka_unit_test(test_bodies_have_a_bound_together),
+        cmocka_unit_test(test_unclear_lengths),
         cmocka_unit_test(test_plain_http_is_told),
     };
     if (argc > 1)
