@@ -21,7 +21,7 @@ void load_fail(const char *format, ...)
 
 void http_open(struct http_connection *c, const struct target *target)
 {
-    *c = (struct http_connection){0};
+    *c = (struct http_connection){.accept = target->accept};
     transport_open(&c->transport, target, "http/1.1");
 }
 
@@ -52,12 +52,12 @@ void http_send_get(struct http_connection *c, const char *path)
 }
 
 /* The length of a chunked body that is whole in the text, moved together in place; -1 when more is to come.
- */
-static ssize_t join_chunks(char *text, size_t len)
+ * *whole: the bytes of the chunks that are known to be there. */
+static ssize_t join_chunks(char *text, size_t len, size_t *whole)
 {
     /* First look whether the last chunk is there, then move. */
-    size_t at = 0;
-    for (;;) {
+    size_t at = *whole;
+    for (;; *whole = at) {
         char *line = memmem(text + at, len - at, "\r\n", 2);
         if (!line)
             return -1;
@@ -99,10 +99,12 @@ static int read_answer(struct http_connection *c, size_t *answer, size_t *answer
                 load_fail("the answer is cut");
         return status;
     }
-    for (ssize_t n;
-         (n = join_chunks(c->buffer + *answer, c->length - *answer)) < 0 || (*answer_len = (size_t)n, 0);)
+    size_t whole = 0;
+    ssize_t joined;
+    while ((joined = join_chunks(c->buffer + *answer, c->length - *answer, &whole)) < 0)
         if (!http_read_more(c))
             load_fail("the answer is cut");
+    *answer_len = (size_t)joined;
     return status;
 }
 
@@ -111,13 +113,22 @@ int http_call(struct http_connection *c, const char *method, const char *path, c
 {
     char request[8192];
     int n = snprintf(request, sizeof(request),
-                     "%s %s HTTP/1.1\r\nHost: katena\r\nAccept: application/json\r\nContent-Type: %s\r\n"
+                     "%s %s HTTP/1.1\r\nHost: katena\r\nAccept: %s\r\nContent-Type: %s\r\n"
                      "Content-Length: %zu\r\n\r\n",
-                     method, path, content_type, body_len);
+                     method, path, c->accept, content_type, body_len);
     if ((size_t)n + body_len > sizeof(request))
         load_fail("the request is too long");
     if (body_len)
         memcpy(request + n, body, body_len);
     transport_send(&c->transport, request, (size_t)n + body_len);
     return read_answer(c, answer, answer_len);
+}
+
+void http_write(struct http_connection *c, const char *method, const char *path, const char *content_type,
+                const void *body, size_t body_len)
+{
+    size_t answer, answer_len;
+    int status = http_call(c, method, path, content_type, body, body_len, &answer, &answer_len);
+    if (status != 200 && status != 201)
+        load_fail("%s %s: HTTP %d %.*s", method, path, status, (int)answer_len, c->buffer + answer);
 }

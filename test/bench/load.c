@@ -5,24 +5,30 @@
  *
  *   load katena-create CLIENTS SECONDS   create ConfigMaps of 1 KiB
  *   load katena-final CLIENTS SECONDS    the same, and wait until it is irreversible
- *   load katena-get CLIENTS SECONDS      get one of them
- *   load katena-calm CLIENTS SECONDS     the same, each client 50 times a second at most
- *   load katena-list PATH REPEATS        list, whole
- *   load katena-fill COUNT               COUNT ConfigMaps as fast as 32 clients can
- *   load katena-pods COUNT               COUNT pods that nothing schedules
- *   load katena-watch WATCHERS EVENTS    time from a write's answer until all watchers have seen it
+ *   load katena-update|katena-patch|katena-apply CLIENTS SECONDS   each client changes one of its own
+ *   load katena-custom CLIENTS SECONDS   create as large objects of the kind Shelf
+ * (hack/lib/bench_kubernetes.sh) load katena-get CLIENTS SECONDS      get one of them load katena-calm
+ * CLIENTS SECONDS     the same, each client 50 times a second at most load katena-list PATH REPEATS list,
+ * whole, in the form that BENCH_ACCEPT names load katena-fill COUNT               COUNT ConfigMaps as fast as
+ * 32 clients can load katena-pods COUNT               COUNT pods that nothing schedules; 32 have the app and
+ * the scheduler "few" load katena-watch WATCHERS EVENTS    time from a write until all watchers have seen it
+ *   load bare-watch WATCHERS EVENTS      the same without a server and TLS: a send to each, over loopback
+ *   load bare-sync FILE REPEATS          a write of 1 KiB and fdatasync
  *   load katena-start IMAGE REPEATS      a pod from its creation to Running
  *   load etcd-put|etcd-get CLIENTS SECONDS
  *   load etcd-list PREFIX REPEATS
  *   load etcd-fill|etcd-pods COUNT
  *
- * Targets come from the environment: BENCH_HOST, BENCH_PORT, BENCH_CA, BENCH_CERT, BENCH_KEY.
+ * What is named katena- goes to any Kubernetes API. Targets come from the environment: BENCH_HOST,
+ * BENCH_PORT, BENCH_CA, BENCH_CERT, BENCH_KEY.
  */
 #include "load.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -32,7 +38,6 @@
 
 #define VALUE_SIZE 1024
 #define SAMPLES_MAX 4000000
-#define BASE "/api/v1/namespaces/bench/"
 
 static struct target target;
 static atomic_llong deadline_us;
@@ -78,10 +83,7 @@ static size_t make_config_map(char *out, size_t size, const char *name)
 
 static void katena_post(struct client *client, const char *path, const char *body, size_t len)
 {
-    size_t answer, answer_len;
-    int status = http_call(&client->http, "POST", path, "application/json", body, len, &answer, &answer_len);
-    if (status != 201)
-        load_fail("POST %s: HTTP %d %.*s", path, status, (int)answer_len, client->http.buffer + answer);
+    http_write(&client->http, "POST", path, "application/json", body, len);
 }
 
 static void create_config_map(struct client *client, long i, const char *path)
@@ -102,15 +104,55 @@ static void katena_final(struct client *client, long i)
     create_config_map(client, i, BASE "configmaps?commit=irreversible");
 }
 
+/* The client's own ConfigMap, which its first turn makes, with a value that it has not had. */
+static void change_own(struct client *client, long i, const char *method, const char *type, const char *query)
+{
+    char name[64], path[192], body[VALUE_SIZE + 1], digits[24];
+    snprintf(name, sizeof(name), "c%s-%d", run_id, client->number);
+    size_t len = make_config_map(body, sizeof(body), name);
+    size_t count = (size_t)snprintf(digits, sizeof(digits), "%ld", i);
+    memcpy(body + len - strlen("\"}}") - count, digits, count);
+    snprintf(path, sizeof(path), BASE "configmaps/%s%s", name, query);
+    if (i == 0 && !*query)
+        katena_post(client, BASE "configmaps", body, len);
+    else
+        http_write(&client->http, method, path, type, body, len);
+}
+
+static void katena_update(struct client *client, long i)
+{
+    change_own(client, i, "PUT", "application/json", "");
+}
+
+static void katena_patch(struct client *client, long i)
+{
+    change_own(client, i, "PATCH", "application/strategic-merge-patch+json", "");
+}
+
+static void katena_apply(struct client *client, long i)
+{
+    change_own(client, i, "PATCH", "application/apply-patch+yaml", "?fieldManager=bench");
+}
+
+static void katena_custom(struct client *client, long i)
+{
+    char body[2 * VALUE_SIZE];
+    int n = snprintf(
+        body, sizeof(body),
+        "{\"kind\":\"Shelf\",\"apiVersion\":\"bench.example/v1\",\"metadata\":{\"name\":\"c%s-%d-%ld\"},"
+        "\"spec\":{\"least\":1,\"most\":3,\"v\":\"%.*s\"}}",
+        run_id, client->number, i, VALUE_SIZE - 136, filler);
+    katena_post(client, "/apis/bench.example/v1/namespaces/bench/shelves", body, (size_t)n);
+}
+
 static void katena_create_pod(struct client *client, long i)
 {
     char body[2048];
-    int n =
-        snprintf(body, sizeof(body),
-                 "{\"kind\":\"Pod\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"p%d-%ld\",\"labels\":{"
-                 "\"app\":\"bench\"}},"
-                 "\"spec\":{\"schedulerName\":\"none\",\"containers\":[{\"name\":\"c\",\"image\":\"x:1\"}]}}",
-                 client->number, i);
+    int n = snprintf(body, sizeof(body),
+                     "{\"kind\":\"Pod\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"p%d-%ld\",\"labels\":{"
+                     "\"app\":\"%s\"}},\"spec\":{\"schedulerName\":\"%s\","
+                     "\"containers\":[{\"name\":\"c\",\"image\":\"x:1\"}]}}",
+                     client->number, i, i ? "bench" : "few", i ? "none" : "few");
     katena_post(client, BASE "pods", body, (size_t)n);
 }
 
@@ -180,6 +222,10 @@ static void etcd_put_pod(struct client *client, long i)
 static const struct operation operations[] = {
     {"katena-create", false, katena_create},
     {"katena-final", false, katena_final},
+    {"katena-update", false, katena_update},
+    {"katena-patch", false, katena_patch},
+    {"katena-apply", false, katena_apply},
+    {"katena-custom", false, katena_custom},
     {"katena-get", false, katena_get},
     {"katena-calm", false, katena_get},
     {"katena-fill", false, katena_create},
@@ -199,7 +245,7 @@ static void client_open(struct client *client, bool etcd)
         http_open(&client->http, &target);
 }
 
-static void sample_add(int64_t us)
+void sample_add(int64_t us)
 {
     int i = atomic_fetch_add(&samples_count, 1);
     if (i < SAMPLES_MAX)
@@ -225,7 +271,7 @@ static int compare_samples(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static void print_result(int64_t elapsed_us)
+void print_result(int64_t elapsed_us)
 {
     int n = samples_count < SAMPLES_MAX ? samples_count : SAMPLES_MAX;
     if (!n)
@@ -255,6 +301,38 @@ static void run_clients(const struct operation *operation, int clients, double s
     print_result(clock_mono_us() - begun);
 }
 
+static size_t etcd_list(struct client *client, const char *prefix)
+{
+    char end[128];
+    snprintf(end, sizeof(end), "%s", prefix);
+    end[strlen(end) - 1]++;
+    uint8_t message[512];
+    size_t n = put_bytes(message, 0x0a, prefix, strlen(prefix));
+    n += put_bytes(message + n, 0x12, end, strlen(end));
+    return grpc_call(&client->grpc, "/etcdserverpb.KV/Range", message, n);
+}
+
+/* With all its pages, where the path has a limit and the answer is JSON. */
+static size_t katena_list(struct client *client, const char *path)
+{
+    static const char mark[] = "\"continue\":\"";
+    char next[2048];
+    snprintf(next, sizeof(next), "%s", path);
+    for (size_t bytes = 0;;) {
+        size_t answer, len;
+        int status = http_call(&client->http, "GET", next, "application/json", NULL, 0, &answer, &len);
+        if (status != 200)
+            load_fail("GET %s: HTTP %d", next, status);
+        bytes += len;
+        const char *token =
+            strstr(path, "limit=") ? memmem(client->http.buffer + answer, len, mark, strlen(mark)) : NULL;
+        if (!token)
+            return bytes;
+        token += strlen(mark);
+        snprintf(next, sizeof(next), "%s&continue=%.*s", path, (int)strcspn(token, "\""), token);
+    }
+}
+
 static void run_list(const char *path, int repeats, bool etcd)
 {
     struct client client = {0};
@@ -263,93 +341,32 @@ static void run_list(const char *path, int repeats, bool etcd)
     size_t bytes = 0;
     for (int i = 0; i < repeats; i++) {
         int64_t from = clock_mono_us();
-        if (etcd) {
-            char end[128];
-            snprintf(end, sizeof(end), "%s", path);
-            end[strlen(end) - 1]++;
-            uint8_t message[512];
-            size_t n = put_bytes(message, 0x0a, path, strlen(path));
-            n += put_bytes(message + n, 0x12, end, strlen(end));
-            bytes = grpc_call(&client.grpc, "/etcdserverpb.KV/Range", message, n);
-        } else {
-            size_t answer;
-            int status = http_call(&client.http, "GET", path, "application/json", NULL, 0, &answer, &bytes);
-            if (status != 200)
-                load_fail("GET %s: HTTP %d", path, status);
-        }
+        bytes = etcd ? etcd_list(&client, path) : katena_list(&client, path);
         sample_add(clock_mono_us() - from);
     }
     fprintf(stderr, "list of %zu bytes\n", bytes);
     print_result(clock_mono_us() - begun);
 }
 
-struct watcher {
-    struct http_connection http;
-    int wanted;
-    atomic_int *seen;
-    int64_t seen_us;
-};
-
-static void *watcher_run(void *arg)
+/* As a log is written at best: over bytes that the file has. */
+static void run_sync(const char *path, int repeats)
 {
-    struct watcher *w = arg;
-    int counted = 0;
-    size_t scanned = 0;
-    while (counted < w->wanted && http_read_more(&w->http)) {
-        for (char *p; (p = memmem(w->http.buffer + scanned, w->http.length - scanned, "\"MODIFIED\"", 10));
-             counted++) {
-            scanned = (size_t)(p - w->http.buffer) + 10;
-            atomic_fetch_add(w->seen, 1);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0 || unlink(path))
+        load_fail("%s: %s", path, strerror(errno));
+    int64_t begun = 0;
+    for (int pass = 0; pass < 2; pass++) {
+        begun = clock_mono_us();
+        for (int i = 0; i < repeats; i++) {
+            int64_t from = clock_mono_us();
+            if (pwrite(fd, filler, sizeof(filler), (off_t)i * VALUE_SIZE) != VALUE_SIZE || fdatasync(fd))
+                load_fail("%s: %s", path, strerror(errno));
+            if (pass)
+                sample_add(clock_mono_us() - from);
         }
-        if (w->http.length > 1 << 20)
-            load_fail("a watcher got more than expected");
-    }
-    return NULL;
-}
-
-static void patch_one(struct client *client, int i)
-{
-    char body[128];
-    int n = snprintf(body, sizeof(body), "[{\"op\":\"add\",\"path\":\"/data/n\",\"value\":\"%d\"}]", i);
-    size_t answer, answer_len;
-    int status = http_call(&client->http, "PATCH", BASE "configmaps/one", "application/json-patch+json", body,
-                           (size_t)n, &answer, &answer_len);
-    if (status != 200)
-        load_fail("PATCH: HTTP %d %.*s", status, (int)answer_len, client->http.buffer + answer);
-}
-
-static void run_watch(int watchers, int events)
-{
-    struct watcher *all = mem_calloc((size_t)watchers, sizeof(*all));
-    atomic_int seen = 0;
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, 64 << 10);
-    for (int i = 0; i < watchers; i++) {
-        all[i].wanted = events;
-        all[i].seen = &seen;
-        http_open(&all[i].http, &target);
-        http_send_get(&all[i].http, BASE "configmaps?watch=true&fieldSelector=metadata.name%3Done");
-        pthread_t thread;
-        pthread_create(&thread, &attributes, watcher_run, &all[i]);
-    }
-    struct client writer = {0};
-    client_open(&writer, false);
-    usleep(1000000); /* all watches are registered */
-    fprintf(stderr, "watching\n");
-    int64_t begun = clock_mono_us();
-    for (int i = 0; i < events; i++) {
-        int64_t from = clock_mono_us();
-        patch_one(&writer, i);
-        while (atomic_load(&seen) < (i + 1) * watchers) {
-            if (clock_mono_us() - from > 30000000)
-                load_fail("only %d of %d watchers saw event %d", atomic_load(&seen) - i * watchers, watchers,
-                          i);
-            usleep(200);
-        }
-        sample_add(clock_mono_us() - from);
     }
     print_result(clock_mono_us() - begun);
+    close(fd);
 }
 
 static void run_pod_start(const char *image, int repeats)
@@ -372,9 +389,12 @@ int main(int argc, char **argv)
 {
     if (argc < 3)
         load_fail("usage: load OPERATION NUMBER [NUMBER] (see the head of load.c)");
-    target = (struct target){environment("BENCH_HOST", "127.0.0.1"), atoi(environment("BENCH_PORT", "6443")),
-                             environment("BENCH_CA", ""), environment("BENCH_CERT", ""),
-                             environment("BENCH_KEY", "")};
+    target = (struct target){environment("BENCH_HOST", "127.0.0.1"),
+                             atoi(environment("BENCH_PORT", "6443")),
+                             environment("BENCH_CA", ""),
+                             environment("BENCH_CERT", ""),
+                             environment("BENCH_KEY", ""),
+                             environment("BENCH_ACCEPT", "application/json")};
     run_id = mem_printf("%llx", (unsigned long long)clock_wall_us());
     make_filler();
     samples = mem_calloc(SAMPLES_MAX, sizeof(*samples));
@@ -384,8 +404,12 @@ int main(int argc, char **argv)
         run_list(argv[2], (int)second, !strncmp(name, "etcd", 4));
         return 0;
     }
-    if (!strcmp(name, "katena-watch")) {
-        run_watch(atoi(argv[2]), (int)second);
+    if (!strcmp(name, "katena-watch") || !strcmp(name, "bare-watch")) {
+        watchers_run(*name == 'k' ? &target : NULL, atoi(argv[2]), (int)second);
+        return 0;
+    }
+    if (!strcmp(name, "bare-sync")) {
+        run_sync(argv[2], (int)second);
         return 0;
     }
     if (!strcmp(name, "katena-start")) {

@@ -16,7 +16,10 @@ struct target {
     const char *host;
     int port;
     const char *ca, *cert, *key; /* PEM files; "": in clear text */
+    const char *accept;
 };
+
+#define BASE "/api/v1/namespaces/bench/"
 
 /* transport.c: a connection, over TLS when the target has certificates. */
 struct transport {
@@ -35,6 +38,7 @@ size_t transport_take(struct transport *t, void *out, size_t len);
 /* HTTP/1.1: a keep-alive connection to katena. */
 struct http_connection {
     struct transport transport;
+    const char *accept;
     char *buffer;
     size_t capacity;
     size_t length;
@@ -45,6 +49,9 @@ void http_open(struct http_connection *c, const struct target *target);
  * HTTP status. */
 int http_call(struct http_connection *c, const char *method, const char *path, const char *content_type,
               const void *body, size_t body_len, size_t *answer, size_t *answer_len);
+/* The same for a request that has to succeed. */
+void http_write(struct http_connection *c, const char *method, const char *path, const char *content_type,
+                const void *body, size_t body_len);
 /* Sends a GET whose answer is a chunked stream. */
 void http_send_get(struct http_connection *c, const char *path);
 /* Appends what arrives to the buffer; false at the end. */
@@ -68,6 +75,14 @@ void grpc_close(struct grpc_connection *c);
 /* pod_start.c: makes a pod of the image, waits until the API says Running, deletes it and waits until it is
  * gone. Returns the microseconds from the creation to Running. */
 int64_t pod_start_once(struct http_connection *http, const char *image, int number);
+
+/* watchers.c: tells so many watchers of one change after the other, and prints the result. Without a target
+ * the program sends to them itself. */
+void watchers_run(const struct target *target, int watchers, int events);
+
+/* load.c: the time of one operation, from any thread; the line that hack/bench reads. */
+void sample_add(int64_t us);
+void print_result(int64_t elapsed_us);
 
 void load_fail(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));
 

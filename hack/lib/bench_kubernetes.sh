@@ -1,0 +1,198 @@
+# katena beside a kube-apiserver with its etcd, for ./hack/bench --kubernetes. Both get the same requests from the same
+# clients, as the administrator, whom fairness holds back on neither side.
+
+# shellcheck disable=SC2154 # hack/bench has set what is used here
+
+KUBERNETES_PARTS=(idle watches lists writes custom objects definitions)
+kube_port=17444
+kube_pid=
+
+kube_ready() {
+    "$KUBECTL" "${kube_options[@]}" get --raw /readyz >/dev/null 2>&1
+}
+
+# start_kube DIR: it takes katena's clients.
+start_kube() {
+    PATH=$1:$PATH start_etcd
+    openssl genrsa -out "$work/accounts.key" 2048 2>/dev/null
+    "$1/kube-apiserver" --etcd-servers "http://127.0.0.1:$etcd_port" --bind-address 127.0.0.1 --secure-port $kube_port \
+        --advertise-address 192.0.2.1 --endpoint-reconciler-type none --cert-dir "$work/kube" \
+        --client-ca-file "$work/ca.pem" --authorization-mode Node,RBAC --service-cluster-ip-range 10.43.0.0/16 \
+        --service-account-issuer https://kubernetes.default.svc --service-account-key-file "$work/accounts.key" \
+        --service-account-signing-key-file "$work/accounts.key" >>"$work/kube.log" 2>&1 &
+    kube_pid=$!
+    kube_options=(--server "https://127.0.0.1:$kube_port" --insecure-skip-tls-verify)
+    until kube_ready; do
+        [ -e "/proc/$kube_pid" ] || { tail "$work/kube.log" >&2; die "kube-apiserver ended"; }
+        sleep 0.5
+    done
+}
+
+stop_kube() {
+    [ -n "$kube_pid" ] || return 0
+    kill -KILL "$kube_pid" 2>/dev/null || true # it would wait for its watches
+    wait "$kube_pid" 2>/dev/null || true
+    kube_pid=
+}
+
+kube_load() {
+    BENCH_PORT=$kube_port "$load" "$@"
+}
+
+# at_both KUBECTL-ARGUMENT...
+at_both() {
+    "$KUBECTL" "$@" >/dev/null
+    "$KUBECTL" "${kube_options[@]}" "$@" >/dev/null
+}
+
+# pair LABEL OURS THEIRS
+pair() {
+    row "$1" "$2" "$3" "$(ratio "$2" "$3")"
+}
+
+# median_of FIELD COMMAND...: of three runs of a load, by that field of its line.
+median_of() {
+    for _ in 1 2 3; do "${@:2}" 2>/dev/null; done | awk -v n="$1" '{ print $n }' | sort -n | sed -n 2p
+}
+
+kube_rss_kib() {
+    echo $(($(rss_kib "$kube_pid") + $(rss_kib "$etcd_pid")))
+}
+
+memory_row() {
+    sleep 10 # for what is given back
+    pair "$1" $(($(rss_kib "$katena_pid") / 1024)) $(($(kube_rss_kib) / 1024))
+}
+
+kubernetes_idle() {
+    heading "resident memory, with etcd's" Kubernetes
+    memory_row "idle, MiB"
+}
+
+kubernetes_objects() {
+    heading "resident memory, with etcd's" Kubernetes
+    katena_load katena-fill 100000 >/dev/null
+    kube_load katena-fill 100000 >/dev/null
+    memory_row "with 100,000 x 1 KiB more, MiB"
+}
+
+# rates OPERATION CLIENTS: in turns; each side's rate in the middle of three.
+rates() {
+    : >"$work/ours"
+    : >"$work/theirs"
+    for _ in 1 2 3; do
+        katena_load "$1" "$2" "$seconds" >>"$work/ours"
+        kube_load "$1" "$2" "$seconds" >>"$work/theirs"
+    done
+    for side in ours theirs; do sort -n "$work/$side" | awk 'NR == 2 { print $1 }'; done
+}
+
+kubernetes_writes() {
+    local verb clients both floor
+    heading "writes of 1 KiB per second" Kubernetes
+    for verb in create update patch apply; do
+        for clients in 1 16 64; do
+            mapfile -t both < <(rates "katena-$verb" "$clients")
+            pair "$verb, $clients at a time" "${both[@]}"
+        done
+    done
+    heading "one client, p50 us" "get + sync"
+    floor=$(($(median_of 2 katena_load katena-get 1 1) + $(median_of 2 "$load" bare-sync "$work/synced" 1000)))
+    for verb in create update patch apply; do pair "$verb" "$(median_of 2 katena_load "katena-$verb" 1 1)" "$floor"; done
+}
+
+# list_row LABEL QUERY [TYPE]
+list_row() {
+    local side times=()
+    for side in katena_load kube_load; do
+        times+=("$(ratio "$(BENCH_ACCEPT=application/${3:-json} median_of 2 "$side" katena-list "/api/v1/namespaces/bench/pods$2" 3)" 1000)")
+    done
+    pair "$1" "${times[@]}"
+}
+
+kubernetes_lists() {
+    local type
+    heading "lists of 10,000 pods, p50 ms" Kubernetes
+    make_pods
+    kube_load katena-pods 10000 >/dev/null
+    for type in json vnd.kubernetes.protobuf; do
+        list_row "whole, ${type##*.}" "" $type
+        list_row "32 by a label, ${type##*.}" "?labelSelector=app%3Dfew" $type
+        list_row "32 by a field, ${type##*.}" "?fieldSelector=spec.schedulerName%3Dfew" $type
+    done
+    list_row "in pages of 500, json" "?limit=500"
+}
+
+# watching LOAD PID COUNT: milliseconds until all are told, and KiB for each.
+watching() {
+    local before during
+    before=$(rss_kib "$2")
+    during=$("$1" katena-watch "$3" 20 2>&1 >"$work/watch.out" | { read -r _ && rss_kib "$2" && cat >&2; })
+    ratio "$(awk '{ print $2 }' "$work/watch.out")" 1000
+    echo " $(ratio $((during - before)) "$3")"
+}
+
+kubernetes_watches() {
+    local count ours theirs
+    ulimit -n "$(ulimit -Hn)"
+    for count in 1000 10000; do
+        heading "$count watchers, each with its connection" Kubernetes
+        read -ra ours < <(watching katena_load "$katena_pid" $count)
+        read -ra theirs < <(watching kube_load "$kube_pid" $count)
+        pair "from a write until all are told, p50 ms" "${ours[0]}" "${theirs[0]}"
+        pair "memory for each, KiB" "${ours[1]}" "${theirs[1]}"
+        [ $count != 1000 ] || pair "the first of these beside bare sends" "${ours[0]}" "$(ratio "$(median_of 2 "$load" bare-watch $count 20)" 1000)"
+    done
+}
+
+# definition PLURAL KIND SPEC-SCHEMA
+definition() {
+    printf '{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "%s.bench.example"},
+ "spec": {"group": "bench.example", "scope": "Namespaced", "names": {"plural": "%s", "kind": "%s"},
+  "versions": [{"name": "v1", "served": true, "storage": true,
+   "schema": {"openAPIV3Schema": {"type": "object", "properties": {"spec": %s}}}}]}}\n' "$1" "$1" "$2" "$3"
+}
+
+kubernetes_custom() {
+    local custom built_in
+    definition shelves Shelf '{"type": "object", "x-kubernetes-validations": [{"rule": "self.least <= self.most"}],
+        "properties": {"least": {"type": "integer", "minimum": 0}, "most": {"type": "integer"}, "v": {"type": "string",
+        "maxLength": 1024, "x-kubernetes-validations": [{"rule": "self.startsWith(\"a\")"}]}}}' >"$work/shelves.json"
+    at_both create -f "$work/shelves.json"
+    at_both wait crd/shelves.bench.example --for condition=Established
+    mapfile -t custom < <(rates katena-custom 16)
+    mapfile -t built_in < <(rates katena-create 16)
+    heading "creates per second, 16 at a time" Kubernetes
+    pair "custom resources with two rules of CEL" "${custom[@]}"
+    row "  their share of the rate of ConfigMaps" "$(ratio "${custom[0]}" "${built_in[0]}")" "$(ratio "${custom[1]}" "${built_in[1]}")" -
+}
+
+# katena alone: kube-apiserver would take minutes. Each has 300 fields with a description, 130 KB in all.
+kubernetes_definitions() {
+    local text schema before i
+    text=$(head -c 300 /dev/urandom | base64 -w 0)
+    schema="{\"type\": \"object\", \"properties\": {$(repeated 300 "\"f%d\": {\"type\": \"string\", \"description\": \"$text\"}")}}"
+    stop_katena
+    start_katena --control-plane-only
+    before=$(anon_kib "$katena_pid")
+    for i in $(seq 500); do definition "things$i" "Thing$i" "$schema"; done | "$KUBECTL" create --validate=false -f - >/dev/null
+    "$KUBECTL" wait crd/things500.bench.example --for condition=Established >/dev/null
+    sleep 10
+    heading "500 definitions of 130 KB that nobody uses" -
+    row "anonymous memory, MiB" $((($(anon_kib "$katena_pid") - before) / 1024)) - -
+}
+
+# bench_kubernetes DIR [PART...]
+bench_kubernetes() {
+    local part wanted=("${@:2}")
+    [ ${#wanted[@]} -gt 0 ] || wanted=("${KUBERNETES_PARTS[@]}")
+    for part in "${wanted[@]}"; do declare -F "kubernetes_$part" >/dev/null || die "no such part: $part (${KUBERNETES_PARTS[*]})"; done
+    [[ -x $1/kube-apiserver && -x $1/etcd ]] || die "$1 has to have the programs kube-apiserver and etcd"
+    start_katena --control-plane-only
+    start_kube "$1"
+    at_both create namespace bench
+    "$KUBECTL" "${kube_options[@]}" -n bench create serviceaccount default >/dev/null
+    at_both -n bench create configmap one --from-literal=v="$(head -c 900 /dev/zero | tr '\0' x)"
+    echo "$(uname -sr), $(nproc) cores, $(date -u +%F); $("$1/kube-apiserver" --version), $("$1/etcd" --version | sed -n 1p)"
+    for part in "${wanted[@]}"; do "kubernetes_$part"; done
+}
