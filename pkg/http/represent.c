@@ -1,13 +1,17 @@
 /* See represent.h. */
 #include "http/represent.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
+#include "codec/json_tape.h"
 #include "codec/yaml.h"
 #include "kind/form.h"
 #include "kind/table.h"
 #include "object/decode.h"
+#include "object/protobuf_wire.h"
 #include "object/registry.h"
 
+#include <arpa/inet.h>
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -32,10 +36,14 @@ const char *represent_watch_content_type(const struct represent *represent)
                                                        : "application/json";
 }
 
+static bool is_as_stored(const struct represent *represent)
+{
+    return represent->form.as == NEGOTIATE_OBJECT && !(represent->kind && represent->kind->stored);
+}
+
 bool represent_is_plain(const struct represent *represent)
 {
-    return represent->form.media == NEGOTIATE_JSON && represent->form.as == NEGOTIATE_OBJECT &&
-           !(represent->kind && represent->kind->stored);
+    return represent->form.media == NEGOTIATE_JSON && is_as_stored(represent);
 }
 
 /* The object in the form of the kind that was asked for: a new reference. */
@@ -138,35 +146,67 @@ static const struct schema_message *message_of(const struct represent *represent
     return registry_message(name);
 }
 
-/* False when the type has no protobuf form. */
-static bool put_protobuf(struct buf *out, const struct represent *represent, const json_t *value)
+static char *member_text(struct json_tape *tape, const char *name)
 {
-    const char *api_version = json_str_or_empty(value, "apiVersion");
-    const char *kind = json_str_or_empty(value, "kind");
+    size_t len;
+    const char *text = json_token_string(tape, json_token_member(tape, tape->tokens, name), &len);
+    return mem_strndup(text, len);
+}
+
+static void read_tape(struct json_tape *tape, const char *json, size_t len)
+{
+    bool read = json_tape_read(tape, json, len);
+    assert(read); /* the verbs write it */
+}
+
+/* False when the type has no protobuf form. */
+static bool put_protobuf(struct buf *out, const struct represent *represent, const char *json, size_t len)
+{
+    json_tape_auto struct json_tape tape = {0};
+    read_tape(&tape, json, len);
+    mem_auto char *api_version = member_text(&tape, "apiVersion"), *kind = member_text(&tape, "kind");
     const struct schema_message *message = message_of(represent, api_version, kind);
     if (!message)
         return false;
     buf_auto struct buf raw = BUF_INIT;
-    protobuf_encode(&raw, message, value);
+    protobuf_encode_tape(&raw, message, &tape);
     protobuf_seal(out, api_version, kind, raw.data, raw.len);
     return true;
 }
 
 /* ---- one object ---- */
 
-void represent_object(struct buf *out, const struct represent *represent, const char *json, size_t len)
+static json_t *form_of_text(const struct represent *represent, const char *json, size_t len,
+                            bool with_columns)
 {
-    if (represent_is_plain(represent)) {
-        buf_append(out, json, len);
-        return;
-    }
     json_auto_t *object = json_parse_stored(json, len, NULL);
     assert(object); /* the verbs write it */
-    json_auto_t *value = form_of(represent, object, true);
-    if (represent->form.media == NEGOTIATE_YAML)
-        yaml_dump(out, value);
-    else if (represent->form.media != NEGOTIATE_PROTOBUF || !put_protobuf(out, represent, value))
-        json_dump_buf(out, value);
+    return form_of(represent, object, with_columns);
+}
+
+/* In JSON or protobuf. */
+static void put_object(struct buf *out, const struct represent *represent, const char *json, size_t len,
+                       bool with_columns)
+{
+    buf_auto struct buf formed = BUF_INIT;
+    if (!is_as_stored(represent)) {
+        json_auto_t *value = form_of_text(represent, json, len, with_columns);
+        json_dump_buf(&formed, value);
+        json = formed.data;
+        len = formed.len;
+    }
+    if (represent->form.media != NEGOTIATE_PROTOBUF || !put_protobuf(out, represent, json, len))
+        buf_append(out, json, len);
+}
+
+void represent_object(struct buf *out, const struct represent *represent, const char *json, size_t len)
+{
+    if (represent->form.media != NEGOTIATE_YAML) {
+        put_object(out, represent, json, len, true);
+        return;
+    }
+    json_auto_t *value = form_of_text(represent, json, len, true);
+    yaml_dump(out, value);
 }
 
 /* ---- lists ---- */
@@ -235,15 +275,22 @@ static json_t *item_of(const struct represent *represent, json_t *object)
     }
 }
 
-static void item_protobuf(struct buf *out, const struct represent *represent, const json_t *item)
+/* Of an object's text the message of metadata alone takes just that. */
+static void item_protobuf(struct buf *out, const struct represent *represent, const char *json, size_t len)
 {
+    bool whole = represent->form.as == NEGOTIATE_OBJECT;
     const struct schema_message *message =
-        represent->form.as == NEGOTIATE_OBJECT
-            ? represent->kind->message
-            : message_of(represent, "meta.k8s.io/v1", "PartialObjectMetadata");
-    buf_auto struct buf raw = BUF_INIT;
-    protobuf_encode(&raw, message, item);
-    protobuf_put_message(out, 2, raw.data, raw.len);
+        whole ? represent->kind->message : message_of(represent, "meta.k8s.io/v1", "PartialObjectMetadata");
+    size_t mark = protobuf_wire_open(out, 2);
+    if (whole && !is_as_stored(represent)) {
+        json_auto_t *item = form_of_text(represent, json, len, false);
+        protobuf_encode(out, message, item);
+    } else {
+        json_tape_auto struct json_tape tape = {0};
+        read_tape(&tape, json, len);
+        protobuf_encode_tape(out, message, &tape);
+    }
+    protobuf_wire_close(out, mark);
 }
 
 /* One item as a list of its own, without the name of the list but for the first. */
@@ -267,15 +314,17 @@ void represent_list_item(struct buf *out, struct represent_list *list, const cha
         buf_append(out, json, len);
         return;
     }
+    if (represent->form.media == NEGOTIATE_PROTOBUF) {
+        item_protobuf(out, represent, json, len);
+        return;
+    }
     json_auto_t *object = json_parse_stored(json, len, NULL);
     assert(object);
     json_auto_t *item = item_of(represent, object);
     if (represent->form.media == NEGOTIATE_JSON)
         json_dump_buf(out, item);
-    else if (represent->form.media == NEGOTIATE_YAML)
-        item_yaml(out, represent, first, item);
     else
-        item_protobuf(out, represent, item);
+        item_yaml(out, represent, first, item);
 }
 
 static json_t *list_metadata(const struct represent_list_end *end)
@@ -344,38 +393,27 @@ void represent_list_measured_head(struct buf *out, const struct represent *repre
 /* Four bytes of length, then a bare WatchEvent {type = 1, object = 2 {raw = 1}} whose raw bytes are the
  * object in the envelope. */
 static void event_protobuf(struct buf *out, const struct represent *represent, const char *type,
-                           const json_t *value)
+                           const char *json, size_t len)
 {
-    buf_auto struct buf object = BUF_INIT;
-    buf_auto struct buf extension = BUF_INIT;
-    buf_auto struct buf event = BUF_INIT;
-    put_protobuf(&object, represent, value);
-    protobuf_put_message(&extension, 1, object.data, object.len);
-    protobuf_put_message(&event, 1, type, strlen(type));
-    protobuf_put_message(&event, 2, extension.data, extension.len);
-    const char length[4] = {(char)(event.len >> 24), (char)(event.len >> 16), (char)(event.len >> 8),
-                            (char)event.len};
-    buf_append(out, length, sizeof(length));
-    buf_append(out, event.data, event.len);
+    size_t start = out->len;
+    buf_append(out, "\0\0\0", 4);
+    protobuf_wire_put_bytes(out, 1, type, strlen(type));
+    size_t extension = protobuf_wire_open(out, 2), raw = protobuf_wire_open(out, 1);
+    put_object(out, represent, json, len, true);
+    protobuf_wire_close(out, raw);
+    protobuf_wire_close(out, extension);
+    uint32_t length = htonl((uint32_t)(out->len - start - 4));
+    memcpy(out->data + start, &length, sizeof(length));
 }
 
 void represent_event(struct buf *out, const struct represent *represent, bool first, const char *type,
                      const char *json, size_t len)
 {
-    bool protobuf = represent->form.media == NEGOTIATE_PROTOBUF;
-    if (!protobuf)
-        buf_printf(out, "{\"type\":\"%s\",\"object\":", type);
-    if (represent_is_plain(represent)) {
-        buf_append(out, json, len);
-    } else {
-        json_auto_t *object = json_parse_stored(json, len, NULL);
-        assert(object);
-        json_auto_t *value = form_of(represent, object, first);
-        if (protobuf)
-            event_protobuf(out, represent, type, value);
-        else
-            json_dump_buf(out, value);
+    if (represent->form.media == NEGOTIATE_PROTOBUF) {
+        event_protobuf(out, represent, type, json, len);
+        return;
     }
-    if (!protobuf)
-        buf_puts(out, "}\n");
+    buf_printf(out, "{\"type\":\"%s\",\"object\":", type);
+    put_object(out, represent, json, len, first);
+    buf_puts(out, "}\n");
 }

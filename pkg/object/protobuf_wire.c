@@ -2,6 +2,7 @@
 #include "object/protobuf_wire.h"
 
 #define NUMBER_MAX ((1u << 29) - 1)
+#define HEAD_MAX 16 /* bytes of a tag and a varint */
 
 bool protobuf_wire_varint(struct pbwire_reader *reader, uint64_t *value)
 {
@@ -69,35 +70,52 @@ int protobuf_wire_next(struct pbwire_reader *reader, struct pbwire_field *field)
     return read ? 1 : -1;
 }
 
+/* Where the next bytes go, with room for a tag, a varint and so many more. */
+static char *room(struct buf *out, size_t more)
+{
+    if (out->cap - out->len <= HEAD_MAX + more)
+        buf_reserve(out, HEAD_MAX + more);
+    return out->data + out->len;
+}
+
+static void ends_at(struct buf *out, char *at)
+{
+    *at = '\0';
+    out->len = (size_t)(at - out->data);
+}
+
+static char *varint_at(char *at, uint64_t value)
+{
+    for (; value >= 0x80; value >>= 7)
+        *at++ = (char)(value | 0x80);
+    *at = (char)value;
+    return at + 1;
+}
+
+static char *tag_at(char *at, uint32_t number, enum pbwire_type type)
+{
+    return varint_at(at, (uint64_t)number << 3 | type);
+}
+
 void protobuf_wire_put_varint(struct buf *out, uint64_t value)
 {
-    char bytes[10];
-    size_t len = 0;
-    while (value >= 0x80) {
-        bytes[len++] = (char)(value | 0x80);
-        value >>= 7;
-    }
-    bytes[len++] = (char)value;
-    buf_append(out, bytes, len);
+    ends_at(out, varint_at(room(out, 0), value));
 }
 
 void protobuf_wire_put_tag(struct buf *out, uint32_t number, enum pbwire_type type)
 {
-    protobuf_wire_put_varint(out, (uint64_t)number << 3 | type);
+    ends_at(out, tag_at(room(out, 0), number, type));
 }
 
 void protobuf_wire_put_bytes(struct buf *out, uint32_t number, const void *bytes, size_t len)
 {
-    protobuf_wire_put_tag(out, number, WIRE_BYTES);
-    protobuf_wire_put_varint(out, len);
-    if (len)
-        buf_append(out, bytes, len);
+    char *at = varint_at(tag_at(room(out, len), number, WIRE_BYTES), len);
+    ends_at(out, len ? mempcpy(at, bytes, len) : at);
 }
 
 void protobuf_wire_put_int(struct buf *out, uint32_t number, int64_t value)
 {
-    protobuf_wire_put_tag(out, number, WIRE_VARINT);
-    protobuf_wire_put_varint(out, (uint64_t)value);
+    ends_at(out, varint_at(tag_at(room(out, 0), number, WIRE_VARINT), (uint64_t)value));
 }
 
 void protobuf_wire_put_double(struct buf *out, uint32_t number, double value)
@@ -111,8 +129,7 @@ void protobuf_wire_put_double(struct buf *out, uint32_t number, double value)
 
 size_t protobuf_wire_open(struct buf *out, uint32_t number)
 {
-    protobuf_wire_put_tag(out, number, WIRE_BYTES);
-    buf_putc(out, 0);
+    protobuf_wire_put_bytes(out, number, NULL, 0);
     return out->len;
 }
 
@@ -123,9 +140,9 @@ void protobuf_wire_close(struct buf *out, size_t mark)
     for (size_t rest = len; rest >= 0x80; rest >>= 7)
         more++;
     /* One byte was kept for the length; a longer one moves the message. */
-    static const char room[10];
+    static const char zeros[10];
     if (more) {
-        buf_append(out, room, more);
+        buf_append(out, zeros, more);
         memmove(out->data + mark + more, out->data + mark, len);
     }
     for (size_t i = 0; i <= more; i++, len >>= 7)
