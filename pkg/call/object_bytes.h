@@ -33,6 +33,8 @@ bool object_is_named(const char *text, size_t len, const char *name);
 /* metadata.labels out of an object's canonical text, without parsing the rest: for selectors over long lists.
  * NULL when there are none; the caller owns it. */
 json_t *object_labels(const struct buf *text);
+/* Whether the labels in such a text may have these bytes; what is behind them is not read. */
+bool object_labels_spell(const char *text, size_t len, const char *part);
 /* Whether such a text may be of an object that has an owner or is being deleted. */
 bool object_is_tied(const char *text, size_t len);
 /* Appends nonce and ciphertext of text, bound to key. */

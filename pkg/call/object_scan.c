@@ -75,6 +75,14 @@ static const char *find_text(const char *text, size_t len, const char *part)
     return memmem(text, len, part, strlen(part));
 }
 
+bool object_labels_spell(const char *text, size_t len, const char *part)
+{
+    /* The object's own come first, and no label has a brace. */
+    const char *begin = find_text(text, len, "\"labels\":{");
+    const char *end = begin ? memchr(begin, '}', (size_t)(text + len - begin)) : NULL;
+    return end && find_text(begin, (size_t)(end - begin), part);
+}
+
 bool object_is_tied(const char *text, size_t len)
 {
     /* Both come before it, where no label or annotation has a list for its value. */

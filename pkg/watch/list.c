@@ -41,7 +41,8 @@ struct api_list {
     char *namespace; /* "" for all */
     char *only_name; /* from a selector on metadata.name; NULL for all */
     struct selector *labels, *fields;
-    char *telltale;       /* of one of them; NULL: none */
+    char *telltale; /* of one of them; NULL: none */
+    bool of_labels;
     bool tied_only;       /* list_only_tied, … */
     char *told_namespace; /* … and that of the last item */
     struct list_past past;
@@ -163,6 +164,8 @@ static bool is_passed_over(const struct api_list *list, const struct item *item)
     const struct state_object *state = &list->ahead;
     if (item->from_past || state->encoding == TX_CONTENT_SEALED)
         return false;
+    if (list->telltale && list->of_labels)
+        return !object_labels_spell((const char *)state->content, state->content_len, list->telltale);
     if (list->telltale)
         return !memmem(state->content, state->content_len, list->telltale, strlen(list->telltale));
     return list->told_namespace && !strcmp(list->told_namespace, item->key.namespace) &&
@@ -632,6 +635,7 @@ static int parse_selectors(struct api_call *call, struct api_list *list)
     if (rc)
         return rc;
     list->telltale = selector_telltale(list->labels);
+    list->of_labels = list->telltale != NULL;
     if (!list->telltale && !list->shown) /* whose fields may be defaults */
         list->telltale = selector_telltale(list->fields);
     const char *name = selector_requires(list->fields, "metadata.name");

@@ -95,6 +95,22 @@ static void test_labels(void **state)
     }
 }
 
+static bool spells(const char *text)
+{
+    return object_labels_spell(text, strlen(text), "\"app\":\"web\"");
+}
+
+static void test_labels_spell(void **state)
+{
+    (void)state;
+    assert_true(
+        spells("{\"metadata\":{\"name\":\"\\\"labels\\\":{}\",\"labels\":{\"a\":\"\",\"app\":\"web\"}}}"));
+    assert_false(
+        spells("{\"metadata\":{\"labels\":{\"app\":\"db\"}},\"spec\":{\"labels\":{\"app\":\"web\"}}}"));
+    assert_false(spells("{\"metadata\":{\"annotations\":{\"app\":\"web\"}}}"));
+    assert_false(spells("{\"metadata\":{\"labels\":{\"app\":\"web\""));
+}
+
 static void test_rv_text(void **state)
 {
     (void)state;
@@ -112,7 +128,7 @@ static void test_rv_text(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_write_escapes), cmocka_unit_test(test_write_smallest_integer),
     cmocka_unit_test(test_placeholder),   cmocka_unit_test(test_labels),
-    cmocka_unit_test(test_rv_text),
+    cmocka_unit_test(test_labels_spell),  cmocka_unit_test(test_rv_text),
 };
 
 UNIT_MAIN(tests)
