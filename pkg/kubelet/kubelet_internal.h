@@ -110,7 +110,7 @@ struct kubelet_pod {
     /* When to look whether the object, which was not deleted as pods are, is really gone; monotonic, 0: it is
      * there. While two parts of a cut cluster become one, an object may be away for a moment. */
     int64_t vanish_due_us;
-    bool volumes_dirty; /* a config map or secret changed */
+    bool volumes_dirty; /* a config map or secret changed, or the clock moved */
     char *eviction;     /* why the pod has to go; NULL: it may stay */
     bool clear;         /* nothing of the ended pod is to stay on the disk */
     bool sandbox_dirty;
@@ -142,7 +142,7 @@ struct kubelet_pod {
     const struct need *unmet;       /* why it is not started here; NULL: it may be */
     int64_t start_us;
     uint8_t status_hash[32]; /* of the last status written, … */
-    int64_t status_until_us; /* … which the watch will have shown by then; wall clock */
+    int64_t status_until_us; /* … which the watch will have shown by then; monotonic */
     int write_failures;
     struct pod_resize resize;
     struct pod_move *move;           /* NULL: it has never moved */

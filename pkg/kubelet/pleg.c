@@ -113,15 +113,19 @@ bool pleg_clock_moved(int64_t *offset_us, int64_t wall_us, int64_t mono_us)
 }
 
 /* What is due at a time of the day, such as new tokens, waits on a clock that stands still while the host
- * sleeps. So each pod looks anew. */
+ * sleeps; and a token from before the clock was set back is not valid yet. So each pod looks anew. */
 static void follow_clock(struct pleg *pleg)
 {
     struct kubelet *k = pleg->k;
     if (!pleg_clock_moved(&pleg->clock_offset_us, clock_wall_us(), clock_mono_us()))
         return;
     pthread_mutex_lock(&k->lock);
-    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
+        pthread_mutex_lock(&pod->lock);
+        pod->volumes_dirty = true;
+        pthread_mutex_unlock(&pod->lock);
         pool_schedule(k->pool, &pod->task, 0);
+    }
     pthread_mutex_unlock(&k->lock);
 }
 

@@ -43,6 +43,13 @@ static bool alive(const struct pod_plan_container *c)
     return c->state == POD_STATE_RUNNING || c->state == POD_STATE_CREATED;
 }
 
+/* No wait is longer than the longest back-off: what lies further ahead was noted by a clock that has been set
+ * back since. */
+static bool is_to_come(const struct pod_plan_view *view, int64_t at_us)
+{
+    return at_us > view->now_us && at_us - view->now_us <= POD_BACKOFF_MAX_US;
+}
+
 static void start_or_wait(struct pod_plan *out, const struct pod_plan_view *view, size_t index)
 {
     const struct pod_plan_container *c = &view->containers[index];
@@ -51,7 +58,7 @@ static void start_or_wait(struct pod_plan *out, const struct pod_plan_view *view
         int64_t backoff_end = c->finished_us + pod_backoff_us(c->crashes);
         at = backoff_end > at ? backoff_end : at;
     }
-    if (at > view->now_us)
+    if (is_to_come(view, at))
         wake(out, at);
     else
         add(out, POD_ACTION_START, index, POD_KILL_OVER);
@@ -187,7 +194,7 @@ static void plan_sandbox(struct pod_plan *out, const struct pod_plan_view *view)
     }
     if (!fresh && (!wanted || view->restart == POD_RESTART_NEVER))
         plan_over(out, view);
-    else if (view->sandbox_retry_us > view->now_us)
+    else if (is_to_come(view, view->sandbox_retry_us))
         wake(out, view->sandbox_retry_us);
     else
         add(out, POD_ACTION_CREATE_SANDBOX, 0, POD_KILL_OVER);

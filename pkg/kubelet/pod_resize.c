@@ -202,7 +202,8 @@ int64_t pod_resize_apply(struct kubelet_pod *pod, const json_t *object)
 {
     struct pod_resize *resize = &pod->resize;
     struct err err;
-    if (resize->retry_us > clock_wall_us())
+    int64_t left_us = resize->retry_us - clock_wall_us();
+    if (left_us > 0 && left_us <= RETRY_MAX_US) /* more: the clock was set back */
         return resize->retry_us;
     free(resize->failure);
     resize->failure = NULL;

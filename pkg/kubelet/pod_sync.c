@@ -452,9 +452,10 @@ static bool write_status(struct turn *turn, const struct pod_plan *plan)
     bool shown = pod_status_covered(json_object_get(turn->object, "status"), status);
     bool written = memcmp(hash, pod->status_hash, sizeof(hash)) == 0;
     /* What was written comes back by the watch. If it does not, another writer or another history won. */
-    if (!shown && written && clock_wall_us() < pod->status_until_us)
-        wake(turn, pod->status_until_us);
-    if (shown || (written && clock_wall_us() < pod->status_until_us)) {
+    int64_t left_us = written ? pod->status_until_us - clock_mono_us() : 0;
+    if (!shown && left_us > 0)
+        wake(turn, clock_wall_us() + left_us);
+    if (shown || left_us > 0) {
         json_decref(status);
         return true;
     }
@@ -464,7 +465,7 @@ static bool write_status(struct turn *turn, const struct pod_plan *plan)
                           CLIENT_PATCH_STRATEGIC, patch, &answer, &err);
     if (rc == 0) {
         memcpy(pod->status_hash, hash, sizeof(hash));
-        pod->status_until_us = clock_wall_us() + 2 * SECOND;
+        pod->status_until_us = clock_mono_us() + 2 * SECOND;
         pod->write_failures = 0;
         json_decref(turn->object);
         turn->object = answer;

@@ -106,9 +106,15 @@ static int add_downward(struct payload *payload, const struct volume_context *co
     return 0;
 }
 
+/* From the making of a token until it is due. */
+static int64_t token_span_us(const json_t *source)
+{
+    return json_int_or(TOKEN_LIFE_S, source, "expirationSeconds") * 800000;
+}
+
 /* The token that is there stays until it is due, so that a restart of the kubelet makes none anew; its time
- * is that of a file beside the volumes. */
-static char *token_cached(const char *file, int64_t now_us, int64_t *due_us)
+ * is that of a file beside the volumes. One that was made later than now is not valid yet. */
+static char *token_cached(const char *file, int64_t now_us, int64_t span_us, int64_t *due_us)
 {
     char head[32], token[8192];
     FILE *in = fopen(file, "re");
@@ -117,7 +123,7 @@ static char *token_cached(const char *file, int64_t now_us, int64_t *due_us)
     bool ok = fgets(head, sizeof(head), in) && fgets(token, sizeof(token), in);
     fclose(in);
     *due_us = ok ? strtoll(head, NULL, 10) : 0;
-    return ok && *due_us > now_us ? mem_strdup(token) : NULL;
+    return ok && *due_us > now_us && *due_us - span_us <= now_us ? mem_strdup(token) : NULL;
 }
 
 static void token_store(const char *file, const char *token, int64_t due_us)
@@ -170,7 +176,7 @@ static int request_token(const struct volume_context *context, const json_t *sou
     if (!text)
         return err_set(err, ERR_INTERNAL, "failed to fetch token: the answer has none");
     *token = mem_strdup(text);
-    *due_us = context->now_us + json_int_or(TOKEN_LIFE_S, source, "expirationSeconds") * 800000;
+    *due_us = context->now_us + token_span_us(source);
     return 0;
 }
 
@@ -187,8 +193,9 @@ static int add_token(struct payload *payload, const struct volume_context *conte
     char hash[17];
     crypto_generichash(digest, sizeof(digest), (const unsigned char *)audience, strlen(audience), NULL, 0);
     hex_encode(hash, digest, 8);
-    char *file mem_auto = mem_printf("%s/tokens/%s", context->pod_dir, hash);
-    char *token mem_auto = token_cached(file, context->now_us, &due_us);
+    int64_t span_us = token_span_us(source);
+    char *file mem_auto = mem_printf("%s/tokens/%s-%lld", context->pod_dir, hash, (long long)span_us);
+    char *token mem_auto = token_cached(file, context->now_us, span_us, &due_us);
     if (!token) {
         int rc = request_token(context, source, &token, &due_us, err);
         if (rc)

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
+#include "fake_client.h"
 #include "kubelet/fields.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/log_read.h"
@@ -337,6 +338,7 @@ static void test_profiles_and_paths(void **state)
     assert_string_equal(security->apparmor->localhost_ref, "old");
     assert_int_equal(security->supplemental_groups_policy, CRI__SUPPLEMENTAL_GROUPS_POLICY__Strict);
     assert_true(has_text(security->masked_paths, security->n_masked_paths, "/proc/interrupts"));
+    assert_true(has_text(security->masked_paths, security->n_masked_paths, "/sys/devices/virtual/powercap"));
     assert_true(has_text(security->masked_paths, security->n_masked_paths,
                          "/sys/devices/system/cpu/cpu1/thermal_throttle"));
     assert_string_equal(cri_pair_get(resources->unified, resources->n_unified, "memory.oom.group"), "1");
@@ -579,6 +581,40 @@ static void test_remove_deep_tree(void **state)
 }
 
 /* A container does not begin without what was to be in a volume. */
+/* In how many seconds a projection wants its token anew. */
+static int64_t token_due_s(const char *pod_dir, int64_t now_s, int life_s)
+{
+    struct fake_client *client = fake_client_new();
+    char *text mem_auto =
+        mem_printf("{'sources':[{'serviceAccountToken':{'path':'t','expirationSeconds':%d}}]}", life_s);
+    json_auto_t *source = parse(text), *pod = parse("{'metadata':{'name':'p','namespace':'n','uid':'u'}}");
+    int64_t due_us = 0;
+    const struct volume_context context = {.client = &client->base,
+                                           .fields = &(struct fields_context){.pod = pod},
+                                           .pod_dir = pod_dir,
+                                           .now_us = now_s * 1000000,
+                                           .due_us = &due_us};
+    struct payload payload = {0};
+    struct err err;
+    assert_int_equal(volume_source_add(&payload, &context, "projected", source, 0644, &err), 0);
+    payload_free(&payload);
+    fake_client_free(client);
+    return due_us / 1000000 - now_s;
+}
+
+static void test_how_long_a_token_stays(void **state)
+{
+    (void)state;
+    char dir[] = "/tmp/katena-token-XXXXXX";
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(token_due_s(dir, 50000, 1000), 800);
+    assert_int_equal(token_due_s(dir, 50100, 1000), 700);
+    assert_int_equal(token_due_s(dir, 50100, 5000), 4000); /* another projection has its own */
+    assert_int_equal(token_due_s(dir, 50800, 1000), 800);
+    assert_int_equal(token_due_s(dir, 20000, 1000), 800); /* the clock was set back */
+    assert_int_equal(tree_remove(dir), 0);
+}
+
 static void test_projections_that_nobody_knows(void **state)
 {
     (void)state;
@@ -865,6 +901,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_user_of_a_token),
     cmocka_unit_test(test_a_moved_clock_is_noticed),
     cmocka_unit_test(test_payload_is_replaced_as_a_whole),
+    cmocka_unit_test(test_how_long_a_token_stays),
     cmocka_unit_test(test_projections_that_nobody_knows),
     cmocka_unit_test(test_payload_paths),
     cmocka_unit_test(test_remove_deep_tree),

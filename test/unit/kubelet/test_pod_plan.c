@@ -218,6 +218,22 @@ static void test_failed_start_waits(void **state)
     assert_int_equal(plan.wake_us, 1007 * S);
 }
 
+static void test_a_clock_set_back_prolongs_no_wait(void **state)
+{
+    (void)state;
+    struct pod_plan_container c[] = {APP_EXIT(1, 6), APP_NONE};
+    c[0].finished_us = 1000 * S;
+    c[1].retry_us = 1300 * S;
+    decide(ready, c, 2);
+    expect("");
+    c[0].finished_us += 3600 * S;
+    c[1].retry_us += 3600 * S;
+    decide(ready, c, 2);
+    expect("start 0, start 1");
+    decide((struct pod_plan_view){.sandbox_retry_us = 4600 * S}, CASE(APP_NONE), 1);
+    expect("sandbox");
+}
+
 /* They start beside whatever the pod does, once, and end with it. */
 static void test_ephemeral_containers(void **state)
 {
@@ -248,6 +264,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_deadline),
     cmocka_unit_test(test_lost_sandbox),
     cmocka_unit_test(test_failed_start_waits),
+    cmocka_unit_test(test_a_clock_set_back_prolongs_no_wait),
     cmocka_unit_test(test_ephemeral_containers),
 };
 
