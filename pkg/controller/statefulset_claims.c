@@ -39,13 +39,15 @@ json_t *statefulset_claims(const json_t *set, int64_t number)
 
 void statefulset_mount(const json_t *set, int64_t number, json_t *pod)
 {
+    json_auto_t *claims = json_object();
     size_t i;
     json_t *template;
     json_array_foreach(json_at(set, "spec", "volumeClaimTemplates"), i, template)
     {
         mem_auto char *claim = claim_name(set, template, number);
-        storage_mount_claim(json_object_get(pod, "spec"), kube_name(template), claim);
+        json_set_str(claims, kube_name(template), claim);
     }
+    storage_mount_claims(json_object_get(pod, "spec"), claims);
 }
 
 /* ---- what becomes of them ---- */

@@ -141,13 +141,16 @@ static void check_selector(struct field_errors *errors, const struct where *at, 
 static json_t *with_claims(const json_t *spec)
 {
     json_t *template = json_deep_copy(json_object_get(spec, "template"));
+    json_auto_t *claims = json_object();
     size_t i;
     json_t *claim;
     json_array_foreach(json_object_get(spec, "volumeClaimTemplates"), i, claim)
     {
         const char *name = json_str_or_empty(claim, "metadata", "name");
-        storage_mount_claim(json_object_ensure(template, "spec"), name, name);
+        json_set_str(claims, name, name);
     }
+    if (json_object_size(claims))
+        storage_mount_claims(json_object_ensure(template, "spec"), claims);
     return template;
 }
 

@@ -101,14 +101,24 @@ bool storage_pod_uses(const json_t *pod, const char *claim)
     return false;
 }
 
-void storage_mount_claim(json_t *spec, const char *volume, const char *claim)
+void storage_mount_claims(json_t *spec, json_t *claims)
 {
-    json_t *volumes = json_array_ensure(spec, "volumes");
-    for (size_t i = json_array_size(volumes); i-- > 0;)
-        if (!strcmp(json_str_or_empty(json_array_get(volumes, i), "name"), volume))
-            json_array_remove(volumes, i);
-    json_array_append_new(
-        volumes, json_pack("{ss s{ss}}", "name", volume, "persistentVolumeClaim", "claimName", claim));
+    if (!json_object_size(claims))
+        return;
+    json_t *volumes = json_array(), *item;
+    size_t i;
+    json_array_foreach(json_object_get(spec, "volumes"), i, item)
+    {
+        if (!json_object_get(claims, json_str_or_empty(item, "name")))
+            json_array_append(volumes, item);
+    }
+    const char *name;
+    json_object_foreach(claims, name, item)
+    {
+        json_array_append_new(
+            volumes, json_pack("{ss s{sO}}", "name", name, "persistentVolumeClaim", "claimName", item));
+    }
+    json_object_set_new(spec, "volumes", volumes);
 }
 
 int64_t storage_size(const json_t *resources)

@@ -64,8 +64,9 @@ bool storage_waits(const json_t *class);
  * the pod alone. */
 char *storage_pod_claim(const json_t *pod, const json_t *volume, bool *own);
 bool storage_pod_uses(const json_t *pod, const char *claim);
-/* Gives the spec of a pod a volume that stands for a claim, in place of another one of that name. */
-void storage_mount_claim(json_t *spec, const char *volume, const char *claim);
+/* Gives the spec of a pod volumes that stand for claims, in place of others of these names. claims: the name
+ * of each volume to that of its claim. */
+void storage_mount_claims(json_t *spec, json_t *claims);
 
 /* The amount under "storage" of a list of resources, 0 when there is none. */
 int64_t storage_size(const json_t *resources);

@@ -236,6 +236,21 @@ static size_t spread_constraints(int count)
     return check_object("", "Pod", pod, 0);
 }
 
+/* Each takes the place of one of as many volumes. */
+static size_t claim_templates(int count)
+{
+    json_t *templates = json_array(), *volumes = json_array();
+    for (int i = 0; i < count; i++) {
+        char name[16];
+        snprintf(name, sizeof(name), "v%d", i);
+        json_array_append_new(templates, json_pack("{s:{s:s}}", "metadata", "name", name));
+        json_array_append_new(volumes, json_pack("{s:s}", "name", name));
+    }
+    json_auto_t *set = json_pack("{s:{s:s}, s:{s:o, s:{s:{s:o}}}}", "metadata", "name", "s", "spec",
+                                 "volumeClaimTemplates", templates, "template", "spec", "volumes", volumes);
+    return check_object("apps", "StatefulSet", set, 0);
+}
+
 /* A pod as it was, with as many of each as may change. */
 static size_t updated_pod(int count)
 {
@@ -285,6 +300,7 @@ static void test_work_grows_with_the_input(void **state)
     check_growth(service_ports);
     check_growth(taints);
     check_growth(spread_constraints);
+    check_growth(claim_templates);
     check_growth(updated_pod);
     check_growth(updated_ephemeral_containers);
 }
