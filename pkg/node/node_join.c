@@ -309,8 +309,8 @@ int node_join_check(const char *data_dir, const char *token, struct err *err)
     if (!code && memcmp(hash, parsed.ca_hash, sizeof(hash)) != 0)
         code = err_set(
             err, ERR_CONFLICT,
-            "the data in %s belongs to another cluster than the token. Name another --data-dir, or remove "
-            "that one when nothing in it is needed",
+            "the data in %s belongs to another cluster than the token. Name another --data-dir, or move "
+            "that one away",
             data_dir);
     explicit_bzero(&parsed, sizeof(parsed));
     return code;

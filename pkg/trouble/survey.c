@@ -122,8 +122,10 @@ static void look_at_disk(struct api_server *server, json_t *troubles)
     }
     find_files(&damaged, server, "chain.damaged*");
     if (damaged.gl_pathc) {
-        mem_auto char *detail = mem_printf(
-            "It gave back something else than was written. Replace it, then remove %s.", damaged.gl_pathv[0]);
+        mem_auto char *detail = mem_printf("It gave back something else than was written. Replace it, then "
+                                           "move %s out of the data directory: "
+                                           "what only this node had may be in there.",
+                                           damaged.gl_pathv[0]);
         json_set_str(
             trouble_add(troubles, TROUBLE_DISK_FORGETS, name, detail, "The disk of node %s forgets", name),
             "node", name);
