@@ -33,6 +33,7 @@ mkatena 1 node rotate-keys >/dev/null
 echo "2 to 1, while it runs"
 mkatena 1 node remove member-2 >/dev/null
 wait_for 10 ended 2
+sleep 4 # as long as node 1 would need to believe a refusal, with nobody calling in between
 told 2
 told 3
 check_contains "$(cat "$(member_log 3)")" "move $(member_dir 3) away"

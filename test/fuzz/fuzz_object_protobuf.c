@@ -1,4 +1,6 @@
-/* The envelope and the message decoder over any bytes; what decodes must encode and decode to the same. */
+/* The envelope and the message decoder over any bytes; what decodes must encode and decode to the same, and
+ * be readable as the JSON that is stored. */
+#include "codec/json.h"
 #include "object/decode.h"
 #include "object/registry.h"
 
@@ -30,5 +32,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     json_auto_t *again = NULL;
     assert(protobuf_decode(message, (const uint8_t *)bytes.data, bytes.len, &again, &err) == 0);
     assert(json_equal(out, again));
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, out);
+    json_auto_t *stored = json_parse_stored(text.data, text.len, &err);
+    assert(stored);
     return 0;
 }

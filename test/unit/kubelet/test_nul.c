@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "fake_client.h"
+#include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_env.h"
 #include "kubelet/volume_source.h"
 
@@ -75,9 +76,20 @@ static void test_processes_do_not(void **state)
     expect_refused("{\"args\":[\"x\\u0000\"]}", "an argument has a NUL byte, which no process can be given");
 }
 
+static void test_output_of_probes_goes_on_behind_it(void **state)
+{
+    (void)state;
+    uint8_t said[] = {'a', 0, 'b'};
+    Cri__ExecSyncResponse response = CRI__EXEC_SYNC_RESPONSE__INIT;
+    response.stdout = (ProtobufCBinaryData){sizeof(said), said};
+    mem_auto char *text = probe_output(&response);
+    assert_string_equal(text, "a\uFFFDb");
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_files_have_it),
     cmocka_unit_test(test_processes_do_not),
+    cmocka_unit_test(test_output_of_probes_goes_on_behind_it),
 };
 
 UNIT_MAIN(tests)
