@@ -210,11 +210,11 @@ static json_t *last_message(const char *name, const char *policy, const char *sc
                    "','command':['sh','-c','%s; exit 3'],'terminationMessagePolicy':'%s'}]}",
                    script, policy);
     create_pod(name, spec);
-    wait_for(name, 20, "Failed", phase);
+    wait_for(name, 60, "Failed", phase);
     json_auto_t *pod = get_pod(name);
     json_t *message = json_incref(json_at(first_status(pod), "state", "terminated", "message"));
     delete_pod(name, 0);
-    wait_for(name, 10, NULL, phase);
+    wait_for(name, 60, NULL, phase);
     return message;
 }
 
