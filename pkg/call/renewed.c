@@ -65,6 +65,16 @@ int renewed_check_read(struct api_call *call)
     return err_set(&call->err, ERR_TOO_MANY, "this node may have missed renewals, please try again later");
 }
 
+uint64_t renewed_version(struct api_server *server, const struct schema_kind *kind, uint64_t base)
+{
+    if (!renewed_kind(kind))
+        return base;
+    pthread_mutex_lock(&server->renewed->lock);
+    uint64_t rv = renewal_shown(&server->renewed->table, base).rv;
+    pthread_mutex_unlock(&server->renewed->lock);
+    return rv;
+}
+
 struct renewal_gap renewed_gap(struct api_server *server, const struct schema_kind *kind, uint64_t rv)
 {
     if (!renewed_kind(kind))

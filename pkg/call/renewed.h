@@ -34,6 +34,8 @@ void renewed_live(struct api_call *call);
 /* Before a client's read of any kind, and its snapshot: 429 where it might show less than was seen. */
 int renewed_check_read(struct api_call *call);
 
+/* For a version of the chain, of any kind: that of its newest renewal, or itself. */
+uint64_t renewed_version(struct api_server *server, const struct schema_kind *kind, uint64_t base);
 /* For a version of any kind: the position of the chain that it stands for, and the newest version there. */
 struct renewal_gap renewed_gap(struct api_server *server, const struct schema_kind *kind, uint64_t rv);
 /* Whether anything was renewed after rv, so that the state there cannot be shown any more. */

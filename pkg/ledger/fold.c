@@ -6,7 +6,6 @@
 #include "chain/arena.h"
 #include "chain/bytemap.h"
 #include "state/record.h"
-#include "validator/registry.h"
 
 #include <assert.h>
 #include <string.h>
@@ -179,47 +178,9 @@ int fold_difference(struct fold *fold, const struct state_store_ops *ops, struct
 
 /* ---- versions ---- */
 
-/* The version that was seen later than this one; 0: none. */
-static uint64_t seen_later(const struct seen *seen, const struct state_object *now,
-                           const struct fold_bounds *bounds)
-{
-    if (!seen->rv)
-        return now->rv <= bounds->fork_rv ? bounds->told_rv : 0;
-    return seen->rv > now->rv ? seen->rv : 0;
-}
-
 static const struct record *seen_last(const struct seen *seen)
 {
     return seen->read.bytes ? &seen->read : &seen->told;
-}
-
-static bool was_seen_as(const struct seen *seen, const struct state_object *now)
-{
-    const struct record *last = seen_last(seen);
-    struct state_object then;
-    return last->bytes && state_record_decode(&then, last->bytes, last->len) && now->content_len &&
-           then.content_len == now->content_len && !memcmp(then.content, now->content, now->content_len);
-}
-
-int fold_each_backward(struct fold *fold, const struct state_store_ops *ops, struct state_snapshot *snapshot,
-                       const struct fold_bounds *bounds, fold_backward_fn fn, void *arg, struct err *err)
-{
-    for (size_t i = 0; i < fold->count; i++) {
-        const struct seen *seen = &fold->seen[i];
-        struct resource_key key;
-        struct state_object now;
-        bool ok = key_decode(&key, seen->key, seen->key_len);
-        assert(ok);
-        int rc = strcmp(key.group, REGISTRY_GROUP) != 0 ? ops->get(snapshot, &key, &now, err) : ERR_NOT_FOUND;
-        if (rc && rc != ERR_NOT_FOUND)
-            return rc;
-        if (rc || now.lock_len)
-            continue;
-        uint64_t seen_rv = seen_later(seen, &now, bounds);
-        if (seen_rv)
-            fn(arg, seen->key, seen->key_len, seen_rv, was_seen_as(seen, &now) ? &now : NULL);
-    }
-    return 0;
 }
 
 /* Each as its lengths, its key with a NUL, and its record. */

@@ -29,18 +29,6 @@ typedef void (*fold_fn)(void *arg, const struct state_change *changes, size_t co
 int fold_difference(struct fold *fold, const struct state_store_ops *ops, struct state_snapshot *snapshot,
                     uint64_t told_rv, fold_fn fn, void *arg, struct err *err);
 
-/* Calls fn for each object that has an older version in the snapshot than what was seen of it: seen_rv, also
- * of one that was seen to be deleted and stands there as it did at the fork. same: the object, if it was
- * seen with that content; else NULL. Objects that only who has a key can change are left out. */
-struct fold_bounds {
-    uint64_t told_rv; /* of the head that subscribers know */
-    uint64_t fork_rv; /* the newest position that both branches have */
-};
-typedef void (*fold_backward_fn)(void *arg, const void *key, size_t key_len, uint64_t seen_rv,
-                                 const struct state_object *same);
-int fold_each_backward(struct fold *fold, const struct state_store_ops *ops, struct state_snapshot *snapshot,
-                       const struct fold_bounds *bounds, fold_backward_fn fn, void *arg, struct err *err);
-
 /* Copies how the objects whose key bytes begin with prefix were last seen, by subscribers or readers, for
  * fold_read_told. */
 void fold_copy_told(const struct fold *fold, const void *prefix, size_t prefix_len, struct buf *out);

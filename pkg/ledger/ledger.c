@@ -98,6 +98,7 @@ int ledger_open(struct ledger **out, const struct ledger_options *options, struc
     atomic_store(&ledger->ahead_us, options->ahead_us);
     atomic_store(&ledger->versions_later, options->versions_later);
     ledger->shown_path = mem_printf("%s/shown", dir);
+    ledger->marks_path = mem_printf("%s/marks", dir);
     if (!rc)
         rc = blockstore_open(&ledger->store, &store_options, err);
     if (!rc)
@@ -136,7 +137,9 @@ void ledger_close(struct ledger *ledger)
     pthread_mutex_destroy(&ledger->told_lock);
     pthread_rwlock_destroy(&ledger->members_lock);
     explicit_bzero(ledger->secret_key, sizeof(ledger->secret_key));
+    marks_clear(&ledger->marks);
     free(ledger->shown_path);
+    free(ledger->marks_path);
     free(ledger);
 }
 

@@ -8,7 +8,7 @@
  *   ledger_peers.c    peers and their messages
  *   ledger_write.c    what the core asks to persist, and who is told of it
  *   ledger_versions.c versions that must not run back in a switch
- *   ledger_shown.c    the position that lists must not fall behind
+ *   ledger_shown.c    the position that lists must not fall behind, and the files of both
  *   ledger_status.c   how far transactions and the chain are
  *   ledger_members.c  validators: who is there, whose work is whose
  *   ledger_registry.c the validators' objects
@@ -20,14 +20,15 @@
 #define KATENA_LEDGER_INTERNAL_H
 
 #include "blockstore/blockstore.h"
-#include "chain/bytemap.h"
 #include "consensus/consensus.h"
 #include "ledger/fold.h"
 #include "ledger/known_signed.h"
 #include "ledger/ledger.h"
+#include "ledger/marks.h"
 #include "ledger/node_key.h"
 #include "ledger/tx_memory.h"
 #include "ledger/vdf_worker.h"
+#include "ledger/versions.h"
 #include "validator/registry.h"
 
 #include <pthread.h>
@@ -84,13 +85,6 @@ struct held_answer {
     struct held_answer *next;
 };
 
-/* An object that is to be written again, since it was seen in a later version. */
-struct backward {
-    const void *key; /* key bytes; the fold's */
-    size_t key_len;
-    uint64_t seen_rv;
-};
-
 /* From the first block that is abandoned until subscribers are told. */
 struct hold {
     struct fold *fold;           /* NULL: nothing is held */
@@ -99,17 +93,10 @@ struct hold {
     bool moved;                  /* it has come nearer to its end since the last look */
     int64_t answers_us;          /* when answers go out, told or not */
     bool answers_go;
-    /* The orphans of this switch, of which those that come back clean are waited for. */
-    uint8_t (*orphans)[TX_ID_SIZE];
-    bool *settled;
-    size_t orphan_count, unsettled;
-    struct bytemap orphan_map; /* id -> place */
-    /* Then, what is to be written again. */
+    uint64_t number;  /* 0: nothing is held */
+    size_t unsettled; /* orphans of this switch */
     uint64_t fork_rv; /* the newest position that all branches have */
-    bool searched;
-    bool unordered; /* something stays in an older version */
-    struct backward *backward;
-    size_t backward_count, backward_at; /* all before the latter is done */
+    bool searched;    /* orphans are waited for no longer: what runs back is written again */
     struct held_answer *first, **last;
 };
 
@@ -175,9 +162,11 @@ struct ledger {
     struct consensus_update handed; /* its messages are sent, the rest is to be done */
     struct work *unanswered;        /* the newest */
     struct hold hold;
+    uint64_t holds;            /* ever */
+    uint64_t undone_rv;        /* the head before the rewind at hand */
     _Atomic uint64_t told_rv;  /* of the head that subscribers know */
     uint64_t finalized_height; /* that the store knows */
-    bool members_changed, orphans_new, head_backward;
+    bool members_changed, orphans_new, backward_said;
     struct program *program; /* what this node says of its own; NULL: nothing yet */
     bool unsaid;             /* that could not be written: it is said again after the next block */
     int64_t lacked_us; /* monotonic: since when peers lack what follows on lacked_height; 0: they do not */
@@ -185,13 +174,16 @@ struct ledger {
     uint64_t shared_height; /* up to where, above what is final, their chains are the same; 0: not known */
     uint64_t orphan_newest; /* number */
 
-    /* Held by the core's thread while what the hold knows changes, and by others who read it. */
+    /* Held by the core's thread while the marks or what the hold knows change, and by others who read it. */
     pthread_mutex_t told_lock;
     _Atomic bool keeps_versions, versions_later;
-    _Atomic uint64_t unordered_branch;
+    struct marks marks;
+    _Atomic bool has_marks;
+    _Atomic int64_t marks_until_us; /* monotonic: reads wait for them no longer, unless they get on */
+    _Atomic uint64_t unordered_branch, early_branch;
     _Atomic uint64_t shown_rv;
     _Atomic int64_t shown_until_us; /* monotonic */
-    char *shown_path;
+    char *shown_path, *marks_path;
 
     _Atomic int64_t newest_us; /* of all positions that anybody was told */
     _Atomic int64_t ahead_us;  /* the core's clock, of this machine's */
@@ -273,21 +265,30 @@ void ledger_answer_stopping(struct ledger *ledger, struct work *submission);
 void ledger_answer_all(struct ledger *ledger);
 bool ledger_refuse(struct ledger *ledger, struct work *submission);
 bool ledger_is_stuck(struct ledger *ledger);
-void ledger_orphan_settled(struct ledger *ledger, const uint8_t id[TX_ID_SIZE]);
 void ledger_emit(struct ledger *ledger, enum ledger_event event);
 
-/* ledger_versions.c; the caller has the core, and there is a hold. Whether there is anything to be written
- * again; and whether any of it is left. */
-bool ledger_find_backward(struct ledger *ledger);
-bool ledger_any_backward(struct ledger *ledger);
+/* ledger_versions.c; the caller has the core. What the marks have to know: a change that a rewind undoes, an
+ * orphan that is new or found at the start, and a block that is written. */
+void ledger_mark_undone(struct ledger *ledger, const struct state_change *change);
+void ledger_mark_orphan(struct ledger *ledger, const struct tx *tx);
+void ledger_mark_block(struct ledger *ledger, const struct block *block);
+void ledger_orphan_settled(struct ledger *ledger, const uint8_t id[TX_ID_SIZE]);
+bool ledger_hold_has_orphan(const struct ledger *ledger, const uint8_t id[TX_ID_SIZE]);
+/* Brings their standing up to date, and forgets them when all are in place. */
+void ledger_review_marks(struct ledger *ledger);
+/* Whether there is something to be written again now, and somebody who does. */
+bool ledger_any_backward(const struct ledger *ledger);
 
 /* ledger_shown.c. What was seen while the clock was hours ahead is beyond any block that is made now. */
 uint64_t ledger_reachable_rv(const struct ledger *ledger);
 /* The head has some more time to get beyond what was shown. */
 void ledger_shown_renew(struct ledger *ledger);
-/* The caller has the core. At the start; before a rewind; whether something has to be written for it. */
+/* The caller has the core. At the start, with the marks; before a rewind; after it; when no marks are left;
+ * whether something has to be written for the position. */
 void ledger_shown_load(struct ledger *ledger);
 void ledger_shown_note(struct ledger *ledger);
+void ledger_shown_save_marks(struct ledger *ledger);
+void ledger_shown_drop_marks(struct ledger *ledger);
 bool ledger_head_is_backward(const struct ledger *ledger);
 
 /* ledger_status.c */

@@ -1,14 +1,18 @@
 /*
  * The newest position that this node had shown when it left a branch. Until the head is beyond it no list is
  * to be given, also where the switch was told early, or the process ended in the middle of it. For the latter
- * it stands in a file, which is not synced: without it a list may be older than one before, and no more.
+ * it stands in a file, which is not synced. The marks (marks.h) have one that is, and tell the position, too.
  */
 #include "ledger/ledger_internal.h"
 
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "blockstore/dir.h"
 #include "chain/wire.h"
+
+#include <fcntl.h>
+#include <unistd.h>
 
 #define SHOWN_US (60 * 1000 * 1000) /* a node that cannot write is to serve reads in the end */
 
@@ -42,14 +46,57 @@ void ledger_shown_note(struct ledger *ledger)
         log_warn("ledger", "%s", err.message);
 }
 
-void ledger_shown_load(struct ledger *ledger)
+/* The file is appended to, since small switches may follow a large one. */
+static int append_durably(const char *path, const struct buf *bytes, struct err *err)
+{
+    int fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
+    bool fresh = fd < 0;
+    if (fresh)
+        fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return err_set_errno(err, "cannot open %s", path);
+    off_t before = lseek(fd, 0, SEEK_END);
+    int rc = 0;
+    if (write(fd, bytes->data, bytes->len) != (ssize_t)bytes->len || fdatasync(fd) != 0)
+        rc = err_set(err, ERR_UNAVAILABLE, "cannot write %s: the disk is full or fails", path);
+    if (rc && ftruncate(fd, before) != 0)
+        rc = err_set_errno(err, "cannot write %s", path);
+    close(fd);
+    return !rc && fresh ? dir_sync_parent(path, err) : rc;
+}
+
+void ledger_shown_save_marks(struct ledger *ledger)
 {
     struct err err;
     buf_auto struct buf bytes = BUF_INIT;
-    if (file_read(&bytes, ledger->shown_path, &err) || bytes.len != sizeof(uint64_t))
-        return;
-    struct wire_reader in = wire_reader(bytes.data, bytes.len);
-    atomic_store(&ledger->shown_rv, wire_get_u64(&in));
+    marks_encode(&ledger->marks, &bytes);
+    if (bytes.len && append_durably(ledger->marks_path, &bytes, &err))
+        log_warn("ledger", "%s", err.message);
+}
+
+/* Marks that come back after a power cut are found in place. */
+static void cut_marks(const struct ledger *ledger, size_t len)
+{
+    if (truncate(ledger->marks_path, (off_t)len) != 0)
+        log_debug("ledger", "%s is not cut", ledger->marks_path);
+}
+
+void ledger_shown_drop_marks(struct ledger *ledger)
+{
+    cut_marks(ledger, 0);
+}
+
+void ledger_shown_load(struct ledger *ledger)
+{
+    struct err err;
+    buf_auto struct buf position = BUF_INIT;
+    buf_auto struct buf marks = BUF_INIT;
+    uint64_t rv = 0;
+    if (!file_read(&position, ledger->shown_path, &err) && position.len == sizeof(uint64_t))
+        rv = wire_load_u64((const uint8_t *)position.data);
+    if (!file_read(&marks, ledger->marks_path, &err) && marks.len)
+        cut_marks(ledger, marks_decode(&ledger->marks, &marks, &rv));
+    atomic_store(&ledger->shown_rv, rv);
     ledger_shown_renew(ledger);
 }
 

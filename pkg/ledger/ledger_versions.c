@@ -2,28 +2,129 @@
  * resourceVersions that must not run back. A branch that is abandoned may have shown an object in a later
  * version than the one that it has on the new branch, and a later position of the chain. Both would be older
  * now than what clients have seen. So before a switch is told, somebody (ledger_keep_versions) writes such
- * objects again as they are: what stands there for good is then the newest version, too.
+ * objects again as they are: what stands there for good is then the newest version, too. Which they are, the
+ * marks tell (marks.h), also when the switch was told before that, or the process has ended.
  *
- * Until that is done, reads are answered as if there had been no switch: ledger_told.
+ * Until an object is in place, reads are answered as if there had been no switch (ledger_told), or where that
+ * is not known any more, not at all (ledger_withholds).
  */
 #include "ledger/ledger_internal.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 
 #include <string.h>
 
+#define PATIENCE_US (60 * 1000 * 1000) /* a node that cannot write is to serve reads in the end */
+
 static void look_again(struct ledger *ledger, void *arg)
 {
-    (void)ledger, (void)arg; /* a round ends with a look at the hold */
+    (void)arg;
+    ledger->backward_said = false; /* a round ends with a look at the hold */
 }
 
 void ledger_keep_versions(struct ledger *ledger, bool keeps)
 {
     atomic_store(&ledger->keeps_versions, keeps);
     ledger_shown_renew(ledger);
-    if (atomic_exchange(&ledger->versions_later, false) || (keeps && ledger_shown_rv(ledger)))
+    atomic_store(&ledger->marks_until_us, clock_mono_us() + PATIENCE_US);
+    if (atomic_exchange(&ledger->versions_later, false) ||
+        (keeps && (ledger_shown_rv(ledger) || atomic_load(&ledger->has_marks))))
         ledger_call(ledger, look_again, NULL);
+}
+
+void ledger_note_shown(struct ledger *ledger, uint64_t rv)
+{
+    int64_t time_us = block_time_of_rv(rv), known_us = atomic_load(&ledger->newest_us);
+    while (time_us > known_us && !atomic_compare_exchange_weak(&ledger->newest_us, &known_us, time_us))
+        ;
+}
+
+/* ---- what happens to marks ---- */
+
+/* They get on. What reads have ceased to wait for, they do not wait for again. told_lock is held. */
+static void prolong(struct ledger *ledger)
+{
+    int64_t now_us = clock_mono_us();
+    if (now_us >= atomic_exchange(&ledger->marks_until_us, now_us + PATIENCE_US) &&
+        atomic_load(&ledger->keeps_versions))
+        for (struct mark *mark = ledger->marks.first; mark; mark = mark->next)
+            mark->overdue = true;
+}
+
+void ledger_mark_undone(struct ledger *ledger, const struct state_change *change)
+{
+    pthread_mutex_lock(&ledger->told_lock);
+    prolong(ledger);
+    if (marks_undo(&ledger->marks, change, ledger->undone_rv, ledger->hold.number))
+        fold_note_undone(ledger->hold.fold, change);
+    else
+        fold_note(ledger->hold.fold, change);
+    atomic_store(&ledger->has_marks, true);
+    pthread_mutex_unlock(&ledger->told_lock);
+}
+
+/* One that comes without marks was saved from another store, or the process has ended before they were
+ * written. All that is known then is that it was shown before now. */
+void ledger_mark_orphan(struct ledger *ledger, const struct tx *tx)
+{
+    struct hold *hold = &ledger->hold;
+    uint64_t now_rv = block_rv(ledger_clock_us(ledger), 0), shown_rv = ledger_shown_rv(ledger);
+    ledger_orphan_settled(ledger, tx->id); /* so that it counts once */
+    pthread_mutex_lock(&ledger->told_lock);
+    prolong(ledger);
+    marks_add_orphan(&ledger->marks, tx, now_rv > shown_rv ? now_rv : shown_rv)->hold = hold->number;
+    hold->unsettled += hold->number != 0;
+    atomic_store(&ledger->has_marks, true);
+    pthread_mutex_unlock(&ledger->told_lock);
+}
+
+bool ledger_hold_has_orphan(const struct ledger *ledger, const uint8_t id[TX_ID_SIZE])
+{
+    const struct marked_orphan *orphan = marks_orphan(&ledger->marks, id);
+    return orphan && orphan->hold && orphan->hold == ledger->hold.number;
+}
+
+void ledger_orphan_settled(struct ledger *ledger, const uint8_t id[TX_ID_SIZE])
+{
+    struct marked_orphan *orphan = marks_orphan(&ledger->marks, id);
+    if (!orphan || orphan->settled)
+        return;
+    if (ledger_hold_has_orphan(ledger, id)) {
+        ledger->hold.unsettled--;
+        ledger->hold.moved = true;
+    }
+    pthread_mutex_lock(&ledger->told_lock);
+    prolong(ledger);
+    marks_settle(&ledger->marks, orphan);
+    pthread_mutex_unlock(&ledger->told_lock);
+}
+
+static bool will_be_answered(const struct ledger *ledger, const struct tx *tx)
+{
+    for (const struct work *work = ledger->unanswered; work; work = work->older)
+        if (!work->again && !work->replay && !memcmp(work->id, tx->id, TX_ID_SIZE))
+            return true;
+    return false;
+}
+
+void ledger_mark_block(struct ledger *ledger, const struct block *block)
+{
+    for (uint32_t t = 0; ledger->marks.first && t < block->header.tx_count; t++) {
+        const struct tx *tx = block->txs[t];
+        ledger_orphan_settled(ledger, tx->id);
+        ledger_orphan_settled(ledger, tx->original);
+        pthread_mutex_lock(&ledger->told_lock);
+        for (size_t i = 0; i < tx->output_count; i++) {
+            struct mark *mark = marks_find(&ledger->marks, &tx->outputs[i].key);
+            if (!mark)
+                continue;
+            mark->written = mark->written || (mark->orphans && will_be_answered(ledger, tx));
+            marks_doubt(&ledger->marks, mark);
+        }
+        pthread_mutex_unlock(&ledger->told_lock);
+    }
 }
 
 /* ---- what is to be written again ---- */
@@ -37,70 +138,87 @@ bool ledger_tx_wants_final(const struct tx *tx)
     return tx->intent && tx->intent_len >= len && !memcmp(tx->intent, LEDGER_INTENT_FINAL, len);
 }
 
+/* Its client may have been told that version. Not so by this node, which had the write at another place until
+ * now, and answers after the switch with what stands there then. */
 static bool keeps_its_version(struct ledger *ledger, const struct state_object *object)
 {
     struct tx *tx;
     if (blockstore_tx(ledger->store, object->tx_id, &tx, NULL))
         return false;
-    bool keeps = ledger_tx_wants_final(tx);
+    bool keeps =
+        ledger_tx_wants_final(tx) && memcmp(tx->node_key, ledger_node_public(ledger), TX_KEY_SIZE) != 0;
     tx_free(tx);
     return keeps;
 }
 
-static void add_backward(void *arg, const void *key, size_t key_len, uint64_t seen_rv,
-                         const struct state_object *same)
+/* Only who has a key can change what is locked. */
+static enum mark_standing standing_of(struct ledger *ledger, const struct mark *mark,
+                                      const struct state_object *now)
 {
-    struct ledger *ledger = arg;
-    struct hold *hold = &ledger->hold;
-    if (seen_rv > ledger_reachable_rv(ledger) || (same && keeps_its_version(ledger, same))) {
-        hold->unordered = true;
-        return;
-    }
-    hold->backward = mem_reallocarray(hold->backward, hold->backward_count + 1, sizeof(*hold->backward));
-    hold->backward[hold->backward_count++] = (struct backward){key, key_len, seen_rv};
+    if (now->rv >= mark->seen_rv || now->lock_len)
+        return MARK_PLACED;
+    bool same = now->content_len && !memcmp(now->content_hash, mark->seen_hash, HASH_SIZE);
+    bool stays = mark->seen_rv > ledger_reachable_rv(ledger) || (same && keeps_its_version(ledger, now));
+    return stays ? MARK_STAYS : MARK_BACKWARD;
 }
 
-bool ledger_find_backward(struct ledger *ledger)
+/* Validators' objects are the consensus manager's alone. told_lock is held. */
+static void review(struct ledger *ledger, struct state_snapshot *snapshot, struct mark *mark)
 {
-    struct err err = {0};
-    struct hold *hold = &ledger->hold;
     const struct state_store_ops *ops = blockstore_ops();
-    hold->searched = true;
-    if (!atomic_load(&ledger->keeps_versions))
-        return false;
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
-    struct fold_bounds bounds = {.told_rv = ledger->told_rv, .fork_rv = hold->fork_rv};
-    if (fold_each_backward(hold->fold, ops, snapshot, &bounds, add_backward, ledger, &err) < 0)
-        log_error("ledger", "cannot tell which versions run back: %s", err.message);
-    ops->snapshot_end(snapshot);
-    return hold->backward_count > 0 || ledger_head_is_backward(ledger);
-}
-
-static uint64_t version_now(const struct state_store_ops *ops, struct state_snapshot *snapshot,
-                            const struct backward *backward)
-{
     struct resource_key key;
-    struct state_object object;
-    bool there =
-        key_decode(&key, backward->key, backward->key_len) && !ops->get(snapshot, &key, &object, NULL);
-    return there ? object.rv : UINT64_MAX;
+    struct state_object now;
+    bool counts = key_decode(&key, mark->key, mark->key_len) && strcmp(key.group, REGISTRY_GROUP) != 0;
+    if (counts && mark->orphans && !mark->written)
+        return;
+    bool there = counts && !ops->get(snapshot, &key, &now, NULL);
+    enum mark_standing standing = there ? standing_of(ledger, mark, &now) : MARK_PLACED;
+    if (mark->standing == MARK_RETURNING)
+        mark->least_rv = there ? now.rv : counts ? ops->snapshot_rv(snapshot) : 0;
+    if (mark->standing == MARK_BACKWARD && standing != MARK_BACKWARD) {
+        ledger->hold.moved = true;
+        prolong(ledger);
+    }
+    marks_set(&ledger->marks, mark, standing);
 }
 
-bool ledger_any_backward(struct ledger *ledger)
+/* Blocks that are still to come may be older than what was seen, as long as the head is. */
+static bool marks_are_done(const struct ledger *ledger)
 {
-    struct hold *hold = &ledger->hold;
-    if (hold->backward_at == hold->backward_count)
-        return ledger_head_is_backward(ledger);
-    const struct state_store_ops *ops = blockstore_ops();
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
-    while (hold->backward_at < hold->backward_count &&
-           version_now(ops, snapshot, &hold->backward[hold->backward_at]) >
-               hold->backward[hold->backward_at].seen_rv) {
-        hold->backward_at++;
-        hold->moved = true;
+    const size_t *counts = ledger->marks.counts;
+    return !ledger->hold.fold && !counts[MARK_RETURNING] && !counts[MARK_BACKWARD] &&
+           !consensus_is_switching(ledger->core) &&
+           block_head_rv(consensus_head(ledger->core)) >= ledger_shown_rv(ledger);
+}
+
+void ledger_review_marks(struct ledger *ledger)
+{
+    if (!ledger->marks.first)
+        return;
+    pthread_mutex_lock(&ledger->told_lock);
+    if (ledger->marks.doubtful) {
+        const struct state_store_ops *ops = blockstore_ops();
+        struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
+        for (struct mark *mark; (mark = marks_next_doubtful(&ledger->marks));)
+            review(ledger, snapshot, mark);
+        ops->snapshot_end(snapshot);
     }
-    ops->snapshot_end(snapshot);
-    return hold->backward_at < hold->backward_count || ledger_head_is_backward(ledger);
+    bool done = marks_are_done(ledger);
+    if (done)
+        marks_clear(&ledger->marks);
+    atomic_store(&ledger->has_marks, !done);
+    pthread_mutex_unlock(&ledger->told_lock);
+    if (done)
+        ledger_shown_drop_marks(ledger);
+}
+
+/* A hold lets its orphans come first: they may be built on what would be written again. */
+bool ledger_any_backward(const struct ledger *ledger)
+{
+    if (!atomic_load(&ledger->keeps_versions) || (ledger->hold.fold && !ledger->hold.searched))
+        return false;
+    return (ledger->marks.counts[MARK_BACKWARD] && !consensus_is_switching(ledger->core)) ||
+           ledger_head_is_backward(ledger);
 }
 
 struct copying {
@@ -108,21 +226,34 @@ struct copying {
     size_t count;
 };
 
+/* False: that was tried for long enough. */
+static bool ask_for(struct ledger *ledger, struct mark *mark, int64_t now_us)
+{
+    if (!mark->asked_us)
+        mark->asked_us = now_us;
+    if (now_us - mark->asked_us < PATIENCE_US)
+        return true;
+    log_warn("ledger", "an object cannot be written again: clients may see an older version than before");
+    pthread_mutex_lock(&ledger->told_lock);
+    marks_set(&ledger->marks, mark, MARK_STAYS);
+    pthread_mutex_unlock(&ledger->told_lock);
+    return false;
+}
+
 static void copy_backward(struct ledger *ledger, void *arg)
 {
     struct copying *c = arg;
-    const struct hold *hold = &ledger->hold;
-    const struct state_store_ops *ops = blockstore_ops();
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
-    c->list = mem_calloc(hold->backward_count - hold->backward_at + 1, sizeof(*c->list));
-    for (size_t i = hold->backward_at; i < hold->backward_count && c->count < LEDGER_BACKWARD_MAX; i++) {
-        const struct backward *backward = &hold->backward[i];
-        if (version_now(ops, snapshot, backward) <= backward->seen_rv)
-            buf_append(&c->list[c->count++].key, backward->key, backward->key_len);
-    }
-    ops->snapshot_end(snapshot);
-    if (!c->count && (hold->searched || !hold->fold) && ledger_head_is_backward(ledger))
+    int64_t now_us = clock_mono_us();
+    c->list = mem_calloc(LEDGER_BACKWARD_MAX, sizeof(*c->list));
+    ledger_review_marks(ledger);
+    struct mark *mark = ledger_any_backward(ledger) ? ledger->marks.first : NULL;
+    for (; mark && c->count < LEDGER_BACKWARD_MAX; mark = mark->next)
+        if (mark->standing == MARK_BACKWARD && ask_for(ledger, mark, now_us))
+            buf_append(&c->list[c->count++].key, mark->key, mark->key_len);
+    if (!c->count && ledger_any_backward(ledger))
         key_encode(&c->list[c->count++].key, &bystander);
+    if (!c->count) /* who asks goes to sleep */
+        ledger->backward_said = false;
 }
 
 size_t ledger_backward(struct ledger *ledger, struct ledger_backward **out)
@@ -133,7 +264,49 @@ size_t ledger_backward(struct ledger *ledger, struct ledger_backward **out)
     return copying.count;
 }
 
-/* ---- what was told ---- */
+/* ---- what may be read ---- */
+
+static bool is_withheld(const struct ledger *ledger, const struct mark *mark, bool told)
+{
+    return mark && mark_is_open(mark) && !mark->overdue &&
+           !(told && mark->hold && mark->hold == ledger->hold.number);
+}
+
+static bool any_withheld(const struct ledger *ledger, const struct resource_key *key, bool told)
+{
+    buf_auto struct buf prefix = BUF_INIT;
+    key_encode(&prefix, key);
+    for (const struct mark *mark = ledger->marks.first; mark; mark = mark->next)
+        if (is_withheld(ledger, mark, told) && mark->key_len >= prefix.len &&
+            !memcmp(mark->key, prefix.data, prefix.len))
+            return true;
+    return false;
+}
+
+bool ledger_withholds(struct ledger *ledger, const struct resource_key *key, bool told)
+{
+    if (!atomic_load(&ledger->has_marks) || clock_mono_us() >= atomic_load(&ledger->marks_until_us))
+        return false;
+    pthread_mutex_lock(&ledger->told_lock);
+    bool withheld = *key->name ? is_withheld(ledger, marks_find(&ledger->marks, key), told)
+                               : any_withheld(ledger, key, told);
+    pthread_mutex_unlock(&ledger->told_lock);
+    return withheld;
+}
+
+uint64_t ledger_whole_rv(struct ledger *ledger, const struct resource_key *key)
+{
+    pthread_mutex_lock(&ledger->told_lock);
+    const struct mark *mark = marks_find(&ledger->marks, key);
+    uint64_t rv = !mark ? 0 : mark->standing == MARK_RETURNING ? UINT64_MAX : mark->least_rv;
+    pthread_mutex_unlock(&ledger->told_lock);
+    return rv;
+}
+
+uint64_t ledger_early_branch(const struct ledger *ledger)
+{
+    return atomic_load(&ledger->early_branch);
+}
 
 bool ledger_told(struct ledger *ledger, const void *prefix, size_t prefix_len, struct ledger_told *told,
                  ledger_told_fn fn, void *arg)

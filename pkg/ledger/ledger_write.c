@@ -23,7 +23,6 @@
 #define ANSWERS_US (300 * 1000)      /* for answers: clients wait for them */
 #define STUCK_US (5 * 1000 * 1000)   /* after a failure; the core tries again each second */
 #define FOLD_BYTES_MAX (64u << 20)
-#define ORPHANS_AWAITED_MAX 16384
 
 /* ---- telling ---- */
 
@@ -35,14 +34,6 @@ void ledger_emit(struct ledger *ledger, enum ledger_event event)
     pthread_rwlock_unlock(&ledger->subscribers_lock);
 }
 
-/* Nothing that is written here from now on has an older version. */
-static void note_told(struct ledger *ledger, uint64_t rv)
-{
-    int64_t time_us = block_time_of_rv(rv);
-    if (time_us > atomic_load_explicit(&ledger->newest_us, memory_order_relaxed))
-        atomic_store_explicit(&ledger->newest_us, time_us, memory_order_relaxed);
-}
-
 static void notify(struct ledger *ledger, uint64_t height, uint64_t head_rv,
                    const struct state_change *changes, size_t count)
 {
@@ -51,7 +42,7 @@ static void notify(struct ledger *ledger, uint64_t height, uint64_t head_rv,
         s->fn(s->arg, height, head_rv, changes, count);
     pthread_rwlock_unlock(&ledger->subscribers_lock);
     ledger->told_rv = head_rv;
-    note_told(ledger, head_rv);
+    ledger_note_shown(ledger, head_rv);
 }
 
 struct delivery {
@@ -66,43 +57,6 @@ static void on_difference(void *arg, const struct state_change *changes, size_t 
 }
 
 /* ---- holding ---- */
-
-static uint32_t orphan_place(const struct hold *hold, const uint8_t id[TX_ID_SIZE])
-{
-    return hold->orphan_count ? bytemap_get(&hold->orphan_map, id, TX_ID_SIZE) : BYTEMAP_NONE;
-}
-
-void ledger_orphan_settled(struct ledger *ledger, const uint8_t id[TX_ID_SIZE])
-{
-    struct hold *hold = &ledger->hold;
-    uint32_t place = orphan_place(hold, id);
-    if (place == BYTEMAP_NONE || hold->settled[place])
-        return;
-    hold->settled[place] = true;
-    hold->unsettled--;
-    hold->moved = true;
-}
-
-static void hold_add_orphan(struct hold *hold, const uint8_t id[TX_ID_SIZE])
-{
-    uint32_t known = orphan_place(hold, id);
-    if (known != BYTEMAP_NONE) {
-        /* It had come back, in a branch that was given up in turn. */
-        hold->unsettled += hold->settled[known];
-        hold->settled[known] = false;
-        return;
-    }
-    if (hold->orphan_count == ORPHANS_AWAITED_MAX)
-        return;
-    if (!hold->orphans) {
-        hold->orphans = mem_calloc(ORPHANS_AWAITED_MAX, TX_ID_SIZE);
-        hold->settled = mem_calloc(ORPHANS_AWAITED_MAX, sizeof(*hold->settled));
-    }
-    size_t place = hold->orphan_count++;
-    memcpy(hold->orphans[place], id, TX_ID_SIZE);
-    bytemap_set(&hold->orphan_map, hold->orphans[place], TX_ID_SIZE, (uint32_t)place);
-    hold->unsettled++;
-}
 
 static void hold_prolong(struct hold *hold, int64_t now_us)
 {
@@ -120,13 +74,13 @@ static void hold_begin(struct ledger *ledger, uint64_t fork_rv)
     if (!hold->fold) {
         *hold = (struct hold){
             .fold = fold_new(), .begun_us = now, .answers_us = now + ANSWERS_US, .fork_rv = fork_rv};
+        hold->number = ++ledger->holds;
         hold->last = &hold->first;
         branch--; /* even to odd; from odd to odd otherwise */
     }
     hold->fork_rv = fork_rv < hold->fork_rv ? fork_rv : hold->fork_rv;
     pthread_mutex_unlock(&ledger->told_lock);
     hold->switched = hold->searched = false;
-    hold->backward_count = hold->backward_at = 0;
     hold_prolong(hold, now);
     atomic_store(&ledger->branch, branch + 2);
 }
@@ -137,7 +91,7 @@ static void give_held_answers(struct ledger *ledger, struct held_answer *list)
         struct held_answer *held = list;
         list = held->next;
         if (!held->result.code)
-            note_told(ledger, held->result.rv);
+            ledger_note_shown(ledger, held->result.rv);
         held->submission->done(held->submission->arg, &held->result);
         free(held->submission);
         free(held->message);
@@ -152,16 +106,25 @@ static bool is_settled(struct ledger *ledger)
     return hold->switched && !hold->unsettled && !atomic_load(&ledger->versions_later);
 }
 
+/* What watches have to know of the difference that is about to be told. */
+static void note_disorder(struct ledger *ledger)
+{
+    const size_t *counts = ledger->marks.counts;
+    bool early = counts[MARK_RETURNING] || counts[MARK_BACKWARD];
+    bool unsettled = !is_settled(ledger) || ledger_any_backward(ledger);
+    if (unsettled)
+        log_info("ledger", "a chain switch is told before all is in place: some reads have to wait");
+    if (early)
+        atomic_store(&ledger->early_branch, ledger_branch(ledger));
+    if (early || unsettled || counts[MARK_STAYS])
+        atomic_store(&ledger->unordered_branch, ledger_branch(ledger));
+}
+
 /* Subscribers are told, then those whose answers waited for it. */
 static void hold_end(struct ledger *ledger)
 {
     struct err err = {0};
-    if (!is_settled(ledger) || ledger_any_backward(ledger)) {
-        log_info("ledger", "a chain switch is told before all is in place: clients may see older versions");
-        ledger->hold.unordered = true;
-    }
-    if (ledger->hold.unordered)
-        atomic_store(&ledger->unordered_branch, ledger_branch(ledger));
+    note_disorder(ledger);
     ledger_shown_renew(ledger);
     pthread_mutex_lock(&ledger->told_lock);
     struct hold hold = ledger->hold;
@@ -181,10 +144,6 @@ static void hold_end(struct ledger *ledger)
     }
     ops->snapshot_end(snapshot);
     fold_free(hold.fold);
-    bytemap_free(&hold.orphan_map);
-    free(hold.orphans);
-    free(hold.settled);
-    free(hold.backward);
     if (atomic_load(&ledger->final_count))
         ledger_finals_check(ledger, clock_mono_us());
     give_held_answers(ledger, hold.first);
@@ -196,20 +155,21 @@ static bool is_due(struct ledger *ledger, int64_t now_us)
     struct hold *hold = &ledger->hold;
     if (!is_settled(ledger) && !hold->searched && now_us < hold->latest_us)
         return false;
-    if (!hold->searched && hold->switched && ledger_find_backward(ledger)) {
+    if (!hold->searched && hold->switched) {
+        hold->searched = true;
         hold_prolong(hold, now_us);
-        ledger_emit(ledger, LEDGER_EVENT_BACKWARD);
     }
     return now_us >= hold->latest_us || !ledger_any_backward(ledger);
 }
 
-/* A head may be too old without a hold: after one that ended early, and after a start. That is said once. */
-static void check_head(struct ledger *ledger)
+/* Also without a hold: after one that ended early, and after a start. It is said once. */
+static void check_backward(struct ledger *ledger)
 {
-    bool backward = !ledger->hold.fold && ledger_head_is_backward(ledger);
-    if (backward && !ledger->head_backward)
+    ledger_review_marks(ledger);
+    bool backward = ledger_any_backward(ledger);
+    if (backward && !ledger->backward_said)
         ledger_emit(ledger, LEDGER_EVENT_BACKWARD);
-    ledger->head_backward = backward;
+    ledger->backward_said = backward;
 }
 
 int64_t ledger_hold_check(struct ledger *ledger, int64_t now_us, bool always)
@@ -220,7 +180,7 @@ int64_t ledger_hold_check(struct ledger *ledger, int64_t now_us, bool always)
         ledger->orphans_new = false;
         ledger_emit(ledger, LEDGER_EVENT_ORPHANS);
     }
-    check_head(ledger);
+    check_backward(ledger);
     if (!hold->fold)
         return INT64_MAX;
     if (!switching && !hold->switched)
@@ -229,9 +189,10 @@ int64_t ledger_hold_check(struct ledger *ledger, int64_t now_us, bool always)
         hold_prolong(hold, now_us);
     if (always || is_due(ledger, now_us)) {
         hold_end(ledger);
-        check_head(ledger);
+        check_backward(ledger);
         return INT64_MAX;
     }
+    check_backward(ledger);
     if (hold->answers_go)
         return hold->latest_us;
     if (now_us < hold->answers_us)
@@ -284,7 +245,7 @@ static void hold_answer(struct hold *hold, struct work *submission, const struct
 static void tell_submitter(struct ledger *ledger, struct work *submission, const struct ledger_result *result)
 {
     if (!result->code)
-        note_told(ledger, result->rv);
+        ledger_note_shown(ledger, result->rv);
     if (submission->done)
         submission->done(submission->arg, result);
     submission->done = NULL;
@@ -323,8 +284,8 @@ void ledger_answer(struct ledger *ledger, const struct consensus_answer *a)
     unlink_submission(ledger, submission);
     note_answer(ledger, submission, a);
     /* What comes back ends the hold, and cannot wait for it. */
-    bool orphan = orphan_place(&ledger->hold, a->tx_id) != BYTEMAP_NONE;
-    if (orphan && (!a->code || a->code == ERR_INCLUDED))
+    bool orphan = ledger_hold_has_orphan(ledger, a->tx_id);
+    if (!a->code || a->code == ERR_INCLUDED)
         ledger_orphan_settled(ledger, a->tx_id);
     if (ledger->hold.fold && !ledger->hold.answers_go && !orphan && !submission->replay && submission->done) {
         hold_answer(&ledger->hold, submission, &result);
@@ -406,13 +367,10 @@ static bool is_about_members(const struct state_change *change)
 /* What transactions of a block mean for those who remember them. */
 static void note_included(struct ledger *ledger, const struct block *block)
 {
-    for (uint32_t i = 0; i < block->header.tx_count; i++) {
+    for (uint32_t i = 0; i < block->header.tx_count; i++)
         tx_memory_drop(ledger->memory, block->txs[i]->id);
-        if (ledger->hold.unsettled) {
-            ledger_orphan_settled(ledger, block->txs[i]->id);
-            ledger_orphan_settled(ledger, block->txs[i]->original);
-        }
-    }
+    ledger_mark_block(ledger, block);
+    ledger_review_marks(ledger);
 }
 
 static int write_block(struct ledger *ledger, const struct consensus_persist *persist, struct err *err)
@@ -438,9 +396,7 @@ static void on_undone(void *arg, const struct state_change *change)
 {
     struct ledger *ledger = arg;
     ledger->members_changed |= is_about_members(change);
-    pthread_mutex_lock(&ledger->told_lock);
-    fold_note_undone(ledger->hold.fold, change);
-    pthread_mutex_unlock(&ledger->told_lock);
+    ledger_mark_undone(ledger, change);
 }
 
 /* Whoever submitted it and was not answered yet waits on: the core has it among the pending ones again. */
@@ -452,7 +408,7 @@ static void note_awaited(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], ui
 }
 
 /* Finds the orphans that were not there before. */
-static void note_orphans(struct ledger *ledger, bool awaited)
+static void note_orphans(struct ledger *ledger)
 {
     struct err err = {0};
     struct tx *tx;
@@ -462,8 +418,7 @@ static void note_orphans(struct ledger *ledger, bool awaited)
         ledger->orphan_newest = number;
         ledger->orphans_new = true;
         tx_memory_put(ledger->memory, tx->id, TX_MEMORY_ORPHAN, NULL);
-        if (awaited)
-            hold_add_orphan(&ledger->hold, tx->id);
+        ledger_mark_orphan(ledger, tx);
         note_awaited(ledger, tx->id, number);
         tx_free(tx);
     }
@@ -482,10 +437,12 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
     atomic_store(&ledger->switching, true);
     /* Whoever reads history from here on reads another chain than subscribers know. */
     hold_begin(ledger, block_head_rv(&fork));
+    ledger->undone_rv = block_head_rv(&head.header);
     rc = blockstore_rewind(ledger->store, height, err);
+    ledger_shown_save_marks(ledger);
     if (rc < 0)
         return err_wrap(err, "the chain was not rewound to block %llu", (unsigned long long)height);
-    note_orphans(ledger, true);
+    note_orphans(ledger);
     struct abandoned abandoned = {block_head_rv(&fork), block_head_rv(&head.header), ledger->orphan_newest};
     ledger_note_abandoned(ledger, &abandoned);
     return 0;
@@ -544,13 +501,14 @@ void ledger_write_init(struct ledger *ledger)
     const struct state_store_ops *ops = blockstore_ops();
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
     ledger->told_rv = ops->snapshot_rv(snapshot);
-    note_told(ledger, ledger->told_rv);
+    ledger_note_shown(ledger, ledger->told_rv);
     ledger_shown_load(ledger);
-    note_told(ledger, ledger_shown_rv(ledger));
+    ledger_note_shown(ledger, ledger_shown_rv(ledger));
     ops->snapshot_end(snapshot);
     ledger->finalized_height = consensus_final_height(ledger->core);
     atomic_store(&ledger->final_height, ledger->finalized_height);
     ledger_note_height(ledger, consensus_head(ledger->core)->height);
     blockstore_on_undone(ledger->store, on_undone, ledger);
-    note_orphans(ledger, false);
+    note_orphans(ledger);
+    ledger_review_marks(ledger);
 }

@@ -421,12 +421,15 @@ static bool keep_versions(struct api_orphans *o)
     bool backward = o->backward;
     o->backward = false;
     pthread_mutex_unlock(&o->lock);
-    if (!backward || !may_sign(o) || !orphans_write_again(o->server))
+    if (!backward)
+        return false;
+    bool signs = may_sign(o);
+    if (signs && !orphans_write_again(o->server))
         return false;
     pthread_mutex_lock(&o->lock);
     o->backward = true;
     pthread_mutex_unlock(&o->lock);
-    return true;
+    return signs;
 }
 
 /* ---- replayed ---- */

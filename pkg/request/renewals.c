@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/worker.h"
 #include "chain/block.h"
+#include "ledger/versions.h"
 #include "object/registry.h"
 #include "renewal/round.h"
 #include "request/verbs.h"
@@ -113,6 +114,12 @@ static struct renewal_moment moment_now(const struct api_renewals *r)
     return now;
 }
 
+/* Whatever the clock does, what this node writes from now on comes after the renewals that it shows. */
+static void note_renewals(const struct api_renewals *r)
+{
+    ledger_note_shown(r->server->ledger, r->shared.table.newest);
+}
+
 static void send_note(const struct api_renewals *r, const uint8_t *key, const struct renewal_note *note)
 {
     uint8_t bytes[RENEWAL_NOTE_SIZE];
@@ -133,6 +140,7 @@ static struct submission *step_rounds(struct api_renewals *r, int64_t *due_us)
     struct renewal_moment now = moment_now(r);
     for (struct submission **at = &r->submissions, *s; (s = *at);) {
         s->step = renewal_round_step(&s->round, &r->shared.table, &members, &now);
+        note_renewals(r);
         if (s->step == RENEWAL_SEND) {
             send_note(r, NULL, &s->round.note);
         } else if (s->step == RENEWAL_WAIT) {
@@ -282,6 +290,7 @@ static void read_open(struct api_renewals *r)
         if (!is_ours(r, &object.key))
             continue;
         renewal_replace(&r->shared.table, object.key.namespace, object.key.name);
+        ledger_note_shown(r->server->ledger, gap_end);
         outdate(r, &object, gap_end);
     }
     ops->iter_end(iter);
@@ -378,6 +387,7 @@ void renewals_hear(struct api_server *server, const uint8_t key[TX_KEY_SIZE], co
     if (note.type == RENEWAL_PROPOSE) {
         struct renewal_moment now = moment_now(r);
         note.type = renewal_consider(&r->shared.table, &note, false, &now);
+        note_renewals(r);
         send_note(r, key, &note);
     } else if (find_member(r, key, &place)) {
         for (struct submission *s = r->submissions; s; s = s->next)

@@ -78,7 +78,7 @@ static bool answer_told(struct api_call *call, int *rc)
                                call->kind->namespaced ? request->namespace : "", request->name};
     key_encode(&prefix, &key);
     struct list_past_entry *found = NULL;
-    call_told(call, &prefix, &past, &rv);
+    *rc = call_told(call, &key, &past, &rv);
     for (size_t i = 0; i < past.count; i++)
         if (past.entries[i].key.len == prefix.len)
             found = &past.entries[i];

@@ -7,6 +7,7 @@
 #include "object/jsonpath.h"
 #include "object/registry.h"
 #include "object/selector.h"
+#include "watch/list_past.h"
 
 #define SCALE_MESSAGE "io.k8s.api.autoscaling.v1.Scale"
 
@@ -160,7 +161,9 @@ static int apply_scale(struct api_call *call)
 int verbs_scale(struct api_call *call)
 {
     enum api_verb verb = call->request->verb;
-    int rc = call_live(call);
+    int rc = verb == API_GET ? call_check_placed(call) : 0;
+    if (!rc)
+        rc = call_live(call);
     if (rc)
         return rc;
     if (verb == API_GET) {

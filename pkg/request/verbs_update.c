@@ -3,6 +3,7 @@
 
 #include "admission/admission.h"
 #include "call/rv.h"
+#include "ledger/versions.h"
 
 static int check_valid(struct api_call *call, const json_t *object, const char *subresource)
 {
@@ -21,6 +22,12 @@ static int check_valid(struct api_call *call, const json_t *object, const char *
         rc = call_invalid(call, &errors, call->kind, call->request->name);
     field_errors_free(&errors);
     return rc;
+}
+
+/* Than what was seen before a switch of chains: then only a write makes it the newest. */
+static bool may_be_older(const struct api_call *call)
+{
+    return !call->request->in_process && ledger_withholds(call->server->ledger, &call->live_state.key, false);
 }
 
 static int answer_unchanged(struct api_call *call, const struct call_write *write)
@@ -74,7 +81,7 @@ int call_update_to(struct api_call *call, json_t *object, const struct call_writ
         call_warn_of(call, object);
     write.object = object;
     write.remove = deletion_due(call->kind, object);
-    if (!write.remove && !call->live_outdated && meta_same(object, call->live))
+    if (!write.remove && !call->live_outdated && meta_same(object, call->live) && !may_be_older(call))
         return answer_unchanged(call, &write);
     return call_commit(call, &write);
 }

@@ -127,6 +127,7 @@ struct api_watch {
     struct api_list *initial;    /* still to be delivered as ADDED */
     bool initial_end;            /* and then a bookmark that says so */
     bool bookmarks;
+    bool in_process;
     bool ordered;      /* the client goes by the versions that it is given, so they must increase */
     uint64_t given_rv; /* the greatest of them */
     struct hub_position position; /* every change up to here is delivered or none of ours */

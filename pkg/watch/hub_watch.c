@@ -6,8 +6,10 @@
 #include "call/custom.h"
 #include "call/renewed.h"
 #include "call/rv.h"
+#include "ledger/versions.h"
 #include "object/registry.h"
 #include "object/selector.h"
+#include "watch/list_past.h"
 
 #include <stdio.h>
 
@@ -299,12 +301,15 @@ static bool give_lost(struct api_watch *watch, struct api_watch_event *out)
 }
 
 /* After a switch there may be changes that this node had not known, older than what it has told. A new list
- * has them all, at a position that is later than both. */
+ * has them all, at a position that is later than both. No client is told of objects that are not in place. */
 static bool runs_back(const struct api_watch *watch)
 {
     const struct hub_event *event = watch->current;
-    bool unordered =
-        event->at.branch % 2 && event->at.branch <= ledger_unordered_branch(watch->hub->server->ledger);
+    const struct ledger *ledger = watch->hub->server->ledger;
+    bool switched = event->at.branch % 2;
+    if (switched && !watch->in_process && event->at.branch <= ledger_early_branch(ledger))
+        return true;
+    bool unordered = switched && event->at.branch <= ledger_unordered_branch(ledger);
     return watch->ordered && (unordered || event->rv < watch->given_rv);
 }
 
@@ -504,13 +509,19 @@ static int open_initial(struct api_call *call, struct api_watch *watch)
         request.field_selector = NULL;
     request.in_process = true; /* the position is one of the chain */
     struct api_request *original = call->request;
+    int rc = call_check_placed(call);
+    if (rc)
+        return rc;
+    uint64_t least = call_least_position(call);
     call->request = &request;
     call_snapshot_end(call);
-    int rc = list_open(call, &watch->initial);
+    rc = list_open(call, &watch->initial);
     call->request = original;
-    if (!rc)
-        watch->position.rv = list_chain_rv(watch->initial);
-    return rc;
+    if (rc)
+        return rc;
+    watch->position.rv = list_chain_rv(watch->initial);
+    return watch->position.rv < least ? call_merging(call)
+                                      : call_check_placed(call); /* a switch may have begun */
 }
 
 /* A list that was read while a switch is not told to watches has the position that they know: what follows is
@@ -562,7 +573,8 @@ int hub_watch(struct api_call *call, struct api_watch **out)
     watch->kind = call->kind;
     watch->namespace = mem_strdup(call->kind->namespaced ? call->request->namespace : "");
     watch->bookmarks = call->request->allow_bookmarks;
-    watch->ordered = watch->bookmarks && !call->request->in_process;
+    watch->in_process = call->request->in_process;
+    watch->ordered = watch->bookmarks && !watch->in_process;
     int rc =
         call->kind->virtual_ ? err_set(&call->err, ERR_METHOD, "watch is not supported on this resource") : 0;
     if (!rc)

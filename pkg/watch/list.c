@@ -559,12 +559,6 @@ static int expired(struct api_call *call, const struct api_list *list, uint64_t 
                    "the rest then shows a later state than the pages before.");
 }
 
-static int merging(struct api_call *call)
-{
-    call->retry_after_s = 1;
-    return err_set(&call->err, ERR_TOO_MANY, "this node is merging histories, please try again later");
-}
-
 /* resourceVersion and resourceVersionMatch (API concepts: "Semantics for get and list"). *exact: the list
  * is of that position; otherwise of the newest one. */
 static void choose_version(const struct api_call *call, uint64_t *rv, bool *exact)
@@ -616,7 +610,7 @@ static int choose_position(struct api_call *call, struct api_list *list)
     uint64_t branch = ledger_branch(call->server->ledger);
     rc = list_past_read(call->server, list->kind, wanted, head, &list->past, &call->err);
     if (rc == ERR_EXPIRED && branch != ledger_branch(call->server->ledger))
-        return merging(call); /* most switches leave only the last block: the position may well hold */
+        return call_merging(call); /* most switches leave only the last block: the position may well hold */
     return rc == ERR_EXPIRED ? expired(call, list, head) : rc;
 }
 
@@ -694,24 +688,23 @@ int list_open(struct api_call *call, struct api_list **out)
     uint64_t told_rv = 0;
     struct list_past told = {0};
     struct resource_key all = {call->kind->group, call->kind->plural, NULL, ""};
-    buf_auto struct buf prefix = BUF_INIT;
-    key_encode(&prefix, &all);
     const char *token = call->request->continue_token;
     uint64_t least = token && *token ? 0 : call_least_position(call);
-    bool held = !(token && *token) && call_told(call, &prefix, &told, &told_rv);
+    int rc = token && *token ? 0 : call_told(call, &all, &told, &told_rv);
     /* The call's snapshot, if it has one, becomes the list's. */
     list->snapshot = call_snapshot(call);
     call->snapshot = NULL;
-    int rc = parse_selectors(call, list);
+    if (!rc)
+        rc = parse_selectors(call, list);
     if (!rc)
         rc = choose_position(call, list);
-    if (held) {
+    if (told_rv) {
         list->past = told;
         list->rv = told_rv;
         list->shown_rv = renewed_gap(call->server, list->kind, told_rv).last;
     }
     if (!rc && list->rv < least)
-        rc = merging(call);
+        rc = call_merging(call);
     if (rc) {
         api_list_free(list);
         return rc;

@@ -3,8 +3,10 @@
 
 #include "base/mem.h"
 #include "call/call.h"
+#include "call/renewed.h"
 #include "call/rv.h"
 #include "chain/bytemap.h"
+#include "ledger/versions.h"
 
 struct reading {
     struct api_server *server;
@@ -62,19 +64,27 @@ int list_past_read(struct api_server *server, const struct schema_kind *kind, ui
 
 struct telling {
     struct api_server *server;
+    const struct schema_kind *kind;
     struct state_snapshot *snapshot;
     struct list_past *past;
     struct ledger_told told;
 };
 
-/* What is newer than what was seen is shown, so that whoever writes finds what he wrote. */
+/* What is newer than what was seen is shown, so that whoever writes finds what he wrote. A greater version is
+ * not newer while it lacks changes that are coming back, or renewals. */
 static bool shows_now(const struct telling *t, const struct resource_key *key,
                       const struct state_object *seen)
 {
     struct state_object now;
     if (ledger_store_ops(t->server->ledger)->get(t->snapshot, key, &now, NULL))
         return !seen;
-    return now.rv > (seen ? seen->rv : t->told.fork_rv);
+    if (now.rv < ledger_whole_rv(t->server->ledger, key))
+        return false;
+    if (!seen)
+        return now.rv > t->told.fork_rv;
+    uint64_t seen_rv = renewed_version(t->server, t->kind, seen->rv);
+    return now.rv > seen_rv &&
+           (seen_rv == seen->rv || memcmp(now.content_hash, seen->content_hash, HASH_SIZE) != 0);
 }
 
 static void on_told(void *arg, const void *bytes, size_t len, const struct state_object *seen)
@@ -92,16 +102,16 @@ static void on_told(void *arg, const void *bytes, size_t len, const struct state
     t->past->entries[t->past->count++] = entry;
 }
 
-bool list_past_told(struct api_server *server, struct state_snapshot *snapshot, const struct buf *prefix,
-                    struct list_past *out, uint64_t *rv)
+/* Returns the position that watches know; 0: that of the chain. */
+static uint64_t read_told(struct api_call *call, const struct resource_key *key, struct list_past *out)
 {
-    *out = (struct list_past){0};
-    struct telling t = {.server = server, .snapshot = snapshot, .past = out};
-    bool held = ledger_told(server->ledger, prefix->data, prefix->len, &t.told, on_told, &t);
-    *rv = t.told.rv;
+    struct telling t = {.server = call->server, .kind = call->kind, .snapshot = call->snapshot, .past = out};
+    buf_auto struct buf prefix = BUF_INIT;
+    key_encode(&prefix, key);
+    bool held = ledger_told(call->server->ledger, prefix.data, prefix.len, &t.told, on_told, &t);
     if (out->count > 1)
         qsort(out->entries, out->count, sizeof(*out->entries), compare_entries);
-    return held;
+    return held ? t.told.rv : 0;
 }
 
 void list_past_free(struct list_past *past)
@@ -121,28 +131,53 @@ static bool names_version(const struct api_request *request)
     return version && *version && (!rv_parse(version, &wanted) || wanted);
 }
 
-uint64_t call_least_position(struct api_call *call)
+uint64_t call_least_position(const struct api_call *call)
 {
-    struct ledger *ledger = call->server->ledger;
-    uint64_t least = call->request->in_process || names_version(call->request) ? 0 : ledger_shown_rv(ledger);
-    if (least && call->snapshot && ledger_store_ops(ledger)->snapshot_rv(call->snapshot) < least)
-        call_snapshot_end(call);
-    return least;
+    return call->request->in_process || names_version(call->request) ? 0
+                                                                     : ledger_shown_rv(call->server->ledger);
 }
 
-bool call_told(struct api_call *call, const struct buf *prefix, struct list_past *past, uint64_t *rv)
+int call_merging(struct api_call *call)
+{
+    call->retry_after_s = 1;
+    return err_set(&call->err, ERR_TOO_MANY, "this node is merging histories, please try again later");
+}
+
+static bool is_withheld(const struct api_call *call, bool told)
+{
+    const struct api_request *request = call->request;
+    const char *namespace = call->kind->namespaced ? request->namespace : "";
+    bool all = call->kind->namespaced && !*namespace;
+    struct resource_key key = {call->kind->group, call->kind->plural, all ? NULL : namespace,
+                               all ? "" : request->name};
+    return ledger_withholds(call->server->ledger, &key, told);
+}
+
+int call_check_placed(struct api_call *call)
+{
+    if (call->request->in_process || names_version(call->request))
+        return 0;
+    ledger_await_switch(call->server->ledger);
+    return is_withheld(call, false) ? call_merging(call) : 0;
+}
+
+int call_told(struct api_call *call, const struct resource_key *key, struct list_past *past, uint64_t *rv)
 {
     struct ledger *ledger = call->server->ledger;
     *past = (struct list_past){0};
+    *rv = 0;
     if (call->request->in_process || names_version(call->request))
-        return false;
+        return 0;
     for (;;) {
-        uint64_t branch = ledger_branch(ledger);
-        struct state_snapshot *snapshot = call_snapshot(call);
-        bool held = branch % 2 && list_past_told(call->server, snapshot, prefix, past, rv);
-        if (branch == ledger_branch(ledger))
-            return held;
-        list_past_free(past);
         call_snapshot_end(call);
+        uint64_t branch = ledger_branch(ledger);
+        if (is_withheld(call, true))
+            return call_merging(call);
+        call_snapshot(call);
+        *rv = branch % 2 ? read_told(call, key, past) : 0;
+        if (branch == ledger_branch(ledger))
+            return 0;
+        list_past_free(past);
+        *rv = 0;
     }
 }

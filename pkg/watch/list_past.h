@@ -23,18 +23,21 @@ struct list_past {
 int list_past_read(struct api_server *server, const struct schema_kind *kind, uint64_t since, uint64_t until,
                    struct list_past *out, struct err *err);
 
-/* While a switch of chains is not told to watches: the objects whose key bytes begin with prefix as they know
- * them, where the snapshot has an older version, so that nobody is shown one after a newer one. rv: the
- * position that they know. False: there is no such switch. */
-bool list_past_told(struct api_server *server, struct state_snapshot *snapshot, const struct buf *prefix,
-                    struct list_past *out, uint64_t *rv);
 void list_past_free(struct list_past *past);
 
-/* As list_past_told, for a request that names no version, with a snapshot that belongs to it. */
-bool call_told(struct api_call *call, const struct buf *prefix, struct list_past *past, uint64_t *rv);
+/* For a client's request that names no version, so that nobody is shown an older state after a newer one.
+ * While a switch of chains is not told to watches: the objects of key (as for key_encode) as they know them,
+ * where the call's snapshot has an older state, and *rv, the position that they know; else that is 0. 429
+ * where some are older and it is not known any more how they were seen. */
+int call_told(struct api_call *call, const struct resource_key *key, struct list_past *past, uint64_t *rv);
 
-/* The position that a list for this request has to have at least. Ends a snapshot of the call that is older.
- */
-uint64_t call_least_position(struct api_call *call);
+/* The same for what can only show the chain as it is: 429 where that may be older. */
+int call_check_placed(struct api_call *call);
+
+/* Answers 429, for the time of a switch. */
+int call_merging(struct api_call *call);
+
+/* The position that a list for this request has to have at least, if its snapshot begins after this. */
+uint64_t call_least_position(const struct api_call *call);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "merge/orphans_internal.h"
 #include "blockstore/blockstore.h"
+#include "ledger/ledger_internal.h"
 
 struct sides {
     struct api_fixture winner, loser;
@@ -211,7 +212,7 @@ static inline bool any_orphans(struct ledger *ledger)
     return !rc;
 }
 
-/* The node starts on that store; its own thread takes care of the orphans. */
+/* The node starts on that store; its own thread takes care of the orphans, and of versions. */
 static inline void heal(void)
 {
     switch_branches();
@@ -220,8 +221,8 @@ static inline void heal(void)
     api_fixture_close(&s.winner);
     snprintf(s.winner.dir, sizeof(s.winner.dir), "%s", s.origin);
     api_fixture_start(&s.winner);
-    for (int i = 0; any_orphans(s.winner.ledger); i++) {
-        assert_true(i < 1000);
+    for (int i = 0; any_orphans(s.winner.ledger) || atomic_load(&s.winner.ledger->has_marks); i++) {
+        assert_true(i < 3000);
         usleep(10000);
     }
 }

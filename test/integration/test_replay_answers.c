@@ -28,7 +28,8 @@ static bool at_rest(struct cluster *c, void *arg)
     for (size_t i = 0; i < NODES; i++) {
         struct ledger_state state;
         ledger_state(c->nodes[i].ledger, &state);
-        if ((api[i].server && state.orphans) || state.pending || ledger_branch(c->nodes[i].ledger) % 2)
+        bool busy = state.orphans || (c->nodes[i].ledger->keeps_versions && c->nodes[i].ledger->has_marks);
+        if ((api[i].server && busy) || state.pending || ledger_branch(c->nodes[i].ledger) % 2)
             return false;
     }
     return cluster_agrees(c, NULL);
@@ -198,8 +199,8 @@ static void test_some_of_it_stays(void **state)
 
 /* ---- order ---- */
 
-/* The object as it is once more, on the loser's branch, from a node that will not replay it. */
-static void write_as_other(const char *user)
+/* The object as it is once more, from that node. */
+static struct tx *same_again(size_t signer, const char *user, const char *intent)
 {
     static const char *const groups[] = {"system:masters"};
     const struct state_store_ops *ops = ledger_store_ops(api[LOSER].ledger);
@@ -212,6 +213,8 @@ static void write_as_other(const char *user)
     struct tx *tx = tx_new();
     tx_set_user(tx, user, groups, 1);
     tx_set_verb(tx, "update", "");
+    if (intent)
+        tx_set_intent(tx, intent, strlen(intent));
     tx_add_input(tx, &input);
     tx_add_output(tx, &(struct tx_output){.op = TX_OUTPUT_PUT,
                                           .key = input.key,
@@ -221,9 +224,16 @@ static void write_as_other(const char *user)
                                           .content_len = now.content_len,
                                           .rv_offset = now.rv_offset});
     ops->snapshot_end(snapshot);
-    assert_int_equal(ledger_encode(cluster->nodes[THIRD].ledger, tx, &err), 0);
-    assert_int_equal(tx_sign(tx, cluster->nodes[THIRD].ledger->secret_key, &err), 0);
-    assert_int_equal(ledger_submit_wait(api[LOSER].ledger, tx, NULL, &err), 0);
+    assert_int_equal(ledger_encode(cluster->nodes[signer].ledger, tx, &err), 0);
+    assert_int_equal(tx_sign(tx, cluster->nodes[signer].ledger->secret_key, &err), 0);
+    return tx;
+}
+
+/* On the loser's branch, from a node that will not replay it. */
+static void write_as_other(const char *user)
+{
+    struct err err;
+    assert_int_equal(ledger_submit_wait(api[LOSER].ledger, same_again(THIRD, user, NULL), NULL, &err), 0);
 }
 
 /* The first waits for what it is built on; what the second is built on is dropped at once. */
@@ -419,6 +429,25 @@ static void test_what_is_irreversible_keeps_its_version(void **state)
     api_response_free(answer);
 }
 
+/* As when a node has passed a write on, and has made a block of it itself since no answer came. */
+static void test_what_is_not_answered_yet_gets_the_newest_version(void **state)
+{
+    (void)state;
+    struct err err;
+    struct ledger_result first;
+    cluster_link_all(cluster, LOSER, false);
+    struct tx *tx = same_again(LOSER, "somebody", LEDGER_INTENT_FINAL "}");
+    assert_int_equal(ledger_submit_wait(api[WINNER].ledger, tx, &first, &err), 0);
+    assert_true(cluster_wait(winner_is_final, cluster, NULL));
+    assert_int_equal(blockstore_tx(ledger_store(api[WINNER].ledger), first.tx_id, &tx, &err), 0);
+    assert_int_equal(ledger_submit_wait(api[LOSER].ledger, tx, NULL, &err), 0);
+    json_auto_t *seen = config_at(LOSER);
+    cluster_link_all(cluster, LOSER, true);
+    await_rest();
+    json_auto_t *config = config_at(WINNER);
+    assert_true(version(config) > version(seen));
+}
+
 static bool lists_no_older(struct cluster *c, void *seen)
 {
     (void)c;
@@ -429,8 +458,26 @@ static bool lists_no_older(struct cluster *c, void *seen)
     return !refused;
 }
 
+/* NULL: the loser asks to try again later. */
+static json_t *config_if_shown(void)
+{
+    struct api_response *response = api_ask(&api[LOSER], API_GET, "configmaps", "default", "c", NULL);
+    assert_true(response->status == 200 || response->status == 429);
+    json_t *config = response->status == 200 ? json_loads(buf_str(&response->body), 0, NULL) : NULL;
+    api_response_free(response);
+    return config;
+}
+
+static bool shows_newer(struct cluster *c, void *seen)
+{
+    (void)c;
+    json_auto_t *config = config_if_shown();
+    assert_true(!config || version(config) >= *(uint64_t *)seen);
+    return config && version(config) > *(uint64_t *)seen;
+}
+
 /* The node ends when it has gone over to an older head, and has written nothing again. */
-static void test_lists_do_not_run_back_over_a_restart(void **state)
+static void test_nothing_runs_back_over_a_restart(void **state)
 {
     (void)state;
     cluster_link_all(cluster, LOSER, false);
@@ -438,6 +485,8 @@ static void test_lists_do_not_run_back_over_a_restart(void **state)
     assert_true(cluster_wait(winner_is_final, cluster, NULL));
     pass_on(WINNER, LOSER, answer);
     uint64_t seen = position_at(LOSER);
+    json_auto_t *config = config_at(LOSER);
+    uint64_t config_seen = version(config);
     ledger_keep_versions(api[LOSER].ledger, false);
     cluster_link_all(cluster, LOSER, true);
     await_rest();
@@ -447,6 +496,118 @@ static void test_lists_do_not_run_back_over_a_restart(void **state)
     cluster_open(&cluster->nodes[LOSER]);
     serve(LOSER);
     assert_true(cluster_wait(lists_no_older, cluster, &seen));
+    assert_true(cluster_wait(shows_newer, cluster, &config_seen));
+    api_response_free(answer);
+}
+
+/* The loser goes over to the other branch, holds the switch, and brings nothing back. */
+static void heal_and_rest(void)
+{
+    orphans_stop(api[LOSER].server);
+    atomic_store(&api[LOSER].ledger->versions_later, true);
+    cluster_link_all(cluster, LOSER, true);
+    assert_true(cluster_wait(cluster_agrees, cluster, NULL));
+}
+
+static void go_on(void)
+{
+    struct err err;
+    assert_int_equal(orphans_start(api[LOSER].server, &err), 0);
+    await_rest();
+}
+
+/* As when its time is over, or it has grown too large. */
+static void end_hold(struct ledger *ledger, void *arg)
+{
+    (void)arg;
+    ledger_hold_check(ledger, clock_mono_us(), true);
+}
+
+static int status_of(enum api_verb verb, const char *resource, const char *namespace)
+{
+    struct api_response *response = api_ask(&api[LOSER], verb, resource, namespace, "", NULL);
+    int status = response->status;
+    api_response_free(response);
+    return status;
+}
+
+/* The loser's change is lost, so the object stays as the winner wrote it earlier. */
+static uint64_t lose_later_change(void)
+{
+    cluster_link_all(cluster, LOSER, false);
+    api_response_free(patch(WINNER, "{'a':'w'}"));
+    assert_true(cluster_wait(winner_is_final, cluster, NULL));
+    struct api_response *answer = patch(LOSER, "{'a':'l'}");
+    uint64_t seen = answer->rv;
+    api_response_free(answer);
+    return seen;
+}
+
+static void test_nothing_runs_back_when_a_switch_is_told_early(void **state)
+{
+    (void)state;
+    struct api_watch_event event;
+    uint64_t seen = lose_later_change();
+    struct api_response *watching = api_ask(&api[LOSER], API_WATCH, "configmaps", "default", "", NULL);
+    while (api_watch_next(watching->watch, &event))
+        ;
+    heal_and_rest();
+    api_do(&api[WINNER], 201, API_CREATE, "configmaps", "kube-system", "", "{\"metadata\":{\"name\":\"d\"}}");
+    assert_true(cluster_wait(cluster_agrees, cluster, NULL));
+    ledger_call(api[LOSER].ledger, end_hold, NULL);
+    assert_null(config_if_shown());
+    assert_int_equal(status_of(API_LIST, "configmaps", "default"), 429);
+    assert_int_equal(status_of(API_LIST, "configmaps", ""), 429);
+    assert_int_equal(status_of(API_LIST, "configmaps", "kube-system"), 200);
+    assert_int_equal(status_of(API_LIST, "services", "default"), 200);
+    assert_true(api_watch_next(watching->watch, &event));
+    assert_string_equal(event.type, "ERROR");
+    go_on();
+    assert_true(cluster_wait(shows_newer, cluster, &seen));
+    api_response_free(watching);
+}
+
+static void test_no_state_between_is_shown(void **state)
+{
+    (void)state;
+    cluster_link_all(cluster, LOSER, false);
+    struct api_response *first = patch(LOSER, "{'a':'2'}");
+    struct api_response *last = write_apart("{'w':'w'}", "{'a':'3'}");
+    heal_and_rest();
+    replay_at_winner(first);
+    assert_true(cluster_wait(cluster_agrees, cluster, NULL));
+    json_auto_t *between = config_if_shown();
+    assert_true(!between || version(between) == last->rv);
+    /* Who writes is not kept waiting, and finds what he wrote. */
+    struct api_response *own = patch(LOSER, "{'own':'1'}");
+    json_auto_t *written = config_at(LOSER);
+    assert_int_equal(version(written), own->rv);
+    go_on();
+    assert_true(cluster_wait(shows_newer, cluster, &own->rv));
+    json_auto_t *config = config_at(LOSER);
+    assert_string_equal(json_str_or_empty(config, "data", "a"), "3");
+    api_response_free(first);
+    api_response_free(last);
+    api_response_free(own);
+}
+
+static void test_no_watch_begins_with_an_older_state(void **state)
+{
+    (void)state;
+    lose_later_change();
+    heal_and_rest();
+    assert_int_equal(status_of(API_WATCH, "configmaps", "default"), 429);
+    go_on();
+    assert_int_equal(status_of(API_WATCH, "configmaps", "default"), 200);
+}
+
+static void test_a_write_that_changes_nothing_names_no_older_version(void **state)
+{
+    (void)state;
+    uint64_t seen = lose_later_change();
+    heal_and_rest();
+    struct api_response *answer = patch(LOSER, "{'a':'w'}");
+    assert_true(answer->rv > seen);
     api_response_free(answer);
 }
 
@@ -548,7 +709,13 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_the_last_value_of_a_writer_stays, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_writer_does_not_replace_who_came_after_him, setup, teardown),
     cmocka_unit_test_setup_teardown(test_what_is_irreversible_keeps_its_version, setup, teardown),
-    cmocka_unit_test_setup_teardown(test_lists_do_not_run_back_over_a_restart, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_what_is_not_answered_yet_gets_the_newest_version, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_nothing_runs_back_over_a_restart, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_nothing_runs_back_when_a_switch_is_told_early, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_no_state_between_is_shown, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_no_watch_begins_with_an_older_state, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_write_that_changes_nothing_names_no_older_version, setup,
+                                    teardown),
     cmocka_unit_test_setup_teardown(test_losses_of_two_branches_are_both_told, setup, teardown),
     cmocka_unit_test_setup_teardown(test_no_deletion_is_older_than_what_was_listed, setup, teardown),
     cmocka_unit_test_setup_teardown(test_what_is_refused_is_not_told, setup, teardown),

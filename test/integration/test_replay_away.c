@@ -53,7 +53,8 @@ static bool at_rest(struct cluster *c, void *arg)
         struct ledger_state state;
         ledger_state(c->nodes[i].ledger, &state);
         /* Who does not serve has nobody to take care of orphans. */
-        if ((api[i].server && state.orphans) || state.pending || ledger_branch(c->nodes[i].ledger) % 2)
+        bool busy = state.orphans || atomic_load(&c->nodes[i].ledger->has_marks);
+        if ((api[i].server && busy) || state.pending || ledger_branch(c->nodes[i].ledger) % 2)
             return false;
     }
     return cluster_agrees(c, NULL);
@@ -76,6 +77,7 @@ static bool signer_follows(struct cluster *c, void *arg)
     ledger_state(c->nodes[SIGNER].ledger, &state);
     if (state.orphans < 2 || state.switching)
         return false;
+    api[SIGNER].extra.in_process = true; /* clients are not shown that yet */
     json_auto_t *config = api_ok(&api[SIGNER], 200, API_GET, "configmaps", "default", "c", NULL);
     return !strcmp(json_str_or_empty(config, "data", "a"), "w");
 }

@@ -214,13 +214,6 @@ static void test_same_name(void **state)
     fold_free(fold);
 }
 
-static void on_backward(void *arg, const void *key, size_t key_len, uint64_t seen_rv,
-                        const struct state_object *same)
-{
-    (void)key, (void)key_len, (void)same;
-    *(uint64_t *)arg = seen_rv;
-}
-
 static void on_read(void *arg, const void *key, size_t key_len, const struct state_object *object)
 {
     (void)key, (void)key_len;
@@ -233,11 +226,9 @@ static void test_what_was_read_between_two_switches(void **state)
 {
     (void)state;
     struct world now = {.things = {{5, 1}}}, seen = now;
-    const struct fold_bounds bounds = {.told_rv = 6, .fork_rv = 2};
     struct fold *fold = fold_new();
     struct told told;
-    struct err err;
-    uint64_t backward = 0, read = 0;
+    uint64_t read = 0;
     buf_auto struct buf copy = BUF_INIT;
     change_by(fold_note_undone, fold, &now, 0, (struct thing){3, 1});
     change_to(fold, &now, 0, (struct thing){9, 1});
@@ -246,10 +237,6 @@ static void test_what_was_read_between_two_switches(void **state)
     fold_copy_told(fold, "", 0, &copy);
     fold_read_told(&copy, on_read, &read);
     assert_int_equal(read, 9);
-    assert_int_equal(fold_each_backward(fold, &ops, (struct state_snapshot *)(uintptr_t)&now, &bounds,
-                                        on_backward, &backward, &err),
-                     0);
-    assert_int_equal(backward, 9);
     tell(fold, &seen, &now, &told);
     assert_int_equal(told.count, 1);
     fold_free(fold);

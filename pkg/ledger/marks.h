@@ -1,0 +1,95 @@
+/*
+ * The objects that abandoned blocks had changed, and what clients may have seen of each. A mark is in place
+ * when no orphan changes its object any more, and that is gone or stands in a version no older than the one
+ * seen. Marks have no content, so they can outlast a hold, and the process.
+ *
+ * Pure; one thread at a time. Zeroed, there are none.
+ */
+#ifndef KATENA_LEDGER_MARKS_H
+#define KATENA_LEDGER_MARKS_H
+
+#include "base/buf.h"
+#include "chain/arena.h"
+#include "chain/bytemap.h"
+#include "state/state_store.h"
+
+enum mark_standing {
+    MARK_PLACED,
+    MARK_STAYS,     /* in an older version, which no write can or may mend */
+    MARK_RETURNING, /* its changes are on their way back */
+    MARK_BACKWARD,  /* it is to be written again */
+    MARK_STANDINGS
+};
+
+struct mark {
+    const char *key; /* key bytes, and a NUL */
+    size_t key_len;
+    uint64_t seen_rv;
+    uint8_t seen_hash[HASH_SIZE]; /* of that content; zeros: it was deleted, or that is not known */
+    enum mark_standing standing;
+    size_t orphans;    /* that change it and are not settled */
+    bool written;      /* by a client of this node, who was shown it thereby, whatever is still to come */
+    uint64_t least_rv; /* older versions lack some of what has come back */
+    uint64_t hold;     /* the number of the one that knows how it was seen; 0: none does */
+    int64_t asked_us;  /* monotonic: since when it is being written again; 0: it is not */
+    bool overdue;      /* reads wait for it no longer */
+    bool unsaved, doubtful;
+    struct mark *next, *next_doubtful;
+};
+
+struct marked_orphan {
+    uint8_t id[TX_ID_SIZE];
+    bool settled;
+    uint64_t hold; /* the number of the one that waits for it; 0: none does */
+    size_t count;
+    struct mark *marks[]; /* of its outputs */
+};
+
+/* Things by their names. */
+struct marks_index {
+    struct bytemap places;
+    void **things;
+    size_t count, cap;
+};
+
+struct marks {
+    struct arena arena;
+    struct marks_index by_key, by_orphan;
+    struct mark *first;
+    struct mark *doubtful; /* whose standing may have changed */
+    size_t counts[MARK_STANDINGS];
+};
+
+/* There are none afterwards. Until then all pointers stay valid. */
+void marks_clear(struct marks *marks);
+
+/* NULL: there is none. */
+struct mark *marks_find(const struct marks *marks, const struct resource_key *key);
+struct marked_orphan *marks_orphan(const struct marks *marks, const uint8_t id[TX_ID_SIZE]);
+
+static inline bool mark_is_open(const struct mark *mark)
+{
+    return mark->standing == MARK_RETURNING || mark->standing == MARK_BACKWARD;
+}
+
+/* A change is undone, the newest first, while the chain's head is still head_rv. Returns whether its object
+ * could be shown as the chain had it. */
+bool marks_undo(struct marks *marks, const struct state_change *change, uint64_t head_rv, uint64_t hold);
+
+/* An orphan that is not settled. Objects that have no mark may have been seen at seen_rv. */
+struct marked_orphan *marks_add_orphan(struct marks *marks, const struct tx *tx, uint64_t seen_rv);
+void marks_settle(struct marks *marks, struct marked_orphan *orphan);
+
+/* Its object has changed. */
+void marks_doubt(struct marks *marks, struct mark *mark);
+/* Takes one of those, whose standing the caller sets; NULL: there is none. */
+struct mark *marks_next_doubtful(struct marks *marks);
+void marks_set(struct marks *marks, struct mark *mark, enum mark_standing standing);
+
+/* Appends what was undone since the last call. */
+void marks_encode(struct marks *marks, struct buf *out);
+/* Takes in what those calls gave, as far as it is whole, and says how far that is. *newest_rv is raised to
+ * all that was seen. */
+size_t marks_decode(struct marks *marks, const struct buf *bytes, uint64_t *newest_rv);
+
+#endif

@@ -1,0 +1,24 @@
+/*
+ * What readers ask the ledger so that they show no object in an older state than before (docs/requests.md,
+ * "Versions that only grow"). Any thread; none of it waits for the core.
+ */
+#ifndef KATENA_LEDGER_VERSIONS_H
+#define KATENA_LEDGER_VERSIONS_H
+
+#include "ledger/ledger.h"
+
+/* Whether some of these objects may be older in the chain than they were seen, since a switch of branches is
+ * not over for them. key: as for key_encode. told: those do not count that ledger_told knows. The answer
+ * holds for snapshots that begin afterwards, as long as ledger_branch is the same. */
+bool ledger_withholds(struct ledger *ledger, const struct resource_key *key, bool told);
+
+/* For an object that ledger_told names: older versions lack changes that are on their way back. */
+uint64_t ledger_whole_rv(struct ledger *ledger, const struct resource_key *key);
+
+/* The newest odd ledger_branch whose difference was told before its objects were in place; 0: none. */
+uint64_t ledger_early_branch(const struct ledger *ledger);
+
+/* A version was shown that the chain does not have: what is encoded from now on gets a greater one. */
+void ledger_note_shown(struct ledger *ledger, uint64_t rv);
+
+#endif
