@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Clients of Leases for tests/leases.sh: leases.py STEP KUBECONFIG..., one for each node that is to be asked."""
+"""Clients of Leases for tests/leases.sh and long/thawed.sh: leases.py STEP KUBECONFIG..., one for each node that is to be asked."""
 import copy
 import json
+import os
+import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -118,4 +120,24 @@ def races():
             assert [one.result()[0] for one in both] != [200, 200]
 
 
-{"create": create, "renewals": renewals, "views": views, "races": races}[sys.argv[1]]()
+def thawed():
+    """A candidate at a node that was stopped, and hears nobody afterwards, has to wait before it gets the Lease."""
+    stopped, other = (int(pid) for pid in os.environ["PIDS"].split())
+    lease = {"metadata": {"name": "short"}, "spec": {"holderIdentity": "first", "leaseDurationSeconds": 3}}
+    status, lease = sessions[0].request("POST", PATH + "?commit=irreversible", lease)
+    assert status == 201, lease
+    os.kill(stopped, signal.SIGSTOP)
+    time.sleep(8)
+    os.kill(other, signal.SIGSTOP)
+    os.kill(stopped, signal.SIGCONT)
+    status, answer = put(0, lease, holderIdentity="second")
+    assert status == 429 and "stood still" in answer["message"], answer
+    for _ in range(240):
+        time.sleep(0.5)
+        status, answer = put(0, get(0, "/short"), holderIdentity="second")
+        if status == 200:
+            return
+    raise AssertionError(answer)
+
+
+{"create": create, "thawed": thawed, "renewals": renewals, "views": views, "races": races}[sys.argv[1]]()

@@ -10,6 +10,7 @@
 #include "http/kubelet_gate.h"
 #include "https/pool.h"
 #include "peer/peer.h"
+#include "peer/pause.h"
 #include "request/renewals.h"
 #include "request/authn.h"
 
@@ -133,6 +134,11 @@ static void send_note(void *peers, const uint8_t *key, const void *bytes, size_t
     peers_send(peers, key, PEER_CHANNEL_NOTES, bytes, len);
 }
 
+static int64_t pause_us(void *peers)
+{
+    return peers_pause_us(peers);
+}
+
 static void on_note(void *server, const uint8_t key[PEER_KEY_SIZE], const void *bytes, size_t len)
 {
     renewals_hear(server, key, bytes, len);
@@ -142,7 +148,7 @@ void api_server_set_peers(struct api_server *server, struct peers *peers)
 {
     if (server->peers)
         peers_on_note(server->peers, NULL, NULL);
-    renewals_attach(server, peers ? &(struct renewals_link){peers, reaches, send_note} : NULL);
+    renewals_attach(server, peers ? &(struct renewals_link){peers, reaches, send_note, pause_us} : NULL);
     if (peers)
         peers_on_note(peers, on_note, server);
     pthread_rwlock_wrlock(&server->peers_lock);

@@ -305,6 +305,7 @@ static void timer_set(struct peers *peers, int64_t due_us)
     lws_usec_t wait = LWS_SET_TIMER_USEC_CANCEL;
     if (due_us != INT64_MAX)
         wait = timer_round(due_us - clock_mono_us());
+    pause_expect(&peers->pause, due_us == INT64_MAX ? -1 : wait);
     lws_sul_schedule(peers->context, 0, &peers->timer, on_timer, wait);
 }
 

@@ -25,6 +25,7 @@
 #include "peer/estimate.h"
 #include "peer/frame.h"
 #include "peer/outgoing.h"
+#include "peer/pause.h"
 #include "peer/peer.h"
 #include "peer/resolve.h"
 #include "peer/score.h"
@@ -198,6 +199,7 @@ struct peers {
     struct lws_vhost *vhost;
     SSL_CTX *client_tls;
     lws_sorted_usec_list_t timer;
+    struct pause pause;
     bool hurried;   /* the loop's: something became due */
     bool unflushed; /* the loop's: something was queued in a callback */
     struct resolver *resolver;

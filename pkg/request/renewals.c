@@ -399,6 +399,17 @@ void renewals_hear(struct api_server *server, const uint8_t key[TX_KEY_SIZE], co
 
 /* ---- writes ---- */
 
+int64_t renewals_missed_us(struct api_server *server)
+{
+    struct api_renewals *r = server->renewals;
+    pthread_mutex_lock(&r->shared.lock);
+    int64_t missed_us = r->link.pause_us ? r->link.pause_us(r->link.arg) : 0;
+    if (missed_us && members_now(r).count < 2)
+        missed_us = 0;
+    pthread_mutex_unlock(&r->shared.lock);
+    return missed_us;
+}
+
 bool renewals_may_open(struct api_server *server, uint64_t base)
 {
     struct api_renewals *r = server->renewals;

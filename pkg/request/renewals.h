@@ -17,15 +17,19 @@ void renewals_await_sure(struct api_server *server);
 void renewals_stop(struct api_server *server); /* when nothing is submitted any more, before hub_stop */
 void renewals_free(struct api_server *server); /* after it */
 
-/* The way to other nodes. Neither function may block. */
+/* The way to other nodes. None of the functions may block. */
 struct renewals_link {
     void *arg;
     bool (*reaches)(void *arg, const uint8_t key[TX_KEY_SIZE]);
     void (*send)(void *arg, const uint8_t *key, const void *bytes, size_t len); /* key NULL: to all */
+    int64_t (*pause_us)(void *arg);                                             /* as peers_pause_us */
 };
 void renewals_attach(struct api_server *server,
                      const struct renewals_link *link); /* copies; NULL: detaches */
 void renewals_hear(struct api_server *server, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len);
+
+/* For how long this node has just stood still while others went on; 0: it has not. */
+int64_t renewals_missed_us(struct api_server *server);
 
 /* Whether the version that follows on base may be an open one. */
 bool renewals_may_open(struct api_server *server, uint64_t base);

@@ -62,8 +62,25 @@ static int close_version(struct api_call *call, bool harmless)
                    call->live_state.key.name);
 }
 
+/* To a node that has stood still, a Lease that others have renewed looks expired, and one that they have
+ * taken over looks held. By two thirds of the duration, holders commonly give up. */
+static int check_awake(struct api_call *call)
+{
+    int64_t duration_us = kind_rules(call->kind)->renewal->duration_us(call->live);
+    if (!call->done || call->request->in_process || !duration_us ||
+        renewals_missed_us(call->server) < duration_us / 3 * 2)
+        return 0;
+    call->retry_after_s = 1;
+    return err_set(&call->err, ERR_TOO_MANY,
+                   "this node has stood still and may not know who holds %s, please try again later",
+                   call->live_state.key.name);
+}
+
 int commit_renewal(struct api_call *call, const struct call_write *write)
 {
+    int rc = check_awake(call);
+    if (rc)
+        return rc;
     int64_t time_us = renewed_to(call, write);
     call->renewal.opens = time_us && may_open(call, time_us);
     if (!state_has_term(&call->live_state, RENEWED_TERM, RENEWED_TERM_VALUE))

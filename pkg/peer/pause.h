@@ -1,0 +1,27 @@
+/*
+ * Notices that this process has stood still: stopped, frozen with its virtual machine, or suspended. The
+ * peers' timer is always about to be due while there are peers, so it is late then. Until the connections are
+ * found dead and made anew, the node knows nothing of what has happened meanwhile.
+ */
+#ifndef KATENA_PEER_PAUSE_H
+#define KATENA_PEER_PAUSE_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+struct peers;
+
+/* Zeroed, nothing is due. Times are those of a clock that goes on while the machine is suspended. */
+struct pause {
+    _Atomic int64_t due_us; /* 0: never */
+    _Atomic int64_t length_us, ended_us;
+};
+
+/* By the thread of the timer, whenever that is set; wait_us < 0: for never. */
+void pause_expect(struct pause *pause, int64_t wait_us);
+
+/* How long a pause of some seconds was that has ended within the last eight; 0: there was none. Any thread,
+ * also before that one has run again. */
+int64_t peers_pause_us(struct peers *peers);
+
+#endif
