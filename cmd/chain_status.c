@@ -44,6 +44,8 @@ int chain_status(struct blockstore *store, const struct chain_arguments *a)
         printf("orphans:         %llu\n", (unsigned long long)stats.orphans);
     printf("block log:       %llu KiB, contents from block %llu on\n",
            (unsigned long long)(stats.log_bytes >> 10), (unsigned long long)stats.oldest_body);
+    if (stats.first_header > 1)
+        printf("headers:         from block %llu on\n", (unsigned long long)stats.first_header);
     printf("state store:     %llu KiB, checkpoint at block %llu\n",
            (unsigned long long)(stats.state_bytes >> 10), (unsigned long long)stats.checkpoint_height);
     return 0;

@@ -71,6 +71,10 @@ int chain_verify_command(struct blockstore *store, const struct chain_arguments 
         printf("Older contents were pruned: contents of %llu blocks were checked, and the rest by their "
                "headers.\n",
                (unsigned long long)report.bodies);
+    if (report.first_header)
+        printf(
+            "Headers were checked from block %llu on: those between the genesis and it are not kept here.\n",
+            (unsigned long long)report.first_header);
     printf("The %llu objects of the state have the hash that block %llu names.\n",
            (unsigned long long)report.objects, (unsigned long long)report.state_height);
     chain_print_hex(stdout, "head: ", report.head.hash, HASH_SIZE);

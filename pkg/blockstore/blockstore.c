@@ -254,7 +254,7 @@ static int load_recent(struct blockstore *store, struct err *err)
     struct lmdb_head head = {0};
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     int rc = lmdb_head_get(store, snapshot->txn, &head, err);
-    uint64_t height = lmdb_indexed_get(store, snapshot->txn) + 1;
+    uint64_t height = lmdb_number_get(store, snapshot->txn, "indexed") + 1;
     lmdb_snapshot_end(snapshot);
     if (rc < 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;

@@ -37,6 +37,9 @@ struct blockstore_options {
     uint64_t checkpoint_us;    /* a checkpoint follows the first change after that time; 0: 5 s */
     uint64_t checkpoint_bytes; /* or after so much log; 0: 64 MiB */
     uint32_t first_segment;    /* see blocklog.h */
+    /* Appends the keys of those who may come back with blocks of their own (trails.h); on a thread of the
+     * store. NULL: all who ever made one. */
+    void (*members)(struct state_snapshot *snapshot, struct buf *keys);
 };
 
 /* Opens the store and recovers: afterwards the state is that of the last whole block in the log. With
@@ -191,7 +194,11 @@ int blockstore_carry_over(struct blockstore *from, const struct blockstore_carry
 /* The operations of state_store.h; the handle is the struct blockstore. */
 const struct state_store_ops *blockstore_ops(void);
 
-/* Lookups at the newest head. ERR_NOT_FOUND when there is none; ERR_GONE for a body that was pruned. */
+/* Headers and ids follow their pruned bodies, but not those of so many blocks below the final one. */
+#define BLOCKSTORE_HEADERS_KEPT (UINT64_C(2) * BLOCKSTORE_SNAPSHOT_HEADERS)
+
+/* Lookups at the newest head. ERR_NOT_FOUND when there is none, or it is forgotten; ERR_GONE for a body that
+ * was pruned. An id may be known whose header is not. */
 int blockstore_header_at(struct blockstore *store, uint64_t height, struct block_header *out,
                          struct err *err);
 int blockstore_block_at(struct blockstore *store, uint64_t height, struct block **out, struct err *err);

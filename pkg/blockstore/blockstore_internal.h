@@ -20,8 +20,9 @@
 /* The databases of the environment. Integers are little-endian in values, big-endian in keys. */
 struct lmdb_dbs {
     MDB_dbi meta;    /* "format", "head" (struct below), "indexed" (height up to which txs goes), "state0" and
-                        "state1" (the state hash in halves), "base" (in a store made of a snapshot: height u64
-                        and time i64 of its block, height u64 of its oldest header) */
+                        "state1" (the state hash in halves), "base" (height u64 and time i64 of the snapshot
+                        that the store was made of, else 0 and INT64_MIN; height u64 of its oldest header),
+                        "trails" (trails.h), "unswept" (1: txs has ids that are to be forgotten) */
     MDB_dbi blocks;  /* height -> place in the log, hash, header */
     MDB_dbi txs;     /* id -> height u64, index and kind u32 (recent.h); the newest ones are in `recent` */
     MDB_dbi objects; /* key bytes -> record (state/record.h) */
@@ -79,6 +80,13 @@ struct id_sweep {
     unsigned next;   /* those with a smaller first byte are in; 0: there is no sweep */
 };
 
+/* What is left to be forgotten (lmdb_forget.c). */
+struct forgetting {
+    enum { FORGET_NOTHING, FORGET_HEADERS, FORGET_IDS, FORGET_OTHERS } stage;
+    uint64_t first;        /* headers below it go */
+    uint8_t id[HASH_SIZE]; /* the sweep goes on here */
+};
+
 struct blockstore {
     struct blockstore_options options;
     char *dir;
@@ -105,7 +113,6 @@ struct blockstore {
     _Atomic uint64_t final_height; /* is ahead of head.final until the next commit */
     uint64_t base_height;          /* of the snapshot that the store was made of; 0: none */
     int64_t base_time_us;          /* INT64_MIN: none */
-    uint64_t base_first;           /* the oldest header that came with it, but for the genesis */
 
     pthread_mutex_t side_lock; /* guards the side block that was read last: orphans are read in a row */
     struct block *side_block;
@@ -148,6 +155,7 @@ struct blockstore {
     uint64_t pin_height;
     pthread_mutex_t checkpoint_lock; /* one checkpoint at a time */
     _Atomic int64_t prune_at_us;     /* block time from which the oldest segment may go */
+    struct forgetting forgetting;    /* the keeper's own */
 };
 
 struct state_snapshot {
@@ -176,7 +184,11 @@ bool lmdb_is_readable(struct blockstore *store);
 MDB_val lmdb_val(const void *data, size_t len);
 /* Reads the head within a transaction; ERR_NOT_FOUND (err not filled) before the genesis. */
 int lmdb_head_get(struct blockstore *store, MDB_txn *txn, struct lmdb_head *out, struct err *err);
-uint64_t lmdb_indexed_get(struct blockstore *store, MDB_txn *txn);
+uint64_t lmdb_number_get(struct blockstore *store, MDB_txn *txn, const char *name); /* 0: there is none */
+/* Height of the oldest header but for the genesis'. */
+uint64_t lmdb_first_header(struct blockstore *store, MDB_txn *txn);
+/* Of the oldest block whose body is in the log; head + 1: there is none. */
+uint64_t lmdb_oldest_body(struct blockstore *store, MDB_txn *txn, uint64_t head);
 int lmdb_block_get(struct blockstore *store, MDB_txn *txn, uint64_t height, struct lmdb_block *out,
                    struct err *err);
 
@@ -208,6 +220,11 @@ int lmdb_put_id(struct blockstore *store, MDB_txn *txn, const uint8_t id[HASH_SI
                 uint32_t index);
 int lmdb_put_hash(struct blockstore *store, MDB_txn *txn, const struct lthash *hash);
 int lmdb_put_number(struct blockstore *store, MDB_txn *txn, const char *name, uint64_t number);
+int lmdb_put_base(struct blockstore *store, MDB_txn *txn, uint64_t height, int64_t time_us, uint64_t first);
+/* Drop the entries whose keys are smaller numbers; the replaced versions that are no history at that time.
+ * Each takes one of *room, and they end when there is none. */
+int lmdb_drop_below(MDB_txn *txn, MDB_dbi dbi, uint64_t end, size_t *room);
+int lmdb_trim_undo(struct blockstore *store, MDB_txn *txn, int64_t time_us, size_t *room);
 
 /* The ids whose turn it is, of the blocks before the newest; and, with `out`, that txn was committed. */
 int lmdb_ids_put(struct blockstore *store, MDB_txn *txn, const struct block_header *newest,
@@ -234,6 +251,11 @@ struct lmdb_end {
 };
 int lmdb_finish(struct blockstore *store, MDB_txn *txn, int rc, const struct lmdb_end *end, struct err *err);
 void lmdb_head_advance(struct lmdb_head *head, const struct log_place *place);
+
+/* lmdb_forget.c, for the keeper: sets store->forgetting, unless that is under way; and does the next of it.
+ * After a failure nothing is under way. */
+void lmdb_forget_plan(struct blockstore *store);
+int lmdb_forget_step(struct blockstore *store, struct err *err);
 
 /* lmdb_rewind.c: takes the blocks above a height back. */
 int lmdb_rewind(struct blockstore *store, uint64_t height, const struct log_place *place, struct err *err);

@@ -270,8 +270,9 @@ static int add_headers(struct blockstore_export *export, struct err *err)
     uint64_t height =
         export->final > BLOCKSTORE_SNAPSHOT_HEADERS ? export->final - BLOCKSTORE_SNAPSHOT_HEADERS : 0;
     /* In a store that was itself made of a snapshot, there are none between the genesis and that one's. */
-    if (height < export->store->base_first)
-        height = export->store->base_first;
+    uint64_t first = lmdb_first_header(export->store, export->snapshot->txn);
+    if (first > 1 && height < first)
+        height = first;
     m->headers = mem_calloc(export->final - height + 1, sizeof(*m->headers));
     for (; !rc && height <= export->final; height++)
         rc = header_at(export, height, &m->headers[m->header_count++], err);

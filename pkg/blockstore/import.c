@@ -285,17 +285,6 @@ static int put_chunk(struct making *making, size_t index, struct err *err)
     return rc ? lmdb_error(err, rc, "write the snapshot") : 0;
 }
 
-static int put_base(struct blockstore *store, MDB_txn *txn, const struct snapshot_manifest *m)
-{
-    const struct block_header *header = &m->headers[m->header_count - 1];
-    uint8_t base[24];
-    bytes_put64(base, header->height);
-    bytes_put64(base + 8, (uint64_t)header->time_us);
-    bytes_put64(base + 16, m->headers[0].height);
-    MDB_val key = lmdb_val("base", 4), value = lmdb_val(base, sizeof(base));
-    return mdb_put(txn, store->dbs.meta, &key, &value, 0);
-}
-
 static int put_rest(struct making *making, MDB_txn *txn)
 {
     const struct snapshot_manifest *m = &making->import->manifest;
@@ -317,7 +306,7 @@ static int put_rest(struct making *making, MDB_txn *txn)
     if (!rc)
         rc = lmdb_put_number(store, txn, "indexed", height);
     if (!rc)
-        rc = put_base(store, txn, m);
+        rc = lmdb_put_base(store, txn, height, newest(making->import)->time_us, m->headers[0].height);
     if (!rc)
         rc = lmdb_put_hash(store, txn, &making->hash);
     return rc ? rc : lmdb_put_head(store, txn, &head);

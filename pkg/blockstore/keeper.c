@@ -1,6 +1,7 @@
 /*
- * The keeper: a thread beside the commits that makes checkpoints, prepares log segments and prunes. It sleeps
- * without a timer while nothing changes, so an idle node writes nothing and wakes nobody.
+ * The keeper: a thread beside the commits that makes checkpoints, prepares log segments, prunes them and
+ * forgets their blocks. It sleeps without a timer while nothing changes, so an idle node writes nothing and
+ * wakes nobody.
  *
  * Locks, in this order: checkpoint_lock, commit_lock, keeper_lock.
  */
@@ -22,7 +23,8 @@
 #define WRITE_OUT_PIECE (128 << 10)
 #define WRITE_OUT_PASSES 8
 #define WRITE_OUT_LITTLE_US 10000
-#define RETRY_US 5000000 /* after a failure, such as a full disk */
+#define FORGET_PAUSE_US 2000 /* between two steps, for the commits that wait */
+#define RETRY_US 5000000     /* after a failure, such as a full disk */
 
 /* Starts the pin of a new checkpoint and copies what the file needs. No commit is going on. */
 static int capture(struct blockstore *store, struct checkpoint *checkpoint, MDB_txn **pin, struct err *err)
@@ -329,43 +331,75 @@ static void give_memory_back(struct blockstore *store)
     pthread_mutex_lock(&store->keeper_lock);
 }
 
+/* The keeper's chores. Each is done without keeper_lock, and returns the time before which it is not done
+ * again. */
+
+static int64_t tend_log(struct blockstore *store)
+{
+    struct err err = {0};
+    bool failed = blocklog_wants_next(store->log) && blocklog_prepare_next(store->log, &err) < 0;
+    if (failed)
+        log_warn("blockstore", "%s", err.message);
+    if (store->head_time_us >= store->prune_at_us) {
+        prune(store);
+        lmdb_forget_plan(store);
+    }
+    return failed ? clock_mono_us() + RETRY_US : 0;
+}
+
+static int64_t tend_checkpoint(struct blockstore *store)
+{
+    struct err err = {0};
+    if (!blockstore_checkpoint(store, &err))
+        return 0;
+    log_warn("blockstore", "no checkpoint: %s", err.message);
+    return clock_mono_us() + RETRY_US;
+}
+
+static int64_t tend_indexes(struct blockstore *store)
+{
+    struct err err = {0};
+    if (lmdb_forget_step(store, &err) < 0)
+        log_warn("blockstore", "%s", err.message);
+    return clock_mono_us() + FORGET_PAUSE_US;
+}
+
+static int64_t unlocked(struct blockstore *store, int64_t (*chore)(struct blockstore *))
+{
+    pthread_mutex_unlock(&store->keeper_lock);
+    int64_t not_before = chore(store);
+    pthread_mutex_lock(&store->keeper_lock);
+    return not_before;
+}
+
+static int64_t checkpoint_due(const struct blockstore *store, int64_t not_before)
+{
+    if (!store->dirty)
+        return INT64_MAX;
+    int64_t due = store->urgent ? 0 : store->dirty_since_us + (int64_t)store->options.checkpoint_us;
+    return due > not_before ? due : not_before;
+}
+
 static void *keeper_run(void *arg)
 {
     struct blockstore *store = arg;
-    int64_t work_not_before = 0, checkpoint_not_before = 0;
+    int64_t work_not_before = 0, checkpoint_not_before = 0, step_not_before = 0;
     pthread_setname_np(pthread_self(), "store-keeper");
     pthread_mutex_lock(&store->keeper_lock);
     while (!store->stopping) {
-        int64_t now = clock_mono_us();
-        struct err err = {0};
+        int64_t now = clock_mono_us(), checkpoint_at = checkpoint_due(store, checkpoint_not_before);
+        int64_t step_at = store->forgetting.stage == FORGET_NOTHING ? INT64_MAX : step_not_before;
         if (store->work && now >= work_not_before) {
             store->work = false;
-            pthread_mutex_unlock(&store->keeper_lock);
-            if (blocklog_wants_next(store->log) && blocklog_prepare_next(store->log, &err) < 0) {
-                log_warn("blockstore", "%s", err.message);
-                work_not_before = now + RETRY_US;
-            }
-            if (store->head_time_us >= store->prune_at_us)
-                prune(store);
-            pthread_mutex_lock(&store->keeper_lock);
-            continue;
+            work_not_before = unlocked(store, tend_log);
+        } else if (checkpoint_at <= now) {
+            checkpoint_not_before = unlocked(store, tend_checkpoint);
+            give_memory_back(store);
+        } else if (step_at <= now) {
+            step_not_before = unlocked(store, tend_indexes);
+        } else {
+            keeper_sleep(store, checkpoint_at < step_at ? checkpoint_at : step_at);
         }
-        int64_t due = INT64_MAX;
-        if (store->dirty) {
-            due = store->urgent ? now : store->dirty_since_us + (int64_t)store->options.checkpoint_us;
-            due = due > checkpoint_not_before ? due : checkpoint_not_before;
-        }
-        if (due > now) {
-            keeper_sleep(store, due);
-            continue;
-        }
-        pthread_mutex_unlock(&store->keeper_lock);
-        if (blockstore_checkpoint(store, &err) < 0) {
-            log_warn("blockstore", "no checkpoint: %s", err.message);
-            checkpoint_not_before = now + RETRY_US;
-        }
-        pthread_mutex_lock(&store->keeper_lock);
-        give_memory_back(store);
     }
     pthread_mutex_unlock(&store->keeper_lock);
     return NULL;

@@ -99,10 +99,21 @@ int lmdb_body_get(struct blockstore *store, struct blocklog_pos pos, const uint8
     return rc;
 }
 
+static uint64_t first_header(struct blockstore *store)
+{
+    struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
+    uint64_t first = lmdb_first_header(store, snapshot->txn);
+    lmdb_snapshot_end(snapshot);
+    return first;
+}
+
 int blockstore_block_at(struct blockstore *store, uint64_t height, struct block **out, struct err *err)
 {
     struct lmdb_block place;
     int rc = lookup_block(store, height, &place, err);
+    if (rc == ERR_NOT_FOUND && height && height < first_header(store))
+        return err_set(err, ERR_GONE, "block %llu is older than what is kept here",
+                       (unsigned long long)height);
     if (!rc)
         rc = lmdb_body_get(store, place.pos, place.hash, out, err);
     if (rc == ERR_CORRUPT)
@@ -160,13 +171,19 @@ static int find_indexed(struct blockstore *store, MDB_txn *txn, const uint8_t id
     return 0;
 }
 
+static size_t count_of(MDB_txn *txn, MDB_dbi dbi)
+{
+    MDB_stat stat;
+    return mdb_stat(txn, dbi, &stat) ? 0 : stat.ms_entries;
+}
+
 /* Adds the blocks from filter_end to `last` to the filter; filter_lock is held. */
 static int extend_filter(struct blockstore *store, MDB_txn *txn, uint64_t last)
 {
     MDB_cursor *cursor;
     uint8_t from_be[8];
     if (store->filter.count + (last - store->filter_end) >= store->filter.capacity) {
-        hash_filter_reset(&store->filter, 2 * (size_t)last);
+        hash_filter_reset(&store->filter, 2 * count_of(txn, store->dbs.blocks));
         store->filter_end = 0;
     }
     bytes_put64_be(from_be, store->filter_end);
@@ -261,7 +278,7 @@ int blockstore_height_at_time(struct blockstore *store, int64_t time_us, uint64_
         struct lmdb_block block;
         struct block_header header;
         rc = block_get(snapshot, middle, &block, err);
-        bool gap = rc == ERR_NOT_FOUND; /* between the genesis and what a snapshot came with */
+        bool gap = rc == ERR_NOT_FOUND; /* between the genesis and the first header */
         rc = gap ? 0 : rc ? rc : block_header_decode(&header, block.header, sizeof(block.header), err);
         if (!rc && (gap || header.time_us < time_us))
             low = middle + 1;
@@ -316,10 +333,10 @@ static uint64_t tree_pages(MDB_txn *txn, MDB_dbi dbi)
     return mdb_stat(txn, dbi, &stat) ? 0 : stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages;
 }
 
-/* The first block on the chain whose body stands in that segment or a later one. Places increase with
- * heights, so it is found by halving. */
-static uint64_t oldest_body(struct blockstore *store, MDB_txn *txn, uint64_t head, uint32_t segment)
+/* Places increase with heights, so it is found by halving. */
+uint64_t lmdb_oldest_body(struct blockstore *store, MDB_txn *txn, uint64_t head)
 {
+    uint32_t segment = blocklog_oldest(store->log);
     uint64_t low = 0, high = head + 1;
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
@@ -331,12 +348,6 @@ static uint64_t oldest_body(struct blockstore *store, MDB_txn *txn, uint64_t hea
             high = middle;
     }
     return low;
-}
-
-static size_t count_of(MDB_txn *txn, MDB_dbi dbi)
-{
-    MDB_stat stat;
-    return mdb_stat(txn, dbi, &stat) ? 0 : stat.ms_entries;
 }
 
 int blockstore_stats(struct blockstore *store, struct blockstore_stats *out, struct err *err)
@@ -354,13 +365,13 @@ int blockstore_stats(struct blockstore *store, struct blockstore_stats *out, str
         pages += tree_pages(snapshot->txn, all[i]);
     out->state_bytes = pages * stat.ms_psize;
     if (!rc && lmdb_head_get(store, snapshot->txn, &head, NULL) == 0)
-        out->oldest_body = oldest_body(store, snapshot->txn, head.height, blocklog_oldest(store->log));
+        out->oldest_body = lmdb_oldest_body(store, snapshot->txn, head.height);
     out->transactions = head.transactions;
     out->final_height = head.final > store->final_height ? head.final : store->final_height;
     out->orphans = count_of(snapshot->txn, store->dbs.orphans);
     out->side_blocks = count_of(snapshot->txn, store->dbs.sides);
     out->base_height = store->base_height;
-    out->first_header = store->base_first > 1 ? store->base_first : 1;
+    out->first_header = lmdb_first_header(store, snapshot->txn);
     lmdb_snapshot_end(snapshot);
     out->log_bytes = log_bytes(store->dir);
     struct checkpoint checkpoint;
@@ -439,6 +450,12 @@ int blockstore_find_id(struct blockstore *store, const char *text, uint8_t out[H
     *is_block = !txs;
     if (rc)
         return lmdb_error(err, rc, "look up an id");
+    uint64_t first = first_header(store);
+    if (!matches && first > 1)
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "the chain has no transaction or block %s from block %llu on; older ones are not kept here", text,
+            (unsigned long long)first);
     if (!matches)
         return err_set(err, ERR_NOT_FOUND, "the chain has no transaction or block %s", text);
     return matches > 1 ? err_set(err, ERR_BAD_REQUEST, "%s is short for several ids: give more digits", text)

@@ -194,22 +194,37 @@ int lmdb_put_id(struct blockstore *store, MDB_txn *txn, const uint8_t id[HASH_SI
     return mdb_put(txn, store->dbs.txs, &key, &value, 0);
 }
 
-/* Drops undo records of changes that are no history any more: a few per block, so that no block pays for
- * many. */
-static int trim_undo(struct blockstore *store, MDB_txn *txn, int64_t time_us)
+int lmdb_put_base(struct blockstore *store, MDB_txn *txn, uint64_t height, int64_t time_us, uint64_t first)
+{
+    uint8_t base[24];
+    bytes_put64(base, height);
+    bytes_put64(base + 8, (uint64_t)time_us);
+    bytes_put64(base + 16, first);
+    MDB_val key = lmdb_val("base", 4), value = lmdb_val(base, sizeof(base));
+    return mdb_put(txn, store->dbs.meta, &key, &value, 0);
+}
+
+int lmdb_drop_below(MDB_txn *txn, MDB_dbi dbi, uint64_t end, size_t *room)
 {
     MDB_cursor *cursor;
     MDB_val key, value;
-    int rc = mdb_cursor_open(txn, store->dbs.undo, &cursor);
-    for (int i = 0; !rc && i < 16; i++) {
+    int rc = mdb_cursor_open(txn, dbi, &cursor);
+    if (rc)
+        return rc;
+    for (; !rc && *room; --*room) {
         rc = mdb_cursor_get(cursor, &key, &value, MDB_FIRST);
-        if (rc || key.mv_size != 8 ||
-            block_time_of_rv(bytes_get64_be(key.mv_data)) >= time_us - (int64_t)store->options.retention_us)
+        if (rc || key.mv_size != 8 || bytes_get64_be(key.mv_data) >= end)
             break;
         rc = mdb_cursor_del(cursor, 0);
     }
     mdb_cursor_close(cursor);
     return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+int lmdb_trim_undo(struct blockstore *store, MDB_txn *txn, int64_t time_us, size_t *room)
+{
+    int64_t horizon_us = time_us - (int64_t)store->options.retention_us;
+    return horizon_us > 0 ? lmdb_drop_below(txn, store->dbs.undo, block_rv(horizon_us, 0), room) : 0;
 }
 
 /* What takes a block back, until it is final. */
@@ -227,20 +242,9 @@ static int put_rollback(struct blockstore *store, MDB_txn *txn, const struct sta
 /* Drops what blocks have that are final by now: their undo records, a few per commit, and side blocks. */
 static int trim_final(struct blockstore *store, MDB_txn *txn, uint64_t final)
 {
-    MDB_stat stat;
-    MDB_cursor *cursor;
-    MDB_val key, value;
-    int rc = mdb_stat(txn, store->dbs.rollback, &stat);
-    if (!rc && stat.ms_entries && !(rc = mdb_cursor_open(txn, store->dbs.rollback, &cursor))) {
-        for (int i = 0; !rc && i < 64; i++) {
-            rc = mdb_cursor_get(cursor, &key, &value, MDB_FIRST);
-            if (rc || key.mv_size != 8 || bytes_get64_be(key.mv_data) > final)
-                break;
-            rc = mdb_cursor_del(cursor, 0);
-        }
-        mdb_cursor_close(cursor);
-    }
-    if ((!rc || rc == MDB_NOTFOUND) && final > store->trimmed)
+    size_t room = 64;
+    int rc = lmdb_drop_below(txn, store->dbs.rollback, final + 1, &room);
+    if (!rc && final > store->trimmed)
         rc = lmdb_trim_sides(store, txn, final);
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
@@ -262,9 +266,10 @@ static int put_block(struct blockstore *store, MDB_txn *txn, const struct late_b
 static int put_rest(struct blockstore *store, MDB_txn *txn, const struct late_block *newest,
                     struct id_sweep *sweep)
 {
+    size_t room = 16; /* so that no block pays for many */
     int rc = lmdb_ids_put(store, txn, &newest->header, sweep);
     if (!rc)
-        rc = trim_undo(store, txn, newest->header.time_us);
+        rc = lmdb_trim_undo(store, txn, newest->header.time_us, &room);
     return rc ? rc : lmdb_put_hash(store, txn, newest->update.hash);
 }
 

@@ -244,13 +244,21 @@ int lmdb_base_get(struct blockstore *store, MDB_txn *txn)
     const uint8_t *p = value.mv_data;
     store->base_height = bytes_get64(p);
     store->base_time_us = (int64_t)bytes_get64(p + 8);
-    store->base_first = bytes_get64(p + 16);
     return 0;
 }
 
-uint64_t lmdb_indexed_get(struct blockstore *store, MDB_txn *txn)
+uint64_t lmdb_first_header(struct blockstore *store, MDB_txn *txn)
 {
-    MDB_val key = lmdb_val("indexed", 7), value;
+    MDB_val key = lmdb_val("base", 4), value;
+    if (mdb_get(txn, store->dbs.meta, &key, &value) || value.mv_size != 24)
+        return 1;
+    uint64_t first = bytes_get64((const uint8_t *)value.mv_data + 16);
+    return first ? first : 1;
+}
+
+uint64_t lmdb_number_get(struct blockstore *store, MDB_txn *txn, const char *name)
+{
+    MDB_val key = lmdb_val(name, strlen(name)), value;
     return mdb_get(txn, store->dbs.meta, &key, &value) || value.mv_size != 8 ? 0 : bytes_get64(value.mv_data);
 }
 

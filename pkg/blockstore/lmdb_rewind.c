@@ -165,7 +165,7 @@ static int put_indexes(struct rewind *r, const struct log_place *place)
         rc = put_orphans(r);
     if (!rc)
         rc = drop_replaced(r);
-    if (!rc && lmdb_indexed_get(r->store, r->txn) > r->head.height)
+    if (!rc && lmdb_number_get(r->store, r->txn, "indexed") > r->head.height)
         rc = lmdb_put_number(r->store, r->txn, "indexed", r->head.height);
     return rc ? rc : lmdb_put_hash(r->store, r->txn, &r->hash);
 }

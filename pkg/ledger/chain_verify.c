@@ -202,7 +202,32 @@ static bool branch_changed(struct verify *v)
            memcmp(now.hash, v->parent.hash, HASH_SIZE) != 0;
 }
 
-/* The block to begin behind: the genesis, or the oldest that a snapshot came with. */
+/* Begins behind the oldest header, whose parent is not here. */
+static int start_at(struct verify *v, uint64_t first, struct err *err)
+{
+    v->report->first_header = first;
+    int rc = blockstore_header_at(v->store, first, &v->parent, err);
+    if (!rc)
+        rc = block_verify_signature(&v->parent, err);
+    v->report->blocks = 2;
+    return rc < 0 ? fault_wrap(err, rc, first) : 0;
+}
+
+/* After a fault at a height. A running node may have forgotten that block: then it begins anew. */
+static int recover(struct verify *v, int rc, uint64_t height, struct err *err)
+{
+    struct blockstore_stats stats;
+    while (rc && !blockstore_stats(v->store, &stats, NULL) && stats.first_header > height) {
+        end_replay(v);
+        v->report->replayed_from = UINT64_MAX;
+        v->report->bodies = v->report->transactions = 0;
+        height = stats.first_header;
+        rc = start_at(v, height, err);
+    }
+    return rc;
+}
+
+/* The block to begin behind: the genesis, or the oldest that is here. */
 static int take_start(struct verify *v, const struct blockstore_stats *stats, struct err *err)
 {
     int rc = blockstore_header_at(v->store, 0, &v->genesis, err);
@@ -212,11 +237,7 @@ static int take_start(struct verify *v, const struct blockstore_stats *stats, st
     v->report->snapshot = stats->base_height;
     if (rc || stats->first_header <= 1)
         return rc;
-    rc = blockstore_header_at(v->store, stats->first_header, &v->parent, err);
-    if (!rc)
-        rc = block_verify_signature(&v->parent, err);
-    v->report->blocks++;
-    return rc < 0 ? fault_wrap(err, rc, stats->first_header) : 0;
+    return recover(v, start_at(v, stats->first_header, err), stats->first_header, err);
 }
 
 int chain_verify(struct blockstore *store, chain_verify_progress_fn progress, void *arg,
@@ -236,8 +257,9 @@ int chain_verify(struct blockstore *store, chain_verify_progress_fn progress, vo
         report->replayed_from = 0;
         start_replay(&v);
     }
-    for (uint64_t height = v.parent.height + 1; !rc && height <= report->head.height; height++) {
-        rc = check_block(&v, height, stats.oldest_body, err);
+    while (!rc && v.parent.height < report->head.height) {
+        uint64_t height = v.parent.height + 1;
+        rc = recover(&v, check_block(&v, height, stats.oldest_body, err), height, err);
         if (rc && branch_changed(&v))
             rc = err_set(err, ERR_UNAVAILABLE,
                          "the node went over to another branch while it was checked: check again");

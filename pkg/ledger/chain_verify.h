@@ -6,8 +6,8 @@
  *
  * Where old bodies were pruned the replay cannot start: then headers are checked from the genesis, bodies
  * from the oldest one on (all but inputs, scripts and state), and the store's state against the head. A store
- * that was made of a snapshot has no headers between the genesis and those that came with it: they are
- * checked from the oldest of these on. Nor can a chain be replayed whose genesis carries another one's state.
+ * that was made of a snapshot, or has forgotten old blocks, lacks headers behind the genesis: they are
+ * checked from the oldest that it has. Nor can a chain be replayed whose genesis carries another one's state.
  */
 #ifndef KATENA_LEDGER_CHAIN_VERIFY_H
 #define KATENA_LEDGER_CHAIN_VERIFY_H
@@ -27,6 +27,7 @@ struct chain_verify_report {
     uint64_t replayed_from; /* UINT64_MAX: nothing was replayed, since bodies are pruned */
     bool carried;           /* the genesis begins with another chain's state (BLOCK_CARRIES) */
     uint64_t snapshot;      /* height of the block with whose state the store began; 0: with the genesis */
+    uint64_t first_header;  /* headers were checked from this one on; 0: from the genesis */
     struct block_header head;
 };
 

@@ -6,6 +6,7 @@
 #include "base/rand.h"
 #include "blockstore/dir.h"
 #include "validator/rbac_policy.h"
+#include "validator/registry.h"
 
 #include <string.h>
 
@@ -86,6 +87,14 @@ static struct ledger *ledger_new(void)
     return ledger;
 }
 
+static void member_keys(struct state_snapshot *snapshot, struct buf *keys)
+{
+    mem_auto struct registry_validator *members = NULL;
+    size_t count = registry_load(&members, blockstore_ops(), snapshot);
+    for (size_t i = 0; i < count; i++)
+        buf_append(keys, members[i].key, TX_KEY_SIZE);
+}
+
 int ledger_open(struct ledger **out, const struct ledger_options *options, struct err *err)
 {
     struct ledger *ledger = ledger_new();
@@ -93,7 +102,8 @@ int ledger_open(struct ledger **out, const struct ledger_options *options, struc
     struct blockstore_options store_options = {.dir = dir,
                                                .retention_us = options->retention_us,
                                                .checkpoint_us = options->checkpoint_us,
-                                               .first_segment = options->first_segment};
+                                               .first_segment = options->first_segment,
+                                               .members = member_keys};
     int rc = dir_make(options->data_dir, err);
     atomic_store(&ledger->ahead_us, options->ahead_us);
     atomic_store(&ledger->versions_later, options->versions_later);

@@ -24,9 +24,11 @@ static int find_included(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], st
     if (rc == ERR_GONE) {
         struct block_header header;
         rc = blockstore_header_at(ledger->store, height, &header, &err);
+        if (rc) /* forgotten but for its id */
+            return rc;
         out->height = height;
         memcpy(out->block, header.hash, TX_ID_SIZE);
-        return rc;
+        return 0;
     }
     if (rc)
         return rc;

@@ -1,0 +1,44 @@
+/*
+ * Which ids of old blocks stay in the index when the blocks are forgotten. Pure.
+ *
+ * A validator that comes back may not know that its last blocks became final. Unless its peers know their
+ * hashes and transactions, it takes these for its own and makes them again, over what has happened since. It
+ * left soon after the last block that it made, for all take turns. Its trail is the stretch of the chain
+ * around the newest forgotten block of its making: that moves on with those who are there, and stays with who
+ * is not.
+ */
+#ifndef KATENA_BLOCKSTORE_TRAILS_H
+#define KATENA_BLOCKSTORE_TRAILS_H
+
+#include "base/buf.h"
+#include "chain/block.h"
+
+#define TRAIL_BEFORE 2048  /* blocks before that one */
+#define TRAIL_AFTER 131072 /* blocks and transactions behind it, together */
+#define TRAILS_MAX 512     /* then the oldest makes way */
+
+struct trail {
+    uint8_t producer[TX_KEY_SIZE];
+    uint64_t made;  /* height of its block */
+    uint64_t until; /* of the last one that belongs to it */
+    uint64_t after; /* counted towards TRAIL_AFTER */
+};
+
+struct trails {
+    struct trail items[TRAILS_MAX];
+    size_t count;
+};
+
+/* A block is forgotten; they come in their order. */
+void trails_pass(struct trails *trails, const struct block_header *header);
+
+/* Drops those of all other producers. */
+void trails_keep(struct trails *trails, const uint8_t *keys, size_t count);
+
+bool trails_cover(const struct trails *trails, uint64_t height);
+
+/* Of each the key, then its numbers as u64. False: these are no trails. */
+void trails_encode(struct buf *out, const struct trails *trails);
+bool trails_decode(struct trails *out, const void *bytes, size_t len);
+
+#endif
