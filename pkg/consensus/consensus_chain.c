@@ -164,6 +164,7 @@ void tree_finalized(struct consensus *c)
     fork_choice_finalize(c->tree, node);
     bodies_sift(c);
     c->head_stale = true;
+    c->rounds_in_vain = 0;
     c->record_due |= !is_recorded_soon(c);
     answers_release(c);
 }

@@ -42,9 +42,10 @@
 #define PROPOSALS_MAX 16             /* of a producer that are compared for contradictions */
 #define ATTESTATION_ROUNDS 16        /* an attestation counts that long */
 #define ROUNDS_AHEAD 256             /* votes of rounds further ahead of our clock are dropped */
-#define SKEW_US 10000000  /* rounds are begun with those of others whose clocks are so much ahead */
-#define ROUNDS_RESERVED 8 /* in which a node that crashed and starts again does not attest */
-#define ROUNDS_KEPT 64    /* votes without a quorum are kept that long */
+#define SKEW_US 10000000    /* rounds are begun with those of others whose clocks are so much ahead */
+#define ROUNDS_RESERVED 8   /* in which a node that crashed and starts again does not attest */
+#define ROUNDS_STALLED 4800 /* see pace_is_stalled */
+#define ROUNDS_KEPT 64      /* votes without a quorum are kept that long */
 #define VOTES_MAX 4096
 #define SHARES_KEPT 4                /* of each validator, by round */
 #define HELD_MAX 1024                /* rejections that wait for a block */
@@ -258,6 +259,7 @@ struct consensus {
      * is not said again. The record in flight reserves more. */
     uint64_t attest_from, attest_until, record_reserves;
     bool attest_due;
+    uint64_t rounds_in_vain; /* in a row, see pace_is_stalled */
     int64_t round_began_us;
     struct vote *votes; /* for checkpoints, that may still matter */
     size_t vote_count, vote_cap;
@@ -423,6 +425,11 @@ const struct membership *votes_members_at(void *arg, const struct fork_block *bl
 
 /* Asks for the lock of a checkpoint vote, when one is due. */
 void pace_vote(struct consensus *c);
+/* Whether blocks have waited for ROUNDS_STALLED rounds, in which nothing became final and no quorum was
+ * connected. That may last for a year, and nothing is pruned meanwhile: so the node writes little by itself.
+ */
+bool pace_is_stalled(const struct consensus *c);
+void pace_round_began(struct consensus *c);
 /* After how many rounds to repeat oneself: the further the votes are behind the clock, the more. */
 uint64_t pace_beat(const struct consensus *c);
 /* The round trip within which a quorum is, or all who are connected if they are fewer. */

@@ -64,6 +64,25 @@ uint64_t pace_beat(const struct consensus *c)
     return beat < BEAT_ROUNDS_MAX ? beat : BEAT_ROUNDS_MAX;
 }
 
+static bool quorum_is_live(const struct consensus *c)
+{
+    uint32_t live = 0;
+    for (uint32_t i = 0; i < c->node_count; i++)
+        live += acts(c, i) && node_is_live(c, i);
+    return live >= consensus_quorum(c);
+}
+
+bool pace_is_stalled(const struct consensus *c)
+{
+    return c->rounds_in_vain >= ROUNDS_STALLED && !quorum_is_live(c);
+}
+
+/* Counted, not read from the clock, which may leap. */
+void pace_round_began(struct consensus *c)
+{
+    c->rounds_in_vain = chain_is_active(c) && !quorum_is_live(c) ? c->rounds_in_vain + 1 : 0;
+}
+
 /* ---- how a round stands ---- */
 
 struct standing {
@@ -125,7 +144,7 @@ static uint64_t round_of_head(const struct consensus *c)
 static uint64_t round_after_open(struct consensus *c)
 {
     uint64_t last = c->voter.lock.target_round;
-    if (c->round >= c->pace.cast_in + c->settings.patience_rounds)
+    if (c->round >= c->pace.cast_in + (pace_is_stalled(c) ? ROUNDS_STALLED : c->settings.patience_rounds))
         return c->round;
     struct standing s = standing_of(c, last);
     if (s.passed < consensus_quorum(c))

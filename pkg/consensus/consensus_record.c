@@ -93,7 +93,7 @@ void record_encode(struct consensus *c, struct buf *out)
     wire_put_u8(out, c->may_vote);
     wire_put_u64(out, lock->source_round);
     wire_put_u64(out, lock->target_round);
-    c->record_reserves = c->round + ROUNDS_RESERVED;
+    c->record_reserves = c->round + (c->peers_up && pace_is_stalled(c) ? ROUNDS_STALLED : ROUNDS_RESERVED);
     if (c->record_reserves < c->attest_from) /* a clock that was ahead has led it there */
         c->record_reserves = c->attest_from - 1;
     wire_put_u64(out, c->record_reserves);

@@ -28,7 +28,7 @@ void seed_ask(struct consensus *c)
     uint64_t slot = roles_slot(roles, c->now_us), epoch = roles_epoch(roles, slot);
     int64_t begin = roles_slot_start_us(roles, epoch * roles->epoch_slots);
     if (c->alone || c->registry_count < 2 || epoch <= c->seed.epoch || epoch <= c->evaluating ||
-        c->used_us < begin || c->switching || !is_evaluator(c, epoch))
+        c->used_us < begin || c->switching || pace_is_stalled(c) || !is_evaluator(c, epoch))
         return;
     c->evaluating = epoch;
     registry_seed_challenge(c->evaluate.seed, c->chain.id, epoch, c->seed.seed);

@@ -291,6 +291,10 @@ static void attest(struct consensus *c)
     if (!c->attest_due || c->round < c->attest_from ||
         !membership_has(&c->sets[c->head_set]->acting, c->self))
         return;
+    if (!c->peers_up && pace_is_stalled(c)) { /* for its own choice of a head it needs no statement */
+        fork_choice_attest(c->tree, c->self, c->round, c->head.hash);
+        return;
+    }
     if (c->round > c->attest_until) {
         c->record_due = true;
         return;
@@ -390,6 +394,7 @@ void votes_act(struct consensus *c)
     if (round > c->round) {
         c->round = round;
         c->round_began_us = c->now_us;
+        pace_round_began(c);
         votes_forget(c);
         c->head_stale = true; /* attestations age */
         if (chain_is_active(c)) {

@@ -1077,6 +1077,47 @@ static void test_epochs_get_seeds(void **state)
     assert_int_equal(asked, 3);
 }
 
+/* The first nodes are left by the others, of which the last has a change of its own. While nothing is final
+ * nothing is pruned, so what they write without being asked would fill their disks. */
+static void stall(struct cluster *c, uint32_t left, size_t records_max)
+{
+    const uint32_t last = c->count - 1;
+    for (uint32_t i = 0; i < last; i++)
+        cluster_link(c, i, last, false);
+    for (uint32_t i = left; i < last; i++)
+        cluster_kill(c, i);
+    cluster_submit(c, last, cluster_create(c, last, "configmaps", "default", "apart"));
+    cluster_submit(c, 0, cluster_create(c, 0, "configmaps", "default", "early"));
+    cluster_run(c, 1000000);
+    cluster_kill(c, last);
+    cluster_run(c, HOUR_US / 5);
+    size_t records = c->nodes[0].records, switches = c->nodes[0].switches;
+    memset(&c->nodes[0].evaluate, 0, sizeof(c->nodes[0].evaluate));
+    size_t token = cluster_submit(c, 0, cluster_create(c, 0, "configmaps", "default", "late"));
+    cluster_run(c, HOUR_US / 6);
+    assert_int_equal(c->codes[token], 0);
+    assert_in_range(c->nodes[0].records - records, 0, records_max);
+    assert_int_equal(c->nodes[0].evaluate.difficulty, 0);
+    /* The quorum is back, and they have not lost their say. */
+    cluster_start(c, last);
+    cluster_connect(c, last);
+    cluster_run(c, 3000000);
+    assert_true(cluster_agrees(c));
+    assert_int_equal(c->nodes[0].switches, switches);
+    assert_int_equal(consensus_final_height(c->nodes[0].core), consensus_head(c->nodes[0].core)->height);
+    assert_int_equal(c->nodes[last].blamed, 0);
+}
+
+static void test_one_of_two_writes_nothing_by_itself(void **state)
+{
+    stall(*state, 1, 0);
+}
+
+static void test_two_of_four_write_little_by_themselves(void **state)
+{
+    stall(*state, 2, 2);
+}
+
 /* Who is first in the order of a slot. */
 static uint32_t first_of(const struct cluster *c, const uint8_t seed[VDF_SEED_SIZE], uint64_t slot)
 {
@@ -1248,6 +1289,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_refusal_of_a_producer_that_lags, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_return_under_load, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_epochs_get_seeds, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_one_of_two_writes_nothing_by_itself, setup_two, teardown),
+    cmocka_unit_test_setup_teardown(test_two_of_four_write_little_by_themselves, setup_four, teardown),
     cmocka_unit_test_setup_teardown(test_new_seed_in_a_slot, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_false_seed, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_liar_leaves, setup_joined, teardown),
