@@ -9,6 +9,7 @@
 struct fork_node {
     struct fork_block block;
     struct fork_node *parent;
+    struct fork_node *jump;  /* see jump_set */
     uint32_t weight;         /* of the branch that begins here; while a head is being chosen */
     uint64_t height_max;     /* of that branch */
     struct fork_node *heavy; /* its best child */
@@ -33,6 +34,16 @@ struct fork_choice {
     uint32_t recent_rounds;
 };
 
+/* An ancestor 1, 3, 7, 15, … blocks back, by the distance from the root alone (Myers' random-access stack).
+ * So any other is reached in logarithmic time, also where nothing has been final for a year. */
+static void jump_set(struct fork_node *node)
+{
+    struct fork_node *parent = node->parent, *near = parent ? parent->jump : NULL,
+                     *far = near ? near->jump : NULL;
+    bool alike = far && parent->block.height - near->block.height == near->block.height - far->block.height;
+    node->jump = alike ? far : parent;
+}
+
 static struct fork_node *node_add(struct fork_choice *fc, const struct fork_block *block,
                                   struct fork_node *parent)
 {
@@ -47,6 +58,7 @@ static struct fork_node *node_add(struct fork_choice *fc, const struct fork_bloc
         node->block.height = parent->block.height + 1;
         fc->forks += ++parent->children == 2;
     }
+    jump_set(node);
     fc->nodes[fc->count] = node;
     bytemap_set(&fc->by_hash, node->block.hash, HASH_SIZE, (uint32_t)fc->count++);
     return node;
@@ -117,20 +129,27 @@ bool fork_node_is_tip(const struct fork_node *node)
     return node->children == 0;
 }
 
+/* The newest on the way to node that is no higher; at least the root. */
+static const struct fork_node *at_height(const struct fork_node *node, uint64_t height)
+{
+    while (node->block.height > height && node->parent)
+        node = node->jump->block.height >= height ? node->jump : node->parent;
+    return node;
+}
+
 bool fork_node_leads_to(const struct fork_node *a, const struct fork_node *b)
 {
-    while (b->block.height > a->block.height && b->parent)
-        b = b->parent;
-    return a == b;
+    return a == at_height(b, a->block.height);
 }
 
 const struct fork_node *fork_node_common(const struct fork_node *a, const struct fork_node *b)
 {
+    a = at_height(a, b->block.height);
+    b = at_height(b, a->block.height);
     while (a != b) {
-        if (a->block.height >= b->block.height)
-            a = a->parent;
-        else
-            b = b->parent;
+        bool apart = a->jump != b->jump;
+        a = apart ? a->jump : a->parent;
+        b = apart ? b->jump : b->parent;
     }
     return a;
 }
@@ -243,6 +262,7 @@ static void nodes_sift(struct fork_choice *fc)
             free(node);
             continue;
         }
+        jump_set(node);
         bytemap_set(&fc->by_hash, node->block.hash, HASH_SIZE, (uint32_t)kept);
         fc->nodes[kept++] = node;
     }

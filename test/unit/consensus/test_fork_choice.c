@@ -208,6 +208,40 @@ static void a_line_needs_no_choice(void **state)
     fork_choice_free(fc);
 }
 
+static void expect_ancestry_as_by_parents(const struct fork_choice *fc)
+{
+    size_t count = fork_choice_count(fc);
+    for (size_t i = 0; i < count * count; i++) {
+        const struct fork_node *a = fork_choice_node(fc, i / count), *b = fork_choice_node(fc, i % count);
+        const struct fork_node *x = a, *y = b;
+        while (x != y) {
+            if (fork_node_block(x)->height >= fork_node_block(y)->height)
+                x = fork_node_parent(x);
+            else
+                y = fork_node_parent(y);
+        }
+        assert_ptr_equal(fork_node_common(a, b), x);
+        assert_int_equal(fork_node_leads_to(a, b), x == a);
+    }
+}
+
+static void ancestry_over_long_branches(void **state)
+{
+    (void)state;
+    struct fork_choice *fc = tree_new();
+    for (int i = 1; i < 250; i++) {
+        add(fc, (char)('a' + i), (char)('a' + (i % 50 ? i - 1 : i / 3)));
+        if (i == 120)
+            fork_choice_finalize(fc, node(fc, 'a' + 5));
+    }
+    expect_ancestry_as_by_parents(fc);
+    fork_choice_finalize(fc, node(fc, 'a' + 11));
+    expect_ancestry_as_by_parents(fc);
+    fork_choice_reject(fc, node(fc, 'a' + 20));
+    expect_ancestry_as_by_parents(fc);
+    fork_choice_free(fc);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(without_attestations_the_longer_then_the_lower),
     cmocka_unit_test(more_validators_beat_a_longer_chain),
@@ -219,6 +253,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_rejected_block_goes_with_its_descendants),
     cmocka_unit_test(a_line_needs_no_choice),
     cmocka_unit_test(ancestry_and_time),
+    cmocka_unit_test(ancestry_over_long_branches),
 };
 
 UNIT_MAIN(tests)
