@@ -43,6 +43,7 @@ pruned || fail "nothing was pruned"
 patch 2 before '{"data": {"word": "two"}}'
 
 echo "it comes back"
+mkdir "$(net_dir 3)/chain.outdated" && touch "$(net_dir 3)/chain.outdated/earlier"
 net_spawn 3
 net_wait_ready 3
 wait_for 30 net_agree
@@ -53,6 +54,7 @@ grep -q 'sync: the state is here' "$log" || fail "node 3 did not fetch the state
 check_equal "$(net_nodes 1 | jq -r '.items[] | select(.name == "node3") | .key')" "$key"
 check_equal "$(net_nodes 3 | jq -r '.items[] | select(.self) | .key')" "$key"
 check_equal "$(net_nodes 3 | jq -r '.items | length')" 3
+check_equal "$(cd "$(net_dir 3)" && echo chain.*/{data.mdb,earlier})" "chain.outdated/data.mdb chain.*/earlier"
 check_equal "$(field 3 before word)" two
 a 3 create configmap after >/dev/null
 wait_for 10 a 1 get configmap after

@@ -29,6 +29,14 @@ static int open_ledger(struct node *node, struct err *err)
     return ledger_open(&node->ledger, &options, err);
 }
 
+/* Of the chains that were only too old the last one is kept, under a name that does not blame the disk. */
+static void keep_as_outdated(const struct node *node, char aside[PATH_MAX])
+{
+    mem_auto char *outdated = mem_printf("%s/chain.outdated", node->data_dir);
+    if (!dir_remove(AT_FDCWD, outdated, NULL) && !rename(aside, outdated))
+        snprintf(aside, PATH_MAX, "%s", outdated);
+}
+
 /* Moves the chain out of the way, all but the node's key. Changes that only this node has are kept with it as
  * orphans, which the chain that comes in its place has, and replays. */
 static int set_chain_aside(struct node *node, struct err *err)
@@ -36,6 +44,8 @@ static int set_chain_aside(struct node *node, struct err *err)
     char aside[PATH_MAX];
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
     int rc = blockstore_set_aside(dir, aside, sizeof(aside), err);
+    if (!rc && node->record.outdated && !node->record.damaged)
+        keep_as_outdated(node, aside);
     if (!rc)
         log_warn("node", "the old chain is kept in %s; remove it when it is not needed any more", aside);
     return rc;
