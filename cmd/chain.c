@@ -30,7 +30,7 @@ static const char usage[] =
     "  katena chain log [RESOURCE[/NAME]]           transactions, newest first\n"
     "  katena chain show ID|HEIGHT                  a transaction or a block, by the first digits of its id\n"
     "  katena chain blame RESOURCE NAME             which transaction last set each field of an object\n"
-    "  katena chain verify                          check the whole chain again, from its first block\n"
+    "  katena chain verify                          check the whole chain again, as far as it is kept\n"
     "  katena chain verify --state                  only what is there now: that the disk gives back what it "
     "got\n"
     "  katena chain verify --proof FILE             check a proof, without any chain\n"

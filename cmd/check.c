@@ -177,7 +177,7 @@ static int check_host(const struct node_options *node)
          "nodes refuse a clock that is 10 s off: apt install systemd-timesyncd",
          "a clock that is kept right");
     if (access(dir, R_OK) == 0)
-        check_room(dir);
+        check_room(dir, node->retention_us);
     return c.failures ? 1 : 0;
 }
 

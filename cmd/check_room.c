@@ -14,9 +14,14 @@
 
 #define DAY_US INT64_C(86400000000)
 #define YEAR_DAYS 365
-/* What stays in the indexes when a block's body is pruned, with its share of their pages. */
+#define STALLED_US (DAY_US / 24)
+#define SAMPLES 256
+/* In the indexes, with their share of the pages. */
 #define BLOCK_BYTES 400
 #define TX_BYTES 80
+/* However old: the segment of the log that is written, the next, one that is pruned in part; headers and ids.
+ */
+#define FLOOR_BYTES (INT64_C(52) << 20)
 
 static long long mib(int64_t bytes)
 {
@@ -45,7 +50,8 @@ static void print_kept(const char *dir)
     static const struct {
         const char *folder, *what, *bound;
     } parts[] = {
-        {"chain", "chain, indexes, Events", "changes go after twice --retention"},
+        {"chain", "chain, indexes, Events", "changes go after twice --retention, then their headers and ids"},
+        {"chain.*", "chains set aside", "yours to remove; of those that were too old only the last stays"},
         {"containerd", "images and containers", "unused images go when less than 15 % is free"},
         {"pods-logs", "logs", "five files of 10 MiB for each container"},
         {"pods", "pods' own files", "they go with their pods"},
@@ -72,37 +78,79 @@ static void print_kept(const char *dir)
            ROOM_SPARE_PERCENT);
 }
 
-static void print_year(struct blockstore *store, const char *dir)
+/* What the last 24 hours have brought. */
+struct day {
+    int64_t blocks, changes;
+    int64_t bytes; /* of the bodies, by some of them */
+};
+
+static struct day last_day(struct blockstore *store, uint64_t head)
+{
+    const int64_t yesterday_us = clock_wall_us() - DAY_US;
+    struct day day = {0};
+    struct block_header header;
+    for (uint64_t height = head;
+         height && !blockstore_header_at(store, height, &header, NULL) && header.time_us > yesterday_us;
+         height--) {
+        day.blocks++;
+        day.changes += header.tx_count;
+    }
+    int64_t read = 0;
+    struct block *block;
+    for (int64_t back = 0;
+         back < day.blocks && !blockstore_block_at(store, head - (uint64_t)back, &block, NULL);
+         back += day.blocks / SAMPLES + 1, read++) {
+        day.bytes += (int64_t)block->encoded_len;
+        block_free(block);
+    }
+    day.bytes = read ? day.bytes / read * day.blocks : 0;
+    return day;
+}
+
+/* What the chain's files grow by in a year of such days. */
+static int64_t year_adds(const struct day *day, const struct blockstore_stats *stats, int64_t retention_us,
+                         bool stalled)
+{
+    int64_t indexes = day->blocks * BLOCK_BYTES + day->changes * TX_BYTES;
+    if (stalled) /* nothing goes, and what undoes a block is about as large as that */
+        return YEAR_DAYS * (2 * day->bytes + indexes);
+    double days = 2 * (double)retention_us / DAY_US;
+    int64_t bound = (int64_t)(days * (double)(day->bytes + indexes * 5 / 4)) + FLOOR_BYTES;
+    int64_t left = bound - (int64_t)stats->log_bytes, unbounded = YEAR_DAYS * (day->bytes + indexes);
+    return left < 0 ? 0 : left < unbounded ? left : unbounded;
+}
+
+/* Whether a block has been waiting to be final for long. */
+static bool is_stalled(struct blockstore *store, const struct blockstore_stats *stats)
+{
+    struct block_header header;
+    return !blockstore_header_at(store, stats->final_height + 1, &header, NULL) &&
+           header.time_us < clock_wall_us() - STALLED_US;
+}
+
+static void print_year(struct blockstore *store, const char *dir, int64_t retention_us)
 {
     struct blockstore_head head;
     struct blockstore_stats stats;
-    struct block_header header;
     struct statvfs fs;
-    struct err err;
-    long long blocks = 0, changes = 0;
-    const int64_t yesterday_us = clock_wall_us() - DAY_US;
-    if (blockstore_head(store, &head, &err) || blockstore_stats(store, &stats, &err) || statvfs(dir, &fs)) {
+    if (blockstore_head(store, &head, NULL) || blockstore_stats(store, &stats, NULL) || statvfs(dir, &fs)) {
         puts("What a year will add cannot be told: see `katena chain status`.");
         return;
     }
-    for (uint64_t height = head.header.height;
-         height && !blockstore_header_at(store, height, &header, &err) && header.time_us > yesterday_us;
-         height--) {
-        blocks++;
-        changes += header.tx_count;
-    }
-    long long year = mib(YEAR_DAYS * (blocks * BLOCK_BYTES + changes * TX_BYTES));
+    struct day day = last_day(store, head.header.height);
+    bool stalled = is_stalled(store, &stats);
+    long long year = mib(year_adds(&day, &stats, retention_us, stalled));
     long long room = (long long)((uint64_t)fs.f_bavail * fs.f_frsize >> 20);
     printf("The last 24 hours had %lld changes in %lld blocks. A year of such days adds about %lld MiB to "
-           "the indexes.\n",
-           changes, blocks, year);
+           "the chain and its indexes.\n",
+           (long long)day.changes, (long long)day.blocks, year);
+    if (stalled)
+        puts("Nothing is pruned while blocks do not become final: see `katena node list`.");
     if (year > room)
         printf("That is more than the %lld MiB that are free: `katena chain log` shows who writes.\n", room);
-    if (stats.final_height + (uint64_t)blocks < head.header.height)
-        puts("Blocks that are not final take more, and some are older than a day: see `katena node list`.");
 }
 
-void check_room(const char *data_dir)
+void check_room(const char *data_dir, int64_t retention_us)
 {
     mem_auto char *dir = mem_printf("%s/chain", data_dir);
     struct blockstore *store;
@@ -110,7 +158,7 @@ void check_room(const char *data_dir)
     print_kept(data_dir);
     int rc = blockstore_open(&store, &(struct blockstore_options){.dir = dir, .read_only = true}, &err);
     if (!rc) {
-        print_year(store, dir);
+        print_year(store, dir, retention_us ? retention_us : DAY_US);
         blockstore_close(store);
     } else if (rc != ERR_NOT_FOUND) {
         printf("What a year will add cannot be told: %s\n", err.message);

@@ -2,7 +2,9 @@
 #ifndef KATENA_CMD_CHECK_ROOM_H
 #define KATENA_CMD_CHECK_ROOM_H
 
-/* Prints it. The node may be running. */
-void check_room(const char *data_dir);
+#include <stdint.h>
+
+/* Prints it. The node may be running. A retention of 0 is the default. */
+void check_room(const char *data_dir, int64_t retention_us);
 
 #endif
