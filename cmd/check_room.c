@@ -115,7 +115,7 @@ static int64_t year_adds(const struct day *day, const struct blockstore_stats *s
     if (stalled) /* nothing goes, and what undoes a block is about as large as that */
         return YEAR_DAYS * (2 * day->bytes + indexes);
     double days = 2 * (double)retention_us / DAY_US;
-    int64_t bound = (int64_t)(days * (double)(day->bytes + indexes * 5 / 4)) + FLOOR_BYTES;
+    int64_t bound = (int64_t)(days * ((double)day->bytes + 1.25 * (double)indexes)) + FLOOR_BYTES;
     int64_t left = bound - (int64_t)stats->log_bytes, unbounded = YEAR_DAYS * (day->bytes + indexes);
     return left < 0 ? 0 : left < unbounded ? left : unbounded;
 }
