@@ -46,8 +46,8 @@ struct field_place field_place_of(const struct schema_field *field)
             place.shape = FIELD_LIST_BY_KEY;
         else if (field->list_type == SCHEMA_LIST_SET)
             place.shape = FIELD_LIST_BY_VALUE;
-    } else if (field->type == SCHEMA_MESSAGE && !field->message->atomic) {
-        place.shape = FIELD_STRUCT;
+    } else if (field->type == SCHEMA_MESSAGE) {
+        place.shape = FIELD_STRUCT; /* the field says whether it is atomic, and may differ from its type */
     }
     return place;
 }

@@ -76,17 +76,19 @@ static void compare_leaf(struct field_arena *arena, struct field_comparison *out
         field_set_insert(arena, out->modified, path);
 }
 
-/* What Kubernetes encodes for an absent field: null for lists and maps without omitempty, else nothing. */
-static const json_t *member_or_null(struct field_place place, const json_t *value)
+/* What Kubernetes encodes for an absent field of a struct that is there: null for lists and maps without
+ * omitempty, else nothing. */
+static const json_t *member_or_null(struct field_place place, const json_t *parent, const json_t *value)
 {
     const struct schema_field *field = place.field;
-    if (!value && field && field->shape != SCHEMA_SINGLE && !field->omit_empty && !field->pointer)
+    if (parent && !value && field && field->shape != SCHEMA_SINGLE && !field->omit_empty && !field->pointer)
         return json_null();
     return value;
 }
 
 static void compare_member(struct field_arena *arena, struct field_comparison *out, struct field_place place,
-                           const char *name, const json_t *a, const json_t *b, const struct field_path *path)
+                           const char *name, const json_t *in_a, const json_t *in_b, const json_t *a,
+                           const json_t *b, const struct field_path *path)
 {
     struct field_place at;
     if (a == b || !field_place_member(place, name, &at))
@@ -97,7 +99,7 @@ static void compare_member(struct field_arena *arena, struct field_comparison *o
     if (!heap)
         memcpy(stack + 2, name, len + 1);
     struct field_path here = {path, heap ? heap : stack, (uint32_t)len + 2};
-    compare(arena, out, at, member_or_null(at, a), member_or_null(at, b), &here);
+    compare(arena, out, at, member_or_null(at, in_a, a), member_or_null(at, in_b, b), &here);
 }
 
 static void compare_maps(struct field_arena *arena, struct field_comparison *out, struct field_place place,
@@ -106,9 +108,9 @@ static void compare_maps(struct field_arena *arena, struct field_comparison *out
     const char *name;
     json_t *member;
     json_object_foreach((json_t *)a, name, member)
-        compare_member(arena, out, place, name, member, json_object_get(b, name), path);
+        compare_member(arena, out, place, name, a, b, member, json_object_get(b, name), path);
     json_object_foreach((json_t *)b, name, member) if (!json_object_get(a, name))
-        compare_member(arena, out, place, name, NULL, member, path);
+        compare_member(arena, out, place, name, a, b, NULL, member, path);
 }
 
 /* The items of a list by their path elements. Duplicates are compared as one. */
@@ -175,22 +177,34 @@ static void compare_lists(struct field_arena *arena, struct field_comparison *ou
     }
 }
 
+static void compare_parts(struct field_arena *arena, struct field_comparison *out, struct field_place place,
+                          const json_t *a, const json_t *b, const struct field_path *path)
+{
+    if (field_place_is_map(place))
+        compare_maps(arena, out, place, a, b, path);
+    else if (field_place_is_list(place))
+        compare_lists(arena, out, place, a, b, path);
+}
+
 /* NULL stands for absent. */
 static void compare(struct field_arena *arena, struct field_comparison *out, struct field_place place,
                     const json_t *a, const json_t *b, const struct field_path *path)
 {
     if (a == b)
         return;
-    place = field_place_for(field_place_for(place, a), b);
+    struct field_place of_a = field_place_for(place, a), of_b = field_place_for(place, b);
+    if (a && b && of_a.shape != of_b.shape) {
+        /* Where a schema allows both, parts go or come with the single value that takes their place. */
+        compare_parts(arena, out, of_a, a, NULL, path);
+        compare_parts(arena, out, of_b, NULL, b, path);
+    }
+    place = field_place_for(of_a, b);
     bool parts = field_value_has_parts(a) || field_value_has_parts(b);
     if (place.shape == FIELD_LEAF || !parts) {
         compare_leaf(arena, out, a, b, path);
         return;
     }
-    if (field_place_is_map(place))
-        compare_maps(arena, out, place, a, b, path);
-    else
-        compare_lists(arena, out, place, a, b, path);
+    compare_parts(arena, out, place, a, b, path);
     if (!a)
         field_set_insert(arena, out->added, path);
     else if (!b)

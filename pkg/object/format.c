@@ -40,6 +40,15 @@ static bool is_cidr(const char *text)
     return !strchr(address, ':') || is_ipv6(address);
 }
 
+/* A path may have what a host may not. */
+static bool has_plain_host(const char *uri)
+{
+    const char *rest = uri + strcspn(uri, ":/");
+    if (strncmp(rest, "://", 3) != 0)
+        return true;
+    return strcspn(rest + 3, " \\^`{|}") >= strcspn(rest + 3, "/?");
+}
+
 static bool has_short_labels(const char *text)
 {
     for (const char *label = text; *label; label += strspn(label, ".")) {
@@ -125,7 +134,8 @@ static const struct format {
     {"password", NULL, NULL},
     {"rgbcolor", "rgb\\(" SHADE "," SHADE "," SHADE "\\)", NULL},
     {"ssn", "\\d{3}[- ]\\d\\d[- ]\\d{4}", NULL},
-    {"uri", "\\*|([a-zA-Z][a-zA-Z0-9+.-]*:|/)([^%?[:cntrl:]]|%" HEX HEX ")*(\\?[[:^cntrl:]]*)?", NULL},
+    {"uri", "\\*|([a-zA-Z][a-zA-Z0-9+.-]*:|/)([^%?[:cntrl:]]|%" HEX HEX ")*(\\?[[:^cntrl:]]*)?",
+     has_plain_host},
     {"uuid", UUID(HEX, HEX), NULL},
     {"uuid3", UUID("3", HEX), NULL},
     {"uuid4", UUID("4", "[89abAB]"), NULL},

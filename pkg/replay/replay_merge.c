@@ -70,6 +70,9 @@ static struct replay_place member_place(const struct replay_walk *walk, struct r
     if (field && field->shape == SCHEMA_SINGLE) {
         out.plain = field->type == SCHEMA_RAW || field->type == SCHEMA_ANY;
         out.retain_keys = field->patch == SCHEMA_PATCH_RETAIN_KEYS;
+        /* Parts of a reference may have different owners, but half of each of two names nothing. */
+        if (field->type == SCHEMA_MESSAGE && field->message->atomic)
+            out.at.shape = FIELD_LEAF;
     }
     return out;
 }

@@ -5,6 +5,7 @@
 #include "unit.h"
 
 #include "base/buf.h"
+#include "codec/json.h"
 #include "kind/semantics.h"
 #include "object/apply.h"
 #include "object/decode.h"
@@ -419,6 +420,34 @@ static void test_apply_of_the_same_keeps_the_time(void **state)
     json_decref(two);
 }
 
+/* A volume is kept for a claim by its name, and the controller adds the rest when it binds them. */
+static void test_apply_owns_the_parts_of_a_claim_reference(void **state)
+{
+    (void)state;
+    static const char volume[] = "{'apiVersion':'v1','kind':'PersistentVolume','metadata':{'name':'x'},"
+                                 "'spec':{'claimRef':{'namespace':'a','name':'b'}}}";
+    json_auto_t *made = apply_ok("PersistentVolume", NULL, volume, "me", false, NOW),
+                *bound = json_deep_copy(made);
+    json_set_str(json_at(bound, "spec", "claimRef"), "uid", "u");
+    track("PersistentVolume", made, bound, "binder", "", NOW);
+    json_auto_t *again = apply_ok("PersistentVolume", bound, volume, "me", false, LATER);
+    assert_string_equal(json_str_or_empty(again, "spec", "claimRef", "uid"), "u");
+}
+
+/* The list in it is one that Kubernetes shows as null where it is absent. */
+static void test_track_forgets_all_of_what_is_removed(void **state)
+{
+    (void)state;
+    json_auto_t *with =
+        object_of("ReplicationController",
+                  "{'metadata':{'name':'x'},'spec':{'template':{'spec':{'containers':[{'name':'c'}]}}}}");
+    json_auto_t *without = object_of("ReplicationController", "{'metadata':{'name':'x'}}");
+    track("ReplicationController", NULL, with, "one", "", NOW);
+    track("ReplicationController", with, without, "two", "", LATER);
+    expect_entries(without, 1);
+    expect_entry(without, 0, "one", "Update", NOW, "{'f:spec':{'f:replicas':{}}}");
+}
+
 static void test_apply_conflicts(void **state)
 {
     (void)state;
@@ -664,6 +693,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_apply_removes_what_it_no_longer_has),
     cmocka_unit_test(test_apply_of_an_empty_struct),
     cmocka_unit_test(test_apply_of_the_same_keeps_the_time),
+    cmocka_unit_test(test_apply_owns_the_parts_of_a_claim_reference),
+    cmocka_unit_test(test_track_forgets_all_of_what_is_removed),
     cmocka_unit_test(test_apply_conflicts),
     cmocka_unit_test(test_apply_conflicts_of_several_managers),
     cmocka_unit_test(test_apply_adopts_objects_without_owners),

@@ -210,6 +210,7 @@ static void test_formats(void **state)
         {"rgbcolor", "rgb(0, 10, 255)", "rgb(0,0,256)"},
         {"ssn", "111-11-1111", "111-11-111"},
         {"uri", "https://example.com/a%20b?c", "example.com"},
+        {"uri", "https://example.com/a b", "https://an example.com/"},
         {"uuid", "A8098C1A-f86e-11da-bd1a-00112444be1e", "a8098c1a"},
         {"uuid3", "a8098c1a-f86e-31da-bd1a-00112444be1e", "a8098c1a-f86e-11da-bd1a-00112444be1e"},
         {"uuid4", "a8098c1a-f86e-41da-bd1a-00112444be1e", "a8098c1a-f86e-41da-cd1a-00112444be1e"},
@@ -265,6 +266,19 @@ static void test_owners(void **state)
         assert_value(json_object_get(second, "a"), both ? cases[i].second : NULL);
         kind_set_release(set);
     }
+}
+
+static void test_nobody_owns_the_parts_of_what_became_a_single_value(void **state)
+{
+    (void)state;
+    const struct schema_kind *kind;
+    const struct kind_set *set = with_schema(&kind, PRESERVE);
+    json_auto_t *first = apply(kind, NULL, "one", "{'x':1}", 0), *second = apply(kind, first, "two", "5", 0);
+    assert_value(json_object_get(second, "a"), "5");
+    assert_int_equal(json_array_size(json_at(second, "metadata", "managedFields")), 1);
+    json_auto_t *third = apply(kind, second, "two", "{'x':2}", 0);
+    assert_value(json_object_get(third, "a"), "{'x':2}");
+    kind_set_release(set);
 }
 
 static void test_paths_of_columns(void **state)
@@ -330,6 +344,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_nearest_alternative_is_explained),
     cmocka_unit_test(test_formats),
     cmocka_unit_test(test_owners),
+    cmocka_unit_test(test_nobody_owns_the_parts_of_what_became_a_single_value),
     cmocka_unit_test(test_paths_of_columns),
     cmocka_unit_test(test_definitions_are_the_same_in_protobuf),
     cmocka_unit_test(test_order_of_versions),

@@ -503,11 +503,24 @@ static void test_losing_a_new_object(void **state)
     replay_decision_free(&decision);
 }
 
+static void test_a_volume_is_for_one_claim(void **state)
+{
+    (void)state;
+#define FOR_CLAIM(ref) "{" META("") ",'spec':{'claimRef':" ref "}}"
+    static const struct row rows[] = {
+        {"bound on one side, given to another on the other", "/persistentvolumes", REPLAY_CHANGE, false,
+         FOR_CLAIM("{'name':'a'}"), FOR_CLAIM("{'name':'a','uid':'1'}"), FOR_CLAIM("{'name':'b'}"),
+         REPLAY_NOTHING, NULL, ".spec.claimRef: {'name':'b'} < {'name':'a','uid':'1'}\n"},
+    };
+    CHECK(rows);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_maps),
     cmocka_unit_test(test_metadata),
     cmocka_unit_test(test_lists),
     cmocka_unit_test(test_structs),
+    cmocka_unit_test(test_a_volume_is_for_one_claim),
     cmocka_unit_test(test_status),
     cmocka_unit_test(test_create),
     cmocka_unit_test(test_deleted),
