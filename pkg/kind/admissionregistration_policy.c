@@ -1,4 +1,5 @@
 /* ValidatingAdmissionPolicies and their bindings. */
+#include "kind/validate_conditions.h"
 #include "kind/match_conditions.h"
 #include "kind/schema_rules.h"
 #include "kind/table_internal.h"
@@ -174,9 +175,9 @@ static void validate_policy(struct field_errors *errors, const json_t *policy, c
 
 static void validate_status(struct field_errors *errors, const json_t *policy, const json_t *old)
 {
-    (void)old;
     const struct where *at = AT(AT(AT(NULL, "status"), "typeChecking"), "expressionWarnings");
     const json_t *warnings = json_at(policy, "status", "typeChecking", "expressionWarnings");
+    check_status_conditions(errors, policy, old);
     for (size_t i = 0; i < json_array_size(warnings); i++) {
         if (!*text_at(json_array_get(warnings, i), "warning"))
             error_required(errors, AT(AT_INDEX(at, i), "warning"), "");
@@ -270,6 +271,7 @@ KIND_RULES(admissionregistration_policy) = {
     .name = name_check_dns_subdomain,
     .defaults = default_policy,
     .validate = validate_policy,
+    .any_finalizers = true,
     .enumerates = true,
     .status = validate_status,
     .cells = cells,
@@ -280,6 +282,7 @@ KIND_RULES(admissionregistration_policy_binding) = {
     .name = name_check_dns_subdomain,
     .defaults = default_binding,
     .validate = validate_binding,
+    .any_finalizers = true,
     .enumerates = true,
     .cells = cells,
     .configures_admission = true,

@@ -84,6 +84,7 @@ KIND_RULES(admissionregistration_webhooks) = {
     .name = name_check_dns_subdomain,
     .defaults = defaults,
     .validate = validate,
+    .any_finalizers = true,
     .enumerates = true,
     .configures_admission = true,
 };

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "object/quote.h"
+#include "object/registry.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,7 +57,10 @@ static void create(json_t *object, int64_t now_us)
 
 static void update(json_t *object, const json_t *live)
 {
-    const json_t *template = json_at(object, "spec", "template"), *before = json_at(live, "spec", "template");
+    /* What is sent has no defaults yet, and leaving one out is no change. */
+    json_auto_t *whole = json_pack("{so*}", "spec", json_deep_copy(json_object_get(object, "spec")));
+    defaults_apply(registry_by_kind("apps", "v1", "DaemonSet"), whole);
+    const json_t *template = json_at(whole, "spec", "template"), *before = json_at(live, "spec", "template");
     bool changed = !template || !before || !json_equal(template, before);
     set_template_generation(object, template_generation(live) + changed);
 }
@@ -141,5 +145,5 @@ KIND_RULES(apps_daemon_set) = {
     .update = update,
     .validate = validate,
     .status = validate_status,
-    .warn = warn_of_template,
+    .warn = warn_of_template_alone,
 };

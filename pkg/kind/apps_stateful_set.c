@@ -209,7 +209,11 @@ static void validate(struct field_errors *errors, const json_t *object, const js
 {
     const json_t *spec = json_object_get(object, "spec");
     const struct where *at = AT(NULL, "spec");
+    const json_t *claims = json_object_get(spec, "volumeClaimTemplates");
     check_spec(errors, at, spec);
+    for (size_t i = 0; !old && i < json_array_size(claims); i++)
+        check_new_claim_spec(errors, AT(AT_INDEX(AT(at, "volumeClaimTemplates"), i), "spec"),
+                             json_at(json_array_get(claims, i), "spec"));
     if (old && has_moved(spec, json_object_get(old, "spec")))
         error_forbidden(errors, at,
                         "updates to statefulset spec for fields other than 'replicas', 'ordinals', "
@@ -235,7 +239,11 @@ static void validate_status(struct field_errors *errors, const json_t *object, c
 static void warn(json_t *out, const json_t *object, const json_t *old)
 {
     const struct where *at = AT(NULL, "spec");
+    const json_t *claims = json_at(object, "spec", "volumeClaimTemplates");
     warn_of_template(out, object, old);
+    for (size_t i = 0; i < json_array_size(claims); i++)
+        warn_of_claim_spec(out, AT_INDEX(AT(at, "volumeClaimTemplates"), i),
+                           json_at(json_array_get(claims, i), "spec"));
     if (json_int_or(0, object, "spec", "revisionHistoryLimit") < 0)
         warn_at(out, AT(at, "revisionHistoryLimit"),
                 "a negative value retains all historical revisions; a value >= 0 is recommended");

@@ -45,7 +45,6 @@ static void check_job_template(struct field_errors *errors, const struct where *
     static const char *const unset[] = {"nil", "false", NULL};
     const json_t *spec = json_object_get(template, "spec");
     const struct where *spec_at = AT(at, "spec");
-    check_template_metadata(errors, at, json_object_get(template, "metadata"));
     check_job_spec(errors, spec_at, spec);
     if (json_object_get(spec, "selector"))
         error_invalid(errors, AT(spec_at, "selector"), json_object_get(spec, "selector"),
@@ -99,5 +98,6 @@ static const struct table__function cells[] = {
 KIND_RULES(batch_cron_job) = {
     .name = name_check_dns_subdomain,
     .validate = validate,
+    .warn = warn_of_job_template,
     .cells = cells,
 };

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "object/indexes.h"
 
 #include <string.h>
 
@@ -41,8 +42,11 @@ static void set_defaults(json_t *job)
     default_false(spec, "manualSelector");
     json_t *labels = json_at(spec, "template", "metadata", "labels");
     json_t *metadata = json_object_ensure(job, "metadata");
-    if (json_object_size(labels) && !json_object_size(json_object_get(metadata, "labels")))
-        json_object_set_new(metadata, "labels", json_deep_copy(labels));
+    if (!json_object_size(labels) || json_object_size(json_object_get(metadata, "labels")))
+        return;
+    /* A new Job shares them until it is complete, and so has those that its pods are given. */
+    json_object_set_new(metadata, "labels",
+                        json_object_get(metadata, "uid") ? json_deep_copy(labels) : json_incref(labels));
 }
 
 /* The labels that pods get from a Job that chooses them itself. */
@@ -56,12 +60,9 @@ static const struct {
 };
 #define GIVEN_LABELS (sizeof(given_labels) / sizeof(given_labels[0]))
 
-static void select_own_pods(json_t *job, int64_t now_us)
+static void select_own_pods(json_t *job)
 {
-    (void)now_us;
     json_t *spec = json_object_get(job, "spec"), *metadata = json_object_get(job, "metadata");
-    if (json_bool_at(spec, "manualSelector"))
-        return;
     json_t *template = json_object_ensure(spec, "template");
     json_t *labels = json_object_ensure(json_object_ensure(template, "metadata"), "labels");
     for (size_t i = 0; i < GIVEN_LABELS; i++)
@@ -70,6 +71,18 @@ static void select_own_pods(json_t *job, int64_t now_us)
     json_t *chosen = json_object_ensure(json_object_ensure(spec, "selector"), "matchLabels");
     if (!json_object_get(chosen, PREFIX "controller-uid"))
         json_set_str(chosen, PREFIX "controller-uid", text_at(metadata, "uid"));
+}
+
+/* A Job without labels of its own has those of its pods. */
+static void create(json_t *job, int64_t now_us)
+{
+    (void)now_us;
+    if (!json_bool_at(job, "spec", "manualSelector"))
+        select_own_pods(job);
+    json_t *metadata = json_object_get(job, "metadata"), *own = json_object_get(metadata, "labels");
+    json_t *labels = json_at(job, "spec", "template", "metadata", "labels");
+    if (json_object_size(labels) && (own == labels || !json_object_size(own)))
+        json_object_set_new(metadata, "labels", json_deep_copy(labels));
 }
 
 /* ---- Validation ---- */
@@ -178,6 +191,19 @@ static void check_update(struct field_errors *errors, const json_t *spec, const 
                         json_object_get(before, fixed[i]), "field is immutable");
 }
 
+/* Pods with indexes have the Job's name and their index as their host name. */
+static void check_host_names(struct field_errors *errors, const json_t *job, const json_t *spec)
+{
+    const char *name = json_str_or_empty(job, "metadata", "name");
+    if (strcmp(text_at(spec, "completionMode"), "Indexed") != 0 || int_at(spec, "completions") <= 0)
+        return;
+    mem_auto char *last = mem_printf("%s-%lld", name, (long long)int_at(spec, "completions") - 1);
+    if (name_check_dns_label(&(struct name_faults){0}, last))
+        return;
+    mem_auto char *detail = mem_printf("will not able to create pod with invalid DNS label: %s", last);
+    error_invalid_text(errors, AT(AT(NULL, "metadata"), "name"), name, detail);
+}
+
 static void validate(struct field_errors *errors, const json_t *job, const json_t *old)
 {
     const json_t *spec = json_object_get(job, "spec");
@@ -187,15 +213,41 @@ static void validate(struct field_errors *errors, const json_t *job, const json_
     check_selector(errors, at, spec);
     if (old)
         check_update(errors, spec, old);
+    else
+        check_host_names(errors, job, spec);
+}
+
+/* unless: why this Job can have no such indexes; NULL: it can. */
+static void check_indexes(struct field_errors *errors, const json_t *job, const json_t *old, const char *name,
+                          const char *unless)
+{
+    const struct where *at = AT(AT(NULL, "status"), name);
+    const json_t *value = json_at(job, "status", name), *completions = json_at(job, "spec", "completions");
+    struct indexes set indexes_auto = {0};
+    struct err err = {0};
+    if (!value || json_equal(value, json_at(old, "status", name)))
+        return;
+    if (unless) {
+        error_invalid(errors, at, value, unless);
+    } else if (indexes_parse(&set, json_or_empty_(value), json_integer_value(completions), &err)) {
+        mem_auto char *detail = mem_printf("error parsing %s: %s", name, err.message);
+        error_invalid(errors, at, value, detail);
+    }
 }
 
 static void validate_status(struct field_errors *errors, const json_t *job, const json_t *old)
 {
-    (void)old;
     static const char *const counts[] = {"active", "succeeded", "failed", "ready", "terminating"};
     const struct where *at = AT(NULL, "status");
     for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++)
         check_not_negative(errors, AT(at, counts[i]), json_at(job, "status", counts[i]));
+    bool indexed = !strcmp(json_str_or_empty(job, "spec", "completionMode"), "Indexed");
+    check_indexes(errors, job, old, "completedIndexes",
+                  indexed ? NULL : "cannot set non-empty completedIndexes when non-indexed completion mode");
+    check_indexes(errors, job, old, "failedIndexes",
+                  json_at(job, "spec", "backoffLimitPerIndex")
+                      ? NULL
+                      : "cannot set non-null failedIndexes when backoffLimitPerIndex is null");
 }
 
 /* ---- Columns ---- */
@@ -249,7 +301,7 @@ static const struct table__function cells[] = {
 KIND_RULES(batch_job) = {
     .name = name_check_dns_subdomain,
     .defaults = set_defaults,
-    .create = select_own_pods,
+    .create = create,
     .validate = validate,
     .status = validate_status,
     .warn = warn_of_template,

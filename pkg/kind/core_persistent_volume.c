@@ -71,6 +71,23 @@ static json_t *spec_before(const json_t *old, const json_t *spec)
     return before;
 }
 
+static void check_attributes_class(struct field_errors *errors, const struct where *at, const json_t *spec,
+                                   const json_t *before)
+{
+    const json_t *class = json_object_get(spec, "volumeAttributesClassName");
+    const struct where *class_at = AT(at, "volumeAttributesClassName");
+    if (!class && before)
+        error_forbidden(errors, class_at, "update from non-nil value to nil is forbidden");
+    if (!class || json_equal(class, before))
+        return;
+    if (json_string_length(class))
+        check_name(errors, class_at, json_string_value(class), name_check_dns_subdomain);
+    else
+        error_required(errors, class_at, "an empty string is disallowed");
+    if (!json_object_get(spec, "csi"))
+        error_required(errors, AT(at, "csi"), "has to be specified when using volumeAttributesClassName");
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     static const char *const policies[] = {"Delete", "Recycle", "Retain", NULL};
@@ -87,6 +104,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
         check_name(errors, AT(at, "storageClassName"), text_at(spec, "storageClassName"),
                    name_check_dns_subdomain);
     check_enum(errors, AT(at, "volumeMode"), text_at(spec, "volumeMode"), modes);
+    check_attributes_class(errors, at, spec, json_at(old, "spec", "volumeAttributesClassName"));
     json_auto_t *before = spec_before(old, spec);
     if (old)
         check_update(errors, spec, before);
@@ -146,6 +164,7 @@ static const struct table__function cells[] = {
 
 KIND_RULES(core_persistent_volume) = {
     .name = name_check_dns_subdomain,
+    .defaults = default_storage_phase,
     .create = create,
     .validate = validate,
     .enumerates = true,

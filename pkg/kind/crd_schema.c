@@ -26,7 +26,6 @@ static const struct forbidden nowhere[] = {
 };
 
 static const struct forbidden not_in_alternatives[] = {
-    {"additionalProperties", "must be undefined to be structural"},
     {"default", "must be undefined to be structural"},
     {"description", "must be empty to be structural"},
     {"nullable", "must be false to be structural"},
@@ -76,6 +75,8 @@ static void check_alternative(struct field_errors *errors, const struct where *a
     json_t *property;
     if (!json_is_object(schema))
         return;
+    if (json_is_object(json_object_get(schema, "additionalProperties")))
+        error_forbidden(errors, AT(at, "additionalProperties"), "must be undefined to be structural");
     forbid(errors, at, schema, not_in_alternatives);
     check_restrictions(errors, at, schema);
     check_alternative(errors, AT(at, "items"), json_object_get(schema, "items"));
@@ -110,7 +111,11 @@ static void check_restrictions(struct field_errors *errors, const struct where *
 {
     size_t i;
     json_t *item;
+    const json_t *additional = json_object_get(schema, "additionalProperties");
     forbid(errors, at, schema, nowhere);
+    if (json_object_get(schema, "properties") && additional && !json_is_true(additional))
+        error_forbidden(errors, AT(at, "additionalProperties"),
+                        "additionalProperties and properties are mutual exclusive");
     if (json_is_array(json_object_get(schema, "items")))
         error_forbidden(errors, AT(at, "items"), "items must be a schema object and not an array");
     if (json_str(schema, "pattern"))
@@ -214,9 +219,6 @@ static void check_structure(struct field_errors *errors, const struct where *at,
     check_type(errors, at, schema, untyped);
     check_restrictions(errors, at, schema);
     crd_schema__check_collection(errors, at, schema);
-    if (properties && additional && !json_is_true(additional))
-        error_forbidden(errors, AT(at, "additionalProperties"),
-                        "additionalProperties and properties are mutual exclusive");
     json_object_foreach(properties, name, property)
         check_structure(errors, AT_PROPERTY(at, name), property, untyped_member);
     check_structure(errors, AT(at, "additionalProperties"), additional, untyped_member);

@@ -2,7 +2,11 @@
 #include "kind/validate_internal.h"
 
 #include "base/ip.h"
+#include "base/mem.h"
 #include "codec/json.h"
+
+#include <arpa/inet.h>
+#include <string.h>
 
 #define NO_NETWORK "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
 
@@ -123,9 +127,50 @@ static void set_defaults(json_t *object)
         json_array_append_new(types, json_string("Egress"));
 }
 
+/* An address with the length of a network may mean either. */
+static void warn_of_network(json_t *out, const struct where *at, const char *text)
+{
+    unsigned char bytes[16];
+    struct ip network;
+    mem_auto char *host = mem_strndup(text, strcspn(text, "/"));
+    int size = strchr(host, ':') ? 16 : 4;
+    if (!ip_parse_network(&network, text) || inet_pton(size == 4 ? AF_INET : AF_INET6, host, bytes) != 1)
+        return;
+    bool beyond = false;
+    for (int bit = network.bits; bit < size * 8; bit++) {
+        beyond |= bytes[bit / 8] & (0x80 >> bit % 8);
+        bytes[bit / 8] &= (unsigned char)~(0x80 >> bit % 8);
+    }
+    char first[INET6_ADDRSTRLEN];
+    if (beyond && inet_ntop(size == 4 ? AF_INET : AF_INET6, bytes, first, sizeof(first)))
+        warn_at(out, at, "CIDR value \"%s\" is ambiguous in this context (should be \"%s/%d\" or \"%s/%d\"?)",
+                text, first, (int)network.bits, host, size * 8);
+}
+
+static void warn_of_rules(json_t *out, const struct where *at, const json_t *rules, const char *peers)
+{
+    json_t *rule, *peer, *except;
+    size_t i, k, e;
+    json_array_foreach(rules, i, rule) json_array_foreach(json_at(rule, peers), k, peer)
+    {
+        const struct where *block = AT(AT_INDEX(AT(AT_INDEX(at, i), peers), k), "ipBlock");
+        warn_of_network(out, AT(block, "cidr"), json_str_or_empty(peer, "ipBlock", "cidr"));
+        json_array_foreach(json_at(peer, "ipBlock", "except"), e, except)
+            warn_of_network(out, AT_INDEX(AT(block, "except"), e), json_or_empty_(except));
+    }
+}
+
+static void warn(json_t *out, const json_t *object, const json_t *old)
+{
+    (void)old;
+    warn_of_rules(out, AT(NULL, "spec.ingress"), json_at(object, "spec", "ingress"), "from");
+    warn_of_rules(out, AT(NULL, "spec.egress"), json_at(object, "spec", "egress"), "to");
+}
+
 KIND_RULES(networking_network_policy) = {
     .name = name_check_dns_subdomain,
     .defaults = set_defaults,
     .validate = validate,
+    .warn = warn,
     .enumerates = true,
 };

@@ -33,4 +33,5 @@ static void validate(struct field_errors *errors, const json_t *class, const jso
 KIND_RULES(node_runtime_class) = {
     .name = name_check_dns_subdomain,
     .validate = validate,
+    .any_finalizers = true,
 };

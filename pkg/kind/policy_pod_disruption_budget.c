@@ -1,6 +1,6 @@
 /* PodDisruptionBudgets. */
 #include "kind/table_internal.h"
-#include "kind/validate_internal.h"
+#include "kind/validate_conditions.h"
 
 #include "codec/json.h"
 
@@ -48,31 +48,12 @@ static void validate(struct field_errors *errors, const json_t *object, const js
         check_label_selector(errors, AT(at, "selector"), json_object_get(spec, "selector"));
 }
 
-static void check_condition(struct field_errors *errors, const struct where *at, const json_t *condition)
-{
-    static const char *const values[] = {"False", "True", "Unknown", NULL};
-    check_name(errors, AT(at, "type"), text_at(condition, "type"), name_check_label_key);
-    if (!is_one_of(text_at(condition, "status"), values))
-        error_not_supported(errors, AT(at, "status"), text_at(condition, "status"), values);
-    if (int_at(condition, "observedGeneration") < 0)
-        error_invalid_int(errors, AT(at, "observedGeneration"), int_at(condition, "observedGeneration"),
-                          "must be greater than or equal to zero");
-    if (!*text_at(condition, "lastTransitionTime"))
-        error_required(errors, AT(at, "lastTransitionTime"), "must be set");
-    if (!*text_at(condition, "reason"))
-        error_required(errors, AT(at, "reason"), "must be set");
-}
-
 static void validate_status(struct field_errors *errors, const json_t *object, const json_t *old)
 {
-    (void)old;
     const json_t *status = json_object_get(object, "status");
-    const struct where *at = AT(NULL, "status"), *conditions = AT(at, "conditions");
-    size_t i;
-    json_t *condition;
-    json_array_foreach(json_object_get(status, "conditions"), i, condition)
-        check_condition(errors, AT_INDEX(conditions, i), condition);
-    for (i = 0; i < COUNTS; i++)
+    const struct where *at = AT(NULL, "status");
+    check_status_conditions(errors, object, old);
+    for (size_t i = 0; i < COUNTS; i++)
         check_not_negative(errors, AT(at, counts[i]), json_object_get(status, counts[i]));
 }
 
@@ -90,6 +71,7 @@ KIND_RULES(policy_pod_disruption_budget) = {
     .name = name_check_path_segment,
     .create = create,
     .validate = validate,
+    .any_finalizers = true,
     .status = validate_status,
     .cells = cells,
 };

@@ -103,7 +103,15 @@ static void validate_template(struct field_errors *errors, const json_t *templat
 {
     if (old)
         return;
-    check_template_metadata(errors, AT(AT(NULL, "spec"), "metadata"), json_at(template, "spec", "metadata"));
+    const struct where *at = AT(AT(NULL, "spec"), "metadata");
+    const char *name;
+    json_t *value;
+    check_template_metadata(errors, at, json_at(template, "spec", "metadata"));
+    json_object_foreach(json_at(template, "spec", "metadata"), name, value)
+    {
+        if (!is_one_of(name, (const char *[]){"labels", "annotations", NULL}) && !json_is_null(value))
+            error_forbidden(errors, AT(at, name), "cannot be set");
+    }
     check_claim(errors, AT(NULL, "spec"), json_at(template, "spec"));
 }
 

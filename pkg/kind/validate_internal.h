@@ -78,8 +78,14 @@ void round_resources(json_t *list);
 void warn_at(json_t *out, const struct where *at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void warn_of_new_pod(json_t *out, const json_t *pod);
-/* Of what makes Pods from spec.template, when it is new or its spec has changed. */
+/* Of what makes Pods from spec.template, when it is new or its spec has changed; the first also of its name.
+ */
 void warn_of_template(json_t *out, const json_t *object, const json_t *old);
+void warn_of_template_alone(json_t *out, const json_t *object, const json_t *old);
+/* The same of what makes them from spec.jobTemplate. */
+void warn_of_job_template(json_t *out, const json_t *object, const json_t *old);
+/* An amount of bytes that is not whole. */
+void warn_of_fraction(json_t *out, const struct where *at, const char *amount);
 void warn_of_template_at(json_t *out, const struct where *at, const json_t *template);
 
 /* Labels, label selectors and metadata. */

@@ -38,6 +38,15 @@ void check_amount(struct field_errors *errors, const struct where *at, const jso
         error_invalid(errors, at, amount, "must be greater than zero");
 }
 
+void default_storage_phase(json_t *object)
+{
+    if (*json_str_or_empty(object, "status", "phase"))
+        return;
+    json_t *status = json_copy(json_object_ensure(object, "status")); /* the live object may have it, too */
+    json_set_str(status, "phase", "Pending");
+    json_object_set_new(object, "status", status);
+}
+
 /* ---- columns ---- */
 
 json_t *table__access_modes(const json_t *modes)

@@ -10,8 +10,13 @@ void check_access_modes(struct field_errors *errors, const struct where *at, con
                         const char *required);
 /* The spec of a claim, which may be a template. */
 void check_claim_spec(struct field_errors *errors, const struct where *at, const json_t *spec);
+/* What it is filled from, and the class of its attributes: what is asked of a new one alone. */
+void check_new_claim_spec(struct field_errors *errors, const struct where *at, const json_t *spec);
+void warn_of_claim_spec(json_t *out, const struct where *at, const json_t *spec);
 /* An amount that there must be more than nothing of. */
 void check_amount(struct field_errors *errors, const struct where *at, const json_t *amount);
+/* A status without a phase is Pending. */
+void default_storage_phase(json_t *object);
 /* The source of a PersistentVolume; sources that a Pod has, too, are checked as there. */
 void check_persistent_source(struct field_errors *errors, const struct where *at, const json_t *spec);
 

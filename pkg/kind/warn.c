@@ -162,10 +162,7 @@ static void warn_of_amounts(const struct warning *w, const struct where *at, con
     for (size_t i = 0; i < 4; i++) {
         const char *amount = json_str_or_empty(container, "resources", lists[i][0], lists[i][1]);
         const struct where *list = AT(resources, lists[i][0]);
-        int64_t milli = 0;
-        if (quantity_milli(amount, &milli) && milli % 1000)
-            warn_at(w->out, AT_KEY(list, lists[i][1]),
-                    "fractional byte value \"%s\" is invalid, must be an integer", amount);
+        warn_of_fraction(w->out, AT_KEY(list, lists[i][1]), amount);
     }
 }
 
@@ -366,6 +363,13 @@ static void warn_of_pod(json_t *out, const struct where *at, const json_t *spec)
 
 /* ---- Kinds ---- */
 
+void warn_of_fraction(json_t *out, const struct where *at, const char *amount)
+{
+    int64_t milli = 0;
+    if (quantity_milli(amount, &milli) && milli % 1000 && milli != INT64_MAX)
+        warn_at(out, at, "fractional byte value \"%s\" is invalid, must be an integer", amount);
+}
+
 static void warn_of_name(json_t *out, const json_t *object, const char *use)
 {
     struct name_faults faults = {0};
@@ -392,16 +396,32 @@ void warn_of_template_at(json_t *out, const struct where *at, const json_t *temp
     warn_of_profiles(out, at, template, true);
 }
 
+static bool has_new_spec(const json_t *object, const json_t *old)
+{
+    return !old ||
+           json_int_or(0, object, "metadata", "generation") != json_int_or(0, old, "metadata", "generation");
+}
+
+void warn_of_template_alone(json_t *out, const json_t *object, const json_t *old)
+{
+    if (has_new_spec(object, old))
+        warn_of_template_at(out, AT(AT(NULL, "spec"), "template"), json_at(object, "spec", "template"));
+}
+
 void warn_of_template(json_t *out, const json_t *object, const json_t *old)
 {
-    const struct where *spec = AT(NULL, "spec");
-    const struct where *template = AT(spec, "template");
     if (!old)
         warn_of_name(out, object, "Pod names and hostnames");
-    else if (json_int_or(0, object, "metadata", "generation") ==
-             json_int_or(0, old, "metadata", "generation"))
-        return;
-    warn_of_template_at(out, template, json_at(object, "spec", "template"));
+    warn_of_template_alone(out, object, old);
+}
+
+void warn_of_job_template(json_t *out, const json_t *object, const json_t *old)
+{
+    if (!old)
+        warn_of_name(out, object, "Pod names and hostnames");
+    if (has_new_spec(object, old))
+        warn_of_template_at(out, AT(NULL, "spec.jobTemplate.spec.template"),
+                            json_at(object, "spec", "jobTemplate", "spec", "template"));
 }
 
 void warnings_collect(const struct schema_kind *kind, const json_t *object, const json_t *old, json_t *out)

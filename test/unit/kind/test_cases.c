@@ -2,6 +2,10 @@
  * What Kubernetes finds in objects, as data: a file of cases/ holds an object of a kind that is fine, and
  * what becomes of it when one value is another one. `message` is what stands behind `is invalid: ` in the
  * answer, or `warnings` what a valid object is warned of.
+ *
+ * With a `verb`, the object is prepared as for a "create", or as an "update" or a "status" update of the one
+ * that is fine, or of that with the values of `was`, which nobody has judged. `gives` has values by their
+ * paths.
  */
 #include "unit.h"
 
@@ -44,23 +48,54 @@ static void set_at(json_t *object, const char *path, json_t *value)
         json_array_append(object, value);
 }
 
-static json_t *read_object(const struct schema_kind *kind, const json_t *base, const json_t *test)
+static json_t *with_values(const json_t *base, json_t *values)
 {
-    struct err err = {0};
-    json_t *object = NULL;
-    json_auto_t *sent = json_deep_copy(base);
-    set_at(sent, json_str(test, "at"), json_object_get(test, "value"));
-    if (decode_json(kind->message, sent, &object, NULL, &err))
-        fail_msg("%s: %s", json_str(test, "at"), err.message);
-    form_store(kind, &object);
-    defaults_apply(schema_stored(kind), object);
+    json_t *object = json_deep_copy(base), *value;
+    const char *path;
+    json_object_foreach(values, path, value)
+    {
+        json_auto_t *copy = json_deep_copy(value);
+        set_at(object, path, copy);
+    }
     return object;
 }
 
-static char *findings(const struct schema_kind *kind, const json_t *object)
+/* The steps are in the order in which the verbs take them. */
+static json_t *read_object(const struct schema_kind *kind, const json_t *sent, const char *verb,
+                           const json_t *old)
+{
+    const struct kind_rules *rules = kind_rules(schema_stored(kind));
+    struct err err = {0};
+    json_t *object = NULL;
+    if (decode_json(kind->message, sent, &object, NULL, &err))
+        fail_msg("%s: %s", kind->kind, err.message);
+    form_store(kind, &object);
+    if (!strcmp(verb, "update") && json_object_get(old, "status"))
+        json_object_set(object, "status", json_object_get(old, "status"));
+    if (!strcmp(verb, "update") && rules->update)
+        rules->update(object, old);
+    defaults_apply(schema_stored(kind), object);
+    if (!strcmp(verb, "create") && rules->create) {
+        json_set_str(json_object_get(object, "metadata"), "uid", "u");
+        rules->create(object, 0);
+    }
+    return object;
+}
+
+static bool gives(const json_t *object, json_t *values)
+{
+    json_auto_t *expected = with_values(object, values);
+    return json_equal(object, expected);
+}
+
+static char *findings(const struct schema_kind *kind, const json_t *object, const char *verb,
+                      const json_t *old)
 {
     struct field_errors errors = {0};
-    validate_object(kind, object, NULL, &errors);
+    if (!strcmp(verb, "status"))
+        validate_subresource(kind, verb, object, old, &errors);
+    else
+        validate_object(kind, object, old, &errors);
     mem_auto char *message = field_errors_message(&errors, kind->group, kind->kind, "x");
     field_errors_free(&errors);
     const char *found = strstr(message, "is invalid: ");
@@ -70,18 +105,23 @@ static char *findings(const struct schema_kind *kind, const json_t *object)
 /* Returns whether all is as it should be, and tells of it if not. */
 static bool check(const struct schema_kind *kind, const json_t *base, const json_t *test)
 {
-    json_auto_t *object = read_object(kind, base, test);
-    mem_auto char *found = findings(kind, object);
+    const char *verb = json_str_or_empty(test, "verb");
+    json_auto_t *sent = with_values(base, json_object_get(test, "was"));
+    json_auto_t *old = *verb && strcmp(verb, "create") != 0 ? read_object(kind, sent, "", NULL) : NULL;
+    set_at(sent, json_str(test, "at"), json_object_get(test, "value"));
+    json_auto_t *object = read_object(kind, sent, verb, old);
+    mem_auto char *found = findings(kind, object, verb, old);
     json_auto_t *warnings = json_array();
-    warnings_collect(kind, object, NULL, warnings);
+    warnings_collect(kind, object, old, warnings);
     const json_t *expected = json_object_get(test, "warnings");
     bool warned = !expected || json_equal(warnings, expected);
-    if (!strcmp(found, json_str_or_empty(test, "message")) && warned)
+    if (!strcmp(found, json_str_or_empty(test, "message")) && warned &&
+        gives(object, json_object_get(test, "gives")))
         return true;
     mem_auto char *value = json_dumps(json_object_get(test, "value"), JSON_ENCODE_ANY);
-    mem_auto char *texts = json_dumps(warnings, 0);
-    print_error("%s %s = %s\n want %s\n got  %s\n warnings %s\n", kind->kind, json_str(test, "at"), value,
-                json_str_or_empty(test, "message"), found, texts);
+    mem_auto char *texts = json_dumps(warnings, 0), *whole = json_dumps(object, 0);
+    print_error("%s %s = %s\n want %s\n got  %s\n warnings %s\n in %s\n", kind->kind, json_str(test, "at"),
+                value, json_str_or_empty(test, "message"), found, texts, whole);
     return false;
 }
 
