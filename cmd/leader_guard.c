@@ -1,11 +1,16 @@
 /* katena leader-guard WORDS: see component/guard.h. */
 #include "commands.h"
 
+#include "component/farewell.h"
 #include "component/guard.h"
 
 #include <unistd.h>
 
 int cmd_leader_guard(int argc, char **argv)
 {
-    return argc == 2 ? guard_run(STDIN_FILENO, STDOUT_FILENO, argv[1]) : 2;
+    buf_auto struct buf farewell = BUF_INIT;
+    int status = argc == 2 ? guard_run(STDIN_FILENO, STDOUT_FILENO, argv[1], &farewell) : 2;
+    if (farewell.len)
+        farewell_send(&farewell);
+    return status;
 }

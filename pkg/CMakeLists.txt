@@ -66,7 +66,7 @@ katena_component(http DEPS request blob aggregator audit fairness cluster page s
 katena_component(api DEPS http merge)
 
 katena_component(backup DEPS kubelet ledger pack LIBS PkgConfig::ZLIB)
-katena_component(component DEPS blob controller)
+katena_component(component DEPS blob controller https)
 katena_component(balance DEPS blob controller ledger)
 katena_component(import DEPS kubelet pack)
 katena_component(update DEPS blob client)

@@ -119,6 +119,11 @@ struct neighbours *api_server_neighbours(struct api_server *server)
     return server->neighbours;
 }
 
+json_t *api_server_directions(struct api_server *server, const json_t *names)
+{
+    return http_neighbours_directions(server, names);
+}
+
 struct kinds *api_server_kinds(struct api_server *server)
 {
     return server->kinds;

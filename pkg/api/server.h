@@ -56,6 +56,8 @@ void api_server_set_peers(struct api_server *server, struct peers *peers);
 /* The way to other nodes (blob/neighbours.h). It lives as long as the server, and api_server_end_waits
  * interrupts it. */
 struct neighbours *api_server_neighbours(struct api_server *server);
+/* The same for another process: see http_neighbours_directions. */
+struct json_t *api_server_directions(struct api_server *server, const struct json_t *names);
 
 /* The kinds that are served: whoever makes others publishes a set here (kinds_publish). */
 struct kinds *api_server_kinds(struct api_server *server);

@@ -1,6 +1,7 @@
 /* Start and stop, and what wakes the threads. See component.h. */
 #include "component/component_internal.h"
 
+#include "base/rand.h"
 #include "client/event.h"
 
 const struct client_resource component_networks = {"katena.io", "v1alpha1", "componentnetworks"};
@@ -145,6 +146,7 @@ struct components *components_start(const struct components_options *options)
                              .terms = json_object(),
                              .promises = json_object(),
                              .announced = json_object()};
+    rand_suffix(c->process, sizeof(c->process) - 1);
     pthread_mutex_init(&c->lock, NULL);
     pthread_mutex_init(&c->shelf_lock, NULL);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)

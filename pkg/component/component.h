@@ -22,6 +22,10 @@ struct components_options {
     /* A new object with the nodes of the chain, this one too: {NAME: {"live", "votes", "serves": true or
      * false}}. Any thread. */
     json_t *(*nodes)(void *arg);
+    /* A new object with which another process can ask the nodes of an array for some minutes: "ca", "cert",
+     * "key", "addresses" by their names, and the "path" before a service's name. NULL: it can't. Any thread.
+     */
+    json_t *(*directions)(void *arg, const json_t *names);
     void *arg;
 };
 

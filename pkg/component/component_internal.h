@@ -20,6 +20,7 @@ extern const struct client_resource component_works, component_autoscalers;
 struct components {
     struct components_options o;
     int64_t started_us; /* monotonic */
+    char process[17];   /* random */
     struct client_watch *network_watch, *watches[COMPONENT_WATCHES];
     struct event_recorder *events;
     bool begun; /* the threads run */
@@ -72,6 +73,9 @@ int belongings_scale(struct client *client, const json_t *network, const json_t 
 void lease_claim(struct components *c, json_t *claims, const json_t *nodes);
 /* Until when, by the monotonic clock, more than half of the voting nodes stand by a claim; 0: they do not. */
 int64_t lease_until(struct components *c, const char *key, const char *holder, const json_t *nodes);
+/* Appends what a guard is to send once this process is gone: that it relies on the claim no more. */
+void lease_farewell(struct components *c, const char *key, const char *holder, const json_t *nodes,
+                    struct buf *out);
 void lease_end(struct components *c);
 
 /* ---- checkpoints.c, for the porter; dir is the folder of the Work ---- */

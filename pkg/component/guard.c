@@ -12,6 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define MESSAGE_MAX 131072
+
 /* No signal that is meant for the node, or for its group, is to end it before it has written. */
 static int spawn(pid_t *pid, int deadlines, int file, const char *last_words)
 {
@@ -53,24 +55,55 @@ bool guard_extend(const struct guard *guard, int64_t until_us)
     return send(guard->fd, &until_us, sizeof(until_us), MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
 }
 
+void guard_entrust(const struct guard *guard, const struct buf *farewell)
+{
+    if (farewell->len > sizeof(int64_t) && farewell->len < MESSAGE_MAX)
+        send(guard->fd, farewell->data, farewell->len, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+void guard_abandon(const struct guard *guard)
+{
+    if (guard->pid)
+        shutdown(guard->fd, SHUT_RDWR);
+}
+
+/* With one direction left open, the guard sees no POLLHUP. */
 void guard_end(struct guard *guard)
 {
     if (!guard->pid)
         return;
-    shutdown(guard->fd, SHUT_RDWR);
-    close(guard->fd);
+    shutdown(guard->fd, SHUT_WR);
     while (waitpid(guard->pid, NULL, 0) < 0 && errno == EINTR)
         continue;
+    close(guard->fd);
     guard->pid = 0;
 }
 
-int guard_run(int deadlines, int file, const char *last_words)
+/* Returns whether katena is gone. A message is a deadline, or by its length a farewell. */
+static bool keep_watch(int deadlines, struct buf *farewell)
 {
+    static char message[MESSAGE_MAX];
     struct pollfd next = {.fd = deadlines, .events = POLLIN};
-    for (int64_t until_us; read(deadlines, &until_us, sizeof(until_us)) == sizeof(until_us);) {
+    int64_t until_us = 0;
+    for (ssize_t len; (len = read(deadlines, message, sizeof(message))) > 0;) {
+        if (len == sizeof(until_us)) {
+            memcpy(&until_us, message, sizeof(until_us));
+        } else {
+            buf_clear(farewell);
+            buf_append(farewell, message, (size_t)len);
+        }
         int64_t left_ms = (until_us - clock_mono_us()) / 1000;
         if (poll(&next, 1, until_us == INT64_MAX ? -1 : left_ms > 0 ? (int)left_ms : 0) <= 0)
-            break;
+            return false;
     }
-    return pwrite(file, last_words, strlen(last_words), 0) < 0;
+    return next.revents & POLLHUP;
+}
+
+int guard_run(int deadlines, int file, const char *last_words, struct buf *farewell)
+{
+    bool gone = keep_watch(deadlines, farewell);
+    bool written = pwrite(file, last_words, strlen(last_words), 0) == (ssize_t)strlen(last_words);
+    if (!gone || !written)
+        buf_clear(farewell);
+    return !written;
 }

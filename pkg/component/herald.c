@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #define LEADER_FILE "leader"
+#define FAREWELL_US (60 * SECOND_US) /* its certificate and addresses age */
 
 /* A pod that is in a network, or was. */
 struct post {
@@ -19,6 +20,8 @@ struct post {
     bool present, chosen, strict;
     int64_t until_us; /* it leads so long; 0: it does not */
     struct guard guard;
+    int64_t farewell_due_us; /* the guard needs a new one then, … */
+    size_t farewell_live;    /* … or when another number of nodes is live */
 };
 
 static struct post *post_of(struct components *c, const json_t *pod)
@@ -68,16 +71,31 @@ static int read_posts(struct components *c, struct err *err)
     return 0;
 }
 
+/* A strict leader without a file has a guard for the farewell alone. */
+static int guard_without_file(struct post *post, struct err *err)
+{
+    bool wanted = post->until_us && post->strict;
+    if (wanted && post->guard.pid && guard_extend(&post->guard, post->until_us))
+        return 0;
+    guard_end(&post->guard);
+    post->farewell_due_us = 0;
+    flow_auto_fd int nowhere = wanted ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
+    return wanted ? guard_start(&post->guard, nowhere, "false", post->until_us, err) : 0;
+}
+
 /* A folder that is not there yet comes with news of its pod. */
 static int tell(struct post *post, struct err *err)
 {
-    flow_auto_fd int dir = post->path ? folder_open(AT_FDCWD, post->path) : -1;
+    if (!post->path)
+        return guard_without_file(post, err);
+    flow_auto_fd int dir = folder_open(AT_FDCWD, post->path);
     mem_auto char *yes = mem_printf("true %lld\n", (long long)post->term),
                   *no = mem_printf("false %lld\n", (long long)post->term);
     if (post->until_us && post->guard.pid && guard_extend(&post->guard, post->until_us) &&
         folder_says(dir, LEADER_FILE, yes))
         return 0;
     guard_end(&post->guard);
+    post->farewell_due_us = 0;
     if (dir < 0 || (!post->until_us && folder_says(dir, LEADER_FILE, no)))
         return 0;
     const char *text = post->until_us ? yes : no;
@@ -100,6 +118,21 @@ static void tell_all(struct components *c, bool leaders, struct plan_time *time)
             continue;
         log_warn("component", "%s: %s", post->key, err.message);
         plan_due(time, time->now_us + COMPONENT_RETRY_US);
+    }
+}
+
+static void entrust_farewells(struct components *c, const json_t *nodes, int64_t now_us)
+{
+    size_t live = lease_live_voters(nodes);
+    for (struct post *post = c->posts; post; post = post->next) {
+        if (!post->guard.pid || !post->strict ||
+            (now_us < post->farewell_due_us && live == post->farewell_live))
+            continue;
+        buf_auto struct buf farewell = BUF_INIT;
+        lease_farewell(c, post->key, post->holder, nodes, &farewell);
+        guard_entrust(&post->guard, &farewell);
+        post->farewell_due_us = now_us + FAREWELL_US;
+        post->farewell_live = live;
     }
 }
 
@@ -141,6 +174,7 @@ int64_t herald_pass(void *arg)
     tell_all(c, false, &time); /* who steps down comes first */
     tell_all(c, true, &time);
     publish(c, nodes);
+    entrust_farewells(c, nodes, time.now_us);
     for (struct post **at = &c->posts; *at;) {
         if ((*at)->present)
             at = &(*at)->next;
@@ -152,6 +186,8 @@ int64_t herald_pass(void *arg)
 
 void herald_end(struct components *c)
 {
+    for (const struct post *post = c->posts; post; post = post->next)
+        guard_abandon(&post->guard);
     while (c->posts)
         post_drop(&c->posts);
 }

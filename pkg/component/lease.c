@@ -51,6 +51,10 @@ int lease_answer(void *arg, const json_t *question, struct sink answer, struct e
     pthread_mutex_lock(&c->lock);
     promises_grant(c->promises, question, granted, clock_mono_us());
     pthread_mutex_unlock(&c->lock);
+    json_object_foreach(json_at(question, "ended"), key, holder)
+    {
+        log_info("component", "%s: its leader has stepped down, as that one's katena has ended", key);
+    }
     return neighbours_write_json(answer, granted, err);
 }
 
@@ -70,7 +74,8 @@ static json_t *next_question(struct voter *v)
             json_object_del(v->grants, key);
     }
     pthread_mutex_unlock(&v->c->lock);
-    return json_pack("{ss sI so}", "asker", v->asker, "number", (json_int_t)++v->number, "claims", claims);
+    return json_pack("{ss ss sI so}", "process", v->c->process, "asker", v->asker, "number",
+                     (json_int_t)++v->number, "claims", claims);
 }
 
 static int64_t ask(void *arg)
@@ -170,6 +175,21 @@ int64_t lease_until(struct components *c, const char *key, const char *holder, c
     }
     pthread_mutex_unlock(&c->lock);
     return latest_us > clock_mono_us() ? latest_us : 0;
+}
+
+void lease_farewell(struct components *c, const char *key, const char *holder, const json_t *nodes,
+                    struct buf *out)
+{
+    json_auto_t *others = json_array();
+    for (const struct voter *v = c->voters; v; v = v->next)
+        if (strcmp(v->name, c->o.node_name) != 0 && json_bool_at(nodes, v->name, "live"))
+            json_array_append_new(others, json_string(v->name));
+    json_auto_t *farewell = json_array_size(others) ? c->o.directions(c->o.arg, others) : NULL;
+    if (!farewell)
+        return;
+    json_object_set_new(farewell, "question",
+                        json_pack("{ss s{ss}}", "process", c->process, "ended", key, holder));
+    json_dump_buf(out, farewell);
 }
 
 void lease_end(struct components *c)

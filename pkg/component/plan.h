@@ -55,7 +55,7 @@ bool network_term_holds(json_t *highest, const json_t *network);
 /* ---- lease_plan.c ---- */
 
 #define LEASE_US (3 * SECOND_US)   /* a leader counts from before it asks, … */
-#define PROMISE_US (5 * SECOND_US) /* … a node from when it answers */
+#define PROMISE_US (4 * SECOND_US) /* … a node from when it answers */
 #define LEASE_HOLDER_MAX 96
 
 /* A leader in its term, as a text. */
@@ -63,10 +63,13 @@ void lease_holder(char out[LEASE_HOLDER_MAX], const json_t *network);
 /* How many nodes are more than half of those that vote; and whether so many are live. */
 size_t lease_majority(const json_t *nodes);
 bool lease_has_majority(const json_t *nodes);
+size_t lease_live_voters(const json_t *nodes);
 /*
- * A question is {"asker", "number", "claims": {KEY OF A NETWORK: HOLDER}}: all that a process wants, so it
- * gives up what it has asked for under a lower number and wants no more. Takes from granted, the claims that
- * this node agrees with, those that it has promised to somebody else, and notes the rest in promises.
+ * A question is {"process", "asker", "number", "claims": {KEY OF A NETWORK: HOLDER}}: all that a process
+ * wants, so it gives up what it has asked for under a lower number and wants no more. Or it is {"process",
+ * "ended": {KEY: HOLDER}}: that process is gone, and the holder has stepped down. Takes from granted, the
+ * claims that this node agrees with, those that it has promised to somebody else, and notes the rest in
+ * promises.
  */
 void promises_grant(json_t *promises, const json_t *question, json_t *granted, int64_t now_us);
 

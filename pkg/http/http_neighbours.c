@@ -1,10 +1,14 @@
 /* See http_neighbours.h. */
 #include "http/http_neighbours.h"
 
+#include "base/mem.h"
 #include "cluster/member_address.h"
 #include "codec/json.h"
 #include "http/http_internal.h"
 #include "http/node_link.h"
+#include "pki/pki.h"
+
+#define PATH "/katena/v1/neighbours/"
 
 /* As node_link.h has them come. A role for all paths is not to give the contents of volumes. */
 static bool is_node(const struct api_identity *who)
@@ -40,6 +44,30 @@ static int refusal(int status, const char *node, const char *service, struct err
                    "node %s answers with status %d", node, status);
 }
 
+static int find_address(char out[NODE_LINK_ADDRESS_MAX], struct api_server *server, const char *node,
+                        struct err *err)
+{
+    int rc = node_link_address(out, server, node, err);
+    return rc && member_address(out, NODE_LINK_ADDRESS_MAX, server, node) ? 0 : rc;
+}
+
+json_t *http_neighbours_directions(struct api_server *server, const json_t *names)
+{
+    mem_auto char *cert = NULL, *key = NULL;
+    struct err err;
+    if (node_link_certificate(server, &cert, &key, &err))
+        return NULL;
+    json_t *addresses = json_object();
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *node = json_or_empty_(json_array_get(names, i));
+        char address[NODE_LINK_ADDRESS_MAX];
+        if (!find_address(address, server, node, &err))
+            json_set_str(addresses, node, address);
+    }
+    return json_pack("{ss ss ss ss so}", "ca", pki_ca_cert(server->pki), "cert", cert, "key", key, "path",
+                     PATH, "addresses", addresses);
+}
+
 /* By HTTP/1.0, whose answer has no framing of its own. */
 int http_neighbours_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
                          struct err *err)
@@ -51,12 +79,10 @@ int http_neighbours_dial(void *server, const char *node, const char *service, co
     int status = 0;
     json_dump_buf(&body, question ?: json_null());
     buf_printf(&request,
-               "POST /katena/v1/neighbours/%s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\n"
+               "POST " PATH "%s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\n"
                "Content-Length: %zu\r\n\r\n%s",
                service, node, body.len, buf_str(&body));
-    int rc = node_link_address(address, server, node, &why);
-    if (rc && member_address(address, sizeof(address), server, node))
-        rc = 0;
+    int rc = find_address(address, server, node, &why);
     rc = rc ?: node_link_open(&link, server, node, address, &why);
     rc = rc ?: link_ask(link, &request, &status, &why);
     if (rc)

@@ -6,6 +6,7 @@
 
 #include <microhttpd.h>
 
+struct api_server;
 struct http_request;
 
 /* On the connection's thread. */
@@ -14,5 +15,10 @@ enum MHD_Result http_neighbours_run(struct http_request *request);
 /* A neighbours_dial_fn for a struct api_server. */
 int http_neighbours_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
                          struct err *err);
+
+/* What a process without this server needs to ask the nodes of an array, for some minutes and not through the
+ * tunnel: {"ca", "cert", "key", "path", "addresses": {NAME: "HOST:PORT"}}, the caller's; NULL: no
+ * certificate. */
+json_t *http_neighbours_directions(struct api_server *server, const json_t *names);
 
 #endif

@@ -7,8 +7,9 @@
 #include "request/local.h"
 #include "validator/registry.h"
 
-static json_t *describe_nodes(void *ledger)
+static json_t *describe_nodes(void *node)
 {
+    struct ledger *ledger = ((struct node *)node)->ledger;
     const struct ledger_kind kind = {component_networks.group, component_networks.resource};
     mem_auto struct ledger_validator *all = mem_calloc(REGISTRY_MAX, sizeof(*all));
     size_t count = ledger_validators(ledger, all, REGISTRY_MAX);
@@ -19,6 +20,11 @@ static json_t *describe_nodes(void *ledger)
                                       all[i].acting, "serves",
                                       all[i].self || !ledger_node_lacks(ledger, all[i].name, &kind)));
     return nodes;
+}
+
+static json_t *directions(void *node, const json_t *names)
+{
+    return api_server_directions(((struct node *)node)->api, names);
 }
 
 void node_start_components(struct node *node)
@@ -32,7 +38,8 @@ void node_start_components(struct node *node)
                                          .data_dir = node->data_dir,
                                          .node_name = node->name,
                                          .nodes = describe_nodes,
-                                         .arg = node->ledger};
+                                         .directions = directions,
+                                         .arg = node};
     node->components = components_start(&options);
 }
 

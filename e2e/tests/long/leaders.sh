@@ -1,4 +1,4 @@
-# Two networks on three nodes, through a cut, a node that hangs and one that is killed: the available one has a leader
+# Two networks on three nodes, through a cut, a node that hangs and ones that are killed: the available one has a leader
 # on each side, the strict one never two, and a checkpoint outlives its node.
 . "$ROOT/e2e/netns.sh"
 trap 'rm -f observing; net_finish' EXIT
@@ -61,6 +61,21 @@ observe() {
 whole
 touch observing
 observe >twice 2>/dev/null &
+
+echo "the guard of a strict leader whose node is killed frees the others of their promises"
+farewell_heard() { grep -q "default/strict: its leader has stepped down" node?.log; }
+for _ in 1 2 3 4; do # on a busy machine it may have just stepped down by itself
+    wait_for 60 find_leader strict
+    term=$(highest strict) began=$(date +%s%3N)
+    net_end "$old" KILL
+    wait_for 60 leads_after strict "$term"
+    echo "the next one leads after $(($(date +%s%3N) - began)) ms"
+    net_node_start "$old"
+    wait_equal 120 3 net_acting "$old"
+    whole
+    if farewell_heard; then break; fi
+done
+farewell_heard || fail "no node has heard from a guard"
 
 echo "a strict leader is cut off"
 wait_for 60 find_leader strict

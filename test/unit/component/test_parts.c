@@ -9,6 +9,7 @@
 #include "codec/json_texts.h"
 
 #include <fcntl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -132,7 +133,7 @@ static void test_a_node_promises_to_one_at_a_time(void **state)
     assert_true(grants(promises, 0, "x", 1, "'n':'a 1'"));
     assert_true(grants(promises, 1, "x", 3, "'n':'a 1'"));
     grants(promises, 1, "x", 2, ""); /* was overtaken */
-    assert_false(grants(promises, 5, "y", 9, "'n':'b 2'"));
+    assert_false(grants(promises, 4, "y", 9, "'n':'b 2'"));
     assert_true(grants(promises, 6, "y", 10, "'n':'b 2'"));
     assert_false(grants(promises, 6, "x", 4, "'n':'a 3'"));
     grants(promises, 6, "y", 11, "");
@@ -204,7 +205,7 @@ static void test_no_link_leads_out_of_a_folder(void **state)
     int line[2];
     assert_int_equal(pipe(line), 0);
     assert_int_equal(write(line[1], &(int64_t){1}, sizeof(int64_t)), sizeof(int64_t));
-    assert_int_equal(guard_run(line[0], file, "false"), 0);
+    assert_int_equal(guard_run(line[0], file, "false", &(struct buf)BUF_INIT), 0);
     assert_true(folder_says(volume, "file", "false"));
     close(line[0]);
     close(line[1]);
@@ -214,6 +215,47 @@ static void test_no_link_leads_out_of_a_folder(void **state)
     assert_int_equal(json_array_size(left), 1);
     assert_true(folder_says(host, "secret", "kept"));
     tree_remove(path);
+}
+
+static void test_a_promise_ends_with_its_process(void **state)
+{
+    (void)state;
+    json_auto_t *promises = json_object(), *granted = jq("{'n':'a 1'}"), *none = json_object();
+    json_auto_t *question = jq("{'process':'p','asker':'x','number':1,'claims':{'n':'a 1'}}");
+    json_auto_t *farewells =
+        jq("[{'process':'before','ended':{'n':'a 1'}},{'ended':{'n':'a 1'}},"
+           "{'process':'p','ended':{'n':'c 0','m':'a 1'}},{'process':'p','ended':{'n':'a 1'}}]");
+    promises_grant(promises, question, granted, at(0).now_us);
+    for (size_t i = 0; i < json_array_size(farewells); i++) {
+        assert_false(grants(promises, 1, "y", 1, "'n':'b 2'"));
+        promises_grant(promises, json_array_get(farewells, i), none, at(1).now_us);
+    }
+    assert_true(grants(promises, 1, "y", 2, "'n':'b 2'"));
+}
+
+/* how: what the node does with its end of the line; -1: nothing. */
+static bool says_farewell(int how, int64_t until_us, int file_flags)
+{
+    buf_auto struct buf entrusted = BUF_INIT, sent = BUF_INIT;
+    int line[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, line), 0);
+    flow_auto_fd int node = line[0], own = line[1], file = open("/dev/null", file_flags);
+    buf_puts(&entrusted, "it has stepped down");
+    assert_true(guard_extend(&(struct guard){.fd = node}, until_us));
+    guard_entrust(&(struct guard){.fd = node}, &entrusted);
+    if (how >= 0)
+        shutdown(node, how);
+    guard_run(own, file, "false", &sent);
+    return !strcmp(buf_str(&sent), buf_str(&entrusted));
+}
+
+static void test_no_farewell_while_the_pod_may_lead(void **state)
+{
+    (void)state;
+    assert_true(says_farewell(SHUT_RDWR, INT64_MAX, O_WRONLY));
+    assert_false(says_farewell(SHUT_RDWR, INT64_MAX, O_RDONLY));
+    assert_false(says_farewell(SHUT_WR, INT64_MAX, O_WRONLY));
+    assert_false(says_farewell(-1, 1, O_WRONLY));
 }
 
 static void test_a_node_that_lags_keeps_all_checkpoints(void **state)
@@ -238,6 +280,8 @@ static const struct CMUnitTest tests[] = {
     NETWORK_TEST(test_a_member_that_flaps_waits_longer),
     cmocka_unit_test(test_terms_of_both_sides_are_used_up),
     NETWORK_TEST(test_a_node_promises_to_one_at_a_time),
+    NETWORK_TEST(test_a_promise_ends_with_its_process),
+    cmocka_unit_test(test_no_farewell_while_the_pod_may_lead),
     NETWORK_TEST(test_who_works),
     cmocka_unit_test(test_a_node_that_lags_keeps_all_checkpoints),
     cmocka_unit_test(test_no_link_leads_out_of_a_folder),
