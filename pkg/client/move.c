@@ -69,10 +69,12 @@ int move_check_volume(const char *claim, const json_t *volume, struct err *err)
     return tied(err, "the claim ", claim);
 }
 
+/* Users write annotations and spec.nodeName, but no status. */
 bool move_brings(const json_t *pod, const char *path)
 {
     const char *names = kube_annotation(pod, MOVE_BRINGS), *slash = strrchr(path, '/');
-    if (!names || !slash)
+    if (!names || !slash ||
+        strcmp(json_str_or_empty(kube_condition(pod, "PodScheduled"), "reason"), MOVE_BOUND) != 0)
         return false;
     mem_auto char *all = mem_printf(",%s,", names), *one = mem_printf(",%s,", slash + 1);
     return strstr(all, one);

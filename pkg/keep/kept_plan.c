@@ -12,6 +12,7 @@
 #include "client/move.h"
 
 #define LEFT_BY "katena.io/left-by" /* a label: the volume whose data it was */
+#define HAD_MAX 8
 
 static bool says(const json_t *object, const char *member, const char *text)
 {
@@ -200,6 +201,19 @@ json_t *kept_sources(const struct kept_view *v)
     return names;
 }
 
+void kept_note_leaving(struct kept_view *v, const char *id)
+{
+    const char *holder = local_volume_node(v->volume), *before = json_str(v->state, "from", "id");
+    if (before && !kept_lists(json_at(v->state, "had"), before))
+        json_array_append_new(json_array_ensure(v->state, "had"), json_string(before));
+    while (json_array_size(json_at(v->state, "had")) > HAD_MAX)
+        json_array_remove(json_at(v->state, "had"), 0);
+    json_object_set_new(v->state, "from",
+                        json_pack("{ss ss ss sb}", "node", holder, "path", local_volume_path(v->volume), "id",
+                                  id, "lost", kept_node_lost(v, holder)));
+    json_object_del(v->state, "last");
+}
+
 /* ---- directories ---- */
 
 bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note)
@@ -215,6 +229,7 @@ bool kept_is_spare(const struct kept_view *v, const json_t *note, const char *id
 {
     json_auto_t *ids = kept_ids(v->state);
     return says(json_object_get(v->state, "from"), "id", id) || kept_lists(ids, id) ||
+           kept_lists(json_at(v->state, "had"), id) ||
            (!json_bool_at(note, "held") && says(note, "base", id));
 }
 

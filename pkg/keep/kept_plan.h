@@ -7,6 +7,7 @@
  *     "on"    {NODE: copy}, where a copy is {"id", "number", "time", "of": the path of the directory}
  *     "last"  the id of the copy with which a holder that is drained gives the volume away
  *     "from"  {"node", "path", "id", "lost"}: who held it before, and with which copy it went on
+ *     "had"   the ids of the copies with which it went on the last times before that
  *
  * Beside each directory lies a note: {"volume", "spec", "base": the id that it was restored from, "held": the
  * volume has named it}.
@@ -46,6 +47,8 @@ bool kept_drained(const struct kept_view *v);
 int kept_rank(const struct kept_view *v, const char *node);
 /* The nodes in reach that have a copy to go on with, the newest first. */
 json_t *kept_sources(const struct kept_view *v);
+/* Notes that it goes on elsewhere with this copy, before the volume names the new directory. */
+void kept_note_leaving(struct kept_view *v, const char *id);
 
 /* Whether a directory has all that the newest copy in reach has, or what became of that. */
 bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note);

@@ -99,10 +99,7 @@ static int go_on(struct kept_pass *p, struct err *err)
                               ? mem_printf("The volume has moved from node %s to node %s, with all its data",
                                            holder, p->keep->node)
                               : loss_text(p, copy);
-    json_object_set_new(v->state, "from",
-                        json_pack("{ss ss ss sb}", "node", holder, "path", local_volume_path(v->volume), "id",
-                                  json_str_or_empty(copy, "id"), "lost", kept_node_lost(v, holder)));
-    json_object_del(v->state, "last");
+    kept_note_leaving(v, json_str_or_empty(copy, "id"));
     local_volume_place(v->volume, p->keep->node, path);
     int rc = kept_write(p, err);
     if (!rc)

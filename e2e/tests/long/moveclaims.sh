@@ -41,8 +41,6 @@ wait_for 60 nk 1 exec one -- sh -c "echo late >/volume/word"
 check_contains "$(move pod/one)" "one moved from node1 to node2 in mode Files"
 check_equal "$(kept_at 1)" node2
 wait_for 60 life one
-# Before the next moves, after which the volume no longer knows the copy that this directory was.
-wait_equal 60 "" find node1/storage -name counts
 
 echo "a drain ends when the volume has left, too"
 nk 1 drain node2 --force --timeout 120s

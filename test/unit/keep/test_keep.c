@@ -95,6 +95,9 @@ static void it_follows_an_evicted_pod_to_where_that_may_run(void **state)
     /* One that has moved is followed, but only from the directory that it left. */
     json_array_set_new(
         v.pods, 0, jq("{'metadata':{'annotations':{'katena.io/brings':'w_0,v_0'}},'spec':{'nodeName':'b'}}"));
+    assert_false(kept_drained(&v)); /* any user can write that */
+    json_object_set_new(json_array_get(v.pods, 0), "status",
+                        jq("{'conditions':[{'type':'PodScheduled','reason':'Moved'}]}"));
     assert_true(kept_drained(&v));
     assert_int_equal(kept_rank(&v, "b"), 0);
     assert_int_equal(kept_rank(&v, "c"), -1);
@@ -120,6 +123,12 @@ static void only_what_the_volume_has_had_is_spare(void **state)
     assert_false(kept_is_spare(&v, held, "other"));
     assert_true(kept_is_spare(&v, unused, "other"));
     assert_false(kept_is_spare(&v, unused, "written"));
+
+    /* It may move on before the node that it has left has looked. */
+    for (char id[] = "a"; *id <= 'j'; ++*id)
+        kept_note_leaving(&v, id);
+    assert_false(kept_is_spare(&v, held, "a"));
+    assert_true(kept_is_spare(&v, held, "b") && kept_is_spare(&v, held, "j"));
 }
 
 static void an_older_copy_counts_until_there_are_enough(void **state)
