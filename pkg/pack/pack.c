@@ -118,6 +118,8 @@ static int put_named(struct packing *p, int dir, const char *name, int depth, st
     flow_auto_fd int fd = pack__step(dir, name, &st);
     if (fd < 0)
         return errno == ENOENT || errno == EXDEV ? 0 : err_set_errno(err, "open %s", name);
+    if (S_ISREG(st.st_mode) && p->options.leaves_out && p->options.leaves_out(p->options.leaves_out_arg, &st))
+        return 0;
     buf_printf(&p->path, "/%s", name);
     int rc = put_entry(p, name, fd, &st, depth, err) ?: check_still(p, fd, err);
     if (!rc) {
@@ -149,12 +151,8 @@ static int put_directory(struct packing *p, int dir, int depth, struct err *err)
     return rc;
 }
 
-int pack_folder(const char *folder, struct sink to, const struct pack_options *options, struct err *err)
+static struct packing packing_begin(struct sink to, const struct pack_options *options)
 {
-    struct stat st;
-    flow_auto_fd int fd = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, &st) != 0)
-        return err_set_errno(err, "pack %s", folder);
     struct packing p = {.to = to, .linked = json_object()};
     if (options)
         p.options = *options;
@@ -162,15 +160,42 @@ int pack_folder(const char *folder, struct sink to, const struct pack_options *o
         p.zstd = ZSTD_createCCtx();
         p.squeezed = mem_alloc(PACK_PIECE);
     }
+    return p;
+}
+
+static void packing_end(struct packing *p)
+{
+    ZSTD_freeCCtx(p->zstd);
+    free(p->squeezed);
+    json_decref(p->linked);
+    buf_free(&p->out);
+    buf_free(&p->path);
+}
+
+int pack_range(int fd, uint64_t from, uint64_t to, struct sink sink, struct err *err)
+{
+    struct packing p = packing_begin(sink, &(struct pack_options){.compress = true});
+    flow_put_number(&p.out, from);
+    flow_put_number(&p.out, to);
+    int rc = pack__read_pieces(fd, from, to, put_piece, &p, err);
+    flow_put_number(&p.out, 0);
+    rc = rc ?: flush(&p, 1, err);
+    packing_end(&p);
+    return rc;
+}
+
+int pack_folder(const char *folder, struct sink to, const struct pack_options *options, struct err *err)
+{
+    struct stat st;
+    flow_auto_fd int fd = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) != 0)
+        return err_set_errno(err, "pack %s", folder);
+    struct packing p = packing_begin(to, options);
     buf_puts(&p.out, PACK_MAGIC);
     int rc = put_entry(&p, "", fd, &st, 0, err) ?: check_still(&p, fd, err);
     rc = rc ?: flush(&p, 1, err);
     if (rc && err)
         err_wrap(err, "pack %s%.200s", folder, buf_str(&p.path));
-    ZSTD_freeCCtx(p.zstd);
-    free(p.squeezed);
-    json_decref(p.linked);
-    buf_free(&p.out);
-    buf_free(&p.path);
+    packing_end(&p);
     return rc;
 }

@@ -34,7 +34,9 @@ struct pack_options {
     uint64_t max_bytes;     /* unpacking: of contents, and 512 for each entry; 0: what the disk takes */
     int64_t still_since_us; /* packing: ERR_CONFLICT if a file was changed since then, by the wall clock; 0:
                                never */
-    const struct pack_elsewhere *elsewhere; /* may be NULL */
+    const struct pack_elsewhere *elsewhere;               /* may be NULL */
+    bool (*leaves_out)(void *arg, const struct stat *st); /* packing: which plain files; may be NULL */
+    void *leaves_out_arg;
 };
 
 /* What changes meanwhile is packed as it is met: freeze the pod for the state of one moment. A mount point is
@@ -45,6 +47,12 @@ int pack_folder(const char *folder, struct sink to, const struct pack_options *o
 /* Into a folder that exists. What is there stays, unless the pack has its name; a mount point of such a name
  * is ERR_CONFLICT. After a failure a part is there. ERR_CORRUPT: it is no pack. ERR_TOO_LARGE: max_bytes. */
 int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err);
+
+/* For a file that grows: its bytes between two offsets, compressed. from is a multiple of PACK_PIECE. */
+int pack_range(int fd, uint64_t from, uint64_t to, struct sink sink, struct err *err);
+/* Appends them to a file, and drops what that had behind from. With options.durable they begin to go to the
+ * disk. */
+int pack_unpack_range(int fd, struct source from, const struct pack_options *options, struct err *err);
 
 /* Calls fn for the pieces of a file's first size bytes that are not all zeros, in order. They begin at
  * multiples of PACK_PIECE, and only the last is shorter. */

@@ -6,6 +6,7 @@
  *             behind that of a directory: its entries by their names, and the kind ENTRY_END alone
  *             behind that of a plain file: its pieces, and the length 0 alone
  *     piece   length, offset; its bytes as a text, compressed if that is shorter than the length
+ *     range   from, to; its pieces, and the length 0 alone
  *
  * A name is one step, never a path, so each file is reached from the descriptor of its directory.
  */
@@ -47,6 +48,9 @@ int entry_apply(const struct entry *e, int fd, struct err *err);
  * EINVAL: the name is no step. */
 int pack__step(int dir, const char *name, struct stat *st);
 bool pack__is_step(const char *name);
+
+/* As pack_read_pieces, from a multiple of PACK_PIECE on. */
+int pack__read_pieces(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, void *arg, struct err *err);
 
 /* A path that leads to what a descriptor has, whatever has become of its name. */
 struct fd_path {

@@ -1,5 +1,5 @@
 /* The contents of a file without its holes. See pack.h. */
-#include "pack/pack.h"
+#include "pack/pack_internal.h"
 
 #include "base/mem.h"
 
@@ -31,11 +31,11 @@ static int read_at(int fd, uint64_t offset, char *out, size_t len, struct err *e
     return 0;
 }
 
-int pack_read_pieces(int fd, uint64_t size, pack_piece_fn fn, void *arg, struct err *err)
+int pack__read_pieces(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, void *arg, struct err *err)
 {
     mem_auto char *piece = mem_alloc(at_most(PACK_PIECE, size + 1));
     int rc = 0;
-    for (uint64_t at = 0; !rc && at < size; at += PACK_PIECE) {
+    for (uint64_t at = from; !rc && at < size; at += PACK_PIECE) {
         off_t data = lseek(fd, (off_t)at, SEEK_DATA);
         if (data < 0 ? errno == ENXIO : (uint64_t)data >= size)
             break;
@@ -47,6 +47,11 @@ int pack_read_pieces(int fd, uint64_t size, pack_piece_fn fn, void *arg, struct 
             rc = fn(arg, at, piece, len, err);
     }
     return rc;
+}
+
+int pack_read_pieces(int fd, uint64_t size, pack_piece_fn fn, void *arg, struct err *err)
+{
+    return pack__read_pieces(fd, 0, size, fn, arg, err);
 }
 
 int pack_write_piece(int fd, uint64_t offset, const char *data, size_t len, struct err *err)

@@ -50,20 +50,25 @@ static int take_piece(struct unpacking *u, int fd, uint64_t size, uint64_t len, 
     return pack_write_piece(fd, offset, u->piece, len, err);
 }
 
+static int take_pieces(struct unpacking *u, int fd, uint64_t size, struct err *err)
+{
+    for (;;) {
+        uint64_t len;
+        int rc = flow_read_number(u->from, &len, err);
+        if (!rc && len)
+            rc = take_piece(u, fd, size, len, err);
+        if (rc || !len)
+            return rc;
+    }
+}
+
 static int take_contents(struct unpacking *u, int fd, const struct entry *e, struct err *err)
 {
     const struct pack_elsewhere *elsewhere = u->options.elsewhere;
     if (e->kind == ENTRY_NOTED)
         return elsewhere ? elsewhere->get(elsewhere->arg, fd, &e->text, err)
                          : err_set(err, ERR_CORRUPT, "its contents are not in the pack");
-    for (;;) {
-        uint64_t len;
-        int rc = flow_read_number(u->from, &len, err);
-        if (!rc && len)
-            rc = take_piece(u, fd, e->size, len, err);
-        if (rc || !len)
-            return rc;
-    }
+    return take_pieces(u, fd, e->size, err);
 }
 
 static int make_file(struct unpacking *u, int dir, const struct entry *e, struct err *err)
@@ -170,6 +175,32 @@ static int take_top(struct unpacking *u, struct err *err)
     return rc ?: fill_directory(u, u->top, &e, 0, err);
 }
 
+static void unpacking_end(struct unpacking *u)
+{
+    ZSTD_freeDCtx(u->zstd);
+    free(u->piece);
+    buf_free(&u->stored);
+}
+
+int pack_unpack_range(int fd, struct source from, const struct pack_options *options, struct err *err)
+{
+    struct unpacking u = {.from = from, .options = *options};
+    uint64_t first, end;
+    struct stat st;
+    int rc = flow_read_number(from, &first, err) ?: flow_read_number(from, &end, err);
+    if (rc)
+        return rc;
+    if (fstat(fd, &st) != 0 || first > (uint64_t)st.st_size || first > end || end > INT64_MAX)
+        return err_set(err, ERR_CORRUPT, "the range does not follow on what the file has");
+    if ((first < (uint64_t)st.st_size && ftruncate(fd, (off_t)first) != 0) || ftruncate(fd, (off_t)end) != 0)
+        return err_set_errno(err, "write");
+    rc = take_pieces(&u, fd, end, err);
+    if (!rc && options->durable)
+        sync_file_range(fd, (off_t)first, 0, SYNC_FILE_RANGE_WRITE);
+    unpacking_end(&u);
+    return rc;
+}
+
 int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err)
 {
     flow_auto_fd int top = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -181,8 +212,6 @@ int pack_unpack(const char *folder, struct source from, const struct pack_option
         rc = err_set_errno(err, "sync");
     if (rc && err)
         err_wrap(err, "unpack into %s", folder);
-    ZSTD_freeDCtx(u.zstd);
-    free(u.piece);
-    buf_free(&u.stored);
+    unpacking_end(&u);
     return rc;
 }

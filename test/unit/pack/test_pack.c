@@ -6,6 +6,7 @@
 #include "scratch.h"
 #include "pack/room.h"
 
+#include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/xattr.h>
@@ -173,10 +174,42 @@ static void room_is_reserved_once(void **state)
     assert_int_equal(umount("a"), 0);
 }
 
+static int carry_range(uint64_t from, uint64_t to)
+{
+    flow_auto_fd int source = open("a/grows", O_RDONLY), target = open("b/grows", O_WRONLY | O_CREAT, 0600);
+    buf_clear(&packed);
+    assert_int_equal(pack_range(source, from, to, sink_of_buf(&packed), NULL), 0);
+    struct source_bytes bytes = {packed.data, packed.len};
+    int rc = pack_unpack_range(target, source_of_bytes(&bytes), &(struct pack_options){0}, NULL);
+    assert_true(rc || !bytes.len);
+    return rc;
+}
+
+static bool is_large(void *arg, const struct stat *st)
+{
+    (void)arg;
+    return st->st_size > 1000;
+}
+
+static void a_file_travels_while_it_grows(void **state)
+{
+    (void)state;
+    sh("head -c 300000 /dev/urandom >a/grows; echo small >a/rest; yes | head -c 2000000 >b/grows");
+    assert_int_equal(carry_range(0, PACK_PIECE), 0);
+    sh("head -c 600000 /dev/zero >>a/grows; yes | head -c 100001 >>a/grows");
+    assert_int_equal(carry_range(2 * PACK_PIECE, 1000001), ERR_CORRUPT);
+    assert_int_equal(carry_range(PACK_PIECE, 1000001), 0);
+    assert_int_equal(pack("a", (struct pack_options){.leaves_out = is_large}), 0);
+    assert_in_range(packed.len, 1, 1000);
+    assert_int_equal(unpack((struct pack_options){0}), 0);
+    sh("diff -r a b");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 static const struct CMUnitTest tests[] = {
     TEST(all_of_a_folder_comes_back),
     TEST(a_layer_is_laid_over_a_root),
+    TEST(a_file_travels_while_it_grows),
     TEST(room_is_reserved_once),
     TEST(mounts_are_not_entered),
     TEST(links_that_are_there_are_replaced),
