@@ -55,11 +55,11 @@ static int place(struct controller *self, json_t *move, const json_t *pod, int64
     return rc ?: client_update(self->client, &kube_moves, "status", move, NULL, err);
 }
 
-static int expire(struct controller *self, const json_t *move, int64_t now_us, int64_t *due_us,
-                  struct err *err)
+static int expire(struct controller *self, const json_t *move, const json_t *moves, int64_t now_us,
+                  int64_t *due_us, struct err *err)
 {
     *due_us = kube_time(json_str(move, "status", "completionTime")) + MOVE_KEPT_US;
-    if (now_us < *due_us || kube_deleting(move))
+    if ((now_us < *due_us && !move_outnumbered(moves, move)) || kube_deleting(move))
         return 0;
     json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(move));
     return client_delete(self->client, &kube_moves, kube_namespace(move), kube_name(move), options, err);
@@ -68,8 +68,6 @@ static int expire(struct controller *self, const json_t *move, int64_t now_us, i
 static int sync_move(struct controller *self, json_t *move, const json_t *first, const json_t *pod,
                      int64_t now_us, int64_t *due_us, struct err *err)
 {
-    if (move_ended(move))
-        return expire(self, move, now_us, due_us, err);
     const char *failure = move_hopeless(move, first, pod, now_us, due_us);
     if (!failure)
         return json_at(move, "status", "to") ? 0 : place(self, move, pod, now_us, err);
@@ -133,7 +131,9 @@ static int move_sync(struct controller *self, const struct sync_in *in, int64_t 
     const json_t *first = move_first(moves);
     for (size_t i = 0; i < json_array_size(moves); i++) {
         int64_t due_us;
-        if (sync_move(self, json_array_get(moves, i), first, pod, in->now_us, &due_us, err))
+        json_t *move = json_array_get(moves, i);
+        if (move_ended(move) ? expire(self, move, moves, in->now_us, &due_us, err)
+                             : sync_move(self, move, first, pod, in->now_us, &due_us, err))
             return err->code;
         if (due_us > in->now_us && (!*again_us || due_us - in->now_us < *again_us))
             *again_us = due_us - in->now_us;

@@ -44,6 +44,26 @@ const char *move_hopeless(const json_t *move, const json_t *first, const json_t 
     return now_us >= *due_us ? "the pod's node has not begun within spec.timeoutSeconds" : NULL;
 }
 
+static uint64_t version_of(const json_t *move)
+{
+    return strtoull(json_str_or_empty(move, "metadata", "resourceVersion"), NULL, 10);
+}
+
+static bool has_succeeded(const json_t *move)
+{
+    return !strcmp(json_str_or_empty(move, "status", "phase"), "Succeeded");
+}
+
+bool move_outnumbered(const json_t *moves, const json_t *move)
+{
+    int newer = 0;
+    for (size_t i = 0; has_succeeded(move) && i < json_array_size(moves) && newer < MOVE_KEPT_MAX; i++) {
+        const json_t *other = json_array_get(moves, i);
+        newer += has_succeeded(other) && version_of(other) > version_of(move);
+    }
+    return newer == MOVE_KEPT_MAX;
+}
+
 bool move_takes_turns(const json_t *move)
 {
     return kube_label(move, MOVE_EVICTED) &&
@@ -55,7 +75,7 @@ static uint64_t place_in_line(const json_t *move)
 {
     if (strcmp(json_str_or_empty(move, "status", "phase"), "Pending") != 0)
         return 0;
-    return strtoull(json_str_or_empty(move, "metadata", "resourceVersion"), NULL, 10);
+    return version_of(move);
 }
 
 static int count_ahead(const json_t *moves, const json_t *own)

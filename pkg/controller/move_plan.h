@@ -7,6 +7,9 @@
 
 /* How long a Move stays after its end. */
 #define MOVE_KEPT_US (3600 * INT64_C(1000000))
+/* One that has succeeded goes earlier when its pod has so many newer ones: each change reads them all. */
+#define MOVE_KEPT_MAX 20
+bool move_outnumbered(const json_t *moves, const json_t *move);
 
 /* The one that is carried out; NULL: all have ended. */
 json_t *move_first(const json_t *moves);

@@ -1,4 +1,4 @@
-/* Which Moves of a drain wait for others. */
+/* Which Moves of a drain wait for others, and which of a pod are kept. */
 #include "json_text.h"
 #include "unit.h"
 
@@ -44,9 +44,22 @@ static void test_who_holds_nobody_up(void **state)
     }
 }
 
+static void test_only_the_newest_successes_stay(void **state)
+{
+    (void)state;
+    json_auto_t *moves = jq("[{'metadata':{'resourceVersion':'1'},'status':{'phase':'Failed'}},"
+                            "{'metadata':{'resourceVersion':'999'},'status':{'phase':'Pending'}}]");
+    for (int version = 9; version <= 9 + MOVE_KEPT_MAX; version++)
+        json_array_append_new(
+            moves, jq("{'metadata':{'resourceVersion':'%d'},'status':{'phase':'Succeeded'}}", version));
+    for (size_t i = 0; i < json_array_size(moves); i++)
+        assert_int_equal(move_outnumbered(moves, json_array_get(moves, i)), i == 2);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_last_waits_for_a_while),
     cmocka_unit_test(test_who_holds_nobody_up),
+    cmocka_unit_test(test_only_the_newest_successes_stay),
 };
 
 UNIT_MAIN(tests)
