@@ -101,7 +101,7 @@ spec:
               sentMillis:
                 type: "integer"
                 format: "int64"
-                description: "How long it took to pack, send and unpack that."
+                description: "How much longer it took until the target had all of that. Sending begins while the pod is saved."
               resumedMillis:
                 type: "integer"
                 format: "int64"
@@ -125,7 +125,7 @@ spec:
               completionTime:
                 type: "string"
                 format: "date-time"
-                description: "When it ended. It is deleted an hour later."
+                description: "When it ended. It is deleted an hour later, or when it has succeeded and 20 later Moves of its pod have, too."
               bytesAhead:
                 type: "integer"
                 format: "int64"

@@ -63,7 +63,7 @@ def main(folder):
             verdict = f" under {bound}: {'met' if ours[1] < bound else 'MISSED'}" if bound else ""
             print(f"  {step:9}{columns(ours)} |{columns(theirs)} |{verdict}")
             rows.append((step, ours, theirs))
-    print('\nOur "transmit" has packing and unpacking in it, which the paper counts for "save" and "resume".')
+    print('\nOur "transmit" is from the end of "save" until the target has all, unpacked: sending begins while the pod is saved.')
     print('wrong in the paper: CRIU is "nearly 10-fold" faster in its text, 3.4-fold by its table 3')
     (folder / "figure10.svg").write_text("\n".join(draw(rows)))
 

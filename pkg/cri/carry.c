@@ -169,6 +169,11 @@ bool carry_under_way(const char *dir)
     return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB);
 }
 
+char *carry_pages(const char *dir, uint64_t number)
+{
+    return mem_printf("%s/pages-%ju.img", dir, (uintmax_t)number);
+}
+
 static char *order_path_of(const char *data_dir, const char *id)
 {
     return mem_printf("%s/containerd/" CARRY_ORDERS "/%s", data_dir, id);

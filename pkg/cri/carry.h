@@ -17,6 +17,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #define CARRY_ORDERS "orders"               /* a folder in containerd's */
 #define CARRY_ORDER_VARIABLE "KATENA_ORDER" /* tells the runtime the path of one */
@@ -38,6 +39,8 @@ int carry_save(const char *id, const char *dir, const char *ahead, bool connecti
  * written since the last of these. */
 int carry_save_ahead(const char *id, const char *dir, struct err *err);
 bool carry_under_way(const char *dir);
+/* The path of a file of a save that has pages of memory. They are numbered from 1, and CRIU only appends. */
+char *carry_pages(const char *dir, uint64_t number);
 /* Puts what CRIU has complained of in a log of dir, if anything, in the place of err's message. */
 int carry_explain(const char *dir, const char *log, struct err *err);
 

@@ -148,6 +148,18 @@ int move_folders(const struct kubelet_pod *pod, const json_t *object, json_t **o
     return rc;
 }
 
+json_t *move_growing(const struct kubelet_pod *pod)
+{
+    mem_auto char *layers = move_path(pod, "layers", ""), *memory = move_path(pod, "memory", "");
+    return json_pack("{ss ss}", "layers", layers, "memory", memory);
+}
+
+bool move_grows(const json_t *growing, const char *folder)
+{
+    return !strcmp(json_str_or_empty(growing, "layers"), folder) ||
+           !strcmp(json_str_or_empty(growing, "memory"), folder);
+}
+
 /* ---- the turn ---- */
 
 static enum move_state state_of(const struct kubelet_pod *pod)
@@ -199,6 +211,7 @@ static struct move_step decide(struct kubelet_pod *pod)
                                    .trouble = move->trouble,
                                    .late = clock_wall_us() > json_int_or(0, move->record, "deadline"),
                                    .deleted = move->deleted,
+                                   .streams = json_bool_at(move->heard, "streams"),
                                    .ahead = state == MOVE_OFFERED && move_mode(pod) == MOVE_MEMORY &&
                                             carry_tracks_memory()};
     if (view.other.attempt == view.own.attempt && json_str(move->heard, "reason"))
@@ -235,6 +248,8 @@ static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move
         room_give_back(&pod->move->room, ROOM_ALL);
     if (!rc && move_at_rest(step.next))
         move_records_sweep(pod->kubelet->moves);
+    if (!rc && move_at_rest(step.next))
+        mem_trim(); /* each move's threads have other arenas, which would all keep its buffers */
     if (!rc)
         return true;
     log_warn("kubelet", "moving %s/%s: %s", pod->namespace, pod->name, err.message);

@@ -5,19 +5,26 @@
  *     move_api.c       the Move and the pod's binding
  *     move_records.c   <data-dir>/moves/<uid of the pod>
  *     move_talk.c      the other node
+ *     move_send.c, move_fetch.c   what is saved, on its way
  *     move_source.c, move_target.c, move_ahead.c   the actions
  *
  * A record is JSON: namespace, pod, state, attempt, other (the node), move and moveUID, spec and status (of
  * the Move), deadline and stopped (this node's wall clock), containers (by name: id, upper, restarts,
  * ready, started; or id and ended), folders (that the source sends), images (that the target has), reason,
  * guest (address, and sandbox that has it), follow (the target's: paths of kept volumes at the source),
- * followBytes (the source's), ahead (by the names of containers: the id of the run that was copied ahead).
+ * followBytes (the source's), ahead (by the names of containers: the id of the run that was copied ahead),
+ * streams (the source sends while it saves), growing (once the pod stands still: see move_growing), saved
+ * (when that was over; monotonic).
+ *
+ * MOVE_SERVICE_FOLDERS answers with a pack of each folder. MOVE_SERVICE_STREAM begins while the source saves,
+ * and answers with parts, each behind the number of its kind.
  */
 #ifndef KATENA_KUBELET_MOVE_INTERNAL_H
 #define KATENA_KUBELET_MOVE_INTERNAL_H
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "blob/neighbours.h"
 #include "client/kube.h"
 #include "client/move.h"
 #include "codec/json.h"
@@ -27,6 +34,17 @@
 #include "pack/room.h"
 
 #define MOVE_SECOND INT64_C(1000000)
+#define MOVE_SERVICE_FOLDERS "move-folders"
+#define MOVE_SERVICE_STREAM "move-stream"
+#define MOVE_UNFINISHED ".new" /* ends the name of a layer that is being packed */
+
+enum move_part {
+    MOVE_PART_NONE,   /* the source is still at it */
+    MOVE_PART_STILL,  /* packs of the folders that do not grow */
+    MOVE_PART_GROWTH, /* a container's name; 0 for its layer, or the number of carry_pages; a range of that */
+    MOVE_PART_REST,   /* the last: the record, with the microseconds of "overlap" with the save; packs of the
+                         folders that grew, without the files that have gone whole */
+};
 
 struct moves {
     struct kubelet *kubelet;
@@ -54,6 +72,10 @@ int move_records_load(struct moves *moves, struct err *err);
 json_t *move_record_get(struct moves *moves, const char *uid); /* NULL: there is none */
 /* The same, after a second or as soon as it says something else than known. */
 json_t *move_record_await(struct moves *moves, const char *uid, struct move_side known);
+/* The same, after so long or as soon as it differs in anything from known. */
+json_t *move_record_next(struct moves *moves, const char *uid, const json_t *known, int64_t wait_us);
+/* Lets other threads see what has changed within a state. */
+void move_record_share(struct moves *moves, const char *uid, const json_t *record);
 /* Fails, and changes nothing, when a state that must last cannot be written. */
 int move_record_put(struct moves *moves, const char *uid, json_t *record, enum move_state state,
                     struct err *err);
@@ -71,6 +93,9 @@ bool move_carries(const struct kubelet_container *c);         /* it is one that 
 char *move_path(const struct kubelet_pod *pod, const char *part, const char *container); /* may be "" */
 /* The paths of all that travels, in the same order on both nodes. Makes those that are the move's own. */
 int move_folders(const struct kubelet_pod *pod, const json_t *object, json_t **out, struct err *err);
+/* Those of them that saving writes to: {"layers", "memory"}, the caller's. */
+json_t *move_growing(const struct kubelet_pod *pod);
+bool move_grows(const json_t *growing, const char *folder);
 uint64_t move_layer_bytes(const struct kubelet_container *c); /* of its packed layer; 0: there is none */
 /* Makes a part anew, as a tmpfs, and adds its path to folders. */
 int move_add_memory(const struct kubelet_pod *pod, const char *part, json_t *folders, struct err *err);
@@ -86,6 +111,14 @@ void move_serve(struct moves *moves);
 void move_withdraw(struct moves *moves);
 /* Waits a second for news of the other node. */
 int move_listen(struct kubelet_pod *pod, struct err *err);
+int move_reach(struct kubelet_pod *pod, struct err *err); /* the same without waiting for news */
+void move_hear(struct kubelet_pod *pod, json_t *record);  /* takes the other node's over */
+int move_ask(struct kubelet_pod *pod, const char *service, int patience_s, struct neighbours_call **out,
+             struct err *err);
+
+/* move_send.c; they are neighbours_service_fn */
+int move_answer_folders(void *moves, const json_t *question, struct sink answer, struct err *err);
+int move_answer_stream(void *moves, const json_t *question, struct sink answer, struct err *err);
 
 /* The actions of move_plan.h. Those that cannot be given up can be repeated. */
 typedef int move_action_fn(struct kubelet_pod *pod, const json_t *object, struct err *err);

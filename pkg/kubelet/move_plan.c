@@ -100,7 +100,8 @@ static struct move_step plan_target(const struct move_view *view)
         return step(MOVE_PREPARE, MOVE_READY);
     if (state == MOVE_READY && other_is(view, MOVE_AHEAD))
         return step(MOVE_FETCH_AHEAD, MOVE_PRIMED);
-    if ((state == MOVE_READY || state == MOVE_PRIMED) && other_is(view, MOVE_SAVED))
+    bool sends = other_is(view, MOVE_SAVED) || (view->streams && other_is(view, MOVE_SAVING));
+    if ((state == MOVE_READY || state == MOVE_PRIMED) && sends)
         return step(MOVE_FETCH, MOVE_RECEIVED);
     if (state == MOVE_RECEIVED)
         return step(MOVE_RESTORE, MOVE_RESTORED);

@@ -70,6 +70,7 @@ struct move_view {
     bool trouble; /* an action has failed, the node has restarted, or the Move was deleted */
     bool late;
     bool deleted; /* the pod */
+    bool streams; /* the other node sends while it saves; a fetch succeeds only once it is Saved */
     bool ahead;   /* this node can copy its memory ahead */
 };
 

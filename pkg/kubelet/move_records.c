@@ -71,6 +71,26 @@ json_t *move_record_await(struct moves *moves, const char *uid, struct move_side
     return move_record_get(moves, uid);
 }
 
+json_t *move_record_next(struct moves *moves, const char *uid, const json_t *known, int64_t wait_us)
+{
+    int64_t until_us = clock_mono_us() + wait_us;
+    const struct timespec until = {until_us / MOVE_SECOND, until_us % MOVE_SECOND * 1000};
+    pthread_mutex_lock(&moves->lock);
+    while (json_equal(json_object_get(moves->records, uid), known) &&
+           !pthread_cond_clockwait(&moves->changed, &moves->lock, CLOCK_MONOTONIC, &until))
+        continue;
+    pthread_mutex_unlock(&moves->lock);
+    return move_record_get(moves, uid);
+}
+
+void move_record_share(struct moves *moves, const char *uid, const json_t *record)
+{
+    pthread_mutex_lock(&moves->lock);
+    json_object_set_new(moves->records, uid, json_deep_copy(record));
+    pthread_cond_broadcast(&moves->changed);
+    pthread_mutex_unlock(&moves->lock);
+}
+
 static int store(const struct moves *moves, const char *uid, const json_t *record, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s", moves->dir, uid);
@@ -97,10 +117,7 @@ int move_record_put(struct moves *moves, const char *uid, json_t *record, enum m
     json_set_str(record, "state", move_state_name(state));
     log_info("kubelet", "move %s/%s: %s", json_str_or_empty(record, "namespace"),
              json_str_or_empty(record, "move"), move_state_name(state));
-    pthread_mutex_lock(&moves->lock);
-    json_object_set_new(moves->records, uid, json_deep_copy(record));
-    pthread_cond_broadcast(&moves->changed);
-    pthread_mutex_unlock(&moves->lock);
+    move_record_share(moves, uid, record);
     return 0;
 }
 

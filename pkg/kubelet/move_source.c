@@ -15,6 +15,8 @@
 
 /* What a move that has stopped its pod leaves free of the disk. Below that, pods are evicted. */
 #define LAST_SPARE_PERCENT 5
+/* How old the target's last word may be when the pod is given. */
+#define FRESH_US (MOVE_SECOND / 20)
 
 /* The run that is saved; NULL: the container has none. */
 static const char *saved_id(const struct kubelet_container *c)
@@ -181,6 +183,7 @@ int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
         count_connections(pod, object, err) || (move_keeps(pod) && lend_address(pod, err)))
         return err->code;
     json_object_set(pod->move->record, "containers", containers);
+    json_object_set_new(pod->move->record, "streams", json_boolean(move_mode(pod) != MOVE_RESTART));
     move_tell_phase(pod, "Saving");
     return tree_remove(layers) ? err_set_errno(err, "remove %s", layers) : 0;
 }
@@ -189,7 +192,8 @@ int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
 static int save_layer(const struct kubelet_container *c, struct err *err)
 {
     const char *upper = json_str(move_facts(c), "upper");
-    mem_auto char *path = move_path(c->pod, "layers", c->name), *fresh = mem_printf("%s.new", path);
+    mem_auto char *path = move_path(c->pod, "layers", c->name),
+                  *fresh = mem_printf("%s" MOVE_UNFINISHED, path);
     if (!upper || !access(path, F_OK))
         return 0;
     flow_auto_fd int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -243,18 +247,28 @@ int move_save(struct kubelet_pod *pod, const json_t *object, struct err *err)
         rc = sandbox_net_shut(object, pod->sandbox_id, true, err);
     if (!rc && memory)
         rc = count_connections(pod, object, err);
-    for (size_t i = 0; !rc && memory && i < pod->container_count; i++)
-        rc = saved_id(pod->containers[i]) ? save_memory(pod->containers[i], err) : 0;
+    if (!rc) { /* from here on it is sent; the layers come first, so as to travel while CRIU works */
+        json_object_set_new(pod->move->record, "growing", move_growing(pod));
+        move_record_share(pod->kubelet->moves, pod->uid, pod->move->record);
+    }
     for (size_t i = 0; !rc && i < pod->container_count; i++)
         rc = save_layer(pod->containers[i], err);
+    for (size_t i = 0; !rc && memory && i < pod->container_count; i++)
+        rc = saved_id(pod->containers[i]) ? save_memory(pod->containers[i], err) : 0;
+    json_set_int(pod->move->record, "saved", clock_mono_us());
     json_set_int(move_status(pod), "savedMillis", (clock_mono_us() - began_us) / 1000);
     return rc;
 }
 
+/* A pod that is given into a cut stands still until that ends. A cut that has begun makes the binding slow.
+ */
 int move_give(struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
     (void)object;
-    return move_bind(pod, json_str_or_empty(pod->move->record, "other"), err);
+    int rc = move_bind(pod, json_str_or_empty(pod->move->record, "other"), err);
+    if (!rc && clock_mono_us() - pod->move->heard_us > FRESH_US && move_reach(pod, err))
+        rc = err_wrap(err, "the target does not answer at the handover");
+    return rc;
 }
 
 static int reopen(struct kubelet_pod *pod, const json_t *object, struct err *err)
@@ -290,7 +304,7 @@ static int save_ended_layer(const struct kubelet_container *c, struct err *err)
     if (!copy.bytes && measure_layer(&copy, facts, err))
         return err->code;
     json_set_int(facts, "layerBytes", (int64_t)copy.bytes);
-    mem_auto char *fresh = mem_printf("%s.new", path);
+    mem_auto char *fresh = mem_printf("%s" MOVE_UNFINISHED, path);
     unlink(fresh); /* what a crash has left takes room */
     return check_last_room(copy.kubelet, copy.bytes, err) ?: save_layer(c, err);
 }

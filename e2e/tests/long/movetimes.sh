@@ -1,6 +1,17 @@
 # Moves with the sizes of state of the paper on migration, and a drain. ./hack/paper measures both.
 . "$ROOT/e2e/moving.sh"
 has_criu || return 0
+
+# While there is a file "hold", a save does not end.
+mkdir bin
+cat >bin/criu <<END
+#!/bin/sh
+[ -e $PWD/hold ] && [ "\${CRIU_CONFIG_FILE##*/}" = settings ] || exec $CRIU_CACHE/criu "\$@"
+$CRIU_CACHE/criu "\$@" || exit
+while [ -e $PWD/hold ] && [ -e "\${CRIU_CONFIG_FILE%/*}/pages-1.img" ]; do sleep 0.05; done
+END
+chmod +x bin/criu
+PATH=$PWD/bin:$PATH
 moving_begin 2
 
 # move_once POD MODE
@@ -12,8 +23,17 @@ move_once() {
     : >witnessed
 }
 
+echo "memory and volumes are at the target before the save has ended"
+arrived() { [ -n "$(find node2/pods/*/move/memory -name pages-1.img -size +14M)" ] && ls node2/pods/*/volumes/*/v/counts; }
 counter_start small 15
-move_once small memory
+touch hold
+move_once small memory &
+mover=$!
+wait_for 60 arrived
+check_equal "$(grep -c ': Saved$' node1.log)" 0
+rm hold
+wait $mover
+
 counter_start large 96
 move_once large memory
 counter_start files 0

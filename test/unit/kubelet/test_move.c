@@ -55,14 +55,20 @@ static void reach(struct search *s, struct world w)
     s->slots[at] = s->count;
 }
 
-static struct move_step plan_of(const struct search *s, const struct node *n, bool late, bool ahead)
+/* The bits of way: it is late, it copies ahead, the other streams. A fetch waits for the end of a save. */
+static struct move_step plan_of(const struct search *s, struct world w, int i, int way)
 {
-    return s->plan(&(struct move_view){.own = side_of(n->own),
-                                       .other = side_of(n->other),
-                                       .heard = n->heard,
-                                       .trouble = n->trouble,
-                                       .late = late,
-                                       .ahead = ahead});
+    const struct node *n = &w.nodes[i];
+    struct move_step step = s->plan(&(struct move_view){.own = side_of(n->own),
+                                                        .other = side_of(n->other),
+                                                        .heard = n->heard,
+                                                        .trouble = n->trouble,
+                                                        .late = way & 1,
+                                                        .ahead = way & 2,
+                                                        .streams = way & 4});
+    struct side other = w.nodes[!i].own;
+    bool waits = step.action == MOVE_FETCH && other.state == MOVE_SAVING && other.attempt == n->own.attempt;
+    return waits ? (struct move_step){MOVE_PASS, n->own.state} : step;
 }
 
 static struct world entered(struct world w, int i, enum move_state state, bool written)
@@ -124,8 +130,8 @@ static void explore_node(struct search *s, struct world w, int i)
         next.nodes[i].own.attempt++;
         reach(s, entered(next, i, MOVE_OFFERED, false));
     }
-    for (int way = 0; way < 4 && !move_at_rest(n->own.state); way++) {
-        struct move_step step = plan_of(s, n, way & 1, way & 2);
+    for (int way = 0; way < 8 && !move_at_rest(n->own.state); way++) {
+        struct move_step step = plan_of(s, w, i, way);
         next = step.action == MOVE_LISTEN ? listened(w, i) : acted(s, w, i, step.action);
         reach(s, entered(next, i, step.next, false));
         reach(s, entered(next, i, step.next, move_at_rest(step.next)));
@@ -144,7 +150,7 @@ static struct world settled(struct search *s, struct world w)
         w = offered(w, i);
         if (move_at_rest(w.nodes[0].own.state) && move_at_rest(w.nodes[1].own.state))
             return w;
-        struct move_step step = plan_of(s, &w.nodes[i], false, true);
+        struct move_step step = plan_of(s, w, i, 2 | 4);
         w = entered(step.action == MOVE_LISTEN ? listened(w, i) : acted(s, w, i, step.action), i, step.next,
                     true);
     }
