@@ -5,9 +5,20 @@
 report() { tee -a "$PAPER_REPORT"; }
 now_ms() { date +%s%3N; }
 
+# As a host has it. CRIU keeps what it has found out about the kernel only there, and else finds it out at each call.
+run_in_memory() {
+    local dir
+    [ -n "${E2E_PRIVATE:-}" ] && [ "$(stat -fc %T /run)" != tmpfs ] || return 0
+    mkdir run
+    mount -t tmpfs -o mode=755 none run
+    for dir in /run/*/; do mkdir ".$dir" && mount --rbind "$dir" ".$dir"; done
+    mount --no-mtab --move run /run
+}
+
 # Two nodes, whose pods the test can reach.
 pair_begin() {
     local i
+    run_in_memory
     moving_begin 2
     for i in 1 2; do ip route add "$(nk 1 get node "node$i" -o 'jsonpath={.spec.podCIDR}')" via "10.99.0.$i"; done
 }

@@ -14,8 +14,10 @@ holdings() {
 counter_start endurance 15
 before=$(holdings) began=$(now_ms)
 to_and_fro endurance Memory "$moves"
+took=$(($(now_ms) - began))
+wait_equal 60 1 sh -c 'ls -d node?/pods/* | wc -l'
 report <<END
-$moves moves in a row of a pod of 15 MiB, one every $((($(now_ms) - began) / moves)) ms
+$moves moves in a row of a pod of 15 MiB, one every $((took / moves)) ms
   none has failed; of $(nk 1 exec endurance -- tail -1 /volume/counts) counts none is lost or doubled
   no answer for $(jq -rs 'map(.silentMillis) | sort | "\(.[length / 2 | floor]) ms in the median, \(last) at most"' "$PAPER_DIR/endurance.jsonl")
   the first node before: $before
