@@ -15,6 +15,7 @@
 
 #define ANSWER_SIZE 32768
 #define RULE_PRIORITY 107 /* before those of VPNs, which take all that is left */
+#define LOOPBACK 1        /* its index in each network namespace */
 
 struct netlink {
     int fd;
@@ -56,6 +57,13 @@ static void put_ip(struct request *request, unsigned short type, const struct ip
     put(request, type, ip->bytes, ip->family == IP_V6 ? 16 : 4);
 }
 
+static uint32_t table_of(const struct netlink *nl, const struct route *route)
+{
+    if (route->kind == ROUTE_BACK)
+        return nl->tables | route->number;
+    return route->kind == ROUTE_LAST ? RT_TABLE_DEFAULT : RT_TABLE_MAIN;
+}
+
 static void put_route(struct request *request, const struct netlink *nl, const struct route *route, bool add)
 {
     request->head.nlmsg_type = add ? RTM_NEWROUTE : RTM_DELROUTE;
@@ -64,12 +72,12 @@ static void put_route(struct request *request, const struct netlink *nl, const s
     request->route.rtm_protocol = ROUTES_PROTOCOL;
     request->route.rtm_type = RTN_UNICAST;
     put_ip(request, RTA_DST, &route->network);
-    if (route->kind == ROUTE_FAR)
-        put_u32(request, RTA_OIF, nl->tunnel);
+    if (route->kind == ROUTE_FAR || route->kind == ROUTE_LAST)
+        put_u32(request, RTA_OIF, route->kind == ROUTE_FAR ? nl->tunnel : LOOPBACK);
     else
         put_ip(request, RTA_GATEWAY, &route->gateway);
     put_u32(request, RTA_PRIORITY, nl->metric);
-    put_u32(request, RTA_TABLE, route->kind == ROUTE_BACK ? nl->tables | route->number : RT_TABLE_MAIN);
+    put_u32(request, RTA_TABLE, table_of(nl, route));
 }
 
 static void put_rule(struct request *request, const struct netlink *nl, const struct route *rule, bool add)
@@ -110,6 +118,8 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
         return 0;
     if (route->kind == ROUTE_FAR)
         return err_set_errno(err, "change a route into the tunnel");
+    if (route->kind == ROUTE_LAST)
+        return err_set_errno(err, "change the route to Services, on the loopback interface");
     return route->kind == ROUTE_RULE
                ? err_set_errno(err, "change a rule for the answers of pods")
                : err_set_errno(err, "route to the pods of the node at %s, which must be a neighbour",
@@ -154,8 +164,10 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
     get(&interface, sizeof(interface), head, RTA_OIF);
     if (nl->tunnel && interface == nl->tunnel)
         *out = (struct route){.kind = ROUTE_FAR, .network = out->network};
-    return message->rtm_protocol == ROUTES_PROTOCOL && priority == nl->metric &&
-           (back || table == RT_TABLE_MAIN) && !(message->rtm_flags & RTM_F_CLONED);
+    if (table == RT_TABLE_DEFAULT)
+        *out = (struct route){.kind = ROUTE_LAST, .network = out->network};
+    return message->rtm_protocol == ROUTES_PROTOCOL && priority == nl->metric && table == table_of(nl, out) &&
+           !(message->rtm_flags & RTM_F_CLONED);
 }
 
 /* One packet of a dump; false at its end. */

@@ -8,6 +8,9 @@
  * (ruleset_return.c): a routing table with one route, to that node, and a rule that sends there what this
  * node's pods answer with its mark.
  *
+ * The kernel wants a route before it asks the rules of Services. For a host without a default route there is
+ * one to their network in the table that IPv4 looks at last.
+ *
  * Routes and rules are known as ours by their protocol number, and by their metric or table, so those of
  * others, and of another node on this host, stay alone.
  */
@@ -24,6 +27,7 @@ enum route_kind {
     ROUTE_FAR,  /* to network through the tunnel */
     ROUTE_BACK, /* the same in the table for number; the network is all */
     ROUTE_RULE, /* what comes from network with the mark number takes that table */
+    ROUTE_LAST, /* to network, of IPv4, when the host has no other route there */
 };
 
 /* Has no padding, and is 0 where its kind has nothing. */

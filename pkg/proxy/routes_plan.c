@@ -94,7 +94,7 @@ struct routes routes_plan(const struct proxy_model *m, const struct ruleset_opti
 {
     const json_t *own = json_object_get(m->nodes, options->node_name);
     struct routes routes = {.count = 0};
-    struct ip_pair clusters, pods;
+    struct ip_pair clusters, pods, services;
     struct route route;
     const char *name;
     json_t *node;
@@ -113,6 +113,8 @@ struct routes routes_plan(const struct proxy_model *m, const struct ruleset_opti
     free(far.items);
     for (size_t i = 0; i < pods.count; i++)
         add_ways(&routes, ways, &pods.items[i]);
+    if (ip_pair_parse_networks(&services, options->service_cidr) && ip_pair_find(&services, IP_V4))
+        routes_add(&routes, &(struct route){.kind = ROUTE_LAST, .network = *ip_pair_find(&services, IP_V4)});
     return routes;
 }
 

@@ -68,6 +68,7 @@ inside test ! -e /etc/resolv.conf
 run_pod early
 m expose pod early --type NodePort --port 80 --target-port 8080
 read -r ip port < <(m get service early -o 'jsonpath={.spec.clusterIP} {.spec.ports[0].nodePort}{"\n"}')
+wait_equal 60 early inside curl -s -m 2 --noproxy "*" "http://$ip/"
 
 echo "systemd-resolved comes"
 echo "nameserver 127.0.0.53" >etc/resolv.conf
