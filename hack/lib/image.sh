@@ -42,14 +42,23 @@ image_rootfs_busybox() {
     rm -rf "$unpacked"
 }
 
+# image_libraries PACKAGE...: the libraries that these depend on, whose names differ between releases.
+image_libraries() {
+    apt-cache depends --important "$@" | sed -En 's/^ *Depends: (z?lib.*)/\1/p' | sort -u
+}
+
 # image_rootfs_nginx DIR: nginx with the libraries that it needs, serving /usr/share/nginx/html on port 80.
 image_rootfs_nginx() {
     local dir=$1
     image_rootfs_busybox "$dir"
-    local unpacked
+    local unpacked libraries
     unpacked=$(mktemp -d)
-    unpack_package "$unpacked" nginx nginx-common libc6 libcrypt1 libpcre2-8-0 libssl3 zlib1g
-    mkdir -p "$dir"/{usr/sbin,lib64,usr/share/nginx/html,var/log/nginx,var/lib/nginx,run,etc/nginx}
+    unpack_package "$unpacked" nginx nginx-common
+    mapfile -t libraries < <(image_libraries nginx)
+    mapfile -t libraries < <(image_libraries nginx "${libraries[@]}")
+    unpack_package "$unpacked" "${libraries[@]}"
+    mkdir -p "$dir"/{usr/{sbin,lib,lib64},usr/share/nginx/html,var/log/nginx,var/lib/nginx,run,etc/nginx}
+    ln -s usr/lib usr/lib64 "$dir/"
     cp "$unpacked/usr/sbin/nginx" "$dir/usr/sbin/"
     cp "$unpacked/etc/nginx/mime.types" "$dir/etc/nginx/"
     local library
