@@ -57,6 +57,12 @@ Install them as root (apt-get install ${missing[*]}) and run this again."
     [ $ok = 1 ] || { tail -20 "$log" >&2; die "apt-get could not install ${missing[*]} (whole log: $log)"; }
 }
 
+# debian_archive: prints the address from which this machine takes Debian's packages.
+debian_archive() {
+    # shellcheck disable=SC2016 # a field of apt's
+    apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep '/debian/$' | sed -n 1p
+}
+
 # unpack_package DIR NAME...: unpacks Debian packages below DIR without installing them.
 unpack_package() {
     local dir=$1 name tmp

@@ -15,8 +15,7 @@ CRIU_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/criu-$CRIU_VERSION-$(uname -m)
 # stay below DIR.
 criu_fetch() {
     local dir=$1 archive options
-    # shellcheck disable=SC2016 # a field of apt's
-    archive=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep '/debian/$' | sed -n 1p) || return 1
+    archive=$(debian_archive) || return 1
     mkdir -p "$dir/lists/partial" "$dir/none"
     echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $CRIU_SUITE main" >"$dir/sources.list"
     options=(-qq -o "Dir::Etc::SourceList=$dir/sources.list" -o "Dir::Etc::SourceParts=$dir/none"

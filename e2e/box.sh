@@ -1,0 +1,100 @@
+# The life of a box that has never seen a network, in a virtual machine: installed from the archive, reloaded, switched
+# off by its button, switched on, purged. Sourced, not run: `box_life SUITE`, after `hack/lib/suite vm` has made
+# the archive.
+# shellcheck disable=SC2016 # commands of the machine's shell
+. "$ROOT/hack/lib/debian.sh"
+. "$ROOT/e2e/vm.sh"
+
+# Unpacking what katena depends on would take most of the time under emulation, so the archive does that before the boot.
+box_make() {
+    cp -a "$DEBIAN_CACHE/$1-bare" root
+    tar -C root/root -xf "$ROOT/build/vm/$1"/katena_*.tar
+    debian_enter root root/root /root unshare --net sh -ec '
+        katena_*/install -y -q -o Dpkg::Options::=--force-unsafe-io
+        dpkg --purge katena' >install.log 2>&1 || fail "$(tail install.log)"
+    cp "$ROOT/e2e/box.yaml" root/
+    mkdir root/notes
+    vm_begin root
+    rm -rf --one-file-system root
+}
+
+box_install() {
+    check_equal "$(vm ls /sys/class/net)" lo
+    vm 'DEBIAN_FRONTEND=noninteractive /root/katena_*/install -y -q && rm -r /root/katena_*'
+    check_equal "$(vm systemctl is-active katena)" active
+    check_contains "$(vm katena demo)" "Hello from a pod"
+    vm katena check
+    vm katena kubectl create -f /box.yaml
+    vm_wait '[ "$(wc -l </notes/starts)" = 2 ]'
+}
+
+box_containers() {
+    vm 'ls -d /sys/fs/cgroup/katena/*/ && cat /sys/fs/cgroup/katena/*/cgroup.procs'
+}
+
+box_reload() {
+    local before action starts=1
+    before=$(box_containers)
+    for action in reload restart; do
+        vm systemctl $action katena
+        vm_wait "[ \$(journalctl --unit=katena | grep -c 'server: ready') = $((++starts)) ]"
+    done
+    check_equal "$(vm katena kubectl exec shop -- ls /notes)" starts
+    check_equal "$(box_containers)" "$before"
+}
+
+box_switch_off() {
+    vm_power_button
+    check_lacks "$(dumpe2fs -h disk 2>&1)" needs_recovery
+    check_equal "$(debugfs -R 'cat /notes/ends' disk 2>/dev/null | xargs)" "hook shop"
+}
+
+box_switch_on() {
+    local journal trouble
+    vm_boot
+    journal=$(vm journalctl --boot=-1 --output=cat _PID=1 + _SYSTEMD_UNIT=katena.service)
+    check_contains "$journal" "the host goes down"
+    for trouble in "timed out" "not ended in time" "Failed unmounting" "Failed with result"; do
+        check_lacks "$journal" "$trouble"
+    done
+    vm_wait '[ "$(wc -l </notes/starts)" = 4 ]'
+    check_equal "$(vm sort /notes/starts | xargs -d '\n')" "deaf deaf shop shop closed"
+    check_contains "$(vm katena demo)" "Hello from a pod"
+}
+
+# The way to its data comes after more attempts than systemd makes by itself.
+box_late_disk() {
+    vm 'ln -s /late /disk; echo "data-dir: /disk/katena" >/etc/katena/config.yaml; systemctl restart katena'
+    vm_wait '[ "$(systemctl show --value --property=NRestarts katena)" -gt 5 ] || systemctl is-failed katena'
+    check_lacks "$(vm systemctl show --property=ActiveState katena)" failed
+    vm ln -s /var/lib /late
+    vm_wait 'ss -Hltn sport 6443 | grep .'
+}
+
+box_purge() {
+    vm 'DEBIAN_FRONTEND=noninteractive apt-get purge -y -q katena'
+    box_nothing_left
+}
+
+# kubectl's cache is its user's. The brackets keep this very command from being found.
+box_nothing_left() {
+    check_equal "$(vm '
+        find / /run /sys/fs/cgroup -xdev -path /root/.kube -prune -o -name "*[k]atena*" -prune -print
+        grep -sl "[k]atena" /proc/[0-9]*/cgroup /proc/[0-9]*/cmdline /proc/1/mounts || true
+        grep -E "kubelet|netns/|loop" /proc/1/mounts || true
+        find /var/lib/cni -type f
+        nft list tables
+        losetup --all
+        ip route show table all proto 107
+        ls /sys/class/net')" lo
+}
+
+box_life() {
+    local phase
+    trap vm_finish EXIT
+    box_make "$1"
+    for phase in vm_boot box_install box_reload box_switch_off box_switch_on box_late_disk box_purge; do
+        echo "$phase"
+        $phase
+    done
+}

@@ -1,0 +1,55 @@
+# Releases of Debian beside the host's: roots to build in and for virtual machines. Each is made once for a
+# machine, out of the archive that the host takes its packages from. Sourced, not run.
+
+DEBIAN_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/debian
+# All that a virtual machine has beyond apt. The power button takes logind, and that takes D-Bus.
+DEBIAN_BARE_PACKAGES=(systemd-sysv udev dbus kmod tiny-initramfs linux-image-cloud-amd64)
+
+# debian_bootstrap SUITE DIR PACKAGE...
+debian_bootstrap() {
+    local archive
+    install_packages mmdebstrap debian-archive-keyring
+    archive=$(debian_archive) || die "apt knows no archive of Debian"
+    step "making a root of Debian $1"
+    rm -rf --one-file-system "$2"
+    mkdir -p "${2%/*}"
+    # Its mounts end with it, also when it is killed.
+    unshare --mount mmdebstrap --variant=apt --include="${*:3}" "$1" "$2" "deb $archive $1 main" >"$2.log" 2>&1 ||
+        { tail -20 "$2.log" >&2; die "Debian $1 could not be had"; }
+}
+
+# debian_bare SUITE: makes $DEBIAN_CACHE/SUITE-bare, which has no more than it takes to boot.
+debian_bare() {
+    local root=$DEBIAN_CACHE/$1-bare
+    [ ! -e "$root.made" ] || return 0
+    debian_bootstrap "$1" "$root" "${DEBIAN_BARE_PACKAGES[@]}"
+    echo box >"$root/etc/hostname"
+    : >"$root/etc/resolv.conf"
+    touch "$root.made"
+}
+
+# debian_enter ROOT FROM TO COMMAND...: runs it in ROOT, where the host's directory FROM is TO, and the current one.
+debian_enter() {
+    mkdir -p "$1$3"
+    # shellcheck disable=SC2016 # of the inner shell
+    unshare --mount --pid --fork --kill-child sh -ec '
+        root=$1 to=$3
+        mount --rbind "$2" "$root$to"
+        mount --rbind /dev "$root/dev"
+        mount -t proc proc "$root/proc"
+        shift 3
+        exec chroot "$root" env -i -C "$to" HOME=/root PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive "$@"' - "$@"
+}
+
+# debian_run SUITE COMMAND...: in that release, at the top of this checkout. Its build/ is build/SUITE of the host.
+debian_run() {
+    local root=$DEBIAN_CACHE/$1-build
+    if [ ! -e "$root.made" ]; then
+        debian_bootstrap "$1" "$root" ccache mount
+        touch "$root.made"
+    fi
+    mkdir -p "$BUILD/$1"
+    cp /etc/resolv.conf /etc/hosts "$root/etc/"
+    # shellcheck disable=SC2016 # of the inner shell
+    debian_enter "$root" "$ROOT" /katena sh -ec 'mount --bind "build/$0" build; exec "$@"' "$@"
+}
