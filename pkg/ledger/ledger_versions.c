@@ -138,15 +138,14 @@ bool ledger_tx_wants_final(const struct tx *tx)
     return tx->intent && tx->intent_len >= len && !memcmp(tx->intent, LEDGER_INTENT_FINAL, len);
 }
 
-/* Its client may have been told that version. Not so by this node, which had the write at another place until
- * now, and answers after the switch with what stands there then. */
+/* Its client may have been told that version, or will be, also by this node: a block that wrote it again could
+ * be abandoned at the moment of the answer, and come back afterwards. */
 static bool keeps_its_version(struct ledger *ledger, const struct state_object *object)
 {
     struct tx *tx;
     if (blockstore_tx(ledger->store, object->tx_id, &tx, NULL))
         return false;
-    bool keeps =
-        ledger_tx_wants_final(tx) && memcmp(tx->node_key, ledger_node_public(ledger), TX_KEY_SIZE) != 0;
+    bool keeps = ledger_tx_wants_final(tx);
     tx_free(tx);
     return keeps;
 }

@@ -430,7 +430,7 @@ static void test_what_is_irreversible_keeps_its_version(void **state)
 }
 
 /* As when a node has passed a write on, and has made a block of it itself since no answer came. */
-static void test_what_is_not_answered_yet_gets_the_newest_version(void **state)
+static void test_what_is_not_answered_yet_keeps_its_version(void **state)
 {
     (void)state;
     struct err err;
@@ -441,11 +441,10 @@ static void test_what_is_not_answered_yet_gets_the_newest_version(void **state)
     assert_true(cluster_wait(winner_is_final, cluster, NULL));
     assert_int_equal(blockstore_tx(ledger_store(api[WINNER].ledger), first.tx_id, &tx, &err), 0);
     assert_int_equal(ledger_submit_wait(api[LOSER].ledger, tx, NULL, &err), 0);
-    json_auto_t *seen = config_at(LOSER);
     cluster_link_all(cluster, LOSER, true);
     await_rest();
     json_auto_t *config = config_at(WINNER);
-    assert_true(version(config) > version(seen));
+    assert_int_equal(version(config), first.rv);
 }
 
 static bool lists_no_older(struct cluster *c, void *seen)
@@ -709,7 +708,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_the_last_value_of_a_writer_stays, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_writer_does_not_replace_who_came_after_him, setup, teardown),
     cmocka_unit_test_setup_teardown(test_what_is_irreversible_keeps_its_version, setup, teardown),
-    cmocka_unit_test_setup_teardown(test_what_is_not_answered_yet_gets_the_newest_version, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_what_is_not_answered_yet_keeps_its_version, setup, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_runs_back_over_a_restart, setup, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_runs_back_when_a_switch_is_told_early, setup, teardown),
     cmocka_unit_test_setup_teardown(test_no_state_between_is_shown, setup, teardown),
