@@ -121,8 +121,8 @@ struct client_watch *client_watch_start(struct client *client, const struct clie
 struct client_watch *client_watch_start_metadata(struct client *client,
                                                  const struct client_resource *resource, client_watch_fn fn,
                                                  void *arg);
-/* The same for who wants to know of existing objects only what ties them to others: of those that have no
- * owner and are not being deleted, one of each namespace may be all that comes before CLIENT_SYNCED. */
+/* The same for who wants to know of new objects only what ties them to others. Of those with no owner that
+ * are not being deleted, one of a namespace may stand for all that are there at first, or made together. */
 struct client_watch *client_watch_start_ties(struct client *client, const struct client_resource *resource,
                                              client_watch_fn fn, void *arg);
 void client_watch_stop(struct client_watch *watch);

@@ -28,6 +28,8 @@ static int create_configmap(struct controller *self, const char *name, json_t *d
     json_auto_t *made = json_pack("{ss ss s{ss ss} sO}", "apiVersion", "v1", "kind", "ConfigMap", "metadata",
                                   "name", CONFIGMAP, "namespace", name, "data", data);
     rc = client_create(self->client, &kube_configmaps, name, made, NULL, err);
+    if (rc == ERR_EXISTS) /* no event need tell of it */
+        controller_add(self, name);
     return rc == ERR_EXISTS ? 0 : rc;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "call/object_bytes.h"
 #include "watch/await.h"
 
 static struct hub_channel *find_channel(struct api_hub *hub, const char *group, const char *resource)
@@ -39,11 +40,32 @@ static void close_channel(struct api_hub *hub, struct hub_channel *channel)
     free(channel);
 }
 
-static void publish_change(struct api_hub *hub, const struct state_change *change, struct hub_position at)
+static bool is_new_and_loose(const struct state_change *change)
+{
+    const struct state_object *object = &change->object;
+    return change->type == STATE_ADDED && object->encoding == TX_CONTENT_PLAIN &&
+           !object_is_tied((const char *)object->content, object->content_len);
+}
+
+/* Whether a change says no more of ties than the one before it in its block. */
+static bool repeats(const struct state_change *change, const struct state_change *before)
+{
+    const struct resource_key *a = &change->object.key, *b = &before->object.key;
+    return before->type == STATE_ADDED && !strcmp(a->resource, b->resource) && !strcmp(a->group, b->group) &&
+           !strcmp(a->namespace, b->namespace) && is_new_and_loose(change);
+}
+
+/* before: NULL where each change counts. */
+static void publish_change(struct api_hub *hub, const struct state_change *change,
+                           const struct state_change *before, struct hub_position at)
 {
     struct hub_channel *channel = find_channel(hub, change->object.key.group, change->object.key.resource);
     if (!channel)
         return;
+    if (before && channel->tied == channel->watch_count && repeats(change, before)) {
+        channel->thinned = at;
+        return;
+    }
     struct hub_event *event = hub_event_new(hub->server, change, channel->selecting > 0);
     event->at = at;
     hub_window_push(hub, channel, event);
@@ -129,7 +151,8 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     bool switched = branch != hub->branch;
     for (size_t i = 0; i < count; i++) {
         struct hub_position on_branch = {branch, changes[i].object.rv}, between = {branch - 1, i + 1};
-        publish_change(hub, &changes[i], switched ? between : on_branch);
+        publish_change(hub, &changes[i], i && !switched ? &changes[i - 1] : NULL,
+                       switched ? between : on_branch);
     }
     hub->head_rv = head_rv;
     if (switched) {
@@ -199,6 +222,7 @@ static void detach(struct api_hub *hub, struct hub_channel *channel, struct api_
     if (watch->next)
         watch->next->previous = watch->previous;
     channel->selecting -= watch->selects;
+    channel->tied -= watch->tied;
     if (!--channel->watch_count)
         close_channel(hub, channel);
     watch->channel = NULL;

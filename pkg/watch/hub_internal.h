@@ -82,7 +82,9 @@ struct hub_channel {
     size_t selecting;                   /* watches with selectors: they need the old versions */
     struct hub_position complete_since; /* all changes after this position are in the window */
     struct hub_position old_since;      /* and after this one with their old versions */
-    struct hub_event **window;          /* ring */
+    size_t tied;                 /* watches that need not hear of each new object: api_watch_only_tied */
+    struct hub_position thinned; /* of the last event that was left out since there were no others */
+    struct hub_event **window;   /* ring */
     size_t cap, first, count;
     bool touched; /* by the block that is being published */
 };
@@ -121,6 +123,7 @@ struct api_watch {
     char *namespace, *only_name;
     struct selector *labels, *fields;
     bool selects; /* some selector has to look at the objects */
+    bool tied;    /* counts among its channel's */
 
     struct hub_custom *custom;   /* NULL: events are given as they are stored */
     struct hub_renewed *renewed; /* NULL: the chain has all events */

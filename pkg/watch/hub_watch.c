@@ -229,6 +229,8 @@ static enum live_result compare_with_hub(struct api_watch *watch, struct hub_pos
 {
     const struct api_hub *hub = watch->hub;
     struct hub_position since = watch->selects ? watch->channel->old_since : watch->channel->complete_since;
+    if (!watch->tied && hub_before(since, watch->channel->thinned))
+        since = watch->channel->thinned;
     bool here = watch->position.branch == hub->branch;
     if (watch->abandoned || (watch->untold && watch->position.branch < hub->branch))
         return LIVE_LOST;
@@ -393,6 +395,12 @@ void api_watch_only_tied(struct api_watch *watch)
 {
     if (watch->initial)
         list_only_tied(watch->initial);
+    if (!watch->hub || watch->tied)
+        return;
+    pthread_mutex_lock(&watch->hub->lock);
+    watch->tied = true;
+    watch->channel->tied++;
+    pthread_mutex_unlock(&watch->hub->lock);
 }
 
 bool api_watch_ended(const struct api_watch *watch)

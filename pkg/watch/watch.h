@@ -22,7 +22,8 @@ bool api_watch_next(struct api_watch *watch, struct api_watch_event *event);
  * one. */
 void api_watch_bound(struct api_watch *watch);
 bool api_watch_paused(const struct api_watch *watch);
-/* Its initial objects are those of list_only_tied. Before the first _next. */
+/* Its initial objects are those of list_only_tied, and of such objects that one block makes in a namespace it
+ * may get only the first. Before the first _next. */
 void api_watch_only_tied(struct api_watch *watch);
 /* No event will come: there was an error, or the definition of its custom kind is another one by now. */
 bool api_watch_ended(const struct api_watch *watch);

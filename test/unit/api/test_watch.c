@@ -2,6 +2,7 @@
 #include "api_fixture.h"
 
 #include "blockstore/blockstore.h"
+#include "request/local.h"
 #include "watch/hub_internal.h"
 
 #define PATIENCE_MS 20000
@@ -52,6 +53,51 @@ static const char *next(struct api_watch *w, char out[300])
         char out_[300];                               \
         assert_string_equal(next((w), out_), (text)); \
     } while (0)
+
+static int count_events(struct api_watch *w)
+{
+    char text[300];
+    int count = 0;
+    while (*next(w, text))
+        count++;
+    return count;
+}
+
+/* What is left out for a watch of ties is not missing for one that begins later at an earlier position. */
+static void test_new_objects_are_thinned_only_for_ties(void **state)
+{
+    (void)state;
+    enum { MANY = 40, ROUNDS = 100 };
+    static const struct client_resource configmaps = {"", "v1", "configmaps"};
+    static struct client_call calls[MANY];
+    struct api_fixture f;
+    api_fixture_open(&f);
+    struct client *client = api_local_client(f.server, "system:test", api_masters, 1);
+    json_auto_t *list = api_ok(&f, 200, API_LIST, "configmaps", "default", "", NULL);
+    const char *since = json_str(list, "metadata", "resourceVersion");
+    struct api_watch *ties = watch(&f, since);
+    api_watch_only_tied(ties);
+    json_auto_t *loose = json_pack("{s{ss}}", "metadata", "generateName", "c");
+    int made = 0, told = 0;
+    for (int round = 0; told == made && round < ROUNDS;
+         round++, made += MANY) { /* until some share a block */
+        for (int i = 0; i < MANY; i++)
+            calls[i] = (struct client_call){
+                .request = {
+                    .verb = CLIENT_CREATE, .resource = configmaps, .namespace = "default", .body = loose}};
+        client_do_all(client, calls, MANY);
+        for (int i = 0; i < MANY; i++)
+            json_decref(calls[i].out);
+        told += count_events(ties);
+    }
+    assert_in_range(told, 1, made - 1);
+    struct api_watch *all = watch(&f, since);
+    assert_int_equal(count_events(all), made);
+    api_watch_close(all);
+    api_watch_close(ties);
+    api_local_client_free(client);
+    api_fixture_close(&f);
+}
 
 /* A page of two in the namespace: how many remain behind it. */
 static int64_t remaining_after_two(struct api_fixture *f, const char *namespace, const char *token,
@@ -623,6 +669,7 @@ static void test_no_event_is_lost(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_new_objects_are_thinned_only_for_ties),
     cmocka_unit_test(test_pages_tell_what_remains),
     cmocka_unit_test(test_a_page_does_not_read_what_follows),
     cmocka_unit_test(test_a_bounded_watch_sees_all),
