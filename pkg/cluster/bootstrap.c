@@ -37,17 +37,22 @@ struct batch {
     json_t *objects; /* of the calls */
 };
 
-static bool is_there(const struct batch *batch, const struct schema_kind *kind, const json_t *object)
+/* metadata: what has its name and namespace. */
+static bool is_named(const struct batch *batch, const char *group, const char *plural, const json_t *metadata)
 {
-    struct resource_key key = {kind->group, kind->plural,
-                               kind->namespaced ? json_str_or_empty(object, "metadata", "namespace") : "",
-                               json_str_or_empty(object, "metadata", "name")};
+    struct resource_key key = {group, plural, json_str_or_empty(metadata, "namespace"),
+                               json_str_or_empty(metadata, "name")};
     const struct state_store_ops *ops = ledger_store_ops(batch->server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(batch->server->ledger));
     struct state_object state;
     int rc = ops->get(snapshot, &key, &state, NULL);
     ops->snapshot_end(snapshot);
     return rc == 0;
+}
+
+static bool is_there(const struct batch *batch, const struct schema_kind *kind, const json_t *object)
+{
+    return is_named(batch, kind->group, kind->plural, json_object_get(object, "metadata"));
 }
 
 /* Adds the creation of object (taken) unless it is there. */
@@ -173,6 +178,8 @@ static void create_roles(struct batch *batch, const json_t *list, const char *pl
     const json_t *entry;
     json_array_foreach(list, i, entry)
     {
+        if (is_named(batch, RBAC_GROUP, plural, entry))
+            continue;
         json_t *role = rbac_object(entry);
         json_object_set(role, "rules", json_object_get(entry, "rules"));
         json_t *aggregation = json_object_get(entry, "aggregationRule");
@@ -197,6 +204,8 @@ static void create_bindings(struct batch *batch, const json_t *list, const char 
     const json_t *entry, *subject;
     json_array_foreach(list, i, entry)
     {
+        if (is_named(batch, RBAC_GROUP, plural, entry))
+            continue;
         json_t *binding = rbac_object(entry);
         json_object_set_new(binding, "roleRef",
                             json_pack("{s:s, s:s, s:s}", "apiGroup", RBAC_GROUP, "kind", role_kind, "name",
