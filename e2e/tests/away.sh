@@ -40,6 +40,9 @@ for round in $(seq 60); do
     sleep 0.5
 done
 pruned || fail "nothing was pruned"
+# A node that lacks only a few blocks serves at once, and learns later that it cannot have them.
+height1() { "$KATENA" chain status --kubeconfig "$(net_config 1)" | awk '/^height/ {print $2}'; }
+until [ "$(height1)" -gt $((head3 + 8)) ]; do patch 1 before "{\"data\": {\"word\": \"$((++round))\"}}"; done
 patch 2 before '{"data": {"word": "two"}}'
 
 echo "it comes back"
