@@ -138,8 +138,8 @@ bool ledger_tx_wants_final(const struct tx *tx)
     return tx->intent && tx->intent_len >= len && !memcmp(tx->intent, LEDGER_INTENT_FINAL, len);
 }
 
-/* Its client may have been told that version, or will be, also by this node: a block that wrote it again could
- * be abandoned at the moment of the answer, and come back afterwards. */
+/* Its client may have been told that version, or will be, also by this node: a block that wrote it again
+ * could be abandoned at the moment of the answer, and come back afterwards. */
 static bool keeps_its_version(struct ledger *ledger, const struct state_object *object)
 {
     struct tx *tx;
