@@ -17,9 +17,14 @@ for round in $(seq 60); do
         grep 'the disk' refused || fail "a write is not answered: $(cat refused)"
 done
 grep 'was not written' "$TEST_DIR/node3.log" >/dev/null || fail "node 3 has room for everything: $(df "$(net_dir 3)")"
-not_ready() { ! net_ready 3; }
-wait_for 10 not_ready
-check_fails "the disk of this node is full" nk 3 -n full create configmap by-three --request-timeout 10s
+# Pages that become free may let it write some more blocks after the first failure.
+refuses() {
+    nk 3 -n full create configmap "more-$(date +%s%N)" --from-file=filler --request-timeout 10s >/dev/null 2>refused && return 1
+    grep -q 'the disk' refused || cat refused >>unanswered
+    grep -q 'the disk of this node is full' refused && ! net_ready 3
+}
+wait_for 30 refuses
+[ ! -e unanswered ] || fail "a write is not answered: $(cat unanswered)"
 nk 1 -n full create configmap by-one >/dev/null
 nk 3 get namespace full >/dev/null # it can still be read
 
