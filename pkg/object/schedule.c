@@ -139,7 +139,7 @@ int schedule_parse(struct schedule *out, const char *text, struct err *err)
     if (count != 5)
         return err_set(err, ERR_INVALID, "expected exactly 5 fields, found %d: [%s]", count, text);
     uint64_t *bits[] = {&out->minutes, &out->hours, &out->days, &out->months, &out->weekdays};
-    bool any[5];
+    bool any[5] = {false};
     for (int i = 0; i < 5 && !rc; i++)
         rc = read_field(parts[i], &fields[i], bits[i], &any[i], err);
     out->any_day = any[2];
