@@ -37,6 +37,7 @@ alone() {
     unset "others[$1 - 1]"
     net_cut "$1" "${others[*]}"
     wait_for 20 answers "$1"
+    wait_for 20 answers $(($1 % 3 + 1)) # without a block of their own the others would just follow it
     sleep 1
 }
 
