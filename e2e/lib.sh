@@ -190,12 +190,13 @@ mkatena() {
 }
 
 members_finish() {
-    local file
+    local file pids=()
     for file in "$TEST_DIR"/member-*.pid; do
-        [ -e "$file" ] || continue
-        kill -TERM "$(cat "$file")" 2>/dev/null || true
+        [ ! -e "$file" ] || pids+=("$(cat "$file")")
     done
-    wait
+    [ ${#pids[@]} != 0 ] || return 0
+    kill -TERM "${pids[@]}" 2>/dev/null || true
+    wait "${pids[@]}" 2>/dev/null || true
 }
 
 # run_test NAME: runs one test file with errexit, in a namespace of its own.
