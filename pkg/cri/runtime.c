@@ -1,12 +1,15 @@
 /* The calls of CRI as gRPC calls: each packs its request, names its method and its limit of time. */
 #include "cri/runtime.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "cri/grpc.h"
 
 #include <curl/curl.h>
+#include <poll.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
 #define RUNTIME "/runtime.v1.RuntimeService/"
 #define IMAGE "/runtime.v1.ImageService/"
@@ -14,10 +17,14 @@
 /* A sandbox may have to wait for the network plugins; a pull for the network. */
 #define TIMEOUT_MS (2 * 60 * 1000)
 #define PULL_TIMEOUT_MS (30 * 60 * 1000)
+#define COMMAND_START_US 2000000
 
 struct client {
     struct cri_runtime runtime;
     struct grpc_channel *channel;
+    atomic_uint commands;       /* that are running, … */
+    _Atomic int64_t command_us; /* … and when the last one began */
+    atomic_bool aborting;
 };
 
 static struct grpc_channel *channel_of(struct cri_runtime *rt)
@@ -195,7 +202,14 @@ static int rt_exec_sync(struct cri_runtime *rt, const char *id, const char *cons
     request.timeout = timeout_s;
     /* The runtime ends the command in time; the margin is for its answer. */
     int64_t limit_ms = timeout_s > 0 ? timeout_s * 1000 + 5000 : 0;
-    return CALL(rt, RUNTIME "ExecSync", &request, exec_sync_response, limit_ms, out, err);
+    struct client *client = (struct client *)rt;
+    client->command_us = clock_mono_us();
+    client->commands++;
+    int rc = client->aborting
+                 ? err_set(err, ERR_UNAVAILABLE, "katena is stopping")
+                 : CALL(rt, RUNTIME "ExecSync", &request, exec_sync_response, limit_ms, out, err);
+    client->commands--;
+    return rc;
 }
 
 static int url_call(struct cri_runtime *rt, const char *method, const ProtobufCMessage *request, char **url,
@@ -386,8 +400,15 @@ void cri_disconnect(struct cri_runtime *rt)
     free(rt);
 }
 
+/* A command that is called off while containerd starts it can leave the container's shim waiting for its
+ * pipes, for 30 s in which it answers nothing else. */
 void cri_abort(struct cri_runtime *rt)
 {
+    struct client *client = (struct client *)rt;
+    client->aborting = true;
+    int64_t until_us = client->command_us + COMMAND_START_US;
+    while (client->commands && clock_mono_us() < until_us)
+        poll(NULL, 0, 2);
     grpc_abort(channel_of(rt));
 }
 

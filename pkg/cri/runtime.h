@@ -97,7 +97,8 @@ struct cri_runtime {
 struct cri_runtime *cri_connect(const char *socket_path);
 void cri_disconnect(struct cri_runtime *rt);
 
-/* Ends the calls in progress and all later ones with ERR_UNAVAILABLE. */
+/* Ends the calls in progress and all later ones with ERR_UNAVAILABLE. Waits up to 2 s for commands that have
+ * just begun. */
 void cri_abort(struct cri_runtime *rt);
 
 /* Frees a message of cri.proto; NULL is fine. */

@@ -167,6 +167,44 @@ static void test_pod_and_exit_events(void **state)
     pthread_join(thread, NULL);
 }
 
+struct command {
+    struct cri_runtime *rt;
+    const char *id;
+    struct err err;
+};
+
+static void *command_run(void *arg)
+{
+    struct command *c = arg;
+    const char *const argv[] = {"true", NULL};
+    Cri__ExecSyncResponse *exec = NULL;
+    c->rt->ops->exec_sync(c->rt, c->id, argv, 20, &exec, &c->err);
+    cri_free(exec);
+    return NULL;
+}
+
+static void test_an_abort_lets_commands_start(void **state)
+{
+    (void)state;
+    struct pod pod;
+    pod_run(&pod, (char[]){"probed"});
+    mem_auto char *id = container_run(&pod, (char[]){"sleep 600"});
+    const char *socket_path = containerd_endpoint(fixture.containerd);
+    for (useconds_t after_us = 0; after_us < 20000; after_us += 4000) {
+        pthread_t thread;
+        struct command probe = {.rt = cri_connect(socket_path), .id = id};
+        int64_t begun_us = clock_mono_us();
+        pthread_create(&thread, NULL, command_run, &probe);
+        usleep(after_us);
+        cri_abort(probe.rt);
+        pthread_join(thread, NULL);
+        cri_disconnect(probe.rt);
+        if (probe.err.code && clock_mono_us() - begun_us < 2000000)
+            assert_string_equal(probe.err.message, "katena is stopping"); /* it has not begun */
+    }
+    pod_remove(&pod);
+}
+
 static pid_t fixture_pid(void)
 {
     char path[96], text[16] = "";
@@ -228,9 +266,8 @@ static int teardown(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_version_and_latency),
-        cmocka_unit_test(test_errors),
-        cmocka_unit_test(test_pod_and_exit_events),
+        cmocka_unit_test(test_version_and_latency), cmocka_unit_test(test_errors),
+        cmocka_unit_test(test_pod_and_exit_events), cmocka_unit_test(test_an_abort_lets_commands_start),
         cmocka_unit_test(test_attach_and_respawn),
     };
     if (argc > 1)
