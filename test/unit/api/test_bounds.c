@@ -125,6 +125,12 @@ static void await_active(unsigned count)
         usleep(1000);
 }
 
+static void await_bodies(size_t bytes)
+{
+    while (atomic_load(&f.server->http->bodies) != bytes)
+        usleep(1000);
+}
+
 static void test_no_memory_for_who_may_not(void **state)
 {
     (void)state;
@@ -144,14 +150,13 @@ static void test_bodies_have_a_bound_together(void **state)
     struct http_client held[FIT], next;
     for (int i = 0; i < FIT; i++)
         begin_write(&held[i], f.admin, CONFIGMAPS, 3145728);
-    await_active(FIT);
+    await_bodies((size_t)FIT * 3145728);
     begin_write(&next, f.admin, CONFIGMAPS, 3145728);
     finish_write(&next, 3145728, 429);
     json_decref(http_json(&f, 201, "POST", CONFIGMAPS, NULL, "{\"metadata\":{\"name\":\"small\"}}"));
     for (int i = 0; i < FIT; i++)
         http_disconnect(&held[i]);
-    while (atomic_load(&f.server->http->bodies)) /* all of it comes back */
-        usleep(1000);
+    await_bodies(0); /* all of it comes back */
 }
 
 /* Who stands in between has to see the same requests. */

@@ -148,17 +148,26 @@ static void change(struct test *t, size_t node, unsigned mark)
     api_response_free(response);
 }
 
+/* A switch is over for the ledger a moment before watches hear of it. */
+static bool is_told(struct api_fixture *f)
+{
+    struct api_hub *hub = f->server->hub;
+    pthread_mutex_lock(&hub->lock);
+    bool told = hub->branch == ledger_branch(f->ledger);
+    pthread_mutex_unlock(&hub->lock);
+    return told;
+}
+
 /* All have one final head, and nothing is left to be brought back or told. */
 static bool quiet(struct cluster *cluster, void *arg)
 {
-    (void)arg;
+    struct test *t = arg;
     if (!cluster_agrees(cluster, NULL)) /* or a switch could begin after the look at a node */
         return false;
     for (size_t i = 0; i < cluster->count; i++) {
         struct ledger_state state;
         ledger_state(cluster->nodes[i].ledger, &state);
-        if (state.orphans || state.pending || state.final_height != state.head_height ||
-            ledger_branch(cluster->nodes[i].ledger) % 2)
+        if (state.orphans || state.pending || state.final_height != state.head_height || !is_told(&t->api[i]))
             return false;
     }
     return cluster_agrees(cluster, NULL);
@@ -177,7 +186,7 @@ static void move_on(struct test *t)
 {
     api_response_free(api_ask(&t->api[0], API_CREATE, "configmaps", "default", "",
                               "{\"metadata\":{\"generateName\":\"beyond-\"}}"));
-    assert_true(cluster_wait(quiet, t->cluster, NULL));
+    assert_true(cluster_wait(quiet, t->cluster, t));
 }
 
 /* From everything that a client may have kept. A version that is ahead of the node, since it never saw the
@@ -227,7 +236,7 @@ static void play(struct test *t)
         change(t, 0, 200 + i);
         take(t, &eager, true, true);
     }
-    if (!cluster_wait(quiet, t->cluster, NULL)) {
+    if (!cluster_wait(quiet, t->cluster, t)) {
         cluster_dump(t->cluster);
         fail_msg("the network does not come to rest");
     }
@@ -257,7 +266,7 @@ static void test_all_roads_lead_to_one_state(void **state)
         snprintf(t->api[i].dir, sizeof(t->api[i].dir), "%s", t->cluster->nodes[i].dir.path);
         api_fixture_serve(&t->api[i]);
     }
-    assert_true(cluster_wait(quiet, t->cluster, NULL));
+    assert_true(cluster_wait(quiet, t->cluster, t));
     for (int round = 0; round < ROUNDS; round++)
         play(t);
     uint64_t branches = 0;
