@@ -21,6 +21,8 @@ static const char usage[] =
     "  katena node rotate-keys        give the node that is asked a new key; waits until that acts\n\n"
     "Options:\n"
     "  -o, --output json|wide  list: everything, as JSON or as further columns\n"
+    "  --force                 remove: it is dead, go on without its vote (one of two, say). If that is\n"
+    "                          needed, it finishes the upgrade. Never on both sides of a cut\n"
     "  --timeout DURATION      remove, rotate-keys: how long to wait (default 60s)\n"
     "  --data-dir DIR          ask the node of this data directory; else\n"
     "  --kubeconfig FILE       the one of this kubeconfig, $KUBECONFIG or ~/.kube/config; without any, as\n"
@@ -31,11 +33,12 @@ static const char usage[] =
 #define LOOK_US 200000
 #define TELL_US 2000000
 
-enum { OPT_TIMEOUT = 256 };
+enum { OPT_TIMEOUT = 256, OPT_FORCE };
 
 static const struct option own_options[] = {
     {"output", required_argument, NULL, 'o'},
     {"timeout", required_argument, NULL, OPT_TIMEOUT},
+    {"force", no_argument, NULL, OPT_FORCE},
     {0},
 };
 
@@ -43,6 +46,7 @@ struct node_arguments {
     struct remote_options remote;
     const char *output; /* NULL: a table */
     int64_t timeout_us;
+    bool force;
 };
 
 /* ---- list ---- */
@@ -130,8 +134,11 @@ static void tell_held_back(struct remote *remote, const json_t *answer)
                 "Writes go on, but nothing becomes irreversible (blocks that wait: %lld). Until then no node "
                 "gains\n"
                 "or loses its vote, and these blocks are not pruned, so the disk fills.\n"
-                "If the missing nodes are gone for good: katena server --cluster-reset\n",
-                (long long)(json_int_or(0, status, "head") - json_int_or(0, status, "final")));
+                "If %s\n",
+                (long long)(json_int_or(0, status, "head") - json_int_or(0, status, "final")),
+                2 * down == voting && quorum == down + 1
+                    ? "a node is gone for good: katena node remove --force NAME"
+                    : "the missing nodes are gone for good: katena server --cluster-reset");
 }
 
 static int list_nodes(struct remote *remote, const void *arguments, const char *word, struct err *err)
@@ -201,7 +208,7 @@ static int wait_until_gone(struct remote *remote, const char *name, bool itself,
             return err_set(
                 err, ERR_TIMEOUT,
                 "\"%s\" is leaving, but not enough nodes have confirmed it yet. It goes on by itself as "
-                "soon as they do; see katena node list",
+                "soon as they do; if it is dead, add --force. See katena node list",
                 name);
         if (now_us - told_us > TELL_US) {
             tell_waiting(answer, name);
@@ -225,7 +232,7 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
     json_auto_t *status = NULL;
     if (!word)
         return err_set(err, ERR_INVALID, "name the node to remove, as katena node list shows it");
-    mem_auto char *path = mem_printf("/katena/v1/nodes/%s", word);
+    mem_auto char *path = mem_printf("/katena/v1/nodes/%s%s", word, a->force ? "?force=true" : "");
     int code = remote_ask(remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &status, err);
     if (!code)
         code = remote_ask(remote, "DELETE", path, NULL, ASK_TIMEOUT_S, NULL, err);
@@ -315,6 +322,10 @@ static int rotate_sealing_key(struct remote *remote, const void *arguments, cons
 static int take_option(void *arguments, int option)
 {
     struct node_arguments *a = arguments;
+    if (option == OPT_FORCE) {
+        a->force = true;
+        return -1;
+    }
     if (option == 'o') {
         a->output = optarg;
         if (!strcmp(optarg, "json") || !strcmp(optarg, "wide"))

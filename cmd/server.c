@@ -95,7 +95,7 @@ static const char usage[] =
     "  --control-plane-only                no kubelet and no service proxy; needs no root\n"
     "  --cluster-reset                     do not run: make this node, which is stopped, the only member of "
     "its\n"
-    "                                      cluster, with all objects, where half of the nodes or more are "
+    "                                      cluster, with all objects, where most of the nodes are "
     "lost\n"
     "                                      for good; the others are dropped and have to join anew\n"
     "  --cleanup                           do not run: end the pods of a stopped node and clean the host up\n"

@@ -9,6 +9,7 @@
 #include "call/call.h"
 #include "call/seal_keys.h"
 #include "client/kube.h"
+#include "cluster/lost.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "pki/join_secret.h"
@@ -134,7 +135,7 @@ static int check_name(const struct join_request *request, const struct registry_
                            "the cluster knows this node's key under the name \"%s\": start it with "
                            "--node-name %s",
                            list[i].name, list[i].name);
-        if (same_name && list[i].phase == REGISTRY_LEAVING)
+        if (same_name && list[i].phase >= REGISTRY_LEAVING)
             return err_set(
                 err, ERR_CONFLICT,
                 "the node \"%s\" is being removed from the cluster: wait until it is gone, then join "
@@ -151,13 +152,10 @@ static int make_way(struct api_server *server, const struct join_request *reques
     json_auto_t *nodes = nodes_list(server);
     const json_t *node, *old = NULL;
     char key[2 * TX_KEY_SIZE + 1];
-    size_t i, voters = 0, present = 0;
+    size_t i;
     hex_encode(key, request->key, sizeof(request->key));
     json_array_foreach(json_at(nodes, "items"), i, node)
     {
-        bool votes = strcmp(json_str_or_empty(node, "phase"), "Joining") != 0;
-        voters += votes;
-        present += votes && json_bool_at(node, "live");
         if (!strcmp(json_str_or_empty(node, "name"), request->name) &&
             strcmp(json_str_or_empty(node, "key"), key) != 0)
             old = node;
@@ -166,14 +164,7 @@ static int make_way(struct api_server *server, const struct join_request *reques
         return 0;
     if (json_bool_at(old, "live"))
         return err_set(err, ERR_CONFLICT, "\"%s\" is running: stop it before it is replaced", request->name);
-    if (2 * present <= voters)
-        return err_set(err, ERR_CONFLICT,
-                       "only %zu of %zu voting nodes are there, too few to take \"%s\" out: see Lost in "
-                       "docs/operations.md",
-                       present, voters, request->name);
-    int code = strcmp(json_str_or_empty(old, "phase"), "Leaving") != 0
-                   ? nodes_remove(server, request->name, err)
-                   : 0;
+    int code = lost_remove(server, request->name, err);
     return code ?: err_set(err, ERR_TOO_MANY, "the old key of \"%s\" is being taken out", request->name);
 }
 

@@ -133,12 +133,10 @@ static void put_program(json_t *node, const struct registry_validator *v, const 
 
 static json_t *registered_node(const struct view *view, const struct registry_validator *v)
 {
-    static const char *const phases[] = {
-        [REGISTRY_JOINING] = "Joining", [REGISTRY_ACTING] = "Acting", [REGISTRY_LEAVING] = "Leaving"};
     json_t *node = json_object();
     json_set_str(node, "name", v->name);
     set_hex(node, "key", v->key, TX_KEY_SIZE);
-    json_set_str(node, "phase", phases[v->phase]);
+    json_set_str(node, "phase", registry_phase_name(v->phase));
     put_acting(node, find_acting(view, v->key), view);
     json_t *addresses = json_array_ensure(node, "addresses");
     for (size_t i = 0; i < v->address_count; i++)
@@ -229,6 +227,12 @@ json_t *nodes_status(struct api_server *server)
     return value;
 }
 
+bool nodes_is_leaving(const json_t *node)
+{
+    const char *phase = json_str_or_empty(node, "phase");
+    return !strcmp(phase, "Leaving") || !strcmp(phase, "Lost");
+}
+
 int nodes_remove(struct api_server *server, const char *name, struct err *err)
 {
     size_t i, others = 0;
@@ -239,7 +243,7 @@ int nodes_remove(struct api_server *server, const char *name, struct err *err)
     {
         bool this = strcmp(json_str_or_empty(node, "name"), name) == 0;
         found |= this;
-        others += !this && strcmp(json_str_or_empty(node, "phase"), "Leaving") != 0;
+        others += !this && !nodes_is_leaving(node);
     }
     if (!found)
         return err_set(err, ERR_NOT_FOUND, "the cluster has no node \"%s\"; see katena node list", name);

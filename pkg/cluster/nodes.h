@@ -10,6 +10,9 @@ json_t *nodes_list(struct api_server *server);
 /* {"head","final","pending",…}: how far this node's chain is. New. */
 json_t *nodes_status(struct api_server *server);
 
+/* Of an item of the list: whether its removal has begun. */
+bool nodes_is_leaving(const json_t *node);
+
 /* Begins the removal of a node; it acts when it is final. */
 int nodes_remove(struct api_server *server, const char *name, struct err *err);
 

@@ -67,7 +67,7 @@ static int check_cluster(struct api_server *server, const json_t *nodes, struct 
     json_array_foreach(json_at(nodes, "items"), i, node)
     {
         bool there = json_bool_at(node, "self") || json_bool_at(node, "live");
-        if (!there || !strcmp(json_str_or_empty(node, "phase"), "Leaving"))
+        if (!there || nodes_is_leaving(node))
             return err_set(err, ERR_CONFLICT,
                            "%s is away or leaving, and every node needs the key: wait for it, or remove it",
                            json_str_or_empty(node, "name"));

@@ -390,7 +390,7 @@ size_t consensus_validators(const struct consensus *c, struct consensus_validato
         const struct node *n = &c->nodes[place];
         out[i] = (struct consensus_validator){
             .name = set->members[i].name,
-            .acting = set->members[i].phase != REGISTRY_JOINING,
+            .acting = registry_acts(set->members[i].phase),
             .live = node_is_live(c, place),
             .producer = place == c->producer,
             .equivocated = n->equivocated,

@@ -45,12 +45,14 @@ static void certificate_make(struct consensus *c)
     c->certified_time_us = fork_node_block(node)->time_us;
 }
 
+/* One that is lost goes before one that joins. */
 const struct registry_validator *pending_change(const struct consensus *c)
 {
+    const struct registry_validator *change = NULL;
     for (size_t i = 0; i < c->registry_count; i++)
-        if (c->registry[i].phase != REGISTRY_ACTING)
-            return &c->registry[i];
-    return NULL;
+        if (c->registry[i].phase != REGISTRY_ACTING && (!change || c->registry[i].phase == REGISTRY_LOST))
+            change = &c->registry[i];
+    return change;
 }
 
 bool change_waits(const struct consensus *c)

@@ -24,7 +24,7 @@ static void order_make(struct consensus *c, uint64_t slot)
         return;
     uint32_t places[REGISTRY_MAX], order[REGISTRY_MAX], n = 0;
     for (size_t i = 0; i < c->registry_count; i++)
-        if (c->registry[i].phase != REGISTRY_JOINING)
+        if (registry_acts(c->registry[i].phase))
             places[n++] = node_find(c, c->registry[i].key);
     if (c->registry_count == 0)
         places[n++] = node_find(c, c->genesis.producer);
@@ -32,7 +32,7 @@ static void order_make(struct consensus *c, uint64_t slot)
     for (uint32_t i = 0; i < n; i++)
         c->order[i] = places[order[i]];
     for (size_t i = 0; i < c->registry_count; i++)
-        if (c->registry[i].phase == REGISTRY_JOINING)
+        if (!registry_acts(c->registry[i].phase))
             c->order[n++] = node_find(c, c->registry[i].key);
     c->order_count = n;
     c->order_slot = slot;

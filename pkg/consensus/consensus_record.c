@@ -125,7 +125,7 @@ static bool get_members(struct consensus *c, struct wire_reader *in, struct reco
         const char *name = wire_get_string(in, REGISTRY_NAME_MAX - 1);
         memcpy(r->members[i].name, name, strlen(name) + 1);
         r->members[i].place = node_ensure(c, key);
-        if (in->bad || r->members[i].phase > REGISTRY_LEAVING || r->members[i].place == NO_NODE)
+        if (in->bad || r->members[i].phase > REGISTRY_LOST || r->members[i].place == NO_NODE)
             return false;
     }
     return true;

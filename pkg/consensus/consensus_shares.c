@@ -36,7 +36,7 @@ static bool has_quorum(const struct consensus *c, const struct vote_share *share
     const struct member_set *set = c->sets[c->head_set];
     uint32_t count = 0;
     for (size_t i = 0; i < set->count; i++)
-        count += set->members[i].phase != REGISTRY_JOINING && share_like(c, set->members[i].place, share);
+        count += registry_acts(set->members[i].phase) && share_like(c, set->members[i].place, share);
     return count >= finality_quorum(set->acting.count, c->chain.byzantine);
 }
 
@@ -74,7 +74,7 @@ static bool add_up(struct consensus *c, const struct vote_share *like, struct vo
     uint32_t sender[REGISTRY_MAX]; /* NO_NODE: it has sent none */
     size_t count = 0;
     for (size_t i = 0; i < c->registry_count; i++) {
-        if (c->registry[i].phase == REGISTRY_JOINING)
+        if (!registry_acts(c->registry[i].phase))
             continue;
         uint32_t node = node_find(c, c->registry[i].key);
         const struct vote_share *share = share_like(c, node, like);

@@ -55,7 +55,7 @@ static struct member_set *set_new(const struct member *members, size_t count)
     if (count)
         memcpy(set->members, members, count * sizeof(*members));
     for (size_t i = 0; i < count; i++) {
-        if (members[i].phase == REGISTRY_JOINING)
+        if (!registry_acts(members[i].phase))
             continue;
         set->acting.members[members[i].place / 8] |= (uint8_t)(1 << members[i].place % 8);
         set->acting.count++;

@@ -5,7 +5,7 @@
  * proof that the changing block is final, and until then no other change may follow. So on all chains
  * together there is one sequence of sets, since finalized blocks form one chain; two neighbouring sets differ
  * by one validator, which lets their quorums meet; and sets that are further apart never count for votes that
- * could contradict each other.
+ * could contradict each other. (A validator that is Lost is the one exception, which the registry has.)
  *
  * Pure values: a block's membership follows from its parent's. Validators are places in a registry that only
  * grows.

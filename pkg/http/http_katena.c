@@ -10,6 +10,7 @@
 #include "base/timefmt.h"
 #include "blockstore/blockstore.h"
 #include "cluster/join_admit.h"
+#include "cluster/lost.h"
 #include "cluster/nodes.h"
 #include "cluster/sealing.h"
 #include "cluster/upgrade.h"
@@ -105,7 +106,12 @@ static void put_success(struct buf *body)
 static int remove_node(struct http_work *work)
 {
     struct http_request *request = work->request;
-    int code = nodes_remove(request->http->server, request->route.name, &request->err);
+    const char *force = http_argument(request, "force");
+    if (force && strcmp(force, "true") != 0 && strcmp(force, "false") != 0)
+        return err_set(&request->err, ERR_BAD_REQUEST, "force is true or false");
+    int code = force && *force == 't'
+                   ? lost_remove(request->http->server, request->route.name, &request->err)
+                   : nodes_remove(request->http->server, request->route.name, &request->err);
     if (!code)
         put_success(&work->body);
     return code;

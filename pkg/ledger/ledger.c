@@ -64,6 +64,7 @@ static int open_chain(struct ledger *ledger, const struct ledger_options *option
         return err_set(err, ERR_CONFLICT, "%s has the chain of another cluster", dir);
     memcpy(ledger->chain_id, genesis.hash, TX_ID_SIZE);
     ledger->aggregates = genesis.flags & BLOCK_AGGREGATES;
+    ledger->byzantine = genesis.flags & BLOCK_BYZANTINE;
     return 0;
 }
 

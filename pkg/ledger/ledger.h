@@ -268,6 +268,10 @@ struct registry_validator;
 int ledger_register_validator(struct ledger *ledger, const struct registry_validator *v, struct err *err);
 int ledger_remove_validator(struct ledger *ledger, const char *name, struct err *err);
 int ledger_ensure_registered(struct ledger *ledger, const struct registry_validator *self, struct err *err);
+/* As ledger_remove_validator, but its votes count no more at once. Takes PROGRAM_LEVEL_LOST, and a chain
+ * that is not byzantine. */
+int ledger_lose_validator(struct ledger *ledger, const char *name, struct err *err);
+bool ledger_is_byzantine(const struct ledger *ledger);
 
 /* Called, on the thread that has the core, when the set of live validators or of validators has changed, when
  * there are new orphans, when blocks became final, when this node needs a snapshot, and when versions would

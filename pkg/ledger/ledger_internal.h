@@ -131,6 +131,7 @@ struct ledger {
     struct blockstore *store;
     uint8_t chain_id[TX_ID_SIZE];
     bool aggregates; /* BLOCK_AGGREGATES */
+    bool byzantine;  /* BLOCK_BYZANTINE */
     uint8_t secret_key[NODE_KEY_SIZE];
     struct tx_memory *memory;
     struct known_signed *known_batches, *known_votes;

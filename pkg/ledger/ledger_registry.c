@@ -147,7 +147,7 @@ static int make_change(struct ledger *ledger, const struct wanted *wanted, struc
     }
 }
 
-/* ---- the three changes ---- */
+/* ---- the changes ---- */
 
 static enum change decide_register(struct ledger *ledger, const struct wanted *wanted,
                                    struct registry_validator *put, const struct registry_validator *before,
@@ -176,7 +176,7 @@ static enum change decide_remove(struct ledger *ledger, const struct wanted *wan
         err_set(err, ERR_NOT_FOUND, "no member has the name \"%s\"", wanted->name);
         return CHANGE_REFUSED;
     }
-    if (before->phase == REGISTRY_LEAVING)
+    if (before->phase >= REGISTRY_LEAVING)
         return CHANGE_NONE;
     if (before->phase == REGISTRY_JOINING)
         return CHANGE_DELETE;
@@ -186,6 +186,17 @@ static enum change decide_remove(struct ledger *ledger, const struct wanted *wan
     }
     *put = *before;
     put->phase = REGISTRY_LEAVING;
+    return CHANGE_PUT;
+}
+
+static enum change decide_lose(struct ledger *ledger, const struct wanted *wanted,
+                               struct registry_validator *put, const struct registry_validator *before,
+                               size_t count, struct err *err)
+{
+    if (!before || !registry_acts(before->phase))
+        return decide_remove(ledger, wanted, put, before, count, err);
+    *put = *before;
+    put->phase = REGISTRY_LOST;
     return CHANGE_PUT;
 }
 
@@ -234,6 +245,19 @@ int ledger_remove_validator(struct ledger *ledger, const char *name, struct err 
 {
     struct wanted wanted = {decide_remove, NULL, name, false};
     return make_change(ledger, &wanted, err);
+}
+
+int ledger_lose_validator(struct ledger *ledger, const char *name, struct err *err)
+{
+    struct wanted wanted = {decide_lose, NULL, name, false};
+    if (ledger_level(ledger) < PROGRAM_LEVEL_LOST)
+        return err_set(err, ERR_CONFLICT, "that takes level %d of the cluster", PROGRAM_LEVEL_LOST);
+    return make_change(ledger, &wanted, err);
+}
+
+bool ledger_is_byzantine(const struct ledger *ledger)
+{
+    return ledger->byzantine;
 }
 
 /* ---- what this node's program can ---- */

@@ -16,7 +16,7 @@ static size_t quorum(size_t n, bool byzantine)
 
 static bool acts(const struct registry_validator *validator)
 {
-    return validator->phase == REGISTRY_ACTING || validator->phase == REGISTRY_LEAVING;
+    return registry_acts(validator->phase);
 }
 
 static size_t acting_count(const struct validator_chain *chain)
@@ -154,6 +154,30 @@ static int check_new(const struct validator_chain *chain, const struct tx *tx,
     return rc ? rc : check_bls(chain, validator, err);
 }
 
+/* Whether another one than this is in a phase, or in a later one. */
+static int check_none_from(const struct validator_chain *chain, const struct registry_validator *this,
+                           enum registry_phase phase, struct err *err)
+{
+    for (size_t i = 0; i < chain->registry_count; i++)
+        if (&chain->registry[i] != this && chain->registry[i].phase >= phase)
+            return err_set(err, ERR_CONFLICT,
+                           "validator \"%s\" is leaving: one change of the validators at a time",
+                           chain->registry[i].name);
+    return 0;
+}
+
+/* It acts without a certificate, so a liar could make each of two branches final. */
+static int check_lost(const struct validator_chain *chain, const struct registry_validator *old,
+                      struct err *err)
+{
+    if (chain->byzantine)
+        return err_set(err, ERR_INVALID,
+                       "in a cluster that tolerates liars, only a quorum can take a node out");
+    if (acting_count(chain) < 2)
+        return err_set(err, ERR_INVALID, "the last validator cannot leave");
+    return check_none_from(chain, old, REGISTRY_LEAVING, err);
+}
+
 static int check_phase(const struct validator_chain *chain, const struct tx *tx,
                        const struct registry_validator *validator, const struct registry_validator *old,
                        struct err *err)
@@ -166,13 +190,15 @@ static int check_phase(const struct validator_chain *chain, const struct tx *tx,
     if (validator->phase == old->phase)
         return 0;
     if (old->phase == REGISTRY_JOINING && validator->phase == REGISTRY_ACTING)
-        return check_certificate(chain, tx, old, err);
+        return check_none_from(chain, old, REGISTRY_LOST, err) ?: check_certificate(chain, tx, old, err);
+    if (acts(old) && validator->phase == REGISTRY_LOST)
+        return check_lost(chain, old, err);
     if (old->phase == REGISTRY_ACTING && validator->phase == REGISTRY_LEAVING) {
         if (acting_count(chain) < 2)
             return err_set(err, ERR_INVALID, "the last validator cannot leave");
         return check_no_change(chain, err);
     }
-    return err_set(err, ERR_INVALID, "a validator is Joining, then Acting, then Leaving");
+    return err_set(err, ERR_INVALID, "a validator is Joining, then Acting, then Leaving or Lost");
 }
 
 static int check_removal(const struct validator_chain *chain, const struct tx *tx,

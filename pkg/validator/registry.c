@@ -9,7 +9,12 @@
 #include <sodium.h>
 #include <string.h>
 
-static const char *const phase_names[] = {"Joining", "Acting", "Leaving"};
+static const char *const phase_names[] = {"Joining", "Acting", "Leaving", "Lost"};
+
+const char *registry_phase_name(enum registry_phase phase)
+{
+    return phase_names[phase];
+}
 
 static bool name_is_sane(const char *name)
 {
@@ -40,10 +45,10 @@ static int parse_fields(struct registry_validator *out, const json_t *object, st
     out->has_bls = bls && hex_decode((uint8_t *)&out->bls, sizeof(out->bls), bls);
     program_parse(&out->program, json_at(object, "program"));
     const char *phase = json_str(object, "phase");
-    for (out->phase = REGISTRY_JOINING; out->phase <= REGISTRY_LEAVING; out->phase++)
+    for (out->phase = REGISTRY_JOINING; out->phase <= REGISTRY_LOST; out->phase++)
         if (phase && strcmp(phase, phase_names[out->phase]) == 0)
             return parse_addresses(out, json_at(object, "addresses"), err);
-    return err_set(err, ERR_INVALID, "phase: Joining, Acting or Leaving is needed");
+    return err_set(err, ERR_INVALID, "phase: Joining, Acting, Leaving or Lost is needed");
 }
 
 int registry_parse(struct registry_validator *out, const char *name, const void *content, size_t len,

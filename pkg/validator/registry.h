@@ -10,7 +10,8 @@
  * Its votes count for finality in the phases Acting and Leaving. One that joins is Joining, and one
  * that is removed Leaving, until a transaction carries a certificate that the block of that change is final;
  * only then does the next phase (Acting, or the object's deletion) come, and only then may the next change
- * begin (membership.h). A certificate stands in the transaction's intent:
+ * begin (membership.h). One that is Lost leaves as well, but its votes count no more from that block on
+ * (PROGRAM_LEVEL_LOST). A certificate stands in the transaction's intent:
  *
  *   {"certificate":"base64 of vote.h's encoding"}
  *
@@ -42,7 +43,15 @@
 #define REGISTRY_ADDRESS_MAX 272 /* HOST:PORT */
 #define REGISTRY_NAME_MAX 254
 
-enum registry_phase { REGISTRY_JOINING, REGISTRY_ACTING, REGISTRY_LEAVING };
+enum registry_phase { REGISTRY_JOINING, REGISTRY_ACTING, REGISTRY_LEAVING, REGISTRY_LOST };
+
+const char *registry_phase_name(enum registry_phase phase);
+
+/* Whether votes count for finality in a phase. */
+static inline bool registry_acts(enum registry_phase phase)
+{
+    return phase == REGISTRY_ACTING || phase == REGISTRY_LEAVING;
+}
 
 struct registry_validator {
     char name[REGISTRY_NAME_MAX];

@@ -78,6 +78,7 @@ struct cluster_options {
     bool evaluates;   /* delay functions are evaluated, which costs a while */
     bool bare;        /* no validators in the genesis: the genesis' producer alone */
     bool aggregates;  /* votes for certificates are added up */
+    bool lost;        /* half of the nodes declare one of the others lost */
     bool deep;        /* branches part long after the last final block */
     int trace;        /* 1: what happens, 2: messages too */
     enum cluster_mutation mutation;
@@ -343,6 +344,8 @@ void cluster_key_make(struct cluster_world *w, struct cluster_node *node);
 void cluster_setup_snapshot(struct cluster_world *w, struct cluster_node *node,
                             const struct cluster_node *from);
 void cluster_churn(struct cluster_world *w);
+/* Submits that who is Lost. False: it is no longer Acting, as by sees it. */
+bool cluster_lose(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who);
 /* A transaction by one node that lets another one join or leave. */
 void cluster_change(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who);
 bool cluster_change_is_over(const struct cluster_node *node); /* nobody is joining or leaving */

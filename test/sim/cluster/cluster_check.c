@@ -267,6 +267,7 @@ void cluster_check_answer(struct cluster_world *w, const struct cluster_node *no
         cluster_fail(w, "an answer names a wrong place: %s at node %u", cluster_short(answer->tx_id),
                      node->id);
     bool at_once = node->store.chain[answer->height].undo.len == 0; /* it was the whole set */
+    at_once |= w->o.lost && consensus_quorum(node->core) == 1;      /* or is all that is left of it */
     bool may_lie = w->o.liars > 0 || w->o.mutation == MUTATE_FORGED_VOTES;
     if (w->failed || may_lie || at_once || !has_live_peer(w, node))
         return;
@@ -310,6 +311,12 @@ void cluster_check_answered(struct cluster_world *w)
 
 /* ---- after healing ---- */
 
+/* Nobody owes the one that was declared lost any blocks or votes, or asks for its own. */
+static bool is_left_out(const struct cluster_world *w, const struct cluster_node *node)
+{
+    return w->o.lost && node->id == w->o.nodes - 1;
+}
+
 static bool node_is_settled(const struct cluster_world *w, const struct cluster_node *node, const char **why)
 {
     const struct block_header *head = &chain_store_head(&node->store)->header;
@@ -333,15 +340,15 @@ static bool node_is_settled(const struct cluster_world *w, const struct cluster_
 bool cluster_is_converged(const struct cluster_world *w, const char **why)
 {
     for (uint32_t i = 0; i < w->o.nodes; i++)
-        if (!w->nodes[i].liar && !node_is_settled(w, &w->nodes[i], why))
+        if (!w->nodes[i].liar && !is_left_out(w, &w->nodes[i]) && !node_is_settled(w, &w->nodes[i], why))
             return false;
-    if ((w->o.churn || w->o.liars) && !cluster_change_is_over(&w->nodes[0])) {
+    if ((w->o.churn || w->o.liars || w->o.lost) && !cluster_change_is_over(&w->nodes[0])) {
         *why = "a change of the validators is not over";
         return false;
     }
     for (uint32_t i = 0; i < w->submission_count; i++) {
         const struct cluster_submission *s = &w->submissions[i];
-        if (w->nodes[s->node].liar)
+        if (w->nodes[s->node].liar || is_left_out(w, &w->nodes[s->node]))
             continue;
         if (s->fate == FATE_WAITING) {
             *why = "a client waits";

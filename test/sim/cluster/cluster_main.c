@@ -1,5 +1,6 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
- * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--aggregates] [--cost]; see cluster.h. */
+ * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--aggregates] [--cost]; see
+ * cluster.h. */
 #include "cluster.h"
 
 #include "base/rand.h"
@@ -30,7 +31,7 @@ struct arguments {
     int64_t skew_us; /* at most that in place of what the seed says; -1: as it says */
     int trace;
     bool cost;
-    bool far, starved;
+    bool far, starved, lost;
     struct cluster_program earlier; /* zeros: none */
     bool aggregates;
 };
@@ -68,6 +69,8 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->cost = true;
         } else if (strcmp(argv[i], "--aggregates") == 0) {
             a->aggregates = true;
+        } else if (strcmp(argv[i], "--lost") == 0) {
+            a->lost = true;
         } else if (strcmp(argv[i], "--far") == 0) {
             a->far = true;
         } else if (strcmp(argv[i], "--starved") == 0) {
@@ -148,6 +151,12 @@ static struct cluster_options options_draw(const struct arguments *a, uint64_t s
     }
     if (a->far || a->starved)
         options_slow(&o, a, &dice);
+    if (a->lost) {
+        o.lost = true;
+        o.nodes += o.nodes % 2;
+        o.churn = o.bare = o.deep = false;
+        o.liars = 0;
+    }
     if (a->aggregates) {
         o.aggregates = o.churn = true;
         o.bare = false;

@@ -266,7 +266,8 @@ static void idle_check(struct cluster_world *w)
     cluster_run(w, IDLE_US);
     for (uint32_t i = 0; i < w->o.nodes; i++)
         writes_now += w->nodes[i].writes + w->nodes[i].ticks;
-    if (w->stats.messages != messages || writes_now != writes || w->event_order != events)
+    bool dials = w->o.lost; /* the simulated network calls the one that has ended */
+    if (w->stats.messages != messages || writes_now != writes || (w->event_order != events && !dials))
         cluster_fail(w, "an idle network is not silent: %ju messages, %ju writes and ticks in %d s",
                      (uintmax_t)(w->stats.messages - messages), (uintmax_t)(writes_now - writes),
                      IDLE_US / 1000000);
@@ -361,6 +362,35 @@ static void mixed_phase(struct cluster_world *w)
     all_up(w);
 }
 
+/* One half declares a node of the other one lost, though that goes on writing. Then it alone finalizes;
+ * unless the network heals in the middle of that, or nodes crash. */
+static void lost_phase(struct cluster_world *w)
+{
+    struct cluster_node *by = &w->nodes[0], *who = &w->nodes[w->o.nodes - 1];
+    cluster_trace(w, "phase: node %u is lost", who->id);
+    for (uint32_t i = 0; i < w->o.nodes; i++)
+        w->group[i] = 2 * i >= w->o.nodes;
+    cut(w);
+    traffic(w, cluster_draw_us(w, 0, 2 * NOTICE_US), 30);
+    w->o.write_fails = 0;
+    cluster_lose(w, by, who);
+    w->stats.leaves++;
+    cluster_run(w, cluster_draw_us(w, 0, 500000));
+    if (cluster_draw(w, 3) == 0)
+        return;
+    if (cluster_draw(w, 2))
+        trouble(w, PHASE_CRASHES);
+    traffic(w, NOTICE_US, 30);
+    while (!w->failed && cluster_lose(w, by, who))
+        traffic(w, NOTICE_US, 30);
+    uint32_t probes[] = {cluster_submit_create(w, by), cluster_submit_create(w, who)};
+    traffic(w, NOTICE_US, 10);
+    if (!w->failed && !is_probe_final(w, by->id, probes[0]))
+        cluster_fail(w, "those who are left do not finalize");
+    if (!w->failed && is_probe_final(w, who->id, probes[1]))
+        cluster_fail(w, "a lost node finalizes");
+}
+
 /* The last nodes get this program, the upgrade is finished, and all race for a counter. */
 static bool upgrade_end(struct cluster_world *w)
 {
@@ -388,6 +418,8 @@ static void converge(struct cluster_world *w)
         return;
     cluster_trace(w, "the network has converged");
     cluster_check_settled(w);
+    if (w->o.lost) /* it ends, as a real one does */
+        cluster_crash(w, &w->nodes[w->o.nodes - 1], -1);
     if (w->o.earlier && !upgrade_end(w))
         return;
     if (cluster_draw(w, 2) && !(w->o.bare ? join_by_snapshot(w) : replace_one(w)))
@@ -461,6 +493,10 @@ bool cluster_play(struct cluster_world *w)
     }
     if (w->o.earlier && !w->failed)
         mixed_phase(w);
+    if (w->o.lost && !w->failed) {
+        lost_phase(w);
+        all_up(w);
+    }
     if (w->o.deep && !w->failed) {
         deep_phase(w);
         cluster_check_answered(w);

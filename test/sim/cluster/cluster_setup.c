@@ -203,13 +203,8 @@ void cluster_churn(struct cluster_world *w)
     cluster_change(w, &w->nodes[by], &w->nodes[who]);
 }
 
-void cluster_change(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who)
+static void change_submit(struct cluster_world *w, struct cluster_node *by, struct tx *tx)
 {
-    if (!by->up || by->liar || who->liar || !cluster_node_is_validator(by))
-        return;
-    struct tx *tx = churn_tx(w, by, who);
-    if (!tx)
-        return;
     static const char *const groups[] = {REGISTRY_USER_GROUP};
     memcpy(tx->chain_id, w->genesis->header.hash, TX_ID_SIZE);
     tx->time_us = cluster_local_time(w, by);
@@ -218,4 +213,30 @@ void cluster_change(struct cluster_world *w, struct cluster_node *by, const stru
     tx_set_user(tx, REGISTRY_USER, groups, 1);
     cluster_tx_sign(by, tx);
     cluster_submit_tx(w, by, tx, false, CLUSTER_NONE);
+}
+
+void cluster_change(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who)
+{
+    if (!by->up || by->liar || who->liar || !cluster_node_is_validator(by))
+        return;
+    struct tx *tx = churn_tx(w, by, who);
+    if (tx)
+        change_submit(w, by, tx);
+}
+
+bool cluster_lose(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who)
+{
+    const struct state_store_ops *ops = chain_store_state_ops();
+    struct state_snapshot *snapshot = ops->snapshot_begin(&by->store);
+    mem_auto struct registry_validator *all = NULL;
+    size_t count = registry_load(&all, ops, snapshot);
+    ops->snapshot_end(snapshot);
+    const struct registry_validator *before = registry_find(all, count, who->key);
+    if (!before || before->phase != REGISTRY_ACTING)
+        return false;
+    struct registry_validator after = *before;
+    after.phase = REGISTRY_LOST;
+    if (by->up)
+        change_submit(w, by, registry_put_tx(&after, before));
+    return true;
 }

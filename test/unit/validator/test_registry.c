@@ -275,6 +275,44 @@ static void test_leaving(void **state)
     assert_int_equal(put(0, REGISTRY_LEAVING), ERR_INVALID); /* the last one */
 }
 
+static void test_lost(void **state)
+{
+    (void)state;
+    static const unsigned left[] = {0}, lost[] = {1};
+    join(2);
+    assert_int_equal(put(2, REGISTRY_JOINING), 0);
+    commit();
+    assert_int_equal(put(2, REGISTRY_LOST), ERR_INVALID);
+    f.chain.byzantine = true;
+    assert_int_equal(put(1, REGISTRY_LOST), ERR_INVALID);
+    f.chain.byzantine = false;
+    assert_int_equal(put(1, REGISTRY_LOST), 0);
+    commit();
+    assert_int_equal(put(1, REGISTRY_ACTING), ERR_INVALID);
+    assert_int_equal(put(0, REGISTRY_LOST), ERR_INVALID); /* the last one */
+    struct tx *tx = acting_tx(2);
+    certify_by(tx, left, 1, 10);
+    assert_int_equal(run(tx), ERR_CONFLICT);
+    tx = registry_delete_tx(current(1));
+    certify_by(tx, lost, 1, 10);
+    assert_int_equal(run(tx), ERR_INVALID);
+    tx = registry_delete_tx(current(1));
+    certify_by(tx, left, 1, 10);
+    assert_int_equal(run(tx), 0);
+}
+
+static void test_one_is_lost_at_a_time(void **state)
+{
+    (void)state;
+    join(4);
+    assert_int_equal(put(3, REGISTRY_LEAVING), 0);
+    commit();
+    assert_int_equal(put(2, REGISTRY_LOST), ERR_CONFLICT);
+    assert_int_equal(put(3, REGISTRY_LOST), 0);
+    commit();
+    assert_int_equal(put(2, REGISTRY_LOST), ERR_CONFLICT);
+}
+
 static void test_only_for_the_user(void **state)
 {
     (void)state;
@@ -469,6 +507,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_certificates, setup, teardown),
     cmocka_unit_test_setup_teardown(test_byzantine_quorum, setup, teardown),
     cmocka_unit_test_setup_teardown(test_leaving, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_lost, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_one_is_lost_at_a_time, setup, teardown),
     cmocka_unit_test_setup_teardown(test_only_for_the_user, setup, teardown),
     cmocka_unit_test_setup_teardown(test_who_may_sign, setup, teardown),
     cmocka_unit_test_setup_teardown(test_at_most_once, setup, teardown),

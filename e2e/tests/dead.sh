@@ -1,0 +1,46 @@
+# One of two dies for good. A command takes it out, or its successor does, and the chain stays the same.
+trap members_finish EXIT
+status() { mk "$1" get --raw /katena/v1/status | jq -r "$2"; }
+phases() { mkatena 1 node list -o json | jq -r '[.items[] | "\(.name) \(.phase)"] | join(", ")'; }
+ended() { ! member_running "$1"; }
+member_start 1
+member_join 2 1
+wait_equal 60 "member-1 Acting, member-2 Acting" phases
+chain=$(status 1 .chain)
+check_fails "is running: stop it first" mkatena 1 node remove --force member-2
+
+echo "the command, after a removal that cannot end"
+member_end 2 KILL
+mk 1 create configmap waits >/dev/null
+wait_equal 30 1 status 1 .live
+check_contains "$(mkatena 1 node list 2>&1)" "katena node remove --force NAME"
+check_fails "add --force" mkatena 1 node remove member-2 --timeout 1ms
+check_contains "$(mkatena 1 node remove --force member-2)" "member-2 is removed"
+mkatena 1 wait configmap/waits
+member_spawn 2
+wait_for 30 ended 2
+check_contains "$(cat "$(member_log 2)")" "was removed from the cluster"
+
+echo "the successor"
+member_join 3 1
+wait_equal 60 "member-1 Acting, member-3 Acting" phases
+member_end 3 KILL
+member_wipe 3
+wait_equal 30 1 status 1 .live
+member_join 3 1 --replace member-3
+wait_equal 60 "member-1 Acting, member-3 Acting" phases
+
+echo "one that was let in meanwhile gets its vote"
+member_end 3 KILL
+wait_equal 30 1 status 1 .live
+member_join 4 1
+wait_equal 30 2 status 1 .live
+check_equal "$(phases)" "member-1 Acting, member-3 Acting, member-4 Joining"
+mkatena 1 node remove --force member-3
+wait_equal 60 "member-1 Acting, member-4 Acting" phases
+mk 4 create configmap last >/dev/null
+mkatena 4 wait configmap/last
+mk 4 get configmap waits >/dev/null
+check_equal "$(status 4 .chain)" "$chain"
+member_end 1 TERM
+mkatena 1 chain verify
