@@ -1,5 +1,6 @@
 # One of two is left for a year, in which nothing becomes final and nothing is pruned: a change every hour (or
-# ALONE_A_DAY a day) leaves it far under 1 GB. When the other is back it gets all of that, and both forget the year.
+# ALONE_A_DAY a day) leaves it far under 1 GB. The other can be taken out then. When it is back instead,
+# it gets all of that, and both forget the year.
 . "$ROOT/e2e/history/ages.sh"
 trap members_finish EXIT
 a_day=${ALONE_A_DAY:-24}
@@ -26,8 +27,19 @@ echo "a change takes $each bytes, the year $added MiB; katena check foretells $f
 year=$(ages_status 1 height)
 [ "$(ages_status 1 final)" -lt 1000 ] || fail "one of two has made blocks final"
 
-member_spawn 2
 has_year() { [ "$(ages_status "$1" final)" -ge "$year" ]; }
+echo "had the other been dead"
+member_end 1 TERM
+cp -a "$(member_dir 1)" year
+member_start 1
+mkatena 1 node remove --force member-2 --timeout 10m
+has_year 1 || fail "the year is not final"
+member_end 1 TERM
+member_wipe 1
+mv year "$(member_dir 1)"
+member_start 1
+
+member_spawn 2
 wait_for 600 has_year 1
 wait_for 60 has_year 2
 echo "both have it for final after $SECONDS s"
