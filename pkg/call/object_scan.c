@@ -10,9 +10,16 @@ struct scan {
 
 static void skip_string(struct scan *s)
 {
-    for (s->at++; s->at < s->end && *s->at != '"'; s->at++)
-        s->at += *s->at == '\\';
-    s->at++;
+    const char *first = ++s->at, *quote;
+    while (s->at < s->end && (quote = memchr(s->at, '"', (size_t)(s->end - s->at)))) {
+        const char *escapes = quote;
+        while (escapes > first && escapes[-1] == '\\')
+            escapes--;
+        s->at = quote + 1;
+        if ((quote - escapes) % 2 == 0)
+            return;
+    }
+    s->at = s->end + 1;
 }
 
 /* Past one value of any kind. */

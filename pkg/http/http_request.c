@@ -185,6 +185,8 @@ static enum MHD_Result collect_impersonation(void *cls, enum MHD_ValueKind kind,
     if (!value)
         return MHD_YES;
     as->malformed |= has_control(value);
+    if (*name != 'I' && *name != 'i')
+        return MHD_YES;
     if (strcasecmp(name, "Impersonate-User") == 0) {
         as->user = *value ? value : NULL; /* an empty one asks for nobody */
     } else if (strcasecmp(name, "Impersonate-Uid") == 0) {
