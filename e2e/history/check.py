@@ -19,6 +19,9 @@ busy. Then something older may be shown, which 5, 7, 8 and 9 forbid otherwise.
  8. One resourceVersion of an object is one content, whatever node shows it, and what all nodes end with is the newest.
  9. When the network has come to rest, no node shows an older version, nor an earlier value of a one-writer register,
     than what anybody had seen before, at whichever node.
+
+What walk.sh writes irreversibly keeps the version that it was answered with, which may be smaller than one that an
+abandoned branch had shown (docs/requests.md, Limits). Of those objects only the versions' order is not judged.
 """
 import argparse, collections, json, sys
 
@@ -41,6 +44,10 @@ def fault(text, *rest):
 def fault_unless_late(text, *rest):
     if not args.late:
         fault(text, *rest)
+
+
+def keeps_its_version(name):
+    return (name or "").startswith("rest-")
 
 
 def same(a, b):
@@ -132,7 +139,7 @@ for e in entries:
         place = (e["watcher"], e.get("name"), e.get("uid"), "watch")
     else:
         continue
-    if int(e["rv"]) < shown.get(place, 0):
+    if int(e["rv"]) < shown.get(place, 0) and not keeps_its_version(e.get("name")):
         fault_unless_late("%s shows resourceVersion %s after %d: %s", place[0], e["rv"], shown[place], e.get("name") or "a list")
     shown[place] = int(e["rv"])
 
@@ -145,11 +152,13 @@ for e in entries:
             fault("%s of %s is %s at %s and %s at %s", e["rv"], e.get("name") or e["key"], data, first, e["data"], place)
 for (name, uid), versions in contents.items():
     newest, last = max(versions), items.get(name)
-    if last and last["uid"] == uid and newest > int(last["rv"]):
+    if last and last["uid"] == uid and newest > int(last["rv"]) and not keeps_its_version(name):
         fault_unless_late("%s ends at resourceVersion %s, and %s had shown %d", name, last["rv"], versions[newest][1], newest)
 
 
 def height(name, rv, data):
+    if keeps_its_version(name):
+        return 1, 0
     return int(rv), int(data.get("value", "0")) if name.startswith("register-") else 0
 
 
