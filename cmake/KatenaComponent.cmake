@@ -42,5 +42,8 @@ function(katena_unit_tests name)
     endforeach()
     add_test(NAME ${program} COMMAND ${program})
     set_tests_properties(${program} PROPERTIES LABELS unit TIMEOUT 300)
+    if(KATENA_SANITIZE MATCHES "thread") # going through each place of a crash takes minutes there
+      set_tests_properties(${program} PROPERTIES TIMEOUT 900)
+    endif()
   endforeach()
 endfunction()
