@@ -14,8 +14,9 @@
 #include <unistd.h>
 
 #define ANSWER_SIZE 32768
-#define RULE_PRIORITY 107 /* before those of VPNs, which take all that is left */
-#define LOOPBACK 1        /* its index in each network namespace */
+#define RULE_PRIORITY 107   /* before those of VPNs, which take all that is left */
+#define LAST_PRIORITY 32767 /* behind that of the main table */
+#define LOOPBACK 1          /* its index in each network namespace */
 
 struct netlink {
     int fd;
@@ -61,7 +62,9 @@ static uint32_t table_of(const struct netlink *nl, const struct route *route)
 {
     if (route->kind == ROUTE_BACK)
         return nl->tables | route->number;
-    return route->kind == ROUTE_LAST ? RT_TABLE_DEFAULT : RT_TABLE_MAIN;
+    if (route->kind == ROUTE_LAST)
+        return route->network.family == IP_V6 ? nl->tables : RT_TABLE_DEFAULT;
+    return RT_TABLE_MAIN;
 }
 
 static void put_route(struct request *request, const struct netlink *nl, const struct route *route, bool add)
@@ -70,7 +73,9 @@ static void put_route(struct request *request, const struct netlink *nl, const s
     request->head.nlmsg_flags |= add ? NLM_F_CREATE | NLM_F_REPLACE : 0;
     request->route.rtm_dst_len = (unsigned char)route->network.bits;
     request->route.rtm_protocol = ROUTES_PROTOCOL;
-    request->route.rtm_type = RTN_UNICAST;
+    /* IPv6 takes any other route on the loopback interface for a refusal. */
+    request->route.rtm_type =
+        route->kind == ROUTE_LAST && route->network.family == IP_V6 ? RTN_LOCAL : RTN_UNICAST;
     put_ip(request, RTA_DST, &route->network);
     if (route->kind == ROUTE_FAR || route->kind == ROUTE_LAST)
         put_u32(request, RTA_OIF, route->kind == ROUTE_FAR ? nl->tunnel : LOOPBACK);
@@ -87,10 +92,15 @@ static void put_rule(struct request *request, const struct netlink *nl, const st
     request->head.nlmsg_flags |= add ? NLM_F_CREATE : 0;
     request->route.rtm_src_len = (unsigned char)rule->network.bits;
     request->route.rtm_type = FR_ACT_TO_TBL;
-    put_ip(request, FRA_SRC, &rule->network);
-    put_u32(request, FRA_PRIORITY, RULE_PRIORITY);
-    put_u32(request, FRA_FWMARK, rule->number);
-    put_u32(request, FRA_FWMASK, RULESET_VIA);
+    if (rule->kind == ROUTE_LAST_RULE) {
+        put(request, FRA_IIFNAME, "lo", sizeof("lo"));
+        put_u32(request, FRA_PRIORITY, LAST_PRIORITY);
+    } else {
+        put_ip(request, FRA_SRC, &rule->network);
+        put_u32(request, FRA_PRIORITY, RULE_PRIORITY);
+        put_u32(request, FRA_FWMARK, rule->number);
+        put_u32(request, FRA_FWMASK, RULESET_VIA);
+    }
     put_u32(request, FRA_TABLE, nl->tables | rule->number);
     put(request, FRA_PROTOCOL, &protocol, sizeof(protocol));
 }
@@ -106,7 +116,8 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
         struct nlmsgerr answer;
     } reply = {0};
     char gateway[IP_TEXT_MAX];
-    (route->kind == ROUTE_RULE ? put_rule : put_route)(&request, nl, route, add);
+    (route->kind == ROUTE_RULE || route->kind == ROUTE_LAST_RULE ? put_rule : put_route)(&request, nl, route,
+                                                                                         add);
     int rc = send_request(nl, &request, err);
     if (rc)
         return rc;
@@ -118,7 +129,7 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
         return 0;
     if (route->kind == ROUTE_FAR)
         return err_set_errno(err, "change a route into the tunnel");
-    if (route->kind == ROUTE_LAST)
+    if (route->kind == ROUTE_LAST || route->kind == ROUTE_LAST_RULE)
         return err_set_errno(err, "change the route to Services, on the loopback interface");
     return route->kind == ROUTE_RULE
                ? err_set_errno(err, "change a rule for the answers of pods")
@@ -155,16 +166,16 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
     bool back = (table & ~RULESET_VIA) == nl->tables;
     *out = (struct route){.kind = back ? ROUTE_BACK : ROUTE_PODS, .number = back ? table & RULESET_VIA : 0};
     if (head->nlmsg_type == RTM_NEWRULE) {
-        out->kind = ROUTE_RULE;
+        out->kind = out->number ? ROUTE_RULE : ROUTE_LAST_RULE;
         out->network = get_ip(head, FRA_SRC, family, message->rtm_src_len);
-        return back && priority == RULE_PRIORITY;
+        return back && priority == (out->number ? RULE_PRIORITY : LAST_PRIORITY);
     }
     out->network = get_ip(head, RTA_DST, family, message->rtm_dst_len);
     out->gateway = get_ip(head, RTA_GATEWAY, family, ip_family_bits(family));
     get(&interface, sizeof(interface), head, RTA_OIF);
     if (nl->tunnel && interface == nl->tunnel)
         *out = (struct route){.kind = ROUTE_FAR, .network = out->network};
-    if (table == RT_TABLE_DEFAULT)
+    if (table == RT_TABLE_DEFAULT || table == nl->tables)
         *out = (struct route){.kind = ROUTE_LAST, .network = out->network};
     return message->rtm_protocol == ROUTES_PROTOCOL && priority == nl->metric && table == table_of(nl, out) &&
            !(message->rtm_flags & RTM_F_CLONED);

@@ -9,7 +9,7 @@
  * node's pods answer with its mark.
  *
  * The kernel wants a route before it asks the rules of Services. For a host without a default route there is
- * one to their network in the table that IPv4 looks at last.
+ * one to their network in the table that IPv4 looks at last. IPv6 has no such table, and gets it by a rule.
  *
  * Routes and rules are known as ours by their protocol number, and by their metric or table, so those of
  * others, and of another node on this host, stay alone.
@@ -23,11 +23,12 @@
 #define ROUTES_PROTOCOL 0x6b /* of the kernel's rtm_protocol: no registered one */
 
 enum route_kind {
-    ROUTE_PODS, /* to network by way of gateway */
-    ROUTE_FAR,  /* to network through the tunnel */
-    ROUTE_BACK, /* the same in the table for number; the network is all */
-    ROUTE_RULE, /* what comes from network with the mark number takes that table */
-    ROUTE_LAST, /* to network, of IPv4, when the host has no other route there */
+    ROUTE_PODS,      /* to network by way of gateway */
+    ROUTE_FAR,       /* to network through the tunnel */
+    ROUTE_BACK,      /* the same in the table for number; the network is all */
+    ROUTE_RULE,      /* what comes from network with the mark number takes that table */
+    ROUTE_LAST,      /* to network, when the host has no other route there */
+    ROUTE_LAST_RULE, /* what the host itself sends by IPv6 takes the table of that in the end */
 };
 
 /* Has no padding, and is 0 where its kind has nothing. */

@@ -89,12 +89,23 @@ static void add_ways(struct routes *routes, const json_t *ways, const struct ip 
     }
 }
 
+static void add_last(struct routes *routes, const char *service_cidr)
+{
+    struct ip_pair services;
+    if (!ip_pair_parse_networks(&services, service_cidr))
+        return;
+    for (size_t i = 0; i < services.count; i++)
+        routes_add(routes, &(struct route){.kind = ROUTE_LAST, .network = services.items[i]});
+    if (ip_pair_find(&services, IP_V6))
+        routes_add(routes, &(struct route){.kind = ROUTE_LAST_RULE, .network.family = IP_V6});
+}
+
 struct routes routes_plan(const struct proxy_model *m, const struct ruleset_options *options,
                           const json_t *ways)
 {
     const json_t *own = json_object_get(m->nodes, options->node_name);
     struct routes routes = {.count = 0};
-    struct ip_pair clusters, pods, services;
+    struct ip_pair clusters, pods;
     struct route route;
     const char *name;
     json_t *node;
@@ -113,8 +124,7 @@ struct routes routes_plan(const struct proxy_model *m, const struct ruleset_opti
     free(far.items);
     for (size_t i = 0; i < pods.count; i++)
         add_ways(&routes, ways, &pods.items[i]);
-    if (ip_pair_parse_networks(&services, options->service_cidr) && ip_pair_find(&services, IP_V4))
-        routes_add(&routes, &(struct route){.kind = ROUTE_LAST, .network = *ip_pair_find(&services, IP_V4)});
+    add_last(&routes, options->service_cidr);
     return routes;
 }
 

@@ -41,3 +41,14 @@ check_equal "$(n get --raw /api/v1/namespaces/default/services/web:8002/proxy/)"
 check_contains "$(n exec web -- env)" 'KUBERNETES_PORT=tcp://[fd00:43::1]:443'
 wait_for 30 grep "port 8002 of this node leads to the Service default/web, and not to python" node1.log
 kill "$hidden"
+
+echo "the host reaches Services without a default route, too"
+in_net 1 ip route del ::/0
+wait_equal 30 fd00:42::2 in_net 1 curl -gs -m 2 --noproxy '*' "http://[$(n get service web -o 'jsonpath={.spec.clusterIP}')]:8002/"
+net_end 1 TERM
+net_spawn 1
+wait_equal 60 fd00:42::2 n get --raw /api/v1/namespaces/default/services/web:8002/proxy/
+check_equal "$(in_net 1 ip -6 rule | grep -c "proto 107")" 1
+net_end 1 TERM
+in_net 1 "$KATENA" server --cleanup --data-dir "$(net_dir 1)"
+check_lacks "$(in_net 1 sh -c 'ip -6 rule; ip -6 route show table all')" "proto 107"
