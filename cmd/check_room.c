@@ -53,7 +53,7 @@ static void print_kept(const char *dir)
         {"chain", "chain, indexes, Events", "changes go after twice --retention, then their headers and ids"},
         {"chain.*", "chains set aside", "yours to remove; of those that were too old only the last stays"},
         {"containerd", "images and containers", "unused images go when less than 15 % is free"},
-        {"pods-logs", "logs", "five files of 10 MiB for each container"},
+        {"pods-logs", "logs", "five files of 10 MiB for each of a container's last two runs"},
         {"pods", "pods' own files", "they go with their pods"},
         {"images", "archives of images", "yours to remove, also those of a restore"},
         {"storage", "volumes", "what pods write; the claim's size where that is enforced"},

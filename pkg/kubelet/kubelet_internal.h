@@ -320,6 +320,8 @@ int64_t shutdown_deadline_us(const struct kubelet *k, const json_t *pod);
 
 /* log_rotate.c */
 int64_t kubelet_rotate_logs(struct task *task);
+/* Removes the logs, rotated or not, and the termination messages of all runs before that one. */
+void container_remove_logs(const struct kubelet_container *c, uint32_t attempt);
 
 /* disk.c */
 int64_t kubelet_check_disk(struct task *task);

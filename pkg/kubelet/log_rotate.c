@@ -1,12 +1,13 @@
 /*
  * Keeping logs in bounds: a log over 10 MiB gets its time appended to its name, the runtime opens a new one,
- * and of one container's logs the newest five stay.
+ * and of one run's logs the newest five stay.
  */
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kubelet/kubelet_internal.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -64,6 +65,27 @@ static void rotate(struct kubelet *k, const char *path, const char *id)
         return;
     }
     remove_old(path);
+}
+
+/* The name of each file begins with its attempt. */
+static void remove_before(const char *folder, uint32_t attempt)
+{
+    DIR *dir = opendir(folder);
+    if (!dir)
+        return;
+    for (const struct dirent *entry; (entry = readdir(dir));)
+        if (isdigit((unsigned char)*entry->d_name) && strtoul(entry->d_name, NULL, 10) < attempt)
+            unlinkat(dirfd(dir), entry->d_name, 0);
+    closedir(dir);
+}
+
+void container_remove_logs(const struct kubelet_container *c, uint32_t attempt)
+{
+    mem_auto char *pod_logs = kubelet_pod_log_dir(c->pod), *pod_dir = kubelet_pod_dir(c->pod);
+    mem_auto char *logs = mem_printf("%s/%s", pod_logs, c->name),
+                  *messages = mem_printf("%s/containers/%s", pod_dir, c->name);
+    remove_before(logs, attempt);
+    remove_before(messages, attempt);
 }
 
 struct running_log {

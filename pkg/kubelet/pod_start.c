@@ -442,9 +442,7 @@ static void shift_instances(struct kubelet_container *c, char *id, uint32_t atte
     if (!old_id)
         return;
     k->rt->ops->remove_container(k->rt, old_id, NULL);
-    char *logs mem_auto = kubelet_pod_log_dir(c->pod);
-    char *log mem_auto = mem_printf("%s/%s/%u.log", logs, c->name, old_attempt);
-    unlink(log);
+    container_remove_logs(c, old_attempt < attempt ? old_attempt + 1 : attempt);
     free(old_id);
 }
 
