@@ -45,6 +45,13 @@ operator_install() {
     { python3 -m venv "$TOOLS/kopf" && "$TOOLS/kopf/bin/pip" install -q kopf==1.45.2; } || die "kopf could not be had"
 }
 
+# A real Kubernetes for long/kubeimport; without micromamba, KUBERNETES names the folder of its programs.
+kubernetes_install() {
+    if [ ! -x "${KUBERNETES:-$TOOLS/kubernetes/bin}/kube-apiserver" ] && command -v micromamba >/dev/null; then
+        micromamba create -y -q -p "$TOOLS/kubernetes" -c conda-forge kubernetes-server=1.34 etcd
+    fi
+}
+
 # A database and an S3 server for long/lost. Debian's rclone serves no S3; without micromamba, RCLONE names one.
 lost_install() {
     install_packages sqlite3

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define HOSTNAME "kubernetes.io/hostname"
+#define TRAEFIK "traefik.ingress.kubernetes.io/"
 
 static void drop_all(json_t *object, const char *const *names)
 {
@@ -87,9 +88,16 @@ static void change_ingress(json_t *ingress, json_t *notes)
     json_t *value;
     json_object_foreach(json_at(ingress, "metadata", "annotations"), name, value)
     {
-        if (begins(name, "traefik."))
+        bool known = !strcmp(name, TRAEFIK "router.entrypoints") || !strcmp(name, TRAEFIK "router.tls");
+        if (begins(name, "traefik.") && !known)
             note(notes, "%s needs Traefik, which does not come over", name);
     }
+}
+
+static void change_chart(json_t *chart, json_t *notes)
+{
+    if (begins(json_str_or_empty(chart, "spec", "chart"), "https://%{KUBERNETES_API}%/static/"))
+        note(notes, "copy its archive from k3s' server/static into static/ of each node's data directory");
 }
 
 static void change_webhooks(json_t *configuration, json_t *notes)
@@ -108,6 +116,7 @@ static const struct {
     {"persistentvolumeclaims", change_claim},
     {"persistentvolumes", change_volume},
     {"ingresses.networking.k8s.io", change_ingress},
+    {"helmcharts.helm.cattle.io", change_chart},
     {"mutatingwebhookconfigurations.admissionregistration.k8s.io", change_webhooks},
 };
 

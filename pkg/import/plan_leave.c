@@ -65,7 +65,7 @@ static bool is_of_kubernetes(const char *resource, const json_t *object)
 static bool is_of_k3s(const json_t *object)
 {
     static const char packaged[] =
-        "@(coredns|local-storage|traefik|ccm|rolebindings|aggregated-metrics-reader|"
+        "@(coredns|local-storage|traefik|gateway-api-crd|ccm|rolebindings|aggregated-metrics-reader|"
         "auth-delegator|auth-reader|resource-reader|metrics-apiservice|"
         "metrics-server-deployment|metrics-server-service)";
     const char *owner = kube_annotation(object, "objectset.rio.cattle.io/owner-gvk");
