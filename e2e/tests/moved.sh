@@ -33,8 +33,11 @@ move() {
     printf '%s\n' "addr flush dev eth0" "addr add $2/24 dev eth0" "route add default via 10.98.0.254" | in_net "$1" ip -batch -
 }
 for i in 1 2; do move "$i" "10.98.0.1$i"; done
-wait_equal 60 10.98.0.254 ask 10.98.0.11
-wait_equal 30 "who serves" nk_inside 1 logs who
+TIMEFORMAT="serving again after %1R s"
+time {
+    wait_equal 60 10.98.0.254 ask 10.98.0.11
+    wait_equal 30 "who serves" nk_inside 1 logs who
+}
 check_equal "$(nk_inside 1 get pod who -o 'jsonpath={.status.containerStatuses[0].restartCount}')" 0
 wait_equal 30 10.98.0.11 resolve Node1.local
 

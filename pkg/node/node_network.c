@@ -129,7 +129,8 @@ static void resolve_peer_addresses(struct node *node)
 
 /* ---- joining ---- */
 
-/* A node that has joined, or has a chain of the same cluster, has nothing to ask for. */
+/* A node that has joined, or has a chain of the same cluster, has nothing to ask for. It looks for lost nodes
+ * at the hosts that it is given now. */
 static int join(struct node *node, struct err *err)
 {
     const struct node_options *options = &node->options;
@@ -137,9 +138,11 @@ static int join(struct node *node, struct err *err)
         return 0;
     if (node->record.has_chain) {
         int rc = options->token ? node_join_check(node->data_dir, options->token, err) : 0;
-        if (!rc)
-            log_info("node", "%s has joined its cluster before: --join is not needed", node->name);
-        return rc;
+        if (rc)
+            return rc;
+        snprintf(node->record.servers, sizeof(node->record.servers), "%s", options->join);
+        log_info("node", "%s has joined its cluster before: --join is not needed", node->name);
+        return 0;
     }
     if (!options->token)
         return err_set(
