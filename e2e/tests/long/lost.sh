@@ -3,15 +3,16 @@
 . "$ROOT/hack/lib/image.sh"
 rclone=${RCLONE:-$TOOLS/rclone/bin/rclone}
 [ -x "$rclone" ] || fail "there is no S3 server: name an rclone of 1.65 or later in RCLONE"
-trap 'kill "${s3:-}" || true; net_finish' EXIT
+trap 'kill $(jobs -p) || true; net_finish' EXIT
 NET_OPTIONS=()
 net_begin 1
 
 start_s3() {
     net_enter 1
-    "${ENTER[@]}" "$rclone" serve s3 buckets --config /dev/null --cache-dir s3-cache --addr 127.0.0.1:9000 --auth-key shop,opensesame >>s3.log 2>&1 &
+    "${ENTER[@]}" "$rclone" serve s3 buckets --config /dev/null --cache-dir s3-cache --addr 127.0.0.1:9000 --auth-key shop,opensesame \
+        --cert s3.crt --key s3.key >>s3.log 2>&1 &
     s3=$!
-    wait_for 60 in_net 1 curl -s http://127.0.0.1:9000/
+    wait_for 60 in_net 1 curl -ks https://127.0.0.1:9000/
 }
 katena() { in_net 1 "$KATENA" "$@" --data-dir "$(net_dir 1)"; }
 sql() { nk 1 exec db -- sqlite3 -cmd '.timeout 60000' /data/shop.db "$1"; }
@@ -25,12 +26,20 @@ export no_proxy=127.0.0.1,10.99.0.1 KATENA_CONFIG=$TEST_DIR/config.yaml
 cat >"$KATENA_CONFIG" <<YAML
 backup: s3://shops/high-street
 backup-key: "$("$KATENA" backup key)"
-backup-s3-endpoint: http://127.0.0.1:9000
+backup-s3-endpoint: https://127.0.0.1:9000
+backup-s3-ca: $PWD/s3.crt
 backup-s3-access-key: shop
 backup-s3-secret-key: opensesame
+alerts: http://127.0.0.1:19080/
+alerts-after: 1s
 YAML
+for name in s3 other; do
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$name" -addext subjectAltName=IP:127.0.0.1 \
+        -keyout "$name.key" -out "$name.crt" 2>/dev/null
+done
 mkdir -p buckets/shops rootfs "$(net_dir 1)/images"
 start_s3
+"${ENTER[@]}" /usr/bin/python3 "$ROOT/e2e/receiver.py" 19080 19025 &
 tar -xOf "$ROOT/build/images/busybox.tar" layer.tar | tar -xC rootfs
 { command -v sqlite3 && ldd "$(command -v sqlite3)" | grep -o '/[^ ]*'; } | xargs cp -L --parents -t rootfs
 image_pack "$(net_dir 1)/images/sqlite.tar" katena.local/sqlite:1 rootfs /bin/sh
@@ -88,6 +97,7 @@ katena backup now
 
 echo "what fails is told"
 check_fails SignatureDoesNotMatch katena backup status --backup-s3-secret-key wrong
+check_fails certificate katena backup status --backup-s3-ca "$PWD/other.crt"
 nk 1 exec dumps -- touch /tmp/broken
 check_fails "KATENA_BACKUP_COMMAND of pod default/dumps" katena backup now
 nk 1 exec dumps -- rm /tmp/broken
@@ -96,11 +106,14 @@ wait "$s3" || true
 nk 1 create configmap meanwhile
 check_fails "connection refused" katena backup now
 nk 1 wait --for=condition=BackupLate node/node1
+told() { jq -r '.alerts[] | select(.reason == "BackupLate") | .status' posts | tail -1; }
+wait_equal 120 firing told
 (mkdir -p buckets/shops/high-street/node1/runs && cd "$_" && seq -f '00-%g' 1100 | xargs touch) # lists have pages
 start_s3
 
 sold=$(sql "select count(*) from sales")
 katena backup now
+wait_equal 120 resolved told
 moment=$(date -u +%FT%T.%6NZ)
 rows=$(sql "select * from sales where id <= $sold" | sha256sum)
 sql "delete from sales"
@@ -137,10 +150,21 @@ until [[ $(oldest) > $moment ]]; do
 done
 katena backup verify
 
+echo "volumes are copied unasked, as often as it is set"
+echo "backup-data-every: 2s" >>"$KATENA_CONFIG"
+count=$(starts)
+kill -USR2 "$(net_pid 1)"
+wait_equal 60 $((count + 1)) starts
+has_copy_since() { [[ $(katena backup status | awk '/volume of .*dump/ {print $1}') > $1 ]]; }
+wait_for 60 nk 1 exec dumps -- sh -c "echo unasked >/dump/note"
+for _ in 1 2; do wait_for 120 has_copy_since "$(date -u +%FT%T.%6NZ)"; done
+net_end 1 TERM
+
 echo "the data alone, for a node that joins"
 lose
 katena restore --data-only
 check_equal "$(sqlite3 "$(net_dir 1)"/storage/*_data/shop.db "select * from sales where id <= $sold" | sha256sum)" "$rows"
+check_equal "$(cat "$(net_dir 1)"/storage/*_dump/note)" unasked
 check_contains "$(find "$(net_dir 1)/storage" -name till.db)" /from-backup/
 [ ! -e "$(net_dir 1)/pki" ] || fail "the keys have come along"
 katena server --cleanup
