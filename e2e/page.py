@@ -9,6 +9,12 @@ from selenium.webdriver import Keys
 
 NS = os.environ["NS"]
 ANSWERED = "performance.getEntries().find(entry => entry.name.includes('/troubles')).responseEnd"
+# Notes when the overview has been drawn, in ms since the browser set out for the page.
+STOPWATCH = """new MutationObserver((_, observer) => {
+  if (!document.querySelector('.verdict')) return;
+  observer.disconnect();
+  requestAnimationFrame(() => setTimeout(() => (window.drawn = performance.now())));
+}).observe(document, {childList: true, subtree: true})"""
 MARKUP = "<img src=x onerror=alert(1)>"
 
 
@@ -161,10 +167,22 @@ def crowd(page: Browser) -> None:
     page.sees(f"Pod in {NS}")
 
 
+def first(page: Browser) -> None:
+    print(f"by the link, in a new browser: {page.until('the overview', lambda: page.value('window.drawn')):.0f} ms")
+    times = []
+    for _ in range(5):
+        page.driver.get("about:blank")
+        page.driver.execute_cdp_cmd("Network.clearBrowserCache", {})
+        page.driver.get(sys.argv[2].split("#")[0])
+        times.append(round(page.until("the overview", lambda: page.value("window.drawn"))))
+    print(f"signed in, with an empty cache: {sorted(times)} ms")
+
+
 def main() -> None:
-    scene = {scene.__name__: scene for scene in (short, tour, merge, crowd)}[sys.argv[1]]
+    scene = {scene.__name__: scene for scene in (short, tour, merge, crowd, first)}[sys.argv[1]]
     page = Browser()
     try:
+        page.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})
         page.driver.get(sys.argv[2])
         scene(page)
         page.finish()
