@@ -33,7 +33,8 @@ def load(path):
 
 
 class Registry(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
+    # containerd 2 tries TLS first, and knows a plain registry by the status line of the refusal.
+    protocol_version = default_request_version = "HTTP/1.1"
 
     def answer(self, status, kind, data, **headers):
         self.send_response(status)

@@ -157,6 +157,10 @@ static void config_text(struct buf *out, const struct containerd__paths *paths, 
                   "\"io.containerd.snapshotter.v1.btrfs\", \"io.containerd.snapshotter.v1.devmapper\", "
                   "\"io.containerd.snapshotter.v1.zfs\", \"io.containerd.internal.v1.opt\", "
                   "\"io.containerd.internal.v1.restart\", \"io.containerd.tracing.processor.v1.otlp\"]\n");
+    /* For containerd 2, such as Docker's. Its transfer service finds no hosts.toml by a list of folders,
+     * and its NRI would take the socket from the host's own containerd. */
+    buf_puts(out, "[plugins.\"io.containerd.cri.v1.images\"]\n  use_local_image_pull = true\n"
+                  "[plugins.\"io.containerd.nri.v1.nri\"]\n  disable = true\n");
     buf_puts(out, "[grpc]\n");
     put_path(out, "  address", paths->socket, "");
     buf_printf(out, CRI_PLUGIN "]\n  sandbox_image = \"%s\"\n  enable_cdi = true\n", CONTAINERD_PAUSE_IMAGE);
