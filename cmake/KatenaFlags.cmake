@@ -7,6 +7,12 @@ add_compile_options(
 add_compile_definitions(_GNU_SOURCE KATENA_VERSION="${PROJECT_VERSION}")
 include_directories(${CMAKE_SOURCE_DIR}/pkg)
 
+# Nodes of all architectures must come to the same bytes. Left alone, arm64 has an unsigned char, and rounds a product
+# and a sum as one.
+if(NOT CMAKE_LIBRARY_ARCHITECTURE MATCHES "^x86_64")
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
+
 if(KATENA_SANITIZE)
   add_compile_options(-fsanitize=${KATENA_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${KATENA_SANITIZE})
