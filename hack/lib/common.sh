@@ -5,6 +5,14 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=$ROOT/build
 TOOLS=$BUILD/tools
 
+# What is built is for ARCH. That is another than the host's in a root of hack/lib/debian.sh, where CROSS is what the
+# names of its compilers begin with.
+ARCH=${DEB_HOST_ARCH:-$(dpkg --print-architecture)}
+CROSS=${CROSS_COMPILE:-}
+APT_FOR_ARCH=()
+[ -z "$CROSS" ] || APT_FOR_ARCH=(-o "APT::Architecture=$ARCH" -o "APT::Architectures=$ARCH" -o Dir::State::status=/dev/null
+    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
+
 BUILD_PACKAGES=(
     gcc g++ libc6-dev cmake ninja-build pkg-config python3 esbuild node-preact node-xterm libre2-dev libzstd-dev
     libmicrohttpd-dev libgnutls28-dev nettle-dev libjansson-dev libyaml-dev libsodium-dev liblmdb-dev libnghttp2-dev
@@ -21,6 +29,11 @@ die() {
     exit 1
 }
 
+# run_built PROGRAM [ARGUMENT...]: one that is for ARCH.
+run_built() {
+    ${CROSS:+"qemu-${CROSS%%-*}"} "$@"
+}
+
 # Suites side by side need packages at the same time, and apt reads no lists while another apt writes them.
 packages_lock() {
     exec {PACKAGES_LOCK}</var/lib/dpkg
@@ -35,6 +48,7 @@ packages_unlock() {
 install_packages() {
     local missing=() package
     for package in "$@"; do
+        case $package in lib* | *-dev) [ "$package" = dpkg-dev ] || package+=${CROSS:+:$ARCH} ;; esac
         dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q '^install ok installed' || missing+=("$package")
     done
     [ ${#missing[@]} -gt 0 ] || return 0
@@ -71,9 +85,10 @@ unpack_package() {
     tmp=$(mktemp -d)
     packages_lock
     for name in "$@"; do
-        (cd "$tmp" && apt-get download -qq "$name" >/dev/null 2>&1) || {
+        (cd "$tmp" && apt-get "${APT_FOR_ARCH[@]}" download -qq "$name" >/dev/null 2>&1) || {
             apt-get update -qq >/dev/null 2>&1
-            (cd "$tmp" && apt-get download -qq "$name" >/dev/null) || die "cannot download the Debian package $name"
+            (cd "$tmp" && apt-get "${APT_FOR_ARCH[@]}" download -qq "$name" >/dev/null) ||
+                die "cannot download the Debian package $name"
         }
         dpkg-deb -x "$tmp/$name"_*.deb "$dir"
     done

@@ -9,6 +9,7 @@ CRIU_BUILD_PACKAGES=(
     libcap-dev uuid-dev libnftables-dev
 )
 CRIU_RUN_PACKAGES=(libprotobuf-c1 libnl-3-200 libnet1 libuuid1 libnftables1)
+CRIU_TARBALL=criu_$CRIU_VERSION.orig.tar.xz
 CRIU_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/criu-$CRIU_VERSION-$(uname -m)
 
 # criu_fetch DIR: the tarball, from the archive that this machine takes its packages from. The lists of the other suite
@@ -22,18 +23,28 @@ criu_fetch() {
         -o "Dir::State::Lists=$dir/lists" -o "Dir::Cache=$dir")
     apt-get "${options[@]}" update && (cd "$dir" && apt-get "${options[@]}" source --download-only --tar-only criu)
     # apt's verdict is about Debian's packaging, too, which is not needed.
-    sha256sum --check --quiet <<<"$CRIU_SUM  $dir/criu_$CRIU_VERSION.orig.tar.xz"
+    sha256sum --check --quiet <<<"$CRIU_SUM  $dir/$CRIU_TARBALL"
+}
+
+# criu_source DIR: the tarball. It is fetched unless it is in the cache, or hack/package has given it to this root.
+criu_source() {
+    local kept
+    for kept in "$BUILD/given/$CRIU_TARBALL" "$CRIU_CACHE/$CRIU_TARBALL"; do
+        [ ! -e "$kept" ] || { cp "$kept" "$1/" && return; }
+    done
+    criu_fetch "$1"
 }
 
 # criu_build DIR: from the tarball in DIR into the cache. The tarball is kept, since whoever passes the program on
 # owes its source.
 criu_build() {
-    local tarball=$1/criu_$CRIU_VERSION.orig.tar.xz source=$1/source
+    local tarball=$1/$CRIU_TARBALL source=$1/source
     mkdir -p "$source" "$CRIU_CACHE" &&
         tar -C "$source" --strip-components=1 -xf "$tarball" &&
-        make -C "$source" -j"$(nproc)" WERROR=0 NO_GNUTLS=1 NETWORK_LOCK_DEFAULT=NETWORK_LOCK_NFTABLES criu &&
+        make -C "$source" -j"$(nproc)" ${CROSS:+"ARCH=${CROSS%%-*}"} WERROR=0 NO_GNUTLS=1 \
+            NETWORK_LOCK_DEFAULT=NETWORK_LOCK_NFTABLES criu &&
         cp "$tarball" "$source/COPYING" "$CRIU_CACHE" &&
-        strip -o "$CRIU_CACHE/criu.$$" "$source/criu/criu" &&
+        "${CROSS}strip" -o "$CRIU_CACHE/criu.$$" "$source/criu/criu" &&
         mv "$CRIU_CACHE/criu.$$" "$CRIU_CACHE/criu"
 }
 
@@ -45,7 +56,7 @@ criu_install() {
         (install_packages "${CRIU_BUILD_PACKAGES[@]}") || return 1
         step "building CRIU $CRIU_VERSION"
         work=$(mktemp -d)
-        { criu_fetch "$work" && criu_build "$work"; } >"$work/log" 2>&1 || rc=1
+        { criu_source "$work" && criu_build "$work"; } >"$work/log" 2>&1 || rc=1
         [ $rc = 0 ] || tail -20 "$work/log" >&2
         rm -rf "$work"
         [ $rc = 0 ] || return 1

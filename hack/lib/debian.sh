@@ -5,24 +5,32 @@ DEBIAN_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/debian
 # All that a virtual machine has beyond apt. The power button takes logind, and that takes D-Bus.
 DEBIAN_BARE_PACKAGES=(systemd-sysv udev dbus kmod tiny-initramfs linux-image-cloud-amd64)
 
-# debian_bootstrap SUITE DIR PACKAGE...
+# debian_suite: prints the name of the host's release.
+debian_suite() {
+    sed -n 's/^VERSION_CODENAME=//p' /etc/os-release
+}
+
+# debian_bootstrap SUITE[-ARCH] DIR PACKAGE...: of the host's architecture. It takes packages of ARCH, too.
 debian_bootstrap() {
-    local archive
+    local archive suite=${1%-*} architectures
+    architectures=$(dpkg --print-architecture)
+    [ "$suite" = "$1" ] || architectures+=,${1#*-}
     install_packages mmdebstrap debian-archive-keyring
     archive=$(debian_archive) || die "apt knows no archive of Debian"
     step "making a root of Debian $1"
     rm -rf --one-file-system "$2"
     mkdir -p "${2%/*}"
     # Its mounts end with it, also when it is killed.
-    unshare --mount mmdebstrap --variant=apt --include="${*:3}" "$1" "$2" "deb $archive $1 main" >"$2.log" 2>&1 ||
+    unshare --mount mmdebstrap --variant=apt --architectures="$architectures" --include="${*:3}" \
+        "$suite" "$2" "deb $archive $suite main" >"$2.log" 2>&1 ||
         { tail -20 "$2.log" >&2; die "Debian $1 could not be had"; }
 }
 
-# debian_bare SUITE: makes $DEBIAN_CACHE/SUITE-bare, which has no more than it takes to boot.
-debian_bare() {
-    local root=$DEBIAN_CACHE/$1-bare
+# debian_box SUITE KIND PACKAGE...: makes $DEBIAN_CACHE/SUITE-KIND, which has these and what it takes to boot.
+debian_box() {
+    local root=$DEBIAN_CACHE/$1-$2
     [ ! -e "$root.made" ] || return 0
-    debian_bootstrap "$1" "$root" "${DEBIAN_BARE_PACKAGES[@]}"
+    debian_bootstrap "$1" "$root" "${DEBIAN_BARE_PACKAGES[@]}" "${@:3}"
     echo box >"$root/etc/hostname"
     : >"$root/etc/resolv.conf"
     touch "$root.made"
@@ -41,15 +49,23 @@ debian_enter() {
         exec chroot "$root" env -i -C "$to" HOME=/root PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive "$@"' - "$@"
 }
 
-# debian_run SUITE COMMAND...: in that release, at the top of this checkout. Its build/ is build/SUITE of the host.
+# debian_run SUITE[-ARCH] COMMAND...: in that release, at the top of this checkout. Its build/ is build/SUITE[-ARCH] of
+# the host. With ARCH, what is built there is for that architecture.
 debian_run() {
-    local root=$DEBIAN_CACHE/$1-build
+    local -A triplets=([amd64]=x86_64-linux-gnu [arm64]=aarch64-linux-gnu)
+    local root=$DEBIAN_CACHE/$1-build packages=(ccache mount) settings=() triplet
+    if [[ $1 == *-* ]]; then
+        triplet=${triplets[${1#*-}]}
+        packages+=("crossbuild-essential-${1#*-}" qemu-user)
+        settings=("DEB_HOST_ARCH=${1#*-}" "CROSS_COMPILE=$triplet-" "CC=$triplet-gcc" "CXX=$triplet-g++"
+            "PKG_CONFIG_LIBDIR=/usr/lib/$triplet/pkgconfig:/usr/share/pkgconfig")
+    fi
     if [ ! -e "$root.made" ]; then
-        debian_bootstrap "$1" "$root" ccache mount
+        debian_bootstrap "$1" "$root" "${packages[@]}"
         touch "$root.made"
     fi
     mkdir -p "$BUILD/$1"
     cp /etc/resolv.conf /etc/hosts "$root/etc/"
     # shellcheck disable=SC2016 # of the inner shell
-    debian_enter "$root" "$ROOT" /katena sh -ec 'mount --bind "build/$0" build; exec "$@"' "$@"
+    debian_enter "$root" "$ROOT" /katena "${settings[@]}" sh -ec 'mount --bind "build/$0" build; exec "$@"' "$@"
 }

@@ -17,7 +17,8 @@ go_find() {
     PATH=$dir/bin:$PATH
 }
 
-# go_build DIR MODULE PACKAGE LINKER_FLAGS: makes DIR/program. What is fetched is held against Go's checksum database.
+# go_build DIR MODULE PACKAGE LINKER_FLAGS: makes DIR/program, for ARCH. What is fetched is held against Go's checksum
+# database.
 go_build() (
     step "building $2"
     go_find
@@ -25,7 +26,7 @@ go_build() (
     export CGO_ENABLED=0 GOTOOLCHAIN=auto
     [ -e go.mod ] || go mod init program
     go get "$2"
-    go build -mod=mod -trimpath -buildvcs=false -ldflags "-s -w $4" -o program "$3"
+    GOARCH=$ARCH go build -mod=mod -trimpath -buildvcs=false -ldflags "-s -w $4" -o program "$3"
 )
 
 # kubectl_build DIR. The module is a library: its main function is in one that cannot be depended on.

@@ -9,9 +9,9 @@ image_pack() {
     work=$(mktemp -d)
     tar --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 -C "$rootfs" -cf "$work/layer.tar" .
     layer_sum=$(sha256sum "$work/layer.tar" | cut -d' ' -f1)
-    python3 - "$layer_sum" "${IMAGE_USER:-}" "${IMAGE_ENTRYPOINT:-}" "$@" >"$work/config.json" <<'PY'
-import json, platform, sys
-machine = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
+    python3 - "${ARCH:-$(dpkg --print-architecture)}" "$layer_sum" "${IMAGE_USER:-}" "${IMAGE_ENTRYPOINT:-}" "$@" >"$work/config.json" <<'PY'
+import json, sys
+machine = sys.argv.pop(1)
 print(json.dumps({
     "architecture": machine, "os": "linux",
     "config": {"User": sys.argv[2], "Entrypoint": sys.argv[3].split() or None, "Cmd": sys.argv[4:],
@@ -33,7 +33,7 @@ image_rootfs_busybox() {
     unpack_package "$unpacked" busybox-static
     mkdir -p "$dir"/{bin,etc,tmp,var,root,proc,sys,dev,www}
     cp "$unpacked/bin/busybox" "$dir/bin/busybox" 2>/dev/null || cp "$unpacked/usr/bin/busybox" "$dir/bin/busybox"
-    for applet in $("$dir/bin/busybox" --list); do
+    for applet in $(run_built "$dir/bin/busybox" --list); do
         [ "$applet" = busybox ] || ln -sf busybox "$dir/bin/$applet"
     done
     chmod 1777 "$dir/tmp"
@@ -44,7 +44,7 @@ image_rootfs_busybox() {
 
 # image_libraries PACKAGE...: the libraries that these depend on, whose names differ between releases.
 image_libraries() {
-    apt-cache depends --important "$@" | sed -En 's/^ *Depends: (z?lib.*)/\1/p' | sort -u
+    apt-cache "${APT_FOR_ARCH[@]}" depends --important "$@" | sed -En 's/^ *Depends: (z?lib.*)/\1/p' | sort -u
 }
 
 # image_rootfs_nginx DIR: nginx with the libraries that it needs, serving /usr/share/nginx/html on port 80.
