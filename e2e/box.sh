@@ -1,25 +1,30 @@
 # The life of a box that has never seen a network, in a virtual machine: installed from the archive, reloaded, switched
-# off by its button, switched on, purged. Sourced, not run: `box_life SUITE`, after `hack/lib/suite vm` has made
-# the archive.
+# off by its button, switched on, purged. Sourced, not run: `box_life SUITE-KIND`, after `hack/lib/suite vm` has made
+# that root and the archive.
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/hack/lib/debian.sh"
 . "$ROOT/e2e/vm.sh"
 
+BOX_PHASES=(vm_boot box_install box_reload box_switch_off box_switch_on box_late_disk box_purge box_nothing_left)
+
 # Unpacking what katena depends on would take most of the time under emulation, so the archive does that before the boot.
 box_make() {
-    cp -a "$DEBIAN_CACHE/$1-bare" root
-    tar -C root/root -xf "$ROOT/build/vm/$1"/katena_*.tar
+    cp -a "$DEBIAN_CACHE/$1" root
+    tar -C root/root -xf "$ROOT/build/vm/${1%-*}"/katena_*.tar
     debian_enter root root/root /root unshare --net sh -ec '
         katena_*/install -y -q -o Dpkg::Options::=--force-unsafe-io
         dpkg --purge katena' >install.log 2>&1 || fail "$(tail install.log)"
+    check_lacks "$(sed -n '/^Removing katena/,$p' install.log)" "katena:"
+    check_lacks "$(<install.log)" "until the next boot"
     cp "$ROOT/e2e/box.yaml" root/
+    cp "$ROOT/build/images/nginx.tar" root/image.tar
     mkdir root/notes
     vm_begin root
     rm -rf --one-file-system root
 }
 
 box_install() {
-    check_equal "$(vm ls /sys/class/net)" lo
+    check_equal "$(vm 'find /sys/class/net -type l -not -lname "*/virtual/*"; ip route show default')" ""
     vm 'DEBIAN_FRONTEND=noninteractive /root/katena_*/install -y -q && rm -r /root/katena_*'
     check_equal "$(vm systemctl is-active katena)" active
     check_contains "$(vm katena demo)" "Hello from a pod"
@@ -73,7 +78,6 @@ box_late_disk() {
 
 box_purge() {
     vm 'DEBIAN_FRONTEND=noninteractive apt-get purge -y -q katena'
-    box_nothing_left
 }
 
 # kubectl's cache is its user's. The brackets keep this very command from being found.
@@ -93,8 +97,8 @@ box_life() {
     local phase
     trap vm_finish EXIT
     box_make "$1"
-    for phase in vm_boot box_install box_reload box_switch_off box_switch_on box_late_disk box_purge; do
-        echo "$phase"
+    for phase in "${BOX_PHASES[@]}"; do
+        echo "$phase, after $SECONDS s"
         $phase
     done
 }

@@ -1,6 +1,15 @@
 # The package is installed into a root of its own, what it brings works from there, and a purge leaves nothing.
 deb=$(DPKG_DEB_COMPRESSOR_TYPE=none "$ROOT/hack/package" --katena "$KATENA" --kubectl "$KUBECTL" --helm "$HELM" --criu /bin/true --output out)
 check_contains "$(dpkg-deb --field "$deb" Depends)" libnftables1
+
+echo "Docker's containerd.io, as it declares itself, does in place of Debian's packages"
+dpkg-query --status | awk -v RS= -v ORS='\n\n' '!/^Package: (containerd|runc)\n/' >status
+printf '%s\n' "Package: containerd.io" "Status: install ok installed" "Version: 2.1.5-1" "Architecture: $(dpkg --print-architecture)" \
+    {Provides,Conflicts,Replaces}": containerd, runc" >>status
+plan=$(apt-get install --simulate --no-install-recommends -o Dir::State::status="$PWD/status" -o Dir::Cache="$PWD" "$deb")
+check_contains "$plan" "Inst katena"
+for change in Remv "Inst containerd" "Inst runc"; do check_lacks "$plan" "$change"; done
+
 mkdir -p root/var/lib/dpkg
 ln -s usr/lib root/lib
 in_root() { dpkg --root="$TEST_DIR/root" --log=/dev/null --force-depends --force-script-chrootless "$@" >dpkg.log 2>&1 || fail "$(cat dpkg.log)"; }
