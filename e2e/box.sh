@@ -33,8 +33,9 @@ box_install() {
     vm_wait '[ "$(wc -l </notes/starts)" = 2 ]'
 }
 
+# Each with its first process: a command that was run in one may still be ending.
 box_containers() {
-    vm 'ls -d /sys/fs/cgroup/katena/*/ && cat /sys/fs/cgroup/katena/*/cgroup.procs'
+    vm 'for c in /sys/fs/cgroup/katena/*/; do echo "$c $(sort -n "$c/cgroup.procs" | head -1)"; done'
 }
 
 box_reload() {
