@@ -13,13 +13,15 @@ tar -C sample -xf sample/layer.tar
 check_contains "$(cat sample/*.json)" '"architecture": "arm64"'
 check_contains "$(zcat package/usr/share/man/man1/katena-server.1.gz)" 'tls\-san'
 
+root=$DEBIAN_CACHE/$(debian_suite)-arm64-build
+debian_enter "$root" "$PWD" /mnt aarch64-linux-gnu-gcc -D_GNU_SOURCE -shared -fPIC -o small_map.so -x c - <"$ROOT/e2e/small_map.c"
 # ./emulate PROGRAM [ARGUMENT...] keeps its process id.
 cat >emulate <<SCRIPT
 #!/bin/sh
 exec unshare --mount sh -ec 'for dir in /dev /proc /sys /tmp; do mount --rbind \$dir "\$0\$dir"; done
-    exec chroot "\$0" qemu-aarch64 "\$@"' "$DEBIAN_CACHE/$(debian_suite)-arm64-build" "\$@"
+    exec chroot "\$0" qemu-aarch64 "\$@"' "$root" "\$@"
 SCRIPT
-printf '#!/bin/sh\nexec %s %s "$@"\n' "$PWD/emulate" "$PWD/package/usr/bin/katena" >katena
+printf '#!/bin/sh\nexec %s %s "$@"\n' "$PWD/emulate -E LD_PRELOAD=$PWD/small_map.so" "$PWD/package/usr/bin/katena" >katena
 chmod +x emulate katena
 arm=$PWD/katena
 check_contains "$(./emulate "$PWD/package/usr/libexec/katena/criu" --version)" Version
@@ -28,7 +30,7 @@ check_contains "$(./emulate -L "$PWD/sample" "$PWD/sample/usr/sbin/nginx" -v 2>&
 echo "each joins by the other"
 member_start 1
 KATENA=$arm member_spawn 2 --join "https://127.0.0.1:$MEMBER_PORT" --token "$(member_token 1)"
-wait_for 300 member_ready 2
+wait_for 120 member_ready 2
 check_equal "$(mk 2 get --raw /version | jq -r .platform)" linux/arm64
 member_join 3 2
 acting() { mkatena "$1" node list -o json | jq '[.items[] | select(.phase == "Acting" and .live)] | length'; }
@@ -50,7 +52,8 @@ member_end 3 TERM
 mk 2 create configmap last
 mkatena 2 wait --timeout 120s configmap/last
 wait_for 120 mkatena 1 wait configmap/last
-height=$(mkatena 2 chain status | awk '/^final:/ {print $2}')
+# While a node runs, the locks of its store are those of its architecture.
+height=$("$arm" chain status --data-dir "$(member_dir 2)" | awk '/^final:/ {print $2}')
 wait_for 120 mkatena 1 chain show "$height"
 check_equal "$("$arm" chain show "$height" --data-dir "$(member_dir 2)")" "$(mkatena 1 chain show "$height")"
 
