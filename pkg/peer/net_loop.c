@@ -359,10 +359,8 @@ int net_open(struct peers *peers, struct err *err)
     struct lws_context_creation_info info = {
         .port = CONTEXT_PORT_NO_LISTEN_SERVER,
         .protocols = protocols,
-        .options = LWS_SERVER_OPTION_DO_SSL_GLOBAL_INIT | LWS_SERVER_OPTION_DISABLE_OS_CA_CERTS,
-        .ssl_cert_filepath = peers->cert_file,
-        .ssl_private_key_filepath = peers->key_file,
-        .ssl_ca_filepath = peers->ca_file,
+        .options = LWS_SERVER_OPTION_DO_SSL_GLOBAL_INIT | LWS_SERVER_OPTION_DISABLE_OS_CA_CERTS |
+                   LWS_SERVER_OPTION_CREATE_VHOST_SSL_CTX, /* which net_tls_serve fills */
         .provided_client_ssl_ctx = peers->client_tls,
         .alpn = "http/1.1",
         .user = peers,

@@ -1,6 +1,8 @@
 /* TLS: version 1.3 only, certificates of the cluster's authority on both sides. */
 #include "peer/peer_internal.h"
 
+#include "base/log.h"
+
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
@@ -87,8 +89,16 @@ static int verify(int ok, X509_STORE_CTX *store)
     return ok;
 }
 
+/* With what the client's context has read: OpenSSL takes milliseconds for each file. */
 void net_tls_serve(struct peers *peers, SSL_CTX *context)
 {
+    SSL_CTX *read = peers->client_tls;
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(read, &chain);
+    SSL_CTX_set1_cert_store(context, SSL_CTX_get_cert_store(read));
+    if (SSL_CTX_use_cert_and_key(context, SSL_CTX_get0_certificate(read), SSL_CTX_get0_privatekey(read),
+                                 chain, 1) != 1)
+        log_error("peer", "the peer certificate cannot be served: other nodes cannot connect to this one");
     tls_configure(context);
     SSL_CTX_set_app_data(context, peers);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, verify);
