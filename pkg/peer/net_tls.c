@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 
+#include <openssl/decoder.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
@@ -42,6 +43,21 @@ static int tls_error(struct err *err, const char *what, const char *file)
     return err_set(err, ERR_INVALID, "%s %s: %s", what, file, text);
 }
 
+/* Told the type, OpenSSL need not set up the decoders of all others. */
+static bool use_key(SSL_CTX *context, const char *file)
+{
+    EVP_PKEY *key = NULL;
+    BIO *in = BIO_new_file(file, "r");
+    OSSL_DECODER_CTX *decoder =
+        OSSL_DECODER_CTX_new_for_pkey(&key, "PEM", NULL, "EC", EVP_PKEY_KEYPAIR, NULL, NULL);
+    bool used =
+        in && decoder && OSSL_DECODER_from_bio(decoder, in) && SSL_CTX_use_PrivateKey(context, key) == 1;
+    OSSL_DECODER_CTX_free(decoder);
+    EVP_PKEY_free(key);
+    BIO_free(in);
+    return used || SSL_CTX_use_PrivateKey_file(context, file, SSL_FILETYPE_PEM) == 1;
+}
+
 /* libwebsockets' own context for clients would be lost when a second manager runs in the process (it keeps
  * the place of its data in a global), and it only logs what is wrong with the files. */
 int net_tls_open(struct peers *peers, struct err *err)
@@ -55,7 +71,7 @@ int net_tls_open(struct peers *peers, struct err *err)
         return tls_error(err, "read the authority's certificate", peers->ca_file);
     if (SSL_CTX_use_certificate_chain_file(context, peers->cert_file) != 1)
         return tls_error(err, "read the peer certificate", peers->cert_file);
-    if (SSL_CTX_use_PrivateKey_file(context, peers->key_file, SSL_FILETYPE_PEM) != 1)
+    if (!use_key(context, peers->key_file))
         return tls_error(err, "read the peer key", peers->key_file);
     if (SSL_CTX_check_private_key(context) != 1)
         return tls_error(err, "use the peer key", peers->key_file);
