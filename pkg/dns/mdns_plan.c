@@ -71,9 +71,9 @@ static void reply_plainly(struct buf *out, const struct mdns_host *host, uint16_
 /* A question with records of authority is of one who is about to take the name, as avahi at its start. */
 void mdns_reply(struct buf *out, const struct mdns_host *host, const void *bytes, size_t len, bool plain)
 {
-    message_auto ldns_pkt *query = NULL;
-    if (len < MESSAGE_HEADER_SIZE || ldns_wire2pkt(&query, bytes, len) != LDNS_STATUS_OK ||
-        ldns_pkt_qr(query) || ldns_pkt_get_opcode(query) != LDNS_PACKET_QUERY || ldns_pkt_nscount(query))
+    message_auto ldns_pkt *query = message_parse(bytes, len);
+    if (!query || ldns_pkt_qr(query) || ldns_pkt_get_opcode(query) != LDNS_PACKET_QUERY ||
+        ldns_pkt_nscount(query))
         return;
     const ldns_rr *question = find_question(query, host);
     if (question && plain)

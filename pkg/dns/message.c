@@ -7,6 +7,40 @@
 
 #define EDNS_BAD_VERSION 1 /* the upper bits of BADVERS, 16 (RFC 6891, section 9) */
 
+/* A message has one OPT and one TSIG at most. Of several, libldns keeps the last and loses the others'
+ * memory. */
+static bool repeats_special(const uint8_t *bytes, size_t len)
+{
+    const size_t counts[] = {
+        [LDNS_SECTION_QUESTION] = LDNS_QDCOUNT(bytes),
+        [LDNS_SECTION_ANSWER] = LDNS_ANCOUNT(bytes),
+        [LDNS_SECTION_AUTHORITY] = LDNS_NSCOUNT(bytes),
+        [LDNS_SECTION_ADDITIONAL] = LDNS_ARCOUNT(bytes),
+    };
+    size_t at = MESSAGE_HEADER_SIZE, options = 0, signatures = 0;
+    if (counts[LDNS_SECTION_ADDITIONAL] < 2)
+        return false;
+    for (ldns_pkt_section section = 0; section <= LDNS_SECTION_ADDITIONAL; section++) {
+        ldns_rr *rr;
+        for (size_t i = 0; i < counts[section]; i++) {
+            if (ldns_wire2rr(&rr, bytes, len, &at, section) != LDNS_STATUS_OK)
+                return options > 1 || signatures > 1;
+            options += section == LDNS_SECTION_ADDITIONAL && ldns_rr_get_type(rr) == LDNS_RR_TYPE_OPT;
+            signatures += section == LDNS_SECTION_ADDITIONAL && ldns_rr_get_type(rr) == LDNS_RR_TYPE_TSIG;
+            ldns_rr_free(rr);
+        }
+    }
+    return options > 1 || signatures > 1;
+}
+
+ldns_pkt *message_parse(const void *bytes, size_t len)
+{
+    ldns_pkt *message;
+    if (len < MESSAGE_HEADER_SIZE || repeats_special(bytes, len))
+        return NULL;
+    return ldns_wire2pkt(&message, bytes, len) == LDNS_STATUS_OK ? message : NULL;
+}
+
 static bool has_one_question(const ldns_pkt *query)
 {
     return ldns_pkt_qdcount(query) == 1 && ldns_rr_list_rr_count(ldns_pkt_question(query)) == 1;
@@ -45,8 +79,8 @@ bool message_read_query(ldns_pkt **query, ldns_pkt **reply, const void *bytes, s
     if (len < MESSAGE_HEADER_SIZE || b[2] & 0x80)
         return false;
     uint16_t id = (uint16_t)(b[0] << 8 | b[1]);
-    if (ldns_wire2pkt(query, b, len) != LDNS_STATUS_OK) {
-        *query = NULL;
+    *query = message_parse(bytes, len);
+    if (!*query) {
         *reply = begin_reply(id, b[2] & 1, LDNS_RCODE_FORMERR);
         return true;
     }

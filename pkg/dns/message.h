@@ -23,6 +23,9 @@ static inline void message_auto_free(ldns_pkt **message)
     ldns_pkt_free(*message);
 }
 
+/* The caller's; NULL: the bytes are no message. */
+ldns_pkt *message_parse(const void *bytes, size_t len);
+
 /* Reads a client's question and begins the reply to it, both the caller's. Where the reply says already why
  * there is no answer, *query is NULL. False: it is no question, and gets no reply. */
 bool message_read_query(ldns_pkt **query, ldns_pkt **reply, const void *bytes, size_t len);

@@ -140,8 +140,8 @@ static void asked_expired(struct loop_source *source)
 /* Whether these bytes are an answer to the question; others may come to the port. */
 static ldns_pkt *read_answer(const struct asked *a, const void *bytes, size_t len)
 {
-    ldns_pkt *answer;
-    if (ldns_wire2pkt(&answer, bytes, len) != LDNS_STATUS_OK)
+    ldns_pkt *answer = message_parse(bytes, len);
+    if (!answer)
         return NULL;
     const ldns_rr *question = message_question(answer), *own = message_question(a->query);
     if (ldns_pkt_qr(answer) && ldns_pkt_id(answer) == ldns_pkt_id(a->query) && question &&

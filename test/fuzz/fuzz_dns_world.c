@@ -18,11 +18,9 @@ static void write_within(ldns_pkt *answer, size_t max)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct cache *cache;
-    ldns_pkt *answer message_auto = NULL;
-    if (ldns_wire2pkt(&answer, data, size) != LDNS_STATUS_OK) {
-        answer = NULL;
+    ldns_pkt *answer message_auto = message_parse(data, size);
+    if (!answer)
         return 0;
-    }
     if (!cache)
         cache = cache_new();
     ldns_pkt *query message_auto =
