@@ -9,6 +9,7 @@
 #include "request/renewals.h"
 #include "request/verbs.h"
 #include "watch/list_count.h"
+#include "watch/list_index.h"
 
 #include "admission/allocate.h"
 #include "admission/quotas.h"
@@ -33,6 +34,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
     server->compiled = compiled_cache_new();
     custom_kinds_start(server);
     server->counts = list_counts_new();
+    server->indexes = list_indexes_new();
     server->awaits = awaits_new(server->ledger);
     server->quotas = quotas_new();
     server->events = api_events_start(server->ledger);
@@ -86,6 +88,7 @@ void api_verbs_stop(struct api_server *server)
     quotas_free(server->quotas);
     allocator_free(server->allocator);
     list_counts_free(server->counts);
+    list_indexes_free(server->indexes);
     pthread_mutex_destroy(&verbs->lock);
     pthread_cond_destroy(&verbs->idle);
     free(verbs);

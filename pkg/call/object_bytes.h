@@ -33,6 +33,8 @@ bool object_is_named(const char *text, size_t len, const char *name);
 /* metadata.labels out of an object's canonical text, without parsing the rest: for selectors over long lists.
  * NULL when there are none; the caller owns it. */
 json_t *object_labels(const struct buf *text);
+/* Where the labels of such a text stand, if it has any, with their length in *len, which had the text's. */
+const char *object_labels_text(const char *text, size_t *len);
 /* Whether the labels in such a text may have these bytes; what is behind them is not read. */
 bool object_labels_spell(const char *text, size_t len, const char *part);
 /* Whether such a text may be of an object that has an owner or is being deleted. */

@@ -82,12 +82,19 @@ static const char *find_text(const char *text, size_t len, const char *part)
     return memmem(text, len, part, strlen(part));
 }
 
-bool object_labels_spell(const char *text, size_t len, const char *part)
+const char *object_labels_text(const char *text, size_t *len)
 {
     /* The object's own come first, and no label has a brace. */
-    const char *begin = find_text(text, len, "\"labels\":{");
-    const char *end = begin ? memchr(begin, '}', (size_t)(text + len - begin)) : NULL;
-    return end && find_text(begin, (size_t)(end - begin), part);
+    const char *begin = find_text(text, *len, "\"labels\":{");
+    const char *end = begin ? memchr(begin, '}', (size_t)(text + *len - begin)) : NULL;
+    *len = end ? (size_t)(end - begin) : 0;
+    return end ? begin : NULL;
+}
+
+bool object_labels_spell(const char *text, size_t len, const char *part)
+{
+    const char *labels = object_labels_text(text, &len);
+    return labels && find_text(labels, len, part);
 }
 
 bool object_is_tied(const char *text, size_t len)

@@ -41,6 +41,7 @@ struct api_server {
     struct api_hub *hub;             /* watch/watch.h */
     struct api_awaits *awaits;       /* watch/await.h */
     struct list_counts *counts;      /* watch/list_count.h */
+    struct list_indexes *indexes;    /* watch/list_index.h */
     struct api_allocator *allocator; /* admission/allocate.h */
     struct api_quotas *quotas;       /* admission/quotas.h */
     struct api_verbs *verbs;         /* request/verbs.h */

@@ -166,6 +166,16 @@ static bool is_spelled_out(const struct requirement *r)
            !value[json_plain_len(value, strlen(value), 1)];
 }
 
+static char *field_telltale(const struct requirement *r)
+{
+    const char *last = r->field;
+    for (const char *name = last; *name; name += strlen(name) + 1)
+        last = name;
+    if (r->otherwise || last[json_plain_len(last, strlen(last), 1)])
+        return mem_printf(":\"%s\"", r->values[0]);
+    return mem_printf("\"%s\":\"%s\"", last, r->values[0]);
+}
+
 char *selector_telltale(const struct selector *selector)
 {
     const char *label = NULL;
@@ -173,7 +183,7 @@ char *selector_telltale(const struct selector *selector)
         const struct requirement *r = &selector->items[i];
         bool equal = (r->op == SELECTOR_EQUALS || r->op == SELECTOR_IN) && r->value_count == 1;
         if (equal && r->field && is_spelled_out(r))
-            return mem_printf(":\"%s\"", r->values[0]);
+            return field_telltale(r);
         if (equal && !r->field)
             return mem_printf("\"%s\":\"%s\"", r->key, r->values[0]);
         if (r->op == SELECTOR_IN || r->op == SELECTOR_EXISTS)

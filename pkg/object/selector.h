@@ -32,7 +32,7 @@ bool selector_matches_fields(const struct selector *selector, const json_t *obje
 /* The value that the selector asks of a field by equality ("spec.nodeName"); NULL when it does not. */
 const char *selector_requires(const struct selector *selector, const char *name);
 /* A text that stands in the compact JSON of every object that matches, so that most others need not be
- * parsed. The caller frees it; NULL: there is none. */
+ * parsed: "name":"value", "name": or :"value". The caller frees it; NULL: there is none. */
 char *selector_telltale(const struct selector *selector);
 bool selector_empty(const struct selector *selector);
 void selector_free(struct selector *selector);

@@ -11,6 +11,7 @@
 #include "call/renewed.h"
 #include "call/rv.h"
 #include "watch/list_count.h"
+#include "watch/list_index.h"
 #include "watch/list_past.h"
 
 #include "base/clock.h"
@@ -43,8 +44,13 @@ struct api_list {
     struct selector *labels, *fields;
     char *telltale; /* of one of them; NULL: none */
     bool of_labels;
-    bool tied_only;       /* list_only_tied, … */
-    char *told_namespace; /* … and that of the last item */
+    bool narrowed;         /* instead of the iterator, … */
+    struct list_keys keys; /* … these are walked */
+    size_t key_at;
+    struct list_index *making; /* of what the iterator walks; NULL: none */
+    bool ahead_may_match;      /* as that says */
+    bool tied_only;            /* list_only_tied, … */
+    char *told_namespace;      /* … and that of the last item */
     struct list_past past;
     size_t past_at;
     bool indexed; /* the iterator walks an index, over kinds and namespaces */
@@ -79,20 +85,37 @@ struct api_list {
 
 /* ---- where the items come from ---- */
 
+static bool read_by_key(struct api_list *list)
+{
+    while (list->key_at < list->keys.count) {
+        const struct buf *bytes = &list->keys.keys[list->key_at++];
+        struct resource_key key;
+        if (key_decode(&key, bytes->data, bytes->len) &&
+            !ledger_store_ops(list->server->ledger)->get(list->snapshot, &key, &list->ahead, NULL))
+            return true;
+    }
+    return false;
+}
+
+static bool read_by_iterator(struct api_list *list)
+{
+    bool read = ledger_store_ops(list->server->ledger)->iter_next(list->iter, &list->ahead);
+    if (list->making && read) {
+        list->ahead_may_match = list_index_add(list->making, &list->ahead);
+    } else if (list->making) {
+        list_index_keep(list->making);
+        list->making = NULL;
+    }
+    return read;
+}
+
 static bool read_ahead(struct api_list *list)
 {
     if (!list->has_ahead && !list->ended) {
-        const struct state_store_ops *ops = ledger_store_ops(list->server->ledger);
-        list->has_ahead = ops->iter_next(list->iter, &list->ahead);
+        list->has_ahead = list->narrowed ? read_by_key(list) : read_by_iterator(list);
         list->ended = !list->has_ahead;
     }
     return list->has_ahead;
-}
-
-static int compare_bytes(const struct buf *a, const struct buf *b)
-{
-    int order = memcmp(a->data, b->data, a->len < b->len ? a->len : b->len);
-    return order ? order : (a->len > b->len) - (a->len < b->len);
 }
 
 /* The next of snapshot and past in key order; an object of the past replaces that of the snapshot. */
@@ -108,7 +131,7 @@ static bool source_next(struct api_list *list, struct item *item)
         if (live && past) {
             buf_auto struct buf key = BUF_INIT;
             key_encode(&key, &list->ahead.key);
-            order = compare_bytes(&key, &past->key);
+            order = key_bytes_compare(&key, &past->key);
         }
         if (order < 0) {
             *item = (struct item){.key = list->ahead.key};
@@ -162,6 +185,8 @@ static bool key_matches(const struct api_list *list, const struct resource_key *
 static bool is_passed_over(const struct api_list *list, const struct item *item)
 {
     const struct state_object *state = &list->ahead;
+    if (!item->from_past && list->making)
+        return !list->ahead_may_match;
     if (item->from_past || state->encoding == TX_CONTENT_SEALED)
         return false;
     if (list->telltale && list->of_labels)
@@ -193,7 +218,7 @@ static void note_place(struct api_list *list)
     if (list->has_ahead)
         key_encode(&key, &list->ahead.key);
     if (list->past_at < list->past.count &&
-        (!key.len || compare_bytes(&list->past.entries[list->past_at].key, &key) < 0))
+        (!key.len || key_bytes_compare(&list->past.entries[list->past_at].key, &key) < 0))
         next = &list->past.entries[list->past_at].key;
     buf_clear(&list->last);
     buf_clear(&list->start);
@@ -350,7 +375,7 @@ static void skip_past(struct api_list *list)
     for (; list->past_at < list->past.count; list->past_at++) {
         const struct buf *key = &list->past.entries[list->past_at].key;
         bool inside = key->len >= prefix->len && !memcmp(key->data, prefix->data, prefix->len);
-        if (inside && (!list->start.len || compare_bytes(key, &list->start) >= 0))
+        if (inside && (!list->start.len || key_bytes_compare(key, &list->start) >= 0))
             return;
     }
 }
@@ -359,6 +384,13 @@ static void skip_past(struct api_list *list)
 static void walk_keys(struct api_list *list)
 {
     skip_past(list);
+    list_index_free(list->making); /* of an earlier walk */
+    list->making = NULL;
+    for (list->key_at = 0; list->start.len && list->key_at < list->keys.count; list->key_at++)
+        if (key_bytes_compare(&list->keys.keys[list->key_at], &list->start) >= 0)
+            break;
+    if (list->narrowed)
+        return;
     list->iter = ledger_store_ops(list->server->ledger)
                      ->iter_begin(list->snapshot, list->prefix.data, list->prefix.len,
                                   list->start.len ? list->start.data : NULL, list->start.len);
@@ -454,7 +486,8 @@ void api_list_return(struct api_list *list)
     free(list->next_start);
     list->next = list->next_start = NULL;
     list->remaining = -1;
-    ledger_store_ops(list->server->ledger)->iter_end(list->iter);
+    if (list->iter)
+        ledger_store_ops(list->server->ledger)->iter_end(list->iter);
     walk_keys(list);
 }
 
@@ -494,6 +527,8 @@ void api_list_free(struct api_list *list)
         return;
     end_snapshot(list);
     list_past_free(&list->past);
+    list_index_free(list->making);
+    list_keys_free(&list->keys);
     selector_free(list->labels);
     selector_free(list->fields);
     buf_free(&list->start);
@@ -643,6 +678,22 @@ static int parse_selectors(struct api_call *call, struct api_list *list)
     return 0;
 }
 
+/* The keys that an index gives for this snapshot hold for later ones, too: what has changed there comes from
+ * the past. */
+static void search(struct api_list *list)
+{
+    struct list_search sought = {.server = list->server,
+                                 .kind = list->kind,
+                                 .namespace = list->namespace,
+                                 .telltale = list->telltale,
+                                 .of_labels = list->of_labels,
+                                 .rv = ledger_store_ops(list->server->ledger)->snapshot_rv(list->snapshot)};
+    list->narrowed = list_index_find(&sought, &list->keys);
+    walk_keys(list);
+    if (!list->narrowed && !list->start.len)
+        list->making = list_index_new(&sought);
+}
+
 static void begin(struct api_call *call, struct api_list *list)
 {
     const struct state_store_ops *ops = ledger_store_ops(call->server->ledger);
@@ -668,7 +719,10 @@ static void begin(struct api_call *call, struct api_list *list)
                                                 : NULL,
                                   one_name ? list->only_name : ""};
     key_encode(&list->prefix, &prefix);
-    walk_keys(list);
+    if (list->telltale && !one_name)
+        search(list);
+    else
+        walk_keys(list);
 }
 
 int list_open(struct api_call *call, struct api_list **out)

@@ -40,12 +40,16 @@ static bool on_change(void *arg, const struct state_change *change)
     return true;
 }
 
+int key_bytes_compare(const struct buf *a, const struct buf *b)
+{
+    int order = memcmp(a->data, b->data, a->len < b->len ? a->len : b->len);
+    return order ? order : (a->len > b->len) - (a->len < b->len);
+}
+
 static int compare_entries(const void *a, const void *b)
 {
-    const struct buf *x = &((const struct list_past_entry *)a)->key;
-    const struct buf *y = &((const struct list_past_entry *)b)->key;
-    int order = memcmp(x->data, y->data, x->len < y->len ? x->len : y->len);
-    return order ? order : (x->len > y->len) - (x->len < y->len);
+    return key_bytes_compare(&((const struct list_past_entry *)a)->key,
+                             &((const struct list_past_entry *)b)->key);
 }
 
 int list_past_read(struct api_server *server, const struct schema_kind *kind, uint64_t since, uint64_t until,

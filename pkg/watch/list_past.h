@@ -13,6 +13,9 @@ struct list_past_entry {
     struct buf text; /* as it stood, when present */
 };
 
+/* The order of lists. */
+int key_bytes_compare(const struct buf *a, const struct buf *b);
+
 struct list_past {
     struct list_past_entry *entries; /* sorted by key bytes */
     size_t count;

@@ -238,7 +238,7 @@ static void test_selector_telltale(void **state)
         {"a,b=c", NULL, "\"b\":\"c\""},
         {"a in (b,c)", NULL, "\"a\":"},
         {"a!=b,!c,d notin (e)", NULL, ""},
-        {NULL, "status.phase=Failed", ":\"Failed\""},
+        {NULL, "status.phase=Failed", "\"phase\":\"Failed\""},
         {NULL, "status.phase!=Failed", ""},
         {NULL, "spec.nodeName=", ""},
         {NULL, "spec.hostNetwork=true", ""},
