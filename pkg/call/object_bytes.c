@@ -290,8 +290,11 @@ static int open_text(struct api_server *server, const struct state_object *state
 }
 
 /* Marks of the contents whose texts were found in order, by their hashes: a list is read again and again, and
- * looking at each text would cost more than copying it. */
-static _Atomic uint32_t sound[1 << 16];
+ * looking at each text would cost more than copying it. With one mark in a row, a seventh of 10,000 objects
+ * would push each other out. */
+#define SOUND_ROWS (1 << 14)
+#define SOUND_ROW 4
+static _Atomic uint32_t sound[SOUND_ROWS][SOUND_ROW];
 
 static bool is_sound(const struct state_object *state, const char *text, size_t len, struct err *why)
 {
@@ -299,11 +302,14 @@ static bool is_sound(const struct state_object *state, const char *text, size_t 
     uint32_t mark;
     memcpy(&place, state->content_hash, sizeof(place));
     memcpy(&mark, state->content_hash + sizeof(place), sizeof(mark));
-    if (mark && atomic_load_explicit(&sound[place], memory_order_relaxed) == mark)
-        return true;
+    _Atomic uint32_t *row = sound[place % SOUND_ROWS];
+    for (size_t i = 0; mark && i < SOUND_ROW; i++)
+        if (atomic_load_explicit(&row[i], memory_order_relaxed) == mark)
+            return true;
     if (!json_is_stored(text, len, why))
         return false;
-    atomic_store_explicit(&sound[place], mark, memory_order_relaxed);
+    for (size_t i = 0; i < SOUND_ROW; i++) /* the oldest goes */
+        mark = atomic_exchange_explicit(&row[i], mark, memory_order_relaxed);
     return true;
 }
 
