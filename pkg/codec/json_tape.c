@@ -7,7 +7,7 @@
 
 #define EXACT_DIGITS 18 /* so many fit an int64_t, whichever they are */
 
-static struct json_token *push(struct json_tape *tape, const char *at)
+static inline struct json_token *push(struct json_tape *tape, const char *at)
 {
     if (tape->count == tape->cap) {
         tape->cap = tape->cap ? 2 * tape->cap : 256;
@@ -75,8 +75,10 @@ static const char *read_token(struct reader *r, const char *at)
         return at + 1;
     }
     const char *behind = *at == '"' ? pass_string(token, r->end) : pass_word(at, r->end);
-    token->len = behind ? (uint32_t)(behind - at) : 0;
-    return behind;
+    if (!behind)
+        return NULL;
+    token->len = (uint32_t)(behind - at);
+    return behind + (behind < r->end && (*behind == ':' || *behind == ',')); /* spares a round of the loop */
 }
 
 const struct json_token *json_tape_read(struct json_tape *tape, const char *text, size_t len)

@@ -51,6 +51,7 @@
 
 #define HTTP_POOL_SIZE (24 * 1024) /* of a connection: bounds its headers */
 #define HTTP_BLOCK_SIZE (32 * 1024)
+#define HTTP_KEPT_MAX ((size_t)16 * 1024 * 1024) /* of all lists in protobuf together */
 #define HTTP_FIRST_REQUEST_US                                                     \
     (30 * 1000 * 1000LL) /* from the connection to its first whole request header \
                           */
@@ -190,6 +191,7 @@ struct api_http {
     atomic_uint waiting; /* suspended requests, jobs and upgraded connections */
     atomic_uint chain_children;
     atomic_size_t bodies; /* bytes of large bodies that are kept */
+    atomic_size_t kept;   /* the same of lists */
 
     pthread_mutex_t lock;
     struct http_connection *connections;

@@ -1,10 +1,10 @@
 /*
  * Lists. A small one is answered whole; a large one is made on another thread while it is sent (http_pump.c),
- * so it holds up nobody, and the memory it takes does not grow with its length. The list reads its snapshot a
- * page at a time (verbs_list.c), so a slow client holds no snapshot open.
+ * so it holds up nobody, and the memory it takes has a bound. The list renews its snapshot (watch/list.c), so
+ * a slow client holds none open.
  *
- * In protobuf the length of all items comes before the first. So a long list is read twice: once to measure
- * it, and once more to send what was not kept meanwhile.
+ * In protobuf the length of all items comes before the first. So they are kept until the last is there, in
+ * memory that all such lists share. What finds no room is only measured, and read once more to be sent.
  */
 #include "http/http_internal.h"
 
@@ -15,11 +15,12 @@
 
 #include <string.h>
 
-#define FIRST_LOOK (64 * 1024)       /* at so many bytes of objects, on the connection's thread */
-#define LATER_LOOK (4 * 1024 * 1024) /* and then it is asked whether the client is there */
-#define KEPT_MAX (1024 * 1024)       /* of a list that is measured */
+#define FIRST_LOOK (64 * 1024)          /* at so many bytes of objects, on the connection's thread */
+#define LATER_LOOK (4 * 1024 * 1024)    /* and then it is asked whether the client is there */
+#define KEPT_STEP ((size_t)1024 * 1024) /* each list may keep so much, and takes more in such steps */
 
 struct http_list {
+    struct api_http *http;
     struct api_list *list;
     struct represent represent;
     char *include_object; /* of represent, which outlives the request */
@@ -35,6 +36,7 @@ struct http_list {
 
     bool measured, again; /* again: the items behind the kept ones are read twice */
     size_t items_len;     /* of all, and then of those that are not written yet */
+    size_t taken;         /* of http->kept */
 };
 
 enum step { STEP_ITEM, STEP_END, STEP_PAUSE };
@@ -70,6 +72,29 @@ static void put_tail(struct http_list *list, struct buf *out)
     list->finished = true;
 }
 
+static bool may_keep(struct http_list *list)
+{
+    for (; list->pending.len > KEPT_STEP + list->taken; list->taken += KEPT_STEP) {
+        if (atomic_fetch_add(&list->http->kept, KEPT_STEP) >= HTTP_KEPT_MAX) {
+            atomic_fetch_sub(&list->http->kept, KEPT_STEP);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void put_measured_head(struct http_list *list)
+{
+    buf_auto struct buf head = BUF_INIT;
+    struct represent_list_end end = end_of(list);
+    size_t kept = list->pending.len;
+    represent_list_measured_head(&head, &list->represent, &end, list->items_len);
+    buf_append(&list->pending, head.data, head.len);
+    memmove(list->pending.data + head.len, list->pending.data, kept);
+    memcpy(list->pending.data, head.data, head.len);
+    list->items_len -= kept;
+}
+
 /* Reads the list to its end and writes the head, with the kept items behind it. False: paused. */
 static bool measure(struct http_list *list)
 {
@@ -80,19 +105,12 @@ static bool measure(struct http_list *list)
         put_item(list, out);
         list->items_len += out->len - before;
         buf_clear(&list->text);
-        if (!list->again && list->pending.len > KEPT_MAX)
+        if (!list->again && !may_keep(list))
             list->again = api_list_mark(list->list);
     }
     if (step == STEP_PAUSE)
         return false;
-    struct buf kept = list->pending;
-    struct represent_list_end end = end_of(list);
-    list->pending = (struct buf)BUF_INIT;
-    represent_list_measured_head(&list->pending, &list->represent, &end, list->items_len);
-    if (kept.len)
-        buf_append(&list->pending, kept.data, kept.len);
-    list->items_len -= kept.len;
-    buf_free(&kept);
+    put_measured_head(list);
     if (list->again)
         api_list_return(list->list);
     else
@@ -162,6 +180,7 @@ static ssize_t read_block(void *cls, uint64_t position, char *out, size_t max)
 static void list_free(void *cls)
 {
     struct http_list *list = cls;
+    atomic_fetch_sub(&list->http->kept, list->taken);
     api_list_free(list->list);
     buf_free(&list->item);
     buf_free(&list->text);
@@ -173,6 +192,7 @@ static void list_free(void *cls)
 static struct http_list *list_new(struct http_request *request, struct api_response *response)
 {
     struct http_list *list = mem_zalloc(sizeof(*list));
+    list->http = request->http;
     list->list = response->list;
     response->list = NULL;
     list->represent = request->represent;

@@ -200,30 +200,49 @@ static void put_map(struct encoder *e, const struct schema_field *field, const s
 
 /* ---- messages ---- */
 
-static void put_field(struct encoder *e, const struct schema_field *field, const struct json_token *value)
+static bool is_always_written(const struct schema_field *field)
 {
-    if (!field->number)
+    return !field->pointer && field->shape == SCHEMA_SINGLE && field->type != SCHEMA_BYTES &&
+           field->type != SCHEMA_STRINGS;
+}
+
+static inline void put_field(struct encoder *e, const struct schema_field *field,
+                             const struct json_token *value)
+{
+    if ((!value && !is_always_written(field)) || !field->number)
         return;
-    if (field->shape == SCHEMA_MAP) {
-        if (value)
-            put_map(e, field, value);
-    } else if (field->shape == SCHEMA_LIST) {
+    if (field->shape == SCHEMA_MAP)
+        put_map(e, field, value);
+    else if (field->shape == SCHEMA_LIST)
         json_token_foreach_item(value, item) put_value(e, field, field->number, item);
-    } else if (value || !(field->pointer || field->type == SCHEMA_BYTES || field->type == SCHEMA_STRINGS)) {
+    else
         put_value(e, field, field->number, value);
+}
+
+/* Stored texts have their members in the schema's order, so the search begins behind the one before. */
+static const struct schema_member *find_member(const struct schema_message *message, size_t *from,
+                                               const char *name, size_t len)
+{
+    for (size_t i = *from; i < message->member_count; i++) {
+        const struct schema_member *member = &message->members[i];
+        if (member->name_len == len && !memcmp(member->name, name, len)) {
+            *from = i + 1;
+            return member;
+        }
     }
+    return schema_member_find(message, name, len);
 }
 
 static void put_fields(struct encoder *e, const struct schema_message *message,
                        const struct json_token *object)
 {
     /* By the places of the fields, of which a message has some dozens at most. */
-    size_t size = (message->field_count + 1) * sizeof(const struct json_token *), len;
+    size_t size = (message->field_count + 1) * sizeof(const struct json_token *), len, from = 0;
     const struct json_token **values = memset(alloca(size), 0, size);
     json_token_foreach_name(object, name)
     {
         const char *text = json_token_string(e->tape, name, &len);
-        const struct schema_member *member = schema_member_find(message, text, len);
+        const struct schema_member *member = find_member(message, &from, text, len);
         if (!member)
             continue;
         size_t place = ((uintptr_t)member->field - (uintptr_t)message->fields) / sizeof(*message->fields);

@@ -10,7 +10,7 @@
 #include <semaphore.h>
 
 #define CONFIGMAPS "/api/v1/namespaces/default/configmaps"
-#define COUNT 160 /* of 12 KB: more than is kept of a list that has to be measured */
+#define COUNT 160 /* of 12 KB: more than a list in protobuf may keep without asking */
 
 static struct http_fixture f;
 
@@ -91,9 +91,8 @@ static json_t *list_as(const char *media, const char *query)
     return list;
 }
 
-static void test_all_forms_say_the_same(void **state)
+static void expect_the_same_in_all_forms(void)
 {
-    (void)state;
     static const struct {
         const char *query;
         size_t count;
@@ -110,6 +109,23 @@ static void test_all_forms_say_the_same(void **state)
             assert_true(json_equal(json_at(json_array_get(json_at(json, "items"), k), "data"),
                                    json_at(json_array_get(json_at(protobuf, "items"), k), "data")));
     }
+}
+
+static void test_all_forms_say_the_same(void **state)
+{
+    (void)state;
+    expect_the_same_in_all_forms();
+    while (atomic_load(&f.server->http->kept) > 0) /* it is given back */
+        usleep(1000);
+}
+
+/* Then protobuf is measured first. */
+static void test_where_others_keep_too_much(void **state)
+{
+    (void)state;
+    atomic_fetch_add(&f.server->http->kept, HTTP_KEPT_MAX);
+    expect_the_same_in_all_forms();
+    atomic_fetch_sub(&f.server->http->kept, HTTP_KEPT_MAX);
 }
 
 static void test_a_table_in_yaml(void **state)
@@ -161,6 +177,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_forms_say_the_same),
+        cmocka_unit_test(test_where_others_keep_too_much),
         cmocka_unit_test(test_a_table_in_yaml),
         cmocka_unit_test(test_others_are_served_meanwhile),
         cmocka_unit_test(test_a_list_ends_with_its_client),
