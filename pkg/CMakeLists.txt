@@ -5,7 +5,7 @@ katena_component(base LIBS PkgConfig::SODIUM Threads::Threads)
 katena_component(pattern DEPS base)
 target_link_libraries(katena_pattern PRIVATE PkgConfig::RE2) # its flags are for C++
 katena_component(codec DEPS base LIBS PkgConfig::JANSSON PkgConfig::YAML)
-katena_component(object DEPS codec pattern LIBS PkgConfig::ZLIB m)
+katena_component(object DEPS codec pattern LIBS PkgConfig::ZSTD m)
 katena_component(cel DEPS object pattern LIBS m)
 katena_component(chain DEPS codec LIBS PkgConfig::NETTLE)
 if(KATENA_BLS)

@@ -6,9 +6,9 @@
 
 #include <assert.h>
 #include <string.h>
-#include <zlib.h>
+#include <zstd.h>
 
-#define PACK_LEVEL 4 /* twice as fast as the usual 6, and a tenth larger */
+#define PACK_LEVEL 3 /* leaves a tenth of real schemas; 6 takes three times as long, and saves 8 % */
 
 void crd__schema_keep(struct crd_version *version, const json_t *schema)
 {
@@ -17,10 +17,10 @@ void crd__schema_keep(struct crd_version *version, const json_t *schema)
         json_dump_buf(&text, schema);
     else
         buf_puts(&text, "{\"" X_PRESERVE "\":true}");
-    uLongf len = compressBound(text.len);
-    mem_auto Bytef *packed = mem_alloc(len);
-    int rc = compress2(packed, &len, (const Bytef *)text.data, text.len, PACK_LEVEL);
-    assert(rc == Z_OK);
+    size_t room = ZSTD_compressBound(text.len);
+    mem_auto char *packed = mem_alloc(room);
+    size_t len = ZSTD_compress(packed, room, text.data, text.len, PACK_LEVEL);
+    assert(!ZSTD_isError(len));
     version->_packed = mem_dup(packed, len);
     version->_packed_len = len;
     version->_text_len = text.len;
@@ -36,10 +36,9 @@ void crd__schema_free(struct crd_version *version)
 
 json_t *crd_source(const struct crd_version *version)
 {
-    uLongf len = version->_text_len;
-    mem_auto Bytef *text = mem_alloc(len);
-    int rc = uncompress(text, &len, version->_packed, version->_packed_len);
-    assert(rc == Z_OK);
+    mem_auto char *text = mem_alloc(version->_text_len);
+    size_t len = ZSTD_decompress(text, version->_text_len, version->_packed, version->_packed_len);
+    assert(len == version->_text_len);
     return json_parse_stored(text, len, NULL);
 }
 
