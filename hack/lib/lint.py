@@ -76,10 +76,11 @@ def digest(path: Path) -> bytes:
 class Source:
     """A C file, with what the compiler read for it."""
 
-    def __init__(self, file: str, command: str, headers: Iterable[Path]) -> None:
+    def __init__(self, file: str, command: str, headers: Iterable[Path] | None) -> None:
         self.file = file
         self.command = command.replace(str(ROOT), ".")
-        self.headers = sorted(headers)
+        self.built = headers is not None  # else they are not known, and no earlier result holds
+        self.headers = sorted(headers or [])
         self.lines: list[tuple[int, int]] = []  # findings count there; none: everywhere
 
     def key(self, version: str) -> str:
@@ -121,7 +122,7 @@ def sources(changes: Changes, everything: bool) -> Iterator[Source]:
             continue  # made by the build, or seen already
         tracked.remove(file)
         output = re.search(r" -o (\S+) ", entry["command"])
-        source = Source(file, entry["command"], headers[output[1]] if output else [])
+        source = Source(file, entry["command"], headers.get(output[1]) if output else None)
         if file.startswith(("pkg/", "cmd/")):
             if everything or file in changes.lines:
                 yield source
@@ -158,7 +159,7 @@ def lint_c(changes: Changes, everything: bool) -> bool:
     due = []
     for source in sources(changes, everything):
         result = CACHE / source.key(version)
-        if result.exists():
+        if source.built and result.exists():
             result.touch()
         else:
             due.append((source, result))
