@@ -8,6 +8,7 @@ member_join 2 1
 wait_equal 60 "member-1 Acting, member-2 Acting" phases
 chain=$(status 1 .chain)
 check_fails "is running: stop it first" mkatena 1 node remove --force member-2
+check_fails "force is true or false" mk 1 delete --raw '/katena/v1/nodes/member-2?force=yes'
 
 echo "the command, after a removal that cannot end"
 member_end 2 KILL
@@ -42,5 +43,13 @@ mk 4 create configmap last >/dev/null
 mkatena 4 wait configmap/last
 mk 4 get configmap waits >/dev/null
 check_equal "$(status 4 .chain)" "$chain"
+
+echo "one of three is too few"
+member_join 5 1
+wait_equal 60 "member-1 Acting, member-4 Acting, member-5 Acting" phases
+member_end 4 KILL
+member_end 5 KILL
+wait_equal 30 1 status 1 .live
+check_fails "only 1 of the 2 other voting nodes are there" mkatena 1 node remove --force member-5
 member_end 1 TERM
 mkatena 1 chain verify
