@@ -62,6 +62,7 @@ kube_rss_kib() {
 memory_row() {
     sleep 10 # for what is given back
     pair "$1" $(($(rss_kib "$katena_pid") / 1024)) $(($(kube_rss_kib) / 1024))
+    pair "  of it anonymous" $(($(anon_kib "$katena_pid") / 1024)) $((($(anon_kib "$kube_pid") + $(anon_kib "$etcd_pid")) / 1024))
 }
 
 kubernetes_idle() {
@@ -110,17 +111,28 @@ list_row() {
     pair "$1" "${times[@]}"
 }
 
+# The first that asks for a label or field makes katena's index of it.
+first_list_row() {
+    local side times=()
+    for side in katena_load kube_load; do
+        times+=("$(ratio "$("$side" katena-list "/api/v1/namespaces/bench/pods$2" 1 2>/dev/null | awk '{ print $2 }')" 1000)")
+    done
+    pair "$1" "${times[@]}"
+}
+
 kubernetes_lists() {
     local type
     heading "lists of 10,000 pods, p50 ms" Kubernetes
     make_pods
     kube_load katena-pods 10000 >/dev/null
+    list_row "in pages of 500, json" "?limit=500"
+    first_list_row "the very first by a label, json" "?labelSelector=app%3Dother"
+    first_list_row "the very first by a field, json" "?fieldSelector=spec.schedulerName%3Dother"
     for type in json vnd.kubernetes.protobuf; do
         list_row "whole, ${type##*.}" "" $type
         list_row "32 by a label, ${type##*.}" "?labelSelector=app%3Dfew" $type
         list_row "32 by a field, ${type##*.}" "?fieldSelector=spec.schedulerName%3Dfew" $type
     done
-    list_row "in pages of 500, json" "?limit=500"
 }
 
 # watching LOAD PID COUNT: milliseconds until all are told, and KiB for each.
@@ -167,19 +179,24 @@ kubernetes_custom() {
     row "  their share of the rate of ConfigMaps" "$(ratio "${custom[0]}" "${built_in[0]}")" "$(ratio "${custom[1]}" "${built_in[1]}")" -
 }
 
-# katena alone: kube-apiserver would take minutes. Each has 300 fields with a description, 130 KB in all.
+# katena alone, with nothing else in it: kube-apiserver would take minutes. The 16 definitions of cert-manager 1.19 and
+# Prometheus' operator 0.85 have 170 KB on average, and 18 KB when they are compressed. So have these.
 kubernetes_definitions() {
-    local text schema before i
-    text=$(head -c 300 /dev/urandom | base64 -w 0)
-    schema="{\"type\": \"object\", \"properties\": {$(repeated 300 "\"f%d\": {\"type\": \"string\", \"description\": \"$text\"}")}}"
+    local text fields schema before i
+    text=$(head -c 330 /dev/urandom | base64 -w 0)
+    fields=$(head -c 16200 /dev/urandom | base64 -w 72 |
+        awk -v text="$text" '{ printf "\"f%d\": {\"type\": \"string\", \"description\": \"%s%s\"}\n", NR, $0, text }' | paste -sd, -)
+    schema="{\"type\": \"object\", \"properties\": {$fields}}"
     stop_katena
-    start_katena --control-plane-only
+    data=$work/definitions start_katena --control-plane-only
     before=$(anon_kib "$katena_pid")
     for i in $(seq 500); do definition "things$i" "Thing$i" "$schema"; done | "$KUBECTL" create --validate=false -f - >/dev/null
     "$KUBECTL" wait crd/things500.bench.example --for condition=Established >/dev/null
     sleep 10
-    heading "500 definitions of 130 KB that nobody uses" -
+    heading "500 definitions of 170 KB that nobody uses" -
     row "anonymous memory, MiB" $((($(anon_kib "$katena_pid") - before) / 1024)) - -
+    stop_katena
+    start_katena --control-plane-only
 }
 
 # bench_kubernetes DIR [PART...]

@@ -7,11 +7,12 @@
  *   load katena-final CLIENTS SECONDS    the same, and wait until it is irreversible
  *   load katena-update|katena-patch|katena-apply CLIENTS SECONDS   each client changes one of its own
  *   load katena-custom CLIENTS SECONDS   create as large objects of the kind Shelf
- * (hack/lib/bench_kubernetes.sh) load katena-get CLIENTS SECONDS      get one of them load katena-calm
- * CLIENTS SECONDS     the same, each client 50 times a second at most load katena-list PATH REPEATS list,
- * whole, in the form that BENCH_ACCEPT names load katena-fill COUNT               COUNT ConfigMaps as fast as
- * 32 clients can load katena-pods COUNT               COUNT pods that nothing schedules; 32 have the app and
- * the scheduler "few" load katena-watch WATCHERS EVENTS    time from a write until all watchers have seen it
+ *   load katena-get CLIENTS SECONDS      get one ConfigMap
+ *   load katena-calm CLIENTS SECONDS     the same, each client 50 times a second at most
+ *   load katena-list PATH REPEATS        list, whole, in the form that BENCH_ACCEPT names
+ *   load katena-fill COUNT               COUNT ConfigMaps as fast as 32 clients can
+ *   load katena-pods COUNT               COUNT pods that nothing schedules; 32 are of the app "few"
+ *   load katena-watch WATCHERS EVENTS    time from a write until all watchers have seen it
  *   load bare-watch WATCHERS EVENTS      the same without a server and TLS: a send to each, over loopback
  *   load bare-sync FILE REPEATS          a write of 1 KiB and fdatasync
  *   load katena-start IMAGE REPEATS      a pod from its creation to Running
