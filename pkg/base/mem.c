@@ -90,6 +90,10 @@ void mem_trim(void)
     /* With a sanitizer's allocator in its place, glibc's own first begins here, in two threads at once if
      * they come together; then it aborts. */
 #ifndef KATENA_WATCHED_MALLOC
+    /* It spares the tops of threads' arenas, which glibc lets grow with the largest buffer that was ever
+     * freed, unless its thresholds are set. */
+    mallopt(M_TRIM_THRESHOLD, 128 * 1024);
+    mallopt(M_MMAP_THRESHOLD, 1024 * 1024);
     malloc_trim(0);
 #endif
 }

@@ -5,7 +5,6 @@
 #include "cri/carry.h"
 #include "kubelet/volume.h"
 
-#include <malloc.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 
@@ -224,17 +223,6 @@ static struct move_step decide(struct kubelet_pod *pod)
     return move_plan(&view);
 }
 
-/* Each move's threads have other arenas. Trimming spares their tops, which glibc lets grow with the largest
- * buffer that was freed, unless its thresholds are set. */
-static void give_memory_back(void)
-{
-#ifndef KATENA_WATCHED_MALLOC
-    mallopt(M_TRIM_THRESHOLD, 128 * 1024);
-    mallopt(M_MMAP_THRESHOLD, 1024 * 1024);
-#endif
-    mem_trim();
-}
-
 /* False: it is to be tried again later. */
 static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move_step step)
 {
@@ -261,7 +249,7 @@ static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move
     if (!rc && move_at_rest(step.next))
         move_records_sweep(pod->kubelet->moves);
     if (!rc && move_at_rest(step.next))
-        give_memory_back();
+        mem_trim();
     if (!rc)
         return true;
     log_warn("kubelet", "moving %s/%s: %s", pod->namespace, pod->name, err.message);
