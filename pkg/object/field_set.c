@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define CHUNK_SIZE 8192
+#define FIRST_SIZE 2048 /* of an arena without room: it may live long, and never need more */
 
 struct field_chunk {
     struct field_chunk *next;
@@ -28,7 +29,7 @@ void *field_arena_alloc(struct field_arena *arena, size_t size)
     }
     struct field_chunk *chunk = arena->chunks;
     if (!chunk || chunk->size - chunk->used < size) {
-        size_t room = size > CHUNK_SIZE ? size : CHUNK_SIZE;
+        size_t usual = chunk || arena->room ? CHUNK_SIZE : FIRST_SIZE, room = size > usual ? size : usual;
         chunk = mem_alloc(sizeof(*chunk) + room);
         *chunk = (struct field_chunk){.next = arena->chunks, .size = room};
         arena->chunks = chunk;
