@@ -118,7 +118,7 @@ struct api_watch {
     struct api_hub *hub; /* NULL once the hub has stopped */
     struct hub_channel *channel;
     struct api_watch *previous, *next;
-    const struct kind_set *kinds; /* a reference, for kind and what the selectors have of it */
+    struct crd *crd; /* a reference, for a kind that is not built in and what the selectors have of it */
     const struct schema_kind *kind;
     char *namespace, *only_name;
     struct selector *labels, *fields;

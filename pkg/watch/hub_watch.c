@@ -7,6 +7,7 @@
 #include "call/renewed.h"
 #include "call/rv.h"
 #include "ledger/versions.h"
+#include "object/crd.h"
 #include "object/registry.h"
 #include "object/selector.h"
 #include "watch/list_past.h"
@@ -451,7 +452,7 @@ void api_watch_close(struct api_watch *watch)
     buf_free(&watch->text);
     free(watch->namespace);
     free(watch->only_name);
-    kind_set_release(watch->kinds);
+    crd_release(watch->crd);
     free(watch);
 }
 
@@ -577,7 +578,8 @@ int hub_watch(struct api_call *call, struct api_watch **out)
     struct api_hub *hub = call->server->hub;
     struct api_watch *watch = mem_zalloc(sizeof(*watch));
     bool initial = false;
-    watch->kinds = kind_set_hold(call->kinds);
+    /* Not the set: controllers watch for as long as a kind is there, and each would keep another one. */
+    watch->crd = call->kind->custom ? crd_hold(call->kind->custom->crd) : NULL;
     watch->kind = call->kind;
     watch->namespace = mem_strdup(call->kind->namespaced ? call->request->namespace : "");
     watch->bookmarks = call->request->allow_bookmarks;

@@ -1,4 +1,5 @@
 /* Custom resources as their clients see them. No controller runs here. */
+#include "api_fixture.h"
 #include "crates.h"
 #include "http_fixture.h"
 #include "https_server.h"
@@ -6,6 +7,7 @@
 #include "base/mem.h"
 #include "codec/base64.h"
 #include "object/jsonpath.h"
+#include "object/kind_set_internal.h"
 
 #include <semaphore.h>
 
@@ -189,6 +191,30 @@ static void test_only_served_versions_are_published(void **state)
 }
 
 /* ---- a webhook, for which the colors of v2 are those of v1 with a capital letter ---- */
+
+/* A set has all definitions of its time, and the OpenAPI documents that were made of them. */
+static void test_a_watch_keeps_no_set_of_kinds(void **state)
+{
+    (void)state;
+    kind_set_auto const struct kind_set *kinds = kinds_now(f.server->kinds);
+    get(200, V1);
+    struct api_request request = {
+        .user = {.name = "admin", .uid = "", .groups = api_masters, .group_count = 2},
+        .verb = API_WATCH,
+        .kinds = kinds,
+        .kind = kind_set_by_resource(kinds, "test.katena.io", "v1", "crates"),
+        .subresource = "",
+        .namespace = "default",
+        .resource_version = json_str(last, "metadata", "resourceVersion"),
+        .name = ""};
+    struct api_response *response = api_run(f.server, &request);
+    assert_int_equal(response->status, 200);
+    redefine(200, SPEC_OF_V1 "/weight", "{'type':'integer'}");
+    for (int i = 0; i < 60000 && atomic_load(&kinds->references) > 1; i++)
+        usleep(1000);
+    assert_int_equal(atomic_load(&kinds->references), 1);
+    api_response_free(response);
+}
 
 static struct https_server converter;
 static sem_t held, released;
@@ -425,6 +451,7 @@ static const struct CMUnitTest tests[] = {
     CRATES_TEST(test_stored_objects_follow_the_schema),
     CRATES_TEST(test_migration_to_another_storage_version),
     CRATES_TEST(test_only_served_versions_are_published),
+    CRATES_TEST(test_a_watch_keeps_no_set_of_kinds),
     CRATES_TEST(test_a_webhook_converts),
     CRATES_TEST(test_admission_gets_the_version_that_it_asks_for),
     CRATES_TEST(test_a_slow_webhook_holds_up_nobody_else),
