@@ -45,6 +45,21 @@ operator_install() {
     { python3 -m venv "$TOOLS/kopf" && "$TOOLS/kopf/bin/pip" install -q kopf==1.45.2; } || die "kopf could not be had"
 }
 
+# manager_install: build/tools/manager/manager, the operator of test/operator, for a long test. It is compiled as the
+# conformance tests are, so that one finds in Go's cache what the other has compiled.
+manager_install() (
+    local dir=$TOOLS/manager
+    [ ! -x "$dir/manager" ] || [ -n "$(find "$ROOT/test/operator" -newer "$dir/manager")" ] || return 0
+    . "$ROOT/hack/lib/go_programs.sh"
+    go_find
+    step "building the operator of test/operator"
+    rm -rf "$dir"
+    mkdir -p "$dir"
+    cp "$ROOT"/test/operator/* "$dir/"
+    CGO_ENABLED=0 GOTOOLCHAIN=auto go -C "$dir" build -mod=mod -trimpath -buildvcs=false \
+        -gcflags='all=-N -l -dwarf=false' -ldflags '-s -w' -o manager . || die "the operator could not be built"
+)
+
 # A real Kubernetes for long/kubeimport; without micromamba, KUBERNETES names the folder of its programs.
 kubernetes_install() {
     if [ ! -x "${KUBERNETES:-$TOOLS/kubernetes/bin}/kube-apiserver" ] && command -v micromamba >/dev/null; then
