@@ -32,6 +32,8 @@ struct job_tally {
     char *fatal; /* what the failure policy says of a pod with which the Job has failed; NULL: nothing */
 };
 void job_tally(struct job_tally *out, const struct job_view *view);
+/* The Job ends: pods that have not are let go of. They have failed if the Job has; their indexes have not. */
+void job_tally_stop(struct job_tally *tally, const struct job_view *view, bool succeeds);
 void job_tally_free(struct job_tally *tally);
 
 /* ---- Pods ---- */

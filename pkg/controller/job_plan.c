@@ -199,10 +199,13 @@ static void keep_last_failures(struct job_plan *out, const struct job_view *view
     }
 }
 
-static void plan_running(struct job_plan *out, const struct job_view *view, const struct job_tally *tally)
+static void plan_running(struct job_plan *out, const struct job_view *view, struct job_tally *tally)
 {
     struct job_end end;
     job_end(&end, view, tally, &out->due_us);
+    if (end.ends)
+        job_tally_stop(tally, view, end.succeeds);
+    json_array_extend(out->release, tally->release);
     if (end.ends) {
         json_decref(out->end);
         out->end = active_pods(view->pods);
@@ -236,7 +239,6 @@ void job_plan(struct job_plan *out, const json_t *job, const json_t *pods, int64
     struct job_view view = look(job, pods, now_us);
     struct job_tally tally;
     job_tally(&tally, &view);
-    json_array_extend(out->release, tally.release);
     if (!json_object_get(out->status, "startTime") && !json_bool_at(view.spec, "suspend"))
         put_time(out->status, "startTime", now_us);
     plan_running(out, &view, &tally);

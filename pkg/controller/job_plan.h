@@ -20,7 +20,7 @@ struct job_plan {
     json_t *status;  /* the wanted one, as if all that follows went well */
     json_t *create;  /* pods to make */
     json_t *spare;   /* pods that are too many: they go and count for nothing */
-    json_t *end;     /* pods that go since the Job ends: they count */
+    json_t *end;     /* pods that go since the Job ends: they count if it fails */
     json_t *release; /* pods whose finalizer may go once the status is written */
     json_t *events;  /* [type, reason, message] each, for when the status is written */
     int64_t due_us;  /* when time alone changes something; 0: never */

@@ -129,14 +129,11 @@ static void fail_index(struct job_tally *tally, const struct job_view *view, con
  * seen is how many there are at least. */
 static void tally_failed(struct job_tally *tally, const struct job_view *view, json_t *pod, int64_t *seen)
 {
-    bool tracked = job_pod_tracked(pod);
-    if (!tracked && kube_deleting(pod))
-        return;
     enum job_verdict verdict = job_judge(view, pod, tally->fatal ? NULL : &tally->fatal);
     fail_index(tally, view, pod, verdict);
     if (verdict == JOB_IGNORE)
         return;
-    if (!tracked)
+    if (!job_pod_tracked(pod))
         ++*seen;
     else
         list_pod(tally, tally->new_failed, pod);
@@ -149,7 +146,7 @@ static void tally_succeeded(struct job_tally *tally, const struct job_view *view
         if (index >= 0 && index < view->completions)
             indexes_add(&tally->completed, index);
     } else if (!job_pod_tracked(pod)) {
-        *seen += !kube_deleting(pod);
+        ++*seen;
     } else {
         list_pod(tally, tally->new_succeeded, pod);
     }
@@ -202,6 +199,8 @@ static void tally_ends(struct job_tally *tally, const struct job_view *view)
     json_array_foreach(view->pods, i, pod)
     {
         tally_pod(tally, view, pod);
+        if (kube_deleting(pod) && !job_pod_tracked(pod))
+            continue; /* it was counted, or stopped by the Job: how it ends then says nothing */
         if (job_pod_succeeded(pod))
             tally_succeeded(tally, view, pod, &succeeded);
         else if (job_pod_failed(view, pod))
@@ -228,6 +227,20 @@ void job_tally(struct job_tally *out, const struct job_view *view)
     tally_ends(out, view);
     out->succeeded = out->counted_succeeded + (int64_t)json_array_size(out->new_succeeded);
     out->failed = out->counted_failed + (int64_t)json_array_size(out->new_failed);
+}
+
+void job_tally_stop(struct job_tally *tally, const struct job_view *view, bool succeeds)
+{
+    size_t i;
+    json_t *pod;
+    json_array_foreach(view->pods, i, pod)
+    {
+        if (!job_pod_tracked(pod) || job_pod_succeeded(pod) || job_pod_failed(view, pod))
+            continue;
+        json_array_append(tally->release, pod);
+        if (!succeeds && job_judge(view, pod, NULL) != JOB_IGNORE)
+            list_pod(tally, tally->new_failed, pod);
+    }
 }
 
 void job_tally_free(struct job_tally *tally)

@@ -444,6 +444,76 @@ static void test_it_goes_some_time_after_its_end(void **state)
     job_plan_free(&out);
 }
 
+/* Its kubelet ends a pod that was deleted and let go of. */
+static void stop_pod(json_t *pod, const char *phase)
+{
+    json_t *metadata = json_object_get(pod, "metadata");
+    json_object_del(metadata, "finalizers");
+    json_set_str(metadata, "deletionTimestamp", ENDED_LONG_AGO);
+    json_set_str(json_object_get(pod, "status"), "phase", phase);
+}
+
+static void test_pods_that_outlast_a_success_have_not_failed(void **state)
+{
+    (void)state;
+    json_auto_t *job = job_of(jq("{'completionMode':'Indexed','completions':2,'parallelism':2,"
+                                 "'successPolicy':{'rules':[{'succeededIndexes':'0'}]}}"));
+    json_auto_t *pods = json_array();
+    struct job_plan out;
+    add_indexed(pods, "leader", "Succeeded", "0", 0);
+    json_t *worker = add_indexed(pods, "worker", "Running", "1", 0);
+    plan(&out, job, pods, NOW);
+    assert_int_equal(json_array_size(out.end), 1);
+    assert_int_equal(json_array_size(out.release), 2);
+    job_plan_free(&out);
+    release_all(pods);
+    stop_pod(worker, "Failed");
+    plan(&out, job, pods, NOW);
+    assert_string_equal(reason(job, "Complete"), "SuccessPolicy");
+    assert_int_equal(status_of(job, "failed"), 0);
+    job_plan_free(&out);
+}
+
+static void test_pods_that_a_failure_ends_count_and_their_indexes_do_not(void **state)
+{
+    (void)state;
+    json_auto_t *job = job_of(jq("{'completionMode':'Indexed','completions':3,'parallelism':3,"
+                                 "'backoffLimitPerIndex':0,'maxFailedIndexes':0}"));
+    json_auto_t *pods = json_array();
+    struct job_plan out;
+    json_t *killed = add_indexed(pods, "a", "Running", "0", 0);
+    add_indexed(pods, "b", "Failed", "1", 0);
+    json_t *polite = add_indexed(pods, "c", "Running", "2", 0);
+    for (int again = 0; again < 2; again++) {
+        plan(&out, job, pods, NOW);
+        assert_int_equal(json_array_size(out.release), 3);
+        job_plan_free(&out);
+    }
+    release_all(pods);
+    stop_pod(killed, "Failed");
+    stop_pod(polite, "Succeeded");
+    plan(&out, job, pods, NOW);
+    assert_string_equal(reason(job, "Failed"), "MaxFailedIndexesExceeded");
+    assert_string_equal(json_str(job, "status", "failedIndexes"), "1");
+    assert_int_equal(status_of(job, "failed"), 3);
+    assert_int_equal(status_of(job, "succeeded"), 0);
+    job_plan_free(&out);
+}
+
+/* Many programs end with 0 when they are told to stop. */
+static void test_an_index_that_was_suspended_is_not_done(void **state)
+{
+    (void)state;
+    json_auto_t *job = job_of(jq("{'completionMode':'Indexed','completions':1}"));
+    json_auto_t *pods = json_array();
+    struct job_plan out;
+    stop_pod(add_indexed(pods, "a", "Running", "0", 0), "Succeeded");
+    plan(&out, job, pods, NOW);
+    assert_null(json_at(job, "status", "completedIndexes"));
+    assert_int_equal(json_array_size(out.create), 1);
+    job_plan_free(&out);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_pod_is_counted_once),
     cmocka_unit_test(test_what_another_history_counted_is_not_forgotten),
@@ -463,5 +533,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_success_policy_decides),
     cmocka_unit_test(test_a_pod_is_replaced_when_the_policy_says),
     cmocka_unit_test(test_it_goes_some_time_after_its_end),
+    cmocka_unit_test(test_pods_that_outlast_a_success_have_not_failed),
+    cmocka_unit_test(test_pods_that_a_failure_ends_count_and_their_indexes_do_not),
+    cmocka_unit_test(test_an_index_that_was_suspended_is_not_done),
 };
 UNIT_MAIN(tests)
