@@ -144,12 +144,18 @@ static void note_new_set(const json_t *deployment, struct deployment_plan *plan,
     }
 }
 
+static bool has_old_pods(const json_t *status)
+{
+    return json_int_or(0, status, "replicas") != json_int_or(0, status, "updatedReplicas");
+}
+
 static void rollout_progress(const json_t *deployment, struct deployment_plan *plan, int64_t now_us)
 {
     json_t *status = plan->status;
     const json_t *current = condition_of(status, "Progressing");
-    bool settled = json_int_or(0, status, "replicas") == json_int_or(0, status, "updatedReplicas") &&
-                   current && !strcmp(json_str_or_empty(current, "reason"), "NewReplicaSetAvailable");
+    /* A return to an earlier set may show in nothing but that all old pods went at once. */
+    bool settled = !has_old_pods(status) && !has_old_pods(json_at(deployment, "status")) && current &&
+                   !strcmp(json_str_or_empty(current, "reason"), "NewReplicaSetAvailable");
     if (settled)
         return;
     int64_t deadline = deadline_us(deployment, current);

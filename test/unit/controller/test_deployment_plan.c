@@ -315,6 +315,26 @@ static void test_pause_holds_the_rollout(void **state)
     world_free(&w);
 }
 
+static void test_an_undo_by_recreating_has_a_deadline(void **state)
+{
+    (void)state;
+    static const char *const images[] = {"v1", "v2", "v1"};
+    struct world w = rolled_out(2, "{'type':'Recreate'}");
+    for (size_t i = 1; i < 3; i++) {
+        assert_string_equal(condition(&w, "Progressing", "reason"), "NewReplicaSetAvailable");
+        set_image(&w, images[i]);
+        settle(&w);
+        set_pods(&w, images[i - 1], 0);
+        settle(&w);
+        set_pods(&w, images[i], i == 1 ? 2 : 0);
+        settle(&w);
+    }
+    w.now_us += 601000000;
+    settle(&w);
+    assert_string_equal(condition(&w, "Progressing", "reason"), "ProgressDeadlineExceeded");
+    world_free(&w);
+}
+
 static void test_deadline_passes_once(void **state)
 {
     (void)state;
@@ -401,6 +421,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_recreate_waits_for_old_pods),
     cmocka_unit_test(test_scaling_in_a_rollout_is_proportional),
     cmocka_unit_test(test_pause_holds_the_rollout),
+    cmocka_unit_test(test_an_undo_by_recreating_has_a_deadline),
     cmocka_unit_test(test_deadline_passes_once),
     cmocka_unit_test(test_history_is_limited),
     cmocka_unit_test(test_failure_of_a_set_shows),
