@@ -31,8 +31,8 @@ check_contains "$(k get sts web)" "2/2"
 # The second one was made when the first one was ready.
 ready=$(k get pod web-0 -o 'jsonpath={.status.conditions[?(@.type=="Ready")].lastTransitionTime}')
 check_equal "$(printf '%s\n' "$ready" "$(k get pod web-1 -o 'jsonpath={.metadata.creationTimestamp}')" | sort | head -1)" "$ready"
-told() { k describe sts web | grep -o 'create Pod web-1 .*'; }
-wait_equal 60 "create Pod web-1 in StatefulSet web successful" told
+told() { k describe sts web | grep -o 'Create Pod web-1 .*'; }
+wait_equal 60 "Create Pod web-1 in StatefulSet web successful" told
 
 k scale sts web --replicas=3
 k rollout status sts/web --timeout=60s

@@ -66,14 +66,14 @@ static void statefulset_again(struct controller *self, const struct watched *kin
 static void tell(struct controller *self, const json_t *set, const struct pod_change *change)
 {
     bool creates = !strcmp(change->verb, "create");
+    const char *verb = creates ? "Create" : "Delete";
     if (!change->err->code)
         controller_record(self, set, EVENT_NORMAL, creates ? "SuccessfulCreate" : "SuccessfulDelete",
-                          "%s Pod %s in StatefulSet %s successful", change->verb, change->pod,
-                          kube_name(set));
+                          "%s Pod %s in StatefulSet %s successful", verb, change->pod, kube_name(set));
     else if (change->err->code != ERR_EXISTS) /* there may be two who make it */
         controller_record(self, set, EVENT_WARNING, creates ? "FailedCreate" : "FailedDelete",
-                          "%s Pod %s in StatefulSet %s failed error: %s", change->verb, change->pod,
-                          kube_name(set), change->err->message);
+                          "%s Pod %s in StatefulSet %s failed error: %s", verb, change->pod, kube_name(set),
+                          change->err->message);
 }
 
 /* ---- what the plan says ---- */
@@ -102,7 +102,7 @@ static int label_pods(struct controller *self, const json_t *set, const json_t *
         if (rc && rc != ERR_NOT_FOUND)
             return rc;
         controller_record(self, set, EVENT_NORMAL, "SuccessfulUpdate",
-                          "update Pod %s in StatefulSet %s successful", kube_name(pod), kube_name(set));
+                          "Update Pod %s in StatefulSet %s successful", kube_name(pod), kube_name(set));
     }
     return 0;
 }

@@ -96,11 +96,11 @@ static int note_created(struct controller *self, const json_t *set, const json_t
 {
     if (!err->code)
         controller_record(self, set, EVENT_NORMAL, "SuccessfulCreate",
-                          "create Claim %s Pod %s in StatefulSet %s success", kube_name(claim),
+                          "Create Claim %s Pod %s in StatefulSet %s success", kube_name(claim),
                           json_string_value(pod), kube_name(set));
     else if (err->code != ERR_EXISTS && !kube_namespace_terminating(err))
         controller_record(self, set, EVENT_WARNING, "FailedCreate",
-                          "create Claim %s for Pod %s in StatefulSet %s failed error: %s", kube_name(claim),
+                          "Create Claim %s for Pod %s in StatefulSet %s failed error: %s", kube_name(claim),
                           json_string_value(pod), kube_name(set), err->message);
     return err->code == ERR_EXISTS ? 0 : err->code;
 }

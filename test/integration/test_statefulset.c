@@ -61,7 +61,7 @@ static void test_each_pod_has_a_name(void **state)
     create_set(3);
     eventually(rolled_out(3));
     assert_true(images_are("v1 v1 v1"));
-    eventually(has_event("SuccessfulCreate", "create Pod web-2 in StatefulSet web successful"));
+    eventually(has_event("SuccessfulCreate", "Create Pod web-2 in StatefulSet web successful"));
 
     json_auto_t *before = get(&kube_pods, "default", "web-1");
     patch(&kube_pods, "status", "default", "web-1", jq("{'status':{'phase':'Failed','reason':'Evicted'}}"));
@@ -150,7 +150,7 @@ static void test_data_outlives_pods(void **state)
     store_data("Retain", "Retain");
     eventually(rolled_out(2));
     json_auto_t *claim = get(&claims, "default", "data-web-1"), *pod = get(&kube_pods, "default", "web-1");
-    eventually(has_event("SuccessfulCreate", "create Claim data-web-1 Pod web-1 in StatefulSet web success"));
+    eventually(has_event("SuccessfulCreate", "Create Claim data-web-1 Pod web-1 in StatefulSet web success"));
     assert_null(json_at(claim, "metadata", "ownerReferences"));
     delete (&kube_pods, "default", "web-1", NULL);
     eventually(is_replaced(pod) && rolled_out(2));
