@@ -161,20 +161,21 @@ static struct quota_object written(const struct api_call *call, const json_t *ob
 }
 
 /* Whatever is made, and what may take more when it changes; never what the API itself needs. */
-static bool may_take(const struct api_call *call)
+static bool may_take(const struct api_call *call, const struct quota_object *taker)
 {
     const struct kind_rules *rules = kind_rules(call->kind);
     if (!call->kind->namespaced || rules->free_of_quota ||
         !strcmp(call->request->user.name, "system:apiserver"))
         return false;
-    return !call->has_live || rules->grows_in_quota || !strcmp(call->request->subresource, "resize");
+    return !call->has_live || rules->grows_in_quota || !strcmp(call->request->subresource, "resize") ||
+           quota_changes_scope(taker, call->live);
 }
 
 int admission_quota(struct api_call *call, json_t *object)
 {
     json_auto_t *all = NULL;
-    int rc = may_take(call) ? call_find_all(call, quota_kind(), &all) : 0;
     struct quota_object taker = written(call, object);
+    int rc = may_take(call, &taker) ? call_find_all(call, quota_kind(), &all) : 0;
     size_t i;
     json_t *quota;
     json_array_foreach(all, i, quota)

@@ -114,12 +114,12 @@ static void find_unspecified(struct buf *why, const json_t *hard, const json_t *
 }
 
 /* What the object takes beyond what it replaces, without zeros. */
-static json_t *difference(const struct quota_object *object, const json_t *old)
+static json_t *difference(const json_t *quota, const struct quota_object *object, const json_t *old)
 {
     struct quota_object before = *object;
     before.object = old;
     json_t *more = quota_usage(object);
-    json_auto_t *had = old ? quota_usage(&before) : NULL;
+    json_auto_t *had = old && quota_selects(quota, &before) ? quota_usage(&before) : NULL;
     const char *name;
     json_t *milli;
     void *next;
@@ -209,6 +209,6 @@ enum quota_verdict quota_take(json_t *quota, const struct quota_object *object, 
                    buf_str(&unspecified));
         return QUOTA_REFUSED;
     }
-    json_auto_t *more = difference(object, old);
+    json_auto_t *more = difference(quota, object, old);
     return take(quota, names, more, why);
 }

@@ -38,6 +38,9 @@ int64_t quota_forgets_pod_us(const json_t *pod);
 /* Whether the scopes of a quota select the object. */
 bool quota_selects(const json_t *quota, const struct quota_object *object);
 
+/* Whether an update takes a pod from some scopes to others. */
+bool quota_changes_scope(const struct quota_object *object, const json_t *old);
+
 /* ---- quota.c ---- */
 
 enum quota_verdict {
@@ -46,7 +49,7 @@ enum quota_verdict {
     QUOTA_REFUSED, /* why says so, in Kubernetes' words */
 };
 /* Takes out of a quota what an object needs: quota's status.used grows by it. old is what it replaces, or
- * NULL. What the controller has not counted yet is free. */
+ * NULL; it counts if the quota was for it. What the controller has not counted yet is free. */
 enum quota_verdict quota_take(json_t *quota, const struct quota_object *object, const json_t *old,
                               struct buf *why);
 

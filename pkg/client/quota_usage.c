@@ -303,9 +303,14 @@ static bool has_class(const char *class, const char *operator, const json_t * va
     return !strcmp(operator, "In") ? listed : !listed;
 }
 
+static bool has_deadline(const json_t *pod)
+{
+    return json_int_or(-1, pod, "spec", "activeDeadlineSeconds") >= 0;
+}
+
 static bool pod_is_in(const json_t *pod, const char *scope, const char *operator, const json_t * values)
 {
-    bool ends = json_int_or(-1, pod, "spec", "activeDeadlineSeconds") >= 0;
+    bool ends = has_deadline(pod);
     bool best_effort = !strcmp(json_str_or_empty(pod, "status", "qosClass"), "BestEffort");
     if (!strcmp(scope, "Terminating"))
         return ends;
@@ -329,6 +334,12 @@ static bool is_in_scope(const struct quota_object *o, const char *scope, const c
     return !*o->group && !strcmp(o->resource, "persistentvolumeclaims") &&
            !strcmp(scope, "VolumeAttributesClass") &&
            has_class(json_str_or_empty(o->object, "spec", "volumeAttributesClassName"), operator, values);
+}
+
+bool quota_changes_scope(const struct quota_object *object, const json_t *old)
+{
+    return !*object->group && !strcmp(object->resource, "pods") &&
+           has_deadline(object->object) != has_deadline(old);
 }
 
 bool quota_selects(const json_t *quota, const struct quota_object *object)

@@ -84,11 +84,30 @@ static void test_corrects_what_is_wrong(void **state)
     assert_int_equal(client_create(c.client, &kube_configmaps, "default", map, NULL, NULL), ERR_FORBIDDEN);
 }
 
+static void test_a_deadline_takes_a_pod_into_another_quota(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"a", "b"};
+    create(&quotas, "default",
+           jq("{'metadata':{'name':'q'},'spec':{'hard':{'pods':'1'},'scopes':['Terminating']}}"));
+    eventually(uses("pods", "0"));
+    json_auto_t *deadline = jq("{'spec':{'activeDeadlineSeconds':3600}}");
+    for (size_t i = 0; i < 2; i++) {
+        create(&kube_pods, "default",
+               jq("{'metadata':{'name':'%s'},'spec':{'containers':[{'name':'c','image':'i'}]}}", names[i]));
+        int rc = client_patch(c.client, &kube_pods, NULL, "default", names[i], CLIENT_PATCH_MERGE, deadline,
+                              NULL, NULL);
+        assert_int_equal(rc, i ? ERR_FORBIDDEN : 0);
+        assert_true(uses("pods", "1"));
+    }
+}
+
 static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_counts_what_is_there),
     CLUSTER_TEST(test_a_set_makes_what_it_may),
     CLUSTER_TEST(test_a_job_makes_what_it_may),
     CLUSTER_TEST(test_corrects_what_is_wrong),
+    CLUSTER_TEST(test_a_deadline_takes_a_pod_into_another_quota),
 };
 
 UNIT_MAIN(tests)
