@@ -45,6 +45,15 @@ operator_install() {
     { python3 -m venv "$TOOLS/kopf" && "$TOOLS/kopf/bin/pip" install -q kopf==1.45.2; } || die "kopf could not be had"
 }
 
+# python_client_install: build/tools/client-python/bin/python has Kubernetes' client, for a long test.
+python_client_install() {
+    local dir=$TOOLS/client-python
+    ! "$dir/bin/pip" show -q kubernetes 2>/dev/null || return 0
+    install_packages python3-venv
+    step "installing the Python client"
+    { python3 -m venv "$dir" && "$dir/bin/pip" install -q kubernetes==35.0.0; } || die "the Python client could not be had"
+}
+
 # manager_install: build/tools/manager/manager, the operator of test/operator, for a long test. It is compiled as the
 # conformance tests are, so that one finds in Go's cache what the other has compiled.
 manager_install() (
