@@ -121,31 +121,69 @@ json_t *node_lost_status(const json_t *node, int64_t now_us)
     return status;
 }
 
+static const char *time_added(const json_t *taints, const json_t *like)
+{
+    size_t i;
+    json_t *taint;
+    json_array_foreach(taints, i, taint)
+    {
+        if (taint_is(taint, json_str_or_empty(like, "key"), json_str_or_empty(like, "effect")))
+            return json_str(taint, "timeAdded");
+    }
+    return NULL;
+}
+
+json_t *taints_dated(const json_t *taints, const json_t *earlier, int64_t now_us)
+{
+    char now[TIMEFMT_MAX];
+    timefmt_seconds(now, (now_us + 999999) / 1000000); /* no pod is to go early */
+    json_t *dated = json_deep_copy(taints), *taint;
+    size_t i;
+    json_array_foreach(dated, i, taint)
+    {
+        if (!json_str(taint, "timeAdded"))
+            json_set_str(taint, "timeAdded", time_added(earlier, taint) ?: now);
+    }
+    return dated;
+}
+
+static const json_t *first_toleration(const json_t *pod, const json_t *taint)
+{
+    size_t i;
+    json_t *toleration;
+    json_array_foreach(json_at(pod, "spec", "tolerations"), i, toleration)
+    {
+        if (kube_tolerates(toleration, taint))
+            return toleration;
+    }
+    return NULL;
+}
+
+/* Since when a pod has borne a taint. A clock that is ahead does not prolong its stay. */
+static int64_t borne_since_us(const json_t *pod, const json_t *taint, int64_t now_us)
+{
+    int64_t added_us = kube_time(json_str(taint, "timeAdded"));
+    int64_t came_us = kube_time(json_str(kube_condition(pod, "PodScheduled"), "lastTransitionTime"));
+    came_us = came_us ?: kube_created(pod);
+    return came_us > added_us && came_us <= now_us ? came_us : added_us;
+}
+
 int64_t taint_eviction_us(const json_t *taints, const json_t *pod, int64_t now_us)
 {
     int64_t due_us = INT64_MAX;
-    size_t i, j;
-    json_t *taint, *toleration;
+    size_t i;
+    json_t *taint;
     json_array_foreach(taints, i, taint)
     {
         if (strcmp(json_str_or_empty(taint, "effect"), "NoExecute") != 0)
             continue;
-        bool tolerated = false;
-        int64_t since = kube_time(json_str(taint, "timeAdded"));
-        json_array_foreach(json_at(pod, "spec", "tolerations"), j, toleration)
-        {
-            if (!kube_tolerates(toleration, taint))
-                continue;
-            tolerated = true;
-            json_t *seconds = json_object_get(toleration, "tolerationSeconds");
-            if (!json_is_integer(seconds) || json_integer_value(seconds) > FOREVER_S)
-                continue;
-            int64_t left = json_integer_value(seconds) > 0 ? json_integer_value(seconds) : 0;
-            int64_t due = (since ? since : now_us) + left * 1000000;
-            due_us = due < due_us ? due : due_us;
-        }
-        if (!tolerated)
+        const json_t *toleration = first_toleration(pod, taint);
+        int64_t seconds = toleration ? json_int_or(INT64_MAX, toleration, "tolerationSeconds") : 0;
+        if (seconds <= 0)
             return 0;
+        int64_t due =
+            seconds > FOREVER_S ? INT64_MAX : borne_since_us(pod, taint, now_us) + seconds * 1000000;
+        due_us = due < due_us ? due : due_us;
     }
     return due_us;
 }

@@ -13,7 +13,11 @@ json_t *node_taints(const json_t *node, int64_t now_us);
 /* The status of a node that was not heard of for too long: what its kubelet reported becomes Unknown. */
 json_t *node_lost_status(const json_t *node, int64_t now_us);
 
-/* When a pod must leave a node with these taints; INT64_MAX: never, 0: at once. */
+/* The taints, each with a timeAdded, which those of `kubectl taint` lack: the one that it has in earlier, a
+ * result of this function or NULL, else now. A new array. */
+json_t *taints_dated(const json_t *taints, const json_t *earlier, int64_t now_us);
+
+/* When a pod must leave a node with these dated taints; INT64_MAX: never, 0: at once. */
 int64_t taint_eviction_us(const json_t *taints, const json_t *pod, int64_t now_us);
 
 #endif

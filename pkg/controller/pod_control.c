@@ -2,6 +2,7 @@
 #include "controller/pod_control.h"
 
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "codec/json.h"
 
 #include <string.h>
@@ -101,4 +102,24 @@ int pods_remove(struct controller *self, const json_t *owner, const json_t *chos
             rc = err_set(err, calls[i].err.code, "%s", calls[i].err.message);
     }
     return rc;
+}
+
+int pod_mark_disrupted(struct controller *self, const json_t *pod, const char *reason, const char *message,
+                       int64_t now_us, struct err *err)
+{
+    if (kube_condition(pod, "DisruptionTarget"))
+        return 0;
+    char now[TIMEFMT_MAX];
+    timefmt_seconds(now, now_us / 1000000);
+    json_t *conditions = json_deep_copy(json_at(pod, "status", "conditions"));
+    if (!conditions)
+        conditions = json_array();
+    json_array_append_new(conditions, json_pack("{ss ss ss ss ss sI}", "type", "DisruptionTarget", "status",
+                                                "True", "lastTransitionTime", now, "reason", reason,
+                                                "message", message, "observedGeneration",
+                                                (json_int_t)json_int_or(0, pod, "metadata", "generation")));
+    json_auto_t *patch =
+        json_pack("{s{ss} s{so}}", "metadata", "uid", kube_uid(pod), "status", "conditions", conditions);
+    return client_patch(self->client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),
+                        CLIENT_PATCH_MERGE, patch, NULL, err);
 }

@@ -16,4 +16,8 @@ size_t pods_next_batch(size_t batch, size_t left);
 /* Removes all of chosen; one that is gone is fine. */
 int pods_remove(struct controller *self, const json_t *owner, const json_t *chosen, struct err *err);
 
+/* Gives any pod the condition DisruptionTarget, unless it has one. No event is recorded. */
+int pod_mark_disrupted(struct controller *self, const json_t *pod, const char *reason, const char *message,
+                       int64_t now_us, struct err *err);
+
 #endif

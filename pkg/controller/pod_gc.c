@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/attachment_plan.h"
+#include "controller/pod_control.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -145,20 +146,6 @@ static int delete_pod(struct controller *self, const json_t *pod, struct err *er
     return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
 }
 
-static int sync_node(struct controller *self, const char *name, struct err *err)
-{
-    json_auto_t *node = NULL;
-    int rc = client_get(self->client, &kube_nodes, NULL, name, &node, err);
-    if (rc != ERR_NOT_FOUND)
-        return rc;
-    mem_auto char *selector = mem_printf("spec.nodeName=%s", name);
-    json_auto_t *pods = NULL;
-    rc = client_list(self->client, &kube_pods, NULL, NULL, selector, &pods, err);
-    for (size_t i = 0; !rc && i < json_array_size(pods); i++)
-        rc = delete_pod(self, json_array_get(pods, i), err);
-    return rc;
-}
-
 /* One that a finalizer holds has to be seen to have ended: a Job may wait for that. */
 static int fail_pod(struct controller *self, const json_t *pod, struct err *err)
 {
@@ -169,6 +156,31 @@ static int fail_pod(struct controller *self, const json_t *pod, struct err *err)
     int rc = client_patch(self->client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),
                           CLIENT_PATCH_MERGE, patch, NULL, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* Who holds it by a finalizer learns that it was not the pod's fault. Others get no status: a merge takes the
+ * deletion back only if they had not ended. */
+static int end_orphan(struct controller *self, const json_t *pod, int64_t now_us, struct err *err)
+{
+    int rc = 0;
+    if (json_array_size(json_at(pod, "metadata", "finalizers")) && !kube_pod_terminal(pod))
+        rc = pod_mark_disrupted(self, pod, "DeletionByPodGC", "PodGC: node no longer exists", now_us, err)
+                 ?: fail_pod(self, pod, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc ?: delete_pod(self, pod, err);
+}
+
+static int sync_node(struct controller *self, const char *name, int64_t now_us, struct err *err)
+{
+    json_auto_t *node = NULL;
+    int rc = client_get(self->client, &kube_nodes, NULL, name, &node, err);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
+    mem_auto char *selector = mem_printf("spec.nodeName=%s", name);
+    json_auto_t *pods = NULL;
+    rc = client_list(self->client, &kube_pods, NULL, NULL, selector, &pods, err);
+    for (size_t i = 0; !rc && i < json_array_size(pods); i++)
+        rc = end_orphan(self, json_array_get(pods, i), now_us, err);
+    return rc;
 }
 
 /* The taint evicts the pods that do not tolerate it; no kubelet is there to confirm their end. */
@@ -232,7 +244,7 @@ static int pod_gc_sync(struct controller *self, const struct sync_in *in, int64_
     (void)again_us;
     mem_auto char *key = mem_strdup(in->key);
     if (!strncmp(key, "node/", 5))
-        return sync_node(self, key + 5, err);
+        return sync_node(self, key + 5, in->now_us, err);
     if (!strncmp(key, "off/", 4))
         return sync_off(self, key + 4, err);
     if (!strncmp(key, "pod/", 4))

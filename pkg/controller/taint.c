@@ -3,9 +3,9 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "codec/json.h"
 #include "controller/node_plan.h"
+#include "controller/pod_control.h"
 
 #include <string.h>
 
@@ -14,7 +14,7 @@
 struct taint_controller {
     struct controller base;
     pthread_mutex_t lock;
-    json_t *tainted; /* set of nodes that evict */
+    json_t *tainted; /* nodes that evict, by name: their taints as dated at the last look */
 };
 
 static void taint_start(struct controller *self)
@@ -56,7 +56,7 @@ static void taint_event(struct controller *self, const struct watched *kind, enu
     if (kind->id == KIND_NODE && (event == CLIENT_DELETED || !node_evicts(object)))
         json_object_del(c->tainted, node);
     else if (kind->id == KIND_NODE)
-        json_object_set_new(c->tainted, node, json_true());
+        json_array_ensure(c->tainted, node);
     evicts = json_object_get(c->tainted, node);
     pthread_mutex_unlock(&c->lock);
     if (evicts && kind->id == KIND_NODE)
@@ -71,33 +71,28 @@ static void taint_again(struct controller *self, const struct watched *kind, con
         controller_add_object(self, object);
 }
 
-static int mark_disrupted(struct controller *self, const json_t *pod, int64_t now_us, struct err *err)
-{
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    json_t *conditions = json_deep_copy(json_at(pod, "status", "conditions"));
-    if (!conditions)
-        conditions = json_array();
-    json_array_append_new(conditions,
-                          json_pack("{ss ss ss ss ss sI}", "type", "DisruptionTarget", "status", "True",
-                                    "lastTransitionTime", now, "reason", "DeletionByTaintManager", "message",
-                                    "Taint manager: deleting due to NoExecute taint", "observedGeneration",
-                                    (json_int_t)json_int_or(0, pod, "metadata", "generation")));
-    json_auto_t *patch =
-        json_pack("{s{ss} s{so}}", "metadata", "uid", kube_uid(pod), "status", "conditions", conditions);
-    return client_patch(self->client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),
-                        CLIENT_PATCH_MERGE, patch, NULL, err);
-}
-
 static int evict(struct controller *self, const json_t *pod, int64_t now_us, struct err *err)
 {
     event_record_kind(self->events, "v1", "Pod", pod, EVENT_NORMAL, "TaintManagerEviction",
                       "Marking for deletion Pod %s/%s", kube_namespace(pod), kube_name(pod));
-    int rc = kube_condition(pod, "DisruptionTarget") ? 0 : mark_disrupted(self, pod, now_us, err);
+    int rc = pod_mark_disrupted(self, pod, "DeletionByTaintManager",
+                                "Taint manager: deleting due to NoExecute taint", now_us, err);
     json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));
     if (!rc)
         rc = client_delete(self->client, &kube_pods, kube_namespace(pod), kube_name(pod), options, err);
     return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
+}
+
+/* The caller has a copy of its own. */
+static json_t *date_taints(struct taint_controller *c, const json_t *node, int64_t now_us)
+{
+    pthread_mutex_lock(&c->lock);
+    const json_t *earlier = json_object_get(c->tainted, kube_name(node));
+    json_t *taints = taints_dated(json_at(node, "spec", "taints"), earlier, now_us);
+    if (earlier)
+        json_object_set_new(c->tainted, kube_name(node), json_deep_copy(taints));
+    pthread_mutex_unlock(&c->lock);
+    return taints;
 }
 
 static int taint_sync(struct controller *self, const struct sync_in *in, int64_t *again_us, struct err *err)
@@ -106,6 +101,7 @@ static int taint_sync(struct controller *self, const struct sync_in *in, int64_t
     int rc = client_get(self->client, &kube_nodes, NULL, in->key, &node, err);
     if (rc || !node_evicts(node))
         return rc == ERR_NOT_FOUND ? 0 : rc;
+    json_auto_t *taints = date_taints((struct taint_controller *)self, node, in->now_us);
     mem_auto char *selector = mem_printf("spec.nodeName=%s", in->key);
     json_auto_t *pods = NULL;
     rc = client_list(self->client, &kube_pods, NULL, NULL, selector, &pods, err);
@@ -116,7 +112,7 @@ static int taint_sync(struct controller *self, const struct sync_in *in, int64_t
     {
         if (!kube_pod_active(pod))
             continue;
-        int64_t due = taint_eviction_us(json_at(node, "spec", "taints"), pod, in->now_us);
+        int64_t due = taint_eviction_us(taints, pod, in->now_us);
         if (due > in->now_us)
             next = due < next ? due : next;
         else if (!rc)

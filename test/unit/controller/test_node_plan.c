@@ -87,9 +87,25 @@ static void test_eviction_time(void **state)
         NOW + 300000000);
     assert_int_equal(eviction("[{'operator':'Exists','tolerationSeconds':300},{'operator':'Exists',"
                               "'tolerationSeconds':5}]"),
-                     NOW + 5000000);
+                     NOW + 300000000); /* the first one counts */
+    assert_int_equal(eviction("[{'operator':'Exists'},{'operator':'Exists','tolerationSeconds':5}]"),
+                     INT64_MAX);
     assert_int_equal(eviction("[{'operator':'Exists','tolerationSeconds':9223372036854775807}]"), INT64_MAX);
     assert_int_equal(eviction("[{'key':'node.kubernetes.io/not-ready','operator':'Exists'}]"), 0);
+}
+
+static void test_a_toleration_runs_from_when_pod_and_taint_meet(void **state)
+{
+    (void)state;
+    json_auto_t *bare = jq("[{'key':'k','effect':'NoExecute'}]");
+    json_auto_t *first = taints_dated(bare, NULL, NOW);
+    json_auto_t *later = taints_dated(bare, first, NOW + 30000000);
+    json_auto_t *pod =
+        jq("{'metadata':{},'spec':{'tolerations':[{'operator':'Exists','tolerationSeconds':60}]}}");
+    assert_int_equal(taint_eviction_us(later, pod, NOW + 30000000), NOW + 60000000);
+    json_set_str(json_object_get(pod, "metadata"), "creationTimestamp", "1970-01-12T13:47:00Z");
+    assert_int_equal(taint_eviction_us(later, pod, NOW + 30000000), NOW + 80000000);
+    assert_int_equal(taint_eviction_us(later, pod, NOW), NOW + 60000000);
 }
 
 static void test_toleration_rules(void **state)
@@ -148,6 +164,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_cordon_taints),
     cmocka_unit_test(test_lost_node),
     cmocka_unit_test(test_eviction_time),
+    cmocka_unit_test(test_a_toleration_runs_from_when_pod_and_taint_meet),
     cmocka_unit_test(test_toleration_rules),
     cmocka_unit_test(test_namespace_conditions),
 };
