@@ -326,14 +326,29 @@ static bool pod_is_in(const json_t *pod, const char *scope, const char *operator
            has_class(json_str_or_empty(pod, "spec", "priorityClassName"), operator, values);
 }
 
+/* While its volume changes from one class to another, a claim has both. */
+static bool claim_has_class(const json_t *claim, const char *operator, const json_t * values)
+{
+    const char *const classes[] = {
+        json_str_or_empty(claim, "spec", "volumeAttributesClassName"),
+        json_str_or_empty(claim, "status", "currentVolumeAttributesClassName"),
+        json_str_or_empty(claim, "status", "modifyVolumeStatus", "targetVolumeAttributesClassName")};
+    bool has_any = false;
+    for (size_t i = 0; i < sizeof(classes) / sizeof(classes[0]); i++) {
+        if (*classes[i] && has_class(classes[i], operator, values))
+            return true;
+        has_any |= *classes[i] != 0;
+    }
+    return !has_any && has_class("", operator, values);
+}
+
 static bool is_in_scope(const struct quota_object *o, const char *scope, const char *operator,
                         const json_t * values)
 {
     if (!*o->group && !strcmp(o->resource, "pods"))
         return pod_is_in(o->object, scope, operator, values);
     return !*o->group && !strcmp(o->resource, "persistentvolumeclaims") &&
-           !strcmp(scope, "VolumeAttributesClass") &&
-           has_class(json_str_or_empty(o->object, "spec", "volumeAttributesClassName"), operator, values);
+           !strcmp(scope, "VolumeAttributesClass") && claim_has_class(o->object, operator, values);
 }
 
 bool quota_changes_scope(const struct quota_object *object, const json_t *old)

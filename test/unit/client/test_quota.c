@@ -87,6 +87,21 @@ static void test_scopes(void **state)
     selects(false, "{'scopes':['CrossNamespacePodAffinity']}", high);
 }
 
+static void test_a_claim_between_two_classes_has_both(void **state)
+{
+    (void)state;
+    static const char *const classes[] = {"gold", "silver", "lead"};
+    json_auto_t *claim = jq("{'spec':{'volumeAttributesClassName':'silver'},"
+                            "'status':{'currentVolumeAttributesClassName':'gold'}}");
+    struct quota_object o = {"", "persistentvolumeclaims", claim, NOW_US};
+    for (size_t i = 0; i < 3; i++) {
+        json_auto_t *quota = jq("{'spec':{'scopeSelector':{'matchExpressions':[{'scopeName':"
+                                "'VolumeAttributesClass','operator':'In','values':['%s']}]}}}",
+                                classes[i]);
+        assert_int_equal(quota_selects(quota, &o), i < 2);
+    }
+}
+
 static json_t *quota_of(const char *hard, const char *used)
 {
     return jq("{'metadata':{'name':'q'},'spec':{'hard':%s},'status':{'hard':%s,'used':%s}}", hard, hard,
@@ -136,6 +151,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_what_objects_take),
     cmocka_unit_test(test_pods_that_go_are_forgotten),
     cmocka_unit_test(test_scopes),
+    cmocka_unit_test(test_a_claim_between_two_classes_has_both),
     cmocka_unit_test(test_taking),
     cmocka_unit_test(test_what_is_not_counted_yet),
 };
