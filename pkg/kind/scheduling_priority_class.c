@@ -49,7 +49,14 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     }
 }
 
+static const char *immortal(const json_t *class)
+{
+    mem_auto char *wrong = wrong_system_class(class);
+    return wrong ? NULL : "this is a system priority class and cannot be deleted";
+}
+
 KIND_RULES(scheduling_priority_class) = {
     .name = name_check_dns_subdomain,
     .validate = validate,
+    .immortal = immortal,
 };
