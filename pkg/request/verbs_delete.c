@@ -135,5 +135,11 @@ int verbs_delete(struct api_call *call)
         rc = call_live_to_delete(call);
     if (!rc)
         rc = admission_of_deletion(call, body);
+    if (!rc && !*options.wish.policy && kind_rules(call->kind)->leaves_dependents)
+        call_warn(
+            call,
+            "child pods are preserved by default when %s are deleted; set propagationPolicy=Background to "
+            "remove them or set propagationPolicy=Orphan to suppress this warning",
+            call->kind->plural);
     return rc ? rc : delete_live(call, &options, "delete", "", NULL);
 }

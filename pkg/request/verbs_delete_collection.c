@@ -81,7 +81,7 @@ static int add_one(struct api_call *call, struct round *round, const struct stat
         round->bytes += state->content_len;
         return 0;
     }
-    if (rc)
+    if (rc || call->dry_run) /* which has one round, and so must not fill it */
         return rc;
     round->write.remove = outcome == DELETION_NOW;
     round->write.object = outcome == DELETION_MARK ? object : NULL;
@@ -115,7 +115,7 @@ static int collect(struct api_call *call, struct round *round)
 
 static int finish(struct api_call *call, struct round *round)
 {
-    if (!round->count || call->dry_run) {
+    if (!round->count) {
         tx_free(round->tx);
         struct buf text = BUF_INIT;
         api_status_text(&text, 200, NULL, NULL);

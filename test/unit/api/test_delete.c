@@ -171,6 +171,40 @@ static void test_collection(void **state)
     api_fixture_close(&f);
 }
 
+/* What would be refused comes behind a whole round of others. */
+static void test_a_dry_run_looks_at_the_whole_collection(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    for (int i = 0; i < 130; i++)
+        api_do(&f, 201, API_CREATE, "priorityclasses", "", "",
+               "{\"metadata\":{\"generateName\":\"a\"},\"value\":1}");
+    api_do(&f, 403, API_DELETE_COLLECTION, "priorityclasses", "", "", "{\"dryRun\":[\"All\"]}");
+    f.extra.field_selector = "metadata.name!=system-cluster-critical,metadata.name!=system-node-critical";
+    api_do(&f, 200, API_DELETE_COLLECTION, "priorityclasses", "", "", "{\"dryRun\":[\"All\"]}");
+    json_auto_t *left = api_ok(&f, 200, API_LIST, "priorityclasses", "", "", NULL);
+    assert_int_equal(json_array_size(json_object_get(left, "items")), 132);
+    api_fixture_close(&f);
+}
+
+static void test_pods_that_stay_are_warned_of(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    api_do(&f, 201, API_CREATE, "jobs", "default", "",
+           "{\"metadata\":{\"name\":\"j\"},\"spec\":{\"template\":{\"spec\":{\"restartPolicy\":\"Never\","
+           "\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}}}");
+    api_do(&f, 200, API_DELETE, "jobs", "default", "j", NULL);
+    assert_int_equal(json_array_size(f.warnings), 1);
+    assert_non_null(
+        strstr(json_string_value(json_array_get(f.warnings, 0)), "by default when jobs are deleted"));
+    api_do(&f, 200, API_DELETE, "jobs", "default", "j", "{\"propagationPolicy\":\"Orphan\"}");
+    assert_int_equal(json_array_size(f.warnings), 0);
+    api_fixture_close(&f);
+}
+
 static void test_eviction_and_binding(void **state)
 {
     (void)state;
@@ -240,6 +274,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_propagation),
     cmocka_unit_test(test_namespace),
     cmocka_unit_test(test_collection),
+    cmocka_unit_test(test_a_dry_run_looks_at_the_whole_collection),
+    cmocka_unit_test(test_pods_that_stay_are_warned_of),
     cmocka_unit_test(test_eviction_and_binding),
     cmocka_unit_test(test_binding_must_fit),
 };
