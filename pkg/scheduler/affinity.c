@@ -1,6 +1,7 @@
 /* Selectors of nodes, and of other pods; see decide.h. */
 #include "scheduler/decide_internal.h"
 
+#include "base/mem.h"
 #include "client/placement.h"
 #include "codec/json.h"
 
@@ -14,6 +15,56 @@ bool sched_term_matches(const struct sched_node *node, const json_t *term)
 bool sched_node_selected(const struct sched_node *node, const json_t *pod)
 {
     return placement_selects(pod, node->name, node->labels);
+}
+
+static const json_t *required_affinity(const json_t *pod)
+{
+    return json_at(pod, "spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution");
+}
+
+/* A member of spec.nodeSelector. */
+struct sched_wanted {
+    const struct sched_domains *domains;
+    int64_t number; /* of its value */
+};
+
+void sched_choice_load(struct sched_choice *out, const struct sched_model *model, const json_t *pod)
+{
+    json_t *selector = json_at(pod, "spec", "nodeSelector"), *value;
+    const char *key;
+    *out = (struct sched_choice){.pod = pod,
+                                 .affinity = required_affinity(pod),
+                                 .labels = mem_calloc(json_object_size(selector), sizeof(*out->labels))};
+    json_object_foreach(selector, key, value)
+    {
+        const struct sched_domains *domains = sched_domains_of(model, key);
+        out->labels[out->count++] =
+            (struct sched_wanted){domains, json_int_or(INT64_MAX, domains->numbers, json_or_empty_(value))};
+    }
+}
+
+void sched_choice_free(struct sched_choice *choice)
+{
+    free(choice->labels);
+}
+
+bool sched_choice_takes(const struct sched_choice *choice, const struct sched_node *node)
+{
+    for (size_t i = 0; i < choice->count; i++) {
+        if (sched_domain(choice->labels[i].domains, node) != choice->labels[i].number)
+            return false;
+    }
+    return !choice->affinity || sched_node_selected(node, choice->pod);
+}
+
+const char *sched_node_named(const json_t *pod)
+{
+    const json_t *terms = json_object_get(required_affinity(pod), "nodeSelectorTerms");
+    const json_t *field = json_array_get(json_at(json_array_get(terms, 0), "matchFields"), 0);
+    const json_t *names = json_object_get(field, "values");
+    bool one = json_array_size(terms) == 1 && json_array_size(names) == 1 &&
+               !strcmp(json_str_or_empty(field, "operator"), "In");
+    return one ? json_string_value(json_array_get(names, 0)) : NULL;
 }
 
 bool sched_node_unnamed(const struct sched_node *node, const json_t *pod)
@@ -32,6 +83,7 @@ void sched_term_load(struct sched_term *out, const json_t *term, const char *hom
                                .namespaces = json_object_get(term, "namespaces")};
     const json_t *labels = json_object_get(term, "labelSelector");
     const json_t *namespaces = json_object_get(term, "namespaceSelector");
+    out->label_selector = labels;
     if (json_is_object(labels))
         selector_from_object(&out->selector, labels, NULL);
     if (json_is_object(namespaces))
@@ -71,12 +123,8 @@ bool sched_term_selects(const struct sched_term *term, const struct sched_model 
            selector_matches_labels(term->selector, labels);
 }
 
-const char *sched_topology_value(const struct sched_node *node, const char *key)
+void sched_term_find(struct sched_found *out, const struct sched_term *term, const struct sched_model *model)
 {
-    return json_str(node->labels, key);
-}
-
-json_t *sched_pod_labels(const struct sched_pod *pod)
-{
-    return pod->labels ? json_loads(pod->labels, JSON_ALLOW_NUL, NULL) : NULL;
+    if (term->selector)
+        sched_find_selected(out, model, term->label_selector, term->home, term->home_len);
 }

@@ -22,14 +22,13 @@ void sched_model_remove_budget(struct sched_model *m, const json_t *budget)
 /* Takes the pod from what each of its budgets has left, which taken counts by the budget's uid. */
 static bool breaks_one(const json_t *budgets, const struct sched_pod *p, json_t *taken)
 {
-    json_auto_t *labels = sched_pod_labels(p);
     bool breaks = false;
     const char *name;
     json_t *budget;
     json_object_foreach((json_t *)budgets, name, budget)
     {
         if (json_at(budget, "status", "disruptedPods", p->key + p->namespace_len + 1) ||
-            !budget_covers(budget, labels))
+            !budget_covers(budget, p->labels))
             continue;
         int64_t count = json_int_or(0, taken, kube_uid(budget)) + 1;
         json_set_int(taken, kube_uid(budget), count);

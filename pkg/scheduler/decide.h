@@ -4,6 +4,8 @@
  *     decide.c       the answer, and the words of a refusal
  *     fit.c          the filters, in the order of Kubernetes' scheduler
  *     affinity.c     selectors of nodes, and of other pods
+ *     index.c        which of the other pods may matter
+ *     domains.c      the nodes' labels as numbers, and sums by them
  *     claims.c       volumes: from which nodes they can be reached
  *     devices.c      devices: which ones its claims would get there
  *     topology.c     what the other pods forbid: spreading, affinity, anti-affinity

@@ -5,11 +5,27 @@
 #include "base/buf.h"
 #include "object/selector.h"
 #include "scheduler/decide.h"
+#include "scheduler/domains.h"
+#include "scheduler/index.h"
+
+struct sched_attempt;
 
 /* ---- affinity.c ---- */
 
 /* Whether spec.nodeSelector and the required node affinity of a pod select the node. */
 bool sched_node_selected(const struct sched_node *node, const json_t *pod);
+/* The same question, prepared for many nodes of one model. */
+struct sched_choice {
+    const json_t *pod;
+    bool affinity; /* it has a required one */
+    struct sched_wanted *labels;
+    size_t count;
+};
+void sched_choice_load(struct sched_choice *out, const struct sched_model *model, const json_t *pod);
+void sched_choice_free(struct sched_choice *choice);
+bool sched_choice_takes(const struct sched_choice *choice, const struct sched_node *node);
+/* The one node that the required node affinity names, as for the pod of a DaemonSet; NULL: it does not. */
+const char *sched_node_named(const json_t *pod);
 /* Whether every term of the required node affinity names its nodes, and none names this one. */
 bool sched_node_unnamed(const struct sched_node *node, const json_t *pod);
 /* One term of a node selector. */
@@ -19,8 +35,9 @@ bool sched_tolerates(const struct sched_node *node, const json_t *pod);
 
 /* Selects pods: a PodAffinityTerm or a TopologySpreadConstraint, written in some namespace. */
 struct sched_term {
-    const char *key;           /* topologyKey */
-    struct selector *selector; /* NULL: no pod */
+    const char *key;              /* topologyKey */
+    struct selector *selector;    /* NULL: no pod */
+    const json_t *label_selector; /* what that was made of */
     struct selector *namespace_selector;
     const json_t *namespaces;
     const char *home; /* that namespace; NULL: the two above say it */
@@ -36,16 +53,14 @@ bool sched_term_reaches(const struct sched_term *term, const struct sched_model 
 bool sched_term_selects(const struct sched_term *term, const struct sched_model *model, const char *namespace,
                         size_t namespace_len, const json_t *labels);
 
-/* The value of a topology key at a node; NULL: it has none. */
-const char *sched_topology_value(const struct sched_node *node, const char *key);
-/* The labels of a pod of the model, or NULL. A new object. */
-json_t *sched_pod_labels(const struct sched_pod *pod);
+/* Adds the pods that it may select. */
+void sched_term_find(struct sched_found *out, const struct sched_term *term, const struct sched_model *model);
 
 /* ---- topology.c ---- */
 
 /* What the pods that are there forbid to a pod, counted once for all nodes. */
 struct sched_topology;
-struct sched_topology *sched_topology_new(const struct sched_model *model, const json_t *pod);
+struct sched_topology *sched_topology_new(const struct sched_attempt *attempt);
 void sched_topology_free(struct sched_topology *t);
 /* As if one more pod (sign 1) or one less (-1) were on the node. */
 void sched_topology_account(struct sched_topology *t, const struct sched_pod *pod,
@@ -60,6 +75,7 @@ struct sched_attempt {
     const struct sched_model *model;
     const json_t *pod;
     struct sched_pod *facts;
+    struct sched_choice choice;
     unsigned needs; /* client/needs.h */
     const struct sched_claims *claims;
     struct sched_devices *devices;

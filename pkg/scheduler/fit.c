@@ -99,15 +99,15 @@ static enum sched_fit resources_fit(json_t *reasons, const struct sched_node *no
 static const char *node_refuses(const struct sched_node *node, const struct sched_attempt *a)
 {
     const json_t *pod = a->pod;
-    if (sched_node_unnamed(node, pod))
+    if (a->choice.affinity && sched_node_unnamed(node, pod))
         return "node(s) didn't satisfy plugin(s) [NodeAffinity]";
     if (node->unschedulable && !tolerates_cordon(pod))
         return "node(s) were unschedulable";
-    if (!sched_tolerates(node, pod))
+    if (node->taints && !sched_tolerates(node, pod))
         return "node(s) had untolerated taint(s)";
-    if (!sched_node_selected(node, pod))
+    if (!sched_choice_takes(&a->choice, node))
         return "node(s) didn't match Pod's node affinity/selector";
-    const struct need *need = needs_unmet(a->needs, pod, node->told);
+    const struct need *need = a->needs ? needs_unmet(a->needs, pod, node->told) : NULL;
     return need ? need->unmet : NULL;
 }
 

@@ -6,13 +6,18 @@
 #include "client/needs.h"
 #include "codec/json.h"
 #include "object/quantity.h"
+#include "scheduler/domains.h"
+#include "scheduler/index.h"
 
 #include <stdio.h>
 #include <string.h>
 
 void sched_model_init(struct sched_model *m)
 {
-    *m = (struct sched_model){.bucket_count = 64, .namespaces = json_object(), .budgets = json_object()};
+    *m = (struct sched_model){.bucket_count = 64,
+                              .domains = sched_domains_new(),
+                              .namespaces = json_object(),
+                              .budgets = json_object()};
     m->buckets = mem_calloc(m->bucket_count, sizeof(struct sched_pod *));
 }
 
@@ -38,17 +43,18 @@ void sched_pod_free(struct sched_pod *p)
     free(p->key);
     free(p->uid);
     free(p->node);
-    free(p->labels);
+    json_decref(p->labels);
     json_decref(p->affinity);
     json_decref(p->ports);
     sched_resources_free(&p->requests);
     free(p);
 }
 
-static void chain_free(struct sched_pod *p)
+static void chain_free(struct sched_model *m, struct sched_pod *p)
 {
     for (struct sched_pod *next; p; p = next) {
         next = p->chain;
+        sched_index_remove(m, p);
         sched_pod_free(p);
     }
 }
@@ -58,20 +64,25 @@ void sched_model_free(struct sched_model *m)
     for (size_t i = 0; i < m->node_count; i++)
         sched_node_free(m->nodes[i]);
     for (size_t i = 0; i < m->bucket_count; i++)
-        chain_free(m->buckets[i]);
-    chain_free(m->nominated);
+        chain_free(m, m->buckets[i]);
+    chain_free(m, m->nominated);
+    sched_domains_free(m->domains);
     json_decref(m->namespaces);
     json_decref(m->budgets);
     free(m->nodes);
     free(m->buckets);
 }
 
+uint64_t sched_digest_more(uint64_t digest, const char *text)
+{
+    for (; *text; text++)
+        digest = (digest ^ (uint8_t)*text) * 1099511628211ULL;
+    return digest;
+}
+
 uint64_t sched_digest(const char *text)
 {
-    uint64_t h = 14695981039346656037ULL;
-    for (; *text; text++)
-        h = (h ^ (uint8_t)*text) * 1099511628211ULL;
-    return h;
+    return sched_digest_more(14695981039346656037ULL, text);
 }
 
 /* The index of a node, or where it belongs. */
@@ -167,12 +178,34 @@ static void node_load(struct sched_node *n, const json_t *node)
         n->allocatable_pods = json_int_or(0, n->allocatable_json, "pods");
 }
 
-static bool account_if_here(void *arg, const struct sched_pod *p)
+static void arrive(void *arg, struct sched_pod *p)
 {
     struct sched_node *n = arg;
-    if (!strcmp(p->node, n->name))
-        sched_node_account(n, p, 1);
-    return true;
+    if (strcmp(p->node, n->name) != 0)
+        return;
+    p->at = n;
+    sched_node_account(n, p, 1);
+}
+
+static void depart(void *node, struct sched_pod *p)
+{
+    if (p->at == node)
+        p->at = NULL;
+}
+
+static void visit_pods_on(struct sched_model *m, struct sched_node *n,
+                          void (*fn)(void *node, struct sched_pod *pod))
+{
+    struct sched_found found = {0};
+    sched_find_on_node(&found, m, n->name);
+    sched_found_visit(&found, fn, n);
+}
+
+static void renumber(struct sched_model *m, size_t from)
+{
+    for (size_t i = from; i < m->node_count; i++)
+        m->nodes[i]->place = i;
+    sched_domains_forget(m->domains);
 }
 
 bool sched_model_set_node(struct sched_model *m, const json_t *node)
@@ -187,6 +220,7 @@ bool sched_model_set_node(struct sched_model *m, const json_t *node)
             kube_equal(n->allocatable_json, json_at(node, "status", "allocatable")) &&
             n->unschedulable == json_bool_at(node, "spec", "unschedulable"))
             return false;
+        sched_domains_forget(m->domains);
         node_load(n, node);
         return true;
     }
@@ -200,7 +234,8 @@ bool sched_model_set_node(struct sched_model *m, const json_t *node)
     n->name = mem_strdup(kube_name(node));
     n->ports = json_object();
     node_load(n, node);
-    sched_model_each_pod(m, account_if_here, n);
+    renumber(m, at);
+    visit_pods_on(m, n, arrive);
     return true;
 }
 
@@ -210,9 +245,11 @@ void sched_model_remove_node(struct sched_model *m, const char *name)
     size_t at = node_index(m, name, &found);
     if (!found)
         return;
+    visit_pods_on(m, m->nodes[at], depart);
     sched_node_free(m->nodes[at]);
     m->node_count--;
     memmove(m->nodes + at, m->nodes + at + 1, (m->node_count - at) * sizeof(struct sched_node *));
+    renumber(m, at);
 }
 
 bool sched_model_set_namespace(struct sched_model *m, const char *name, json_t *labels)
@@ -293,8 +330,7 @@ struct sched_pod *sched_pod_new(const json_t *pod)
     p->uid = mem_strdup(kube_uid(pod));
     const char *node = json_str_or_empty(pod, "spec", "nodeName");
     p->node = *node ? mem_strdup(node) : NULL;
-    json_t *labels = json_at(pod, "metadata", "labels");
-    p->labels = labels ? json_dumps(labels, JSON_COMPACT) : NULL;
+    p->labels = json_incref(json_at(pod, "metadata", "labels"));
     p->affinity = pod_affinity(pod);
     p->priority = (int)json_int_or(0, pod, "spec", "priority");
     p->deleting = kube_deleting(pod);
@@ -316,9 +352,9 @@ bool sched_model_remove_pod(struct sched_model *m, const char *key)
     struct sched_pod *p = *link;
     if (!p)
         return false;
-    struct sched_node *n = sched_model_node(m, p->node);
-    if (n)
-        sched_node_account(n, p, -1);
+    if (p->at)
+        sched_node_account(p->at, p, -1);
+    sched_index_remove(m, p);
     *link = p->chain;
     m->pod_count--;
     sched_pod_free(p);
@@ -342,6 +378,25 @@ static void grow(struct sched_model *m)
     free(old);
 }
 
+static void share(json_t **own, json_t *other)
+{
+    if (!json_equal(*own, other))
+        return;
+    json_incref(other);
+    json_decref(*own);
+    *own = other;
+}
+
+/* The pods of a controller mostly say the same, which is kept once. */
+static void share_with_sibling(const struct sched_model *m, struct sched_pod *p)
+{
+    const struct sched_pod *sibling = p->controller ? sched_index_sibling(m, p->controller) : NULL;
+    if (!sibling)
+        return;
+    share(&p->labels, sibling->labels);
+    share(&p->affinity, sibling->affinity);
+}
+
 static void put_pod(struct sched_model *m, struct sched_pod *p)
 {
     sched_model_remove_pod(m, p->key);
@@ -355,9 +410,13 @@ static void put_pod(struct sched_model *m, struct sched_pod *p)
     p->chain = *bucket;
     *bucket = p;
     m->pod_count++;
-    struct sched_node *n = sched_model_node(m, p->node);
-    if (n)
-        sched_node_account(n, p, 1);
+    if (p->priority < m->priority_floor)
+        m->priority_floor = p->priority;
+    share_with_sibling(m, p);
+    sched_index_add(m, p);
+    p->at = sched_model_node(m, p->node);
+    if (p->at)
+        sched_node_account(p->at, p, 1);
 }
 
 void sched_model_set_pod(struct sched_model *m, const json_t *pod)
@@ -395,12 +454,12 @@ void sched_model_denominate(struct sched_model *m, const char *key)
 
 void sched_model_nominate(struct sched_model *m, const json_t *pod, const char *node)
 {
-    struct sched_pod *p = sched_pod_new(pod);
-    sched_model_denominate(m, p->key);
-    if (!node || !*node) {
-        sched_pod_free(p);
+    char key[KUBE_KEY_MAX];
+    kube_key(key, pod);
+    sched_model_denominate(m, key);
+    if (!node || !*node)
         return;
-    }
+    struct sched_pod *p = sched_pod_new(pod);
     free(p->node);
     p->node = mem_strdup(node);
     p->chain = m->nominated;

@@ -24,13 +24,15 @@ struct sched_pod {
     char *key;            /* "namespace/name" */
     size_t namespace_len; /* of the key's first part */
     char *uid;
-    char *node;     /* NULL: waiting */
-    bool assumed;   /* the binding is under way */
-    bool deleting;  /* it is on its way out */
-    bool preempted; /* … to make room for a pod of higher priority */
+    char *node;                  /* NULL: waiting */
+    struct sched_node *at;       /* that node, while the model has both */
+    struct sched_entry *entries; /* index.h */
+    bool assumed;                /* the binding is under way */
+    bool deleting;               /* it is on its way out */
+    bool preempted;              /* … to make room for a pod of higher priority */
     int priority;
     int64_t started_us; /* when its node took it over; 0: it has not yet */
-    char *labels;       /* JSON text; NULL: none */
+    json_t *labels;     /* NULL: none. Owned */
     json_t *affinity; /* {podAffinity, podAntiAffinity, …}; NULL: it does not speak of other pods. Owned */
     json_t *ports;    /* array of "protocol address port"; NULL: none. Owned */
     uint64_t controller; /* digest of its controller's uid; 0: none */
@@ -41,6 +43,7 @@ struct sched_pod {
 
 struct sched_node {
     char *name;
+    size_t place;   /* among the model's nodes */
     json_t *labels; /* NULL: none. Owned, as are the next two */
     json_t *taints;
     json_t *allocatable_json;
@@ -59,6 +62,9 @@ struct sched_model {
     size_t node_count, node_cap;
     struct sched_pod **buckets; /* pods that are on a node, also on one that is not known */
     size_t bucket_count, pod_count;
+    int priority_floor; /* none of them has less */
+    void *index;        /* index.h */
+    struct sched_domain_cache *domains;
     struct sched_pod *nominated; /* pods that wait for others to leave the node that they name; few */
     json_t *namespaces;          /* name to labels; owned */
     json_t *budgets;             /* namespace to name to PodDisruptionBudget; owned */
@@ -110,5 +116,7 @@ void sched_requests(const json_t *object, struct sched_resources *out, int64_t *
                     int64_t *score_memory);
 void sched_resources_free(struct sched_resources *r);
 uint64_t sched_digest(const char *text);
+/* That of a longer text, from the digest of its beginning. */
+uint64_t sched_digest_more(uint64_t digest, const char *text);
 
 #endif

@@ -218,7 +218,7 @@ static bool others_could_help(const struct sched_attempt *a, const enum sched_fi
 char *sched_preempt(struct sched_decision *out, const struct sched_attempt *a, const enum sched_fit *fits)
 {
     struct lesser l = {.priority = a->facts->priority};
-    if (others_could_help(a, fits))
+    if (l.priority > a->model->priority_floor && others_could_help(a, fits))
         sched_model_each_pod(a->model, collect, &l);
     if (l.count)
         qsort(l.pods, l.count, sizeof(struct sched_pod *), compare_importance);

@@ -1,5 +1,5 @@
-/* See queue.h. A plain array: it is short unless the cluster is full, and then a pass over it is small
- * beside the decision that it leads to. */
+/* See queue.h. A pod that is due lies in a heap by its turn, any other in one by its time: a whole cluster's
+ * pods may wait at once. */
 #include "scheduler/queue.h"
 
 #include "base/mem.h"
@@ -9,35 +9,102 @@
 #include "object/dra.h"
 #include "scheduler/model.h"
 
+#include <search.h>
 #include <string.h>
 
-static void pod_free(struct queue_pod *p)
+static void pod_free(void *pod)
 {
+    struct queue_pod *p = pod;
     free(p->key);
     free(p);
 }
 
 void queue_free(struct queue *q)
 {
-    for (size_t i = 0; i < q->count; i++)
-        pod_free(q->pods[i]);
-    free(q->pods);
+    tdestroy(q->by_key, pod_free);
+    free(q->due.pods);
+    free(q->later.pods);
+    free(q->parked.pods);
     *q = (struct queue){0};
 }
 
-static size_t find(const struct queue *q, const char *key)
+static int compare_keys(const void *a, const void *b)
 {
-    size_t i = 0;
-    while (i < q->count && strcmp(q->pods[i]->key, key) != 0)
-        i++;
-    return i;
+    return strcmp(((const struct queue_pod *)a)->key, ((const struct queue_pod *)b)->key);
 }
+
+static struct queue_pod *find(const struct queue *q, const char *key)
+{
+    struct queue_pod **found = tfind(&(struct queue_pod){.key = (char *)key}, &q->by_key, compare_keys);
+    return found ? *found : NULL;
+}
+
+/* ---- the heaps ---- */
+
+/* Of two pods in one heap. */
+static bool before(const struct queue *q, const struct queue_pod *a, const struct queue_pod *b)
+{
+    if (a->heap != &q->due)
+        return a->due_us < b->due_us;
+    if (a->priority != b->priority)
+        return a->priority > b->priority;
+    if (a->created_us != b->created_us)
+        return a->created_us < b->created_us;
+    return strcmp(a->key, b->key) < 0;
+}
+
+static void put(struct queue_pod *p, size_t place)
+{
+    p->heap->pods[place] = p;
+    p->place = place;
+}
+
+/* Fills a hole of its heap with the pod, which then rises or sinks to where it belongs. */
+static void sift(const struct queue *q, struct queue_pod *p, size_t hole)
+{
+    struct queue_pod **pods = p->heap->pods;
+    for (; hole > 0 && before(q, p, pods[(hole - 1) / 2]); hole = (hole - 1) / 2)
+        put(pods[(hole - 1) / 2], hole);
+    for (size_t child; (child = 2 * hole + 1) < p->heap->count; hole = child) {
+        child += child + 1 < p->heap->count && before(q, pods[child + 1], pods[child]);
+        if (!before(q, pods[child], p))
+            break;
+        put(pods[child], hole);
+    }
+    put(p, hole);
+}
+
+/* to NULL: into none. */
+static void move(struct queue *q, struct queue_pod *p, struct queue_heap *to)
+{
+    struct queue_pod *last = p->heap ? p->heap->pods[--p->heap->count] : p;
+    if (last != p)
+        sift(q, last, p->place);
+    p->heap = to;
+    if (!to)
+        return;
+    if (to->count == to->cap) {
+        to->cap = to->cap ? to->cap * 2 : 16;
+        to->pods = mem_reallocarray(to->pods, to->cap, sizeof(struct queue_pod *));
+    }
+    sift(q, p, to->count++);
+}
+
+static void set_due(struct queue *q, struct queue_pod *p, int64_t due_us)
+{
+    p->due_us = due_us;
+    move(q, p, due_us == INT64_MAX ? &q->parked : p->held ? NULL : &q->later);
+}
+
+/* ---- pods ---- */
 
 static uint64_t spec_digest(const json_t *pod)
 {
-    mem_auto char *spec = json_dumps(json_at(pod, "spec"), JSON_COMPACT);
-    mem_auto char *labels = json_dumps(json_at(pod, "metadata", "labels"), JSON_COMPACT);
-    return sched_digest(spec ? spec : "") * 31 + sched_digest(labels ? labels : "");
+    buf_auto struct buf text = BUF_INIT;
+    const json_t *parts[] = {json_at(pod, "spec"), json_at(pod, "metadata", "labels")};
+    for (size_t i = 0; i < 2; i++)
+        json_dump_buf(&text, parts[i] ?: json_null());
+    return sched_digest(buf_str(&text));
 }
 
 static uint64_t group_of(const json_t *pod, const char *key)
@@ -53,24 +120,17 @@ void queue_set(struct queue *q, const json_t *pod, int64_t now_us)
     char key[KUBE_KEY_MAX];
     kube_key(key, pod);
     uint64_t spec = spec_digest(pod), group = group_of(pod, key);
-    size_t i = find(q, key);
-    if (i < q->count && q->pods[i]->uid != sched_digest(kube_uid(pod))) {
-        queue_remove(q, key, NULL); /* another pod of that name */
-        i = q->count;
-    }
-    if (i < q->count) {
-        struct queue_pod *p = q->pods[i];
+    struct queue_pod *p = find(q, key);
+    if (p && p->uid == sched_digest(kube_uid(pod))) {
         if (p->spec != spec || p->group != group)
-            p->due_us = now_us;
+            set_due(q, p, now_us);
         p->spec = spec;
         p->group = group;
         return;
     }
-    if (q->count == q->cap) {
-        q->cap = q->cap ? q->cap * 2 : 16;
-        q->pods = mem_reallocarray(q->pods, q->cap, sizeof(struct queue_pod *));
-    }
-    struct queue_pod *p = q->pods[q->count++] = mem_zalloc(sizeof(*p));
+    if (p) /* another pod of that name */
+        queue_remove(q, key, NULL);
+    p = mem_zalloc(sizeof(*p));
     p->key = mem_strdup(key);
     p->uid = sched_digest(kube_uid(pod));
     p->spec = spec;
@@ -78,65 +138,56 @@ void queue_set(struct queue *q, const json_t *pod, int64_t now_us)
     p->claims = needs_volumes(pod);
     p->created_us = kube_created(pod);
     p->priority = (int)json_int_or(0, pod, "spec", "priority");
-    p->due_us = now_us;
+    if (!tsearch(p, &q->by_key, compare_keys))
+        abort();
+    q->count++;
+    set_due(q, p, now_us);
 }
 
 void queue_remove(struct queue *q, const char *key, const char *uid)
 {
-    size_t i = find(q, key);
-    if (i == q->count || (uid && q->pods[i]->uid != sched_digest(uid)))
+    struct queue_pod *p = find(q, key);
+    if (!p || (uid && p->uid != sched_digest(uid)))
         return;
-    pod_free(q->pods[i]);
-    q->pods[i] = q->pods[--q->count];
-}
-
-static bool before(const struct queue_pod *a, const struct queue_pod *b)
-{
-    if (a->priority != b->priority)
-        return a->priority > b->priority;
-    if (a->created_us != b->created_us)
-        return a->created_us < b->created_us;
-    return strcmp(a->key, b->key) < 0;
+    move(q, p, NULL);
+    tdelete(p, &q->by_key, compare_keys);
+    q->count--;
+    pod_free(p);
 }
 
 char *queue_take(struct queue *q, int64_t now_us, int64_t *next_us)
 {
-    struct queue_pod *best = NULL;
-    *next_us = INT64_MAX;
-    for (size_t i = 0; i < q->count; i++) {
-        struct queue_pod *p = q->pods[i];
-        if (p->held)
-            continue;
-        if (p->due_us > now_us)
-            *next_us = p->due_us < *next_us ? p->due_us : *next_us;
-        else if (!best || before(p, best))
-            best = p;
-    }
-    if (!best)
+    while (q->later.count && q->later.pods[0]->due_us <= now_us)
+        move(q, q->later.pods[0], &q->due);
+    *next_us = q->later.count ? q->later.pods[0]->due_us : INT64_MAX;
+    if (!q->due.count)
         return NULL;
-    best->tried_us = now_us;
-    best->due_us = INT64_MAX;
-    best->attempts++;
-    return mem_strdup(best->key);
+    struct queue_pod *p = q->due.pods[0];
+    p->tried_us = now_us;
+    p->attempts++;
+    set_due(q, p, INT64_MAX);
+    return mem_strdup(p->key);
 }
 
 void queue_hold(struct queue *q, const char *key, bool held)
 {
-    size_t i = find(q, key);
-    if (i < q->count)
-        q->pods[i]->held = held;
+    struct queue_pod *p = find(q, key);
+    if (!p)
+        return;
+    p->held = held;
+    set_due(q, p, p->due_us);
 }
 
 uint64_t queue_group(const struct queue *q, const char *key)
 {
-    size_t i = find(q, key);
-    return i < q->count ? q->pods[i]->group : 0;
+    const struct queue_pod *p = find(q, key);
+    return p ? p->group : 0;
 }
 
 bool queue_has_claims(const struct queue *q, const char *key)
 {
-    size_t i = find(q, key);
-    return i < q->count && q->pods[i]->claims;
+    const struct queue_pod *p = find(q, key);
+    return p && p->claims;
 }
 
 static int64_t backoff_us(int attempts)
@@ -149,30 +200,27 @@ static int64_t backoff_us(int attempts)
 
 void queue_park(struct queue *q, const char *key, bool again, int64_t now_us)
 {
-    size_t i = find(q, key);
+    struct queue_pod *p = find(q, key);
     /* If it changed, or something was freed, while it was being tried, it stays due. */
-    if (i < q->count && again && q->pods[i]->due_us == INT64_MAX)
-        q->pods[i]->due_us = now_us + backoff_us(q->pods[i]->attempts);
+    if (p && again && p->due_us == INT64_MAX)
+        set_due(q, p, now_us + backoff_us(p->attempts));
 }
 
 void queue_leave(struct queue *q, const char *key)
 {
-    size_t i = find(q, key);
-    if (i == q->count)
+    struct queue_pod *p = find(q, key);
+    if (!p)
         return;
-    struct queue_pod *p = q->pods[i];
     if (p->due_us != INT64_MAX) /* woken meanwhile: whose it is has to be asked again */
-        p->due_us = p->tried_us;
+        set_due(q, p, p->tried_us);
     p->attempts = 0;
 }
 
 void queue_wake(struct queue *q, int64_t now_us)
 {
-    for (size_t i = 0; i < q->count; i++) {
-        struct queue_pod *p = q->pods[i];
-        if (p->due_us != INT64_MAX)
-            continue;
+    while (q->parked.count) {
+        struct queue_pod *p = q->parked.pods[q->parked.count - 1];
         int64_t due = p->attempts ? p->tried_us + backoff_us(p->attempts) : now_us;
-        p->due_us = due > now_us ? due : now_us;
+        set_due(q, p, due > now_us ? due : now_us);
     }
 }

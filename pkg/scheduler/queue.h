@@ -24,11 +24,20 @@ struct queue_pod {
     int attempts;   /* without success */
     int64_t due_us; /* not before; INT64_MAX: parked until something changes that could help */
     int64_t tried_us;
+    struct queue_heap *heap; /* NULL: it is held, and due */
+    size_t place;            /* in that */
 };
 
-struct queue {
+struct queue_heap {
     struct queue_pod **pods;
     size_t count, cap;
+};
+
+/* Begins as {0}, and stays where it is. */
+struct queue {
+    void *by_key; /* a tree */
+    size_t count;
+    struct queue_heap due, later, parked;
 };
 
 void queue_free(struct queue *q);

@@ -184,8 +184,7 @@ static bool is_news(const struct scheduler *s, const char *key, const json_t *po
     const struct sched_pod *known = sched_model_pod(&s->model, key);
     if (!known || strcmp(known->uid, kube_uid(pod)) != 0 || has_shrunk(known, pod))
         return true;
-    json_auto_t *labels = known->labels ? json_loads(known->labels, JSON_ALLOW_NUL, NULL) : NULL;
-    return !kube_equal(labels, json_at(pod, "metadata", "labels"));
+    return !kube_equal(known->labels, json_at(pod, "metadata", "labels"));
 }
 
 /* The lock is held. */

@@ -29,14 +29,12 @@ static int64_t untolerated_preferences(const struct sched_node *node, const json
     return n;
 }
 
-static int64_t preferred_weight(const struct sched_node *node, const json_t *pod)
+static int64_t preferred_weight(const struct sched_node *node, const json_t *preferences)
 {
     int64_t sum = 0;
     size_t i;
     json_t *preference;
-    json_array_foreach(
-        json_at(pod, "spec", "affinity", "nodeAffinity", "preferredDuringSchedulingIgnoredDuringExecution"),
-        i, preference)
+    json_array_foreach(preferences, i, preference)
     {
         if (sched_term_matches(node, json_object_get(preference, "preference")))
             sum += json_int_or(0, preference, "weight");
@@ -93,13 +91,29 @@ static void add_normalized(int64_t *scores, const int64_t *values, size_t n, int
     }
 }
 
-static uint64_t tie_break(const struct sched_pod *facts, const struct sched_node *node)
+static uint64_t tie_break(uint64_t of_pod, const struct sched_node *node)
 {
-    mem_auto char *text = mem_printf("%s %s", facts->uid, node->name);
-    uint64_t h = sched_digest(text);
+    uint64_t h = sched_digest_more(of_pod, node->name);
     h ^= h >> 33;
     h *= 0xff51afd7ed558ccdULL;
     return h ^ (h >> 33);
+}
+
+static const struct sched_node *highest(const struct sched_pod *facts, const struct sched_node *const *nodes,
+                                        const int64_t *scores, size_t n)
+{
+    uint64_t of_pod = sched_digest_more(sched_digest(facts->uid), " "), least = tie_break(of_pod, nodes[0]);
+    size_t best = 0;
+    for (size_t i = 1; i < n; i++) {
+        if (scores[i] < scores[best])
+            continue;
+        uint64_t tie = tie_break(of_pod, nodes[i]);
+        if (scores[i] > scores[best] || tie < least) {
+            best = i;
+            least = tie;
+        }
+    }
+    return nodes[best];
 }
 
 const struct sched_node *sched_best(const struct sched_attempt *attempt,
@@ -108,13 +122,15 @@ const struct sched_node *sched_best(const struct sched_attempt *attempt,
     if (n == 1)
         return nodes[0];
     const struct sched_pod *facts = attempt->facts;
+    const json_t *preferences = json_at(attempt->pod, "spec", "affinity", "nodeAffinity",
+                                        "preferredDuringSchedulingIgnoredDuringExecution");
     mem_auto int64_t *scores = mem_calloc(n, sizeof(*scores));
     mem_auto int64_t *taints = mem_calloc(n, sizeof(*taints));
     mem_auto int64_t *preferred = mem_calloc(n, sizeof(*preferred));
     mem_auto int64_t *shortfalls = mem_calloc(n, sizeof(*shortfalls));
     for (size_t i = 0; i < n; i++) {
-        taints[i] = untolerated_preferences(nodes[i], attempt->pod);
-        preferred[i] = preferred_weight(nodes[i], attempt->pod);
+        taints[i] = !nodes[i]->taints ? 0 : untolerated_preferences(nodes[i], attempt->pod);
+        preferred[i] = preferred_weight(nodes[i], preferences);
         shortfalls[i] = sched_devices_shortfall(attempt->devices, nodes[i]);
         scores[i] = least_allocated(nodes[i], facts) + balanced(nodes[i], facts);
     }
@@ -123,11 +139,5 @@ const struct sched_node *sched_best(const struct sched_attempt *attempt,
     add_normalized(scores, shortfalls, n, 2, true);
     sched_score_spreading(attempt, nodes, scores, n);
     sched_score_affinity(attempt, nodes, scores, n);
-    size_t best = 0;
-    for (size_t i = 1; i < n; i++) {
-        if (scores[i] > scores[best] ||
-            (scores[i] == scores[best] && tie_break(facts, nodes[i]) < tie_break(facts, nodes[best])))
-            best = i;
-    }
-    return nodes[best];
+    return highest(facts, nodes, scores, n);
 }

@@ -21,17 +21,13 @@
 #define REQUIRED "requiredDuringSchedulingIgnoredDuringExecution"
 #define PREFERRED "preferredDuringSchedulingIgnoredDuringExecution"
 
-static void add(json_t *counts, const char *value, int64_t n)
-{
-    json_set_int(counts, value, json_int_or(0, counts, value) + n);
-}
-
 /* ---- spreading ---- */
 
 struct wish {
     struct sched_term term;
     int64_t max_skew;
-    json_t *counts; /* topology value of a node that fits to pods */
+    struct sched_tally pods;
+    int64_t weight; /* of each, in parts of 1024 */
 };
 
 struct spreading {
@@ -46,8 +42,9 @@ static void add_wish(struct spreading *s, const json_t *constraint)
 {
     s->wishes = mem_reallocarray(s->wishes, s->count + 1, sizeof(*s->wishes));
     struct wish *wish = &s->wishes[s->count++];
-    *wish = (struct wish){.max_skew = json_int_or(1, constraint, "maxSkew"), .counts = json_object()};
+    *wish = (struct wish){.max_skew = json_int_or(1, constraint, "maxSkew")};
     sched_term_load(&wish->term, constraint, s->namespace, strlen(s->namespace));
+    wish->pods = sched_tally_of(s->attempt->model, wish->term.key);
 }
 
 /* What Kubernetes spreads by where a pod says nothing. */
@@ -72,40 +69,39 @@ static void add_wishes(struct spreading *s, const json_t *constraints)
 static bool is_judged(const struct spreading *s, const struct sched_node *node)
 {
     for (size_t i = 0; !s->by_controller && i < s->count; i++) {
-        if (!sched_topology_value(node, s->wishes[i].term.key))
+        if (!sched_tally_at(&s->wishes[i].pods, node))
             return false;
     }
     return true;
 }
 
-static bool is_sibling(const struct spreading *s, const struct wish *wish, const struct sched_pod *p,
-                       const json_t *labels)
+static bool is_sibling(const struct spreading *s, const struct wish *wish, const struct sched_pod *p)
 {
     if (s->by_controller)
         return p->controller == s->attempt->facts->controller;
-    return sched_term_selects(&wish->term, s->attempt->model, p->key, p->namespace_len, labels);
+    return sched_term_selects(&wish->term, s->attempt->model, p->key, p->namespace_len, p->labels);
 }
 
-static bool count_sibling(void *arg, const struct sched_pod *p)
+static void count_sibling(void *arg, struct sched_pod *p)
 {
     struct spreading *s = arg;
-    if (p->deleting || (s->by_controller && p->controller != s->attempt->facts->controller))
-        return true;
-    /* Constraints speak of the pod's own namespace. */
-    if (!s->by_controller &&
-        !sched_term_reaches(&s->wishes[0].term, s->attempt->model, p->key, p->namespace_len))
-        return true;
-    const struct sched_node *node = sched_model_node(s->attempt->model, p->node);
-    if (!node || !is_judged(s, node))
-        return true;
-    json_auto_t *labels = s->by_controller ? NULL : sched_pod_labels(p);
+    if (p->deleting || !p->at || !is_judged(s, p->at))
+        return;
     for (size_t i = 0; i < s->count; i++) {
-        struct wish *wish = &s->wishes[i];
-        const char *value = sched_topology_value(node, wish->term.key);
-        if (value && json_object_get(wish->counts, value) && is_sibling(s, wish, p, labels))
-            add(wish->counts, value, 1);
+        int64_t *pods = sched_tally_at(&s->wishes[i].pods, p->at);
+        if (pods && is_sibling(s, &s->wishes[i], p))
+            ++*pods;
     }
-    return true;
+}
+
+static void count_siblings(struct spreading *s)
+{
+    struct sched_found found = {0};
+    if (s->by_controller)
+        sched_find_siblings(&found, s->attempt->model, s->attempt->facts->controller);
+    for (size_t i = 0; !s->by_controller && i < s->count; i++)
+        sched_term_find(&found, &s->wishes[i].term, s->attempt->model);
+    sched_found_visit(&found, count_sibling, s);
 }
 
 /* The natural logarithm of n > 0 in parts of 1024. */
@@ -124,15 +120,30 @@ static int64_t log_1024(uint64_t n)
     return log2 * 710 / 1024; /* ln 2 */
 }
 
+/* By how many values the nodes that fit have. */
+static void weigh(const struct spreading *s, struct wish *wish, const struct sched_node *const *nodes,
+                  size_t n)
+{
+    mem_auto bool *seen = mem_calloc(wish->pods.count, sizeof(*seen));
+    uint64_t values = 0;
+    for (size_t i = 0; i < n; i++) {
+        int32_t domain = sched_domain(wish->pods.domains, nodes[i]);
+        if (domain == SCHED_NO_DOMAIN || seen[domain] || !is_judged(s, nodes[i]))
+            continue;
+        seen[domain] = true;
+        values++;
+    }
+    wish->weight = log_1024(values + 2);
+}
+
 static int64_t crowding(const struct spreading *s, const struct sched_node *node)
 {
     int64_t sum = 0;
     for (size_t i = 0; i < s->count; i++) {
         const struct wish *wish = &s->wishes[i];
-        const char *value = sched_topology_value(node, wish->term.key);
-        if (value)
-            sum += json_int_or(0, wish->counts, value) * log_1024(json_object_size(wish->counts) + 2) +
-                   (wish->max_skew - 1) * 1024;
+        const int64_t *pods = sched_tally_at(&wish->pods, node);
+        if (pods)
+            sum += *pods * wish->weight + (wish->max_skew - 1) * 1024;
     }
     return (sum + 512) / 1024;
 }
@@ -164,20 +175,15 @@ void sched_score_spreading(const struct sched_attempt *attempt, const struct sch
         return;
     json_auto_t *defaults = s.by_controller ? default_constraints() : NULL;
     add_wishes(&s, s.by_controller ? defaults : own);
-    for (size_t w = 0; w < s.count; w++) {
-        for (size_t i = 0; i < n; i++) {
-            const char *value = sched_topology_value(nodes[i], s.wishes[w].term.key);
-            if (value && is_judged(&s, nodes[i]))
-                add(s.wishes[w].counts, value, 0);
-        }
-    }
+    for (size_t w = 0; w < s.count; w++)
+        weigh(&s, &s.wishes[w], nodes, n);
     if (s.count) {
-        sched_model_each_pod(attempt->model, count_sibling, &s);
+        count_siblings(&s);
         score_crowding(&s, nodes, scores, n);
     }
     for (size_t w = 0; w < s.count; w++) {
         sched_term_free(&s.wishes[w].term);
-        json_decref(s.wishes[w].counts);
+        free(s.wishes[w].pods.sums);
     }
     free(s.wishes);
 }
@@ -196,7 +202,7 @@ struct affinity {
     const json_t *labels; /* of the new pod */
     struct preference *own;
     size_t own_count;
-    json_t *weights; /* topology key to {value to the sum of weights} */
+    struct sched_tallies weights;
 };
 
 static void load_own(struct affinity *a, const char *kind, int64_t sign)
@@ -213,76 +219,54 @@ static void load_own(struct affinity *a, const char *kind, int64_t sign)
     }
 }
 
-static void add_weight(struct affinity *a, const struct sched_node *node, const char *key, int64_t weight)
+static void note_own(struct affinity *a, const struct sched_pod *p)
 {
-    const char *value = sched_topology_value(node, key);
-    if (value)
-        add(json_object_ensure(a->weights, key), value, weight);
-}
-
-static void note_own(struct affinity *a, const struct sched_pod *p, const struct sched_node *node)
-{
-    json_auto_t *labels = NULL;
+    const struct sched_model *model = a->attempt->model;
     for (size_t i = 0; i < a->own_count; i++) {
         const struct sched_term *term = &a->own[i].term;
-        if (!sched_term_reaches(term, a->attempt->model, p->key, p->namespace_len))
-            continue;
-        if (!labels)
-            labels = sched_pod_labels(p);
-        if (sched_term_selects(term, a->attempt->model, p->key, p->namespace_len, labels))
-            add_weight(a, node, term->key, a->own[i].weight);
+        if (sched_term_selects(term, model, p->key, p->namespace_len, p->labels))
+            sched_tallies_add(&a->weights, model, term->key, p->at, a->own[i].weight);
     }
 }
 
 /* What p wishes, if it is about the new pod. */
-static void note_term(struct affinity *a, const struct sched_pod *p, const struct sched_node *node,
-                      const json_t *term, int64_t weight)
+static void note_term(struct affinity *a, const struct sched_pod *p, const json_t *term, int64_t weight)
 {
     struct sched_term theirs;
     sched_term_load(&theirs, term, p->key, p->namespace_len);
     if (sched_term_selects(&theirs, a->attempt->model, a->namespace, strlen(a->namespace), a->labels))
-        add_weight(a, node, theirs.key, weight);
+        sched_tallies_add(&a->weights, a->attempt->model, theirs.key, p->at, weight);
     sched_term_free(&theirs);
 }
 
-static void note_theirs(struct affinity *a, const struct sched_pod *p, const struct sched_node *node,
-                        const char *kind, int64_t sign)
+static void note_theirs(struct affinity *a, const struct sched_pod *p, const char *kind, int64_t sign)
 {
     size_t i;
     json_t *wish;
-    json_array_foreach(json_at(p->affinity, kind, PREFERRED), i, wish) note_term(
-        a, p, node, json_object_get(wish, "podAffinityTerm"), sign * json_int_or(0, wish, "weight"));
+    json_array_foreach(json_at(p->affinity, kind, PREFERRED), i, wish)
+        note_term(a, p, json_object_get(wish, "podAffinityTerm"), sign * json_int_or(0, wish, "weight"));
     if (sign < 0)
         return; /* what they forbid has been looked at */
-    json_array_foreach(json_at(p->affinity, kind, REQUIRED), i, wish) note_term(a, p, node, wish, 1);
+    json_array_foreach(json_at(p->affinity, kind, REQUIRED), i, wish) note_term(a, p, wish, 1);
 }
 
-static bool note_pod(void *arg, const struct sched_pod *p)
+static void note_pod(void *arg, struct sched_pod *p)
 {
     struct affinity *a = arg;
-    bool matters = p->affinity;
-    for (size_t i = 0; i < a->own_count && !matters; i++)
-        matters = sched_term_reaches(&a->own[i].term, a->attempt->model, p->key, p->namespace_len);
-    const struct sched_node *node = matters ? sched_model_node(a->attempt->model, p->node) : NULL;
-    if (!node)
-        return true;
-    note_own(a, p, node);
-    note_theirs(a, p, node, "podAffinity", 1);
-    note_theirs(a, p, node, "podAntiAffinity", -1);
-    return true;
+    if (!p->at)
+        return;
+    note_own(a, p);
+    note_theirs(a, p, "podAffinity", 1);
+    note_theirs(a, p, "podAntiAffinity", -1);
 }
 
-static int64_t liking(const struct affinity *a, const struct sched_node *node)
+static void note_pods(struct affinity *a)
 {
-    int64_t sum = 0;
-    const char *key;
-    json_t *values;
-    json_object_foreach(a->weights, key, values)
-    {
-        const char *value = sched_topology_value(node, key);
-        sum += value ? json_int_or(0, values, value) : 0;
-    }
-    return sum;
+    struct sched_found found = {0};
+    for (size_t i = 0; i < a->own_count; i++)
+        sched_term_find(&found, &a->own[i].term, a->attempt->model);
+    sched_find_concerned(&found, a->attempt->model, a->labels);
+    sched_found_visit(&found, note_pod, a);
 }
 
 void sched_score_affinity(const struct sched_attempt *attempt, const struct sched_node *const *nodes,
@@ -290,15 +274,14 @@ void sched_score_affinity(const struct sched_attempt *attempt, const struct sche
 {
     struct affinity a = {.attempt = attempt,
                          .namespace = kube_namespace(attempt->pod),
-                         .labels = json_at(attempt->pod, "metadata", "labels"),
-                         .weights = json_object()};
+                         .labels = json_at(attempt->pod, "metadata", "labels")};
     load_own(&a, "podAffinity", 1);
     load_own(&a, "podAntiAffinity", -1);
-    sched_model_each_pod(attempt->model, note_pod, &a);
+    note_pods(&a);
     mem_auto int64_t *values = mem_calloc(n, sizeof(*values));
     int64_t least = INT64_MAX, most = INT64_MIN;
     for (size_t i = 0; i < n; i++) {
-        values[i] = liking(&a, nodes[i]);
+        values[i] = sched_tallies_sum(&a.weights, nodes[i]);
         least = values[i] < least ? values[i] : least;
         most = values[i] > most ? values[i] : most;
     }
@@ -307,5 +290,5 @@ void sched_score_affinity(const struct sched_attempt *attempt, const struct sche
     for (size_t i = 0; i < a.own_count; i++)
         sched_term_free(&a.own[i].term);
     free(a.own);
-    json_decref(a.weights);
+    sched_tallies_free(&a.weights);
 }

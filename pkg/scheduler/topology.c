@@ -1,8 +1,8 @@
 /*
- * What the pods that are there forbid to a new one; see decide.h. One pass over them counts, for each rule of
- * the new pod, the pods that it selects by the values of its topology key, and for each rule of theirs
- * against the new pod, where it holds. Then each node is judged by its labels. A pod can be counted in or out
- * later, which is how preempt.c tries what would be if others went.
+ * What the pods that are there forbid to a new one; see decide.h. One pass over those that may matter counts,
+ * for each rule of the new pod, the pods that it selects by the values of its topology key, and for each rule
+ * of theirs against the new pod, where it holds. Then each node is judged by its labels. A pod can be counted
+ * in or out later, which is how preempt.c tries what would be if others went.
  */
 #include "scheduler/decide_internal.h"
 
@@ -19,45 +19,40 @@ enum rule_type { RULE_SPREAD, RULE_AFFINITY, RULE_ANTI_AFFINITY };
 struct rule {
     enum rule_type type;
     struct sched_term term;
-    json_t *counts; /* topology value to pods */
-    bool self;      /* it selects the new pod, too */
+    struct sched_tally pods;
+    int64_t total;
+    bool self; /* it selects the new pod, too */
     /* Of spreading: */
     int64_t max_skew, min_domains;
     bool any_node;       /* nodeAffinityPolicy: Ignore */
     bool tolerated_only; /* nodeTaintsPolicy: Honor */
-    int64_t least;       /* the lowest of counts */
+    bool *counted;       /* for each value: some node with it is looked at */
+    int64_t least;       /* the fewest pods at one of these */
     bool least_known;
 };
 
 struct sched_topology {
     const struct sched_model *model;
-    const json_t *pod;
+    const json_t *pod, *labels;
+    const struct sched_choice *choice;
     const char *namespace;
     struct rule *rules; /* spreading, affinity, anti-affinity: the order in which they are told */
     size_t count;
-    json_t *forbidden; /* by rules of others: topology key to {value to pods} */
+    struct sched_tallies forbidden; /* the pods whose rules keep it away */
 };
-
-static int64_t add(json_t *counts, const char *value, int64_t n)
-{
-    int64_t sum = json_int_or(0, counts, value) + n;
-    json_set_int(counts, value, sum);
-    return sum;
-}
 
 static void add_rule(struct sched_topology *t, enum rule_type type, const json_t *term)
 {
     t->rules = mem_reallocarray(t->rules, t->count + 1, sizeof(*t->rules));
     struct rule *rule = &t->rules[t->count++];
     *rule = (struct rule){.type = type,
-                          .counts = json_object(),
                           .max_skew = json_int_or(1, term, "maxSkew"),
                           .min_domains = json_int_or(1, term, "minDomains"),
                           .any_node = !strcmp(json_str_or_empty(term, "nodeAffinityPolicy"), "Ignore"),
                           .tolerated_only = !strcmp(json_str_or_empty(term, "nodeTaintsPolicy"), "Honor")};
     sched_term_load(&rule->term, term, t->namespace, strlen(t->namespace));
-    rule->self = sched_term_selects(&rule->term, t->model, t->namespace, strlen(t->namespace),
-                                    json_at(t->pod, "metadata", "labels"));
+    rule->pods = sched_tally_of(t->model, rule->term.key);
+    rule->self = sched_term_selects(&rule->term, t->model, t->namespace, strlen(t->namespace), t->labels);
 }
 
 static void add_rules(struct sched_topology *t, enum rule_type type, const json_t *terms)
@@ -76,10 +71,10 @@ static bool node_is_domain(const struct sched_topology *t, const struct rule *ru
                            const struct sched_node *node)
 {
     for (size_t i = 0; i < t->count && t->rules[i].type == RULE_SPREAD; i++) {
-        if (!sched_topology_value(node, t->rules[i].term.key))
+        if (!sched_tally_at(&t->rules[i].pods, node))
             return false;
     }
-    return (rule->any_node || sched_node_selected(node, t->pod)) &&
+    return (rule->any_node || sched_choice_takes(t->choice, node)) &&
            (!rule->tolerated_only || sched_tolerates(node, t->pod));
 }
 
@@ -88,41 +83,42 @@ static void add_domains(struct sched_topology *t)
 {
     for (size_t i = 0; i < t->count && t->rules[i].type == RULE_SPREAD; i++) {
         struct rule *rule = &t->rules[i];
-        for (size_t n = 0; n < t->model->node_count; n++) {
-            if (node_is_domain(t, rule, t->model->nodes[n]))
-                add(rule->counts, sched_topology_value(t->model->nodes[n], rule->term.key), 0);
+        const int32_t *domains = rule->pods.domains->of_node;
+        rule->counted = mem_calloc(rule->pods.count, sizeof(*rule->counted));
+        for (size_t n = 0; domains && n < t->model->node_count; n++) {
+            if (domains[n] != SCHED_NO_DOMAIN && !rule->counted[domains[n]])
+                rule->counted[domains[n]] = node_is_domain(t, rule, t->model->nodes[n]);
         }
     }
 }
 
-static bool rule_selects(const struct sched_topology *t, const struct rule *rule, const struct sched_pod *p,
-                         const json_t *labels)
+static bool rule_selects(const struct sched_topology *t, const struct rule *rule, const struct sched_pod *p)
 {
-    return sched_term_selects(&rule->term, t->model, p->key, p->namespace_len, labels);
+    return sched_term_selects(&rule->term, t->model, p->key, p->namespace_len, p->labels);
 }
 
 /* To be near others means to be near those that all terms of the affinity select. */
-static bool is_companion(const struct sched_topology *t, const struct sched_pod *p, const json_t *labels)
+static bool is_companion(const struct sched_topology *t, const struct sched_pod *p)
 {
     for (size_t i = 0; i < t->count; i++) {
-        if (t->rules[i].type == RULE_AFFINITY && !rule_selects(t, &t->rules[i], p, labels))
+        if (t->rules[i].type == RULE_AFFINITY && !rule_selects(t, &t->rules[i], p))
             return false;
     }
     return true;
 }
 
 static void account_rule(struct sched_topology *t, struct rule *rule, const struct sched_pod *p,
-                         const json_t *labels, const struct sched_node *node, int sign)
+                         const struct sched_node *node, int sign)
 {
-    const char *value = sched_topology_value(node, rule->term.key);
-    if (!value || !rule_selects(t, rule, p, labels))
+    int64_t *pods = sched_tally_at(&rule->pods, node);
+    if (!pods || !rule_selects(t, rule, p))
         return;
     if (rule->type == RULE_SPREAD && (p->deleting || !node_is_domain(t, rule, node)))
         return;
-    if (rule->type == RULE_AFFINITY && !is_companion(t, p, labels))
+    if (rule->type == RULE_AFFINITY && !is_companion(t, p))
         return;
-    if (add(rule->counts, value, sign) == 0 && rule->type != RULE_SPREAD)
-        json_object_del(rule->counts, value);
+    *pods += sign;
+    rule->total += sign;
     rule->least_known = false;
 }
 
@@ -136,55 +132,50 @@ static void account_forbidden(struct sched_topology *t, const struct sched_pod *
     {
         struct sched_term theirs;
         sched_term_load(&theirs, term, p->key, p->namespace_len);
-        const char *value = sched_topology_value(node, theirs.key);
-        if (value && sched_term_selects(&theirs, t->model, t->namespace, strlen(t->namespace),
-                                        json_at(t->pod, "metadata", "labels")))
-            add(json_object_ensure(t->forbidden, theirs.key), value, sign);
+        if (sched_term_selects(&theirs, t->model, t->namespace, strlen(t->namespace), t->labels))
+            sched_tallies_add(&t->forbidden, t->model, theirs.key, node, sign);
         sched_term_free(&theirs);
     }
-}
-
-/* Most pods are in other namespaces: neither their labels nor their nodes need be looked at. */
-static bool rules_reach(const struct sched_topology *t, const struct sched_pod *p)
-{
-    for (size_t i = 0; i < t->count; i++) {
-        if (sched_term_reaches(&t->rules[i].term, t->model, p->key, p->namespace_len))
-            return true;
-    }
-    return false;
 }
 
 void sched_topology_account(struct sched_topology *t, const struct sched_pod *p,
                             const struct sched_node *node, int sign)
 {
-    bool reached = rules_reach(t, p);
-    json_auto_t *labels = reached ? sched_pod_labels(p) : NULL;
-    for (size_t i = 0; reached && i < t->count; i++)
-        account_rule(t, &t->rules[i], p, labels, node, sign);
+    for (size_t i = 0; i < t->count; i++)
+        account_rule(t, &t->rules[i], p, node, sign);
     if (p->affinity)
         account_forbidden(t, p, node, sign);
 }
 
-static bool count_pod(void *arg, const struct sched_pod *p)
+static void count_pod(void *arg, struct sched_pod *p)
 {
-    struct sched_topology *t = arg;
-    bool matters = p->affinity || rules_reach(t, p);
-    const struct sched_node *node = matters ? sched_model_node(t->model, p->node) : NULL;
-    if (node)
-        sched_topology_account(t, p, node, 1);
-    return true;
+    if (p->at)
+        sched_topology_account(arg, p, p->at, 1);
 }
 
-struct sched_topology *sched_topology_new(const struct sched_model *model, const json_t *pod)
+static void count_pods(struct sched_topology *t)
 {
-    struct sched_topology *t = mem_zalloc(sizeof(*t));
-    *t = (struct sched_topology){
-        .model = model, .pod = pod, .namespace = kube_namespace(pod), .forbidden = json_object()};
+    struct sched_found found = {0};
+    for (size_t i = 0; i < t->count; i++)
+        sched_term_find(&found, &t->rules[i].term, t->model);
+    sched_find_concerned(&found, t->model, t->labels);
+    sched_found_visit(&found, count_pod, t);
+}
+
+struct sched_topology *sched_topology_new(const struct sched_attempt *attempt)
+{
+    const json_t *pod = attempt->pod;
+    struct sched_topology *t = mem_alloc(sizeof(*t));
+    *t = (struct sched_topology){.model = attempt->model,
+                                 .pod = pod,
+                                 .labels = attempt->facts->labels,
+                                 .choice = &attempt->choice,
+                                 .namespace = kube_namespace(pod)};
     add_rules(t, RULE_SPREAD, json_at(pod, "spec", "topologySpreadConstraints"));
     add_rules(t, RULE_AFFINITY, json_at(pod, "spec", "affinity", "podAffinity", REQUIRED));
     add_rules(t, RULE_ANTI_AFFINITY, json_at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED));
     add_domains(t);
-    sched_model_each_pod(model, count_pod, t);
+    count_pods(t);
     return t;
 }
 
@@ -192,9 +183,10 @@ void sched_topology_free(struct sched_topology *t)
 {
     for (size_t i = 0; i < t->count; i++) {
         sched_term_free(&t->rules[i].term);
-        json_decref(t->rules[i].counts);
+        free(t->rules[i].pods.sums);
+        free(t->rules[i].counted);
     }
-    json_decref(t->forbidden);
+    sched_tallies_free(&t->forbidden);
     free(t->rules);
     free(t);
 }
@@ -205,14 +197,13 @@ static int64_t least_of(struct rule *rule)
     if (rule->least_known)
         return rule->least;
     rule->least = INT64_MAX;
-    const char *value;
-    json_t *pods;
-    json_object_foreach(rule->counts, value, pods)
-    {
-        if (json_integer_value(pods) < rule->least)
-            rule->least = json_integer_value(pods);
+    int64_t domains = 0;
+    for (size_t i = 0; i < rule->pods.count; i++) {
+        domains += rule->counted[i];
+        if (rule->counted[i] && rule->pods.sums[i] < rule->least)
+            rule->least = rule->pods.sums[i];
     }
-    if ((int64_t)json_object_size(rule->counts) < rule->min_domains)
+    if (domains < rule->min_domains)
         rule->least = 0;
     rule->least_known = true;
     return rule->least;
@@ -223,31 +214,18 @@ static bool is_first_of_group(const struct sched_topology *t)
 {
     for (size_t i = 0; i < t->count; i++) {
         const struct rule *rule = &t->rules[i];
-        if (rule->type == RULE_AFFINITY && (!rule->self || json_object_size(rule->counts) > 0))
+        if (rule->type == RULE_AFFINITY && (!rule->self || rule->total > 0))
             return false;
     }
     return true;
-}
-
-static bool is_forbidden(const struct sched_topology *t, const struct sched_node *node)
-{
-    const char *key;
-    json_t *counts;
-    json_object_foreach(t->forbidden, key, counts)
-    {
-        const char *value = sched_topology_value(node, key);
-        if (value && json_int_or(0, counts, value) > 0)
-            return true;
-    }
-    return false;
 }
 
 const char *sched_topology_refuses(struct sched_topology *t, const struct sched_node *node, bool *resolvable)
 {
     for (size_t i = 0; i < t->count; i++) {
         struct rule *rule = &t->rules[i];
-        const char *value = sched_topology_value(node, rule->term.key);
-        int64_t pods = value ? json_int_or(0, rule->counts, value) : 0;
+        const int64_t *value = sched_tally_at(&rule->pods, node);
+        int64_t pods = value ? *value : 0;
         *resolvable = value && rule->type != RULE_AFFINITY;
         switch (rule->type) {
         case RULE_SPREAD:
@@ -267,5 +245,7 @@ const char *sched_topology_refuses(struct sched_topology *t, const struct sched_
         }
     }
     *resolvable = true;
-    return is_forbidden(t, node) ? "node(s) didn't satisfy existing pods anti-affinity rules" : NULL;
+    return sched_tallies_sum(&t->forbidden, node) > 0
+               ? "node(s) didn't satisfy existing pods anti-affinity rules"
+               : NULL;
 }

@@ -649,6 +649,114 @@ static void test_node_that_comes_later_knows_its_pods(void **state)
     sched_model_free(&m);
 }
 
+/* Only some nodes are compared, but none is overlooked. */
+static void test_large_cluster(void **state)
+{
+    (void)state;
+    struct sched_model m;
+    sched_model_init(&m);
+    for (int i = 0; i < 300; i++) {
+        mem_auto char *name = mem_printf("n%03d", i),
+                      *labels = mem_printf("{'own':'%s','zone':'%d'}", name, i / 100);
+        add_node(&m, name, "{}", labels);
+    }
+    for (int i = 0; i < 300; i++) {
+        const char *name = m.nodes[i]->name;
+        mem_auto char *selector = mem_printf("'nodeSelector':{'own':'%s'},", name);
+        assert_decides(&m, name, "1", "{}", selector);
+    }
+    assert_decides(
+        &m,
+        "0/300 nodes are available: 300 Insufficient cpu. no new claims to deallocate, preemption: "
+        "0/300 nodes are available: 300 Preemption is not helpful for scheduling.",
+        "5", "{}", "");
+    for (int i = 0; i < 30; i++) { /* every zone is among those that are compared */
+        mem_auto char *name = mem_printf("p%d", i);
+        json_auto_t *pod = pod_of(
+            name, "", "1", "{}",
+            "'affinity':{'nodeAffinity':{'preferredDuringSchedulingIgnoredDuringExecution':[{'weight':1,"
+            "'preference':{'matchExpressions':[{'key':'zone','operator':'In','values':['1']}]}}]}},");
+        mem_auto char *node = decide(&m, pod);
+        assert_memory_equal(node, "n1", 2);
+    }
+    sched_model_free(&m);
+}
+
+static void count_visit(void *count, struct sched_pod *pod)
+{
+    (void)pod;
+    ++*(size_t *)count;
+}
+
+static size_t visited(struct sched_found *found)
+{
+    size_t count = 0;
+    sched_found_visit(found, count_visit, &count);
+    return count;
+}
+
+static size_t looked_at(const struct sched_model *m, const char *selector, const char *namespace)
+{
+    struct sched_found found = {0};
+    json_auto_t *value = jq("%s", selector);
+    for (int again = 0; again < 5; again++)
+        sched_find_selected(&found, m, value, namespace, namespace ? strlen(namespace) : 0);
+    return visited(&found);
+}
+
+#define APART_FROM(selector)                                                                                 \
+    "'affinity':{'podAntiAffinity':{'requiredDuringSchedulingIgnoredDuringExecution':[{'topologyKey':'zone'" \
+    ","                                                                                                      \
+    "'labelSelector':" selector "}]}},"
+
+static void test_only_pods_that_may_matter_are_looked_at(void **state)
+{
+    (void)state;
+    struct sched_model m;
+    sched_model_init(&m);
+    for (int i = 0; i < 100; i++) {
+        mem_auto char *name = mem_printf("p%d", i), *labels = mem_printf("{'tier':'web','app':'%d'}", i / 10);
+        place(&m, name, "n1", "1m", labels,
+              i == 50  ? APART_FROM("{}")
+              : i < 50 ? ""
+              : i < 55 ? APART_FROM("{'matchLabels':{'app':'5'}}")
+                       : APART_FROM("{'matchLabels':{'app':'6'}}"));
+    }
+    assert_int_equal(looked_at(&m, "{'matchLabels':{'tier':'web','app':'3'}}", "default"), 10);
+    assert_int_equal(
+        looked_at(&m, "{'matchExpressions':[{'key':'app','operator':'In','values':['1','2']}]}", NULL), 20);
+    assert_int_equal(
+        looked_at(&m, "{'matchExpressions':[{'key':'app','operator':'NotIn','values':['1']}]}", NULL), 100);
+    assert_int_equal(looked_at(&m, "{}", "default"), 100);
+    assert_int_equal(looked_at(&m, "{'matchLabels':{'tier':'web'}}", "other"), 0);
+    place(&m, "p30", "n1", "1m", "{'app':'other'}", "");
+    sched_model_remove_pod(&m, "default/p31");
+    assert_int_equal(looked_at(&m, "{'matchLabels':{'app':'3'}}", "default"), 8);
+    struct sched_found found = {0};
+    sched_find_concerned(&found, &m, sched_model_pod(&m, "default/p59")->labels);
+    assert_int_equal(visited(&found), 5);
+    sched_model_free(&m);
+}
+
+static void test_topology_follows_the_nodes(void **state)
+{
+    (void)state;
+    struct sched_model m;
+    sched_model_init(&m);
+    place(&m, "loner", "n2", "0", "{}", APART_FROM("{}"));
+    add_node(&m, "n2", "{}", "{'zone':'a'}");
+    add_node(&m, "n3", "{}", "{'zone':'b'}");
+    assert_decides(&m, "n3", "1", "{}", "");
+    add_node(&m, "n1", "{}", "{'zone':'a'}");
+    assert_decides(&m, "n3", "1", "{}", "");
+    add_node(&m, "n2", "{}", "{'zone':'b'}");
+    assert_decides(&m, "n1", "1", "{}", "");
+    sched_model_remove_node(&m, "n2");
+    sched_model_remove_node(&m, "n1");
+    assert_decides(&m, "n3", "1", "{}", "");
+    sched_model_free(&m);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_no_nodes),
     cmocka_unit_test(test_isolation_that_a_node_cannot_give),
@@ -673,5 +781,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_scores),
     cmocka_unit_test(test_spreads_and_repeats),
     cmocka_unit_test(test_node_that_comes_later_knows_its_pods),
+    cmocka_unit_test(test_large_cluster),
+    cmocka_unit_test(test_only_pods_that_may_matter_are_looked_at),
+    cmocka_unit_test(test_topology_follows_the_nodes),
 };
 UNIT_MAIN(tests)

@@ -150,6 +150,38 @@ static void test_an_adopted_pod_changes_its_group(void **state)
     queue_free(&q);
 }
 
+static void test_many_keep_their_order(void **state)
+{
+    (void)state;
+    enum { PODS = 500 };
+    struct queue q = {0};
+    char name[16];
+    for (int i = 0; i < PODS; i++) {
+        int priority = i * 37 % PODS;
+        snprintf(name, sizeof(name), "a%d", priority);
+        set(&q, name, priority, "1", "", 1 + priority % 2);
+    }
+    take(&q, 0, NULL);
+    assert_int_equal(next, 1);
+    take(&q, 1, "d/a498");
+    for (int i = 0; i < PODS; i += 7) {
+        snprintf(name, sizeof(name), "d/a%d", i);
+        if (i % 3)
+            queue_remove(&q, name, NULL);
+        else
+            queue_hold(&q, name, true);
+    }
+    for (int i = PODS - 1; i >= 0; i--) {
+        snprintf(name, sizeof(name), "d/a%d", i);
+        if (i % 7 && i != 498)
+            take(&q, 2, name);
+    }
+    take(&q, 2, NULL);
+    queue_hold(&q, "d/a21", false);
+    take(&q, 2, "d/a21");
+    queue_free(&q);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_priority_then_age),
     cmocka_unit_test(test_parked_pods_wait_for_a_reason),
@@ -158,5 +190,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_an_adopted_pod_changes_its_group),
     cmocka_unit_test(test_left_to_another_node),
     cmocka_unit_test(test_another_pod_of_the_name),
+    cmocka_unit_test(test_many_keep_their_order),
 };
 UNIT_MAIN(tests)
