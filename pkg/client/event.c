@@ -18,6 +18,7 @@
 #include <string.h>
 
 #define EVENT_QUEUE_MAX 1000
+#define EVENT_BATCH_MAX 64
 
 struct event_item {
     struct event_item *next;
@@ -38,7 +39,7 @@ struct event_recorder {
     pthread_cond_t wake;  /* something to write, or the end */
     pthread_cond_t idle;  /* everything is written */
     struct event_item *first, **last;
-    size_t queued; /* with the one that is being written */
+    size_t queued; /* with those that are being written */
     bool started, stopping;
 };
 
@@ -57,27 +58,14 @@ static const char *event_namespace(const json_t *involved)
     return *namespace ? namespace : "default";
 }
 
-static void event_create(struct event_recorder *r, const struct event_item *item, const char *message,
-                         const struct event_fold_out *fold)
-{
-    char first[TIMEFMT_MAX], last[TIMEFMT_MAX];
-    timefmt_seconds(first, fold->first_us / 1000000);
-    timefmt_seconds(last, item->now_us / 1000000);
-    json_auto_t *event =
-        json_pack("{ss ss s{ss ss} sO ss ss s{ss ss*} ss ss si ss sn ss ss}", "apiVersion", "v1", "kind",
-                  "Event", "metadata", "name", fold->name, "namespace", event_namespace(item->involved),
-                  "involvedObject", item->involved, "reason", item->reason, "message", message, "source",
-                  "component", r->component, "host", r->host, "firstTimestamp", first, "lastTimestamp", last,
-                  "count", (int)fold->count, "type", item->type, "eventTime", "reportingComponent",
-                  r->component, "reportingInstance", r->host ? r->host : "");
-    struct err err = {0};
-    if (client_create(r->client, &kube_events, event_namespace(item->involved), event, NULL, &err)) {
-        log_debug(r->component, "event %s not recorded: %s", fold->name, err.message);
-        event_fold_forget(r->fold, fold->name);
-    }
-}
+/* What one or more items come to. */
+struct event_write {
+    const struct event_item *item; /* the newest of them */
+    struct event_fold_out fold;
+    bool create; /* else a count goes up */
+};
 
-static void event_write(struct event_recorder *r, const struct event_item *item)
+static void fold_item(struct event_recorder *r, const struct event_item *item, struct event_fold_out *out)
 {
     const json_t *o = item->involved;
     mem_auto char *object = mem_printf("%s/%s/%s/%s/%s/%s", r->component, json_str_or_empty(o, "kind"),
@@ -89,28 +77,93 @@ static void event_write(struct event_recorder *r, const struct event_item *item)
         mem_printf("%s.%" PRIx64, json_str_or_empty(o, "name"), (uint64_t)item->now_us * 1000);
     struct event_fold_in in = {
         .object = object, .kind = kind, .message = item->message, .name = name, .now_us = item->now_us};
-    struct event_fold_out fold;
-    event_fold_step(r->fold, &in, &fold);
-    if (fold.verdict == EVENT_DROP)
-        return;
-    mem_auto char *message =
-        mem_printf("%s%s", fold.combined ? "(combined from similar events): " : "", item->message);
-    if (fold.verdict == EVENT_COUNT) {
-        char last[TIMEFMT_MAX];
-        timefmt_seconds(last, item->now_us / 1000000);
-        json_auto_t *patch =
-            json_pack("{si ss ss}", "count", (int)fold.count, "lastTimestamp", last, "message", message);
-        struct err err = {0};
-        int rc = client_patch(r->client, &kube_events, NULL, event_namespace(o), fold.name,
-                              CLIENT_PATCH_MERGE, patch, NULL, &err);
-        if (rc != ERR_NOT_FOUND)
-            return;
-        event_fold_forget(r->fold, fold.name); /* it outlived its time: begin a new one */
-        event_fold_step(r->fold, &in, &fold);
-        if (fold.verdict != EVENT_CREATE)
-            return;
+    event_fold_step(r->fold, &in, out);
+}
+
+static bool is_same_event(const struct event_write *a, const struct event_write *b)
+{
+    return !strcmp(a->fold.name, b->fold.name) &&
+           !strcmp(event_namespace(a->item->involved), event_namespace(b->item->involved));
+}
+
+/* Adds an item to count writes, of which one may be of its event already. Returns their new number. */
+static size_t plan_write(struct event_recorder *r, const struct event_item *item, struct event_write *writes,
+                         size_t count)
+{
+    struct event_write write = {.item = item};
+    fold_item(r, item, &write.fold);
+    if (write.fold.verdict == EVENT_DROP)
+        return count;
+    write.create = write.fold.verdict == EVENT_CREATE;
+    for (size_t i = 0; !write.create && i < count; i++) {
+        if (!is_same_event(&writes[i], &write))
+            continue;
+        writes[i] = (struct event_write){item, write.fold, writes[i].create};
+        return count;
     }
-    event_create(r, item, message, &fold);
+    writes[count] = write;
+    return count + 1;
+}
+
+static json_t *body_of(const struct event_recorder *r, const struct event_write *write)
+{
+    const struct event_item *item = write->item;
+    const struct event_fold_out *fold = &write->fold;
+    mem_auto char *message =
+        mem_printf("%s%s", fold->combined ? "(combined from similar events): " : "", item->message);
+    char first[TIMEFMT_MAX], last[TIMEFMT_MAX];
+    timefmt_seconds(first, fold->first_us / 1000000);
+    timefmt_seconds(last, item->now_us / 1000000);
+    if (!write->create)
+        return json_pack("{si ss ss}", "count", (int)fold->count, "lastTimestamp", last, "message", message);
+    return json_pack("{ss ss s{ss ss} sO ss ss s{ss ss*} ss ss si ss sn ss ss}", "apiVersion", "v1", "kind",
+                     "Event", "metadata", "name", fold->name, "namespace", event_namespace(item->involved),
+                     "involvedObject", item->involved, "reason", item->reason, "message", message, "source",
+                     "component", r->component, "host", r->host, "firstTimestamp", first, "lastTimestamp",
+                     last, "count", (int)fold->count, "type", item->type, "eventTime", "reportingComponent",
+                     r->component, "reportingInstance", r->host ? r->host : "");
+}
+
+/* Leaves in writes what is still to be done, and returns how many these are. */
+static size_t send_writes(struct event_recorder *r, struct event_write *writes, size_t count)
+{
+    mem_auto struct client_call *calls = mem_calloc(count, sizeof(*calls));
+    json_auto_t *bodies = json_array();
+    for (size_t i = 0; i < count; i++) {
+        json_array_append_new(bodies, body_of(r, &writes[i]));
+        calls[i] = (struct client_call){.no_out = true,
+                                        .request = {.verb = writes[i].create ? CLIENT_CREATE : CLIENT_PATCH,
+                                                    .resource = kube_events,
+                                                    .namespace = event_namespace(writes[i].item->involved),
+                                                    .name = writes[i].create ? NULL : writes[i].fold.name,
+                                                    .patch = CLIENT_PATCH_MERGE,
+                                                    .body = json_array_get(bodies, i)}};
+    }
+    client_do_all(r->client, calls, count);
+    size_t left = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (writes[i].create && calls[i].err.code) {
+            log_debug(r->component, "event %s not recorded: %s", writes[i].fold.name, calls[i].err.message);
+            event_fold_forget(r->fold, writes[i].fold.name);
+        } else if (calls[i].err.code == ERR_NOT_FOUND) { /* it outlived its time: begin a new one */
+            event_fold_forget(r->fold, writes[i].fold.name);
+            left = plan_write(r, writes[i].item, writes, left);
+        }
+    }
+    return left;
+}
+
+/* What has gathered is written at once, and so shares a block. */
+static void write_items(struct event_recorder *r, struct event_item **items, size_t count)
+{
+    mem_auto struct event_write *writes = mem_calloc(count, sizeof(*writes));
+    size_t planned = 0;
+    for (size_t i = 0; i < count; i++)
+        planned = plan_write(r, items[i], writes, planned);
+    while (planned)
+        planned = send_writes(r, writes, planned);
+    for (size_t i = 0; i < count; i++)
+        item_free(items[i]);
 }
 
 static void *event_thread(void *arg)
@@ -120,17 +173,19 @@ static void *event_thread(void *arg)
     for (;;) {
         while (!r->first && !r->stopping)
             pthread_cond_wait(&r->wake, &r->lock);
-        struct event_item *item = r->first;
-        if (!item)
+        struct event_item *items[EVENT_BATCH_MAX];
+        size_t count = 0;
+        for (; r->first && count < EVENT_BATCH_MAX; r->first = r->first->next)
+            items[count++] = r->first;
+        if (!count)
             break;
-        r->first = item->next;
         if (!r->first)
             r->last = &r->first;
         pthread_mutex_unlock(&r->lock);
-        event_write(r, item);
-        item_free(item);
+        write_items(r, items, count);
         pthread_mutex_lock(&r->lock);
-        if (--r->queued == 0)
+        r->queued -= count;
+        if (r->queued == 0)
             pthread_cond_broadcast(&r->idle);
     }
     pthread_mutex_unlock(&r->lock);

@@ -712,6 +712,24 @@ static void test_equal_events_are_one(void **state)
     assert_int_equal(json_int_or(0, anew, "count"), 1);
 }
 
+/* Those that gather are written together, and an event that is made or counted up among them once. */
+static void test_many_events_at_once(void **state)
+{
+    (void)state;
+    struct event_recorder *recorder = event_recorder_new(c.client, "unit", "host");
+    for (int i = 0; i < 600; i++) {
+        json_auto_t *about =
+            jq("{'metadata':{'name':'p%d','namespace':'default'},'spec':{'containers':[]}}", i % 30);
+        event_record(recorder, about, EVENT_NORMAL, "Many", "again");
+    }
+    event_recorder_free(recorder);
+    json_auto_t *events = NULL;
+    assert_int_equal(client_list(c.client, &kube_events, "default", NULL, "reason=Many", &events, NULL), 0);
+    assert_int_equal(json_array_size(events), 30);
+    for (size_t i = 0; i < 30; i++)
+        assert_int_equal(json_int_or(0, json_array_get(events, i), "count"), 20);
+}
+
 static bool node_is_lost(const char *name)
 {
     json_auto_t *node = get(&kube_nodes, NULL, name);
@@ -841,6 +859,7 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_owners_of_other_namespaces),
     CLUSTER_TEST(test_roles_aggregate),
     CLUSTER_TEST(test_equal_events_are_one),
+    CLUSTER_TEST(test_many_events_at_once),
     CLUSTER_TEST(test_silent_node_loses_its_pods),
     CLUSTER_TEST(test_node_is_heard_of_again),
     CLUSTER_TEST(test_idle_writes_nothing),
