@@ -18,8 +18,8 @@
 struct endpoints_controller {
     struct controller base;
     pthread_mutex_t lock;
-    json_t *pods;     /* key to "digest\nname=value\nname=value\n" */
-    json_t *services; /* key to the selector, "name=value\n" for each pair */
+    json_t *pods;     /* namespace to name to "digest\nname=value\nname=value\n"; those with an address */
+    json_t *services; /* namespace to key to the selector, "name=value\n" for each pair */
     json_t *gone;     /* set of keys of services that were deleted */
     json_t *zones;    /* node to its zone, for those that have one */
 };
@@ -88,10 +88,16 @@ static bool text_matches(const char *pod, const char *selector)
     return true;
 }
 
-static bool key_in_namespace(const char *key, const char *namespace)
+/* Sets a text among those of a namespace; NULL removes it. */
+static void keep(json_t *all, const char *namespace, const char *name, const char *text)
 {
-    size_t len = strlen(namespace);
-    return !strncmp(key, namespace, len) && key[len] == '/';
+    if (text) {
+        json_set_str(json_object_ensure(all, namespace), name, text);
+        return;
+    }
+    json_t *others = json_object_get(all, namespace);
+    if (!json_object_del(others, name) && json_object_size(others) == 0)
+        json_object_del(all, namespace);
 }
 
 /* Asks for every service that had the pod or has it now. The lock is held. */
@@ -100,31 +106,28 @@ static void add_services(struct endpoints_controller *c, const char *namespace, 
 {
     const char *key;
     json_t *selector;
-    json_object_foreach(c->services, key, selector)
+    json_object_foreach(json_object_get(c->services, namespace), key, selector)
     {
         const char *text = json_string_value(selector);
-        if (key_in_namespace(key, namespace) &&
-            ((before && text_matches(before, text)) || (now && text_matches(now, text))))
+        if ((before && text_matches(before, text)) || (now && text_matches(now, text)))
             controller_add(&c->base, key);
     }
 }
 
 static void pod_event(struct endpoints_controller *c, enum client_event event, const json_t *pod)
 {
-    char key[KUBE_KEY_MAX];
-    kube_key(key, pod);
-    buf_auto struct buf now = BUF_INIT;
-    bool there = event != CLIENT_DELETED;
-    if (there)
-        pod_text(&now, pod);
+    buf_auto struct buf text = BUF_INIT;
+    bool shown = event != CLIENT_DELETED && (*json_str_or_empty(pod, "status", "podIP") ||
+                                             json_array_size(json_at(pod, "status", "podIPs")));
+    if (shown)
+        pod_text(&text, pod);
+    const char *now = shown ? buf_str(&text) : NULL;
     pthread_mutex_lock(&c->lock);
-    const char *before = json_string_value(json_object_get(c->pods, key));
-    if (!there || !before || strcmp(before, buf_str(&now)) != 0)
-        add_services(c, kube_namespace(pod), before, there ? buf_str(&now) : NULL);
-    if (!there)
-        json_object_del(c->pods, key);
-    else if (!before || strcmp(before, buf_str(&now)) != 0)
-        json_object_set_new(c->pods, key, json_string(buf_str(&now)));
+    const char *before = json_str(c->pods, kube_namespace(pod), kube_name(pod));
+    if (before && now ? strcmp(before, now) != 0 : before != now) {
+        add_services(c, kube_namespace(pod), before, now);
+        keep(c->pods, kube_namespace(pod), kube_name(pod), now);
+    }
     pthread_mutex_unlock(&c->lock);
 }
 
@@ -138,10 +141,8 @@ static void service_event(struct endpoints_controller *c, enum client_event even
     json_object_foreach(json_at(service, "spec", "selector"), name, value)
         buf_printf(&selector, "%s=%s\n", name, json_or_empty_(value));
     pthread_mutex_lock(&c->lock);
-    if (event != CLIENT_DELETED && endpoints_wanted(service))
-        json_object_set_new(c->services, key, json_string(buf_str(&selector)));
-    else
-        json_object_del(c->services, key);
+    bool wanted = event != CLIENT_DELETED && endpoints_wanted(service);
+    keep(c->services, kube_namespace(service), key, wanted ? buf_str(&selector) : NULL);
     if (event == CLIENT_DELETED)
         json_object_set_new(c->gone, key, json_true());
     else
@@ -150,12 +151,22 @@ static void service_event(struct endpoints_controller *c, enum client_event even
     controller_add(&c->base, key);
 }
 
+/* Asks for the services of all namespaces that have endpoints. The lock is held. */
+static void add_all_services(struct endpoints_controller *c)
+{
+    const char *namespace, *key;
+    json_t *pods, *selector;
+    json_object_foreach(c->pods, namespace, pods)
+    {
+        json_object_foreach(json_object_get(c->services, namespace), key, selector)
+            controller_add(&c->base, key);
+    }
+}
+
 /* Zones seldom change; when one does, any service may have endpoints there. */
 static void node_event(struct endpoints_controller *c, enum client_event event, const json_t *node)
 {
     const char *zone = event == CLIENT_DELETED ? NULL : kube_label(node, "topology.kubernetes.io/zone");
-    const char *key;
-    json_t *selector;
     pthread_mutex_lock(&c->lock);
     bool changed = strcmp(json_str_or_empty(c->zones, kube_name(node)), zone ? zone : "") != 0;
     if (changed && zone)
@@ -163,7 +174,7 @@ static void node_event(struct endpoints_controller *c, enum client_event event, 
     else if (changed)
         json_object_del(c->zones, kube_name(node));
     if (changed)
-        json_object_foreach(c->services, key, selector) controller_add(&c->base, key);
+        add_all_services(c);
     pthread_mutex_unlock(&c->lock);
 }
 
@@ -201,13 +212,12 @@ static int read_pods(struct endpoints_controller *c, const char *service, const 
 {
     json_auto_t *names = json_array();
     pthread_mutex_lock(&c->lock);
-    const char *selector = json_string_value(json_object_get(c->services, service));
-    const char *key;
+    const char *selector = json_str(c->services, namespace, service), *name;
     json_t *text;
-    json_object_foreach(c->pods, key, text)
+    json_object_foreach(json_object_get(c->pods, namespace), name, text)
     {
-        if (selector && key_in_namespace(key, namespace) && text_matches(json_string_value(text), selector))
-            json_array_append_new(names, json_string(strchr(key, '/') + 1));
+        if (selector && text_matches(json_string_value(text), selector))
+            json_array_append_new(names, json_string(name));
     }
     pthread_mutex_unlock(&c->lock);
     json_auto_t *found = json_array();
@@ -286,6 +296,21 @@ static int read_slices(struct controller *self, const json_t *service, json_t **
     return 0;
 }
 
+/* Node to zone, for the nodes of these pods. */
+static json_t *zones_of(struct endpoints_controller *c, const json_t *pods)
+{
+    json_t *zones = json_object(), *pod;
+    size_t i;
+    pthread_mutex_lock(&c->lock);
+    json_array_foreach(pods, i, pod)
+    {
+        const char *node = json_str_or_empty(pod, "spec", "nodeName");
+        json_object_set(zones, node, json_object_get(c->zones, node));
+    }
+    pthread_mutex_unlock(&c->lock);
+    return zones;
+}
+
 static int write_slices(struct controller *self, const json_t *service, const json_t *pods, struct err *err)
 {
     struct endpoints_controller *c = (struct endpoints_controller *)self;
@@ -294,9 +319,7 @@ static int write_slices(struct controller *self, const json_t *service, const js
     if (rc)
         return rc;
     struct endpointslice_plan plan;
-    pthread_mutex_lock(&c->lock);
-    json_auto_t *zones = json_copy(c->zones);
-    pthread_mutex_unlock(&c->lock);
+    json_auto_t *zones = zones_of(c, pods);
     endpointslice_plan(&plan, service, pods, slices, zones);
     rc = apply_slices(self, kube_namespace(service), &plan, err);
     endpointslice_plan_free(&plan);
