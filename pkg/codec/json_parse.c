@@ -8,6 +8,7 @@
 #include "codec/json.h"
 
 #include "base/mem.h"
+#include "codec/json_lean.h"
 #include "codec/json_plain.h"
 #include "codec/utf8.h"
 
@@ -34,6 +35,7 @@ struct parser {
     unsigned depth, depth_max;
     const char *last, *except; /* of json_parse_beginning; NULL: all is read */
     bool ended;                /* what was asked for is complete */
+    bool lean;                 /* json_lean.h */
     bool no_nul;               /* refuse U+0000 in values, too */
     bool lenient;              /* duplicates that nobody is told of are none of our business */
     bool dry;                  /* go over the text and make no values: json_true stands for each */
@@ -280,6 +282,15 @@ static bool is_name(const struct step *step, const char *name)
     return strlen(name) == step->len && memcmp(step->name, name, step->len) == 0;
 }
 
+static bool skip_value(struct parser *p, const struct step *step)
+{
+    bool dry = p->dry;
+    p->dry = true;
+    bool sound = parse_value(p, step);
+    p->dry = dry;
+    return sound;
+}
+
 /* One `"name": value`, put into object. */
 static bool parse_member(struct parser *p, json_t *object, const struct step *parent)
 {
@@ -305,6 +316,9 @@ static bool parse_member(struct parser *p, json_t *object, const struct step *pa
     if (p->at >= p->end || *p->at != ':')
         return refuse(p, "after object key");
     p->at++;
+    if (p->lean && p->depth == 2 && parent && parent->name && is_name(&step, "managedFields") &&
+        is_name(parent, "metadata"))
+        return skip_value(p, &step);
     json_t *value = parse_value(p, &step);
     if (!value)
         return false;
@@ -472,6 +486,13 @@ json_t *json_parse_stored(const void *text, size_t len, struct err *err)
 {
     struct parser p = parser_of(text, len, 2 * JSON_DEPTH_MAX, err);
     p.lenient = true;
+    return parse_whole(&p);
+}
+
+json_t *json_parse_lean(const void *text, size_t len)
+{
+    struct parser p = parser_of(text, len, 2 * JSON_DEPTH_MAX, NULL);
+    p.lenient = p.lean = true;
     return parse_whole(&p);
 }
 

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "call/custom_kinds.h"
 #include "call/node_events.h"
+#include "codec/json_lean.h"
 #include "object/registry.h"
 #include "state/contents.h"
 #include "validator/registry.h"
@@ -151,7 +152,13 @@ static int translate(const struct local_client *client, const struct kind_set *k
     return 0;
 }
 
-static json_t *read_list(const struct schema_kind *kind, struct api_list *list)
+static json_t *read_object(const struct buf *text, bool lean)
+{
+    return lean ? json_parse_lean(buf_str(text), text->len)
+                : json_parse_stored(buf_str(text), text->len, NULL);
+}
+
+static json_t *read_list(const struct schema_kind *kind, struct api_list *list, bool lean)
 {
     char api_version[256], digits[24];
     registry_api_version(api_version, sizeof(api_version), kind);
@@ -159,7 +166,7 @@ static json_t *read_list(const struct schema_kind *kind, struct api_list *list)
     json_t *items = json_array();
     buf_auto struct buf text = BUF_INIT;
     while (api_list_next(list, &text)) {
-        json_t *item = json_parse_stored(buf_str(&text), text.len, NULL);
+        json_t *item = read_object(&text, lean);
         if (item && !object_is_stand_in(item))
             json_array_append(items, item);
         json_decref(item);
@@ -184,15 +191,15 @@ static int read_failure(const struct api_response *response, struct err *err)
                    json_str_or_empty(status, "message"));
 }
 
-static int read_answer(const struct api_request *request, struct api_response *response, json_t **out,
-                       struct err *err)
+static int read_answer(const struct api_request *request, struct api_response *response, bool lean,
+                       json_t **out, struct err *err)
 {
     if (response->status >= 400)
         return read_failure(response, err);
     if (!out)
         return 0;
-    *out = response->list ? read_list(request->kind, response->list)
-                          : json_parse_stored(buf_str(&response->body), response->body.len, NULL);
+    *out =
+        response->list ? read_list(request->kind, response->list, lean) : read_object(&response->body, lean);
     return *out ? 0 : err_set(err, ERR_INTERNAL, "the answer is no JSON");
 }
 
@@ -207,7 +214,7 @@ static int local_request(struct client *base, const struct client_request *reque
     if (rc)
         return rc;
     struct api_response *response = handle(client->server, &translated);
-    rc = read_answer(&translated, response, out, err);
+    rc = read_answer(&translated, response, request->owner_uid, out, err);
     api_response_free(response);
     return rc;
 }
@@ -229,7 +236,8 @@ static void local_request_all(struct client *base, struct client_call *calls, si
     while (n && !handle_round(client->server, requests, answers, n))
         ;
     for (size_t i = 0; i < n; i++) {
-        read_answer(&requests[i], answers[i].response, sent[i]->no_out ? NULL : &sent[i]->out, &sent[i]->err);
+        read_answer(&requests[i], answers[i].response, true, sent[i]->no_out ? NULL : &sent[i]->out,
+                    &sent[i]->err);
         api_response_free(answers[i].response);
     }
 }

@@ -2,6 +2,7 @@
 #include "watch/hub_internal.h"
 
 #include "base/mem.h"
+#include "codec/json_lean.h"
 
 struct hub_event *hub_event_new(struct api_server *server, const struct state_change *change, bool with_old)
 {
@@ -45,7 +46,7 @@ static const json_t *borrow(struct hub_event *event, json_t **value, const struc
 {
     pthread_mutex_lock(&event->lock);
     if (!*value)
-        *value = json_parse_stored(buf_str(text), text->len, NULL);
+        *value = json_parse_lean(buf_str(text), text->len);
     event->borrowers++;
     const json_t *borrowed = *value;
     pthread_mutex_unlock(&event->lock);

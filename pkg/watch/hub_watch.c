@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "codec/json_lean.h"
 #include "call/custom.h"
 #include "call/renewed.h"
 #include "call/rv.h"
@@ -420,7 +421,7 @@ const json_t *api_watch_value(struct api_watch *watch, const struct api_watch_ev
         return watch->renewed->value;
     if (!watch->current || !watch->current_shared) {
         if (!watch->value)
-            watch->value = json_parse_stored(event->json, event->json_len, NULL);
+            watch->value = json_parse_lean(event->json, event->json_len);
         return watch->value;
     }
     if (watch->borrowed)

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "codec/json_lean.h"
 #include "codec/json_plain.h"
 
 static void expect(const char *text, const char *dumped)
@@ -210,6 +211,20 @@ static void test_only_the_beginning_is_read(void **state)
     expect_beginning("", NULL);
 }
 
+static void test_lean_objects_lack_managed_fields(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "{\"metadata\":{\"managedFields\":[{\"f:a\":{\"k:{\\\"n\\\":1}\":{}}}],\"name\":\"a\"},"
+        "\"spec\":{\"managedFields\":1,\"metadata\":{\"managedFields\":2}}}";
+    json_auto_t *lean = json_parse_lean(text, sizeof(text) - 1);
+    json_auto_t *whole = json_parse_stored(text, sizeof(text) - 1, NULL);
+    assert_int_equal(json_object_del(json_at(whole, "metadata"), "managedFields"), 0);
+    assert_true(json_equal(lean, whole));
+    for (size_t len = 0; len < sizeof(text) - 1; len++)
+        assert_null(json_parse_lean(text, len));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_values),
     cmocka_unit_test(test_strings),
@@ -221,5 +236,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_plain_ends_at_the_first_special_byte),
     cmocka_unit_test(test_depth_is_limited),
     cmocka_unit_test(test_every_cut_is_refused),
+    cmocka_unit_test(test_lean_objects_lack_managed_fields),
 };
 UNIT_MAIN(tests)

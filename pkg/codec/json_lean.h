@@ -1,0 +1,11 @@
+/* Objects for the node's own components, none of which asks who owns a field. */
+#ifndef KATENA_CODEC_JSON_LEAN_H
+#define KATENA_CODEC_JSON_LEAN_H
+
+#include "codec/json.h"
+
+/* As json_parse_stored, without metadata.managedFields, which are half of a pod's values. An update that has
+ * none keeps those of the object. The caller owns the result; NULL: the text is no JSON. */
+json_t *json_parse_lean(const void *text, size_t len);
+
+#endif
