@@ -41,6 +41,7 @@ struct kernel {
     json_t *ways, *health_plan;
     json_t *ports, *ports_seen; /* of load balancers here, and those at the last look for other listeners */
     struct health *health;
+    uint32_t others; /* nft_changes_of_others at the last look */
     bool routes_due, begun, mended, has_host_ports;
     char *told[TROUBLES];          /* NULL: there is none */
     struct event_recorder *events; /* NULL as long as there was nothing to tell */
@@ -197,10 +198,10 @@ void kernel_come_first(struct kernel *k)
         log_warn("proxy", "%s", err.message);
 }
 
-static void open_firewall(struct kernel *k)
+static void open_firewall(struct kernel *k, bool nftables)
 {
     struct err err = {0};
-    int rc = firewall_open(&k->firewall, &err);
+    int rc = (nftables ? firewall_open : firewall_legacy_open)(&k->firewall, &err);
     if (rc)
         err_wrap(&err, "the host's firewall may keep pods from the network");
     tell(k, FIREWALL, rc ? err.message : NULL);
@@ -245,17 +246,25 @@ static bool has_failed(const struct kernel *k)
     return k->told[RULES] || k->told[ROUTES] || k->told[HEALTH];
 }
 
+/* Whether nftables has to be read again, which with many Services would hold up their updates. */
+static bool may_differ(struct kernel *k)
+{
+    uint32_t before = k->others;
+    k->others = nft_changes_of_others();
+    return !k->others || k->others != before || has_failed(k) || k->told[FIREWALL];
+}
+
 bool kernel_mend(struct kernel *k)
 {
-    bool lost = rules_lost(k->rules);
+    bool look = may_differ(k), lost = look && rules_lost(k->rules);
     if (lost)
         log_info("proxy", "the rules of services were removed by somebody else and are put back");
     if (lost || has_failed(k))
         kernel_apply(k);
-    open_firewall(k);
+    open_firewall(k, look);
     tell_of_hidden(k);
     /* What has happened before the first look, nobody knows. */
-    if ((host_ports_lost(k) || lost || !k->mended) && k->options->rules_lost)
+    if (((look && host_ports_lost(k)) || lost || !k->mended) && k->options->rules_lost)
         k->options->rules_lost(k->options->arg);
     k->mended = true;
     return !has_failed(k) && !k->told[FIREWALL];

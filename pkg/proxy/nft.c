@@ -2,7 +2,47 @@
  */
 #include "proxy/nft.h"
 
+#include <arpa/inet.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netlink.h>
 #include <nftables/libnftables.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+static _Thread_local uint32_t own_changes;
+
+static int open_kernel(void)
+{
+    return socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+}
+
+/* The kernel counts the transactions that have changed something. 0: it does not tell. */
+static uint32_t generation(int fd)
+{
+    struct {
+        struct nlmsghdr head;
+        struct nfgenmsg message;
+        struct nlattr attribute; /* this and the next are the answer's */
+        uint32_t id;
+    } m = {.head = {.nlmsg_len = NLMSG_LENGTH(sizeof(m.message)),
+                    .nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETGEN,
+                    .nlmsg_flags = NLM_F_REQUEST}};
+    bool told = fd >= 0 && send(fd, &m, m.head.nlmsg_len, 0) > 0 &&
+                recv(fd, &m, sizeof(m), MSG_DONTWAIT) == sizeof(m) &&
+                m.head.nlmsg_type == (NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWGEN) &&
+                m.attribute.nla_type == NFTA_GEN_ID;
+    return told ? ntohl(m.id) : 0;
+}
+
+uint32_t nft_changes_of_others(void)
+{
+    int fd = open_kernel();
+    uint32_t all = generation(fd);
+    if (fd >= 0)
+        close(fd);
+    return all ? all - own_changes : 0;
+}
 
 static int run(struct nft_ctx *ctx, const char *commands, struct err *err)
 {
@@ -18,7 +58,12 @@ int nft_run(const char *commands, struct err *err)
     struct nft_ctx *ctx = nft_ctx_new(NFT_CTX_DEFAULT);
     if (!ctx)
         return err_set(err, ERR_IO, "cannot make an nftables context");
+    int fd = open_kernel();
+    uint32_t before = generation(fd);
     int rc = run(ctx, commands, err);
+    own_changes += !rc && before && generation(fd) == before + 1;
+    if (fd >= 0)
+        close(fd);
     nft_ctx_free(ctx);
     return rc;
 }

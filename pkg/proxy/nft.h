@@ -5,9 +5,14 @@
 #include "base/err.h"
 
 #include <jansson.h>
+#include <stdint.h>
 
 /* Runs commands as one transaction: all of them take effect, or none. */
 int nft_run(const char *commands, struct err *err);
+
+/* A number that changes with each transaction but those of nft_run on this thread; 0: the kernel does not
+ * tell. It costs next to nothing, while any listing reads all the sets of a table. */
+uint32_t nft_changes_of_others(void);
 
 /* What a `list` command tells, as an array of {KIND: {…}} (libnftables-json(5)); the caller's. */
 int nft_list(json_t **out, const char *command, struct err *err);

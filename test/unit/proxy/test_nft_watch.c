@@ -3,6 +3,7 @@
 
 #include "proxy/nft.h"
 
+#include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
 
@@ -46,6 +47,34 @@ static void test_elements_of_sets_are_not_told(void **state)
     nft_watch_stop(watch);
 }
 
-static const struct CMUnitTest tests[] = {cmocka_unit_test(test_elements_of_sets_are_not_told)};
+static void *flush(void *rc)
+{
+    *(int *)rc = nft_run("flush ruleset", NULL);
+    return NULL;
+}
+
+static void test_changes_of_others_are_counted(void **state)
+{
+    (void)state;
+    if (!net_isolate())
+        skip();
+    uint32_t before = nft_changes_of_others();
+    assert_int_not_equal(before, 0);
+    run("add table ip own\nadd chain ip own c");
+    assert_int_not_equal(nft_run("delete chain ip own none", NULL), 0);
+    assert_int_equal(nft_changes_of_others(), before);
+    pthread_t other;
+    int rc;
+    assert_int_equal(pthread_create(&other, NULL, flush, &rc), 0);
+    pthread_join(other, NULL);
+    assert_int_equal(rc, 0);
+    run("add table ip own");
+    assert_int_equal(nft_changes_of_others(), before + 1);
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_elements_of_sets_are_not_told),
+    cmocka_unit_test(test_changes_of_others_are_counted),
+};
 
 UNIT_MAIN(tests)
