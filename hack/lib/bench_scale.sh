@@ -91,21 +91,21 @@ bare_pods() {
 
 scale_reboots() {
     local first all
-    at_machine "$scale_programs/pods.py" keep $SCALE_PODS
-    for _ in $(seq $SCALE_ROUNDS); do
+    at_machine "$scale_programs/pods.py" keep "$SCALE_PODS"
+    for _ in $(seq "$SCALE_ROUNDS"); do
         machine_off
         machine_on
-        read -r first all < <(in_machine "$scale_programs/pods.py" boot $SCALE_PODS "$work/katena.log" "${node_command[@]}")
+        read -r first all < <(in_machine "$scale_programs/pods.py" boot "$SCALE_PODS" "$work/katena.log" "${node_command[@]}")
         echo "$first" >>"$work/first.ours"
         echo "$all" >>"$work/all.ours"
         sleep 1 # the runtime has written down what it runs
     done
-    for _ in $(seq $SCALE_ROUNDS); do
+    for _ in $(seq "$SCALE_ROUNDS"); do
         machine_off
         machine_on
         in_machine mount -t tmpfs none "$data/containerd/state"
         in_machine setsid --fork containerd --config "$data/containerd/config.toml" >>"$work/containerd.log" 2>&1
-        read -r first all < <(bare_pods $SCALE_PODS again)
+        read -r first all < <(bare_pods "$SCALE_PODS" again)
         echo "$first" >>"$work/first.bare"
         echo "$all" >>"$work/all.bare"
     done
@@ -119,11 +119,11 @@ scale_pods() {
     machine_begin
     socket=$(sed -n 's/^ *address = "\(.*\.sock\)"$/\1/p' "$data/containerd/config.toml" | head -1)
     at_machine "$scale_programs/pods.py" burst 1 >/dev/null # the image is unpacked
-    for _ in $(seq $SCALE_ROUNDS); do
+    for _ in $(seq "$SCALE_ROUNDS"); do
         at_machine "$scale_programs/pods.py" burst 1 >>"$work/one.ours"
         bare_pods 1 >>"$work/one.bare"
-        at_machine "$scale_programs/pods.py" burst $SCALE_PODS >>"$work/burst.ours"
-        bare_pods $SCALE_PODS together >>"$work/burst.bare"
+        at_machine "$scale_programs/pods.py" burst "$SCALE_PODS" >>"$work/burst.ours"
+        bare_pods "$SCALE_PODS" together >>"$work/burst.bare"
     done
     ours=$(median <"$work/one.ours")
     bare=$(median <"$work/one.bare")
@@ -177,7 +177,7 @@ scale_takeover() {
     local i round signal
     for i in 1 2 3; do cluster_start_katena $i; done
     use_kubeconfig "$work/cluster1/kubeconfig"
-    for round in $(seq $SCALE_ROUNDS); do
+    for round in $(seq "$SCALE_ROUNDS"); do
         for signal in 0 KILL STOP; do takeover_round $signal; done
     done
     medians "after a node's process has ended" takeover.KILL takeover.0
@@ -197,6 +197,8 @@ scale_scheduling() {
     while read -r name pods took; do rates[$name]=$(ratio "$pods" "$took" | cut -d. -f1); done <"$work/waves"
     pair "made and scheduled: nine tenths" "${rates[first]}" "${rates[floor]}"
     pair "  the last tenth" "${rates[last]}" "${rates[floor]}"
+    row "  its scheduling alone, by the difference" \
+        "$(ratio $((rates[last] * rates[floor])) $((rates[floor] - rates[last])) | cut -d. -f1)" - -
     pair "  then, spread over zones and hosts" "${rates[spread]}" "${rates[floor]}"
     pair "  then, one on a host by anti-affinity" "${rates[apart]}" "${rates[floor]}"
     row "anonymous memory, MiB" $(($(anon_kib "$katena_pid") / 1024)) - -
