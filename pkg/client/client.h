@@ -6,6 +6,8 @@
  * Ownership: a json_t passed in is borrowed; one passed out is the caller's (json_decref).
  * Threads: any thread; calls block until the change is included in a block. Watch callbacks run on the
  * client's one dispatcher thread, in order, and must not block or make calls: they queue keys.
+ * What comes in numbers may lack managedFields: the objects of watches, of lists by owner and of
+ * client_do_all.
  */
 #ifndef KATENA_CLIENT_CLIENT_H
 #define KATENA_CLIENT_CLIENT_H
