@@ -114,10 +114,33 @@ void sched_claims_note_pods(struct sched_claims *claims, const json_t *pod, cons
         struct sched_claim *item = &claims->items[i];
         if (!is_for_one(item->claim))
             continue;
-        json_array_foreach(pods, k, other) item->taken |=
-            *json_str_or_empty(other, "spec", "nodeName") && !kube_pod_terminal(other) &&
-            strcmp(kube_uid(other), kube_uid(pod)) != 0 && storage_pod_uses(other, kube_name(item->claim));
+        claims->holders = claims->holders ?: json_object();
+        json_array_foreach(pods, k, other)
+        {
+            if (*json_str_or_empty(other, "spec", "nodeName") && !kube_pod_terminal(other) &&
+                strcmp(kube_uid(other), kube_uid(pod)) != 0 &&
+                storage_pod_uses(other, kube_name(item->claim)))
+                json_object_set_new(claims->holders, kube_uid(other), json_true());
+        }
     }
+}
+
+bool sched_claims_taken(const struct sched_claims *claims)
+{
+    const char *uid;
+    json_t *counts;
+    json_object_foreach(claims ? claims->holders : NULL, uid, counts)
+    {
+        if (json_is_true(counts))
+            return true;
+    }
+    return false;
+}
+
+void sched_claims_account(const struct sched_claims *claims, const struct sched_pod *pod, int sign)
+{
+    if (claims && json_object_get(claims->holders, pod->uid))
+        json_object_set_new(claims->holders, pod->uid, json_boolean(sign > 0));
 }
 
 void sched_claims_free(struct sched_claims *claims)
@@ -128,6 +151,7 @@ void sched_claims_free(struct sched_claims *claims)
         json_decref(claims->items[i].claim);
         json_decref(claims->items[i].capacities);
     }
+    json_decref(claims->holders);
     json_decref(claims->limits);
     json_decref(claims->mounted);
     json_decref(claims->volumes);
@@ -209,10 +233,10 @@ const json_t *sched_claims_choice(const struct sched_claims *claims, size_t inde
 const char *sched_claims_refuse(const struct sched_claims *claims, const struct sched_model *model,
                                 const json_t *pod, const struct sched_node *node)
 {
+    if (sched_claims_taken(claims))
+        return TAKEN;
     for (size_t i = 0; claims && i < claims->count; i++) {
         const struct sched_claim *item = &claims->items[i];
-        if (item->taken)
-            return TAKEN;
         if (!item->class) {
             if (!item->volume)
                 return NO_VOLUME;

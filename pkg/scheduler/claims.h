@@ -15,7 +15,6 @@ struct sched_claim {
     const json_t *volume; /* that it has; NULL: none, or one that is not there */
     const json_t *class;  /* where it has none yet */
     json_t *capacities;   /* all CSIStorageCapacities, where the driver of its class tells them; else NULL */
-    bool taken;           /* only one pod may have it, and another one has */
     bool follows;         /* the pod moves, and takes this kept volume along */
 };
 
@@ -26,6 +25,7 @@ struct sched_claims {
     json_t
         *limits; /* by node and driver: how many volumes it takes; NULL: the pod's drivers have no limits */
     json_t *mounted; /* by node and driver: the names of the volumes that pods there have, as members */
+    json_t *holders; /* of claims that only one pod may have: by its uid, whether it counts; NULL: none */
     char *refusal;   /* why no node will do; NULL: one may */
 };
 
@@ -36,6 +36,10 @@ struct sched_claims *sched_claims_new(const json_t *pod, json_t *claims, json_t 
  * it has none. */
 bool sched_claims_for_one(const struct sched_claims *claims);
 void sched_claims_note_pods(struct sched_claims *claims, const json_t *pod, const json_t *pods);
+/* Whether another pod has such a claim. Takes NULL. */
+bool sched_claims_taken(const struct sched_claims *claims);
+/* As if a pod had gone (-1), or were back (1). Takes NULL. */
+void sched_claims_account(const struct sched_claims *claims, const struct sched_pod *pod, int sign);
 void sched_claims_free(struct sched_claims *claims); /* NULL is fine */
 
 /* Why the pod cannot have its volumes on the node; NULL: it can. */

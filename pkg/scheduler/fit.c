@@ -126,6 +126,7 @@ static enum sched_fit fit_as_it_is(const struct sched_attempt *a, const struct s
         if (fit != SCHED_FITS)
             return fit;
         reason = sched_claims_refuse(a->claims, a->model, a->pod, node);
+        resolvable = sched_claims_taken(a->claims);
     }
     if (!reason)
         reason = sched_topology_refuses(a->topology, node, &resolvable);

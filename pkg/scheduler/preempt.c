@@ -84,6 +84,7 @@ static void move(const struct sched_attempt *a, struct sched_node *trial, const 
 {
     sched_node_account(trial, p, sign);
     sched_topology_account(a->topology, p, trial, sign);
+    sched_claims_account(a->claims, p, sign);
 }
 
 /* Puts those of one kind back as long as the pod fits; goes tells of the others. */
@@ -131,7 +132,7 @@ static bool choose_victims(struct candidate *out, const struct sched_attempt *a,
         pick_victims(out, a, trial, pods, n);
     const struct sched_pod *const *away = helps ? out->victims : pods;
     for (size_t i = helps ? out->count : n; i > 0; i--)
-        sched_topology_account(a->topology, away[i - 1], trial, 1);
+        move(a, trial, away[i - 1], 1);
     sched_node_free(trial);
     return out->count > 0;
 }

@@ -127,6 +127,18 @@ static void test_a_claim_for_one_pod(void **state)
     eventually(has_event("FailedScheduling", "already in-use by another pod"));
     delete (&kube_pods, "default", "one", NULL);
     eventually(has_node("two"));
+
+    create_claim("other", "");
+    create_pod("bystander", "other");
+    eventually(has_node("bystander"));
+    create(&kube_pods, "default",
+           jq("{'metadata':{'name':'urgent'},'spec':{'priorityClassName':'system-cluster-critical','"
+              "containers':[{"
+              "'name':'c','image':'i'}],'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'data'}}]"
+              "}}"));
+    eventually(has_node("urgent"));
+    assert_false(exists(&kube_pods, "default", "two"));
+    assert_true(exists(&kube_pods, "default", "bystander"));
 }
 
 static void test_a_claim_grows(void **state)
