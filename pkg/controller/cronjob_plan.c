@@ -13,6 +13,7 @@
 
 #define SECOND 1000000LL
 #define MISSED_MANY 100
+#define AHEAD_S 60 /* more than the clocks of nodes that reach each other are apart */
 #define SCHEDULED "batch.kubernetes.io/cronjob-scheduled-timestamp"
 
 static void tell(struct cronjob_plan *out, const char *type, const char *reason, const char *format,
@@ -28,6 +29,13 @@ static const char *end_of(const json_t *job)
     return !strcmp(kube_condition_status(job, "Complete"), "True") ? "Complete"
            : !strcmp(kube_condition_status(job, "Failed"), "True") ? "Failed"
                                                                    : NULL;
+}
+
+/* In seconds; 0 for one that has not come yet, which is of a clock that was wrong. */
+static int64_t past_s(const char *time, int64_t now_s)
+{
+    int64_t at_s = kube_time(time) / SECOND;
+    return at_s > now_s + AHEAD_S ? 0 : at_s;
 }
 
 /* ---- Jobs that there are ---- */
@@ -51,15 +59,15 @@ static json_t *listed(const json_t *active, const char *uid)
     return NULL;
 }
 
-static void note_success(json_t *status, const json_t *job)
+static void note_success(json_t *status, const json_t *job, int64_t now_s)
 {
     const char *time = json_str(job, "status", "completionTime");
-    if (time && kube_time(time) > kube_time(json_str(status, "lastSuccessfulTime")))
+    if (past_s(time, now_s) > past_s(json_str(status, "lastSuccessfulTime"), now_s))
         json_set_str(status, "lastSuccessfulTime", time);
 }
 
 /* Those that run by schedule are active. One that somebody made of the template by hand is not. */
-static void note_jobs(struct cronjob_plan *out, const json_t *jobs)
+static void note_jobs(struct cronjob_plan *out, const json_t *jobs, int64_t now_s)
 {
     json_auto_t *before = json_incref(json_object_get(out->status, "active"));
     json_t *active = json_array();
@@ -74,21 +82,22 @@ static void note_jobs(struct cronjob_plan *out, const json_t *jobs)
             json_array_append_new(active, ref ? json_incref(ref) : reference(job));
         else if (end && ref)
             tell(out, EVENT_NORMAL, "SawCompletedJob", "Saw completed job: ", text);
-        note_success(out->status, job);
+        note_success(out->status, job, now_s);
     }
     json_object_set_new(out->status, "active", active);
 }
 
-static int compare_starts(const void *x, const void *y)
+static int compare_starts(const void *x, const void *y, void *now_s)
 {
     const json_t *a = *(json_t *const *)x, *b = *(json_t *const *)y;
-    int64_t started = kube_time(json_str(a, "status", "startTime"));
-    int64_t other = kube_time(json_str(b, "status", "startTime"));
+    int64_t started = past_s(json_str(a, "status", "startTime"), *(int64_t *)now_s);
+    int64_t other = past_s(json_str(b, "status", "startTime"), *(int64_t *)now_s);
     return started != other ? (started > other) - (started < other) : strcmp(kube_name(a), kube_name(b));
 }
 
 /* The oldest of those that ended this way go, as far as there are more than the limit. */
-static void forget_old(struct cronjob_plan *out, const json_t *jobs, const char *end, int64_t limit)
+static void forget_old(struct cronjob_plan *out, const json_t *jobs, const char *end, int64_t limit,
+                       int64_t now_s)
 {
     mem_auto json_t **ended = mem_calloc(json_array_size(jobs) + 1, sizeof(*ended));
     size_t count = 0, i;
@@ -98,7 +107,7 @@ static void forget_old(struct cronjob_plan *out, const json_t *jobs, const char 
         if (end_of(job) && !strcmp(end_of(job), end) && !kube_deleting(job))
             ended[count++] = job;
     }
-    qsort(ended, count, sizeof(*ended), compare_starts);
+    qsort_r(ended, count, sizeof(*ended), compare_starts, &now_s);
     for (i = 0; (int64_t)(count - i) > limit; i++)
         json_array_append(out->remove, ended[i]);
 }
@@ -144,6 +153,19 @@ static int64_t earliest_s(const json_t *cronjob, int64_t now_s)
     return late_s > from_s ? late_s : from_s;
 }
 
+/* A node whose clock was ahead has left a time that would hold up all Jobs until then. What was due before
+ * now may have run, so it is not made up for. */
+static int64_t restart_schedule(struct cronjob_plan *out, int64_t ahead_s, int64_t now_s)
+{
+    char time[TIMEFMT_MAX];
+    timefmt_seconds(time, ahead_s);
+    tell(out, EVENT_WARNING, "ClockWasAhead", "the schedule goes on from now, since a clock has shown ",
+         time);
+    timefmt_seconds(time, now_s);
+    json_set_str(out->status, "lastScheduleTime", time);
+    return now_s;
+}
+
 static void replace_active(struct cronjob_plan *out, const json_t *jobs)
 {
     size_t i;
@@ -184,6 +206,8 @@ static void follow_schedule(struct cronjob_plan *out, const json_t *cronjob, con
         return;
     }
     int64_t from_s = earliest_s(cronjob, now_s);
+    if (from_s > now_s + AHEAD_S)
+        from_s = restart_schedule(out, from_s, now_s);
     int64_t at_s = schedule_last(&schedule, zone, from_s, now_s, MISSED_MANY + 1, &missed);
     out->due_us = schedule_next(&schedule, zone, at_s ? at_s : from_s) * SECOND;
     if (!out->due_us)
@@ -204,11 +228,12 @@ void cronjob_plan(struct cronjob_plan *out, const json_t *cronjob, const json_t 
         .status = json_deep_copy(json_at(cronjob, "status")), .remove = json_array(), .events = json_array()};
     if (!out->status)
         out->status = json_object();
-    note_jobs(out, jobs);
-    forget_old(out, jobs, "Complete", json_int_or(3, cronjob, "spec", "successfulJobsHistoryLimit"));
-    forget_old(out, jobs, "Failed", json_int_or(1, cronjob, "spec", "failedJobsHistoryLimit"));
+    const int64_t now_s = now_us / SECOND;
+    note_jobs(out, jobs, now_s);
+    forget_old(out, jobs, "Complete", json_int_or(3, cronjob, "spec", "successfulJobsHistoryLimit"), now_s);
+    forget_old(out, jobs, "Failed", json_int_or(1, cronjob, "spec", "failedJobsHistoryLimit"), now_s);
     if (!kube_deleting(cronjob) && !json_bool_at(cronjob, "spec", "suspend"))
-        follow_schedule(out, cronjob, jobs, zone, now_us / SECOND);
+        follow_schedule(out, cronjob, jobs, zone, now_s);
 }
 
 void cronjob_note_created(struct cronjob_plan *plan, const json_t *job)

@@ -125,7 +125,30 @@ static void test_old_jobs_go(void **state)
     cronjob_plan_free(&plan);
 }
 
+static void test_a_clock_that_was_ahead_holds_nothing_up(void **state)
+{
+    (void)state;
+    json_auto_t *cronjob = cronjob_of(jq("{'successfulJobsHistoryLimit':1}")), *jobs = json_array();
+    json_object_set_new(cronjob, "status",
+                        jq("{'lastScheduleTime':'1970-01-12T13:55:00Z',"
+                           "'lastSuccessfulTime':'1970-01-12T13:55:30Z'}"));
+    add_job(jobs, "45", "Complete");
+    add_job(jobs, "55", "Complete");
+    struct cronjob_plan plan;
+    cronjob_plan(&plan, cronjob, jobs, NULL, NOW);
+    assert_null(plan.create);
+    assert_int_equal(plan.due_us, 1000200 * SECOND); /* 13:50 */
+    assert_string_equal(kube_name(json_array_get(plan.remove, 0)), "55");
+    assert_string_equal(json_str(plan.status, "lastSuccessfulTime"), "1970-01-12T13:45:30Z");
+    json_object_set(cronjob, "status", plan.status);
+    cronjob_plan_free(&plan);
+    cronjob_plan(&plan, cronjob, NULL, NULL, 1000200 * SECOND);
+    assert_string_equal(kube_name(plan.create), "tidy-16670");
+    cronjob_plan_free(&plan);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_clock_that_was_ahead_holds_nothing_up),
     cmocka_unit_test(test_a_job_is_named_after_its_minute),
     cmocka_unit_test(test_when_none_is_made),
     cmocka_unit_test(test_a_running_job_is_replaced),
