@@ -168,7 +168,7 @@ struct ledger_peer_ops {
     void (*blame)(void *arg, const uint8_t *key, bool proof, const char *reason);
     /* Whether a connected peer runs a program that says in the chain what it can; NULL: all do. */
     bool (*says_program)(void *arg, const uint8_t *key);
-    /* A frame of PEER_CHANNEL_SYNC to one peer; by any thread. */
+    /* A frame of PEER_CHANNEL_SYNC; by any thread. */
     void (*send_sync)(void *arg, const uint8_t *key, const void *bytes, size_t len);
 };
 void ledger_attach_peers(struct ledger *ledger, const struct ledger_peer_ops *ops); /* NULL: detaches */

@@ -181,7 +181,13 @@ static void do_work(struct ledger *ledger, struct work *work)
     case WORK_PEER_DOWN:
         event.type = work->type == WORK_PEER_UP ? CONSENSUS_PEER_UP : CONSENSUS_PEER_DOWN;
         ledger->members_changed = true;
+        ledger_stuck_note(ledger, work->peer, false);
         handle(ledger, &event);
+        break;
+    case WORK_PEER_STUCK:
+    case WORK_PEER_FOLLOWS:
+        ledger_stuck_note(ledger, work->peer, work->type == WORK_PEER_STUCK);
+        publish(ledger);
         break;
     case WORK_DISTANCE:
         event.type = CONSENSUS_DISTANCE;

@@ -39,6 +39,8 @@ enum work_type {
     WORK_SUBMIT,
     WORK_PEER_UP,
     WORK_PEER_DOWN,
+    WORK_PEER_STUCK,
+    WORK_PEER_FOLLOWS,
     WORK_DISTANCE,
     WORK_MESSAGE,
     WORK_EVALUATED,
@@ -174,6 +176,8 @@ struct ledger {
     uint64_t lacked_height;
     uint64_t shared_height; /* up to where, above what is final, their chains are the same; 0: not known */
     uint64_t orphan_newest; /* number */
+    bool stuck_said;        /* to the peers */
+    struct buf stuck_peers; /* the keys of those who have said so */
 
     /* Held by the core's thread while the marks or what the hold knows change, and by others who read it. */
     pthread_mutex_t told_lock;
@@ -307,6 +311,15 @@ void ledger_note_abandoned(struct ledger *ledger, const struct abandoned *abando
 void ledger_note_lack(struct ledger *ledger, const struct message *message);
 /* When the ledger closes for a snapshot: what is not final becomes orphans, which outlive the store. */
 void ledger_leave_behind(struct ledger *ledger);
+
+/* ledger_peers.c */
+void ledger_peer_stuck(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck);
+
+/* ledger_stuck.c; the caller has the core. */
+void ledger_stuck_say(struct ledger *ledger, bool stuck);
+void ledger_stuck_note(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck);
+/* Whether it is there, and can work. */
+bool ledger_counts_as_live(const struct ledger *ledger, const struct consensus_validator *validator);
 
 /* ledger_members.c; the caller has the core. */
 void ledger_members_refresh(struct ledger *ledger);

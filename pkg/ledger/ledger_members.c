@@ -25,6 +25,7 @@ void ledger_members_free(struct ledger *ledger)
 {
     members_free(ledger->members, ledger->member_count);
     free(ledger->program);
+    buf_free(&ledger->stuck_peers);
 }
 
 static struct member *member_find(struct member *members, size_t count, const uint8_t *key)
@@ -42,7 +43,8 @@ static size_t live_members(struct ledger *ledger, struct member *out)
     size_t found = consensus_validators(ledger->core, validators, REGISTRY_MAX), count = 1;
     memcpy(out[0].key, ledger_node_public(ledger), TX_KEY_SIZE);
     for (size_t i = 0; i < found && i < REGISTRY_MAX; i++)
-        if (validators[i].live && memcmp(validators[i].key, out[0].key, TX_KEY_SIZE) != 0)
+        if (ledger_counts_as_live(ledger, &validators[i]) &&
+            memcmp(validators[i].key, out[0].key, TX_KEY_SIZE) != 0)
             memcpy(out[count++].key, validators[i].key, TX_KEY_SIZE);
     free(validators);
     return count;
@@ -198,7 +200,7 @@ static void list_validators(struct ledger *ledger, void *arg)
         struct ledger_validator *v = &listing->out[i];
         *v = (struct ledger_validator){.self = !memcmp(found[i].key, self, TX_KEY_SIZE),
                                        .acting = found[i].acting,
-                                       .live = found[i].live,
+                                       .live = ledger_counts_as_live(ledger, &found[i]),
                                        .producer = found[i].producer,
                                        .equivocated = found[i].equivocated,
                                        .head_height = found[i].head_height};

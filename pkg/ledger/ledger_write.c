@@ -454,8 +454,11 @@ static void note_stuck(struct ledger *ledger, const struct consensus_persist *pe
 {
     if (!failed)
         atomic_store(&ledger->stuck_until_us, 0);
+    if (!failed && persist->type == CONSENSUS_PERSIST_BLOCK)
+        ledger_stuck_say(ledger, false);
     if (!failed || !persist->received)
         return;
+    ledger_stuck_say(ledger, true);
     atomic_store(&ledger->stuck_until_us, clock_mono_us() + STUCK_US);
     ledger_answer_all(ledger);
 }

@@ -10,6 +10,7 @@
  *   u8 3 GET_CHUNK  id 32 | u32 index
  *   u8 4 CHUNK      id 32 | u32 index | the chunk
  *   u8 5 LACK       id 32 (zeros: no manifest): the snapshot is no longer kept; ask for a manifest again
+ *   u8 6 STUCK, u8 7 FOLLOWS: the sender's disk takes no blocks, or does again (ledger_stuck.c)
  *
  * The serving side is ledger_peer_sync. This is the asking side, which runs while there is no ledger: it asks
  * every peer for its manifest, takes the highest, and asks those that have this same one for chunks, a few at

@@ -6,10 +6,15 @@
 #include <sodium.h>
 #include <string.h>
 
+static bool has_id(enum sync_frame_type type)
+{
+    return type >= SYNC_MANIFEST && type <= SYNC_LACK;
+}
+
 void sync_frame_encode(struct buf *out, const struct sync_frame *frame)
 {
     wire_put_u8(out, (uint8_t)frame->type);
-    if (frame->type == SYNC_GET_MANIFEST)
+    if (!has_id(frame->type))
         return;
     buf_append(out, frame->id, HASH_SIZE);
     if (frame->type == SYNC_GET_CHUNK || frame->type == SYNC_CHUNK)
@@ -22,9 +27,9 @@ bool sync_frame_decode(struct sync_frame *out, const void *bytes, size_t len)
 {
     struct wire_reader in = wire_reader(bytes, len);
     *out = (struct sync_frame){.type = wire_get_u8(&in)};
-    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_LACK)
+    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_FOLLOWS)
         return false;
-    if (out->type != SYNC_GET_MANIFEST)
+    if (has_id(out->type))
         wire_get_copy(&in, out->id, HASH_SIZE);
     if (out->type == SYNC_GET_CHUNK || out->type == SYNC_CHUNK)
         out->index = wire_get_u32(&in);

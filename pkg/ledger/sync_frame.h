@@ -15,6 +15,8 @@ enum sync_frame_type {
     SYNC_GET_CHUNK = 3,
     SYNC_CHUNK = 4,
     SYNC_LACK = 5,
+    SYNC_STUCK = 6,
+    SYNC_FOLLOWS = 7,
 };
 
 struct sync_frame {

@@ -232,8 +232,11 @@ void ledger_peer_sync(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], con
 {
     struct sync_server *server = ledger->sync_server;
     struct request request = {0};
-    if (!sync_frame_decode(&request.frame, bytes, len) ||
-        (request.frame.type != SYNC_GET_MANIFEST && request.frame.type != SYNC_GET_CHUNK))
+    if (!sync_frame_decode(&request.frame, bytes, len))
+        return;
+    if (request.frame.type == SYNC_STUCK || request.frame.type == SYNC_FOLLOWS)
+        ledger_peer_stuck(ledger, key, request.frame.type == SYNC_STUCK);
+    if (request.frame.type != SYNC_GET_MANIFEST && request.frame.type != SYNC_GET_CHUNK)
         return;
     memcpy(request.key, key, TX_KEY_SIZE);
     pthread_mutex_lock(&server->lock);
