@@ -5,10 +5,12 @@
 #include "base/child.h"
 #include "base/ip.h"
 #include "base/mem.h"
+#include "base/tool.h"
 #include "codec/json.h"
 #include "cri/carry.h"
 #include "cri/oci_runtime.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/mount.h>
 #include <unistd.h>
@@ -79,14 +81,23 @@ static bool overlay_works(const struct containerd__paths *paths)
     return works;
 }
 
+static char *found_runc;
+
+static void look_for_runc(void)
+{
+    found_runc = tool_find("runc");
+}
+
+/* Where containerd is looked for, too, so that newer ones of both can be put before Debian's. */
 const char *containerd__find_runc(void)
 {
-    static const char *const places[] = {"/usr/sbin/runc", "/usr/bin/runc", "/usr/local/sbin/runc",
-                                         "/usr/local/bin/runc"};
-    for (size_t i = 0; i < 4; i++)
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    static const char *const places[] = {"/usr/bin/runc", "/usr/local/sbin/runc", "/usr/local/bin/runc"};
+    pthread_once(&once, look_for_runc);
+    for (size_t i = 0; !found_runc && i < 3; i++)
         if (access(places[i], X_OK) == 0)
             return places[i];
-    return "runc";
+    return found_runc ?: "runc";
 }
 
 #define CRI_PLUGIN "[plugins.\"io.containerd.grpc.v1.cri\""
