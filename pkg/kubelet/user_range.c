@@ -3,6 +3,7 @@
  * of its own there, so that none can touch what is the host's or another pod's. A file beside the volumes
  * keeps which, since the pod's containers outlive the kubelet.
  */
+#include "base/acl.h"
 #include "base/mem.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_config.h"
@@ -15,6 +16,8 @@
 
 /* The ids end at 2³² - 1. The first range is the host's own. */
 #define RANGES 65535
+/* Above what useradd gives to the host's users for their containers, and what systemd takes for its own. */
+#define RANGE_FIRST 0x7000
 
 static char *file_of(const struct kubelet_pod *pod)
 {
@@ -53,13 +56,24 @@ static bool is_taken(const struct kubelet *k, int range)
     return false;
 }
 
+/* runc enters a container's files as its root. Those of the node's own containerd lie in the data directory,
+ * which stays closed to the host's users. */
+static int open_way(const struct kubelet_pod *pod, struct err *err)
+{
+    mem_auto char *runtime = mem_printf("%s/containerd", pod->kubelet->data_dir);
+    uint32_t root = (uint32_t)pod->user_range * USER_RANGE_SIZE;
+    if (access(runtime, F_OK) != 0)
+        return 0;
+    return acl_let_pass(pod->kubelet->data_dir, root, err) ?: acl_let_pass(runtime, root, err);
+}
+
 int user_range_take(struct kubelet_pod *pod, struct err *err)
 {
     struct kubelet *k = pod->kubelet;
     if (pod->user_range)
-        return 0;
+        return open_way(pod, err);
     pthread_mutex_lock(&k->lock);
-    int range = 1;
+    int range = RANGE_FIRST;
     while (range < RANGES && is_taken(k, range))
         range++;
     pod->user_range = range;
@@ -67,5 +81,5 @@ int user_range_take(struct kubelet_pod *pod, struct err *err)
     int rc = write_range(pod, range, err);
     if (rc)
         pod->user_range = 0;
-    return rc;
+    return rc ?: open_way(pod, err);
 }
