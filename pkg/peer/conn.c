@@ -274,6 +274,8 @@ int conn_writable(struct conn *conn)
 
 /* ---- time ---- */
 
+#define BUSY_PAUSES 3
+
 /* How long a peer may say nothing. */
 static int64_t silence_max(const struct conn *conn)
 {
@@ -282,6 +284,13 @@ static int64_t silence_max(const struct conn *conn)
         return least;
     int64_t wanted = SILENT_ROUND_TRIPS * round_trip_us, most = SILENT_FACTOR * least;
     return wanted < least ? least : wanted > most ? most : wanted;
+}
+
+/* A link that is never quiet has some, too: only heartbeats tell of a clock that has jumped. */
+static int64_t next_beat_us(const struct conn *conn, int64_t pause_us)
+{
+    int64_t quiet_at = conn->last_out_us + pause_us, latest = conn->last_stamp_us + BUSY_PAUSES * pause_us;
+    return quiet_at < latest ? quiet_at : latest;
 }
 
 static int64_t conn_tick_up(struct conn *conn, int64_t now_us)
@@ -300,11 +309,11 @@ static int64_t conn_tick_up(struct conn *conn, int64_t now_us)
         }
         silent_at = now_us + (silence - silent_us > heartbeat / 4 ? silence - silent_us : heartbeat / 4);
     }
-    if (now_us >= conn->last_out_us + pause) {
+    if (now_us >= next_beat_us(conn, pause)) {
         session_heartbeat(conn, CONTROL_HEARTBEAT);
-        conn->last_out_us = now_us; /* it may have to wait; one that waits is enough */
+        conn->last_out_us = conn->last_stamp_us = now_us; /* it may have to wait; one that waits is enough */
     }
-    int64_t beat_at = conn->last_out_us + pause;
+    int64_t beat_at = next_beat_us(conn, pause);
     return beat_at < silent_at ? beat_at : silent_at;
 }
 

@@ -1,8 +1,12 @@
 /* See estimate.h. */
 #include "peer/estimate.h"
 
+#include <stdlib.h>
+
 /* A longer round trip than this says nothing, and comes only from nonsense in a stamp. */
 #define ROUND_TRIP_MAX_US 60000000u
+/* No clock drifts so far between samples: one has been set. */
+#define JUMP_US 1000000
 
 /* Zero means "none", so the count of microseconds leaves it out. */
 static uint32_t short_mono(int64_t mono_us)
@@ -33,9 +37,13 @@ void estimate_add(struct estimate *estimate, const struct control_stamp *stamp, 
     uint32_t round_trip = now - stamp->echo - stamp->hold;
     if (round_trip > ROUND_TRIP_MAX_US)
         return;
+    int64_t offset = stamp->wall_us + round_trip / 2 - wall_us, before, its_trip;
+    if (estimate_get(estimate, &before, &its_trip) &&
+        llabs(offset - before) > JUMP_US + round_trip + its_trip)
+        estimate->count = 0;
     unsigned at = estimate->count++ % ESTIMATE_SAMPLES;
     estimate->round_trip_us[at] = round_trip;
-    estimate->offset_us[at] = stamp->wall_us + round_trip / 2 - wall_us;
+    estimate->offset_us[at] = offset;
 }
 
 bool estimate_get(const struct estimate *estimate, int64_t *offset_us, int64_t *round_trip_us)

@@ -147,6 +147,7 @@ struct conn {
 
     int64_t created_us, deadline_us, up_us; /* monotonic */
     int64_t last_in_us, last_out_us;
+    int64_t last_stamp_us; /* that was sent */
     size_t unproved_bytes;
     struct bucket control_bucket;
     struct buf hello_ours, hello_theirs;

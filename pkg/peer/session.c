@@ -27,7 +27,8 @@ static const char tunnel_mark[] = "tunnel1";
 
 static void session_send(struct conn *conn, struct control *control)
 {
-    control->stamp = estimate_stamp(&conn->estimate, clock_wall_us(), clock_mono_us());
+    conn->last_stamp_us = clock_mono_us();
+    control->stamp = estimate_stamp(&conn->estimate, clock_wall_us(), conn->last_stamp_us);
     conn_send(conn, control);
 }
 

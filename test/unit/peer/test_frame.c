@@ -230,6 +230,9 @@ static void test_estimate_takes_the_fastest(void **state)
         exchange(&a, &b, &now, -100000, 500, 500);
     assert_true(estimate_get(&a, &offset, &round_trip));
     assert_int_equal(offset, -100000);
+    exchange(&a, &b, &now, -60000000, 9000, 9000); /* after a jump a slow one counts at once */
+    assert_true(estimate_get(&a, &offset, &round_trip));
+    assert_int_equal(offset, -60000000);
 }
 
 static void test_estimate_ignores_nonsense(void **state)
