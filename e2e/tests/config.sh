@@ -38,6 +38,8 @@ change 'tls-san+: d.example'
 wait_equal 30 "b.example c.example d.example member-1 member-1.local" names
 
 echo "parts are switched off, and on again"
+k create -f - <<<'{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: holds-the-class},
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}' >/dev/null
 node_configure 'disable: [local-storage, metrics]'
 node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')
 k apply -f - >/dev/null <<YAML
@@ -52,4 +54,4 @@ check_equal "$(k get pvc data -o 'jsonpath={.status.phase}')" Pending
 trap members_finish EXIT
 node_configure
 wait_equal 30 Bound k get pvc data -o 'jsonpath={.status.phase}'
-k delete pvc data >/dev/null
+k delete pvc --all >/dev/null

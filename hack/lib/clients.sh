@@ -83,3 +83,39 @@ lost_install() {
         micromamba create -y -q -p "$TOOLS/rclone" -c conda-forge rclone
     fi
 }
+
+# containerd 2, of Debian's next release, whose lists stay apart from the host's; and a runc that maps the ids of mounts.
+# For long/userns; without micromamba, put such a runc into build/tools/runc/bin.
+runtime_install() {
+    if [ ! -x "$TOOLS/runc/bin/runc" ] && command -v micromamba >/dev/null; then
+        micromamba create -y -q -p "$TOOLS/runc" -c conda-forge 'runc>=1.2'
+    fi
+    [ ! -x "$TOOLS/containerd-2/usr/bin/containerd" ] || return 0
+    local work options
+    work=$(mktemp -d)
+    install -d -o _apt "$work" "$work/lists/partial"
+    echo "deb $(debian_archive) forky main" >"$work/sources.list"
+    options=(-qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=/dev/null
+        -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work")
+    { apt-get "${options[@]}" update && (cd "$work" && apt-get "${options[@]}" download containerd); } || die "containerd 2 could not be had"
+    dpkg-deb -x "$work"/containerd_*.deb "$TOOLS/containerd-2"
+    rm -rf "$work"
+}
+
+# What takes the place of built-in parts in long/others: programs in build/tools/others/bin, where you put Traefik 3 and
+# CoreDNS without micromamba, and links to the modules that have a chart and definitions.
+others_install() {
+    local dir=$TOOLS/others storage=github.com/rancher/local-path-provisioner@v0.0.37 module
+    if [ ! -x "$dir/bin/traefik" ] && command -v micromamba >/dev/null; then
+        micromamba create -y -q -p "$dir" -c conda-forge traefik=3.7 coredns
+    fi
+    for module in $storage sigs.k8s.io/gateway-api@v1.5.1; do
+        [ ! -e "$dir/${module##*/}" ] || continue
+        go_find
+        ln -sfn "$(cd / && go mod download -json "$module" | sed -n 's/.*"Dir": "\(.*\)",/\1/p')" "$dir/${module##*/}"
+    done
+    [ ! -x "$dir/bin/local-path-provisioner" ] || return 0
+    mkdir -p "$dir/module"
+    go_build "$dir/module" $storage "${storage%@*}" ""
+    mv "$dir/module/program" "$dir/bin/local-path-provisioner"
+}

@@ -113,6 +113,13 @@ static void create_priority_classes(struct batch *batch)
                                  classes[i].value, "description", classes[i].description));
 }
 
+json_t *bootstrap_storage_class(void)
+{
+    return json_pack("{s{ss s{ss ss}} ss ss ss}", "metadata", "name", STORAGE_LOCAL_CLASS, "annotations",
+                     STORAGE_DEFAULT_CLASS, "true", "defaultVolumeType", "local", "provisioner",
+                     STORAGE_LOCAL, "reclaimPolicy", "Delete", "volumeBindingMode", "WaitForFirstConsumer");
+}
+
 /* A class for claims that name none, once in the life of a cluster, since a user may delete it. That it was
  * given is told by the role of who makes its volumes, which is written later, and again where it is missing.
  */
@@ -121,11 +128,7 @@ static void create_storage_class(struct batch *batch)
     json_auto_t *role = json_pack("{s{ss}}", "metadata", "name", "system:kube-local-volumes");
     if (is_there(batch, registry_by_resource(RBAC_GROUP, "v1", "clusterroles"), role))
         return;
-    create_missing(batch, "storage.k8s.io", "storageclasses",
-                   json_pack("{s{ss s{ss ss}} ss ss ss}", "metadata", "name", STORAGE_LOCAL_CLASS,
-                             "annotations", STORAGE_DEFAULT_CLASS, "true", "defaultVolumeType", "local",
-                             "provisioner", STORAGE_LOCAL, "reclaimPolicy", "Delete", "volumeBindingMode",
-                             "WaitForFirstConsumer"));
+    create_missing(batch, "storage.k8s.io", "storageclasses", bootstrap_storage_class());
 }
 
 /* In the same way. */

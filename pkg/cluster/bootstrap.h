@@ -9,4 +9,7 @@
 
 int bootstrap_run(struct api_server *server, struct err *err);
 
+/* The StorageClass with which a cluster begins; the caller's. */
+json_t *bootstrap_storage_class(void);
+
 #endif

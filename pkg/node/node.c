@@ -249,6 +249,7 @@ static int start_containers(struct node *node, struct err *err)
     if (node->options.disabled & NODE_METRICS)
         node->kubelet_ops.usage = NULL;
     api_server_set_kubelet(node->api, &node->kubelet_ops, node->kubelet);
+    node_settle_storage_class(node);
     if (node->options.disabled & NODE_STORAGE)
         return 0;
     node->storage_client = make_client(node, "system:kube-local-volumes");

@@ -145,6 +145,9 @@ void node_send_packet(void *arg, const char *to, const void *bytes, size_t len);
 void node_tunnel_start(struct node *node); /* after the proxy */
 void node_tunnel_stop(struct node *node);  /* before it */
 
+/* node_storage.c; when the kubelet has written its Node. A failure is logged. */
+void node_settle_storage_class(struct node *node);
+
 /* node_signer.c */
 struct certificate_signer node_signer(struct node *node);
 
