@@ -1,4 +1,4 @@
-# What long/apps.sh runs. The master of Redis and the CronJob are on node1; node3 is the one that is lost.
+# What apps.sh runs. The master of Redis and the CronJob are on node1, PostgreSQL is on node2.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web}
@@ -16,13 +16,19 @@ spec:
       - name: nginx
         image: katena.local/nginx:1
         readinessProbe: {httpGet: {port: 80}, periodSeconds: 2, timeoutSeconds: 10}
+        resources: {limits: {memory: 48Mi}}
         lifecycle: {preStop: {sleep: {seconds: 8}}}
 ---
-{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, clusterIP: 10.43.0.80, ports: [{port: 80}]}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: web}, spec: {defaultBackend: {service: {name: web, port: {number: 80}}}}}
 ---
 {apiVersion: v1, kind: Service, metadata: {name: redis}, spec: {selector: {app: redis}, clusterIP: None}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: own-redis}
+spec: {selector: {app: redis}, clusterIP: 10.43.0.81, internalTrafficPolicy: Local, ports: [{port: 6379}]}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -53,7 +59,34 @@ spec:
           [ $HOSTNAME = redis-0 ] || set -- --replicaof redis-0.redis 6379
           exec redis-server --dir /data --appendonly yes --protected-mode no --repl-diskless-sync-delay 0 \
             --repl-ping-replica-period 1 --repl-timeout 5 "$@"
-        readinessProbe: {tcpSocket: {port: 6379}, periodSeconds: 2, timeoutSeconds: 10}
+        startupProbe: {tcpSocket: {port: 6379}, periodSeconds: 1, failureThreshold: 600}
+        resources: {limits: {memory: 64Mi}}
+        volumeMounts: [{name: data, mountPath: /data}]
+---
+{apiVersion: v1, kind: Service, metadata: {name: postgres}, spec: {selector: {app: postgres}, clusterIP: 10.43.0.82, ports: [{port: 5432}]}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: postgres}
+spec:
+  selector: {matchLabels: {app: postgres}}
+  volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 128Mi}}}}]
+  template:
+    metadata: {labels: {app: postgres}}
+    spec:
+      nodeSelector: {kubernetes.io/hostname: node2}
+      securityContext: {runAsUser: 65534}
+      containers:
+      - name: postgres
+        image: katena.local/postgres:1
+        command:
+        - sh
+        - -ec
+        - |
+          [ -e /data/pg ] || { initdb -k -N --wal-segsize 1 /data/pg; echo host all all all trust >>/data/pg/pg_hba.conf; }
+          exec postgres -D /data/pg -k /tmp -h '*' -B 8MB
+        startupProbe: {tcpSocket: {port: 5432}, periodSeconds: 1, failureThreshold: 600}
+        resources: {limits: {memory: 96Mi}}
         volumeMounts: [{name: data, mountPath: /data}]
 ---
 # Workers of a queue, one on each node.
@@ -72,7 +105,8 @@ spec:
         command:
         - sh
         - -c
-        - trap exit TERM; while :; do timeout 10 redis-cli -h redis-0.redis blmove todo done left right 3 || sleep 1; done & wait
+        - trap exit TERM; while :; do timeout 10 redis-cli -h redis-0.redis blmove todo done left right 8 || sleep 1; done & wait
+        resources: {limits: {memory: 48Mi}}
 ---
 apiVersion: batch/v1
 kind: CronJob

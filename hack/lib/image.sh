@@ -91,9 +91,9 @@ image_build() {
 
 # image_build_redis TAR: katena.local/redis:1, made once.
 image_build_redis() {
+    install_packages redis-tools
     [ ! -e "$1" ] || return 0
     local rootfs program library
-    install_packages redis-tools
     rootfs=$(mktemp -d)
     image_rootfs_busybox "$rootfs"
     for program in /usr/bin/redis-{cli,check-rdb}; do
@@ -103,6 +103,24 @@ image_build_redis() {
     mv "$rootfs"/bin/redis-{check-rdb,server} # one program, which goes by its name
     mkdir -p "${1%/*}"
     image_pack "$1.new" katena.local/redis:1 "$rootfs" /bin/redis-server
+    mv "$1.new" "$1"
+    rm -rf "$rootfs"
+}
+
+# image_build_postgres TAR: katena.local/postgres:1, with the libraries that it has on this host, made once.
+image_build_postgres() {
+    install_packages postgresql-15 tzdata
+    [ ! -e "$1" ] || return 0
+    local rootfs programs=(/usr/lib/postgresql/15/{bin/{postgres,initdb,psql,pgbench},lib/{plpgsql,dict_snowball,amcheck}.so})
+    rootfs=$(mktemp -d)
+    image_rootfs_busybox "$rootfs"
+    ldd "${programs[@]}" | grep -o '/[^ ]*\.so[^ :]*' | sort -u | xargs cp -L --parents -t "$rootfs"
+    cp -rL --parents -t "$rootfs" "${programs[@]}" /usr/share/zoneinfo/UTC \
+        /usr/share/postgresql/15/{*.*,extension/{plpgsql,amcheck}*,timezonesets,tsearch_data/*.stop}
+    ln -s "${programs[@]::4}" "$rootfs/bin/"
+    chmod 755 "$rootfs"
+    mkdir -p "${1%/*}"
+    image_pack "$1.new" katena.local/postgres:1 "$rootfs" postgres
     mv "$1.new" "$1"
     rm -rf "$rootfs"
 }

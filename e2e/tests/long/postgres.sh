@@ -1,23 +1,7 @@
 # PostgreSQL is copied while it moves money between accounts, and loses its node. It goes on elsewhere with what was
 # committed before the last copy, with sound pages and indexes, and with no transfer half done.
 . "$ROOT/e2e/kept.sh"
-
-# Debian's PostgreSQL, with the libraries that it has on this host.
-make_image() (
-    . "$ROOT/hack/lib/common.sh"
-    . "$ROOT/hack/lib/image.sh"
-    local programs=(/usr/lib/postgresql/15/{bin/{postgres,initdb,psql,pgbench},lib/{plpgsql,dict_snowball,amcheck}.so})
-    mkdir root
-    tar -xOf "$ROOT/build/images/busybox.tar" layer.tar | tar -x -C root
-    ldd "${programs[@]}" | grep -o '/[^ ]*\.so[^ :]*' | sort -u | xargs cp -L --parents -t root
-    cp -rL --parents -t root "${programs[@]}" /usr/share/zoneinfo/UTC \
-        /usr/share/postgresql/15/{*.*,extension/{plpgsql,amcheck}*,timezonesets,tsearch_data/*.stop}
-    ln -s "${programs[@]::4}" root/bin/
-    chmod 755 root
-    image_pack postgres.tar katena.local/postgres:1 root postgres
-)
-make_image
-kept_begin 3 "$TEST_DIR/postgres.tar"
+kept_begin 3 "$ROOT/build/images/apps/postgres.tar"
 TOLERATED=10 kept_set katena.local/postgres:1 65534 "[ -e /data/pg ] || initdb -k -N /data/pg; exec postgres -D /data/pg -k /tmp"
 sql() { db_exec "$1" psql -h /tmp -qAtc "$2" postgres; }
 wait_for 240 sql 1 "select 1"
