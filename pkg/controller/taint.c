@@ -2,19 +2,23 @@
  * nodes. */
 #include "controller/manager_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "codec/json.h"
 #include "controller/node_plan.h"
 #include "controller/pod_control.h"
 
 #include <string.h>
 
-#define POD_DELAY_US 10000 /* several pods of a node at once are one look */
+#define EARLIER_US 30000000 /* more than clocks of members are apart, and a write takes */
+#define POD_DELAY_US 10000  /* several pods of a node at once are one look */
 
 struct taint_controller {
     struct controller base;
     pthread_mutex_t lock;
     json_t *tainted; /* nodes that evict, by name: their taints as dated at the last look */
+    json_t *seen;    /* the same nodes: since when they are known to, on the monotonic clock */
 };
 
 static void taint_start(struct controller *self)
@@ -22,12 +26,14 @@ static void taint_start(struct controller *self)
     struct taint_controller *c = (struct taint_controller *)self;
     pthread_mutex_init(&c->lock, NULL);
     c->tainted = json_object();
+    c->seen = json_object();
 }
 
 static void taint_stop(struct controller *self)
 {
     struct taint_controller *c = (struct taint_controller *)self;
     json_decref(c->tainted);
+    json_decref(c->seen);
     pthread_mutex_destroy(&c->lock);
 }
 
@@ -58,6 +64,10 @@ static void taint_event(struct controller *self, const struct watched *kind, enu
     else if (kind->id == KIND_NODE)
         json_array_ensure(c->tainted, node);
     evicts = json_object_get(c->tainted, node);
+    if (!evicts)
+        json_object_del(c->seen, node);
+    else if (!json_object_get(c->seen, node))
+        json_set_int(c->seen, node, clock_mono_us());
     pthread_mutex_unlock(&c->lock);
     if (evicts && kind->id == KIND_NODE)
         controller_add(self, node);
@@ -83,6 +93,21 @@ static int evict(struct controller *self, const json_t *pod, int64_t now_us, str
     return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
 }
 
+/* A taint that seems far older than it is known may be of a clock that was behind, and would evict at once.
+ */
+static void redate_old(json_t *taints, int64_t seen_us)
+{
+    char seen[TIMEFMT_MAX];
+    size_t i;
+    json_t *taint;
+    timefmt_seconds(seen, seen_us / 1000000);
+    json_array_foreach(taints, i, taint)
+    {
+        if (kube_time(json_str(taint, "timeAdded")) < seen_us - EARLIER_US)
+            json_set_str(taint, "timeAdded", seen);
+    }
+}
+
 /* The caller has a copy of its own. */
 static json_t *date_taints(struct taint_controller *c, const json_t *node, int64_t now_us)
 {
@@ -91,6 +116,8 @@ static json_t *date_taints(struct taint_controller *c, const json_t *node, int64
     json_t *taints = taints_dated(json_at(node, "spec", "taints"), earlier, now_us);
     if (earlier)
         json_object_set_new(c->tainted, kube_name(node), json_deep_copy(taints));
+    int64_t mono_us = clock_mono_us();
+    redate_old(taints, now_us - (mono_us - json_int_or(mono_us, c->seen, kube_name(node))));
     pthread_mutex_unlock(&c->lock);
     return taints;
 }
