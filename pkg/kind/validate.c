@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "kind/custom.h"
+#include "kind/validate_pod_parts.h"
 
 #include <string.h>
 
@@ -138,6 +139,8 @@ void validate_object(const struct schema_kind *kind, const json_t *object, const
         custom_validate(errors, kind, object, old);
     if (rules->validate)
         rules->validate(errors, object, old);
+    if (!kind->custom)
+        check_pod_parts(errors, object, old);
     for (const char *const *path = kind->immutable; old && path && *path; path++)
         check_unchanged(errors, *path, object, old);
     if (rules->enumerates)
