@@ -2,10 +2,12 @@
 #include "kubelet/claim_volume.h"
 
 #include "base/mem.h"
+#include "base/mounts.h"
 #include "client/kube.h"
 #include "client/placement.h"
 #include "codec/json.h"
 #include "kubelet/csi.h"
+#include "kubelet/device_volume.h"
 #include "kubelet/fs_group.h"
 #include "kubelet/nfs_volume.h"
 #include "kubelet/size_limit.h"
@@ -16,6 +18,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -109,6 +112,23 @@ static int setup_local(const struct volume_context *context, const struct csi_so
     return claim_volume_set_group(context->fields->pod, path, err);
 }
 
+static int setup_device(const struct volume_context *context, const struct csi_source *source, char **path,
+                        struct err *err)
+{
+    bool read_only = json_bool_at(source->entry, "persistentVolumeClaim", "readOnly");
+    *path = mem_printf("%s/devices/%s", context->pod_dir, json_str_or_empty(source->entry, "name"));
+    if (mounts_has(*path))
+        return 0;
+    int rc = device_volume_mount(json_object_get(source->volume, "spec"), *path, read_only,
+                                 context->cancel_fd, err);
+    if (rc || read_only)
+        return rc;
+    rc = claim_volume_set_group(context->fields->pod, *path, err);
+    if (rc) /* what is mounted counts as ready */
+        umount2(*path, MNT_DETACH);
+    return rc;
+}
+
 /* *path is the caller's. */
 static int setup_source(const struct volume_context *context, const struct csi_source *source, char **path,
                         struct err *err)
@@ -119,6 +139,9 @@ static int setup_source(const struct volume_context *context, const struct csi_s
         return csi_setup(context, source, path, err);
     if (json_object_get(holder, "nfs"))
         return nfs_volume_setup(context, json_str_or_empty(source->entry, "name"), holder, path, err);
+    if (local && claim_volume_is_device(local) &&
+        strcmp(json_str_or_empty(holder, "volumeMode"), "Block") != 0)
+        return setup_device(context, source, path, err);
     *path = mem_strdup(local ? local : host ? host : "");
     if (local)
         return setup_local(context, source, local, err);

@@ -9,6 +9,11 @@
 
 int host_program_run(const char **argv, int cancel_fd, struct err *err)
 {
+    return host_program_read(argv, cancel_fd, NULL, err);
+}
+
+int host_program_read(const char **argv, int cancel_fd, struct buf *out, struct err *err)
+{
     const char *name = argv[0];
     mem_auto char *path = tool_find(name);
     if (!path)
@@ -16,7 +21,7 @@ int host_program_run(const char **argv, int cancel_fd, struct err *err)
     argv[0] = path;
     crew_waits();
     int rc = tool_run(&(struct tool_call){.argv = argv, .timeout_us = PATIENCE_US, .cancel_fd = cancel_fd},
-                      NULL, err);
+                      out, err);
     argv[0] = name;
     return rc;
 }

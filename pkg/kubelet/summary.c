@@ -46,12 +46,13 @@ static json_t *volume_stats(struct kubelet *k, const json_t *pod, const json_t *
 {
     bool own;
     mem_auto char *claim = storage_pod_claim(pod, volume, &own),
-                  *dir = mem_printf("%s/pods/%s/", k->data_dir, kube_uid(pod));
+                  *dir = mem_printf("%s/pods/%s/", k->data_dir, kube_uid(pod)),
+                  *nfs = mem_printf("%snfs/", dir);
     mem_auto char *link =
         mem_printf("%svolumes/" CLAIM_VOLUME_DIR "/%s", dir, json_str_or_empty(volume, "name"));
     mem_auto char *path = claim ? claim_volume_path(link) : NULL;
     json_t *stats = NULL;
-    if (path && !csi_stats(k->csi, path, &stats) && strncmp(path, dir, strlen(dir)) != 0 &&
+    if (path && !csi_stats(k->csi, path, &stats) && strncmp(path, nfs, strlen(nfs)) != 0 &&
         !claim_volume_is_device(path))
         stats = file_system_at(path);
     if (stats)
