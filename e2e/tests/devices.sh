@@ -36,4 +36,10 @@ kill $pid
 wait_equal 60 '0 0' counts
 rm "$DATA_DIR/devices.json"
 node_configure
-k patch "$(k get nodes -o name)" --subresource status -p 'status: {capacity: {test.io/thing: null}, allocatable: {test.io/thing: null}}'
+
+# Without a plugin, what is written into the capacity is allocatable until it is taken back.
+advertise() { k patch "$(k get nodes -o name)" --subresource status -p "status: {capacity: {test.io/thing: $1}}"; }
+advertise 4
+wait_equal 60 '4 4' counts
+advertise null
+wait_equal 60 ' ' counts

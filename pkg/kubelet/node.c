@@ -103,6 +103,21 @@ static json_t *capacity(struct kubelet *k)
     return out;
 }
 
+/* Extended resources that somebody has written into the capacity are allocatable, for as long as they are
+ * there. */
+static void add_advertised(json_t *status, const json_t *node)
+{
+    json_t *has = json_at(status, "capacity"), *gives = json_at(status, "allocatable"), *amount;
+    const char *name;
+    json_object_update_missing(has, json_at(node, "status", "capacity"));
+    json_object_update_missing(gives, has);
+    json_object_foreach(json_at(node, "status", "allocatable"), name, amount)
+    {
+        if (!json_object_get(has, name))
+            json_object_set_new(gives, name, json_null());
+    }
+}
+
 static void add_condition(json_t *list, const json_t *node, const char *type, const char *status,
                           const char *reason, const char *message)
 {
@@ -283,8 +298,11 @@ int kubelet_register_node(struct kubelet *k, struct err *err)
     if (!status)
         return err->code;
     json_auto_t *patch = json_pack("{s:o}", "status", status);
+    json_auto_t *own_capacity = json_copy(json_at(status, "capacity"));
+    add_advertised(status, node);
     if (!status_differs(node, status))
         return 0;
+    json_object_set(status, "capacity", own_capacity); /* what others take back meanwhile must not return */
     /* They would be merged by their types, of which two can be the same. */
     if (!kube_equal(json_at(node, "status", "addresses"), json_at(status, "addresses")))
         json_array_append_new(json_at(status, "addresses"), json_pack("{s:s}", "$patch", "replace"));
@@ -316,7 +334,8 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
     if (!there || strcmp(kube_name(node), k->node_name) != 0)
         return;
     csi_check_node(k->csi, node);
-    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0)
+    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0 ||
+        !json_equal(json_at(node, "status", "capacity"), json_at(node, "status", "allocatable")))
         pool_schedule(k->pool, &k->node_task, 0);
 }
 
