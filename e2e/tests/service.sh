@@ -6,6 +6,7 @@ ip=$(k get service web -o 'jsonpath={.spec.clusterIP}')
 wait_for 15 sh -c "$KUBECTL -n $NS get endpoints web | grep -q ':80,'"
 wait_for 15 curl -sf --max-time 2 "http://$ip:8080/"
 check_contains "$(curl -s "http://$ip:8080/")" "Hello from a pod"
+check_equal "$(cat /proc/sys/net/netfilter/nf_conntrack_tcp_timeout_close_wait)" 3600
 k run client --image=katena.local/busybox:1 --restart=Never --command -- sleep 300
 k wait --for=condition=Ready pod/client --timeout=60s
 check_contains "$(k exec client -- wget -qO- "http://$ip:8080/")" "Hello from a pod"

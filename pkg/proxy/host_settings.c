@@ -1,6 +1,7 @@
 /* See host_settings.h. */
 #include "proxy/host_settings.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/tool.h"
 
@@ -57,6 +58,20 @@ bool host_filter_bridges(enum ip_family family)
     if (access(path, F_OK) != 0)
         load_module("br_netfilter");
     return is_on(path) || write_setting(path, '1');
+}
+
+void host_keep_half_closed(void)
+{
+    static const char path[] = SETTINGS "netfilter/nf_conntrack_tcp_timeout_close_wait";
+    char value[16] = "";
+    if (access(path, F_OK) != 0)
+        load_module("nf_conntrack");
+    int fd = open(path, O_RDWR | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    if (read(fd, value, sizeof(value) - 1) > 0 && !strcmp(value, "60\n") && pwrite(fd, "3600", 4, 0) != 4)
+        log_warn("proxy", "%s cannot be set", path);
+    close(fd);
 }
 
 /* The path of a setting of the interface with an address; NULL: there is none. */

@@ -14,6 +14,11 @@ const char *host_interface(const struct ifaddrs *all, const struct ip *address);
  */
 bool host_filter_bridges(enum ip_family family);
 
+/* A connection that one side has closed is forgotten after a minute of silence, and the other side's answer
+ * then misses its way through a service. Makes that an hour, as kube-proxy does, unless somebody has chosen a
+ * time. */
+void host_keep_half_closed(void);
+
 /* An interface stops listening to routers of IPv6 once the host forwards, and the default route ends some
  * minutes later. Has the one with this address go on listening, if it does. */
 void host_keep_routers(const struct ip *address);

@@ -311,6 +311,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
         free(k);
         return rc;
     }
+    host_keep_half_closed();
     k->rules = rules_new(&k->ruleset);
     k->tun = tun_new(k->interface, options);
     *out = k;
