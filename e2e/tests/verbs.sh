@@ -19,6 +19,7 @@ check_contains "$(k auth can-i --list --as=jane)" "pods"
 check_equal "$(k auth can-i list nodes --as=x --as-group=crew 2>/dev/null)" yes
 "$KUBECTL" delete clusterrole,clusterrolebinding "$NS"
 
+check_fails 'invalid timeout specified' "$KUBECTL" get --raw '/version?timeout=soon'
 check_contains "$("$KUBECTL" get nodes -o wide)" "containerd://"
 check_contains "$("$KUBECTL" describe nodes)" "Allocatable:"
 node=$("$KUBECTL" get nodes -o 'jsonpath={.items[0].metadata.name}')

@@ -336,6 +336,8 @@ enum MHD_Result http_paths_run(struct http_request *request)
         err_set(&request->err, ERR_METHOD, "the server does not allow this method on the requested resource");
         return http_reply_err(request);
     }
+    if (query_put(&request->query, "timeout", http_argument(request, "timeout") ?: "", &request->err))
+        return http_reply_err(request);
     switch (request->route.what) {
     case ROUTE_INDEX:
         return reply_index(request);

@@ -185,7 +185,9 @@ json_t *openapi__message(const struct schema_message *message, enum openapi__dia
     json_t *out = json_object();
     if (message->description[0])
         json_set_str(out, "description", message->description);
-    json_object_set_new(out, "properties", properties);
+    if (json_object_size(properties))
+        json_object_set(out, "properties", properties);
+    json_decref(properties);
     if (json_array_size(required))
         json_object_set(out, "required", required);
     json_decref(required);

@@ -120,6 +120,11 @@ static void test_version_3(void **state)
     assert_non_null(json_object_get(schemas, "io.k8s.api.core.v1.PodSpec"));
     assert_null(json_object_get(schemas, "io.k8s.api.core.v1.Secret"));
 
+    /* Go reads an empty list of members, but does not write it. */
+    buf_clear(&text);
+    assert_true(openapi_v3(kind_set_built_in(), &text, "apiextensions.k8s.io", "v1"));
+    assert_null(strstr(buf_str(&text), "\"properties\":{}"));
+
     const json_t *deployment =
         json_at(document, "paths", "/apis/apps/v1/namespaces/{namespace}/deployments/{name}");
     assert_null(json_at(deployment, "get", "parameters")); /* those of the path are all */
