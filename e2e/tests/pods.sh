@@ -53,11 +53,36 @@ k run crash --image=katena.local/busybox:1 --command -- sh -c 'echo once; exit 3
 wait_for 60 sh -c "$KUBECTL -n $NS get pod crash | grep -q CrashLoopBackOff"
 check_equal "$(k logs crash --previous)" once
 check_equal "$(k get pod crash -o 'jsonpath={.status.containerStatuses[0].lastState.terminated.exitCode}')" 3
+# With another image the pauses begin anew.
+k set image pod/crash crash=katena.local/nginx:1
+pause() { k get pod crash -o 'jsonpath={.status.containerStatuses[0].image} {.status.containerStatuses[0].state.waiting.message}'; }
+pauses_anew() { pause | grep 'nginx.* back-off 10s'; }
+wait_for 60 pauses_anew
+
+# A variable from a file that an init container has written.
+k create -f - <<'Y'
+apiVersion: v1
+kind: Pod
+metadata: {name: told}
+spec:
+  restartPolicy: Never
+  volumes: [{name: v, emptyDir: {}}]
+  initContainers:
+  - {name: i, image: "katena.local/busybox:1", command: [sh, -c, 'echo "WORD=''a b''" >/v/env'], volumeMounts: [{name: v, mountPath: /v}]}
+  containers:
+  - name: c
+    image: katena.local/busybox:1
+    command: [sh, -c, 'echo "$SAID, ${OTHER-unset}"']
+    env:
+    - {name: SAID, valueFrom: {fileKeyRef: {volumeName: v, path: env, key: WORD}}}
+    - {name: OTHER, valueFrom: {fileKeyRef: {volumeName: v, path: none, key: WORD, optional: true}}}
+Y
+wait_equal 60 'a b, unset' k logs told -c c
 
 k run greedy --image=katena.local/busybox:1 --overrides='{"spec":{"containers":[{"name":"greedy","image":"katena.local/busybox:1","resources":{"requests":{"cpu":"1000"}}}]}}'
 wait_for 10 sh -c "$KUBECTL -n $NS describe pod greedy | grep -q '1 Insufficient cpu'"
 check_contains "$(k get pod greedy)" "Pending"
 
 k delete pod greedy --force --grace-period=0
-k delete pod crash full --grace-period=1
+k delete pod crash told full --grace-period=1
 check_fails "not found" k get pod full

@@ -75,6 +75,8 @@ static void set_defaults(json_t *pod)
         }
     }
     shared_requests(spec);
+    if (int_at(spec, "terminationGracePeriodSeconds") < 0)
+        json_set_int(spec, "terminationGracePeriodSeconds", 1);
     if (!json_object_get(spec, "enableServiceLinks"))
         json_object_set_new(spec, "enableServiceLinks", json_true());
 }

@@ -1,6 +1,7 @@
 /*
- * Parts of a Pod's spec that stored objects may have wrong: the claims of ephemeral volumes, and options for
- * Windows. No Pod runs with such a fault, but what has one can still be labelled, scaled and deleted.
+ * Parts of a Pod's spec that stored objects may have wrong: the claims of ephemeral volumes, the volumes of
+ * variables, and options for Windows. No Pod runs with such a fault, but what has one can still be labelled,
+ * scaled and deleted.
  */
 #include "kind/validate_pod_parts.h"
 
@@ -30,6 +31,23 @@ static void check_claim_templates(struct field_errors *errors, const struct wher
         mem_auto char *detail = mem_printf("PVC name \"%s\": must be no more than 253 characters", claim);
         if (strlen(claim) > 253)
             error_invalid_text(errors, AT(volume_at, "name"), text_at(volume, "name"), detail);
+    }
+}
+
+static void check_env_files(struct field_errors *errors, const struct where *at, const json_t *env,
+                            const json_t *volumes)
+{
+    for (size_t i = 0; i < json_array_size(env); i++) {
+        const char *name = json_str_or_empty(json_array_get(env, i), "valueFrom", "fileKeyRef", "volumeName");
+        const struct where *here = AT(AT(AT(AT_INDEX(at, i), "valueFrom"), "fileKeyRef"), "volumeName");
+        const json_t *volume = NULL;
+        for (size_t j = 0; *name && !volume && j < json_array_size(volumes); j++)
+            if (!strcmp(text_at(json_array_get(volumes, j), "name"), name))
+                volume = json_array_get(volumes, j);
+        if (*name && !volume)
+            error_not_found(errors, here, name);
+        else if (volume && !json_object_get(volume, "emptyDir"))
+            error_invalid_text(errors, here, name, "referenced volume must be of type emptyDir");
     }
 }
 
@@ -80,7 +98,7 @@ static const json_t *check_windows_options(struct field_errors *errors, const st
     return json_object_get(options, "hostProcess");
 }
 
-static void check_windows(struct field_errors *errors, const struct where *at, const json_t *spec)
+static void check_each_container(struct field_errors *errors, const struct where *at, const json_t *spec)
 {
     static const char *const lists[] = {"initContainers", "containers", "ephemeralContainers", NULL};
     const json_t *of_pod = check_windows_options(errors, at, spec);
@@ -89,6 +107,8 @@ static void check_windows(struct field_errors *errors, const struct where *at, c
         const json_t *containers = json_object_get(spec, *list);
         for (size_t i = 0; i < json_array_size(containers); i++, count++) {
             const struct where *here = AT_INDEX(AT(at, *list), i);
+            check_env_files(errors, AT(here, "env"), json_at(json_array_get(containers, i), "env"),
+                            json_at(spec, "volumes"));
             const json_t *own = check_windows_options(errors, here, json_array_get(containers, i));
             if (own && of_pod && !json_equal(own, of_pod))
                 error_invalid(
@@ -115,7 +135,7 @@ static void check_below(struct field_errors *errors, const struct where *at, con
     static const char *const ways[] = {"spec", "template", "jobTemplate", NULL};
     if (json_object_get(value, "containers")) {
         check_claim_templates(errors, AT(at, "volumes"), json_object_get(value, "volumes"), pod);
-        check_windows(errors, at, value);
+        check_each_container(errors, at, value);
         return;
     }
     for (const char *const *way = ways; *way; way++)

@@ -14,7 +14,8 @@
 /* What is known of the pod beside its object. */
 struct fields_context {
     const json_t *pod;
-    const char *pod_ip; /* of both families with a comma, as host_ip; NULL: not yet known */
+    const char *pod_dir; /* needed only for variables from files */
+    const char *pod_ip;  /* of both families with a comma, as host_ip; NULL: not yet known */
     const char *host_ip;
     int64_t node_cpu_milli;
     int64_t node_memory_bytes;

@@ -5,6 +5,8 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "kubelet/env_file.h"
+#include "kubelet/volume.h"
 
 #include <ctype.h>
 #include <sodium.h>
@@ -171,6 +173,30 @@ static int add_key_ref(struct buf *out, bool *present, struct client *client, co
     return 0;
 }
 
+static int add_file_ref(struct buf *out, bool *present, const struct fields_context *context,
+                        const json_t *ref, struct err *err)
+{
+    const char *name = json_str_or_empty(ref, "volumeName"), *path = json_str_or_empty(ref, "path"),
+               *key = json_str_or_empty(ref, "key");
+    mem_auto char *dir = NULL;
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(context->pod, "spec", "volumes"), i, volume)
+    {
+        if (!dir && !strcmp(json_str_or_empty(volume, "name"), name))
+            dir = volume_empty_dir(context->pod_dir, volume);
+    }
+    if (!dir)
+        return err_set(err, ERR_INVALID, "cannot find the emptyDir \"%s\" referenced by FileKeyRef", name);
+    int rc = env_file_read(out, dir, path, key, err);
+    *present = out->len > 0;
+    if (json_bool_at(ref, "optional"))
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    if (rc || *present)
+        return rc;
+    return err_set(err, ERR_NOT_FOUND, "environment variable key \"%s\" not found in file \"%s\"", key, path);
+}
+
 static int add_value_from(struct buf *out, bool *present, struct client *client,
                           const struct fields_context *context, const json_t *container, const json_t *from,
                           struct err *err)
@@ -185,6 +211,8 @@ static int add_value_from(struct buf *out, bool *present, struct client *client,
         return add_key_ref(out, present, client, context->pod, ref, false, err);
     if ((ref = json_object_get(from, "secretKeyRef")))
         return add_key_ref(out, present, client, context->pod, ref, true, err);
+    if ((ref = json_object_get(from, "fileKeyRef")))
+        return add_file_ref(out, present, context, ref, err);
     return err_set(err, ERR_INVALID, "unsupported source of an environment variable");
 }
 

@@ -376,6 +376,8 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
     json_auto_t *env = NULL, *allocations = NULL;
     struct pod_mounts mounts = {0};
     struct fields_context fields = pod_fields(pod, object);
+    char *dir mem_auto = kubelet_pod_dir(pod);
+    fields.pod_dir = dir;
     char *logs mem_auto = kubelet_pod_log_dir(pod);
     char *log_dir mem_auto = mem_printf("%s/%s", logs, c->name);
     char *log_path mem_auto = mem_printf("%s/%u.log", c->name, attempt);
@@ -491,7 +493,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     }
     if (restart) {
         c->restarts++;
-        c->crashes += !c->now.outgrown;
+        c->crashes = pod_container_changed(c, object) ? 0 : c->crashes + 1;
     }
     shift_instances(c, id, attempt);
     container_event(c, object, EVENT_NORMAL, "Created", "Container created");
