@@ -32,12 +32,32 @@ rootfs_add() {
     done
 }
 
+# registry_add DIR TAG TAR: an image of image_pack, as the files that agnhost's registry serves.
+registry_add() {
+    local dir=$1 config layer digest
+    mkdir -p "$dir"/{blobs,manifests}
+    blob() {
+        tar -xOf "$1" "$(tar -xOf "$1" manifest.json | jq -r ".[0].$2")" >"$dir/blob"
+        digest=sha256:$(sha256sum <"$dir/blob" | cut -d' ' -f1)
+        printf '{"mediaType": "application/vnd.oci.image.%s", "digest": "%s", "size": %d}' "$3" "$digest" "$(wc -c <"$dir/blob")"
+        mv "$dir/blob" "$dir/blobs/$digest"
+    }
+    config=$(blob "$3" Config config.v1+json)
+    layer=$(blob "$3" 'Layers[0]' layer.v1.tar)
+    printf '{"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json", "config": %s, "layers": [%s]}' \
+        "$config" "$layer" >"$dir/manifest"
+    digest=sha256:$(sha256sum <"$dir/manifest" | cut -d' ' -f1)
+    mv "$dir/manifest" "$dir/manifests/$digest"
+    echo "$digest" >"$dir/manifests/$2"
+}
+
 # The images that the tests ask for, under their names and tags, of Debian's programs and those built above.
 conformance_images() {
-    [ ! -d "$CONFORMANCE/images" ] || return 0
-    install_packages bind9-dnsutils netcat-openbsd wget
+    local work root source name recipe
+    recipe=$(declare -f conformance_images registry_add rootfs_add | sha256sum)
+    [ ! -d "$CONFORMANCE/images" ] || [ "$(cat "$CONFORMANCE/recipe" 2>/dev/null)" != "$recipe" ] || return 0
+    install_packages bind9-dnsutils conntrack netcat-openbsd wget
     step "building the images of the tests"
-    local work root source name
     work=$(mktemp -d)
     source=$(go env GOMODCACHE)/k8s.io/kubernetes@$KUBERNETES_VERSION/test/images
     mkdir "$work/images"
@@ -54,6 +74,10 @@ conformance_images() {
     install -D -t "$root/usr/local/bin" "$work/etcd/usr/bin/etcd"
     pack etcd:3.6.6-0 etcd
 
+    root=$work/conntrack
+    conformance_go build -o "$root/server" k8s.io/kubernetes/test/images/regression-issue-74839
+    IMAGE_ENTRYPOINT=/server pack regression-issue-74839:1.4
+
     root=$work/sample
     install -D -t "$root" "$CONFORMANCE/sample-apiserver"
     IMAGE_ENTRYPOINT=/sample-apiserver pack sample-apiserver:1.29.2
@@ -64,15 +88,23 @@ conformance_images() {
     rootfs_add "$root" bash wget
     install -D "$root/bin/bash" "$root/usr/bin/sh" # first on the PATH; one test wants the words of busybox's /bin/sh
     pack busybox:1.37.0-1 sh
+    pack hostpathplugin:v1.16.1 sh # without the driver: the tests of claims that need no kubelet only let it sleep
     ln -sf bash "$root/bin/sh"
-    rootfs_add "$root" dig nslookup getent curl nc.openbsd ip ss
+    rootfs_add "$root" dig nslookup getent curl nc.openbsd ip ss nsenter # that of busybox starts its own programs, not the host's
     pack jessie-dnsutils:1.7 sh
+    rootfs_add "$root" conntrack
+    pack distroless-iptables:v0.8.9 sh
+    echo 'user-defined-in-image:x:1000:1000::/:/bin/sh' >>"$root/etc/passwd"
+    printf '%s\n' user-defined-in-image:x:1000: group-defined-in-image:x:50000:user-defined-in-image >>"$root/etc/group"
     install -t "$root" "$CONFORMANCE/agnhost" "$source"/agnhost/porter/localhost.{crt,key} "$source"/nautilus/html/*
     ln -s agnhost "$root/agnhost-2"
     mkdir "$root/uploads"
+    registry_add "$root/var/registry/pause" testing "$work/images/pause-3.10.1.tar"
     for name in agnhost:2.55 agnhost:2.59; do IMAGE_ENTRYPOINT=/agnhost pack $name pause; done
     IMAGE_ENTRYPOINT=/agnhost pack nautilus:1.7 test-webserver
 
+    rm -rf "$CONFORMANCE/images"
     mv "$work/images" "$CONFORMANCE/images"
+    echo "$recipe" >"$CONFORMANCE/recipe"
     rm -rf "$work"
 }

@@ -23,12 +23,27 @@ Commit {commit}, {date}, {cores} cores, {minutes} minutes: **{passed} of {count}
 |---|---:|---:|---:|
 """
 
+OTHERS_HEADING = "\n## The other end-to-end tests\n"  # from there on the page is written by others.py
+
 
 class Result(NamedTuple):
     name: str
     state: str
     seconds: float
     why: str
+
+
+def text_of(spec: dict) -> str:
+    texts = [*(spec["ContainerHierarchyTexts"] or []), spec["LeafNodeText"] or spec["LeafNodeType"]]
+    return " ".join(text for text in texts if text)
+
+
+def name_of(spec: dict) -> str:
+    return re.sub(r" ?\[(Node)?Conformance\]", "", text_of(spec))
+
+
+def group_of(name: str) -> str:
+    return name.split()[0].strip("[]")
 
 
 def results(suite: dict) -> Iterator[Result]:
@@ -38,12 +53,20 @@ def results(suite: dict) -> Iterator[Result]:
         why = " ".join(spec.get("Failure", {}).get("Message", "").split())
         if not why and (spec["LeafNodeType"] != "It" or state != "passed"):
             continue
-        name = " ".join([*(spec["ContainerHierarchyTexts"] or []), spec["LeafNodeText"] or spec["LeafNodeType"]])
-        yield Result(re.sub(r" ?\[(Node)?Conformance\]", "", name), state, spec["RunTime"] / 1e9, why)
+        yield Result(name_of(spec), state, spec["RunTime"] / 1e9, why)
+
+
+def print_results(found: list[Result]) -> None:
+    for result in sorted(found, key=lambda result: (STATES.index(result.state), result.name)):
+        print(f"{result.state:8}{result.seconds:5.0f} s  {result.name}")
+        if result.why:
+            print(" " * 17 + result.why[:300])
+    counts = Counter(result.state for result in found)
+    print(", ".join(f"{counts[state]} {state}" for state in STATES))
 
 
 def page(suite: dict, found: list[Result], commit: str) -> str:
-    counts = Counter((result.name.split()[0].strip("[]"), result.state) for result in found)
+    counts = Counter((group_of(result.name), result.state) for result in found)
     text = PAGE.format(
         commit=commit,
         date=suite["StartTime"][:10],
@@ -67,16 +90,13 @@ def main() -> None:
     parser.add_argument("report", type=Path)
     arguments = parser.parse_args()
     suite = json.loads(arguments.report.read_text())[0]
-    found = sorted(results(suite), key=lambda result: (STATES.index(result.state), result.name))
-    for result in found:
-        print(f"{result.state:8}{result.seconds:5.0f} s  {result.name}")
-        if result.why:
-            print(" " * 17 + result.why[:300])
-    counts = Counter(result.state for result in found)
-    print(f"{suite['RunTime'] / 1e9:.0f} s\n" + ", ".join(f"{counts[state]} {state}" for state in STATES))
+    found = sorted(results(suite))
+    print_results(found)
+    print(f"{suite['RunTime'] / 1e9:.0f} s")
     if arguments.page:
-        arguments.page.write_text(page(suite, found, arguments.commit))
-    sys.exit(not suite["SuiteSucceeded"] or not counts["passed"])
+        _, heading, others = arguments.page.read_text().partition(OTHERS_HEADING)
+        arguments.page.write_text(page(suite, found, arguments.commit) + heading + others)
+    sys.exit(not suite["SuiteSucceeded"] or not any(result.state == "passed" for result in found))
 
 
 if __name__ == "__main__":
