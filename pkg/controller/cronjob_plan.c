@@ -66,6 +66,21 @@ static void note_success(json_t *status, const json_t *job, int64_t now_s)
         json_set_str(status, "lastSuccessfulTime", time);
 }
 
+static void tell_missing(struct cronjob_plan *out, const json_t *active, const json_t *jobs)
+{
+    size_t i;
+    json_t *ref;
+    json_array_foreach(active, i, ref)
+    {
+        bool there = false;
+        for (size_t j = 0; !there && j < json_array_size(jobs); j++)
+            there = !strcmp(kube_uid(json_array_get(jobs, j)), json_str_or_empty(ref, "uid"));
+        if (!there)
+            tell(out, EVENT_NORMAL, "MissingJob",
+                 "Active job went missing: ", json_str_or_empty(ref, "name"));
+    }
+}
+
 /* Those that run by schedule are active. One that somebody made of the template by hand is not. */
 static void note_jobs(struct cronjob_plan *out, const json_t *jobs, int64_t now_s)
 {
@@ -84,6 +99,7 @@ static void note_jobs(struct cronjob_plan *out, const json_t *jobs, int64_t now_
             tell(out, EVENT_NORMAL, "SawCompletedJob", "Saw completed job: ", text);
         note_success(out->status, job, now_s);
     }
+    tell_missing(out, before, jobs);
     json_object_set_new(out->status, "active", active);
 }
 

@@ -66,6 +66,19 @@ static void expect_create(bool expected, const char *reason, json_t *spec, const
     cronjob_plan_free(&plan);
 }
 
+static void test_a_job_that_is_gone_is_told(void **state)
+{
+    (void)state;
+    json_auto_t *cronjob = cronjob_of(jq("{'suspend':true}")),
+                *told = jq("[['Normal','MissingJob','Active job went missing: 40']]");
+    struct cronjob_plan plan;
+    json_object_set_new(json_at(cronjob, "status"), "active", jq("[{'name':'40','uid':'40'}]"));
+    cronjob_plan(&plan, cronjob, NULL, NULL, NOW);
+    assert_true(json_equal(plan.events, told));
+    assert_int_equal(json_array_size(json_at(plan.status, "active")), 0);
+    cronjob_plan_free(&plan);
+}
+
 static void test_when_none_is_made(void **state)
 {
     (void)state;
@@ -150,6 +163,7 @@ static void test_a_clock_that_was_ahead_holds_nothing_up(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_clock_that_was_ahead_holds_nothing_up),
     cmocka_unit_test(test_a_job_is_named_after_its_minute),
+    cmocka_unit_test(test_a_job_that_is_gone_is_told),
     cmocka_unit_test(test_when_none_is_made),
     cmocka_unit_test(test_a_running_job_is_replaced),
     cmocka_unit_test(test_many_missed_times_are_told),
