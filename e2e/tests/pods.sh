@@ -58,6 +58,7 @@ k set image pod/crash crash=katena.local/nginx:1
 pause() { k get pod crash -o 'jsonpath={.status.containerStatuses[0].image} {.status.containerStatuses[0].state.waiting.message}'; }
 pauses_anew() { pause | grep 'nginx.* back-off 10s'; }
 wait_for 60 pauses_anew
+check_equal "$(k get pod crash -o 'jsonpath={.status.conditions[*].observedGeneration}')" '2 2 2 2 2'
 
 # A variable from a file that an init container has written.
 k create -f - <<'Y'

@@ -90,3 +90,21 @@ k set image pod/changing changing=katena.local/nginx:1
 wait_equal 60 "1 true" k get pod changing -o 'jsonpath={..restartCount} {..ready}'
 check_equal "$(k get --raw "/api/v1/watch/namespaces/$NS/pods/changing?resourceVersion=$since&timeoutSeconds=2" |
     jq '.object.status.containerStatuses[0].ready' | sort -u)" true
+
+echo "a container that is being stopped can say that it is no longer ready"
+k create -f - <<'Y'
+apiVersion: v1
+kind: Pod
+metadata: {name: draining}
+spec:
+  terminationGracePeriodSeconds: 600
+  containers:
+    - name: c
+      image: katena.local/busybox:1
+      command: [sh, -c, 'trap "rm /tmp/up" TERM; touch /tmp/up; while :; do sleep 300 & wait; done']
+      readinessProbe: {exec: {command: [cat, /tmp/up]}, periodSeconds: 1, timeoutSeconds: 30}
+Y
+k wait --for=condition=Ready pod/draining --timeout=60s
+k delete pod draining --wait=false
+k wait --for=condition=Ready=false pod/draining --timeout=60s
+k delete pod draining --grace-period=1

@@ -68,6 +68,8 @@ struct admit_refusal admit_plan(const json_t *pod, const struct admit_view *view
     if (system && strcmp(system, "linux") != 0)
         return REFUSAL("PodOSSelectorNodeLabelDoesNotMatch",
                        "Failed to admit pod as the `kubernetes.io/os` label doesn't match node label");
+    if (!strcmp(json_str_or_empty(pod, "spec", "os", "name"), "windows"))
+        return REFUSAL("PodOSNotSupported", "Failed to admit pod as the OS field doesn't match node OS");
     if (view->node &&
         !placement_selects(pod, kube_name(view->node), json_at(view->node, "metadata", "labels")))
         return PREDICATE("NodeAffinity", "didn't match Pod's node affinity/selector");

@@ -228,6 +228,22 @@ static json_t *add_reasoned(json_t *conditions, const struct pod_status_context 
     return condition;
 }
 
+/* The binding makes it, and its reason is not the kubelet's. A pod that names its node itself has none yet.
+ */
+static void add_scheduled(json_t *conditions, const struct pod_status_context *context)
+{
+    const json_t *pod = context->object;
+    json_int_t generation = json_int_or(0, pod, "metadata", "generation");
+    const char *status = kube_condition_status(pod, "PodScheduled");
+    if (json_int_or(0, pod, "status", "observedGeneration") == generation)
+        return;
+    if (!*status)
+        add_condition(conditions, context, "PodScheduled", true, NULL, NULL);
+    else if (!strcmp(status, "True"))
+        json_array_append_new(conditions, json_pack("{ss ss sI}", "type", "PodScheduled", "status", status,
+                                                    "observedGeneration", generation));
+}
+
 static void remove_condition(json_t *conditions, const struct pod_status_context *context, const char *type)
 {
     if (kube_condition(context->object, type))
@@ -314,6 +330,7 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
     if (pod->evicted) /* tells controllers that the pod did not fail by itself */
         add_reasoned(conditions, context, "DisruptionTarget", "TerminationByKubelet", pod->end_message);
     add_resize(conditions, pod, context);
+    add_scheduled(conditions, context);
     return conditions;
 }
 
@@ -384,6 +401,13 @@ json_t *pod_status(const struct kubelet_pod *pod, const struct pod_status_contex
     return status;
 }
 
+/* A member that a patch does not name stays as it is. */
+static bool text_covered(const json_t *have, const json_t *want, const char *name)
+{
+    return !json_object_get(want, name) ||
+           !strcmp(json_str_or_empty(have, name), json_str_or_empty(want, name));
+}
+
 static bool conditions_covered(const json_t *existing, const json_t *wanted)
 {
     size_t i, j;
@@ -393,13 +417,12 @@ static bool conditions_covered(const json_t *existing, const json_t *wanted)
         bool found = false;
         json_array_foreach(existing, j, have)
         {
-            found = found ||
-                    (strcmp(json_str_or_empty(have, "type"), json_str_or_empty(want, "type")) == 0 &&
-                     kube_equal(json_object_get(have, "observedGeneration"),
-                                json_object_get(want, "observedGeneration")) &&
-                     strcmp(json_str_or_empty(have, "status"), json_str_or_empty(want, "status")) == 0 &&
-                     strcmp(json_str_or_empty(have, "reason"), json_str_or_empty(want, "reason")) == 0 &&
-                     strcmp(json_str_or_empty(have, "message"), json_str_or_empty(want, "message")) == 0);
+            found =
+                found || (strcmp(json_str_or_empty(have, "type"), json_str_or_empty(want, "type")) == 0 &&
+                          kube_equal(json_object_get(have, "observedGeneration"),
+                                     json_object_get(want, "observedGeneration")) &&
+                          strcmp(json_str_or_empty(have, "status"), json_str_or_empty(want, "status")) == 0 &&
+                          text_covered(have, want, "reason") && text_covered(have, want, "message"));
         }
         if (!found)
             return false;

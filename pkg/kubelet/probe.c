@@ -187,13 +187,20 @@ struct probe_view {
     uint32_t attempt;
 };
 
+/* A container that is ending is not ended again, but may say that it takes no more requests. Under pod->lock.
+ */
+static bool is_heeded(const struct kubelet_probe *probe)
+{
+    return probe->active && (!probe->container->killing || probe->kind == PROBE_READINESS);
+}
+
 static bool view_take(struct probe_view *view, struct kubelet_probe *probe)
 {
     struct kubelet_container *c = probe->container;
     struct kubelet_pod *pod = c->pod;
     pthread_mutex_lock(&pod->lock);
-    bool wanted = probe->active && pod->object && c->now.id && !c->killing &&
-                  probe->attempt == c->now.attempt && (probe->kind == PROBE_STARTUP || c->started);
+    bool wanted = is_heeded(probe) && pod->object && c->now.id && probe->attempt == c->now.attempt &&
+                  (probe->kind == PROBE_STARTUP || c->started);
     if (wanted)
         *view =
             (struct probe_view){json_incref(pod->object), mem_strdup(c->now.id),
@@ -252,7 +259,7 @@ int64_t probe_task(struct task *task)
     bool excused = verdict >= SICK && is_frozen(&view);
     bool changed = false, current, active, started;
     pthread_mutex_lock(&c->pod->lock);
-    current = probe->active && view.attempt == probe->attempt && !c->killing && !excused;
+    current = is_heeded(probe) && view.attempt == probe->attempt && !excused;
     if (current && !early && verdict != UNKNOWN)
         changed = record(probe, definition, verdict != SICK);
     active = probe->active;

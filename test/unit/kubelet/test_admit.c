@@ -36,6 +36,7 @@ static void test_labels_and_taints(void **state)
     expect(view, "'spec':{'tolerations':[{'key':'x','operator':'Exists'}]}", "");
     expect(view, "'metadata':{'labels':{'kubernetes.io/os':'windows'}}",
            "PodOSSelectorNodeLabelDoesNotMatch");
+    expect(view, "'spec':{'os':{'name':'windows'}}", "PodOSNotSupported");
 }
 
 static void test_pressure(void **state)
