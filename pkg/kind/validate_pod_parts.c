@@ -1,6 +1,6 @@
 /*
  * Parts of a Pod's spec that stored objects may have wrong: the claims of ephemeral volumes, the volumes of
- * variables, and options for Windows. No Pod runs with such a fault, but what has one can still be labelled,
+ * variables, the name of the host, and options for Windows. What has such a fault can still be labelled,
  * scaled and deleted.
  */
 #include "kind/validate_pod_parts.h"
@@ -13,6 +13,7 @@
 
 #define CREDENTIAL_SPEC_MAX (64 * 1024)
 #define DOMAIN_MAX 255
+#define HOSTNAME_MAX 64
 #define USER_MAX 104
 
 static void check_claim_templates(struct field_errors *errors, const struct where *at, const json_t *volumes,
@@ -128,29 +129,45 @@ static void check_each_container(struct field_errors *errors, const struct where
                       "hostNetwork must be true if pod contains any hostProcess containers");
 }
 
-/* Goes down to the spec of a Pod, by the members that lead there in any kind. */
+static void check_hostname(struct field_errors *errors, const struct where *spec_at, const json_t *spec)
+{
+    const struct where *at = AT(spec_at, "hostnameOverride");
+    const char *name = json_str(spec, "hostnameOverride");
+    if (name && json_bool_at(spec, "setHostnameAsFQDN"))
+        error_forbidden(errors, at, "may not be specified when setHostnameAsFQDN is true");
+    if (name && json_bool_at(spec, "hostNetwork"))
+        error_forbidden(errors, at, "may not be specified when hostNetwork is true");
+    if (name && strlen(name) > HOSTNAME_MAX)
+        error_too_long(errors, at, HOSTNAME_MAX);
+}
+
+/* Goes down from value to the spec of a Pod, by the members that lead there in any kind. Name and owners are
+ * object's. */
 static void check_below(struct field_errors *errors, const struct where *at, const json_t *value,
-                        const char *pod)
+                        const json_t *object)
 {
     static const char *const ways[] = {"spec", "template", "jobTemplate", NULL};
-    if (json_object_get(value, "containers")) {
-        check_claim_templates(errors, AT(at, "volumes"), json_object_get(value, "volumes"), pod);
-        check_each_container(errors, at, value);
+    if (!json_object_get(value, "containers")) {
+        for (const char *const *way = ways; *way; way++)
+            if (json_object_get(value, *way))
+                check_below(errors, AT(at, *way), json_object_get(value, *way), object);
         return;
     }
-    for (const char *const *way = ways; *way; way++)
-        if (json_object_get(value, *way))
-            check_below(errors, AT(at, *way), json_object_get(value, *way), at ? "" : pod);
+    const char *pod =
+        json_at(object, "spec", "containers") ? json_str_or_empty(object, "metadata", "name") : "";
+    check_claim_templates(errors, AT(at, "volumes"), json_object_get(value, "volumes"), pod);
+    check_each_container(errors, at, value);
+    /* Pods do run with this fault, so an owner that is stored with it goes on making them. */
+    if (!json_array_size(json_at(object, "metadata", "ownerReferences")))
+        check_hostname(errors, at, value);
 }
 
 void check_pod_parts(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     struct field_errors before = {0};
-    const char *pod =
-        json_at(object, "spec", "containers") ? json_str_or_empty(object, "metadata", "name") : "";
     if (old)
-        check_below(&before, NULL, old, pod);
+        check_below(&before, NULL, old, object);
     if (!before.count)
-        check_below(errors, NULL, object, pod);
+        check_below(errors, NULL, object, object);
     field_errors_free(&before);
 }
