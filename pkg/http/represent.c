@@ -89,7 +89,7 @@ static json_t *table_new(const struct represent *represent, bool with_columns)
     json_set_str(table, "apiVersion", meta_version(represent));
     json_object_set_new(table, "metadata", json_object());
     json_object_set_new(table, "columnDefinitions",
-                        with_columns ? table_columns(represent->kind) : json_array());
+                        with_columns ? table_columns(represent->kind) : json_null());
     return table;
 }
 

@@ -402,7 +402,7 @@ static void test_a_watch_sees_changes(void **state)
     watch_until(&json, "{\"type\":\"DELETED\"");
     watch_until(&table, "\"kind\":\"Table\"");
     watch_until(&table, "\"columnDefinitions\":[{");
-    watch_until(&table, "\"columnDefinitions\":[]"); /* the second event repeats no columns */
+    watch_until(&table, "\"columnDefinitions\":null"); /* the second event repeats no columns */
     watch_until(&protobuf, "DELETED");
     const unsigned char *p = (const unsigned char *)protobuf.body.data;
     size_t first = (size_t)p[0] << 24 | (size_t)p[1] << 16 | (size_t)p[2] << 8 | p[3];
