@@ -6,6 +6,7 @@ kind: Pod
 metadata: {name: parts}
 spec:
   terminationGracePeriodSeconds: 0
+  securityContext: {fsGroup: 123}
   initContainers:
     - name: links
       image: katena.local/busybox:1
@@ -44,6 +45,7 @@ found
 found
 1"
 wait_equal 30 "$wanted" seen
+check_equal "$(k exec parts -c good -- stat -c %g /new/x)" 123
 # The same again for the next run of the container.
 k exec parts -c good -- sh -c 'rm /new/x; touch /data/stop'
 wait_equal 30 1 k get pod parts -o 'jsonpath={.status.containerStatuses[?(@.name=="good")].restartCount}'
