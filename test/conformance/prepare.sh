@@ -90,7 +90,7 @@ conformance_images() {
     pack busybox:1.37.0-1 sh
     pack hostpathplugin:v1.16.1 sh # without the driver: the tests of claims that need no kubelet only let it sleep
     ln -sf bash "$root/bin/sh"
-    rootfs_add "$root" dig nslookup getent curl nc.openbsd printenv ip ss nsenter # busybox's nsenter starts its own programs, not the host's
+    rootfs_add "$root" dig nslookup getent curl nc.openbsd dd printenv ip ss nsenter # busybox's nsenter starts its own programs, not the host's
     pack jessie-dnsutils:1.7 sh
     rootfs_add "$root" conntrack
     pack distroless-iptables:v0.8.9 sh
