@@ -55,3 +55,9 @@ k wait --for condition=Ready --timeout 120s pod/three
 k exec three -- cat /v/file | grep -x kept
 k delete pod three
 k delete pvc,pv blank taken
+
+# A raw device is not for volumeMounts.
+{ volume raw "$blank" | sed 's/^spec: {/&volumeMode: Block, /; s/^  local:/  volumeMode: Block\n&/'; pod four raw; } | k create -f -
+wait_equal 120 CreateContainerConfigError k get pod four -o 'jsonpath={.status.containerStatuses[0].state.waiting.reason}'
+k delete pod four
+k delete pvc,pv raw

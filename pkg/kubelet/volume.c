@@ -271,6 +271,11 @@ static int add_mount(struct pod_mounts *mounts, const json_t *pod, const json_t 
     char *path = contents_path(pod_dir, kind, volume);
     if (!path)
         return err_set(err, ERR_INVALID, "volume \"%s\" is not there", name);
+    if ((kind == CLAIM || kind == OWN_CLAIM) && claim_volume_is_device(path)) {
+        free(path);
+        return err_set(err, ERR_INVALID, "volume \"%s\" is a block device, but is specified in volumeMounts",
+                       name);
+    }
     struct buf sub buf_auto = BUF_INIT;
     if (json_str(mount, "subPathExpr"))
         fields_expand(&sub, json_str(mount, "subPathExpr"), env);
