@@ -42,6 +42,7 @@ class Run(NamedTuple):
     date: str
     names: dict[str, str]  # of all other tests, run or not, with the texts by which ginkgo chooses them
     results: list[Result]
+    note: str
 
 
 def is_other(spec: dict) -> bool:
@@ -50,10 +51,11 @@ def is_other(spec: dict) -> bool:
 
 
 def read_run(report: Path) -> Run:
-    """Its folder is named TIME-COMMIT."""
+    """Its folder is named TIME-COMMIT. What a reader has to know of it can be put into a file `note` there."""
     suite = json.loads(report.read_text())[0]
     names = {name_of(spec): text_of(spec) for spec in suite["SpecReports"] if is_other(spec)}
-    return Run(report.parent.name.split("-", 1)[1], suite["StartTime"][:10], names, list(results(suite)))
+    note = report.with_name("note").read_text().strip() if report.with_name("note").exists() else ""
+    return Run(report.parent.name.split("-", 1)[1], suite["StartTime"][:10], names, list(results(suite)), note)
 
 
 def reason(table: str, name: str) -> str | None:
@@ -110,7 +112,7 @@ def section(runs: list[Run], last: dict[str, tuple[Run, Result]], left_out: dict
     counts = Counter((group_of(name), state) for name, state in states.items())
     for group in sorted({group for group, _ in counts}):
         text += f"| {group} | {' | '.join(str(counts[group, state]) for state in (*STATES, 'left out'))} |\n"
-    text += origins(runs, last)
+    text += origins(runs, last) + "".join(f"\n{run.note}\n" for run in runs if run.note)
     failed = [result.name for result in found if result.state == "failed"]
     text += names_by_reason("Failed", {name: reason("failing", name) or "**No reason is known.**" for name in failed})
     text += counts_by_reason("Skipped, in their own words", [one.why for one in found if one.state == "skipped"])
