@@ -9,12 +9,21 @@ import re
 import subprocess
 import sys
 import textwrap
+import tomllib
 from collections import Counter, defaultdict
 from pathlib import Path
 from typing import NamedTuple
 
-import tomllib
-from report import OTHERS_HEADING, STATES, Result, group_of, name_of, print_results, results, text_of
+from report import (
+    OTHERS_HEADING,
+    STATES,
+    Result,
+    group_of,
+    name_of,
+    print_results,
+    results,
+    text_of,
+)
 
 CHOICE = tomllib.loads(Path(__file__).with_name("others.toml").read_text())
 
