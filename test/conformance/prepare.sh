@@ -98,7 +98,7 @@ conformance_images() {
     printf '%s\n' user-defined-in-image:x:1000: group-defined-in-image:x:50000:user-defined-in-image >>"$root/etc/group"
     install -t "$root" "$CONFORMANCE/agnhost" "$source"/agnhost/porter/localhost.{crt,key} "$source"/nautilus/html/*
     ln -s agnhost "$root/agnhost-2"
-    mkdir "$root/uploads"
+    mkdir -m 1777 "$root/uploads" "$root/var/tmp"
     registry_add "$root/var/registry/pause" testing "$work/images/pause-3.10.1.tar"
     for name in agnhost:2.55 agnhost:2.59; do IMAGE_ENTRYPOINT=/agnhost pack $name pause; done
     IMAGE_ENTRYPOINT=/agnhost pack nautilus:1.7 test-webserver
