@@ -58,4 +58,11 @@ check_equal "$(k exec server -c c -- ls /data)" kept
 check_contains "$(k exec server -c c -- cat /var/run/secrets/kubernetes.io/serviceaccount/namespace)" "$NS"
 check_contains "$(k events --for pod/server)" "Pod sandbox changed, it will be killed and re-created."
 wait_equal 20 Failed k get pod once -o 'jsonpath={.status.phase}'
+
+echo "what a power cut has ended did not crash, so it does not pause"
+cut_power
+node_start
+wait_equal 60 "2 Running" restarts
+wait_equal 20 hello k logs server -c c
+check_equal "$(k get events --field-selector reason=BackOff -o name)" ""
 k delete pod server once --grace-period=1

@@ -110,7 +110,7 @@ void kubelet_adopt_states(struct kubelet_pod *pod, const json_t *object)
             instance_clear(&c->last);
             c->last = c->now;
             c->now = adopted->instance;
-            c->restarts = c->crashes = adopted->restarts;
+            c->restarts = adopted->restarts; /* not its crashes: each power cut has been one of them */
         } else if (c && (!c->last.id || adopted->instance.attempt > c->last.attempt)) {
             instance_clear(&c->last);
             c->last = adopted->instance;
