@@ -43,8 +43,11 @@ def create_all(objects, clients=8):
 
 def watch(path, query="", since=None):
     """The answer to a watch from now on, or since a list; a line for each event."""
-    version = (since or call("GET", f"{path}?limit=1"))["metadata"]["resourceVersion"]
-    connection = connect()
+    connection = connect()  # this thread's may have been idle for too long
+    if not since:
+        connection.request("GET", f"{path}?limit=1")
+        since = json.load(connection.getresponse())
+    version = since["metadata"]["resourceVersion"]
     connection.request("GET", f"{path}?watch=1&resourceVersion={version}&{query}")
     return connection.getresponse()
 
