@@ -327,6 +327,19 @@ int64_t kubelet_node_task(struct task *task)
     return clock_mono_us() + RETRY_US;
 }
 
+/* Whether a list of resources differs from another in an extended one that this has. */
+static bool lacks_extended(const json_t *list, const json_t *other)
+{
+    const char *name;
+    json_t *amount;
+    json_object_foreach((json_t *)other, name, amount)
+    {
+        if (strchr(name, '/') && !json_equal(amount, json_object_get(list, name)))
+            return true;
+    }
+    return false;
+}
+
 static void on_node(void *arg, enum client_event event, const json_t *node)
 {
     struct kubelet *k = arg;
@@ -334,8 +347,9 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
     if (!there || strcmp(kube_name(node), k->node_name) != 0)
         return;
     csi_check_node(k->csi, node);
-    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0 ||
-        !json_equal(json_at(node, "status", "capacity"), json_at(node, "status", "allocatable")))
+    const json_t *has = json_at(node, "status", "capacity"), *gives = json_at(node, "status", "allocatable");
+    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0 || lacks_extended(gives, has) ||
+        lacks_extended(has, gives))
         pool_schedule(k->pool, &k->node_task, 0);
 }
 
