@@ -42,15 +42,15 @@ struct api_list {
     char *namespace; /* "" for all */
     char *only_name; /* from a selector on metadata.name; NULL for all */
     struct selector *labels, *fields;
-    char *telltale; /* of one of them; NULL: none */
-    bool of_labels;
-    bool narrowed;         /* instead of the iterator, … */
-    struct list_keys keys; /* … these are walked */
+    struct list_keys keys; /* that an index has given */
     size_t key_at;
     struct list_index *making; /* of what the iterator walks; NULL: none */
-    bool ahead_may_match;      /* as that says */
-    bool tied_only;            /* list_only_tied, … */
-    char *told_namespace;      /* … and that of the last item */
+    char *telltale;            /* of one of them; NULL: none */
+    bool of_labels;
+    bool narrowed;        /* keys are walked instead of the iterator */
+    bool ahead_may_match; /* as the index that is being made says */
+    bool tied_only;       /* list_only_tied, … */
+    char *told_namespace; /* … and that of the last item */
     struct list_past past;
     size_t past_at;
     bool indexed; /* the iterator walks an index, over kinds and namespaces */
