@@ -3,7 +3,7 @@
 # The first release.
 RELEASE_FIRST=f193381d7f5d48a46a8b984b4be437bfc899568f
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=bd95dee6c6b53291021179480dafc9131b5b2c01
+RELEASE_NEWEST=22a865e9238fc88228cf62793f781b1bd630cfe0
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
