@@ -1,5 +1,5 @@
 # A first node whose clock was hours ahead when it began, and is right now: clients trust its certificates, and other nodes
-# join, vote, and come back. So does a member whose clock was ahead while it was alone.
+# join, vote, and come back. So does a member whose clock was ahead while it was alone, and so do all when all clocks go back.
 trap members_finish EXIT
 gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/history/clock.c"
 head -c 8 /dev/zero >ahead
@@ -40,3 +40,14 @@ early() { mkatena 1 chain log configmaps/early --oneline | wc -l; }
 wait_equal 30 1 early
 for i in 1 3; do write $i; done
 check_equal "$(early)" 1 # it came back as it was, and once
+echo "all clocks go back behind the last block"
+member_end 1 TERM
+for i in 1 2; do KATENA=$PWD/early member_start $i; done
+clock_ahead 3
+wait_for 30 write 1
+clock_ahead 0
+for i in 1 2 3; do wait_for 30 write $i; done
+grep -q "the clock is 1[01]... s behind the chain" "$(member_log 2)"
+member_end 2 TERM
+member_start 2
+for i in 2 3; do write $i; done

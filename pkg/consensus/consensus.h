@@ -110,6 +110,7 @@ enum consensus_event_type {
 struct consensus_event {
     enum consensus_event_type type;
     int64_t now_us;      /* wall clock */
+    int64_t steady_us;   /* since the machine started: a clock that nobody sets */
     struct tx *tx;       /* owned by consensus from here on, whatever the outcome */
     void *token;         /* comes back in the answer */
     bool more;           /* another submission follows at once: they go to the producer together */
@@ -176,12 +177,16 @@ struct consensus_update {
     /* A delay function to be evaluated (vdf.h), on whatever thread has time: its result comes back as
      * CONSENSUS_EVALUATED. A later one takes the place of one that is not finished. NULL: none. */
     const struct consensus_evaluate *evaluate;
-    int64_t wake_us; /* when to tick at the latest; INT64_MAX: no need */
+    int64_t wake_us; /* when to tick at the latest, by the clock that the core goes by; INT64_MAX: no need */
 };
 
 /* 0, or an error of the store; *out is valid in any case. */
 int consensus_step(struct consensus *c, const struct consensus_event *event, struct consensus_update *out,
                    struct err *err);
+
+/* 0 where the last step went by the wall clock. Where that is behind what a quorum has agreed on, the core
+ * goes by a spare clock, which is so much ahead of the steady one. */
+int64_t consensus_spare_lead_us(const struct consensus *c);
 
 /* Transactions that wait for a block. */
 size_t consensus_pending(const struct consensus *c);

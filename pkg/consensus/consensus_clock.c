@@ -30,8 +30,9 @@ static void slots_forget(struct consensus *c)
 
 static void rounds_forget(struct consensus *c)
 {
-    if (c->attest_from <= c->round)
-        c->attest_from = c->round + 1;
+    uint64_t attested = c->round < c->attest_until ? c->round : c->attest_until;
+    if (c->attest_from <= attested)
+        c->attest_from = attested + 1;
     c->round = c->seen_round = c->middle_round = c->repeated_round = c->started_round = 0;
     c->pace = (struct pace){0};
 }

@@ -3,6 +3,7 @@
  *
  *   consensus.c             life, the dispatch of a step, when to wake
  *   consensus_clock.c       a clock that is hours ahead for a while
+ *   consensus_spare.c       a clock that is behind what a quorum has agreed on
  *   consensus_out.c         what an update carries: answers, messages, blames; who waits for an answer
  *   consensus_flight.c      what is on its way to the disk, and the head that comes of it
  *   consensus_chain.c       the block tree, bodies of other branches, the choice of the next thing to write
@@ -86,8 +87,9 @@ struct node {
     uint8_t key[TX_KEY_SIZE];
     bool up;
     bool equivocated;
-    int64_t distance_us;  /* its usual round trip; 0: not worth mentioning */
-    uint64_t voted_round; /* the latest in which it has voted for a checkpoint */
+    int64_t distance_us;        /* its usual round trip; 0: not worth mentioning */
+    uint64_t voted_round;       /* the latest in which it has voted for a checkpoint */
+    int64_t agreed_us, lead_us; /* as in struct spare, by its word alone */
     /* The newest block that it said to have, and how far its chain is ours. */
     uint64_t have_height, common_height;
     uint8_t have[HASH_SIZE];
@@ -171,6 +173,12 @@ struct pace {
     int64_t grace_until_us; /* votes are waited for that long; 0: no quorum has spoken yet */
 };
 
+/* The clock that stands in for one that is behind the chain. */
+struct spare {
+    int64_t agreed_us; /* others have justified a checkpoint of that time */
+    int64_t lead_us;   /* of the steady clock; 0: the wall clock will do */
+};
+
 struct consensus {
     struct consensus_settings settings;
     struct validator_chain chain;
@@ -180,6 +188,7 @@ struct consensus {
     uint8_t secret_key[64];
     int64_t now_us;    /* of the step at hand */
     int64_t others_us; /* another one's clock has come that far */
+    struct spare spare;
 
     /* The head and what is derived from it. */
     struct block_header genesis, head;
@@ -308,6 +317,11 @@ void clock_follow(struct consensus *c, int64_t now_us);
 void clock_heard(struct consensus *c, int64_t time_us);
 /* Whether that was about as late as a round; true of who needs no others. */
 bool clock_is_shared(const struct consensus *c, uint64_t round);
+
+/* ---- consensus_spare.c ---- */
+
+/* The time that a step goes by: the event's, unless that is too early for the chain. */
+int64_t spare_time_us(struct consensus *c, const struct consensus_event *event);
 
 /* ---- consensus_out.c ---- */
 

@@ -40,6 +40,8 @@ void ledger_close(struct ledger *ledger);
 /* How far the chain's time is ahead of the clock, since its first node's was when it began. All members have
  * to know. */
 int64_t ledger_ahead_us(const struct ledger *ledger);
+/* The chain's time. It is further ahead yet while the clock is behind what is final. */
+int64_t ledger_clock_us(const struct ledger *ledger);
 
 const uint8_t *ledger_chain_id(const struct ledger *ledger);    /* TX_ID_SIZE bytes */
 const uint8_t *ledger_node_public(const struct ledger *ledger); /* TX_KEY_SIZE bytes */

@@ -1,14 +1,17 @@
 /*
- * The clock that the core goes by: this machine's, or one that is ahead of it.
+ * The clock that the chain goes by: this machine's, or one that is ahead of it.
  *
  * A node whose clock was ahead when it made its chain has blocks of a time that is still to come when the
  * clock is right. Nodes do not look at blocks from the future, so nobody could join for as long as the clock
  * was ahead, be it years. Instead the chain's time goes on from where it is. A node that is the only member
  * follows its own head; whoever joins is told how far ahead the cluster is (struct ledger_options).
+ *
+ * Where clocks go back later, among several members, the core has a spare one (consensus_spare_lead_us).
  */
 #include "ledger/ledger_internal.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 
 #define AHEAD_MIN_US (1000 * 1000) /* a head may be ahead a little without that */
 
@@ -17,9 +20,29 @@ int64_t ledger_ahead_us(const struct ledger *ledger)
     return atomic_load_explicit(&ledger->ahead_us, memory_order_relaxed);
 }
 
-int64_t ledger_clock_us(const struct ledger *ledger)
+int64_t ledger_wall_us(const struct ledger *ledger)
 {
     return clock_wall_us() + ledger_ahead_us(ledger);
+}
+
+int64_t ledger_clock_us(const struct ledger *ledger)
+{
+    int64_t lead_us = atomic_load_explicit(&ledger->spare_lead_us, memory_order_relaxed);
+    return lead_us ? clock_mono_us() + lead_us : ledger_wall_us(ledger);
+}
+
+void ledger_clock_stepped(struct ledger *ledger)
+{
+    int64_t lead_us = consensus_spare_lead_us(ledger->core);
+    int64_t before_us = atomic_load_explicit(&ledger->spare_lead_us, memory_order_relaxed);
+    if (lead_us == before_us)
+        return;
+    atomic_store(&ledger->spare_lead_us, lead_us);
+    if (!lead_us)
+        log_info("ledger", "the clock is no longer behind the chain");
+    else if (!before_us)
+        log_warn("ledger", "the clock is %lld s behind the chain, whose time goes on from where it is",
+                 (long long)((ledger_clock_us(ledger) - ledger_wall_us(ledger)) / 1000000));
 }
 
 void ledger_clock_follow(struct ledger *ledger, int64_t head_time_us)

@@ -37,9 +37,11 @@ static void step(struct ledger *ledger, struct consensus_event *event, struct co
     struct err err = {0};
     if (ledger->only_member)
         ledger_clock_follow(ledger, consensus_head(ledger->core)->time_us);
-    event->now_us = ledger_clock_us(ledger);
+    event->now_us = ledger_wall_us(ledger);
+    event->steady_us = clock_mono_us();
     if (consensus_step(ledger->core, event, update, &err) < 0)
         log_error("ledger", "%s", err.message);
+    ledger_clock_stepped(ledger);
     ledger->core_wake_us = update->wake_us;
 }
 
@@ -487,7 +489,7 @@ int ledger_core_start(struct ledger *ledger, struct err *err)
         .record = record.len ? record.data : NULL,
         .record_len = record.len,
         .settings = CONSENSUS_SETTINGS_DEFAULT,
-        .now_us = ledger_clock_us(ledger),
+        .now_us = ledger_wall_us(ledger),
     };
     memcpy(options.secret_key, ledger->secret_key, sizeof(options.secret_key));
     rc = consensus_new(&ledger->core, &options, err);

@@ -190,9 +190,10 @@ struct ledger {
     _Atomic int64_t shown_until_us; /* monotonic */
     char *shown_path, *marks_path;
 
-    _Atomic int64_t newest_us; /* of all positions that anybody was told */
-    _Atomic int64_t ahead_us;  /* the core's clock, of this machine's */
-    bool only_member;          /* the core's thread's */
+    _Atomic int64_t newest_us;     /* of all positions that anybody was told */
+    _Atomic int64_t ahead_us;      /* the core's clock, of this machine's */
+    _Atomic int64_t spare_lead_us; /* consensus_spare_lead_us */
+    bool only_member;              /* the core's thread's */
     _Atomic uint64_t branch;
     _Atomic uint64_t final_height;
     _Atomic uint64_t outrun_height; /* consensus_outrun, as of the last round */
@@ -229,7 +230,9 @@ struct ledger {
 };
 
 /* ledger_clock.c */
-int64_t ledger_clock_us(const struct ledger *ledger);
+int64_t ledger_wall_us(const struct ledger *ledger); /* what the core is told */
+/* Takes over the clock by which the core has made a step. */
+void ledger_clock_stepped(struct ledger *ledger);
 /* Sets it by the head, where this node is the only member. */
 void ledger_clock_follow(struct ledger *ledger, int64_t head_time_us);
 

@@ -5,7 +5,6 @@
  */
 #include "merge/orphans_internal.h"
 
-#include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
@@ -143,7 +142,7 @@ static enum replay_author author_of(const struct orphan_history *history, const 
 {
     json_auto_t *name = writer_name(history->writer, history->part->tx->user);
     int64_t own_us = history->writer->time_us, other_us = json_int_or(0, step, "time");
-    int64_t latest_us = clock_wall_us() + ledger_ahead_us(history->server->ledger) + AHEAD_US;
+    int64_t latest_us = ledger_clock_us(history->server->ledger) + AHEAD_US;
     if (!json_equal(name, json_object_get(step, "writer")) || own_us == other_us || own_us > latest_us ||
         other_us > latest_us)
         return REPLAY_BY_OTHER;

@@ -96,7 +96,7 @@ static bool is_switching(const struct api_renewals *r)
 
 static struct renewal_moment clocks_now(const struct api_renewals *r)
 {
-    return (struct renewal_moment){.chain_us = clock_wall_us() + ledger_ahead_us(r->server->ledger),
+    return (struct renewal_moment){.chain_us = ledger_clock_us(r->server->ledger),
                                    .mono_us = clock_mono_us()};
 }
 

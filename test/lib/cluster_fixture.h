@@ -17,8 +17,9 @@
 
 #define CLUSTER_MAX 8
 #define CLUSTER_TOKENS_MAX 512
-#define CLUSTER_DELAY_US 1000 /* of a message */
-#define CLUSTER_DISK_US 500   /* of a write */
+#define CLUSTER_DELAY_US 1000           /* of a message */
+#define CLUSTER_BOOT_US TX_FIXTURE_TIME /* when the steady clocks began */
+#define CLUSTER_DISK_US 500             /* of a write */
 
 struct cluster_message {
     int64_t at_us;
@@ -116,7 +117,9 @@ static inline void cluster_take(struct cluster *c, uint32_t index, const struct 
     }
     if (u->evaluate)
         n->evaluate = *u->evaluate;
-    n->wake_us = u->wake_us == INT64_MAX ? INT64_MAX : u->wake_us - n->ahead_us;
+    int64_t lead_us = consensus_spare_lead_us(n->core);
+    int64_t ahead_us = lead_us ? lead_us - CLUSTER_BOOT_US : n->ahead_us;
+    n->wake_us = u->wake_us == INT64_MAX ? INT64_MAX : u->wake_us - ahead_us;
 }
 
 static inline void cluster_step(struct cluster *c, uint32_t index, struct consensus_event event)
@@ -124,6 +127,7 @@ static inline void cluster_step(struct cluster *c, uint32_t index, struct consen
     struct consensus_update update;
     struct err err;
     event.now_us = c->now_us + c->nodes[index].ahead_us;
+    event.steady_us = c->now_us - CLUSTER_BOOT_US;
     int rc = consensus_step(c->nodes[index].core, &event, &update, &err);
     if (rc)
         fprintf(stderr, "node %u: %s\n", index, err.message);

@@ -16,8 +16,10 @@ for node in 1 2; do
     wait_for 180 has_ticked
 done
 fault_short 2
-fault_clocks 3
-wait_for 180 has_ticked
+for jump in 3 -3; do
+    fault_clocks $jump
+    wait_for 180 has_ticked
+done
 
 echo "node 3 is lost for good, with what katena capacity foretells"
 nk 1 cordon node1

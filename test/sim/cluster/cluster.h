@@ -9,7 +9,8 @@
  *             are killed close their connections, machines that lose power do not
  *   disk      a write takes time and happens whole or, in a crash, perhaps not; some writes fail
  *   edge      what the ledger and the API do around the core: ticks, the store, and for each orphan: submit
- * it again as it is, else in a rebased form, else report the conflict clocks    are off by a fixed amount
+ *             it again as it is, else in a rebased form, else report the conflict
+ *   clocks    are off by a fixed amount, and in some worlds all are set back
  *   liars     run the core, too, but say other things than it wants them to
  *
  * A world runs phases of trouble, is healed, and has to converge and fall silent. cluster_check.c holds the
@@ -79,6 +80,7 @@ struct cluster_options {
     bool bare;        /* no validators in the genesis: the genesis' producer alone */
     bool aggregates;  /* votes for certificates are added up */
     bool lost;        /* half of the nodes declare one of the others lost */
+    bool back;        /* all clocks are set back by hours, and right again */
     bool deep;        /* branches part long after the last final block */
     int trace;        /* 1: what happens, 2: messages too */
     enum cluster_mutation mutation;
@@ -141,7 +143,7 @@ struct cluster_node {
     bool replaced;       /* by one with a new key */
     bool asks_from_head; /* as cluster_ask.c has it */
     uint32_t incarnation;
-    int64_t skew;
+    int64_t skew, set_back_us;
     struct chain_store store;
     const struct cluster_program *program;
     struct consensus *core;

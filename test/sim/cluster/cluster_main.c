@@ -1,6 +1,6 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
- * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--aggregates] [--cost]; see
- * cluster.h. */
+ * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] [--cost];
+ * see cluster.h. */
 #include "cluster.h"
 
 #include "base/rand.h"
@@ -31,19 +31,19 @@ struct arguments {
     int64_t skew_us; /* at most that in place of what the seed says; -1: as it says */
     int trace;
     bool cost;
-    bool far, starved, lost;
+    bool far, starved, lost, back;
     struct cluster_program earlier; /* zeros: none */
     bool aggregates;
 };
 
 static int usage(const char *program)
 {
-    fprintf(
-        stderr,
-        "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
-        "[--skew-ms N] "
-        "[--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--aggregates] [--cost]\nmutations:",
-        program);
+    fprintf(stderr,
+            "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
+            "[--skew-ms N] "
+            "[--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] "
+            "[--cost]\nmutations:",
+            program);
     for (size_t i = 1; i < sizeof(mutations) / sizeof(mutations[0]); i++)
         fprintf(stderr, " %s", mutations[i]);
     fputc('\n', stderr);
@@ -71,6 +71,8 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->aggregates = true;
         } else if (strcmp(argv[i], "--lost") == 0) {
             a->lost = true;
+        } else if (strcmp(argv[i], "--back") == 0) {
+            a->back = true;
         } else if (strcmp(argv[i], "--far") == 0) {
             a->far = true;
         } else if (strcmp(argv[i], "--starved") == 0) {
@@ -144,6 +146,7 @@ static struct cluster_options options_draw(const struct arguments *a, uint64_t s
     if (o.deep) /* long branches are to be fetched and written in time */
         o.write_max_us = 3000;
     o.trace = a->trace;
+    o.back = a->back;
     if (a->earlier.step) { /* two nodes of the first release may never find where deep branches part */
         o.earlier = &a->earlier;
         o.deep = o.evaluates = false;

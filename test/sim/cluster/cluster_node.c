@@ -8,7 +8,12 @@
 
 int64_t cluster_local_time(const struct cluster_world *w, const struct cluster_node *node)
 {
-    return w->now + node->skew;
+    return w->now + node->skew - node->set_back_us;
+}
+
+static int64_t steady_time(const struct cluster_world *w)
+{
+    return w->now - CLUSTER_BEGINNING_US;
 }
 
 uint32_t cluster_node_of_key(const struct cluster_world *w, const uint8_t key[TX_KEY_SIZE])
@@ -144,7 +149,8 @@ static void wake_at(struct cluster_world *w, struct cluster_node *node, int64_t 
     node->wake_stamp++;
     if (wake_us == INT64_MAX)
         return;
-    int64_t delay = wake_us - cluster_local_time(w, node);
+    int64_t lead_us = node->program == &cluster_this_program ? consensus_spare_lead_us(node->core) : 0;
+    int64_t delay = wake_us - (lead_us ? steady_time(w) + lead_us : cluster_local_time(w, node));
     if (delay < 0)
         delay = 0;
     node_at(w, node, delay + 1 + cluster_draw(w, 100), EVENT_WAKE, node->wake_stamp);
@@ -170,6 +176,7 @@ static void step(struct cluster_world *w, struct cluster_node *node, struct cons
     struct consensus_update update;
     struct err err = {0};
     event->now_us = cluster_local_time(w, node);
+    event->steady_us = steady_time(w);
     int64_t began = w->o.verify_each ? cpu_ns() : 0;
     int rc = node->program->step(node->core, event, &update, &err);
     if (w->o.verify_each)

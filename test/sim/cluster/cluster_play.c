@@ -10,6 +10,7 @@
 #define ALONE_US 2000000  /* one that is alone answers */
 #define CONVERGE_US 10000000
 #define IDLE_US 10000000
+#define SET_BACK_US INT64_C(10800000000)
 #define LONG_BLOCKS 90
 #define DEEP_BLOCKS 100
 
@@ -453,6 +454,20 @@ static void phase_play(struct cluster_world *w, enum phase phase)
     w->o.write_fails = write_fails;
 }
 
+/* One clock after the other is set, that of some while they are off. */
+static void clocks_set(struct cluster_world *w, int64_t back_us)
+{
+    cluster_trace(w, "phase: clocks are set %s", back_us ? "back" : "right");
+    for (uint32_t i = 0; i < w->o.nodes && !w->failed; i++) {
+        if (w->nodes[i].up && cluster_draw(w, 2))
+            cluster_crash(w, &w->nodes[i], cluster_draw_us(w, 20000, 3000000));
+        w->nodes[i].set_back_us = back_us;
+        traffic(w, cluster_draw_us(w, 0, 1000000), 30);
+    }
+    all_up(w);
+    traffic(w, 1000000, 20);
+}
+
 /* A cluster grows from one node, validator by validator. */
 static void grow(struct cluster_world *w)
 {
@@ -486,6 +501,8 @@ bool cluster_play(struct cluster_world *w)
     if (w->o.phases)
         phases = w->o.phases;
     for (unsigned i = 0; i < phases && !w->failed; i++) {
+        if (w->o.back)
+            clocks_set(w, i % 2 ? 0 : SET_BACK_US);
         phase_play(w, cluster_draw(w, PHASES));
         cluster_check_answered(w);
         all_up(w);

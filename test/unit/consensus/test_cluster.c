@@ -3,7 +3,8 @@
 
 #include "cluster_fixture.h"
 
-#define HOUR_US INT64_C(3600000000)
+#define MINUTE_US INT64_C(60000000)
+#define HOUR_US (60 * MINUTE_US)
 
 static int setup(void **state)
 {
@@ -663,6 +664,105 @@ static void test_nothing_is_said_twice_after_a_leap(void **state)
     assert_both_work(c);
 }
 
+static void clocks_set(struct cluster *c, int64_t ahead_us)
+{
+    for (uint32_t i = 0; i < c->count; i++)
+        clock_set(c, i, ahead_us);
+}
+
+static void assert_chain_is_ahead(const struct cluster *c, int64_t least_us, int64_t most_us)
+{
+    for (uint32_t i = 0; i < c->count; i++) {
+        int64_t ahead_us = consensus_head(c->nodes[i].core)->time_us - c->now_us;
+        assert_true(ahead_us >= least_us && ahead_us <= most_us);
+    }
+}
+
+static void test_all_clocks_go_back(void **state)
+{
+    struct cluster *c = *state;
+    clocks_set(c, -3 * HOUR_US);
+    assert_both_work(c);
+    assert_chain_is_ahead(c, -MINUTE_US, 0);
+    clocks_set(c, 0);
+    write_each(c, "right", 2);
+    for (uint32_t i = 0; i < c->count; i++)
+        assert_int_equal(consensus_spare_lead_us(c->nodes[i].core), 0);
+    assert_true(cluster_agrees(c));
+    assert_chain_is_ahead(c, -2000000, 0);
+}
+
+/* Each begins its spare clock at the same block, minutes after the other. The last has missed blocks, and its
+ * clock is not behind what it knows itself. */
+static void test_starts_with_clocks_that_are_behind(void **state)
+{
+    struct cluster *c = *state;
+    uint32_t last = c->count - 1;
+    cluster_kill(c, last);
+    cluster_run(c, 2 * HOUR_US);
+    cluster_submit(c, 0, cluster_create(c, 0, "configmaps", "default", "missed"));
+    cluster_run(c, 3000000);
+    for (uint32_t i = 0; i < last; i++)
+        cluster_kill(c, i);
+    clocks_set(c, -HOUR_US);
+    for (uint32_t i = 0; i < c->count; i++) {
+        cluster_start(c, i);
+        cluster_run(c, 2 * MINUTE_US);
+    }
+    for (uint32_t i = 0; i < c->count; i++)
+        cluster_connect(c, i);
+    assert_both_work(c);
+}
+
+/* The clocks were wrong before, and are right now: the chain's time is ahead until they have passed it. */
+static void test_clocks_catch_up_with_the_chain(void **state)
+{
+    struct cluster *c = *state;
+    clocks_set(c, HOUR_US);
+    write_each(c, "ahead", 2);
+    clocks_set(c, 0);
+    write_each(c, "right", 2);
+    assert_chain_is_ahead(c, HOUR_US - MINUTE_US, HOUR_US);
+    cluster_run(c, HOUR_US + MINUTE_US);
+    assert_both_work(c);
+    assert_chain_is_ahead(c, -MINUTE_US, 0);
+}
+
+/* It makes no difference to the others how far behind it was. */
+static void test_one_clock_is_behind_for_a_while(void **state)
+{
+    struct cluster *c = *state;
+    cluster_kill(c, 0);
+    c->nodes[0].ahead_us = -8760 * HOUR_US;
+    cluster_start(c, 0);
+    write_each(c, "apart", 5);
+    clock_set(c, 0, 0);
+    assert_both_work(c);
+    assert_chain_is_ahead(c, -MINUTE_US, 0);
+}
+
+/* Neither by what it calls justified, nor by the rounds that it speaks in. */
+static void test_a_liar_sets_no_spare_clock(void **state)
+{
+    struct cluster *c = *state;
+    uint64_t round = (uint64_t)((c->now_us + 8760 * HOUR_US) / CONSENSUS_SETTINGS_DEFAULT.round_us);
+    struct consensus_event event = {.type = CONSENSUS_MESSAGE, .peer = c->nodes[3].public_key};
+    event.message = &(struct message){.type = MESSAGE_STATUS, .justified.round = round, .verified = true};
+    cluster_step(c, 0, event);
+    assert_int_equal(consensus_spare_lead_us(c->nodes[0].core), 0);
+
+    clocks_set(c, -3 * HOUR_US);
+    write_each(c, "back", 1);
+    struct vote vote = {.kind = VOTE_ATTESTATION, .round = round};
+    memcpy(vote.chain, c->tx.genesis->header.hash, HASH_SIZE);
+    vote_sign(&vote, c->nodes[3].secret_key);
+    event.message = &(struct message){
+        .type = MESSAGE_VOTES, .votes = mem_dup(&vote, sizeof(vote)), .vote_count = 1, .verified = true};
+    cluster_step(c, 0, event);
+    assert_both_work(c);
+    assert_chain_is_ahead(c, -MINUTE_US, 0);
+}
+
 /* Many blocks on both sides: more than one answer holds, more than are fetched ahead. */
 static void test_long_branches(void **state)
 {
@@ -1278,6 +1378,13 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_nothing_but_blocks_of_the_future, setup_two, teardown),
     cmocka_unit_test_setup_teardown(test_clock_that_leaps, setup_two, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_is_said_twice_after_a_leap, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_all_clocks_go_back, setup_two, teardown),
+    cmocka_unit_test_setup_teardown(test_all_clocks_go_back, setup_five, teardown),
+    cmocka_unit_test_setup_teardown(test_starts_with_clocks_that_are_behind, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_starts_with_clocks_that_are_behind, setup_byzantine, teardown),
+    cmocka_unit_test_setup_teardown(test_clocks_catch_up_with_the_chain, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_one_clock_is_behind_for_a_while, setup_two, teardown),
+    cmocka_unit_test_setup_teardown(test_a_liar_sets_no_spare_clock, setup_byzantine, teardown),
     cmocka_unit_test_setup_teardown(test_long_branches, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_long_branch_of_a_majority_that_voted_nothing, setup_five, teardown),
     cmocka_unit_test_setup_teardown(test_long_branches_without_a_final_block_between, setup_four, teardown),
