@@ -1,5 +1,7 @@
-# Renewals of Leases make no blocks, once the upgrade is finished and while all nodes are there (docs/leases.md).
+# Renewals of Leases make no blocks while all nodes are there, and their programs know how (docs/leases.md).
+. "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
+first_release=$(release_build)
 asked=(1)
 clients() {
     local i configs=()
@@ -16,8 +18,16 @@ shown() { mk 1 get lease operator-9 -o 'jsonpath={.metadata.resourceVersion} {.s
 
 member_start 1
 clients create
-[ "$(blocks)" -ge 30 ] || fail "renewals are not written before the upgrade is finished"
-mkatena 1 upgrade finish
+wait_equal 60 0 blocks
+
+echo "the first release finds the last renewal"
+last=$(shown)
+member_end 1 TERM
+KATENA=$first_release member_start 1
+found=$(shown)
+member_end 1 TERM
+member_start 1
+check_equal "${found#* }" "${last#* }"
 wait_equal 60 0 blocks
 
 echo "a node that has forgotten renewals shows later ones"
@@ -44,3 +54,8 @@ echo "one is away"
 member_end 3 KILL
 asked=(1 2)
 [ "$(blocks)" -ge 30 ] || fail "renewals are not written while a node is away"
+
+echo "it comes back with the first release"
+KATENA=$first_release member_start 3
+wait_for 30 mk 3 get lease operator-9
+[ "$(blocks)" -ge 30 ] || fail "renewals are not written beside the first release"

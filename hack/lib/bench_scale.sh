@@ -146,7 +146,7 @@ scale_idle() {
     local seconds=${IDLE_SECONDS:-120}
     heading "all in use, ten leaders, idle for $seconds s" "all written"
     machine_begin
-    at_machine "$scale_programs/idle.py" "$seconds" "$machine_pid" "$program" "$data" | rows
+    at_machine "$scale_programs/idle.py" "$seconds" "$machine_pid" "$data" | rows
     machine_end
 }
 

@@ -12,10 +12,11 @@
 #include "validator/registry.h"
 #include "watch/watch.h"
 
-#define RENEWALS_LEVEL 3                   /* of the cluster: earlier programs would write over renewals */
+#define RENEWALS_LEVEL 3                   /* earlier programs would write over renewals */
 #define WRITE_AGAIN_US (3 * 1000 * 1000LL) /* after a write that has not come into the chain */
 #define RESPITE_US (10 * 1000 * 1000LL)    /* renewals are written after one has waited in vain */
 #define START_WAIT_S 3
+#define STOP_WAIT_S 1
 
 _Static_assert(RENEWAL_MEMBERS_MAX >= REGISTRY_MAX, "a round has room for all");
 
@@ -39,6 +40,7 @@ struct api_renewals {
     uint64_t branch;
     uint8_t (*members)[TX_KEY_SIZE]; /* NULL: still to be read */
     size_t member_count;
+    bool all_can; /* their programs, as they say */
     struct submission *submissions;
     int64_t respite_until_us;
     uint64_t told_rv; /* the newest renewal that watches were woken for */
@@ -54,8 +56,11 @@ static void read_members(struct api_renewals *r)
     r->member_count = registry_load(&list, ops, snapshot);
     ops->snapshot_end(snapshot);
     r->members = mem_calloc(r->member_count + 1, sizeof(*r->members));
-    for (size_t i = 0; i < r->member_count; i++)
+    r->all_can = true;
+    for (size_t i = 0; i < r->member_count; i++) {
         memcpy(r->members[i], list[i].key, TX_KEY_SIZE);
+        r->all_can &= list[i].program.level >= RENEWALS_LEVEL;
+    }
     free(list);
 }
 
@@ -78,10 +83,17 @@ static bool find_member(struct api_renewals *r, const uint8_t *key, size_t *plac
     return false;
 }
 
+/* Until the upgrade is finished, any node may get a program that shows only what is written. */
+static bool may_go_back(const struct api_renewals *r)
+{
+    return ledger_level(r->server->ledger) < RENEWALS_LEVEL;
+}
+
 static struct renewal_members members_now(struct api_renewals *r)
 {
     struct renewal_members members;
     members.complete = find_member(r, ledger_node_public(r->server->ledger), &members.place);
+    members.complete &= r->all_can || !may_go_back(r);
     members.count = r->member_count;
     for (size_t i = 0; members.complete && i < members.count; i++)
         members.complete =
@@ -223,6 +235,15 @@ static void wake(struct api_renewals *r)
     }
 }
 
+/* The lock is held. */
+static void write_all(struct api_renewals *r)
+{
+    for (size_t i = 0; i < r->shared.table.count; i++)
+        r->shared.table.entries[i].due_us = 0;
+    if (r->shared.table.count)
+        wake(r);
+}
+
 /* ---- the chain ---- */
 
 static bool is_ours(const struct api_renewals *r, const struct resource_key *key)
@@ -276,6 +297,11 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
             forget_members(r);
         note_version(r, &changes[i].object, changes[i].type == STATE_DELETED, !switched);
     }
+    if (!r->members && r->shared.table.count && may_go_back(r)) {
+        read_members(r);
+        if (!r->all_can)
+            write_all(r);
+    }
     pthread_mutex_unlock(&r->shared.lock);
 }
 
@@ -315,24 +341,37 @@ void renewals_start(struct api_server *server)
     pthread_mutex_unlock(&r->shared.lock);
 }
 
-static bool any_unsure(const struct renewal_table *table)
+/* Until no entry is left that is waited for, or the time is over. The lock is held. */
+static void await_none(struct api_renewals *r, bool (*is_awaited)(const struct renewal_entry *), int seconds)
 {
-    for (size_t i = 0; i < table->count; i++)
-        if (table->entries[i].state == RENEWAL_UNSURE)
-            return true;
-    return false;
+    struct timespec until;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += seconds;
+    for (size_t i = 0; i < r->shared.table.count;) {
+        if (!is_awaited(&r->shared.table.entries[i]))
+            i++;
+        else if (pthread_cond_clockwait(&r->changed, &r->shared.lock, CLOCK_MONOTONIC, &until))
+            return;
+        else
+            i = 0;
+    }
+}
+
+static bool is_unsure(const struct renewal_entry *entry)
+{
+    return entry->state == RENEWAL_UNSURE;
+}
+
+static bool was_renewed(const struct renewal_entry *entry)
+{
+    return entry->shown.rv != entry->shown.base;
 }
 
 void renewals_await_sure(struct api_server *server)
 {
     struct api_renewals *r = server->renewals;
-    struct timespec until;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += START_WAIT_S;
     pthread_mutex_lock(&r->shared.lock);
-    while (any_unsure(&r->shared.table) &&
-           !pthread_cond_clockwait(&r->changed, &r->shared.lock, CLOCK_MONOTONIC, &until))
-        ;
+    await_none(r, is_unsure, START_WAIT_S);
     pthread_mutex_unlock(&r->shared.lock);
 }
 
@@ -342,6 +381,10 @@ void renewals_stop(struct api_server *server)
     if (!r)
         return;
     pthread_mutex_lock(&r->shared.lock);
+    if (may_go_back(r)) {
+        write_all(r);
+        await_none(r, was_renewed, STOP_WAIT_S);
+    }
     bool ran = r->running;
     r->running = false;
     r->stopping = true;
@@ -413,8 +456,6 @@ int64_t renewals_missed_us(struct api_server *server)
 bool renewals_may_open(struct api_server *server, uint64_t base)
 {
     struct api_renewals *r = server->renewals;
-    if (ledger_level(server->ledger) < RENEWALS_LEVEL)
-        return false;
     pthread_mutex_lock(&r->shared.lock);
     bool may = (r->shared.table.count < RENEWAL_OPEN_MAX || renewal_find(&r->shared.table, base)) &&
                clock_mono_us() >= r->respite_until_us && !is_switching(r) && members_now(r).complete;

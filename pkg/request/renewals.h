@@ -14,7 +14,9 @@
 void renewals_start(struct api_server *server);
 /* Waits, for a few seconds at most, until what was open at the start is written anew. */
 void renewals_await_sure(struct api_server *server);
-void renewals_stop(struct api_server *server); /* when nothing is submitted any more, before hub_stop */
+/* When nothing is submitted any more, before hub_stop. Where an earlier program may follow, what was only
+ * told is written first. */
+void renewals_stop(struct api_server *server);
 void renewals_free(struct api_server *server); /* after it */
 
 /* The way to other nodes. None of the functions may block. */

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 """Puts all that a node has built in to use, elects ten leaders, and looks at what it takes while nothing else happens.
 
-  idle.py SECONDS PID KATENA DATA_DIR     PID: the first process of the node's machine
+  idle.py SECONDS PID DATA_DIR     PID: the first process of the node's machine
 """
 import http.client
 import os
-import subprocess
 import sys
 import threading
 import time
@@ -14,10 +13,12 @@ from pathlib import Path
 
 from api import IMAGE, PATIENCE_S, call, connect, create_all
 
-SECONDS, FIRST, KATENA, DATA = int(sys.argv[1]), sys.argv[2], sys.argv[3], sys.argv[4]
+SECONDS, FIRST, DATA = int(sys.argv[1]), sys.argv[2], sys.argv[3]
 CORE, NETWORKING = "/api/v1/namespaces/default", "/apis/networking.k8s.io/v1/namespaces/default"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 LEADERS, RETRY_S, FLOOR_S, SETTLE_S, YEAR_S = 10, 2, 4, 20, 365 * 86400
+WRITTEN_DURATION_S = 601  # renewals of such a Lease are ordinary writes
+floor_is_over = threading.Event()
 renewals = []
 
 
@@ -73,8 +74,9 @@ def use_all():
 def lead(i):
     """As client-go does by default: an update of what it was answered last, every two seconds."""
     time.sleep(i * RETRY_S / LEADERS)
-    lease = call("POST", LEASES, {"metadata": {"name": f"operator-{i}"}, "spec": {"holderIdentity": "one", "leaseDurationSeconds": 15}})
+    lease = call("POST", LEASES, {"metadata": {"name": f"operator-{i}"}, "spec": {"holderIdentity": "one"}})
     while True:
+        lease["spec"]["leaseDurationSeconds"] = 15 if floor_is_over.is_set() else WRITTEN_DURATION_S
         lease["spec"]["renewTime"] = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         lease = call("PUT", f"{LEASES}/operator-{i}", lease)
         renewals.append(i)
@@ -129,7 +131,7 @@ for n in range(LEADERS):
 use_all()
 wait_for("the election", lambda: len(set(renewals)) == LEADERS)
 *floor, floor_blocks, _ = observe(FLOOR_S)
-subprocess.run([KATENA, "upgrade", "finish", "--data-dir", DATA], check=True, capture_output=True)
+floor_is_over.set()
 time.sleep(SETTLE_S)  # what was due has been written
 size_before = size()
 first, last, blocks, renewed = observe(SECONDS)
