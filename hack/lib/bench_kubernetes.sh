@@ -1,9 +1,9 @@
 # katena beside a kube-apiserver with its etcd, for ./hack/bench --kubernetes. Both get the same requests from the same
-# clients, as the administrator, whom fairness holds back on neither side.
+# clients, as the administrator, whom fairness holds back on neither side, but for the part that is about it.
 
 # shellcheck disable=SC2154 # hack/bench has set what is used here
 
-KUBERNETES_PARTS=(idle watches lists writes custom objects definitions)
+KUBERNETES_PARTS=(idle watches lists fairness writes custom objects definitions)
 kube_port=17444
 kube_pid=
 
@@ -120,11 +120,15 @@ first_list_row() {
     pair "$1" "${times[@]}"
 }
 
+pods_at_both() {
+    [ -n "${pods_made:-}" ] || kube_load katena-pods 10000 >/dev/null
+    make_pods
+}
+
 kubernetes_lists() {
     local type
     heading "lists of 10,000 pods, p50 ms" Kubernetes
-    make_pods
-    kube_load katena-pods 10000 >/dev/null
+    pods_at_both
     list_row "in pages of 500, json" "?limit=500"
     first_list_row "the very first by a label, json" "?labelSelector=app%3Dother"
     first_list_row "the very first by a field, json" "?fieldSelector=spec.schedulerName%3Dother"
@@ -133,6 +137,55 @@ kubernetes_lists() {
         list_row "32 by a label, ${type##*.}" "?labelSelector=app%3Dfew" $type
         list_row "32 by a field, ${type##*.}" "?fieldSelector=spec.schedulerName%3Dfew" $type
     done
+}
+
+# make_user NAME: $work/NAME.key and NAME.crt, of one who may do all and is not exempt.
+make_user() {
+    openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$work/$1.key" -subj "/CN=$1" 2>/dev/null |
+        jq -Rs --arg name "$1" '{apiVersion: "certificates.k8s.io/v1", kind: "CertificateSigningRequest", metadata: {name: $name},
+            spec: {request: @base64, signerName: "kubernetes.io/kube-apiserver-client", usages: ["client auth"]}}' |
+        "$KUBECTL" create -f - >/dev/null
+    "$KUBECTL" certificate approve "$1" >/dev/null
+    "$KUBECTL" wait "csr/$1" --for 'jsonpath={.status.certificate}' >/dev/null
+    "$KUBECTL" get "csr/$1" -o 'jsonpath={.status.certificate}' | base64 -d >"$work/$1.crt"
+    at_both create clusterrolebinding "$1" --clusterrole cluster-admin --user "$1"
+}
+
+# calm_beside PORT [RESOURCE CURL-OPTION...]: the p50 and p99 of a calm user's gets, and of his updates, in milliseconds,
+# while another one asks for that on 256 connections.
+calm_beside() {
+    local greedy='' verb
+    if [ $# -gt 1 ]; then
+        timeout 60 curl -sk --http1.1 --parallel --parallel-immediate --parallel-max 256 --cert "$work/greedy.crt" \
+            --key "$work/greedy.key" "${@:3}" "https://127.0.0.1:$1/api/v1/namespaces/bench/$2?n=[1-999999]" >/dev/null 2>&1 &
+        greedy=$!
+        sleep 3 # its connections are made
+    fi
+    for verb in calm update; do
+        BENCH_PORT=$1 BENCH_CERT=$work/calm.crt BENCH_KEY=$work/calm.key "$load" "katena-$verb" 1 $((2 * ${seconds%.*} + 2)) |
+            awk '{ printf "%.2f %.2f ", $2 / 1000, $3 / 1000 }' || printf 'refused refused '
+    done
+    echo
+    [ -z "$greedy" ] || kill "$greedy"
+}
+
+# fairness_rows LABEL [RESOURCE CURL-OPTION...]
+fairness_rows() {
+    local ours theirs i labels=("$1: get, p50" "  p99" "  update, p50" "  p99")
+    read -ra ours < <(calm_beside "$katena_port" "${@:2}")
+    read -ra theirs < <(calm_beside $kube_port "${@:2}")
+    for i in 0 1 2 3; do pair "${labels[i]}" "${ours[i]}" "${theirs[i]}"; done
+}
+
+kubernetes_fairness() {
+    heading "a calm user beside a greedy one, ms" Kubernetes
+    pods_at_both
+    make_user calm
+    make_user greedy
+    fairness_rows "alone"
+    fairness_rows "beside gets" configmaps/one
+    fairness_rows "beside creates" configmaps --json '{"metadata": {"generateName": "wild-"}}'
+    fairness_rows "beside lists of all pods" pods
 }
 
 # watching LOAD PID COUNT: milliseconds until all are told, and KiB for each.

@@ -2,7 +2,7 @@
 
 # shellcheck disable=SC2154 # hack/bench has set what is used here
 
-SCALE_PARTS=(pods idle services takeover scheduling)
+SCALE_PARTS=(pods idle services takeover discovery scheduling)
 SCALE_PODS=${SCALE_PODS:-20}
 SCALE_ROUNDS=${SCALE_ROUNDS:-3}
 scale_programs=$ROOT/test/bench/scale
@@ -184,6 +184,26 @@ scale_takeover() {
     row "  the slowest of $SCALE_ROUNDS" "$(highest <"$work/takeover.KILL")" - -
     medians "after a node has fallen silent" takeover.STOP takeover.0
     row "  the slowest of $SCALE_ROUNDS" "$(highest <"$work/takeover.STOP")" - -
+    cluster_stop
+}
+
+scale_discovery() {
+    heading "three nodes show a new definition, ms" -
+    local i hosts=() nodes=()
+    for i in 1 2 3; do
+        cluster_start_katena $i
+        hosts+=("$(cluster_host $i)")
+        nodes+=("$(cluster_host $i)=${cluster_katena[i]}")
+    done
+    use_kubeconfig "$work/cluster1/kubeconfig"
+    for _ in $(seq "$SCALE_ROUNDS"); do
+        until cluster_whole; do sleep 0.1; done
+        "$scale_programs/discovery.py" "${hosts[@]}" >>"$work/discovery.whole"
+        "$scale_programs/discovery.py" --apart "${nodes[@]}" >>"$work/discovery.apart"
+    done
+    row "from its request" "$(median <"$work/discovery.whole")" - -
+    row "one of each side, after a cut" "$(median <"$work/discovery.apart")" - -
+    row "  the slowest of $SCALE_ROUNDS" "$(highest <"$work/discovery.apart")" - -
     cluster_stop
 }
 
