@@ -27,6 +27,12 @@ wait_for 30 refuses
 [ ! -e unanswered ] || fail "a write is not answered: $(cat unanswered)"
 nk 1 -n full create configmap by-one >/dev/null
 nk 3 get namespace full >/dev/null # it can still be read
+counts_as_down() {
+    nk 1 -n full create configmap "more-$(date +%s%N)" --from-file=filler >/dev/null
+    "$KATENA" node list --data-dir "$(net_dir 1)" -o json | jq -e '.items[2].live | not'
+}
+wait_for 30 counts_as_down
+check_fails "is running" "$KATENA" node remove --force node3 --data-dir "$(net_dir 1)"
 
 echo "there is room again"
 mount -o remount,size=200m "$(net_dir 3)"

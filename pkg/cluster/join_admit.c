@@ -162,7 +162,7 @@ static int make_way(struct api_server *server, const struct join_request *reques
     }
     if (!old)
         return 0;
-    if (json_bool_at(old, "live"))
+    if (nodes_is_running(old))
         return err_set(err, ERR_CONFLICT, "\"%s\" is running: stop it before it is replaced", request->name);
     int code = lost_remove(server, request->name, err);
     return code ?: err_set(err, ERR_TOO_MANY, "the old key of \"%s\" is being taken out", request->name);

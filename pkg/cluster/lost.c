@@ -63,7 +63,7 @@ int lost_remove(struct api_server *server, const char *name, struct err *err)
         else
             count_in(&rest, node);
     }
-    if (json_bool_at(lost, "live"))
+    if (nodes_is_running(lost))
         return err_set(err, ERR_CONFLICT, "\"%s\" is running: stop it first", name);
     if (!json_bool_at(lost, "acting") || rest.present >= json_int_or(0, status, "quorum"))
         return nodes_remove(server, name, err);

@@ -227,6 +227,11 @@ json_t *nodes_status(struct api_server *server)
     return value;
 }
 
+bool nodes_is_running(const json_t *node)
+{
+    return json_bool_at(node, "live") || json_bool_at(node, "connected");
+}
+
 bool nodes_is_leaving(const json_t *node)
 {
     const char *phase = json_str_or_empty(node, "phase");

@@ -12,6 +12,8 @@ json_t *nodes_status(struct api_server *server);
 
 /* Of an item of the list: whether its removal has begun. */
 bool nodes_is_leaving(const json_t *node);
+/* Whether its process is known to run, be it with a disk that keeps it from being live. */
+bool nodes_is_running(const json_t *node);
 
 /* Begins the removal of a node; it acts when it is final. */
 int nodes_remove(struct api_server *server, const char *name, struct err *err);
