@@ -69,6 +69,14 @@ manager_install() (
         -gcflags='all=-N -l -dwarf=false' -ldflags '-s -w' -o manager . || die "the operator could not be built"
 )
 
+# For long/k9s; without micromamba, put the program into build/tools/k9s/bin.
+k9s_install() {
+    install_packages tmux
+    if [ ! -x "$TOOLS/k9s/bin/k9s" ] && command -v micromamba >/dev/null; then
+        micromamba create -y -q -p "$TOOLS/k9s" -c conda-forge k9s=0.50
+    fi
+}
+
 # A real Kubernetes for long/kubeimport; without micromamba, KUBERNETES names the folder of its programs.
 kubernetes_install() {
     if [ ! -x "${KUBERNETES:-$TOOLS/kubernetes/bin}/kube-apiserver" ] && command -v micromamba >/dev/null; then
