@@ -16,6 +16,7 @@ history_begin() {
     python3 "$ROOT/e2e/history/client.py" "${configs[@]}" --namespace history --out record --stop-file stop \
         --settled-file settled "$@" >client.log 2>&1 &
     HISTORY_CLIENT=$!
+    wait_for 60 test -s record # their first write has to come before any fault
 }
 
 answers() {
