@@ -1,4 +1,5 @@
-# Two nodes behind two routers, both at 192.168.1.10, and a third that both reach: their pods, logs and exec.
+# Two nodes behind two routers, both at 192.168.1.10, and a third that both reach: their pods, a client of one,
+# logs and exec.
 . "$ROOT/e2e/netns.sh"
 trap net_finish EXIT
 net_begin 3
@@ -20,7 +21,8 @@ wait_equal 60 "pod3 serves" nk_inside 2 logs pod3
 own=$(nk 1 get pod pod2 -o 'jsonpath={.status.podIP}')
 fetch() { nk 1 exec pod2 -- timeout 5 wget -qO- http://pod3/cgi-bin/who; }
 wait_equal 60 "$own" fetch
-wait_equal 30 "${own%.*}.0" in_net router2 curl -s -m 5 --noproxy '*' http://192.168.1.10:30080/cgi-bin/who
+outside() { in_net router2 curl -s -m 20 --noproxy '*' "http://192.168.1.10:30080/$1"; }
+wait_equal 30 192.168.1.1 outside cgi-bin/who # which is also the address of the other node's router
 wait_equal 30 ok nk 1 get --raw /api/v1/nodes/node3/proxy/healthz
 
 echo "more than fits a window: in by exec, over to the other pod, and out"
@@ -30,6 +32,10 @@ round() {
         nk_inside 3 exec pod2 -- timeout 30 wget -qO- http://pod3/file | cmp - sent
 }
 wait_for 60 round
+echo "and to a client behind a narrow link, of which the pod has to learn"
+in_net 2 ip route add 192.168.1.1 dev eth0 mtu 1300
+download() { outside file | cmp - sent; }
+wait_for 60 download
 
 echo "the node between them ends, and comes back"
 net_end 1 KILL

@@ -203,7 +203,8 @@ static int check_address(const json_t *pod, const json_t *from, enum move_mode m
     json_auto_t *ports = network_pod_ports(pod);
     if (mode != MOVE_MEMORY)
         return err_set(err, ERR_INVALID, "connections are kept only in mode Memory");
-    if (network_pod_ip(pod, IP_V6) || !kube_annotation(from, NETWORK_LINK))
+    const char *link = kube_annotation(from, NETWORK_LINK) ?: NETWORK_LINK_NONE;
+    if (network_pod_ip(pod, IP_V6) || !strncmp(link, NETWORK_LINK_NONE, strlen(NETWORK_LINK_NONE)))
         return err_set(err, ERR_INVALID,
                        "connections are kept only in katena's own network on Ethernet, without IPv6");
     for (size_t i = 0; i < json_array_size(ports); i++)

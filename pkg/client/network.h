@@ -13,11 +13,15 @@
 #define NETWORK_BALANCER "katena.io/load-balancer"
 /* Of a Node whose ingress listens: where, as "80,443". */
 #define NETWORK_INGRESS_PORTS "katena.io/ingress-ports"
-/* Of a Node that sends answers back through the node that a connection came by: its Ethernet address. */
+/* Of a Node that sends answers back through the node that a connection came by: its Ethernet address, or
+ * that it has none. */
 #define NETWORK_LINK "katena.io/link-address"
+#define NETWORK_LINK_NONE "none"
 /* Behind that address: it does so without any load balancer, too. An older program reads past it, and takes
  * it away when the node goes back to that. */
 #define NETWORK_LINK_NODE_PORTS " node-ports"
+/* In the same way: also for external IPs, and through the tunnel. */
+#define NETWORK_LINK_ALL_WAYS " all-ways"
 /* Of a Node: addresses of its network that pods may have on other nodes, "ADDRESS=UID" with commas. */
 #define NETWORK_LENT "katena.io/lent-addresses"
 /* Of a Service, "true": its pods see the address of a node in place of the client's. */

@@ -191,12 +191,13 @@ static int start_runtime(struct node *node, struct err *err)
 static json_t *network_annotations(const struct node *node)
 {
     const struct node_options *o = &node->options;
-    mem_auto char *link = own_network(node) ? node_link_of(node->ips) : NULL;
+    mem_auto char *link = node_link_of(node->ips);
+    json_t *ways = own_network(node) ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS NETWORK_LINK_ALL_WAYS,
+                                                    link ?: NETWORK_LINK_NONE)
+                                     : json_null();
     json_t *ports = o->disabled & NODE_LOAD_BALANCER ? json_null()
                                                      : json_sprintf("api=%d,peers=%d", o->port, o->peer_port);
-    return json_pack("{s:o, s:o}", NETWORK_LINK,
-                     link ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS, link) : json_null(), NETWORK_BALANCER,
-                     ports);
+    return json_pack("{s:o, s:o}", NETWORK_LINK, ways, NETWORK_BALANCER, ports);
 }
 
 static int guard_pod(void *proxy, const json_t *pod, const char *addresses, struct err *err)

@@ -80,6 +80,7 @@ void guests_add_far(struct far_networks *far, const struct proxy_model *m, const
     json_object_foreach(m->guests, address, host)
     {
         const char *name = json_string_value(host);
+        *next = (struct far_network){.way = 0};
         ip_parse(&next->network, address);
         snprintf(next->node, sizeof(next->node), "%s", strcmp(name, node_name) != 0 ? name : "");
         next++;
@@ -91,6 +92,8 @@ void guests_add_far(struct far_networks *far, const struct proxy_model *m, const
 static void add_chains(json_t *t, const struct ruleset_scope *s)
 {
     table_chain(t, "guests_out", "nat hook postrouting priority 99");
+    /* Guests have no ways back. */
+    table_rule(t, "guests_out", "ip daddr @guests meta mark set meta mark and %#x", ~RULESET_KEEP);
     if (s->options->tunnel) {
         table_rule(t, "guests_out", "oifname \"%s\" ip saddr @guests_here snat to ip saddr",
                    s->options->tunnel);
@@ -98,7 +101,6 @@ static void add_chains(json_t *t, const struct ruleset_scope *s)
     }
     table_rule(t, "guests_out", "ip saddr @guests_here ip daddr != { %s, 224.0.0.0/4 } masquerade",
                s->cluster);
-    /* Guests have no ways back. */
     table_rule(t, "guests_out", "ip daddr @guests meta mark and %#x != 0 masquerade fully-random",
                RULESET_MASQUERADE);
     /* A pod that is told that a guest is its neighbour would not find it after its next move. */

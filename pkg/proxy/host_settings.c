@@ -101,6 +101,12 @@ void host_trust_ways_back(const struct ip *address)
         write_setting(path, '1');
 }
 
+void host_trust_ways_back_at(const char *interface)
+{
+    mem_auto char *path = mem_printf(SETTINGS "ipv4/conf/%s/src_valid_mark", interface);
+    write_setting(path, '1');
+}
+
 void host_open_loopback(const char *data_dir)
 {
     mem_auto char *note = mem_printf("%s/route_localnet", data_dir);

@@ -26,6 +26,7 @@ void host_keep_routers(const struct ip *address);
 /* Has the check of sources (rp_filter) at the interface with this address of IPv4 know of the ways back
  * (routes.h): it would drop packets of clients to which the host has another route, or none. */
 void host_trust_ways_back(const struct ip *address);
+void host_trust_ways_back_at(const char *interface);
 
 /* Node ports on 127.0.0.1, where people try a service first. The kernel lets packets of a loopback address
  * leave the host, and their answers in, only when route_localnet says so. Then others could reach what

@@ -132,7 +132,7 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
         free(k->routes.items);
         k->routes = routes_plan(m, &k->ruleset, ways);
         free(k->far.items);
-        k->far = routes_far(m, &k->ruleset);
+        k->far = routes_far(m, &k->ruleset, ways);
         guests_add_routes(&k->routes, m, &k->ruleset);
         guests_add_far(&k->far, m, k->options->node_name);
         k->routes_due = true;
@@ -156,7 +156,7 @@ static void apply_routes(struct kernel *k)
     if (own && json_array_size(json_array_get(k->ways, IP_V4)))
         host_trust_ways_back(own);
     bool no_tunnel = tun_follow(k->tun, &k->far, &of_tunnel) != 0;
-    int rc = routes_apply(&k->routes, metric_of(k->options->data_dir), if_nametoindex(k->interface), &err);
+    int rc = routes_apply(&k->routes, metric_of(k->options->data_dir), k->interface, &err);
     k->routes_due = no_tunnel || rc;
     tell(k, ROUTES, no_tunnel ? of_tunnel.message : rc ? err.message : NULL);
 }
@@ -349,5 +349,5 @@ int proxy_cleanup(const char *data_dir, struct err *err)
         rc = rules_remove(OLD_TABLE, err);
     if (!rc)
         rc = firewall_close(table, err);
-    return rc ? rc : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), 0, err);
+    return rc ? rc : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), interface, err);
 }

@@ -161,13 +161,23 @@ static void add_balancer(json_t *fact, const json_t *service)
     withhold_ports(json_object_get(fact, "ports"), json_array_get(ingresses, 0));
 }
 
+static bool has_node_ports(const json_t *fact)
+{
+    json_t *port;
+    size_t i;
+    json_array_foreach(json_at(fact, "ports"), i, port)
+    {
+        if (json_int_or(0, port, "nodePort"))
+            return true;
+    }
+    return false;
+}
+
 static bool keeps_addresses(const json_t *service, const json_t *fact)
 {
     const char *masquerade = kube_annotation(service, NETWORK_MASQUERADE);
-    bool from_outside = json_bool_at(fact, "onNodes");
-    json_t *port;
-    size_t i;
-    json_array_foreach(json_at(fact, "ports"), i, port) from_outside |= json_int_or(0, port, "nodePort") != 0;
+    bool from_outside = json_bool_at(fact, "onNodes") || json_bool_at(fact, "nodePorts") ||
+                        json_at(fact, "outer") || json_at(fact, "balancer");
     return from_outside && (!masquerade || strcmp(masquerade, "true") != 0);
 }
 
@@ -190,6 +200,8 @@ static json_t *service_of(const json_t *service)
             json_int_or(AFFINITY_S, service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds"));
     if (spec_is(service, "type", "LoadBalancer"))
         add_balancer(fact, service);
+    if (has_node_ports(fact))
+        json_object_set_new(fact, "nodePorts", json_true());
     if (keeps_addresses(service, fact))
         json_object_set_new(fact, "keeps", json_true());
     return fact;
@@ -275,11 +287,11 @@ static json_t *node_of(const json_t *node)
     json_t *pods = pair_of(network_of(json_str_or_empty(node, "spec", "podCIDR")),
                            network_of(json_or_empty_(json_array_get(json_at(node, "spec", "podCIDRs"), 1))));
     const char *link = kube_annotation(node, NETWORK_LINK);
-    return json_pack("{ss* so so so ss* so* sb sI}", "lent", kube_annotation(node, NETWORK_LENT), "pods",
+    return json_pack("{ss* so so so ss* so* sb sb sI}", "lent", kube_annotation(node, NETWORK_LENT), "pods",
                      pods, "inner", node_ips(node, "InternalIP"), "outer", node_ips(node, "ExternalIP"),
                      "zone", kube_label(node, "topology.kubernetes.io/zone"), "link", link_of(link),
-                     "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS), "created",
-                     (json_int_t)kube_created(node));
+                     "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS), "allWays",
+                     link && strstr(link, NETWORK_LINK_ALL_WAYS), "created", (json_int_t)kube_created(node));
 }
 
 bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)

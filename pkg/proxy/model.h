@@ -18,7 +18,8 @@ struct proxy_model {
      *   outer     [addresses] that others route to this host (externalIPs)
      *   balancer  [addresses] of its load balancer; a port that is withheld is not there
      *   onNodes   the nodes are that balancer
-     *   keeps     they show clients' addresses to pods, as that balancer and at node ports
+     *   nodePorts some of its ports have one
+     *   keeps     the nodes show pods the addresses of clients that come from outside
      *   sources   [networks] of the balancer's clients; missing: all
      *   health    the port at which a balancer asks for this node's endpoints; 0: none
      *   affinity  for how many seconds a client stays with its endpoint; 0: not at all
@@ -28,7 +29,7 @@ struct proxy_model {
     /* "ns/service" to {"ns/slice": {ports, endpoints: [{ip, node, zones, ready, serving}]}} */
     json_t *slices;
     json_t *slice_services; /* "ns/slice" to "ns/service" */
-    json_t *nodes;          /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, created} */
+    json_t *nodes;          /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, allWays, created} */
     json_t *far;            /* the names of the nodes that are behind the tunnel, as members */
     json_t *policies;       /* "ns/name" to {namespace, spec} */
     json_t *namespaces;     /* name to labels */

@@ -21,7 +21,8 @@
 struct netlink {
     int fd;
     uint32_t metric;
-    unsigned tunnel;
+    const char *tunnel;
+    unsigned tunnel_index;
     uint32_t tables; /* those of ways back, without their numbers */
 };
 
@@ -60,11 +61,19 @@ static void put_ip(struct request *request, unsigned short type, const struct ip
 
 static uint32_t table_of(const struct netlink *nl, const struct route *route)
 {
-    if (route->kind == ROUTE_BACK)
+    if (route->kind == ROUTE_BACK || route->kind == ROUTE_FAR_BACK)
         return nl->tables | route->number;
     if (route->kind == ROUTE_LAST)
         return route->network.family == IP_V6 ? nl->tables : RT_TABLE_DEFAULT;
     return RT_TABLE_MAIN;
+}
+
+static unsigned interface_of(const struct netlink *nl, const struct route *route)
+{
+    char name[IFNAMSIZ];
+    if (route->kind == ROUTE_FAR_BACK)
+        return if_nametoindex(routes_interface(name, nl->tunnel, route->number));
+    return route->kind == ROUTE_FAR ? nl->tunnel_index : LOOPBACK;
 }
 
 static void put_route(struct request *request, const struct netlink *nl, const struct route *route, bool add)
@@ -77,10 +86,10 @@ static void put_route(struct request *request, const struct netlink *nl, const s
     request->route.rtm_type =
         route->kind == ROUTE_LAST && route->network.family == IP_V6 ? RTN_LOCAL : RTN_UNICAST;
     put_ip(request, RTA_DST, &route->network);
-    if (route->kind == ROUTE_FAR || route->kind == ROUTE_LAST)
-        put_u32(request, RTA_OIF, route->kind == ROUTE_FAR ? nl->tunnel : LOOPBACK);
-    else
+    if (route->kind == ROUTE_PODS || route->kind == ROUTE_BACK)
         put_ip(request, RTA_GATEWAY, &route->gateway);
+    else
+        put_u32(request, RTA_OIF, interface_of(nl, route));
     put_u32(request, RTA_PRIORITY, nl->metric);
     put_u32(request, RTA_TABLE, table_of(nl, route));
 }
@@ -127,7 +136,7 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
     errno = -reply.answer.error;
     if (!errno || (!add && (errno == ESRCH || errno == ENOENT)))
         return 0;
-    if (route->kind == ROUTE_FAR)
+    if (route->kind == ROUTE_FAR || route->kind == ROUTE_FAR_BACK)
         return err_set_errno(err, "change a route into the tunnel");
     if (route->kind == ROUTE_LAST || route->kind == ROUTE_LAST_RULE)
         return err_set_errno(err, "change the route to Services, on the loopback interface");
@@ -173,8 +182,11 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
     out->network = get_ip(head, RTA_DST, family, message->rtm_dst_len);
     out->gateway = get_ip(head, RTA_GATEWAY, family, ip_family_bits(family));
     get(&interface, sizeof(interface), head, RTA_OIF);
-    if (nl->tunnel && interface == nl->tunnel)
+    if (nl->tunnel_index && interface == nl->tunnel_index)
         *out = (struct route){.kind = ROUTE_FAR, .network = out->network};
+    if (back &&
+        !memcmp(out->gateway.bytes, (uint8_t[sizeof(out->gateway.bytes)]){0}, sizeof(out->gateway.bytes)))
+        *out = (struct route){.kind = ROUTE_FAR_BACK, .number = out->number, .network = out->network};
     if (table == RT_TABLE_DEFAULT || table == nl->tables)
         *out = (struct route){.kind = ROUTE_LAST, .network = out->network};
     return message->rtm_protocol == ROUTES_PROTOCOL && priority == nl->metric && table == table_of(nl, out) &&
@@ -243,11 +255,12 @@ static int follow(const struct netlink *nl, const struct routes *have, const str
     return rc;
 }
 
-int routes_apply(const struct routes *wanted, uint32_t metric, unsigned tunnel, struct err *err)
+int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, struct err *err)
 {
     const struct netlink nl = {.fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE),
                                .metric = metric,
                                .tunnel = tunnel,
+                               .tunnel_index = if_nametoindex(tunnel),
                                .tables = metric * (RULESET_VIA + 1)};
     struct routes have = {.count = 0};
     if (nl.fd < 0)

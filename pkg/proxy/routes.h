@@ -4,7 +4,7 @@
  * neighbour leads into the tunnel (tun.h). A node that runs on this host, too, needs none: its bridge is
  * here.
  *
- * While the nodes are some Service's load balancer or have node ports, each other node also has a way back
+ * While some Service takes clients from outside, each other node also has a way back
  * (ruleset_return.c): a routing table with one route, to that node, and a rule that sends there what this
  * node's pods answer with its mark.
  *
@@ -20,12 +20,15 @@
 #include "base/err.h"
 #include "proxy/ruleset.h"
 
+#include <net/if.h>
+
 #define ROUTES_PROTOCOL 0x6b /* of the kernel's rtm_protocol: no registered one */
 
 enum route_kind {
     ROUTE_PODS,      /* to network by way of gateway */
     ROUTE_FAR,       /* to network through the tunnel */
-    ROUTE_BACK,      /* the same in the table for number; the network is all */
+    ROUTE_BACK,      /* by way of gateway, in the table for number; the network is all */
+    ROUTE_FAR_BACK,  /* the same by the tunnel's interface with that number */
     ROUTE_RULE,      /* what comes from network with the mark number takes that table */
     ROUTE_LAST,      /* to network, when the host has no other route there */
     ROUTE_LAST_RULE, /* what the host itself sends by IPv6 takes the table of that in the end */
@@ -48,6 +51,7 @@ struct routes {
 struct far_networks {
     struct far_network {
         struct ip network;
+        uint32_t way;   /* the number of the way back through that node; 0: it has none */
         char node[254]; /* "": a guest of this node */
     } * items;          /* the owner frees it */
     size_t count;
@@ -62,7 +66,7 @@ void routes_add(struct routes *routes, const struct route *route);
 typedef bool routes_able_fn(void *arg, const char *node);
 
 /* The other nodes with which this one has a way back: a new PAIR (model.h) of [{number, pods, link,
- * gateway}]. able may be NULL. */
+ * gateway, allWays}] or, through the tunnel, {number, pods, interface}. able may be NULL. */
 json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_options *options,
                          routes_able_fn *able, void *arg);
 
@@ -70,11 +74,24 @@ json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_optio
 struct routes routes_plan(const struct proxy_model *m, const struct ruleset_options *options,
                           const json_t *ways);
 
-struct far_networks routes_far(const struct proxy_model *m, const struct ruleset_options *options);
-/* The node that a packet of IP is for; and the one that it is from, if it is for these pods. NULL: none. */
-const char *routes_packet_to(const struct far_networks *far, const uint8_t *bytes, size_t len);
-const char *routes_packet_from(const struct far_networks *far, const struct ip_pair *pods,
-                               const uint8_t *bytes, size_t len);
+struct far_networks routes_far(const struct proxy_model *m, const struct ruleset_options *options,
+                               const json_t *ways);
+
+/* The tunnel's interfaces have numbers: 0 is the one with its name, the others are those of ways back. Their
+ * names end in ROUTES_WAY_DIGITS hexadecimal digits. Returns out. */
+#define ROUTES_WAY_DIGITS 3
+const char *routes_interface(char out[IFNAMSIZ], const char *tunnel, uint32_t number);
+
+/* The node to which a packet of IP goes that the kernel has put into an interface. NULL: none. */
+const char *routes_packet_to(const struct far_networks *far, uint32_t interface, const uint8_t *bytes,
+                             size_t len);
+
+/* The interface by which a node's packet comes in; -1: it is dropped. */
+struct routes_home {
+    struct ip_pair pods, cluster;
+};
+int routes_packet_from(const struct far_networks *far, const struct routes_home *home, const char *node,
+                       const uint8_t *bytes, size_t len);
 
 /* Tells of another node that has this one's pods' network, and had it first: two parts of a cut cluster gave
  * it away twice. NULL: there is none. The caller frees. */
@@ -82,8 +99,8 @@ char *routes_clash(const struct proxy_model *m, const char *node_name);
 
 /* ---- routes.c: the kernel. metric differs between the nodes of a host ---- */
 
-/* Brings the kernel to what is wanted, as far as it takes that. tunnel: the index of its interface. Needs
+/* Brings the kernel to what is wanted, as far as it takes that. tunnel: its name. Needs
  * CAP_NET_ADMIN. */
-int routes_apply(const struct routes *wanted, uint32_t metric, unsigned tunnel, struct err *err);
+int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, struct err *err);
 
 #endif

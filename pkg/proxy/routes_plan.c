@@ -27,49 +27,81 @@ static bool same_pods(const json_t *a, const json_t *b)
     return json_equal(json_at(a, "pods"), json_at(b, "pods"));
 }
 
-/* A node's number follows from its network, so it stays while others come and go. NULL: it has no way. */
-static json_t *way_through(const json_t *node, const struct ip *cluster)
+/* A node's number follows from its network, so it stays while others come and go. 0: it has none. */
+static uint32_t number_of(const json_t *node, const struct ip *cluster)
 {
     struct route route;
-    if (!json_at(node, "link") || !route_to(&route, node, cluster) ||
-        ip_part_index(cluster, &route.network) >= RULESET_VIA)
-        return NULL;
-    return json_pack("{si ss ss ss}", "number", (int)ip_part_index(cluster, &route.network) + 1, "pods",
-                     proxy_model_ip(node, "pods", cluster->family), "link", json_str(node, "link"), "gateway",
-                     proxy_model_ip(node, "inner", cluster->family));
+    if (!route_to(&route, node, cluster) || ip_part_index(cluster, &route.network) >= RULESET_VIA)
+        return 0;
+    return (uint32_t)ip_part_index(cluster, &route.network) + 1;
 }
 
-static bool any_keeps(const struct proxy_model *m, bool balanced)
+/* Whether there is a Service that keeps its clients' addresses, and has this member. */
+static bool any_keeps(const struct proxy_model *m, const char *member)
 {
     const char *name;
     json_t *service;
     json_object_foreach(m->services, name, service)
     {
-        if (json_bool_at(service, "keeps") && (!balanced || json_bool_at(service, "onNodes")))
+        if (json_bool_at(service, "keeps") && json_bool_at(service, member))
             return true;
     }
     return false;
 }
 
+/* What decides about the ways of one family. */
+struct way_terms {
+    const json_t *own;
+    const struct ip *cluster;
+    const char *tunnel;
+    bool balancers, node_ports; /* older programs have ways only while there are such */
+};
+
+/* NULL: there is none, as in the next. */
+static json_t *way_through_neighbour(const struct way_terms *t, const json_t *node)
+{
+    bool all = json_bool_at(node, "allWays");
+    if (!json_at(t->own, "link") || !json_at(node, "link") ||
+        !(all || t->balancers || (t->node_ports && json_bool_at(node, "nodePorts"))))
+        return NULL;
+    return json_pack("{si ss ss ss sb}", "number", (int)number_of(node, t->cluster), "pods",
+                     proxy_model_ip(node, "pods", t->cluster->family), "link", json_str(node, "link"),
+                     "gateway", proxy_model_ip(node, "inner", t->cluster->family), "allWays", all);
+}
+
+static json_t *way_through_tunnel(const struct way_terms *t, const json_t *node)
+{
+    char interface[IFNAMSIZ];
+    uint32_t number = number_of(node, t->cluster);
+    if (!json_bool_at(node, "allWays"))
+        return NULL;
+    return json_pack("{si ss ss}", "number", (int)number, "pods",
+                     proxy_model_ip(node, "pods", t->cluster->family), "interface",
+                     routes_interface(interface, t->tunnel, number));
+}
+
 json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_options *options,
                          routes_able_fn *able, void *arg)
 {
-    const json_t *own = json_object_get(m->nodes, options->node_name);
     json_t *ways = json_pack("[[][]]"), *node;
     struct ip_pair clusters;
     const char *name;
-    if (!options->pod_cidr || !any_keeps(m, false) ||
+    if (!options->pod_cidr || !any_keeps(m, "keeps") ||
         !ip_pair_parse_networks(&clusters, options->cluster_cidr))
         return ways;
-    bool balanced = any_keeps(m, true);
-    for (const struct ip *cluster = clusters.items; cluster < clusters.items + clusters.count; cluster++) {
-        json_auto_t *through_here = way_through(own, cluster);
+    struct way_terms t = {.own = json_object_get(m->nodes, options->node_name),
+                          .tunnel = options->tunnel,
+                          .balancers = any_keeps(m, "onNodes"),
+                          .node_ports = any_keeps(m, "nodePorts")};
+    for (t.cluster = clusters.items; t.cluster < clusters.items + clusters.count; t.cluster++) {
+        if (!number_of(t.own, t.cluster))
+            continue;
         json_object_foreach(m->nodes, name, node)
         {
-            bool prepared = balanced || json_bool_at(node, "nodePorts");
-            if (through_here && prepared && !json_at(m->far, name) && !same_pods(node, own) &&
-                (!able || able(arg, name)))
-                json_array_append_new(json_array_get(ways, cluster->family), way_through(node, cluster));
+            if (number_of(node, t.cluster) && !same_pods(node, t.own) && (!able || able(arg, name)))
+                json_array_append_new(json_array_get(ways, t.cluster->family),
+                                      json_at(m->far, name) ? way_through_tunnel(&t, node)
+                                                            : way_through_neighbour(&t, node));
         }
     }
     return ways;
@@ -82,8 +114,11 @@ static void add_ways(struct routes *routes, const json_t *ways, const struct ip 
     json_array_foreach(json_array_get(ways, own->family), i, way)
     {
         uint32_t number = (uint32_t)json_int_or(0, way, "number");
-        struct route back = {.kind = ROUTE_BACK, .number = number, .network.family = own->family};
-        ip_parse(&back.gateway, json_str(way, "gateway"));
+        struct route back = {.kind = json_at(way, "interface") ? ROUTE_FAR_BACK : ROUTE_BACK,
+                             .number = number,
+                             .network.family = own->family};
+        if (back.kind == ROUTE_BACK)
+            ip_parse(&back.gateway, json_str(way, "gateway"));
         routes_add(routes, &back);
         routes_add(routes, &(struct route){.kind = ROUTE_RULE, .number = number, .network = *own});
     }
@@ -118,7 +153,7 @@ struct routes routes_plan(const struct proxy_model *m, const struct ruleset_opti
             if (!json_at(m->far, name) && !same_pods(node, own) && route_to(&route, node, &clusters.items[i]))
                 routes_add(&routes, &route);
     }
-    struct far_networks far = routes_far(m, options);
+    struct far_networks far = routes_far(m, options, ways);
     for (size_t i = 0; i < far.count; i++)
         routes_add(&routes, &(struct route){.kind = ROUTE_FAR, .network = far.items[i].network});
     free(far.items);
@@ -150,7 +185,31 @@ char *routes_clash(const struct proxy_model *m, const char *node_name)
 
 /* ---- the tunnel ---- */
 
-struct far_networks routes_far(const struct proxy_model *m, const struct ruleset_options *options)
+const char *routes_interface(char out[IFNAMSIZ], const char *tunnel, uint32_t number)
+{
+    if (number)
+        snprintf(out, IFNAMSIZ, "%.*s-%0*x", IFNAMSIZ - 2 - ROUTES_WAY_DIGITS, tunnel, ROUTES_WAY_DIGITS,
+                 number & RULESET_VIA);
+    else
+        snprintf(out, IFNAMSIZ, "%s", tunnel);
+    return out;
+}
+
+static uint32_t far_way_of(const json_t *node, const json_t *ways, enum ip_family family)
+{
+    json_t *way;
+    size_t i;
+    json_array_foreach(json_array_get(ways, family), i, way)
+    {
+        if (json_at(way, "interface") &&
+            json_equal(json_at(way, "pods"), json_array_get(json_at(node, "pods"), family)))
+            return (uint32_t)json_int_or(0, way, "number");
+    }
+    return 0;
+}
+
+struct far_networks routes_far(const struct proxy_model *m, const struct ruleset_options *options,
+                               const json_t *ways)
 {
     const json_t *own = json_object_get(m->nodes, options->node_name);
     struct far_networks far = {.count = 0};
@@ -166,6 +225,7 @@ struct far_networks routes_far(const struct proxy_model *m, const struct ruleset
         for (size_t i = 0; i < clusters.count && !same_pods(node, own); i++) {
             struct far_network *next = &far.items[far.count];
             snprintf(next->node, sizeof(next->node), "%s", name);
+            next->way = far_way_of(node, ways, clusters.items[i].family);
             far.count +=
                 ip_parse_network(&next->network, proxy_model_ip(node, "pods", clusters.items[i].family)) &&
                 ip_within(&next->network, &clusters.items[i]);
@@ -197,17 +257,46 @@ static const char *node_with(const struct far_networks *far, const struct ip *ad
     return NULL;
 }
 
-const char *routes_packet_to(const struct far_networks *far, const uint8_t *bytes, size_t len)
+const char *routes_packet_to(const struct far_networks *far, uint32_t interface, const uint8_t *bytes,
+                             size_t len)
 {
     struct ip from, to;
-    return read_ends(&from, &to, bytes, len) ? node_with(far, &to) : NULL;
+    if (!read_ends(&from, &to, bytes, len))
+        return NULL;
+    if (!interface)
+        return node_with(far, &to);
+    for (size_t i = 0; i < far->count; i++)
+        if (far->items[i].way == interface && far->items[i].network.family == to.family)
+            return far->items[i].node;
+    return NULL;
 }
 
-const char *routes_packet_from(const struct far_networks *far, const struct ip_pair *pods,
-                               const uint8_t *bytes, size_t len)
+static uint32_t way_through(const struct far_networks *far, const char *node, enum ip_family family)
+{
+    for (size_t i = 0; i < far->count; i++)
+        if (far->items[i].way && far->items[i].network.family == family && !strcmp(far->items[i].node, node))
+            return far->items[i].way;
+    return 0;
+}
+
+static bool is_in(const struct ip *address, const struct ip_pair *networks)
+{
+    const struct ip *network = ip_pair_find(networks, address->family);
+    return network && ip_within(address, network);
+}
+
+/* A node speaks for its pods, to those here or to a client of this node; and for its clients, to pods here.
+ */
+int routes_packet_from(const struct far_networks *far, const struct routes_home *home, const char *node,
+                       const uint8_t *bytes, size_t len)
 {
     struct ip from, to;
-    const struct ip *own = read_ends(&from, &to, bytes, len) ? ip_pair_find(pods, to.family) : NULL;
-    const char *host = own ? node_with(far, &to) : NULL;
-    return own && (host ? !*host : ip_within(&to, own)) ? node_with(far, &from) : NULL;
+    if (!read_ends(&from, &to, bytes, len))
+        return -1;
+    uint32_t way = way_through(far, node, to.family);
+    const char *sender = node_with(far, &from), *host = node_with(far, &to);
+    bool for_pod = host ? !*host : is_in(&to, &home->pods);
+    if (sender && !strcmp(sender, node))
+        return for_pod || (way && !is_in(&to, &home->cluster)) ? 0 : -1;
+    return for_pod && way && !is_in(&from, &home->cluster) ? (int)way : -1;
 }

@@ -87,6 +87,9 @@ static void add_masquerading(json_t *t, const struct ruleset_scope *s)
     static const char chain[] = "postrouting";
     const char *ip = s->ip;
     table_chain(t, chain, "nat hook postrouting priority 100");
+    table_chain(t, "keep", NULL);
+    table_rule(t, chain, "ct status dnat meta mark and %#x != 0 meta mark set meta mark xor %#x jump keep",
+               RULESET_KEEP, RULESET_KEEP);
     /* Beyond the tunnel this host is known by the one address of its pods' network that no pod gets. */
     if (*s->pods && s->options->tunnel)
         table_rule(t, chain, "oifname \"%s\" %s saddr != %s snat to %.*s fully-random", s->options->tunnel,
@@ -97,9 +100,6 @@ static void add_masquerading(json_t *t, const struct ruleset_scope *s)
     if (*s->pods)
         table_rule(t, chain, "%s saddr %s %s daddr != { %s, %s } masquerade", ip, s->pods, ip, s->cluster,
                    s->family == IP_V6 ? "fe80::/10, ff00::/8" : "224.0.0.0/4");
-    table_chain(t, "keep", NULL);
-    table_rule(t, chain, "ct status dnat meta mark and %#x != 0 meta mark set meta mark xor %#x jump keep",
-               RULESET_KEEP, RULESET_KEEP);
     table_rule(t, chain, "meta mark and %#x == 0 return", RULESET_MASQUERADE);
     table_rule(t, chain, "meta mark set meta mark xor %#x", RULESET_MASQUERADE);
     table_rule(t, chain, "masquerade fully-random");

@@ -4,18 +4,20 @@
  *     client ──► node A ──► node B ──► pod      A changes only the destination
  *     client ◄── node A ◄── node B ◄── pod      so answers have to pass A, which changes it back
  *
- * Nodes are neighbours: B tells by the Ethernet address that the packet came from A, and notes A's number in
- * the connection. Answers get the number as their mark, for which there is a route to A (routes.h). That
- * takes no tunnel, so packets keep their size.
+ * B tells that the packet came from A: by the Ethernet address if they are neighbours, else by the interface
+ * that the tunnel has for A (tun.h). It notes A's number in the connection. Answers get the number as their
+ * mark, for which there is a route to A (routes.h). Packets keep their size.
  *
  *     keep       on A: no masquerading, where the pod's node is A itself or does B's part
  *     returns    on B: leads to via-NUMBER, which sets the marks
+ *                on A: what comes through the tunnel for a client has to be an answer
  */
 #include "proxy/ruleset.h"
 
 #include "codec/json.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static void add_node_addresses(json_t *t, const struct ruleset_scope *s, const struct proxy_model *m)
 {
@@ -49,21 +51,50 @@ static void add_hook(json_t *t, const struct ruleset_scope *s)
         s->cluster, ip, s->pods, ip);
 }
 
-static void add_way(json_t *t, const struct ruleset_scope *s, const json_t *way)
+static void add_tunnel(json_t *t, const struct ruleset_scope *s)
+{
+    const char *ip = s->ip, *tunnel = s->options->tunnel;
+    table_set(t, "via_interfaces", "ifname : verdict");
+    table_rule(t, "returns", "ct direction original iifname vmap @via_interfaces");
+    table_rule(t, "returns", "iifname \"%s\" ct direction reply accept", tunnel);
+    table_rule(t, "returns", "iifname \"%s\" %s daddr != %s drop", tunnel, ip, s->cluster);
+    /* This host's "too big" may come from an address that the pod's node has, too, and drops. */
+    table_chain(t, "returns_errors", "filter hook output priority 0");
+    table_rule(t, "returns_errors", "oifname \"%s\" meta l4proto %s ct state related %s saddr set %.*s",
+               tunnel, s->family == IP_V6 ? "ipv6-icmp" : "icmp", ip, (int)strcspn(s->pods, "/"), s->pods);
+}
+
+/* What this node does as A. An older program has no way back for Services that have only outer addresses. */
+static void add_keeping(json_t *t, const struct ruleset_scope *s, const json_t *way)
+{
+    const char *ip = s->ip, *pods = json_str_or_empty(way, "pods");
+    if (json_at(way, "interface"))
+        table_rule(t, "keep", "%s daddr %s %s saddr != %s goto kept_far", ip, pods, ip, s->cluster);
+    else if (json_bool_at(way, "allWays"))
+        table_rule(t, "keep", "%s daddr %s goto kept", ip, pods);
+    else
+        table_rule(t, "keep", "%s daddr %s ct original %s daddr @nodes goto kept", ip, pods, ip);
+}
+
+/* And as B. */
+static void add_way(json_t *t, const json_t *way)
 {
     char chain[TABLE_NAME_MAX];
     unsigned number = (unsigned)json_int_or(0, way, "number");
     snprintf(chain, sizeof(chain), "via-%u", number);
-    table_rule(t, "keep", "%s daddr %s goto kept", s->ip, json_str_or_empty(way, "pods"));
     table_rule(t, chain, "ct mark set ct mark and %#x or %u", ~RULESET_VIA, number);
     table_rule(t, chain, "meta mark set meta mark and %#x or %u", ~RULESET_VIA, number);
-    table_element(t, "via_links", chain, "%s", json_str_or_empty(way, "link"));
     table_element(t, "via_marks", chain, "%u", number);
+    if (json_at(way, "interface"))
+        table_element(t, "via_interfaces", chain, "\"%s\"", json_str(way, "interface"));
+    else
+        table_element(t, "via_links", chain, "%s", json_str_or_empty(way, "link"));
 }
 
 json_t *ruleset_return(const struct ruleset_scope *s, const struct proxy_model *m, const json_t *ways)
 {
     json_t *table = json_object(), *way;
+    bool far = false;
     size_t i;
     if (!*s->pods)
         return table;
@@ -71,12 +102,21 @@ json_t *ruleset_return(const struct ruleset_scope *s, const struct proxy_model *
     table_rule(table, "keep", "%s daddr %s goto kept", s->ip, s->pods);
     if (json_array_size(ways) == 0)
         return table;
+    table_rule(table, "kept_far", "meta mark set meta mark and %#x accept", ~RULESET_MASQUERADE);
     /* A node takes no packet from its own address. And a client that came by an address of which the cluster
-     * knows nothing may be such a node. */
+     * knows nothing may be such a node; what a node asks of a known one never leaves it. */
     add_node_addresses(table, s, m);
     table_rule(table, "keep", "%s saddr @nodes return", s->ip);
-    table_rule(table, "keep", "ct original %s daddr != @nodes return", s->ip);
+    table_rule(table, "keep", "ct mark and %#x == 0 ct original %s daddr != @nodes return", RULESET_OUTER,
+               s->ip);
     add_hook(table, s);
-    json_array_foreach(ways, i, way) add_way(table, s, way);
+    json_array_foreach(ways, i, way)
+    {
+        add_keeping(table, s, way);
+        add_way(table, way);
+        far |= json_at(way, "interface") != NULL;
+    }
+    if (far)
+        add_tunnel(table, s);
     return table;
 }

@@ -6,6 +6,7 @@
  *     ext-HASH      what comes from outside goes to this node's endpoints (externalTrafficPolicy: Local)
  *     lb-HASH       lets the load balancer's clients in, and no others
  *     port-HASH     has the clients of the node port keep their addresses (ruleset_return.c)
+ *     ip-HASH       the same for those of external IPs
  *     sticky-HASH   an endpoint's chain, and the set in which the kernel remembers its clients
  */
 #include "proxy/ruleset.h"
@@ -206,9 +207,17 @@ static void add_outer_chain(json_t *t, char chain[TABLE_NAME_MAX], const struct 
     add_choice(t, chain, p, own);
 }
 
-static void add_keeping(json_t *t, const char *chain)
+static bool keeps(const struct port *p)
+{
+    return *p->scope->pods && json_bool_at(p->service, "keeps");
+}
+
+/* outer: the address that leads here is not one of the node. */
+static void add_keeping(json_t *t, const char *chain, bool outer)
 {
     table_rule(t, chain, "fib saddr type != local meta mark set meta mark or %#x", RULESET_KEEP);
+    if (outer)
+        table_rule(t, chain, "ct mark set ct mark or %#x", RULESET_OUTER);
 }
 
 static void add_balancer_chain(json_t *t, char chain[TABLE_NAME_MAX], const struct port *p, const char *next)
@@ -217,8 +226,8 @@ static void add_balancer_chain(json_t *t, char chain[TABLE_NAME_MAX], const stru
     size_t i;
     struct buf rules buf_auto = BUF_INIT; /* table_rule would copy the chain for each */
     name_chain(chain, "lb", p);
-    if (json_bool_at(p->service, "keeps") && json_bool_at(p->service, "onNodes"))
-        add_keeping(t, chain);
+    if (keeps(p))
+        add_keeping(t, chain, !json_bool_at(p->service, "onNodes"));
     json_array_foreach(sources, i, source)
     {
         if (ip_family_of(json_or_empty_(source)) == p->scope->family)
@@ -256,14 +265,26 @@ static void add_addresses(json_t *t, const char *map, const struct port *p, cons
 static void add_node_port(json_t *t, const struct port *p, const char *next)
 {
     char chain[TABLE_NAME_MAX];
-    if (*next && *p->scope->pods && json_bool_at(p->service, "keeps")) {
+    if (*next && keeps(p)) {
         name_chain(chain, "port", p);
-        add_keeping(t, chain);
+        add_keeping(t, chain, false);
         table_rule(t, chain, "goto %s", next);
         next = chain;
     }
     table_element(t, *next ? "service_node_ports" : "dead_node_ports", *next ? next : NULL, "%s . %d",
                   p->protocol, p->node_port);
+}
+
+static void add_external_ips(json_t *t, const struct port *p, const char *next)
+{
+    char chain[TABLE_NAME_MAX];
+    if (*next && keeps(p) && json_at(p->service, "outer")) {
+        name_chain(chain, "ip", p);
+        add_keeping(t, chain, true);
+        table_rule(t, chain, "goto %s", next);
+        next = chain;
+    }
+    add_addresses(t, "outer_ips", p, "outer", next);
 }
 
 static void add_port(json_t *t, const struct port *p)
@@ -279,7 +300,7 @@ static void add_port(json_t *t, const struct port *p)
     if (*anywhere && json_bool_at(p->service, "localOut"))
         add_outer_chain(t, outer, p, anywhere, own);
     add_addresses(t, "service_ips", p, "ips", inner);
-    add_addresses(t, "outer_ips", p, "outer", outer);
+    add_external_ips(t, p, outer);
     if (p->node_port)
         add_node_port(t, p, outer);
     if (p->withheld || !json_at(p->service, "balancer"))

@@ -3,6 +3,9 @@
  * hands its packets to the tunnel. Both exist only while there is such a node. The interface outlives the
  * process, and its routes with it: during a restart packets are dropped, and do not leave by the default
  * route.
+ *
+ * A node through which there is a way back (ruleset_return.c) has one more interface, for its clients. So it
+ * is the kernel that remembers by which node a connection came, and goes on knowing it while katena restarts.
  */
 #ifndef KATENA_PROXY_TUN_H
 #define KATENA_PROXY_TUN_H
@@ -15,10 +18,10 @@ struct tun;
 struct tun *tun_new(const char *name, const struct proxy_options *options); /* both outlive it */
 void tun_free(struct tun *tun);
 
-/* Carries packets to and from these nodes from now on; without any, the interface goes. One thread. */
+/* Carries packets to and from these nodes from now on; interfaces that none needs go. One thread. */
 int tun_follow(struct tun *tun, const struct far_networks *far, struct err *err);
 
-/* A packet that a node has sent. Only what goes from its pods to those here is let in. Any thread. */
+/* A packet that a node has sent. What routes_packet_from refuses is dropped. Any thread. */
 void tun_receive(struct tun *tun, const char *node, const void *bytes, size_t len);
 
 /* Of a node that does not run; none is no error. */

@@ -18,6 +18,7 @@
 
 #include <fcntl.h>
 #include <netdb.h>
+#include <pthread.h>
 
 #define HOSTS_PATIENCE_MS 30000
 #define HOSTS_SILENCE_MS 20 /* packets pass these links within the call that sends them */
@@ -39,7 +40,10 @@ static struct {
     struct proxy_options options[HOSTS_NODES];
     struct proxy_model models[HOSTS_NODES];
     struct kernel *kernels[HOSTS_NODES];
-} hosts;
+    bool far;              /* the nodes take each other for no neighbours */
+    int wire[HOSTS_NODES]; /* the ends of what carries the tunnel's packets then */
+    pthread_mutex_t lock;  /* of kernels, against the thread that delivers those */
+} hosts = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 static inline const char *by_family(const char *four, const char *six)
 {
@@ -86,6 +90,45 @@ static inline void host_plug(enum host host)
                                     host, hosts.ips[host][IP_V4], hosts.ips[host][IP_V6], network, network));
 }
 
+static inline json_t *hosts_far_nodes(void *model)
+{
+    return hosts.far ? json_pack("{sb}", model == hosts.models ? "n1" : "n0", true) : json_object();
+}
+
+static inline void hosts_send_packet(void *model, const char *node, const void *bytes, size_t len)
+{
+    (void)node;
+    send(hosts.wire[(struct proxy_model *)model - hosts.models], bytes, len, MSG_DONTWAIT);
+}
+
+static inline void *hosts_deliver(void *end)
+{
+    ptrdiff_t n = (int *)end - hosts.wire;
+    uint8_t bytes[2048];
+    for (ssize_t len; (len = recv(hosts.wire[n], bytes, sizeof(bytes), 0)) > 0;) {
+        pthread_mutex_lock(&hosts.lock);
+        if (hosts.kernels[n])
+            kernel_receive_packet(hosts.kernels[n], hosts.options[!n].node_name, bytes, (size_t)len);
+        pthread_mutex_unlock(&hosts.lock);
+    }
+    return NULL;
+}
+
+/* Whether the nodes' pods meet through the tunnel, from the next hosts_apply on. */
+static inline void hosts_set_far(bool far)
+{
+    pthread_t thread;
+    if (!hosts.wire[0]) {
+        assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, hosts.wire), 0);
+        for (int n = 0; n < HOSTS_NODES; n++)
+            assert_int_equal(
+                pthread_create(&thread, NULL, hosts_deliver, &hosts.wire[n]) ?: pthread_detach(thread), 0);
+    }
+    hosts.far = far;
+    for (int n = 0; n < HOSTS_NODES; n++)
+        hosts.models[n].stale_nodes = true;
+}
+
 /* False when that is not allowed here. */
 static inline bool hosts_make(void)
 {
@@ -125,7 +168,10 @@ static inline void hosts_apply(void)
     struct err err;
     for (int n = 0; n < HOSTS_NODES; n++) {
         host_enter(n);
-        if (!hosts.kernels[n] && kernel_open(&hosts.kernels[n], &hosts.options[n], &err))
+        pthread_mutex_lock(&hosts.lock);
+        int rc = hosts.kernels[n] ? 0 : kernel_open(&hosts.kernels[n], &hosts.options[n], &err);
+        pthread_mutex_unlock(&hosts.lock);
+        if (rc)
             fail_msg("%s", err.message);
         kernel_plan(hosts.kernels[n], &hosts.models[n]);
         assert_true(kernel_apply(hosts.kernels[n]));
@@ -135,10 +181,13 @@ static inline void hosts_apply(void)
 /* As katena does when it ends: the next hosts_apply is that of a new process. */
 static inline void hosts_stop(void)
 {
+    pthread_mutex_lock(&hosts.lock);
     for (int n = 0; n < HOSTS_NODES; n++) {
         kernel_close(hosts.kernels[n]);
         hosts.kernels[n] = NULL;
+        hosts.models[n].stale_nodes = true;
     }
+    pthread_mutex_unlock(&hosts.lock);
 }
 
 /* The nodes "n0" and "n1", which know nothing but each other. */
@@ -147,6 +196,7 @@ static inline void hosts_begin(enum ip_family family, struct client *client)
     static const char *const names[] = {"n0", "n1"};
     static const char *const pods[] = {"10.42.0.0/24,fd00:42::/64", "10.42.1.0/24,fd00:42:0:1::/64"};
     hosts.family = family;
+    hosts.far = false;
     for (int n = 0; n < HOSTS_NODES; n++) {
         proxy_model_init(&hosts.models[n]);
         hosts.options[n] = (struct proxy_options){.client = client,
@@ -157,12 +207,15 @@ static inline void hosts_begin(enum ip_family family, struct client *client)
                                                   .cluster_cidr = "10.42.0.0/17,fd00:42::/56",
                                                   .service_cidr = "10.43.0.0/16,fd00:43::/112",
                                                   .dns_address = by_family("10.43.0.10", "fd00:43::a"),
-                                                  .dns_port = HOSTS_DNS_PORT};
+                                                  .dns_port = HOSTS_DNS_PORT,
+                                                  .far_nodes = hosts_far_nodes,
+                                                  .send_packet = hosts_send_packet,
+                                                  .arg = &hosts.models[n]};
     }
     for (int n = 0; n < HOSTS_NODES; n++)
         hosts_note(proxy_model_node,
                    jq("{'metadata':{'name':'n%d','labels':{'topology.kubernetes.io/zone':'z%d'},"
-                      "'annotations':{'katena.io/link-address':'02:00:00:00:00:0%d node-ports'}},"
+                      "'annotations':{'katena.io/link-address':'02:00:00:00:00:0%d node-ports all-ways'}},"
                       "'spec':{'podCIDR':'10.42.%d.0/24','podCIDRs':['','fd00:42:0:%d::/"
                       "64']},'status':{'addresses':["
                       "{'type':'InternalIP','address':'%s'},{'type':'InternalIP','address':'%s'}]}}",

@@ -1,6 +1,9 @@
 # Both address families, IPv6 first. Two neighbours move at once; then one moves on behind a router, where their pods
-# meet through the tunnel, also after a restart and under a policy; then it comes back.
+# meet through the tunnel, also after a restart and under a policy; then it comes back. Wherever it is, its pod sees
+# the address of a client that asks the other node; beside the newest release it may see that node's, but it answers.
 . "$ROOT/e2e/netns.sh"
+. "$ROOT/hack/lib/release.sh"
+newest=$(release_build "$RELEASE_NEWEST")
 NET_OPTIONS=(--bind-address ::)
 net_begin 2
 forwarding=/proc/sys/net/ipv6/conf/all/forwarding
@@ -29,10 +32,31 @@ pods_meet() {
     wait_equal 60 "[fd00:42::2]" fetch '[fd00:42:0:1::2]'
     wait_equal 60 "[::ffff:10.42.0.2]" fetch 10.42.1.2
 }
+nk_inside 1 create -f - <<'Y'
+{apiVersion: v1, kind: Service, metadata: {name: who}, spec: {type: NodePort, ipFamilyPolicy: RequireDualStack,
+ externalIPs: ["fd00:7::7", 10.7.0.7], selector: {app: pod2}, ports: [{port: 8000, targetPort: 80, nodePort: 30080}]}}
+Y
+ip route add fd00:7::7 via fd00:98::1 src fd00:98::fe
+ip route add 10.7.0.7 via 10.99.0.1
+seen_by() {
+    local url
+    for url in '[fd00:98::1]:30080' '[fd00:7::7]:8000' 10.99.0.1:30080 10.7.0.7:8000; do
+        curl -gs -m 2 --noproxy '*' "http://$url/cgi-bin/who"
+    done | sed 's/[][]//g; s/^::ffff://' | xargs
+}
+client='fd00:98::fe fd00:98::fe 10.99.0.254 10.99.0.254'
+answered() { seen_by | grep -Fx -e "$client" -e 'fd00:42:: fd00:42:: 10.42.0.0 10.42.0.0'; }
+# runs I PROGRAM
+runs() {
+    net_end "$1" TERM
+    NET_PROGRAMS[$1]=$2
+    net_node_start "$1"
+}
 
 for i in 1 2; do move "$i" 98; done
 wait_for 60 goes "via fd00:98::2"
 pods_meet
+wait_equal 60 "$client" seen_by
 
 move 2 97
 wait_for 60 goes "dev katenat"
@@ -43,6 +67,13 @@ nk_inside 2 exec pod1 -- timeout 30 nc kubernetes 443 </dev/null
 net_end 2 KILL
 net_node_start 2
 pods_meet
+wait_equal 60 "$client" seen_by
+for i in 1 2; do
+    runs "$i" "$newest"
+    wait_for 60 answered
+    runs "$i" "$KATENA"
+    wait_equal 60 "$client" seen_by
+done
 echo '{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "closed"}}' | nk_inside 1 create -f -
 wait_for 30 eval '! fetch 10.42.1.2'
 nk_inside 1 delete networkpolicy closed
@@ -50,4 +81,5 @@ nk_inside 1 delete networkpolicy closed
 move 2 98
 wait_for 60 goes "via fd00:98::2"
 pods_meet
+wait_equal 60 "$client" seen_by
 check_lacks "$(in_net 1 ip link)" katenat

@@ -6,6 +6,7 @@
 
 #define PORT 8080
 #define SERVICE_IP by_family("10.43.0.7", "fd00:43::7")
+#define OUTER_IP by_family("192.0.2.7", "2001:db8::7")
 
 static struct fake_client *api;
 static struct pollfd listeners[3]; /* of A1, A2 and B1 */
@@ -210,6 +211,13 @@ static void clients_keep_their_address(void)
     assert_string_equal(seen, host_ip(NODE_A));
 }
 
+/* NODE_B's program is one that lacks something, as NODE_A sees it. */
+static void make_older(const char *lacking)
+{
+    json_object_del(json_object_get(hosts.models[NODE_A].nodes, "n1"), lacking);
+    hosts_apply();
+}
+
 static void node_ports_without_a_balancer(void)
 {
     hosts_note(proxy_model_service,
@@ -224,10 +232,105 @@ static void node_ports_without_a_balancer(void)
         visit(CLIENT, host_ip(node), 30080);
         assert_string_equal(seen, host_ip(CLIENT));
     }
-    json_object_del(json_object_get(hosts.models[NODE_A].nodes, "n1"), "nodePorts"); /* an older program */
-    hosts_apply();
+    make_older("allWays");
+    visit(CLIENT, host_ip(NODE_A), 30080);
+    assert_string_equal(seen, host_ip(CLIENT));
+    make_older("nodePorts");
     visit(CLIENT, host_ip(NODE_A), 30080);
     assert_string_equal(seen, host_ip(NODE_A));
+}
+
+/* Without node ports, at OUTER_IP, which the client finds at NODE_A. */
+static void put_outer_service(bool balanced, const char *annotations)
+{
+    hosts_note(proxy_model_service,
+               jq("{'metadata':{'namespace':'one','name':'s','annotations':{%s}},"
+                  "'spec':{'type':'%s','clusterIP':'%s','%s':['%s'],'ports':[{'port':80}]},"
+                  "'status':{'loadBalancer':{'ingress':[{'ip':'%s'}]}}}",
+                  annotations, balanced ? "LoadBalancer" : "ClusterIP", SERVICE_IP,
+                  balanced ? "unread" : "externalIPs", OUTER_IP, OUTER_IP),
+               false);
+    host_configure(CLIENT, mem_printf("route replace %s via %s", OUTER_IP, host_ip(NODE_A)));
+    hosts_apply();
+}
+
+static void outer_addresses(void)
+{
+    put_endpoint(B1, "");
+    for (int balanced = 0; balanced <= 1; balanced++) {
+        put_outer_service(balanced, "'katena.io/masquerade':'true'");
+        visit(CLIENT, OUTER_IP, 80);
+        assert_string_equal(seen, host_ip(NODE_A));
+        put_outer_service(balanced, "");
+        for (enum host from = NODE_A; from < HOSTS; from++)
+            assert_int_equal(visit(from, OUTER_IP, 80), B1);
+        visit(CLIENT, OUTER_IP, 80);
+        assert_string_equal(seen, host_ip(CLIENT));
+    }
+    /* An older program has ways back for as long as this other Service is there. */
+    hosts_note(proxy_model_service,
+               jq("{'metadata':{'namespace':'one','name':'other'},"
+                  "'spec':{'clusterIP':'10.43.0.8','ports':[{'port':80,'nodePort':30081}]}}"),
+               false);
+    make_older("allWays");
+    visit(CLIENT, OUTER_IP, 80);
+    assert_string_equal(seen, host_ip(NODE_A));
+}
+
+static void clients_through_the_tunnel(void)
+{
+    put_service("", "");
+    put_endpoint(B1, "");
+    for (int round = 0; round < 3; round++) {
+        hosts_set_far(round != 1);
+        hosts_apply();
+        for (enum host from = NODE_A; from < HOSTS; from++)
+            assert_int_equal(visit(from, host_ip(NODE_A), 30080), B1);
+        visit(CLIENT, host_ip(NODE_A), 80);
+        assert_string_equal(seen, host_ip(CLIENT));
+        host_enter(NODE_B);
+        net_run(hosts.far ? "ip link | grep -q 'katenat....-001'" : "! ip link | grep katenat");
+    }
+    for (int n = 0; n < HOSTS_NODES; n++) /* the tunnel needs no Ethernet */
+        json_object_del(json_object_get(hosts.models[n].nodes, "n1"), "link");
+    put_outer_service(false, "");
+    visit(CLIENT, OUTER_IP, 80);
+    assert_string_equal(seen, host_ip(CLIENT));
+    make_older("allWays");
+    visit(CLIENT, OUTER_IP, 80);
+    assert_string_equal(seen, by_family("10.42.0.0", "fd00:42::"));
+}
+
+/* The pod may speak first after a restart, but not to whom the other node does not know as its client. */
+static void answers_through_the_tunnel(void)
+{
+    struct sockaddr_storage peer;
+    socklen_t len = sizeof(peer);
+    char byte;
+    hosts_set_far(true);
+    put_service("", "");
+    put_endpoint(B1, "");
+    int client = host_socket(CLIENT, SOCK_DGRAM, host_ip(NODE_A), 80),
+        server = host_socket(B1, SOCK_DGRAM, NULL, PORT);
+    assert_int_equal(send(client, "1", 1, 0), 1);
+    assert_true(hosts_ready(server, POLLIN, true));
+    assert_int_equal(recvfrom(server, &byte, 1, 0, (struct sockaddr *)&peer, &len), 1);
+    assert_int_equal(connect(server, (struct sockaddr *)&peer, len), 0);
+    hosts_stop();
+    hosts_apply();
+    assert_true(arrives(server, client, true));
+
+    host_configure(CLIENT, mem_printf("route add %s via %s", host_ip(B1), host_ip(NODE_A)));
+    len = sizeof(peer);
+    assert_int_equal(getsockname(server, (struct sockaddr *)&peer, &len), 0);
+    assert_int_equal(connect(client, (struct sockaddr *)&peer, len), 0);
+    json_object_clear(hosts.models[NODE_A].slices); /* which makes that node forget the flow */
+    json_object_set_new(hosts.models[NODE_A].stale_services, "one/s", json_true());
+    hosts_apply();
+    assert_false(arrives(server, client, false));
+    host_configure(CLIENT, mem_printf("route del %s", host_ip(B1)));
+    close(client);
+    close(server);
 }
 
 static void source_ranges(void)
@@ -351,6 +454,9 @@ static const struct CMUnitTest tests[] = {
     CASE(egress),
     CASE(clients_keep_their_address),
     CASE(node_ports_without_a_balancer),
+    CASE(outer_addresses),
+    CASE(clients_through_the_tunnel),
+    CASE(answers_through_the_tunnel),
     CASE(too_many_rules),
     CASE(source_ranges),
     CASE(local_traffic),

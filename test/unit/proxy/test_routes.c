@@ -140,28 +140,48 @@ static void test_many_nodes(void **state)
     fake_client_free(api);
 }
 
-static void test_tunnel_takes_only_packets_between_pods(void **state)
+static void test_what_the_tunnel_takes(void **state)
 {
     (void)state;
+    static const struct {
+        const char *node;
+        uint8_t ends[8];
+        int without_way, with_way;
+    } cases[] = {
+        {"barn", {10, 42, 1, 5, 10, 42, 0, 7}, 0, 0},   {"shop", {10, 42, 1, 5, 10, 42, 0, 7}, -1, -1},
+        {"barn", {10, 42, 2, 5, 10, 42, 0, 7}, -1, -1}, /* from a third node's pod */
+        {"barn", {10, 42, 0, 5, 10, 42, 0, 7}, -1, -1}, /* from one of this node */
+        {"barn", {10, 42, 1, 5, 10, 42, 2, 7}, -1, -1}, /* onward */
+        {"barn", {10, 42, 1, 5, 192, 0, 2, 1}, -1, 0},  /* an answer */
+        {"barn", {192, 0, 2, 1, 10, 42, 0, 7}, -1, 2},  /* a client */
+        {"shop", {192, 0, 2, 1, 10, 42, 0, 7}, -1, -1}, {"barn", {192, 0, 2, 1, 10, 42, 2, 7}, -1, -1},
+        {"barn", {192, 0, 2, 1, 192, 0, 2, 2}, -1, -1},
+    };
     struct far_network barn = {.node = "barn"};
     const struct far_networks far = {&barn, 1};
-    struct ip_pair pods;
+    struct routes_home home;
     ip_parse_network(&barn.network, "10.42.1.0/24");
-    ip_pair_parse_networks(&pods, "10.42.0.0/24");
-    const uint8_t in[20] = {0x45, [12] = 10, 42, 1, 5, 10, 42, 0, 7};
-    const uint8_t out[20] = {0x45, [12] = 10, 42, 0, 7, 10, 42, 1, 5};
-    const uint8_t onward[20] = {0x45, [12] = 10, 42, 1, 5, 192, 0, 2, 1};
-    const uint8_t foreign[20] = {0x45, [12] = 10, 42, 2, 5, 10, 42, 0, 7};
-    assert_string_equal(routes_packet_from(&far, &pods, in, sizeof(in)), "barn");
-    assert_null(routes_packet_from(&far, &pods, in, sizeof(in) - 1));
-    assert_null(routes_packet_from(&far, &pods, onward, sizeof(onward)));
-    assert_null(routes_packet_from(&far, &pods, foreign, sizeof(foreign)));
-    assert_string_equal(routes_packet_to(&far, out, sizeof(out)), "barn");
-    assert_null(routes_packet_to(&far, in, sizeof(in)));
+    ip_pair_parse_networks(&home.pods, "10.42.0.0/24");
+    ip_pair_parse_networks(&home.cluster, "10.42.0.0/16");
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        uint8_t packet[20] = {0x45};
+        memcpy(packet + 12, cases[i].ends, sizeof(cases[i].ends));
+        barn.way = 0;
+        assert_int_equal(routes_packet_from(&far, &home, cases[i].node, packet, 20), cases[i].without_way);
+        barn.way = 2;
+        assert_int_equal(routes_packet_from(&far, &home, cases[i].node, packet, 20), cases[i].with_way);
+        assert_int_equal(routes_packet_from(&far, &home, cases[i].node, packet, 19), -1);
+    }
+    const uint8_t to_pod[20] = {0x45, [12] = 10, 42, 0, 7, 10, 42, 1, 5};
+    const uint8_t to_client[20] = {0x45, [12] = 10, 42, 0, 7, 192, 0, 2, 1};
+    assert_string_equal(routes_packet_to(&far, 0, to_pod, 20), "barn");
+    assert_null(routes_packet_to(&far, 0, to_client, 20));
+    assert_string_equal(routes_packet_to(&far, 2, to_client, 20), "barn");
+    assert_null(routes_packet_to(&far, 3, to_client, 20));
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_tunnel_takes_only_packets_between_pods),
+    cmocka_unit_test(test_what_the_tunnel_takes),
     cmocka_unit_test(test_routes_follow_nodes),
     cmocka_unit_test(test_many_nodes),
 };
