@@ -1,5 +1,5 @@
 # k9s in a terminal: its views with metrics, what it follows live, and what it does to pods and Deployments.
-k create deployment web --image=katena.local/busybox:1 -- sh -c 'echo hello-$((6 * 7)); exec sleep 1d'
+k create deployment web --image=katena.local/busybox:1 -- sh -c 'printf "hello-%d\n" 42; exec sleep 1d'
 k rollout status deployment web --timeout=120s
 wait_for 120 k top pod
 
@@ -23,7 +23,7 @@ after 'web-\S+ .*Running' Escape
 after hello-42 l
 after 'web-\S+ .*Running' Escape
 after '^/ #' s
-after '^shell-42' 'echo shell-$((6 * 7))' Enter
+after '^shell-42' 'echo shell-42' Enter
 after 'web-\S+ .*Running' exit Enter
 
 after 'web +1/1' :deployments Enter
