@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "object/quantity.h"
 #include "scheduler/domains.h"
+#include "scheduler/images.h"
 #include "scheduler/index.h"
 
 #include <stdio.h>
@@ -17,7 +18,8 @@ void sched_model_init(struct sched_model *m)
     *m = (struct sched_model){.bucket_count = 64,
                               .domains = sched_domains_new(),
                               .namespaces = json_object(),
-                              .budgets = json_object()};
+                              .budgets = json_object(),
+                              .images = json_object()};
     m->buckets = mem_calloc(m->bucket_count, sizeof(struct sched_pod *));
 }
 
@@ -31,6 +33,7 @@ void sched_node_free(struct sched_node *n)
     json_decref(n->allocatable_json);
     json_decref(n->told);
     json_decref(n->ports);
+    free(n->images);
     sched_resources_free(&n->allocatable);
     sched_resources_free(&n->requested);
     free(n);
@@ -69,6 +72,7 @@ void sched_model_free(struct sched_model *m)
     sched_domains_free(m->domains);
     json_decref(m->namespaces);
     json_decref(m->budgets);
+    json_decref(m->images);
     free(m->nodes);
     free(m->buckets);
 }
@@ -152,6 +156,8 @@ struct sched_node *sched_node_trial(const struct sched_node *node)
     json_incref(n->allocatable.extended);
     n->requested.extended = json_copy(node->requested.extended);
     n->ports = json_copy(node->ports);
+    n->images = NULL; /* it is not scored */
+    n->image_count = 0;
     return n;
 }
 
@@ -214,6 +220,7 @@ bool sched_model_set_node(struct sched_model *m, const json_t *node)
     size_t at = node_index(m, kube_name(node), &found);
     if (found) {
         struct sched_node *n = m->nodes[at];
+        sched_images_set(m, n, json_at(node, "status", "images"));
         json_auto_t *told = needs_told(node);
         if (json_equal(n->told, told) && kube_equal(n->labels, json_at(node, "metadata", "labels")) &&
             kube_equal(n->taints, json_at(node, "spec", "taints")) &&
@@ -234,6 +241,7 @@ bool sched_model_set_node(struct sched_model *m, const json_t *node)
     n->name = mem_strdup(kube_name(node));
     n->ports = json_object();
     node_load(n, node);
+    sched_images_set(m, n, json_at(node, "status", "images"));
     renumber(m, at);
     visit_pods_on(m, n, arrive);
     return true;
@@ -246,6 +254,7 @@ void sched_model_remove_node(struct sched_model *m, const char *name)
     if (!found)
         return;
     visit_pods_on(m, m->nodes[at], depart);
+    sched_images_set(m, m->nodes[at], NULL);
     sched_node_free(m->nodes[at]);
     m->node_count--;
     memmove(m->nodes + at, m->nodes + at + 1, (m->node_count - at) * sizeof(struct sched_node *));

@@ -54,7 +54,9 @@ struct sched_node {
     struct sched_resources requested;
     int64_t score_cpu_milli, score_memory;
     int64_t pod_count;
-    json_t *ports; /* "protocol address port" to how many pods; owned */
+    json_t *ports;              /* "protocol address port" to how many pods; owned */
+    struct sched_image *images; /* images.h; owned */
+    size_t image_count;
 };
 
 struct sched_model {
@@ -68,12 +70,13 @@ struct sched_model {
     struct sched_pod *nominated; /* pods that wait for others to leave the node that they name; few */
     json_t *namespaces;          /* name to labels; owned */
     json_t *budgets;             /* namespace to name to PodDisruptionBudget; owned */
+    json_t *images;              /* images.h: how many nodes have each; owned */
 };
 
 void sched_model_init(struct sched_model *m);
 void sched_model_free(struct sched_model *m);
 
-/* True when something changed that a decision depends on. */
+/* True when something changed that decides whether a pod fits. */
 bool sched_model_set_node(struct sched_model *m, const json_t *node);
 void sched_model_remove_node(struct sched_model *m, const char *name);
 /* labels may be NULL. True when they are others than before. */

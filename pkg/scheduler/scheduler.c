@@ -440,17 +440,28 @@ static void decide(struct scheduler *s, const json_t *pod, const struct sched_cl
     }
 }
 
+/* Tells others, such as an autoscaler of the cluster, that the node's room is spoken for. */
+static int nominate(struct scheduler *s, const json_t *pod, const char *node)
+{
+    if (!strcmp(json_str_or_empty(pod, "status", "nominatedNodeName"), node))
+        return 0;
+    return patch_status(s, pod, json_str(pod, "metadata", "resourceVersion"),
+                        json_pack("{ss}", "nominatedNodeName", node), NULL);
+}
+
 /* The pod comes again when a claim or a volume changes. */
-static void ask_for_volumes(struct scheduler *s, const char *key, const struct sched_claims *claims,
-                            const struct sched_node *node)
+static void ask_for_volumes(struct scheduler *s, const char *key, const json_t *pod,
+                            const struct sched_claims *claims, const struct sched_node *node)
 {
     struct err err = {0};
     pthread_mutex_lock(&s->lock);
     queue_leave(&s->pending, key);
     pthread_mutex_unlock(&s->lock);
-    if (!sched_claims_ask(claims, s->client, node, &err))
+    bool outdated = nominate(s, pod, node->name) == ERR_CONFLICT;
+    if (sched_claims_ask(claims, s->client, node, &err))
+        log_debug("scheduler", "volumes of %s: %s", key, err.message);
+    else if (!outdated)
         return;
-    log_debug("scheduler", "volumes of %s: %s", key, err.message);
     pthread_mutex_lock(&s->lock);
     queue_park(&s->pending, key, true, clock_mono_us());
     pthread_mutex_unlock(&s->lock);
@@ -565,7 +576,7 @@ static void schedule(struct scheduler *s, const char *key)
         decide(s, pod, claims, devices, &outcome);
     pthread_mutex_unlock(&s->lock);
     if (outcome.volume_at)
-        ask_for_volumes(s, key, claims, outcome.volume_at);
+        ask_for_volumes(s, key, pod, claims, outcome.volume_at);
     else if (!rc && write_devices(s, key, pod, devices, &outcome))
         carry_out(s, key, pod, &outcome);
     outcome_free(&outcome);

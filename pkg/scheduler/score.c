@@ -1,14 +1,15 @@
 /*
  * Which of the nodes that fit is best; see decide.h. Integers only, each score from 0 to 100, with the
  * weights of Kubernetes: fewer untolerated preferences of taints 3, preferred node affinity 2, spreading 2,
- * affinity among pods 2, least allocated 1, balanced allocation 1. Of equals, a digest of pod and node
- * decides, so that the choice is the same everywhere and yet spreads.
+ * affinity among pods 2, least allocated 1, balanced allocation 1, images 1. Of equals, a digest of pod and
+ * node decides, so that the choice is the same everywhere and yet spreads.
  */
 #include "scheduler/decide_internal.h"
 
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "scheduler/images.h"
 
 #include <string.h>
 
@@ -139,5 +140,6 @@ const struct sched_node *sched_best(const struct sched_attempt *attempt,
     add_normalized(scores, shortfalls, n, 2, true);
     sched_score_spreading(attempt, nodes, scores, n);
     sched_score_affinity(attempt, nodes, scores, n);
+    sched_images_score(attempt->model, attempt->pod, nodes, scores, n);
     return highest(facts, nodes, scores, n);
 }

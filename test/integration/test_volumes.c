@@ -114,6 +114,25 @@ static void test_a_claim_and_its_pods(void **state)
     assert_int_not_equal(access(path, F_OK), 0);
 }
 
+static bool is_nominated(const char *pod, const char *node)
+{
+    json_auto_t *object = get(&kube_pods, "default", pod);
+    return !strcmp(json_str_or_empty(object, "status", "nominatedNodeName"), node);
+}
+
+static void test_a_pod_that_waits_for_its_volume_names_the_node(void **state)
+{
+    (void)state;
+    local_volumes_stop(provisioner);
+    create_claim("data", "");
+    create_pod("one", "data");
+    eventually(is_nominated("one", "node"));
+    assert_false(has_node("one"));
+    start_provisioner();
+    eventually(has_node("one"));
+    assert_true(is_nominated("one", ""));
+}
+
 static void test_a_claim_for_one_pod(void **state)
 {
     (void)state;
@@ -402,6 +421,7 @@ static const struct CMUnitTest tests[] = {
     STORAGE_TEST(test_a_volume_moves_to_another_node),
     STORAGE_TEST(test_a_driver_removes_only_what_was_given_up),
     STORAGE_TEST(test_a_claim_and_its_pods),
+    STORAGE_TEST(test_a_pod_that_waits_for_its_volume_names_the_node),
     STORAGE_TEST(test_a_claim_for_one_pod),
     STORAGE_TEST(test_a_claim_grows),
     STORAGE_TEST(test_a_node_that_is_away),

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "scheduler/decide_internal.h"
+#include "scheduler/images.h"
 
 static void add_node(struct sched_model *m, const char *name, const char *spec, const char *labels)
 {
@@ -757,6 +758,56 @@ static void test_topology_follows_the_nodes(void **state)
     sched_model_free(&m);
 }
 
+static void tell_images(struct sched_model *m, const char *name, const char *images)
+{
+    json_auto_t *node =
+        jq("{'metadata':{'name':'%s'},'status':{'allocatable':{'pods':'110'},'images':%s}}", name, images);
+    sched_model_set_node(m, node);
+}
+
+static int64_t image_score(const struct sched_model *m, const char *name, const char *spec)
+{
+    json_auto_t *pod = jq("{'spec':%s}", spec);
+    const struct sched_node *node = sched_model_node(m, name);
+    int64_t score = 0;
+    sched_images_score(m, pod, &node, &score, 1);
+    return score;
+}
+
+static void test_images_that_a_node_has(void **state)
+{
+    (void)state;
+    const char *large = "[{'names':['r:5000/big@sha256:0','r:5000/big:latest'],'sizeBytes':1048576000},"
+                        "{'names':['small:1','small:1'],'sizeBytes':41943040}]";
+    const char *big = "{'containers':[{'image':'r:5000/big'}]}";
+    struct sched_model m;
+    sched_model_init(&m);
+    tell_images(&m, "n1", "[]");
+    tell_images(&m, "n2", large);
+    assert_int_equal(image_score(&m, "n1", big), 0);
+    assert_int_equal(image_score(&m, "n2", big), 48); /* half of the nodes: (500 - 23) / (1000 - 23) */
+    assert_int_equal(image_score(&m, "n2", "{'containers':[{'image':'r:5000/big:2'}]}"), 0);
+    assert_int_equal(image_score(&m, "n2", "{'containers':[{'image':'small:1'}]}"), 0);
+    assert_int_equal(
+        image_score(&m, "n2",
+                    "{'initContainers':[{'image':'r:5000/big@sha256:0'}],'containers':[{'image':'other'}]}"),
+        24);
+    for (int i = 0; i < 8; i++) {
+        json_auto_t *pod = jq("{'metadata':{'name':'p','uid':'%d'},'spec':%s}", i, big);
+        mem_auto char *node = decide(&m, pod);
+        assert_string_equal(node, "n2");
+    }
+    tell_images(&m, "n1", large);
+    assert_int_equal(image_score(&m, "n2", big), 100);
+    tell_images(&m, "n2", "[{'names':['r:5000/big:latest'],'sizeBytes':9223372036854775807}]");
+    assert_int_equal(image_score(&m, "n2", big), 100);
+    tell_images(&m, "n2", "[]");
+    assert_int_equal(image_score(&m, "n1", big), 48);
+    sched_model_remove_node(&m, "n1");
+    assert_int_equal(json_object_size(m.images), 0);
+    sched_model_free(&m);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_no_nodes),
     cmocka_unit_test(test_isolation_that_a_node_cannot_give),
@@ -779,6 +830,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_pod_anti_affinity),
     cmocka_unit_test(test_topology_spread),
     cmocka_unit_test(test_scores),
+    cmocka_unit_test(test_images_that_a_node_has),
     cmocka_unit_test(test_spreads_and_repeats),
     cmocka_unit_test(test_node_that_comes_later_knows_its_pods),
     cmocka_unit_test(test_large_cluster),
