@@ -1,6 +1,8 @@
 /* See mem.h. */
 #include "base/mem.h"
 
+#include "base/mem_cache.h"
+
 #include <malloc.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -85,10 +87,19 @@ char *mem_printf(const char *format, ...)
     return mem_check(n < 0 ? NULL : s, 1);
 }
 
+static void (*empty_cache)(void);
+
+void mem_cache_on_trim(void (*fn)(void))
+{
+    empty_cache = fn;
+}
+
 void mem_trim(void)
 {
-    /* With a sanitizer's allocator in its place, glibc's own first begins here, in two threads at once if
-     * they come together; then it aborts. */
+    if (empty_cache)
+        empty_cache();
+        /* With a sanitizer's allocator in its place, glibc's own first begins here, in two threads at once if
+         * they come together; then it aborts. */
 #ifndef KATENA_WATCHED_MALLOC
     /* It spares the tops of threads' arenas, which glibc lets grow with the largest buffer that was ever
      * freed, unless its thresholds are set. */

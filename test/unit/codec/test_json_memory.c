@@ -1,9 +1,11 @@
 /* jansson's memory: values made and freed by different threads, with and without it. */
 #include "unit.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
 #include "codec/json_memory.h"
 
+#include <malloc.h>
 #include <pthread.h>
 
 #define VALUES 200
@@ -78,8 +80,24 @@ static void test_texts_are_the_callers(void **state)
     check(value, 1);
 }
 
+/* A sanitizer's allocator tells of no bytes at all. */
+static void test_little_is_kept_and_that_goes_back(void **state)
+{
+    (void)state;
+    mem_trim();
+    size_t before = mallinfo2().uordblks;
+    json_t *values = json_array();
+    for (int i = 0; i < 5000; i++) /* some 25 MiB */
+        json_array_append_new(values, make(i));
+    json_decref(values);
+    assert_true(mallinfo2().uordblks < before + (5 << 20));
+    mem_trim();
+    assert_true(mallinfo2().uordblks < before + (128 << 10));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_values_pass_between_threads),
     cmocka_unit_test(test_texts_are_the_callers),
+    cmocka_unit_test(test_little_is_kept_and_that_goes_back),
 };
 UNIT_MAIN(tests)
