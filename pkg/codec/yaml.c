@@ -377,8 +377,24 @@ json_t *yaml_parse(const void *text, size_t len, struct err *err)
     return yaml_parse_reporting(text, len, NULL, err);
 }
 
+/* Programs send JSON, which our own reader takes ten times as fast. Both read it alike where it is one line
+ * of printable ASCII without surrogates. NULL: it is something else, or has duplicates. */
+static json_t *parse_as_json(const char *text, size_t len)
+{
+    if (!len || *text != '{')
+        return NULL;
+    len -= text[len - 1] == '\n';
+    for (size_t i = 0; i < len; i++)
+        if ((unsigned char)text[i] < ' ' || (unsigned char)text[i] > '~')
+            return NULL;
+    return memmem(text, len, "\\ud", 3) || memmem(text, len, "\\uD", 3) ? NULL : json_parse(text, len, NULL);
+}
+
 json_t *yaml_parse_reporting(const void *text, size_t len, json_t *duplicates, struct err *err)
 {
+    json_t *value = parse_as_json(text, len);
+    if (value)
+        return value;
     json_auto_t *documents = parse(text, len, false, duplicates, err);
     if (!documents)
         return NULL;

@@ -177,6 +177,31 @@ static void test_dump(void **state)
         "i: \"<<\"\nj: 'é: ü'\n");
 }
 
+/* One document may go by the reader of JSON, several never do. */
+static void test_json_is_read_alike(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {
+        "{}\n",
+        "{\"a\":[1,-0,1.0,1e3,-2.5E-2,18446744073709551615,true,null],\"<<\":{\"yes\":\"no\"}}",
+        "{\"a\" : \"\\u003c\\/\\n\\u0000 # \\u00e9\"} ",
+        "{\"a\":1,\"a\":2}",
+        "{\"a\":\"\\ud83d\\ude00\"}",
+        "{\"a\":\"x\xc2\x85y\"}",
+        "{\"a\":\"\x7f\"}",
+        "{\"a\":\"\xff\"}",
+        "{\"a\"\n:1}",
+        "{\"a\":010}",
+        "{a: b}",
+    };
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+        json_auto_t *one = yaml_parse(texts[i], strlen(texts[i]), NULL);
+        json_auto_t *all = yaml_parse_all(texts[i], strlen(texts[i]), NULL);
+        if (all ? !json_equal(one, json_array_get(all, 0)) : one != NULL)
+            fail_msg("%s", texts[i]);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_scalars),
     cmocka_unit_test(test_duplicate_keys),
@@ -187,5 +212,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_errors),
     cmocka_unit_test(test_bombs_are_refused),
     cmocka_unit_test(test_dump),
+    cmocka_unit_test(test_json_is_read_alike),
 };
 UNIT_MAIN(tests)
