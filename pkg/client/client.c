@@ -30,6 +30,32 @@ int client_get(struct client *client, const struct client_resource *resource, co
     return client_do(client, &request, out, err);
 }
 
+int client_get_lean(struct client *client, const struct client_resource *resource, const char *namespace,
+                    const char *name, json_t **out, struct err *err)
+{
+    struct client_request request = {
+        .verb = CLIENT_GET, .resource = *resource, .namespace = namespace, .name = name, .lean = true};
+    return client_do(client, &request, out, err);
+}
+
+static int list_items(struct client *client, const struct client_request *request, json_t **items,
+                      struct err *err)
+{
+    json_auto_t *list = NULL;
+    int rc = client_do(client, request, &list, err);
+    if (!rc)
+        *items = json_incref(json_object_get(list, "items"));
+    return rc;
+}
+
+int client_list_picked(struct client *client, const struct client_resource *resource, client_pick_fn pick,
+                       void *arg, json_t **items, struct err *err)
+{
+    struct client_request request = {
+        .verb = CLIENT_LIST, .resource = *resource, .lean = true, .pick = pick, .pick_arg = arg};
+    return list_items(client, &request, items, err);
+}
+
 int client_list(struct client *client, const struct client_resource *resource, const char *namespace,
                 const char *label_selector, const char *field_selector, json_t **items, struct err *err)
 {
@@ -38,13 +64,7 @@ int client_list(struct client *client, const struct client_resource *resource, c
                                      .namespace = namespace,
                                      .label_selector = label_selector,
                                      .field_selector = field_selector};
-    json_t *list = NULL;
-    int rc = client_do(client, &request, &list, err);
-    if (rc)
-        return rc;
-    *items = json_incref(json_object_get(list, "items"));
-    json_decref(list);
-    return 0;
+    return list_items(client, &request, items, err);
 }
 
 int client_create(struct client *client, const struct client_resource *resource, const char *namespace,

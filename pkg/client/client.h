@@ -42,6 +42,10 @@ struct client_resource {
     const char *resource; /* plural */
 };
 
+/* What a list is to have in the place of an object, which is borrowed: a new reference, or NULL for nothing.
+ * It must not block or make calls. */
+typedef json_t *(*client_pick_fn)(void *arg, json_t *object);
+
 struct client_request {
     enum client_verb verb;
     struct client_resource resource;
@@ -56,6 +60,9 @@ struct client_request {
     const char *label_selector; /* list, deletecollection; NULL: all */
     const char *field_selector;
     const char *owner_uid; /* list: only objects with this owner (an index, not part of REST) */
+    bool lean;             /* the answer may lack managedFields */
+    client_pick_fn pick;   /* list, by the in-process client alone; NULL: all objects */
+    void *pick_arg;
 };
 
 /* One request. *out (may be NULL) is the object, or for a list the whole List object. err->code says why not;
@@ -75,6 +82,12 @@ void client_do_all(struct client *client, struct client_call *calls, size_t coun
 
 int client_get(struct client *client, const struct client_resource *resource, const char *namespace,
                const char *name, json_t **out, struct err *err);
+/* The same for who does not ask who owns a field. An update with such an object leaves that to the server. */
+int client_get_lean(struct client *client, const struct client_resource *resource, const char *namespace,
+                    const char *name, json_t **out, struct err *err);
+/* What pick makes of the objects of all namespaces, which are lean and in memory one at a time. */
+int client_list_picked(struct client *client, const struct client_resource *resource, client_pick_fn pick,
+                       void *arg, json_t **items, struct err *err);
 /* *items is the array of a list. */
 int client_list(struct client *client, const struct client_resource *resource, const char *namespace,
                 const char *label_selector, const char *field_selector, json_t **items, struct err *err);

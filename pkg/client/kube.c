@@ -248,8 +248,11 @@ bool kube_namespace_terminating(const struct err *err)
 int kube_list_owned(struct client *client, const struct client_resource *resource, const char *namespace,
                     const char *owner_uid, json_t **items, struct err *err)
 {
-    struct client_request request = {
-        .verb = CLIENT_LIST, .resource = *resource, .namespace = namespace, .owner_uid = owner_uid};
+    struct client_request request = {.verb = CLIENT_LIST,
+                                     .resource = *resource,
+                                     .namespace = namespace,
+                                     .owner_uid = owner_uid,
+                                     .lean = true};
     json_t *list = NULL;
     int rc = client_do(client, &request, &list, err);
     if (rc)

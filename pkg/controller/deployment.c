@@ -165,7 +165,7 @@ static int sync_deployment(struct adopter *self, const char *namespace, const ch
     struct controller *base = &self->base;
     json_auto_t *deployment = NULL;
     json_auto_t *sets = NULL;
-    int rc = client_get(base->client, &kube_deployments, namespace, name, &deployment, err);
+    int rc = client_get_lean(base->client, &kube_deployments, namespace, name, &deployment, err);
     if (rc)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     rc = adopter_claim(self, &kube_replicasets, deployment, &sets, err);

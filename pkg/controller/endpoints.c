@@ -223,8 +223,8 @@ static int read_pods(struct endpoints_controller *c, const char *service, const 
     json_auto_t *found = json_array();
     for (size_t i = 0; i < json_array_size(names); i++) {
         json_t *pod = NULL;
-        int rc = client_get(c->base.client, &kube_pods, namespace,
-                            json_string_value(json_array_get(names, i)), &pod, err);
+        int rc = client_get_lean(c->base.client, &kube_pods, namespace,
+                                 json_string_value(json_array_get(names, i)), &pod, err);
         if (rc && rc != ERR_NOT_FOUND)
             return rc;
         if (!rc)

@@ -2,7 +2,11 @@
  * which little happens writes seldom. One key: "sweep". */
 #include "controller/manager_internal.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
+#include "controller/removals.h"
+
+#include <string.h>
 
 #define EVENT_TTL_US 3600000000LL
 #define SWEEP_MIN_US 300000000LL /* between two batches */
@@ -62,31 +66,53 @@ static int64_t event_time(const json_t *event)
     return created > last ? created : last;
 }
 
+struct sweep {
+    int64_t now_us;
+    int64_t oldest_us; /* of those that stay */
+};
+
+/* "uid namespace/name" of one that is due: a busy cluster has too many to hold more of each. */
+static json_t *pick_due(void *arg, json_t *event)
+{
+    struct sweep *sweep = arg;
+    int64_t at = event_time(event);
+    if (at + EVENT_TTL_US <= sweep->now_us)
+        return json_sprintf("%s %s/%s", kube_uid(event), kube_namespace(event), kube_name(event));
+    sweep->oldest_us = at < sweep->oldest_us ? at : sweep->oldest_us;
+    return NULL;
+}
+
+static int remove_all(struct controller *self, const json_t *due, struct err *err)
+{
+    struct removals removals;
+    size_t i;
+    json_t *line;
+    removals_begin(&removals, self->client);
+    json_array_foreach(due, i, line)
+    {
+        mem_auto char *text = mem_strdup(json_string_value(line));
+        char *key = text;
+        const char *uid = strsep(&key, " "), *namespace, *name;
+        kube_key_split(key, &namespace, &name);
+        json_auto_t *event =
+            json_pack("{s{ss ss ss}}", "metadata", "uid", uid, "namespace", namespace, "name", name);
+        removals_add(&removals, &kube_events, event, "Background");
+    }
+    return removals_end(&removals, err);
+}
+
 static int event_ttl_sync(struct controller *self, const struct sync_in *in, int64_t *again_us,
                           struct err *err)
 {
     struct event_ttl_controller *c = (struct event_ttl_controller *)self;
     event_ttl_arm(c, false); /* an event that comes from now on arms it again */
-    json_auto_t *events = NULL;
-    int rc = client_list(self->client, &kube_events, NULL, NULL, NULL, &events, err);
-    int64_t oldest = INT64_MAX;
-    size_t i;
-    json_t *event;
-    json_array_foreach(events, i, event)
-    {
-        int64_t at = event_time(event);
-        if (at + EVENT_TTL_US > in->now_us) {
-            oldest = at < oldest ? at : oldest;
-            continue;
-        }
-        rc = client_delete(self->client, &kube_events, kube_namespace(event), kube_name(event), NULL, err);
-        if (rc && rc != ERR_NOT_FOUND)
-            return rc;
-        rc = 0;
-    }
-    if (oldest != INT64_MAX) {
+    struct sweep sweep = {.now_us = in->now_us, .oldest_us = INT64_MAX};
+    json_auto_t *due = NULL;
+    int rc = client_list_picked(self->client, &kube_events, pick_due, &sweep, &due, err)
+                 ?: remove_all(self, due, err);
+    if (!rc && sweep.oldest_us != INT64_MAX) {
         event_ttl_arm(c, true);
-        *again_us = oldest + EVENT_TTL_US - in->now_us;
+        *again_us = sweep.oldest_us + EVENT_TTL_US - in->now_us;
         *again_us = *again_us < SWEEP_MIN_US ? SWEEP_MIN_US : *again_us;
     }
     return rc;

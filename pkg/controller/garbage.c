@@ -474,8 +474,8 @@ static int lives_displaced(struct garbage_controller *c, const struct schema_kin
             continue;
         struct client_resource resource = resource_of(other);
         json_auto_t *object = NULL;
-        int rc = client_get(c->base.client, &resource, other->namespaced ? owner->namespace : NULL,
-                            owner->name, &object, err);
+        int rc = client_get_lean(c->base.client, &resource, other->namespaced ? owner->namespace : NULL,
+                                 owner->name, &object, err);
         if (rc && rc != ERR_NOT_FOUND)
             return rc;
         *lives = !rc && !strcmp(kube_uid(object), owner->uid);
@@ -494,8 +494,8 @@ static int reference_dangles(struct garbage_controller *c, const json_t *ref, co
         return 0;
     struct client_resource resource = resource_of(kind);
     json_auto_t *owner = NULL;
-    int rc = client_get(c->base.client, &resource, kind->namespaced ? namespace : NULL,
-                        json_str_or_empty(ref, "name"), &owner, err);
+    int rc = client_get_lean(c->base.client, &resource, kind->namespaced ? namespace : NULL,
+                             json_str_or_empty(ref, "name"), &owner, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
     struct owner_key key = {
@@ -635,8 +635,8 @@ static int sync_gone(struct garbage_controller *c, const struct schema_kind *kin
 static int read_owner(struct garbage_controller *c, const struct owner_key *owner,
                       const struct client_resource *resource, json_t **object, struct err *err)
 {
-    int rc = client_get(c->base.client, resource, *owner->namespace ? owner->namespace : NULL, owner->name,
-                        object, err);
+    int rc = client_get_lean(c->base.client, resource, *owner->namespace ? owner->namespace : NULL,
+                             owner->name, object, err);
     if (!rc && strcmp(kube_uid(*object), owner->uid) != 0) {
         json_decref(*object);
         rc = ERR_NOT_FOUND;

@@ -219,20 +219,22 @@ static int compare_created(const void *x, const void *y)
     return a < b ? -1 : a > b;
 }
 
+static json_t *pick_ended(void *arg, json_t *pod)
+{
+    (void)arg;
+    return kube_pod_terminal(pod) ? json_pack("{sO}", "metadata", json_at(pod, "metadata")) : NULL;
+}
+
 static int sync_ended(struct controller *self, struct err *err)
 {
     json_auto_t *pods = NULL;
-    int rc = client_list(self->client, &kube_pods, NULL, NULL, NULL, &pods, err);
+    int rc = client_list_picked(self->client, &kube_pods, pick_ended, NULL, &pods, err);
     if (rc)
         return rc;
     mem_auto json_t **ended = mem_calloc(json_array_size(pods), sizeof(json_t *));
-    size_t n = 0, i;
+    size_t n = json_array_size(pods), i;
     json_t *pod;
-    json_array_foreach(pods, i, pod)
-    {
-        if (kube_pod_terminal(pod))
-            ended[n++] = pod;
-    }
+    json_array_foreach(pods, i, pod) ended[i] = pod;
     qsort(ended, n, sizeof(json_t *), compare_created);
     for (i = 0; !rc && i + ENDED_MAX < n; i++)
         rc = delete_pod(self, ended[i], err);

@@ -47,7 +47,7 @@ static int sync_set(struct adopter *self, const char *namespace, const char *nam
     struct controller *base = &self->base;
     json_auto_t *rs = NULL;
     json_auto_t *pods = NULL;
-    int rc = client_get(base->client, &base->own->resource, namespace, name, &rs, err);
+    int rc = client_get_lean(base->client, &base->own->resource, namespace, name, &rs, err);
     if (rc)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     rc = adopter_claim(self, &kube_pods, rs, &pods, err);

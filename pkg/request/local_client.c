@@ -158,7 +158,8 @@ static json_t *read_object(const struct buf *text, bool lean)
                 : json_parse_stored(buf_str(text), text->len, NULL);
 }
 
-static json_t *read_list(const struct schema_kind *kind, struct api_list *list, bool lean)
+static json_t *read_list(const struct schema_kind *kind, struct api_list *list,
+                         const struct client_request *asked)
 {
     char api_version[256], digits[24];
     registry_api_version(api_version, sizeof(api_version), kind);
@@ -166,10 +167,12 @@ static json_t *read_list(const struct schema_kind *kind, struct api_list *list, 
     json_t *items = json_array();
     buf_auto struct buf text = BUF_INIT;
     while (api_list_next(list, &text)) {
-        json_t *item = read_object(&text, lean);
-        if (item && !object_is_stand_in(item))
-            json_array_append(items, item);
-        json_decref(item);
+        json_auto_t *item = read_object(&text, asked->lean);
+        if (!item || object_is_stand_in(item))
+            continue;
+        json_t *picked = asked->pick ? asked->pick(asked->pick_arg, item) : json_incref(item);
+        if (picked)
+            json_array_append_new(items, picked);
     }
     return json_pack("{s:s, s:s, s:{s:s}, s:o}", "kind", kind->list_kind, "apiVersion", api_version,
                      "metadata", "resourceVersion", digits, "items", items);
@@ -191,15 +194,15 @@ static int read_failure(const struct api_response *response, struct err *err)
                    json_str_or_empty(status, "message"));
 }
 
-static int read_answer(const struct api_request *request, struct api_response *response, bool lean,
-                       json_t **out, struct err *err)
+static int read_answer(const struct api_request *request, struct api_response *response,
+                       const struct client_request *asked, json_t **out, struct err *err)
 {
     if (response->status >= 400)
         return read_failure(response, err);
     if (!out)
         return 0;
-    *out =
-        response->list ? read_list(request->kind, response->list, lean) : read_object(&response->body, lean);
+    *out = response->list ? read_list(request->kind, response->list, asked)
+                          : read_object(&response->body, asked->lean);
     return *out ? 0 : err_set(err, ERR_INTERNAL, "the answer is no JSON");
 }
 
@@ -214,7 +217,7 @@ static int local_request(struct client *base, const struct client_request *reque
     if (rc)
         return rc;
     struct api_response *response = handle(client->server, &translated);
-    rc = read_answer(&translated, response, request->owner_uid, out, err);
+    rc = read_answer(&translated, response, request, out, err);
     api_response_free(response);
     return rc;
 }
@@ -236,8 +239,9 @@ static void local_request_all(struct client *base, struct client_call *calls, si
     while (n && !handle_round(client->server, requests, answers, n))
         ;
     for (size_t i = 0; i < n; i++) {
-        read_answer(&requests[i], answers[i].response, true, sent[i]->no_out ? NULL : &sent[i]->out,
-                    &sent[i]->err);
+        sent[i]->request.lean = true;
+        read_answer(&requests[i], answers[i].response, &sent[i]->request,
+                    sent[i]->no_out ? NULL : &sent[i]->out, &sent[i]->err);
         api_response_free(answers[i].response);
     }
 }

@@ -311,7 +311,7 @@ static int evict(struct scheduler *s, const char *key, const json_t *preemptor, 
     const char *namespace, *name;
     kube_key_split(parts, &namespace, &name);
     json_auto_t *pod = NULL;
-    int rc = client_get(s->client, &kube_pods, namespace, name, &pod, err);
+    int rc = client_get_lean(s->client, &kube_pods, namespace, name, &pod, err);
     if (rc || kube_deleting(pod) || strcmp(json_str_or_empty(pod, "spec", "nodeName"), node) != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     json_t *condition = condition_for(pod, "DisruptionTarget", "True", "PreemptionByScheduler",
@@ -555,7 +555,7 @@ static void schedule(struct scheduler *s, const char *key)
     struct sched_claims *claims = NULL;
     struct sched_devices *devices = NULL;
     struct err err = {0};
-    int rc = client_get(s->client, &kube_pods, namespace, name, &pod, &err);
+    int rc = client_get_lean(s->client, &kube_pods, namespace, name, &pod, &err);
     if (rc == ERR_NOT_FOUND || (!rc && (!waits_for_us(pod) || *json_str_or_empty(pod, "spec", "nodeName")))) {
         forget(s, key);
         return;

@@ -1,5 +1,7 @@
 /* The controllers and the scheduler over the real API and a real ledger. */
 #include "controllers_fixture.h"
+#include "controller/manager_internal.h"
+#include "controller/removals.h"
 #include "controller/role_plan.h"
 
 #include <stdatomic.h>
@@ -92,6 +94,39 @@ static void test_cascades(void **state)
         eventually(count(APPS("deployments"), "default") == 0 && count(APPS("replicasets"), "default") == 0 &&
                    count(&kube_pods, "default") == 0);
     }
+}
+
+extern const struct controller_type event_ttl_controller;
+
+/* The controller's own first sweep is minutes away. Returns when it wants the next. */
+static int64_t sweep_events(int64_t now_us)
+{
+    const struct controller_type *type = &event_ttl_controller;
+    mem_auto struct controller *sweeper = mem_zalloc(type->size);
+    *sweeper = (struct controller){.type = type, .client = client_as(c.client, type->account)};
+    struct err err = {0};
+    int64_t again_us = 0;
+    type->start(sweeper);
+    if (type->sync(sweeper, &(struct sync_in){"sweep", now_us}, &again_us, &err))
+        fail_msg("%s", err.message);
+    type->stop(sweeper);
+    return again_us;
+}
+
+static void test_old_events_go(void **state)
+{
+    (void)state;
+    const int64_t hour_us = 3600000000, renewed_us = kube_time("2200-01-01T00:00:00Z");
+    for (int i = 0; i <= REMOVALS_MAX + 1; i++)
+        create(&kube_events, "kube-public",
+               jq("{'metadata':{'name':'e %d'},'involvedObject':{'namespace':'kube-public'}%s}", i,
+                  i ? "" : ",'lastTimestamp':'2200-01-01T00:00:00Z'"));
+    sweep_events(clock_wall_us());
+    assert_int_equal(count(&kube_events, "kube-public"), REMOVALS_MAX + 2);
+    assert_int_equal(sweep_events(renewed_us), hour_us);
+    assert_int_equal(count(&kube_events, "kube-public"), 1);
+    assert_int_equal(sweep_events(renewed_us + hour_us), 0);
+    assert_int_equal(count(&kube_events, "kube-public"), 0);
 }
 
 #define CIRCLE 3
@@ -838,6 +873,7 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_broken_rollout_keeps_the_old_pods),
     CLUSTER_TEST(test_killed_pod_is_replaced),
     CLUSTER_TEST(test_cascades),
+    CLUSTER_TEST(test_old_events_go),
     CLUSTER_TEST(test_owners_in_a_circle_go),
     CLUSTER_TEST(test_orphans_are_left_and_adopted),
     CLUSTER_TEST(test_pod_that_leaves_its_set_is_released),

@@ -2,6 +2,7 @@
 #include "api_fixture.h"
 
 #include "client/client.h"
+#include "codec/json_texts.h"
 
 static const struct client_resource configmaps = {"", "v1", "configmaps"};
 
@@ -302,14 +303,43 @@ static void test_watch_of_ties(void **state)
     api_fixture_close(&f);
 }
 
+static json_t *pick_other_name(void *unwanted, json_t *object)
+{
+    assert_null(json_at(object, "metadata", "managedFields"));
+    json_t *name = json_at(object, "metadata", "name");
+    return strcmp(json_string_value(name), unwanted) ? json_incref(name) : NULL;
+}
+
+static void test_less_than_whole_objects(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    struct client *client = api_local_client(f.server, "system:test", api_masters, 1);
+    json_auto_t *a = make_object("a"), *b = make_object("b"), *names = NULL, *lean = NULL, *whole = NULL;
+    api_do(&f, 201, API_CREATE, "secrets", "default", "", "{\"metadata\":{\"name\":\"a\"},\"type\":\"x\"}");
+    const struct client_resource secrets = {"", "v1", "secrets"};
+    assert_int_equal(client_create(client, &configmaps, "default", a, NULL, NULL), 0);
+    assert_int_equal(client_create(client, &configmaps, "default", b, NULL, NULL), 0);
+    assert_int_equal(client_list_picked(client, &configmaps, pick_other_name, (char[]){"a"}, &names, NULL),
+                     0);
+    assert_true(json_has_text(names, "b"));
+    assert_false(json_has_text(names, "a"));
+
+    assert_int_equal(client_get_lean(client, &secrets, "default", "a", &lean, NULL), 0);
+    assert_null(json_at(lean, "metadata", "managedFields"));
+    json_set_str(json_object_ensure(lean, "data"), "k", "eA==");
+    assert_int_equal(client_update(client, &secrets, NULL, lean, &whole, NULL), 0);
+    assert_int_equal(json_array_size(json_at(whole, "metadata", "managedFields")), 2);
+    api_local_client_free(client);
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_watch_of_ties),
-    cmocka_unit_test(test_requests),
-    cmocka_unit_test(test_many_at_once),
-    cmocka_unit_test(test_races_are_retried),
-    cmocka_unit_test(test_watch),
-    cmocka_unit_test(test_watch_of_metadata),
-    cmocka_unit_test(test_clients_share_events),
+    cmocka_unit_test(test_watch_of_ties),           cmocka_unit_test(test_requests),
+    cmocka_unit_test(test_less_than_whole_objects), cmocka_unit_test(test_many_at_once),
+    cmocka_unit_test(test_races_are_retried),       cmocka_unit_test(test_watch),
+    cmocka_unit_test(test_watch_of_metadata),       cmocka_unit_test(test_clients_share_events),
 };
 
 UNIT_MAIN(tests)
