@@ -35,7 +35,7 @@ static void forget_node(struct api_call *call, json_t *pod)
 static int refuse_binding(struct api_call *call, const char *format, const char *name, const char *node)
 {
     char why[600];
-    /* The formats are the two literals below. */
+    /* The formats are the literals below. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
     snprintf(why, sizeof(why), format, name, node);
@@ -60,6 +60,8 @@ static int check_binding(struct api_call *call, const json_t *binding)
         return refuse_binding(call, "pod %s has another UID than the binding's %s", name, uid);
     if (json_at(call->live, "metadata", "deletionTimestamp"))
         return refuse_binding(call, "pod %s is being deleted, cannot be assigned to a host%s", name, "");
+    if (json_array_size(json_at(call->live, "spec", "schedulingGates")))
+        return refuse_binding(call, "pod %s has non-empty .spec.schedulingGates%s", name, "");
     if (*node && (!is_move(call) || !strcmp(node, json_str(binding, "target", "name"))))
         return refuse_binding(call, "pod %s is already assigned to node \"%s\"", name, node);
     return 0;
@@ -83,6 +85,28 @@ static int find_pod(struct api_call *call, const json_t *binding)
     return call->live ? 0 : call->err.code;
 }
 
+/* Puts a copy in the place of a member, if it is there. The copy shares the members' values. */
+static json_t *own_member(json_t *object, const char *name)
+{
+    json_t *copy = json_copy(json_object_get(object, name));
+    if (copy)
+        json_object_set_new(object, name, copy);
+    return copy;
+}
+
+/* A pod in which a binding can change what it does. The rest is shared, and so need not be compared. */
+static json_t *copy_to_bind(json_t *live)
+{
+    json_t *pod = json_copy(live), *metadata = own_member(pod, "metadata");
+    own_member(metadata, "labels");
+    own_member(metadata, "annotations");
+    own_member(pod, "spec");
+    if (json_object_get(live, "status"))
+        json_object_set_new(pod, "status", json_deep_copy(json_object_get(live, "status")));
+    return pod;
+}
+
+/* As in Kubernetes, what a binding sets has no field manager. */
 int verbs_binding(struct api_call *call)
 {
     json_auto_t *binding = NULL;
@@ -95,7 +119,7 @@ int verbs_binding(struct api_call *call)
         rc = check_binding(call, binding);
     if (rc)
         return rc;
-    json_auto_t *pod = json_deep_copy(call->live);
+    json_auto_t *pod = copy_to_bind(call->live);
     json_object_set(json_object_ensure(pod, "spec"), "nodeName", json_at(binding, "target", "name"));
     json_t *annotations = json_at(binding, "metadata", "annotations");
     if (json_object_size(annotations) > 0)
@@ -106,7 +130,6 @@ int verbs_binding(struct api_call *call)
     if (is_move(call) && !json_at(binding, "metadata", "labels", MOVE_CONNECTIONS))
         forget_node(call, pod);
     admission_topology(call, pod);
-    meta_track(call, pod, "binding");
     struct call_write write = {
         .verb = "create", .subresource = "binding", .object = pod, .status = 201, .reply = call_success(201)};
     return call_commit(call, &write);

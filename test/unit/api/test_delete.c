@@ -226,7 +226,15 @@ static void test_eviction_and_binding(void **state)
     assert_string_equal(json_str(pod, "spec", "nodeName"), "n");
     assert_string_equal(json_str(json_array_get(json_at(pod, "status", "conditions"), 0), "type"),
                         "PodScheduled");
+    assert_int_equal(json_array_size(json_at(pod, "metadata", "managedFields")), 1);
     json_decref(pod);
+    api_do(&f, 201, API_CREATE, "pods", "default", "",
+           "{\"metadata\":{\"name\":\"gated\"},\"spec\":{\"schedulingGates\":[{\"name\":\"g\"}],"
+           "\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}");
+    api_fails(&f, 409,
+              "Operation cannot be fulfilled on pods/binding \"gated\": pod gated has non-empty "
+              ".spec.schedulingGates",
+              API_CREATE, "pods/binding", "default", "gated", "{\"target\":{\"name\":\"n\"}}");
     api_do(&f, 201, API_CREATE, "pods/eviction", "default", "p", "{\"metadata\":{\"name\":\"p\"}}");
     api_do(&f, 201, API_CREATE, "pods/eviction", "default", "p", "{}"); /* it is on its way */
     pod = api_ok(&f, 200, API_GET, "pods", "default", "p", NULL);
