@@ -296,20 +296,32 @@ static int open_text(struct api_server *server, const struct state_object *state
 #define SOUND_ROW 4
 static _Atomic uint32_t sound[SOUND_ROWS][SOUND_ROW];
 
-static bool is_sound(const struct state_object *state, const char *text, size_t len, struct err *why)
+static _Atomic uint32_t *row_of(const uint8_t *content_hash, uint32_t *mark)
 {
     uint16_t place;
+    memcpy(&place, content_hash, sizeof(place));
+    memcpy(mark, content_hash + sizeof(place), sizeof(*mark));
+    return sound[place % SOUND_ROWS];
+}
+
+void object_note_sound(const uint8_t *content_hash)
+{
     uint32_t mark;
-    memcpy(&place, state->content_hash, sizeof(place));
-    memcpy(&mark, state->content_hash + sizeof(place), sizeof(mark));
-    _Atomic uint32_t *row = sound[place % SOUND_ROWS];
+    _Atomic uint32_t *row = row_of(content_hash, &mark);
+    for (size_t i = 0; i < SOUND_ROW; i++) /* the oldest goes */
+        mark = atomic_exchange_explicit(&row[i], mark, memory_order_relaxed);
+}
+
+static bool is_sound(const struct state_object *state, const char *text, size_t len, struct err *why)
+{
+    uint32_t mark;
+    _Atomic uint32_t *row = row_of(state->content_hash, &mark);
     for (size_t i = 0; mark && i < SOUND_ROW; i++)
         if (atomic_load_explicit(&row[i], memory_order_relaxed) == mark)
             return true;
     if (!json_is_stored(text, len, why))
         return false;
-    for (size_t i = 0; i < SOUND_ROW; i++) /* the oldest goes */
-        mark = atomic_exchange_explicit(&row[i], mark, memory_order_relaxed);
+    object_note_sound(state->content_hash);
     return true;
 }
 

@@ -22,7 +22,9 @@ int object_open(struct api_server *server, const struct state_object *state, str
                 struct err *err);
 /* The same, parsed; NULL with err. */
 json_t *object_parse(struct api_server *server, const struct state_object *state, struct err *err);
-/* The same for lists, watches and deletions, which one object must not stop: for one that cannot be read
+/* A content with this hash is made by object_write: who opens it next need not look through it. */
+void object_note_sound(const uint8_t *content_hash);
+/* Opening for lists, watches and deletions, which one object must not stop: for one that cannot be read
  * there stands another one with its name and the reason, which is to be shown and not to be worked with.
  * object_show: whether it is the object itself. */
 bool object_show(struct api_server *server, const struct state_object *state, struct buf *out);

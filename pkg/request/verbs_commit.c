@@ -345,6 +345,9 @@ int commit_end(struct api_call *call, struct tx *tx)
         tx_free(tx);
         return rc;
     }
+    for (size_t i = 0; i < tx->output_count; i++)
+        if (tx->outputs[i].content_len)
+            object_note_sound(tx->outputs[i].content_hash);
     /* The snapshot must not be held while the block is made; what live_state points to ends with it. The live
      * object shares parts with the new one, which stays with this thread. */
     call_snapshot_end(call);
