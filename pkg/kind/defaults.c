@@ -139,7 +139,7 @@ static void message_defaults(const struct schema_message *message, json_t *objec
             continue;
         json_t *value = json_object_get(object, message->members[i].name);
         if (field->default_json && is_unset(field, value)) {
-            value = json_loads(field->default_json, JSON_DECODE_ANY, NULL);
+            value = json_parse(field->default_json, strlen(field->default_json), NULL);
             assert(value);
             json_object_set_new(object, message->members[i].name, value);
         }

@@ -220,6 +220,15 @@ int apply_track_update(const struct schema_kind *kind, const json_t *live, json_
     return rc;
 }
 
+json_t *apply_without_managers(const json_t *object)
+{
+    json_t *copy = json_copy((json_t *)object);
+    json_t *metadata = json_copy(json_object_get(object, "metadata")) ?: json_object();
+    json_object_del(metadata, "managedFields");
+    json_object_set_new(copy, "metadata", metadata);
+    return copy;
+}
+
 /* ---- Server-side apply ---- */
 
 struct application {
@@ -231,14 +240,18 @@ struct application {
     json_t *result; /* owned */
 };
 
+/* Most applies name the fields that the last one named. last NULL: there was none. */
+static bool gives_up(struct field_arena *arena, const struct field_set *last, const struct field_set *now)
+{
+    return last && !field_set_empty(field_set_difference(arena, last, now, false));
+}
+
 /* Removes from the merged object what the manager applied before, does not apply now, and nobody else owns.
  */
 static json_t *prune(struct application *a, json_t *merged, const struct field_set *last)
 {
     struct field_arena *arena = a->managed.arena;
     const struct schema_message *message = a->kind->message;
-    if (!last || field_set_empty(last))
-        return merged;
     last = field_walk_with_parents(arena, message, last);
     struct field_set *owned = field_set_new(arena);
     for (size_t i = 0; i < a->managed.count; i++)
@@ -398,7 +411,9 @@ static int merge(struct application *a, bool force, json_t **causes, struct err 
     const struct schema_kind *last_kind = apply_versions_kind(&versions, own);
     own->api_version = a->manager.api_version;
 
-    a->result = prune(a, field_walk_merge(a->kind->message, a->live, a->config), differ ? NULL : last);
+    a->result = field_walk_merge(a->kind->message, a->live, a->config);
+    if (!differ && gives_up(arena, last, own->set))
+        a->result = prune(a, a->result, last);
     int rc = differ && last ? apply_versions_prune(&versions, &a->result, last, last_kind) : 0;
     if (rc || (rc = compare_elsewhere(&versions, a->live, a->result)))
         return rc;
@@ -430,13 +445,12 @@ static void sync_last_applied(struct application *a)
     json_object_set_new(json_object_get(a->result, "metadata"), "annotations", changed);
 }
 
-/* The object as the decoder would have it: with its empty structs, in order, sharing nothing with others. */
+/* The object as the decoder would have it: with its empty structs, in order, with lists and maps of its own.
+ */
 static int finish(struct application *a, json_t **out, struct err *err)
 {
     sync_last_applied(a);
-    json_t *copy = json_deep_copy(a->result);
-    int rc = decode_json(a->kind->message, copy, out, NULL, err);
-    json_decref(copy);
+    int rc = decode_json(a->kind->message, a->result, out, NULL, err);
     if (!rc)
         managed_write(&a->managed, *out);
     return rc;
@@ -481,12 +495,10 @@ int apply_server_side(const struct schema_kind *kind, const json_t *live, const 
     if (rc)
         return rc;
     struct field_arena arena field_arena_auto = {.chunks = NULL};
-    json_auto_t *base = live ? json_deep_copy(live) : zero_object(kind);
-    json_t *metadata = json_object_ensure(base, "metadata");
-    json_auto_t *array = json_incref(json_object_get(metadata, "managedFields"));
-    json_object_del(metadata, "managedFields");
+    json_auto_t *base = live ? apply_without_managers(live) : zero_object(kind);
+    json_object_ensure(base, "metadata");
     struct application a = {.kind = kind, .live = base, .config = read, .manager = named(manager)};
-    managed_read(&a.managed, &arena, array);
+    managed_read(&a.managed, &arena, json_at(live, "metadata", "managedFields"));
     apply_versions_follow_schema(&(struct apply_versions){kind, &a.manager, &a.managed});
     adopt(&a);
     rc = merge(&a, force, causes, err);

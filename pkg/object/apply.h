@@ -37,4 +37,8 @@ int apply_server_side(const struct schema_kind *kind, const json_t *live, const 
 int apply_track_update(const struct schema_kind *kind, const json_t *live, json_t *object,
                        const struct apply_manager *manager);
 
+/* A copy without metadata.managedFields, which shares all that is below its own members and its metadata's.
+ */
+json_t *apply_without_managers(const json_t *object);
+
 #endif

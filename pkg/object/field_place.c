@@ -132,7 +132,9 @@ static void append_json(struct buf *out, const json_t *value)
 
 static void append_key(struct buf *out, const char *name, const json_t *value)
 {
-    buf_printf(out, "%s\"%s\":", out->data[out->len - 1] == '{' ? "" : ",", name);
+    buf_puts(out, out->data[out->len - 1] == '{' ? "\"" : ",\"");
+    buf_puts(out, name);
+    buf_puts(out, "\":");
     append_json(out, value);
 }
 
@@ -160,7 +162,7 @@ static json_t *key_default(struct field_place place, const char *name)
     if (!field)
         return NULL;
     if (field->default_json)
-        return json_loads(field->default_json, JSON_DECODE_ANY, NULL);
+        return json_parse(field->default_json, strlen(field->default_json), NULL);
     if (field->omit_empty || field->pointer)
         return NULL;
     return field->type == SCHEMA_STRING ? json_string("") : json_integer(0);

@@ -278,6 +278,32 @@ struct field_set *field_set_difference(struct field_arena *arena, const struct f
     return out;
 }
 
+/* Whether the members of a key are scalars, and in order. */
+static bool is_plain_key(json_t *key)
+{
+    const char *name, *before = "";
+    json_t *value;
+    json_object_foreach(key, name, value)
+    {
+        if (strcmp(before, name) >= 0 || !(json_is_string(value) || json_is_integer(value)))
+            return false;
+        before = name;
+    }
+    return json_is_object(key);
+}
+
+/* True of nearly all "k:" elements, which are written here. It costs a fraction of making the form anew. */
+static bool is_canonical(const char *element)
+{
+    if (element[0] != 'k' || strchr(element, '\\'))
+        return false;
+    json_auto_t *key = json_parse(element + 2, strlen(element + 2), NULL);
+    buf_auto struct buf text = BUF_INIT;
+    if (is_plain_key(key))
+        json_dump_buf(&text, key);
+    return text.len && !strcmp(buf_str(&text), element + 2);
+}
+
 /* Brings a "k:" or "v:" element that a client may have written into the form that is written here. */
 static char *element_canonical(const char *element)
 {
@@ -311,7 +337,7 @@ static void read_member(struct field_arena *arena, struct field_set *set, const 
     if (!element[0] || !strchr("fkvi", element[0]) || element[1] != ':')
         return;
     mem_auto char *canonical = NULL;
-    if (element[0] == 'k' || element[0] == 'v') {
+    if ((element[0] == 'k' || element[0] == 'v') && !is_canonical(element)) {
         canonical = element_canonical(element);
         if (!canonical)
             return;

@@ -70,17 +70,14 @@ int meta_prepare_create(struct api_call *call, json_t *object)
     return 0;
 }
 
-/* Takes a member as it is in from, or away when it is not there. A copy where it is changed in place later.
- */
+/* Takes a member as it is in from, or away when it is not there. */
 static void carry(json_t *to, const json_t *from, const char *name)
 {
     json_t *value = json_object_get(from, name);
-    if (!value)
-        json_object_del(to, name);
-    else if (!strcmp(name, "managedFields"))
-        json_object_set_new(to, name, json_deep_copy(value));
-    else
+    if (value)
         json_object_set(to, name, value);
+    else
+        json_object_del(to, name);
 }
 
 /* A status update takes the status, and labels and annotations with it, as most of upstream's strategies do
@@ -89,7 +86,6 @@ static void keep_all_but_status(const struct schema_kind *kind, json_t *object, 
 {
     json_t *metadata = json_object_ensure(object, "metadata");
     json_t *kept = json_copy(json_object_get(live, "metadata"));
-    carry(kept, json_object_get(live, "metadata"), "managedFields");
     static const char *const taken[] = {"labels", "annotations"};
     for (size_t i = 0; i < sizeof(taken) / sizeof(*taken); i++)
         if (!schema_has_text(kind->status_keeps, taken[i]))

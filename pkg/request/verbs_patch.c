@@ -99,12 +99,15 @@ int verbs_patch_apply(struct api_call *call, const struct call_shape *shape, con
     return call_coerce(call, shape, patched, out) ? invalid_patch(call, patch, patched) : 0;
 }
 
-/* A patch is about the form in which the client knows the object. */
+/* A patch is about the form in which the client knows the object. Field managers that it says nothing of are
+ * left out, which means "as they are": they would be half of what is copied and decoded. */
 static int patch_form(struct api_call *call, const json_t *patch, json_t **out)
 {
     const struct schema_kind *form = call_form(call);
     struct call_shape shape = call_shape_of(form);
-    json_auto_t *shown = form_show(form, call->live);
+    bool about_managers = content_is(call, PATCH_JSON) || json_at(patch, "metadata", "managedFields");
+    json_auto_t *live = about_managers ? json_incref(call->live) : apply_without_managers(call->live);
+    json_auto_t *shown = form_show(form, live);
     int rc = verbs_patch_apply(call, &shape, shown, patch, out);
     if (!rc)
         form_store(form, out);

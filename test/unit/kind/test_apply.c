@@ -9,6 +9,7 @@
 #include "kind/semantics.h"
 #include "object/apply.h"
 #include "object/decode.h"
+#include "object/field_set.h"
 #include "object/registry.h"
 
 #define NOW "2026-01-02T03:04:05Z"
@@ -681,7 +682,23 @@ static void test_apply_takes_an_element_without_its_key(void **state)
     json_decref(object);
 }
 
+/* A client may send managedFields of its own making. */
+static void test_keys_in_any_form(void **state)
+{
+    (void)state;
+    static const char *const forms[] = {"k:{\"a\":\"x\",\"b\":1}", "k:{\"b\":1,\"a\":\"x\"}",
+                                        "k:{\"a\": \"x\",\"b\":1}", "k:{\"a\":\"\\u0078\",\"b\":1}"};
+    for (size_t i = 0; i < sizeof(forms) / sizeof(*forms); i++) {
+        struct field_arena arena field_arena_auto = {.chunks = NULL};
+        json_auto_t *fields = json_pack("{s{} s{} s{}}", forms[i], "k:[]", "k:{\"a\":1,\"a\":1}");
+        json_auto_t *read = field_set_to_json(field_set_from_json(&arena, fields));
+        assert_int_equal(json_object_size(read), 1);
+        assert_non_null(json_object_get(read, forms[0]));
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_keys_in_any_form),
     cmocka_unit_test(test_track_create_of_a_deployment),
     cmocka_unit_test(test_track_create_of_other_kinds),
     cmocka_unit_test(test_track_update_takes_what_changed),
