@@ -249,3 +249,8 @@ target_link_libraries(bench_commit PRIVATE katena_ledger)
 add_executable(bench_verbs bench/verbs/bench_verbs.c)
 target_include_directories(bench_verbs PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
 target_link_libraries(bench_verbs PRIVATE katena_api PkgConfig::CMOCKA)
+
+# Scheduling by itself, for hack/bench --scale.
+add_executable(bench_scheduler bench/scale/bench_scheduler.c)
+target_include_directories(bench_scheduler PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
+target_link_libraries(bench_scheduler PRIVATE katena_api katena_scheduler PkgConfig::CMOCKA)

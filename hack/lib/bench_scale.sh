@@ -217,13 +217,14 @@ scale_scheduling() {
     while read -r name pods took; do rates[$name]=$(ratio "$pods" "$took" | cut -d. -f1); done <"$work/waves"
     pair "made and scheduled: nine tenths" "${rates[first]}" "${rates[floor]}"
     pair "  the last tenth" "${rates[last]}" "${rates[floor]}"
-    row "  its scheduling alone, by the difference" \
-        "$(ratio $((rates[last] * rates[floor])) $((rates[floor] - rates[last])) | cut -d. -f1)" - -
     pair "  then, spread over zones and hosts" "${rates[spread]}" "${rates[floor]}"
     pair "  then, one on a host by anti-affinity" "${rates[apart]}" "${rates[floor]}"
     row "anonymous memory, MiB" $(($(anon_kib "$katena_pid") / 1024)) - -
     stop_katena
     rm -rf "$data"
+    "$BUILD/test/bench_scheduler" "$work" "$nodes" >"$work/alone"
+    read -r pods took <"$work/alone"
+    row "scheduled alone: all are pending at first" "$(ratio "$pods" "$took" | cut -d. -f1)" - -
 }
 
 bench_scale() {
