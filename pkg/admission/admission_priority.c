@@ -19,6 +19,10 @@ static json_t *default_class(struct api_call *call)
     struct state_object state;
     json_t *found = NULL;
     while (ops->iter_next(iter, &state)) {
+        /* Most pods name no class, so only one that can be the answer is parsed. */
+        static const char mark[] = "\"globalDefault\"";
+        if (!memmem(state.content, state.content_len, mark, sizeof(mark) - 1))
+            continue;
         json_t *class = object_parse(call->server, &state, NULL);
         bool better = json_bool_at(class, "globalDefault") &&
                       (!found || json_int_or(0, class, "value") < json_int_or(0, found, "value"));

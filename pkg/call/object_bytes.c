@@ -42,20 +42,39 @@ static void write_escaped(struct buf *out, unsigned char c)
     }
 }
 
-static void write_string(struct buf *out, const char *s, size_t len)
+/* From the first byte of a string that needs an escape. */
+static void write_rest(struct buf *out, const char *s, size_t len)
 {
-    size_t at = json_plain_len(s, len, 0);
-    buf_reserve(out, len + 2);
-    out->data[out->len] = '"';
-    memcpy(out->data + out->len + 1, s, at);
-    out->len += 1 + at;
-    while (at < len) {
+    for (size_t at = 0; at < len;) {
         write_escaped(out, (unsigned char)s[at++]);
         size_t plain = json_plain_len(s + at, len - at, 0);
         buf_append(out, s + at, plain);
         at += plain;
     }
-    buf_putc(out, '"');
+}
+
+/* Nearly all are plain, and are put in as one piece with what stands around them. 0: nothing does. */
+static inline void write_string(struct buf *out, char before, const char *s, size_t len, char after)
+{
+    size_t at = json_plain_len(s, len, 0);
+    if (out->cap - out->len <= len + 4)
+        buf_reserve(out, len + 4);
+    char *to = out->data + out->len;
+    if (before)
+        *to++ = before;
+    *to++ = '"';
+    to = mempcpy(to, s, at);
+    if (at < len) {
+        out->len = (size_t)(to - out->data);
+        write_rest(out, s + at, len - at);
+        buf_reserve(out, 2);
+        to = out->data + out->len;
+    }
+    *to++ = '"';
+    if (after)
+        *to++ = after;
+    *to = '\0';
+    out->len = (size_t)(to - out->data);
 }
 
 static void write_integer(struct buf *out, int64_t value)
@@ -73,21 +92,17 @@ static void write_integer(struct buf *out, int64_t value)
 
 static void write_member(struct buf *out, const char *key, const json_t *value, bool *first)
 {
-    if (!*first)
-        buf_putc(out, ',');
+    write_string(out, *first ? 0 : ',', key, strlen(key), ':');
     *first = false;
-    write_string(out, key, strlen(key));
-    buf_putc(out, ':');
     object_write_value(out, value);
 }
 
 static void write_object(struct buf *out, const json_t *object)
 {
     bool first = true;
-    const char *key;
-    json_t *value;
     buf_putc(out, '{');
-    json_object_foreach((json_t *)object, key, value) write_member(out, key, value, &first);
+    for (void *at = json_object_iter((json_t *)object); at; at = json_object_iter_next((json_t *)object, at))
+        write_member(out, json_object_iter_key(at), json_object_iter_value(at), &first);
     buf_putc(out, '}');
 }
 
@@ -107,7 +122,7 @@ void object_write_value(struct buf *out, const json_t *value)
         buf_putc(out, ']');
         return;
     case JSON_STRING:
-        write_string(out, json_string_value(value), json_string_length(value));
+        write_string(out, 0, json_string_value(value), json_string_length(value), 0);
         return;
     case JSON_INTEGER:
         write_integer(out, json_integer_value(value));

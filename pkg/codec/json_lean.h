@@ -5,7 +5,8 @@
 #include "codec/json.h"
 
 /* As json_parse_stored, without metadata.managedFields, which are half of a pod's values. An update that has
- * none keeps those of the object. The caller owns the result; NULL: the text is no JSON. */
+ * none keeps those of the object. The caller owns the result; NULL: the text is no JSON, as far as it was
+ * read. */
 json_t *json_parse_lean(const void *text, size_t len);
 
 #endif

@@ -22,7 +22,7 @@ struct block {
 
 struct bin {
     struct block *first;
-    unsigned count;
+    unsigned room; /* for further blocks; none before its first use, and after the thread's end */
 };
 
 struct kept {
@@ -89,48 +89,56 @@ static bool may_keep(void)
     return !kept.ended;
 }
 
-/* Of an empty bin; false: it stays so. */
-static bool refill(size_t i)
+static void *pop(struct bin *bin)
 {
-    struct block *chain = may_keep() ? shelf_take(&store[i]) : NULL;
-    kept.bins[i] = (struct bin){chain, chain ? CHAIN : 0};
-    return chain;
+    struct block *block = bin->first;
+    bin->first = block->next;
+    bin->room++;
+    return block;
+}
+
+static void push(struct bin *bin, struct block *block)
+{
+    block->next = bin->first;
+    bin->first = block;
+    bin->room--;
+}
+
+/* This and the next are the rare cases, apart so that the usual ones are a few instructions. */
+__attribute__((noinline)) static void *take_from_store(size_t i, size_t size)
+{
+    struct block *chain = i < BINS && may_keep() ? shelf_take(&store[i]) : NULL;
+    if (!chain)
+        return mem_alloc(size);
+    kept.bins[i] = (struct bin){.first = chain};
+    return pop(&kept.bins[i]);
+}
+
+__attribute__((noinline)) static void give_to_store(size_t i, void *p)
+{
+    if (i >= BINS || !may_keep()) {
+        free(p);
+        return;
+    }
+    if (kept.bins[i].first)
+        shelf_put(&store[i], kept.bins[i].first);
+    kept.bins[i] = (struct bin){.room = CHAIN};
+    push(&kept.bins[i], p);
 }
 
 static void *take(size_t size)
 {
     size_t i = size <= 24 ? 0 : (size - 24 + STEP - 1) / STEP;
-    if (i >= BINS || (!kept.bins[i].first && !refill(i)))
-        return mem_alloc(size);
-    struct bin *bin = &kept.bins[i];
-    struct block *block = bin->first;
-    bin->first = block->next;
-    bin->count--;
-    return block;
-}
-
-/* The bin of blocks with this many bytes; BINS or more: none. */
-static size_t bin_of(size_t usable)
-{
-    return usable < 24 ? BINS : (usable - 24) / STEP;
+    return i < BINS && kept.bins[i].first ? pop(&kept.bins[i]) : take_from_store(i, size);
 }
 
 static void give(void *p)
 {
-    size_t i = p ? bin_of(malloc_usable_size(p)) : BINS;
-    if (i >= BINS || !may_keep()) {
-        free(p);
-        return;
-    }
-    struct bin *bin = &kept.bins[i];
-    if (bin->count == CHAIN) {
-        shelf_put(&store[i], bin->first);
-        *bin = (struct bin){0};
-    }
-    struct block *block = p;
-    block->next = bin->first;
-    bin->first = block;
-    bin->count++;
+    size_t usable = malloc_usable_size(p), i = usable < 24 ? BINS : (usable - 24) / STEP;
+    if (i < BINS && kept.bins[i].room)
+        push(&kept.bins[i], p);
+    else
+        give_to_store(i, p);
 }
 
 static void end_thread(void *arg)

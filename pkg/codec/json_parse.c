@@ -65,7 +65,7 @@ static bool refuse(struct parser *p, const char *where)
     return false;
 }
 
-static void skip_space(struct parser *p)
+static inline void skip_space(struct parser *p)
 {
     while (p->at < p->end && *p->at <= ' ' &&
            (*p->at == ' ' || *p->at == '\n' || *p->at == '\t' || *p->at == '\r'))
@@ -130,9 +130,7 @@ static bool parse_escape(struct parser *p)
     return true;
 }
 
-/* The text up to the closing quote, which is taken too. It stands in the input itself unless something in it
- * had to be replaced; then it stands in scratch until the next call. */
-static bool parse_string(struct parser *p, const char **text, size_t *len)
+static bool parse_any_string(struct parser *p, const char **text, size_t *len)
 {
     const char *start = ++p->at, *copied = start;
     bool changed = false;
@@ -164,6 +162,18 @@ static bool parse_string(struct parser *p, const char **text, size_t *len)
     *text = changed ? buf_str(&p->scratch) : start;
     *len = changed ? p->scratch.len : (size_t)(p->at - start);
     p->at++;
+    return true;
+}
+
+/* The text up to the closing quote, which is taken too. It stands in the input itself unless something in it
+ * had to be replaced; then it stands in scratch until the next call. */
+static inline bool parse_string(struct parser *p, const char **text, size_t *len)
+{
+    *text = p->at + 1;
+    *len = json_plain_len(*text, (size_t)(p->end - *text), 1);
+    if (*text + *len == p->end || (*text)[*len] != '"')
+        return parse_any_string(p, text, len);
+    p->at += *len + 2;
     return true;
 }
 
@@ -271,7 +281,7 @@ static bool report_duplicate(struct parser *p, const struct step *step)
     buf_putc(&text, '"');
     if (!p->duplicates) {
         err_set(p->err, ERR_BAD_REQUEST, "%s", buf_str(&text));
-        return p->lenient;
+        return false;
     }
     json_note(p->duplicates, text.data, text.len);
     return true;
@@ -282,13 +292,24 @@ static bool is_name(const struct step *step, const char *name)
     return strlen(name) == step->len && memcmp(step->name, name, step->len) == 0;
 }
 
-static bool skip_value(struct parser *p, const struct step *step)
+static bool skip_string(struct parser *p);
+
+/* Over an array by its brackets alone, without a look at what is between them. */
+static bool skip_array(struct parser *p)
 {
-    bool dry = p->dry;
-    p->dry = true;
-    bool sound = parse_value(p, step);
-    p->dry = dry;
-    return sound;
+    for (size_t open = 0; p->at < p->end;) {
+        char c = *p->at;
+        if (c == '"') {
+            if (!skip_string(p))
+                return false;
+            continue;
+        }
+        p->at++;
+        open += c == '[';
+        if (c == ']' && --open == 0)
+            return true;
+    }
+    return false;
 }
 
 /* One `"name": value`, put into object. */
@@ -317,8 +338,8 @@ static bool parse_member(struct parser *p, json_t *object, const struct step *pa
         return refuse(p, "after object key");
     p->at++;
     if (p->lean && p->depth == 2 && parent && parent->name && is_name(&step, "managedFields") &&
-        is_name(parent, "metadata"))
-        return skip_value(p, &step);
+        is_name(parent, "metadata") && p->at < p->end && *p->at == '[')
+        return skip_array(p);
     json_t *value = parse_value(p, &step);
     if (!value)
         return false;
@@ -326,6 +347,8 @@ static bool parse_member(struct parser *p, json_t *object, const struct step *pa
         p->ended = true;
     if (p->dry)
         return true;
+    if (p->lenient)
+        return !json_object_setn_new_nocheck(object, step.name, len, value);
     size_t size = json_object_size(object);
     json_object_setn_new_nocheck(object, step.name, len, value);
     return json_object_size(object) > size || report_duplicate(p, &step);

@@ -164,7 +164,8 @@ int commit_add(struct api_call *call, const struct call_write *write, struct tx 
         return call->err.code;
     if (object) {
         buf_clear(&call->text);
-        buf_reserve(&call->text, call->request->body_len + TEXT_ADDED);
+        buf_reserve(&call->text,
+                    (call->has_live ? call->live_state.content_len : call->request->body_len) + TEXT_ADDED);
         object_write(&call->text, object, true, &call->rv_offset);
         if (call->text.len > TX_CONTENT_MAX)
             return err_set(&call->err, ERR_TOO_LARGE, "Request entity too large: limit is %u",
