@@ -2,10 +2,13 @@
 #include "scheduler/index.h"
 
 #include "base/mem.h"
+#include "client/kube.h"
 #include "codec/json.h"
 
 #include <search.h>
 #include <string.h>
+
+#define SIBLINGS_TRIED 8
 
 enum mark { BY_NODE, BY_NAMESPACE, BY_LABEL, BY_WISH, BY_ANY_WISH };
 
@@ -155,10 +158,15 @@ void sched_index_remove(struct sched_model *m, struct sched_pod *pod)
 
 /* ---- searches ---- */
 
-const struct sched_pod *sched_index_sibling(const struct sched_model *m, uint64_t controller)
+/* The labels of siblings differ by the zones of their nodes, which are few. */
+const struct sched_pod *sched_index_sibling(const struct sched_model *m, const struct sched_pod *pod)
 {
-    const struct shelf *shelf = shelf_of(m, controller);
-    return shelf ? shelf->first->pod : NULL;
+    const struct shelf *shelf = shelf_of(m, pod->controller);
+    const struct sched_entry *entry = shelf ? shelf->first : NULL;
+    for (int tries = 0; entry && tries < SIBLINGS_TRIED; entry = entry->next, tries++)
+        if (kube_equal(entry->pod->labels, pod->labels))
+            return entry->pod;
+    return NULL;
 }
 
 static void make_room(struct sched_found *out, size_t more)

@@ -11,8 +11,8 @@
 /* A pod is in the index while it is in the model, and does not change meanwhile. */
 void sched_index_add(struct sched_model *m, struct sched_pod *pod);
 void sched_index_remove(struct sched_model *m, struct sched_pod *pod);
-/* Some pod with the same controller; NULL: there is none. */
-const struct sched_pod *sched_index_sibling(const struct sched_model *m, uint64_t controller);
+/* Some pod with the same controller and labels; NULL: none was found soon. */
+const struct sched_pod *sched_index_sibling(const struct sched_model *m, const struct sched_pod *pod);
 
 /* What one or more searches have found, in no order. Begins as {0}. */
 struct sched_found {

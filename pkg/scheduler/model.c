@@ -399,7 +399,7 @@ static void share(json_t **own, json_t *other)
 /* The pods of a controller mostly say the same, which is kept once. */
 static void share_with_sibling(const struct sched_model *m, struct sched_pod *p)
 {
-    const struct sched_pod *sibling = p->controller ? sched_index_sibling(m, p->controller) : NULL;
+    const struct sched_pod *sibling = p->controller ? sched_index_sibling(m, p) : NULL;
     if (!sibling)
         return;
     share(&p->labels, sibling->labels);

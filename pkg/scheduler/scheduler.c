@@ -47,7 +47,8 @@ static const struct client_resource *const device_kinds[DEVICE_KINDS] = {
 /* Pods that have a node in the model and are about to have it for good. */
 struct binding {
     char *key;
-    json_t *pod;
+    json_t *pod; /* what names it, no more: a batch of whole pods would push all else out of the processor's
+                    cache */
     char *node;
 };
 
@@ -467,12 +468,19 @@ static void ask_for_volumes(struct scheduler *s, const char *key, const json_t *
     pthread_mutex_unlock(&s->lock);
 }
 
-static void carry_out(struct scheduler *s, const char *key, json_t *pod, const struct outcome *o)
+static json_t *name_of(const json_t *pod)
+{
+    return json_pack("{s{ss ss ss ss*}}", "metadata", "name", kube_name(pod), "namespace",
+                     kube_namespace(pod), "uid", kube_uid(pod), "resourceVersion",
+                     json_str(pod, "metadata", "resourceVersion"));
+}
+
+static void carry_out(struct scheduler *s, const char *key, const json_t *pod, const struct outcome *o)
 {
     if (o->node) {
         pthread_mutex_lock(&s->lock);
         s->placed.bindings[s->placed.count++] =
-            (struct binding){mem_strdup(key), json_incref(pod), mem_strdup(o->node)};
+            (struct binding){mem_strdup(key), name_of(pod), mem_strdup(o->node)};
         pthread_mutex_unlock(&s->lock);
         return;
     }
