@@ -33,8 +33,11 @@ int client_get(struct client *client, const struct client_resource *resource, co
 int client_get_lean(struct client *client, const struct client_resource *resource, const char *namespace,
                     const char *name, json_t **out, struct err *err)
 {
-    struct client_request request = {
-        .verb = CLIENT_GET, .resource = *resource, .namespace = namespace, .name = name, .lean = true};
+    struct client_request request = {.verb = CLIENT_GET,
+                                     .resource = *resource,
+                                     .namespace = namespace,
+                                     .name = name,
+                                     .extent = CLIENT_LEAN};
     return client_do(client, &request, out, err);
 }
 
@@ -52,7 +55,7 @@ int client_list_picked(struct client *client, const struct client_resource *reso
                        void *arg, json_t **items, struct err *err)
 {
     struct client_request request = {
-        .verb = CLIENT_LIST, .resource = *resource, .lean = true, .pick = pick, .pick_arg = arg};
+        .verb = CLIENT_LIST, .resource = *resource, .extent = CLIENT_LEAN, .pick = pick, .pick_arg = arg};
     return list_items(client, &request, items, err);
 }
 

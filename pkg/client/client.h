@@ -42,6 +42,9 @@ struct client_resource {
     const char *resource; /* plural */
 };
 
+/* How much of an object an answer has to have (codec/json_lean.h). */
+enum client_extent { CLIENT_WHOLE, CLIENT_LEAN, CLIENT_OUTLINE };
+
 /* What a list is to have in the place of an object, which is borrowed: a new reference, or NULL for nothing.
  * It must not block or make calls. */
 typedef json_t *(*client_pick_fn)(void *arg, json_t *object);
@@ -60,8 +63,8 @@ struct client_request {
     const char *label_selector; /* list, deletecollection; NULL: all */
     const char *field_selector;
     const char *owner_uid; /* list: only objects with this owner (an index, not part of REST) */
-    bool lean;             /* the answer may lack managedFields */
-    client_pick_fn pick;   /* list, by the in-process client alone; NULL: all objects */
+    enum client_extent extent;
+    client_pick_fn pick; /* list, by the in-process client alone; NULL: all objects */
     void *pick_arg;
 };
 

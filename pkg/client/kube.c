@@ -252,7 +252,7 @@ int kube_list_owned(struct client *client, const struct client_resource *resourc
                                      .resource = *resource,
                                      .namespace = namespace,
                                      .owner_uid = owner_uid,
-                                     .lean = true};
+                                     .extent = CLIENT_LEAN};
     json_t *list = NULL;
     int rc = client_do(client, &request, &list, err);
     if (rc)

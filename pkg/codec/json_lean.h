@@ -9,4 +9,8 @@
  * read. */
 json_t *json_parse_lean(const void *text, size_t len);
 
+/* The same without the lists that are members of spec, too: a pod's containers and volumes are two thirds of
+ * the rest. For counting and selecting; it must not be written back. */
+json_t *json_parse_outline(const void *text, size_t len);
+
 #endif

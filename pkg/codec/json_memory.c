@@ -13,8 +13,10 @@
 /* Blocks are kept by what malloc made of their size: 24, 40, 56, … bytes. */
 #define STEP 16
 #define BINS 8
-#define CHAIN 48       /* blocks of a full bin: some 32 KiB for a thread that works with values */
-#define CHAINS_MAX 128 /* of a size in the store: 4 MiB in all, the pods of a large ReplicaSet */
+#define CHAIN 48 /* blocks of a full bin: some 32 KiB for a thread that works with values */
+/* Of a size in the store, 256 KiB in all. More would not stay in the processor's cache, and then blocks in no
+ * order cost more than malloc's, which it joins. */
+#define CHAINS_MAX 8
 
 struct block {
     struct block *next;

@@ -35,7 +35,7 @@ struct parser {
     unsigned depth, depth_max;
     const char *last, *except; /* of json_parse_beginning; NULL: all is read */
     bool ended;                /* what was asked for is complete */
-    bool lean;                 /* json_lean.h */
+    bool lean, outline;        /* json_lean.h */
     bool no_nul;               /* refuse U+0000 in values, too */
     bool lenient;              /* duplicates that nobody is told of are none of our business */
     bool dry;                  /* go over the text and make no values: json_true stands for each */
@@ -312,6 +312,15 @@ static bool skip_array(struct parser *p)
     return false;
 }
 
+/* Of the member whose value comes next. */
+static bool is_left_out(const struct parser *p, const struct step *step)
+{
+    if (p->depth != 2 || p->at == p->end || *p->at != '[' || !step->parent->name)
+        return false;
+    return is_name(step->parent, "metadata") ? is_name(step, "managedFields")
+                                             : p->outline && is_name(step->parent, "spec");
+}
+
 /* One `"name": value`, put into object. */
 static bool parse_member(struct parser *p, json_t *object, const struct step *parent)
 {
@@ -337,8 +346,7 @@ static bool parse_member(struct parser *p, json_t *object, const struct step *pa
     if (p->at >= p->end || *p->at != ':')
         return refuse(p, "after object key");
     p->at++;
-    if (p->lean && p->depth == 2 && parent && parent->name && is_name(&step, "managedFields") &&
-        is_name(parent, "metadata") && p->at < p->end && *p->at == '[')
+    if (p->lean && is_left_out(p, &step))
         return skip_array(p);
     json_t *value = parse_value(p, &step);
     if (!value)
@@ -516,6 +524,13 @@ json_t *json_parse_lean(const void *text, size_t len)
 {
     struct parser p = parser_of(text, len, 2 * JSON_DEPTH_MAX, NULL);
     p.lenient = p.lean = true;
+    return parse_whole(&p);
+}
+
+json_t *json_parse_outline(const void *text, size_t len)
+{
+    struct parser p = parser_of(text, len, 2 * JSON_DEPTH_MAX, NULL);
+    p.lenient = p.lean = p.outline = true;
     return parse_whole(&p);
 }
 

@@ -52,7 +52,7 @@ int adopter_claim(struct adopter *self, const struct client_resource *owned, con
 {
     const struct watched *own = self->base.own;
     struct ownership ownership = {self->base.client, owned, &self->orphans, own->api_version,
-                                  own->kind->kind,   owner, self->fits};
+                                  own->kind->kind,   owner, self->fits,     self->base.type->outlines};
     return ownership_claim(&ownership, items, err);
 }
 

@@ -80,6 +80,7 @@ struct controller_type {
     const struct client_resource *kind; /* whose objects its keys are about: nodes that serve it share the
                                            work. NULL: they are about all kinds */
     bool metadata_only; /* is all that event and again read of its kind, whose objects are large */
+    bool outlines;      /* are enough of the pods that it owns and makes (codec/json_lean.h) */
     /* The service account of kube-system as which it writes, with rules in api/bootstrap/controllers. NULL:
      * it writes as the manager. */
     const char *account;

@@ -155,9 +155,14 @@ int ownership_claim(const struct ownership *o, json_t **items, struct err *err)
         return rc;
     json_auto_t *owned = NULL;
     json_auto_t *claimed = json_array();
-    rc = kube_list_owned(o->client, o->resource, kube_namespace(o->owner), kube_uid(o->owner), &owned, err);
+    struct client_request request = {.verb = CLIENT_LIST,
+                                     .resource = *o->resource,
+                                     .namespace = kube_namespace(o->owner),
+                                     .owner_uid = kube_uid(o->owner),
+                                     .extent = o->outlines ? CLIENT_OUTLINE : CLIENT_LEAN};
+    rc = client_do(o->client, &request, &owned, err);
     if (!rc)
-        rc = keep_matching(o, selector, owned, claimed, err);
+        rc = keep_matching(o, selector, json_object_get(owned, "items"), claimed, err);
     if (!rc && !kube_deleting(o->owner)) {
         json_auto_t *names = orphans_matching(o->orphans, kube_namespace(o->owner), label_selector);
         for (size_t i = 0; !rc && i < json_array_size(names); i++)

@@ -36,6 +36,7 @@ struct ownership {
     const char *kind;
     const json_t *owner;
     ownership_fits *fits; /* NULL: all that it selects */
+    bool outlines;        /* are enough of the owned objects */
 };
 
 /* *items: all objects that the owner controls, that its spec.selector matches and that fit, after adoption

@@ -43,10 +43,12 @@ static int create_batch(struct controller *self, const json_t *owner, const json
 {
     mem_auto struct client_call *calls = mem_calloc(count, sizeof(*calls));
     for (size_t i = 0; i < count; i++)
-        calls[i].request = (struct client_request){.verb = CLIENT_CREATE,
-                                                   .resource = kube_pods,
-                                                   .namespace = kube_namespace(owner),
-                                                   .body = json_array_get(wanted, from + i)};
+        calls[i].request =
+            (struct client_request){.verb = CLIENT_CREATE,
+                                    .resource = kube_pods,
+                                    .namespace = kube_namespace(owner),
+                                    .body = json_array_get(wanted, from + i),
+                                    .extent = self->type->outlines ? CLIENT_OUTLINE : CLIENT_LEAN};
     client_do_all(self->client, calls, count);
     int rc = 0;
     for (size_t i = 0; i < count; i++) {

@@ -96,6 +96,7 @@ const struct controller_type replicaset_controller = {
     .needs = NEEDS(KIND_POD),
     .size = sizeof(struct adopter),
     .kind = &kube_replicasets,
+    .outlines = true,
     .start = adopter_start,
     .stop = adopter_stop,
     .event = replicaset_event,

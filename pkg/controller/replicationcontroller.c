@@ -10,6 +10,7 @@ const struct controller_type replicationcontroller_controller = {
     .needs = NEEDS(KIND_POD),
     .size = sizeof(struct adopter),
     .kind = &resource,
+    .outlines = true,
     .start = adopter_start,
     .stop = adopter_stop,
     .event = replicaset_event,

@@ -152,10 +152,11 @@ static int translate(const struct local_client *client, const struct kind_set *k
     return 0;
 }
 
-static json_t *read_object(const struct buf *text, bool lean)
+static json_t *read_object(const struct buf *text, enum client_extent extent)
 {
-    return lean ? json_parse_lean(buf_str(text), text->len)
-                : json_parse_stored(buf_str(text), text->len, NULL);
+    return extent == CLIENT_OUTLINE ? json_parse_outline(buf_str(text), text->len)
+           : extent == CLIENT_LEAN  ? json_parse_lean(buf_str(text), text->len)
+                                    : json_parse_stored(buf_str(text), text->len, NULL);
 }
 
 static json_t *read_list(const struct schema_kind *kind, struct api_list *list,
@@ -167,7 +168,7 @@ static json_t *read_list(const struct schema_kind *kind, struct api_list *list,
     json_t *items = json_array();
     buf_auto struct buf text = BUF_INIT;
     while (api_list_next(list, &text)) {
-        json_auto_t *item = read_object(&text, asked->lean);
+        json_auto_t *item = read_object(&text, asked->extent);
         if (!item || object_is_stand_in(item))
             continue;
         json_t *picked = asked->pick ? asked->pick(asked->pick_arg, item) : json_incref(item);
@@ -202,7 +203,7 @@ static int read_answer(const struct api_request *request, struct api_response *r
     if (!out)
         return 0;
     *out = response->list ? read_list(request->kind, response->list, asked)
-                          : read_object(&response->body, asked->lean);
+                          : read_object(&response->body, asked->extent);
     return *out ? 0 : err_set(err, ERR_INTERNAL, "the answer is no JSON");
 }
 
@@ -239,7 +240,8 @@ static void local_request_all(struct client *base, struct client_call *calls, si
     while (n && !handle_round(client->server, requests, answers, n))
         ;
     for (size_t i = 0; i < n; i++) {
-        sent[i]->request.lean = true;
+        if (sent[i]->request.extent == CLIENT_WHOLE)
+            sent[i]->request.extent = CLIENT_LEAN;
         read_answer(&requests[i], answers[i].response, &sent[i]->request,
                     sent[i]->no_out ? NULL : &sent[i]->out, &sent[i]->err);
         api_response_free(answers[i].response);

@@ -42,11 +42,12 @@ void hub_event_release(struct hub_event *event)
     free(event);
 }
 
-static const json_t *borrow(struct hub_event *event, json_t **value, const struct buf *text)
+static const json_t *borrow(struct hub_event *event, json_t **value, const struct buf *text,
+                            json_t *(*parse)(const void *text, size_t len))
 {
     pthread_mutex_lock(&event->lock);
     if (!*value)
-        *value = json_parse_lean(buf_str(text), text->len);
+        *value = parse(buf_str(text), text->len);
     event->borrowers++;
     const json_t *borrowed = *value;
     pthread_mutex_unlock(&event->lock);
@@ -55,12 +56,13 @@ static const json_t *borrow(struct hub_event *event, json_t **value, const struc
 
 const json_t *hub_event_value(struct hub_event *event)
 {
-    return borrow(event, &event->value, &event->text);
+    return borrow(event, &event->value, &event->text, json_parse_lean);
 }
 
+/* Only selectors look at it, and they name no lists. */
 const json_t *hub_event_old_value(struct hub_event *event)
 {
-    return borrow(event, &event->old_value, &event->old);
+    return borrow(event, &event->old_value, &event->old, json_parse_outline);
 }
 
 /* event->lock is held. */

@@ -225,6 +225,22 @@ static void test_lean_objects_lack_managed_fields(void **state)
         assert_null(json_parse_lean(text, len));
 }
 
+static void test_outlines_lack_the_lists_of_spec(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "{\"metadata\":{\"finalizers\":[],\"managedFields\":[]},"
+        "\"spec\":{\"a\":[[\"]\\\"]\"],{}],\"b\":{\"c\":[1]},\"d\":2},\"status\":{\"e\":[3]}}";
+    json_auto_t *outline = json_parse_outline(text, sizeof(text) - 1);
+    buf_auto struct buf out = BUF_INIT;
+    json_dump_buf(&out, outline);
+    assert_string_equal(
+        buf_str(&out),
+        "{\"metadata\":{\"finalizers\":[]},\"spec\":{\"b\":{\"c\":[1]},\"d\":2},\"status\":{\"e\":[3]}}");
+    for (size_t len = 0; len < sizeof(text) - 1; len++)
+        assert_null(json_parse_outline(text, len));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_values),
     cmocka_unit_test(test_strings),
@@ -237,5 +253,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_depth_is_limited),
     cmocka_unit_test(test_every_cut_is_refused),
     cmocka_unit_test(test_lean_objects_lack_managed_fields),
+    cmocka_unit_test(test_outlines_lack_the_lists_of_spec),
 };
 UNIT_MAIN(tests)

@@ -90,9 +90,10 @@ static void test_little_is_kept_and_that_goes_back(void **state)
     for (int i = 0; i < 5000; i++) /* some 25 MiB */
         json_array_append_new(values, make(i));
     json_decref(values);
-    assert_true(mallinfo2().uordblks < before + (5 << 20));
+    assert_true(mallinfo2().uordblks < before + (1 << 20));
+    size_t kept = mallinfo2().uordblks;
     mem_trim();
-    assert_true(mallinfo2().uordblks < before + (128 << 10));
+    assert_true(!kept || mallinfo2().uordblks < kept - (100 << 10));
 }
 
 static const struct CMUnitTest tests[] = {
