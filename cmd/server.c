@@ -10,8 +10,8 @@
 #include "base/ip.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mem_tune.h"
 #include "base/timefmt.h"
-#include "codec/json_memory.h"
 #include "node/node.h"
 #include "pki/own_cert.h"
 #include "update/programs.h"
@@ -704,7 +704,7 @@ static int run_until_signal(struct arguments *arguments)
 
 int cmd_server(int argc, char **argv)
 {
-    json_memory_start();
+    mem_tune();
     child_program();
     arguments_auto struct arguments arguments;
     int status = parse_arguments(&arguments, argc, argv);

@@ -1,7 +1,7 @@
 /* See mem.h. */
 #include "base/mem.h"
 
-#include "base/mem_cache.h"
+#include "base/mem_tune.h"
 
 #include <malloc.h>
 #include <stdarg.h>
@@ -87,19 +87,20 @@ char *mem_printf(const char *format, ...)
     return mem_check(n < 0 ? NULL : s, 1);
 }
 
-static void (*empty_cache)(void);
-
-void mem_cache_on_trim(void (*fn)(void))
+/* Without "fast bins" a tree that is freed becomes one piece again, and the next is cut from it in order.
+ * Lists of spare blocks, glibc's or our own, take fewer instructions, but scatter each tree over the heap:
+ * waiting for memory then costs more than they save. */
+void mem_tune(void)
 {
-    empty_cache = fn;
+#ifndef KATENA_WATCHED_MALLOC
+    mallopt(M_MXFAST, 0);
+#endif
 }
 
 void mem_trim(void)
 {
-    if (empty_cache)
-        empty_cache();
-        /* With a sanitizer's allocator in its place, glibc's own first begins here, in two threads at once if
-         * they come together; then it aborts. */
+    /* With a sanitizer's allocator in its place, glibc's own first begins here, in two threads at once if
+     * they come together; then it aborts. */
 #ifndef KATENA_WATCHED_MALLOC
     /* It spares the tops of threads' arenas, which glibc lets grow with the largest buffer that was ever
      * freed, unless its thresholds are set. */

@@ -9,8 +9,8 @@
 #include "json_text.h"
 
 #include "base/clock.h"
+#include "base/mem_tune.h"
 #include "client/kube.h"
-#include "codec/json_memory.h"
 #include "scheduler/scheduler.h"
 
 #include <semaphore.h>
@@ -126,7 +126,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: bench_scheduler DIRECTORY NODES\n");
         return 2;
     }
-    json_memory_start();
+    mem_tune();
     api_fixture_start(&f);
     client = api_local_client(f.server, "admin", api_masters, 2);
     write_all(make_namespace, namespaces());
