@@ -208,12 +208,12 @@ scale_discovery() {
 }
 
 scale_scheduling() {
-    local nodes=${SCALE_NODES:-5000} name pods took
+    local count=${SCALE_NODES:-5000} name pods took
     local -A rates
-    heading "$nodes nodes, $((nodes * 30)) pods: pods a second" "made only"
+    heading "$count nodes, $((count * 30)) pods: pods a second" "made only"
     data=$work/large
     start_katena --control-plane-only --node-monitor-grace-period 1h
-    "$scale_programs/scheduling.py" "$nodes" >"$work/waves"
+    "$scale_programs/scheduling.py" "$count" >"$work/waves"
     while read -r name pods took; do rates[$name]=$(ratio "$pods" "$took" | cut -d. -f1); done <"$work/waves"
     pair "made and scheduled: nine tenths" "${rates[first]}" "${rates[floor]}"
     pair "  the last tenth" "${rates[last]}" "${rates[floor]}"
@@ -222,7 +222,7 @@ scale_scheduling() {
     row "anonymous memory, MiB" $(($(anon_kib "$katena_pid") / 1024)) - -
     stop_katena
     rm -rf "$data"
-    "$BUILD/test/bench_scheduler" "$work" "$nodes" >"$work/alone"
+    "$BUILD/test/bench_scheduler" "$work" "$count" >"$work/alone"
     read -r pods took <"$work/alone"
     row "scheduled alone: all are pending at first" "$(ratio "$pods" "$took" | cut -d. -f1)" - -
 }
