@@ -52,15 +52,17 @@ static bool change_below(int fd, gid_t group, int depth)
     return ok;
 }
 
-/* What is gone meanwhile is no failure. */
+/* What is gone meanwhile is no failure. A directory comes behind what it holds: OnRootMismatch takes the root
+ * for the whole, also after a walk that did not get to its end. */
 static bool change_tree(int parent, const char *name, gid_t group, int depth)
 {
     struct stat st;
     int fd = openat(parent, name, O_PATH | O_CLOEXEC | (depth ? O_NOFOLLOW : 0)); /* path may be a link */
     if (fd < 0)
         return errno == ENOENT;
-    bool ok = fstat(fd, &st) == 0 && change(fd, &st, group) &&
-              (!S_ISDIR(st.st_mode) || depth == DEPTH_MAX || change_below(fd, group, depth));
+    bool ok = fstat(fd, &st) == 0 &&
+              (!S_ISDIR(st.st_mode) || depth == DEPTH_MAX || change_below(fd, group, depth)) &&
+              change(fd, &st, group);
     int error = errno;
     close(fd);
     errno = error;
