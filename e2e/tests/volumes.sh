@@ -29,6 +29,10 @@ volume=$(k get pvc data -o 'jsonpath={.spec.volumeName}')
 check_equal "Bound $volume Bound" "$(k get pvc data -o 'jsonpath={.status.phase}') $volume $(k get pv "$volume" -o 'jsonpath={.status.phase}')"
 folder=$(k get pv "$volume" -o 'jsonpath={.spec.local.path}')
 check_equal kept "$(cat "$folder/file")"
+if [ -z "$(k get pv "$volume" -o 'jsonpath={.metadata.annotations.katena\.io/size-limit}')" ]; then
+    unlimited() { event SizeNotEnforced | grep 'Nothing keeps pods from writing more'; }
+    wait_for 30 unlimited
+fi
 
 node_end TERM
 node_start

@@ -142,6 +142,13 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
     }
     event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "ProvisioningSucceeded",
                       "Successfully provisioned volume %s", kube_name(volume));
+    if (!kube_annotation(volume, STORAGE_LIMITED_BY) &&
+        strcmp(local_volume_limit(class), LOCAL_LIMIT_IF_POSSIBLE) == 0)
+        event_record_kind(
+            l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "SizeNotEnforced",
+            "Nothing keeps pods from writing more than the claim asks for: the file system on node %s has "
+            "no quotas. A StorageClass with the parameter sizeLimit: Always enforces sizes anywhere",
+            l->node);
     return check_claim(l, claim, volume, err);
 }
 
