@@ -54,10 +54,14 @@ wait_for 60 sh -c "$KUBECTL -n $NS get pod crash | grep -q CrashLoopBackOff"
 check_equal "$(k logs crash --previous)" once
 check_equal "$(k get pod crash -o 'jsonpath={.status.containerStatuses[0].lastState.terminated.exitCode}')" 3
 # With another image the pauses begin anew.
+before=$(k get pod crash -o 'jsonpath={.metadata.resourceVersion}')
 k set image pod/crash crash=katena.local/nginx:1
-pause() { k get pod crash -o 'jsonpath={.status.containerStatuses[0].image} {.status.containerStatuses[0].state.waiting.message}'; }
-pauses_anew() { pause | grep 'nginx.* back-off 10s'; }
+# The shortest pause is shown only while it lasts, so all that came after the change is read.
+"$KUBECTL" get --raw "/api/v1/namespaces/$NS/pods?watch=1&fieldSelector=metadata.name=crash&resourceVersion=$before" >changes &
+watcher=$!
+pauses_anew() { jq -r '.object.status.containerStatuses[0] | "\(.image) \(.state.waiting.message)"' changes | grep 'nginx.* back-off 10s'; }
 wait_for 60 pauses_anew
+kill $watcher
 check_equal "$(k get pod crash -o 'jsonpath={.status.conditions[*].observedGeneration}')" '2 2 2 2 2'
 
 # A variable from a file that an init container has written.
@@ -79,6 +83,11 @@ spec:
     - {name: OTHER, valueFrom: {fileKeyRef: {volumeName: v, path: none, key: WORD, optional: true}}}
 Y
 wait_equal 60 'a b, unset' k logs told -c c
+
+warnings=$(k create --dry-run=server -f - 2>&1 <<<'{apiVersion: v1, kind: Pod, metadata: {name: alpha},
+  spec: {workloadRef: {name: w, podGroup: g}, containers: [{name: c, image: i, lifecycle: {stopSignal: SIGUSR1}}]}}')
+check_contains "$warnings" "spec.containers[0].lifecycle.stopSignal: has no effect"
+check_contains "$warnings" "spec.workloadRef: has no effect"
 
 k run greedy --image=katena.local/busybox:1 --overrides='{"spec":{"containers":[{"name":"greedy","image":"katena.local/busybox:1","resources":{"requests":{"cpu":"1000"}}}]}}'
 wait_for 10 sh -c "$KUBECTL -n $NS describe pod greedy | grep -q '1 Insufficient cpu'"

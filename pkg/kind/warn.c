@@ -293,6 +293,8 @@ static void warn_of_port_names(const struct warning *w, const struct where *at, 
     }
 }
 
+#define NO_EFFECT "has no effect, as in Kubernetes 1.35 without the feature gate %s"
+
 static void warn_of_containers(const struct warning *w)
 {
     static const char *const lists[] = {"initContainers", "containers"};
@@ -309,6 +311,8 @@ static void warn_of_containers(const struct warning *w)
                 if (pass == 0) {
                     warn_of_amounts(w, here, container);
                     warn_of_env(w, here, container);
+                    if (json_at(container, "lifecycle", "stopSignal"))
+                        warn_at(w->out, AT(here, "lifecycle.stopSignal"), NO_EFFECT, "ContainerStopSignals");
                 } else if (pass == 1) {
                     warn_of_ports(w, here, container, ports);
                 } else {
@@ -359,6 +363,8 @@ static void warn_of_pod(json_t *out, const struct where *at, const json_t *spec)
         warn_at(out, AT(at, "terminationGracePeriodSeconds"),
                 "must be >= 0; negative values are invalid and will be treated as 1");
     warn_of_affinity(&w);
+    if (json_object_get(spec, "workloadRef"))
+        warn_at(out, AT(at, "workloadRef"), NO_EFFECT, "GenericWorkload");
 }
 
 /* ---- Kinds ---- */
