@@ -101,6 +101,11 @@ check_equal "$(k2 logs "$first")" "I am $first"
 check_equal "$(k1 exec "$second" -- hostname)" "$second"
 check_equal "$(echo through | k2 exec -i "$first" -- head -1)" "through"
 check_fails "exit code 3" k1 exec "$second" -- sh -c 'exit 3'
+mkdir -p sent/below
+head -c 3M /dev/urandom >sent/below/random
+k1 cp sent "$second:/tmp/copied"
+k1 cp "$second:/tmp/copied" fetched
+diff -r sent fetched
 check_equal "$(k1 top nodes --no-headers | awk '{print $1, ($2 ~ /m$/)}')" "one 1
 two 1"
 check_equal "$(k2 top pods -l app=web --no-headers | awk '{print $1}')" "$(printf '%s\n' "$(pods_on one)" "$(pods_on two)" | sort)"
