@@ -20,6 +20,8 @@ events=$(k events --for pod/public)
 check_contains "$events" "Pulling image \"$registry/public/busybox:1\""
 check_contains "$events" "Successfully pulled image \"$registry/public/busybox:1\" in "
 check_contains "$events" "Image size: "
+named() { k get nodes -o 'jsonpath={.items[0].status.images[*].names[*]}' | grep "$1"; }
+wait_for 30 named "$registry/public/busybox:1"
 
 run stranger "$registry/private/busybox:1"
 wait_equal 30 ImagePullBackOff waits stranger

@@ -31,13 +31,19 @@ apiVersion: v1
 kind: Pod
 metadata: {name: server}
 spec:
-  initContainers: [{name: first, image: "katena.local/busybox:1", command: ["true"]}]
+  initContainers:
+    - {name: first, image: "katena.local/busybox:1", command: [touch, /memory/prepared], volumeMounts: [{name: memory, mountPath: /memory}]}
   containers:
     - name: c
       image: katena.local/busybox:1
       command: [sh, -c, "cat /conf/word; echo; trap exit TERM; while :; do sleep 1; done"]
-      volumeMounts: [{name: conf, mountPath: /conf}, {name: data, mountPath: /data}]
-  volumes: [{name: conf, configMap: {name: conf}}, {name: data, emptyDir: {}}]
+      volumeMounts:
+        [{name: conf, mountPath: /conf}, {name: data, mountPath: /data}, {name: memory, mountPath: /memory}, {name: files, mountPath: /files}]
+  volumes:
+    - {name: conf, configMap: {name: conf}}
+    - {name: data, emptyDir: {}}
+    - {name: memory, emptyDir: {medium: Memory}}
+    - {name: files, image: {reference: "katena.local/nginx:1"}}
 ---
 apiVersion: v1
 kind: Pod
@@ -54,7 +60,7 @@ node_start
 restarts() { k get pod server -o 'jsonpath={.status.containerStatuses[0].restartCount} {.status.phase}'; }
 wait_equal 60 "1 Running" restarts
 wait_equal 20 hello k logs server -c c
-check_equal "$(k exec server -c c -- ls /data)" kept
+k exec server -c c -- ls /data/kept /memory/prepared /files/usr/sbin/nginx
 check_contains "$(k exec server -c c -- cat /var/run/secrets/kubernetes.io/serviceaccount/namespace)" "$NS"
 check_contains "$(k events --for pod/server)" "Pod sandbox changed, it will be killed and re-created."
 wait_equal 20 Failed k get pod once -o 'jsonpath={.status.phase}'
@@ -65,4 +71,11 @@ node_start
 wait_equal 60 "2 Running" restarts
 wait_equal 20 hello k logs server -c c
 check_equal "$(k get events --field-selector reason=BackOff -o name)" ""
+
+echo "the runtime keeps the last two runs, with their sandboxes"
+socket=$(sed -n 's/^ *address = "\(.*\.sock\)"$/\1/p' "$DATA_DIR/containerd/config.toml" | head -1)
+kept() { ctr --address "$socket" --namespace k8s.io containers ls -q "labels.\"io.kubernetes.pod.uid\"==$uid" | wc -l; }
+uid=$(k get pod server -o 'jsonpath={.metadata.uid}')
+wait_equal 60 6 kept
+check_equal "$(k logs server -c c --previous)" hello
 k delete pod server once --grace-period=1

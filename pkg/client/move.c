@@ -47,6 +47,8 @@ static int unsaved(struct err *err, const char *field)
 static bool travels(const json_t *volume)
 {
     static const char *const kinds[] = {"emptyDir", "configMap", "secret", "projected", "downwardAPI"};
+    if (!strncmp(json_str_or_empty(volume, "emptyDir", "medium"), "HugePages", strlen("HugePages")))
+        return false; /* its files cannot be written, only mapped */
     for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++)
         if (json_object_get(volume, kinds[i]))
             return true;

@@ -140,6 +140,15 @@ static bool needs_drivers(const json_t *pod)
     return false;
 }
 
+static bool needs_image_volumes(const json_t *pod)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i,
+                       volume) if (json_object_get(volume, "image")) return true;
+    return false;
+}
+
 /* ---- Sysctls ---- */
 
 char *needs_sysctl_name(const char *name)
@@ -290,6 +299,12 @@ static bool gives_drivers(const json_t *pod, const json_t *node)
     return declares_or_is_foreign(node, NEEDS_DRIVERS);
 }
 
+static bool gives_image_volumes(const json_t *pod, const json_t *node)
+{
+    (void)pod;
+    return declares_or_is_foreign(node, NEEDS_IMAGE_VOLUMES);
+}
+
 bool needs_source_met(const json_t *source, const json_t *node)
 {
     return !has_driver(source) || gives_drivers(NULL, node);
@@ -332,6 +347,7 @@ static const struct {
     {NEED("RuntimeClassesNotSupported", "runtime classes"), needs_runtime_class, gives_runtime_class},
     {NEED("VolumeDriversNotSupported", "volumes of CSI and NFS"), needs_drivers, gives_drivers},
     {NEED("ResourceClaimsNotSupported", "resource claims"), needs_claims, gives_claims},
+    {NEED("ImageVolumesNotSupported", "volumes of images"), needs_image_volumes, gives_image_volumes},
 };
 #define NEEDS (sizeof(table) / sizeof(table[0]))
 

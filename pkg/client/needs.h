@@ -21,6 +21,7 @@
 #define NEEDS_VOLUMES "PersistentVolumes"
 #define NEEDS_CLAIMS "ResourceClaims"
 #define NEEDS_RUNTIME_CLASSES "RuntimeClasses"
+#define NEEDS_IMAGE_VOLUMES "ImageVolumes"
 #define NEEDS_DRIVERS "VolumeDrivers" /* volumes of CSI and NFS, and raw devices */
 #define NEEDS_COPIES "VolumeCopies"   /* kept volumes, and snapshots */
 /* On a Node that katena runs, of whatever release. */

@@ -48,6 +48,14 @@ static bool has_sys_resource(void)
     return line && (strtoull(line + 8, NULL, 16) >> CAP_SYS_RESOURCE_BIT & 1);
 }
 
+/* By version 1 of cgroups or by version 2. Who is told to and cannot, complains at each container. */
+static bool may_limit_huge_pages(void)
+{
+    char *controllers mem_auto = containerd__read_file("/sys/fs/cgroup/cgroup.controllers");
+    return controllers ? strstr(controllers, "hugetlb") != NULL
+                       : access("/sys/fs/cgroup/hugetlb/tasks", F_OK) == 0;
+}
+
 /* What the configuration says by now: images are there as that one keeps them. */
 static bool has_overlay(const struct containerd__paths *paths)
 {
@@ -176,6 +184,7 @@ static void config_text(struct buf *out, const struct containerd__paths *paths, 
     put_path(out, "  address", paths->socket, "");
     buf_printf(out, CRI_PLUGIN "]\n  sandbox_image = \"%s\"\n  enable_cdi = true\n", CONTAINERD_PAUSE_IMAGE);
     buf_printf(out, "  restrict_oom_score_adj = %s\n", has_sys_resource() ? "false" : "true");
+    buf_printf(out, "  disable_hugetlb_controller = %s\n", may_limit_huge_pages() ? "false" : "true");
     buf_puts(out, "  netns_mounts_under_state_dir = true\n  disable_apparmor = false\n"
                   "  stream_server_address = \"127.0.0.1\"\n  stream_server_port = \"0\"\n"
                   "  max_container_log_line_size = 16384\n");

@@ -243,6 +243,8 @@ static int transfer(struct grpc_channel *channel, const char *method, const Prot
     snprintf(url, sizeof(url), "http://%s%s", local ? "localhost" : channel->address, method);
     struct curl_slist *headers = curl_slist_append(NULL, "content-type: application/grpc");
     headers = curl_slist_append(headers, "te: trailers");
+    if (!strncmp(method, GRPC_CONTAINERD, strlen(GRPC_CONTAINERD)))
+        headers = curl_slist_append(headers, "containerd-namespace: k8s.io");
     headers = curl_slist_append(headers, "user-agent: katena/" KATENA_VERSION);
 
     CURL *curl = curl_easy_init();

@@ -14,6 +14,9 @@
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 
+/* How containerd's own methods begin. They are called in the namespace that its CRI works in. */
+#define GRPC_CONTAINERD "/containerd.services."
+
 struct grpc_channel;
 
 /* address: the path of a Unix socket, or "HOST:PORT". */

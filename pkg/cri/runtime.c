@@ -13,6 +13,7 @@
 
 #define RUNTIME "/runtime.v1.RuntimeService/"
 #define IMAGE "/runtime.v1.ImageService/"
+#define SNAPSHOTS GRPC_CONTAINERD "snapshots.v1.Snapshots/"
 
 /* A sandbox may have to wait for the network plugins; a pull for the network. */
 #define TIMEOUT_MS (2 * 60 * 1000)
@@ -311,6 +312,44 @@ static int rt_image_fs_info(struct cri_runtime *rt, Cri__ImageFsInfoResponse **o
     return CALL(rt, IMAGE "ImageFsInfo", &request, image_fs_info_response, TIMEOUT_MS, out, err);
 }
 
+static json_t *image_info(const Cri__ImageStatusResponse *status)
+{
+    const char *text = cri_pair_get(status->info, status->n_info, "info");
+    return text ? json_parse(text, strlen(text), NULL) : NULL;
+}
+
+static Cri__SnapshotRequest view_request(const struct cri_view *view)
+{
+    Cri__SnapshotRequest request = CRI__SNAPSHOT_REQUEST__INIT;
+    request.snapshotter = field(view->snapshotter);
+    request.key = field(view->key);
+    return request;
+}
+
+static int rt_view_image(struct cri_runtime *rt, const struct cri_view *view,
+                         const Cri__ImageStatusResponse *image, Cri__SnapshotResponse **out, struct err *err)
+{
+    Cri__SnapshotRequest request = view_request(view);
+    if (!image)
+        return CALL(rt, SNAPSHOTS "Mounts", &request, snapshot_response, TIMEOUT_MS, out, err);
+    json_auto_t *info = image_info(image);
+    if (!json_str(info, "chainID"))
+        return err_set(err, ERR_INTERNAL, "the runtime does not tell the layers of the image");
+    Cri__Pair kept = CRI__PAIR__INIT, *labels = &kept;
+    kept.key = field("containerd.io/gc.root");
+    kept.value = field("katena");
+    request.parent = field(json_str(info, "chainID"));
+    request.labels = &labels;
+    request.n_labels = 1;
+    return CALL(rt, SNAPSHOTS "View", &request, snapshot_response, TIMEOUT_MS, out, err);
+}
+
+static int rt_remove_view(struct cri_runtime *rt, const struct cri_view *view, struct err *err)
+{
+    Cri__SnapshotRequest request = view_request(view);
+    return call_empty(rt, SNAPSHOTS "Remove", &request.base, TIMEOUT_MS, err);
+}
+
 struct exit_watch {
     bool (*fn)(void *arg, const char *container_id);
     void *arg;
@@ -344,7 +383,7 @@ static int rt_watch_exits(struct cri_runtime *rt, bool (*fn)(void *arg, const ch
     Cri__SubscribeRequest request = CRI__SUBSCRIBE_REQUEST__INIT;
     request.n_filters = 1;
     request.filters = filters;
-    return grpc_stream(channel_of(rt), "/containerd.services.events.v1.Events/Subscribe", &request.base,
+    return grpc_stream(channel_of(rt), GRPC_CONTAINERD "events.v1.Events/Subscribe", &request.base,
                        on_envelope, &watch, err);
 }
 
@@ -374,6 +413,8 @@ static const struct cri_ops client_ops = {
     .pull_image = rt_pull_image,
     .remove_image = rt_remove_image,
     .image_fs_info = rt_image_fs_info,
+    .view_image = rt_view_image,
+    .remove_view = rt_remove_view,
     .watch_exits = rt_watch_exits,
 };
 
@@ -422,7 +463,15 @@ const char *cri_pair_get(Cri__Pair *const *pairs, size_t count, const char *key)
 
 char *cri_image_user(const Cri__ImageStatusResponse *status)
 {
-    const char *text = cri_pair_get(status->info, status->n_info, "info");
-    json_auto_t *info = text ? json_parse(text, strlen(text), NULL) : NULL;
+    json_auto_t *info = image_info(status);
     return mem_strdup(json_str_or_empty(info, "imageSpec", "config", "User"));
+}
+
+const char *cri_snapshotter(const Cri__ImageFsInfoResponse *info)
+{
+    static const char folder[] = "/io.containerd.snapshotter.v1.";
+    const Cri__FilesystemIdentifier *fs =
+        info->n_image_filesystems ? info->image_filesystems[0]->fs_id : NULL;
+    const char *last = fs ? strrchr(fs->mountpoint, '/') : NULL;
+    return last && !strncmp(last, folder, strlen(folder)) ? last + strlen(folder) : NULL;
 }

@@ -34,6 +34,12 @@ struct cri_login {
     const char *username, *password;
 };
 
+/* A read-only snapshot of an image's files, which containerd keeps until it is removed. */
+struct cri_view {
+    const char *snapshotter; /* see cri_snapshotter */
+    const char *key;         /* the caller's name for it */
+};
+
 struct cri_ops {
     int (*version)(struct cri_runtime *rt, Cri__VersionResponse **out, struct err *err);
     int (*status)(struct cri_runtime *rt, Cri__StatusResponse **out, struct err *err);
@@ -81,6 +87,11 @@ struct cri_ops {
     int (*remove_image)(struct cri_runtime *rt, const char *image, struct err *err);
     int (*image_fs_info)(struct cri_runtime *rt, Cri__ImageFsInfoResponse **out, struct err *err);
 
+    /* How to mount a view. It is made of image; with NULL it has to be there. */
+    int (*view_image)(struct cri_runtime *rt, const struct cri_view *view,
+                      const Cri__ImageStatusResponse *image, Cri__SnapshotResponse **out, struct err *err);
+    int (*remove_view)(struct cri_runtime *rt, const struct cri_view *view, struct err *err);
+
     /* Blocks and calls fn with the id of each container whose process has ended, until fn returns false or
      * the connection is lost; fn is called with NULL once when the subscription stands, and at least every
      * second. ERR_METHOD when the runtime has no such events (then list the containers from time to time). */
@@ -113,5 +124,8 @@ const char *cri_pair_get(Cri__Pair *const *pairs, size_t count, const char *key)
 
 /* The USER of an image, "app", "1000" or "1000:2000"; "": none. The caller's. */
 char *cri_image_user(const Cri__ImageStatusResponse *status);
+
+/* What keeps the files of images, "overlayfs"; NULL: the runtime is not containerd. Borrowed. */
+const char *cri_snapshotter(const Cri__ImageFsInfoResponse *info);
 
 #endif

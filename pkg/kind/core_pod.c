@@ -29,12 +29,19 @@ static void requests_from_limits(json_t *container)
     json_object_update_missing(requests, limits);
 }
 
-/* A Pod with limits as a whole requests what its containers do together, else as much as its limits. */
+/* A Pod with limits as a whole requests what its containers do together, else as much as its limits. Of
+ * huge pages it always requests the limit. */
 static void shared_requests(json_t *spec)
 {
     static const char *const names[] = {"cpu", "memory"};
     json_t *resources = json_object_get(spec, "resources");
-    const json_t *limits = json_object_get(resources, "limits");
+    json_t *limits = json_object_get(resources, "limits"), *amount;
+    const char *name;
+    json_object_foreach(limits, name, amount)
+    {
+        if (!strncmp(name, "hugepages-", strlen("hugepages-")) && !json_at(resources, "requests", name))
+            json_object_set(json_object_ensure(resources, "requests"), name, amount);
+    }
     for (size_t i = 0; i < 2 && json_object_size(limits); i++) {
         char text[32];
         int64_t together = pod_resources_requested(spec, names[i]);

@@ -188,6 +188,12 @@ static void check_nfs(struct field_errors *errors, const struct where *at, const
         error_invalid_text(errors, AT(at, "path"), text_at(source, "path"), "must be an absolute path");
 }
 
+static void check_image(struct field_errors *errors, const struct where *at, const json_t *source)
+{
+    static const char *const policies[] = {"Always", "IfNotPresent", "Never", NULL};
+    check_enum(errors, AT(at, "pullPolicy"), text_at(source, "pullPolicy"), policies);
+}
+
 /* In upstream's order, since the first one is the one that counts. Of the sources that katena cannot mount
  * only what must be given is checked. */
 struct source {
@@ -227,7 +233,7 @@ static const struct source pod_sources[] = {
     {"scaleIO", NULL, {"gateway", "system", "volumeName"}, NULL},
     {"csi", NULL, {"driver"}, NULL},
     {"ephemeral", NULL, {"volumeClaimTemplate"}, NULL},
-    {"image", NULL, {"reference"}, NULL},
+    {"image", check_image, {"reference"}, NULL},
     {NULL, NULL, {NULL}, NULL},
 };
 

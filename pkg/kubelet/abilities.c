@@ -27,6 +27,8 @@ static bool has_apparmor(void)
 static json_t *declared_features(const struct kubelet *k)
 {
     json_t *list = json_pack("[ssss]", NEEDS_VOLUMES, NEEDS_DRIVERS, NEEDS_RUNTIME_CLASSES, NEEDS_CLAIMS);
+    if (k->snapshotter)
+        json_array_append_new(list, json_string(NEEDS_IMAGE_VOLUMES));
     if (has_apparmor())
         json_array_append_new(list, json_string(NEEDS_APPARMOR));
     if (pod_cgroup_usable())
@@ -52,12 +54,21 @@ static json_t *runtime_handlers(const Cri__StatusResponse *status)
     return list;
 }
 
+static char *find_snapshotter(struct kubelet *k)
+{
+    Cri__ImageFsInfoResponse *info = NULL;
+    char *name = k->rt->ops->image_fs_info(k->rt, &info, NULL) ? NULL : mem_strdup(cri_snapshotter(info));
+    cri_free(info);
+    return name;
+}
+
 int kubelet_find_abilities(struct kubelet *k, struct err *err)
 {
     Cri__StatusResponse *status = NULL;
     int rc = k->rt->ops->status(k->rt, &status, err);
     if (rc)
         return rc;
+    k->snapshotter = find_snapshotter(k);
     bool groups = status->features && status->features->supplemental_groups_policy;
     k->abilities =
         json_pack("{s:{s:{s:s*}}, s:{s:o, s:{s:b}, s:o}}", "metadata", "annotations", NEEDS_SYSCTLS,

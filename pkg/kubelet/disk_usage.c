@@ -70,7 +70,7 @@ static int64_t limit_of_volume(const json_t *volume)
 {
     int64_t bytes = 0;
     const char *text = json_str(volume, "emptyDir", "sizeLimit");
-    bool memory = strcmp(json_str_or_empty(volume, "emptyDir", "medium"), "Memory") == 0;
+    bool memory = *json_str_or_empty(volume, "emptyDir", "medium");
     return text && !memory && quantity_value(text, &bytes) ? bytes : 0;
 }
 

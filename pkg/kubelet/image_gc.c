@@ -22,6 +22,8 @@ void image_used(struct kubelet *k, const char *id)
 {
     pthread_mutex_lock(&k->lock);
     json_object_set_new(k->images_used, id, json_integer(clock_wall_us()));
+    if (!json_object_get(k->images_told, id)) /* somebody has imported it */
+        pool_schedule(k->pool, &k->node_task, 0);
     pthread_mutex_unlock(&k->lock);
 }
 
@@ -134,6 +136,8 @@ int image_collect(struct kubelet *k, bool starved, bool (*enough)(struct kubelet
     }
     if (rc)
         log_warn("kubelet", "removing unused images: %s", err.message);
+    if (removed)
+        pool_schedule(k->pool, &k->node_task, 0);
     cri_free(images);
     return removed;
 }

@@ -27,6 +27,7 @@ void instance_clear(struct kubelet_instance *instance)
     free(instance->image_ref);
     free(instance->hash);
     json_decref(instance->resources);
+    json_decref(instance->user);
     *instance = (struct kubelet_instance){0};
 }
 
@@ -45,6 +46,18 @@ void instance_set_message(struct kubelet_instance *instance, const char *text, s
     instance->message = mended.len ? buf_steal(&mended) : NULL;
 }
 
+static json_t *user_of(const Cri__ContainerStatus *status)
+{
+    const Cri__LinuxContainerUser *user = status->user ? status->user->linux_user : NULL;
+    if (!user)
+        return NULL;
+    json_t *ids = json_pack("{s:I, s:I}", "uid", (json_int_t)user->uid, "gid", (json_int_t)user->gid);
+    for (size_t i = 0; i < user->n_supplemental_groups; i++)
+        json_array_append_new(json_array_ensure(ids, "supplementalGroups"),
+                              json_integer(user->supplemental_groups[i]));
+    return json_pack("{s:o}", "linux", ids);
+}
+
 void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStatus *status)
 {
     replace(&out->id, status->id);
@@ -54,6 +67,8 @@ void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStat
     replace(&out->image, status->image ? status->image->image : NULL);
     replace(&out->image_ref, status->image_ref);
     replace(&out->hash, cri_pair_get(status->annotations, status->n_annotations, ANNOTATION_HASH));
+    json_decref(out->user);
+    out->user = user_of(status);
     out->attempt = status->metadata ? status->metadata->attempt : 0;
     out->exit_code = status->exit_code;
     out->started_us = status->started_at / 1000;

@@ -10,6 +10,7 @@
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
+#include "kubelet/huge_pages.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
 #include "kubelet/pod_cgroup.h"
@@ -131,6 +132,7 @@ static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
     if (!pod)
         pod = kubelet_pod_add(k, kube_uid(object), kube_namespace(object), kube_name(object));
     pthread_mutex_lock(&pod->lock);
+    bool room = pod_resize_leaves_room(pod->object, object);
     pod->volumes_dirty = pod->volumes_dirty || metadata_changed(pod->object, object);
     json_decref(pod->object);
     pod->object = json_incref((json_t *)(uintptr_t)object);
@@ -141,14 +143,8 @@ static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
         pod->gone = false;
     pthread_mutex_unlock(&pod->lock);
     pool_schedule(k->pool, &pod->task, due_us);
-}
-
-/* Under k->lock. A pod that has changed may have left room for those that wait to grow. */
-static void wake_deferred(struct kubelet *k)
-{
-    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
-        if (pod->resize.deferred)
-            pool_schedule(k->pool, &pod->task, 0);
+    if (room)
+        pod_resize_room_changed(k);
 }
 
 /* All pods of the API are known: what else runs has lost its object. */
@@ -173,7 +169,8 @@ static void on_pod(void *arg, enum client_event event, const json_t *object)
         all_known(k);
     else
         pod_changed(k, object, event == CLIENT_DELETED);
-    wake_deferred(k);
+    if (event == CLIENT_SYNCED || event == CLIENT_DELETED)
+        pod_resize_room_changed(k);
     pthread_mutex_unlock(&k->lock);
     static_pods_notice(k->static_pods, object);
 }
@@ -263,11 +260,15 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->cgroup2 = pod_cgroup_v2();
     if (sysinfo(&info) == 0)
         k->memory_bytes = (int64_t)info.totalram * info.mem_unit;
+    int64_t huge_bytes;
+    k->huge_pages = huge_pages_of_host(&huge_bytes);
+    k->pod_memory_bytes = k->memory_bytes - huge_bytes;
     pthread_mutex_init(&k->lock, NULL);
     k->images_used = json_object();
     k->images = images_new(&(struct images_options){k->rt, options->endpoint, k->data_dir, k->node_name,
                                                     options->seal_key, options->sharing});
     task_init(&k->rotate_task, kubelet_rotate_logs, NULL);
+    task_init(&k->sweep_task, kubelet_sweep, NULL);
     task_init(&k->disk_task, kubelet_check_disk, NULL);
     task_init(&k->pressure_task, kubelet_relieve, NULL);
     task_init(&k->node_task, kubelet_node_task, NULL);
@@ -377,6 +378,9 @@ void kubelet_stop(struct kubelet *k)
     pthread_mutex_destroy(&k->lock);
     json_decref(k->images_used);
     json_decref(k->images_seen);
+    json_decref(k->images_told);
+    json_decref(k->huge_pages);
+    free(k->snapshotter);
     free(k->image_dir);
     free(k->victim);
     free(k->data_dir);

@@ -52,6 +52,8 @@ struct kubelet_instance {
     char *image_ref;
     char *hash;        /* of the specification that it was made from */
     json_t *resources; /* that it runs with */
+    json_t *user;      /* as the status shows it; NULL: the runtime does not tell */
+    bool former;       /* it ran in a sandbox that another one has replaced */
     bool outgrown;     /* it has to start again to get those that are granted */
 };
 
@@ -82,7 +84,8 @@ struct kubelet_container {
     int crashes;
     char *wait_reason, *wait_message; /* why it does not run; NULL: the usual */
     int pull_failures;
-    int64_t pull_failed_us; /* when the last one failed */
+    int64_t pull_failed_us; /* when the last one failed, … */
+    char *pull_failed;      /* … and of which image: its own, or that of a volume */
     int start_failures;     /* in a row */
     int64_t retry_us;
     bool backoff_reported;
@@ -183,6 +186,10 @@ struct kubelet {
     int64_t refused_us, refusal_pause_us; /* see admit.c */
     bool synced;                          /* all pods of the API have been seen once */
     struct client_watch *watch, *configmap_watch, *secret_watch, *node_watch;
+    atomic_uint room_changes;        /* how often pods may have left room; see pod_resize.h */
+    _Atomic int64_t room_changed_us; /* monotonic */
+    struct task sweep_task;
+    atomic_int starting; /* sandboxes and containers that the runtime is busy with */
     struct task rotate_task;
     struct task disk_task;
     char *image_dir;        /* disk task: where the runtime keeps images */
@@ -198,6 +205,8 @@ struct kubelet {
     struct images *images; /* image/images.h */
     json_t *images_used;   /* under lock: id to when it was last needed, wall clock */
     json_t *images_seen;   /* the disk's task: id to when it was first seen, monotonic clock */
+    json_t *images_told;   /* under lock: the ids of those that the Node was last told of, as members */
+    char *snapshotter;     /* NULL: images cannot be volumes */
     struct task node_task; /* registers the node again */
     pthread_t pleg_thread;
     bool pleg_running;
@@ -206,6 +215,8 @@ struct kubelet {
     atomic_int readers;                        /* of logs and of usage, on threads of others */
     _Atomic int64_t halt_us, halt_critical_us; /* see shutdown_deadline_us */
     int64_t memory_bytes;                      /* of the host */
+    json_t *huge_pages;                        /* of the host; see huge_pages.h */
+    int64_t pod_memory_bytes;                  /* without those */
     int cpus, cpus_max;                        /* online; that it can have */
     bool cgroup2;
     char *unsafe_sysctls; /* that pods may set; NULL: none */
@@ -314,6 +325,13 @@ int64_t kubelet_node_task(struct task *task);
 int64_t kubelet_storage_bytes(const struct kubelet *k); /* of the file system with the pods' data */
 /* Watches the own Node object: whoever finds it not ready is told better. */
 void kubelet_watch_node(struct kubelet *k);
+
+/* node_images.c: status.images of the Node; NULL: the runtime does not answer */
+json_t *kubelet_node_images(struct kubelet *k, struct err *err);
+
+/* sweep.c: removes in a while what newer sandboxes and runs of containers have left behind in the runtime */
+void kubelet_sweep_later(struct kubelet *k);
+int64_t kubelet_sweep(struct task *task);
 
 /* shutdown.c: by when a pod has to have ended since the host goes down, monotonic; 0: it may run */
 int64_t shutdown_deadline_us(const struct kubelet *k, const json_t *pod);

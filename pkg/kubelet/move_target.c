@@ -60,7 +60,9 @@ int move_prepare(struct kubelet_pod *pod, const json_t *object, struct err *err)
         Cri__ImageStatusResponse *image = NULL;
         if (!move_carries(c))
             continue;
-        int rc = pod_image_ensure(c, object, pod_container_spec(object, c), &image);
+        const json_t *spec = pod_container_spec(object, c);
+        int rc = pod_image_ensure(c, object, json_str_or_empty(spec, "image"),
+                                  json_str_or_empty(spec, "imagePullPolicy"), &image);
         if (!rc && image->image)
             json_set_str(images, c->name, image->image->id);
         cri_free(image);

@@ -13,6 +13,7 @@
 #include "codec/json.h"
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
+#include "kubelet/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
 
 #include <stddef.h>
@@ -92,13 +93,22 @@ int64_t kubelet_storage_bytes(const struct kubelet *k)
     return (int64_t)(fs.f_blocks * fs.f_frsize);
 }
 
-static json_t *capacity(struct kubelet *k)
+static void set_size(json_t *list, const char *name, int64_t bytes)
 {
-    json_t *out = json_object();
+    char text[32];
+    disk_size_text(text, bytes);
+    json_set_str(list, name, text);
+}
+
+static json_t *resources(struct kubelet *k, int64_t memory_bytes)
+{
+    json_t *out = json_object(), *bytes;
+    const char *name;
+    json_object_foreach(k->huge_pages, name, bytes) set_size(out, name, json_integer_value(bytes));
     json_object_set_new(out, "cpu", json_sprintf("%d", k->cpus));
     json_object_set_new(out, "ephemeral-storage",
                         json_sprintf("%lldKi", (long long)kubelet_storage_bytes(k) / 1024));
-    json_object_set_new(out, "memory", json_sprintf("%lldKi", (long long)k->memory_bytes / 1024));
+    json_object_set_new(out, "memory", json_sprintf("%lldKi", (long long)memory_bytes / 1024));
     json_set_str(out, "pods", PODS_MAX);
     return out;
 }
@@ -171,12 +181,13 @@ static void add_addresses(json_t *list, const char *type, const char *addresses)
 
 static json_t *node_status(struct kubelet *k, const json_t *node, const struct utsname *host, struct err *err)
 {
-    json_t *info = node_info(k, host, err);
+    json_auto_t *images = kubelet_node_images(k, err);
+    json_t *info = images ? node_info(k, host, err) : NULL;
     if (!info)
         return NULL;
-    json_t *status = json_object();
-    json_object_set_new(status, "capacity", capacity(k));
-    json_object_set_new(status, "allocatable", capacity(k));
+    json_t *status = json_pack("{s:O}", "images", images);
+    json_object_set_new(status, "capacity", resources(k, k->memory_bytes));
+    json_object_set_new(status, "allocatable", resources(k, k->pod_memory_bytes));
     devices_count(k->devices, status);
     json_object_set_new(status, "conditions", node_conditions(k, node));
     json_t *addresses = json_array_ensure(status, "addresses");
@@ -313,7 +324,8 @@ int kubelet_register_node(struct kubelet *k, struct err *err)
     if (rc)
         return err_wrap(err, "status of node %s", k->node_name);
     tell_pressures(k, node, patch);
-    log_info("kubelet", "node %s is ready", k->node_name);
+    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0)
+        log_info("kubelet", "node %s is ready", k->node_name);
     return 0;
 }
 

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "kubelet/huge_pages.h"
 #include "object/quantity.h"
 
 #include <errno.h>
@@ -36,7 +37,7 @@ int64_t pod_resource_milli(const json_t *resources, const char *group, const cha
     return text && quantity_milli(text, &milli) ? milli : 0;
 }
 
-static int64_t limit_milli(const json_t *resources, const json_t *whole, const char *name)
+int64_t pod_limit_milli(const json_t *resources, const json_t *whole, const char *name)
 {
     int64_t own = pod_resource_milli(resources, "limits", name);
     return own ? own : pod_resource_milli(whole, "limits", name);
@@ -44,8 +45,8 @@ static int64_t limit_milli(const json_t *resources, const json_t *whole, const c
 
 struct pod_limits pod_limits(const json_t *resources, const json_t *whole)
 {
-    struct pod_limits out = {.memory = limit_milli(resources, whole, "memory") / 1000};
-    int64_t cpu = between(0, limit_milli(resources, whole, "cpu"), CPU_MILLI_MAX);
+    struct pod_limits out = {.memory = pod_limit_milli(resources, whole, "memory") / 1000};
+    int64_t cpu = between(0, pod_limit_milli(resources, whole, "cpu"), CPU_MILLI_MAX);
     int64_t request =
         json_at(resources, "requests", "cpu") ? pod_resource_milli(resources, "requests", "cpu") : cpu;
     request = between(0, request, CPU_MILLI_MAX);
@@ -62,16 +63,25 @@ bool pod_cgroup_v2(void)
     return statfs(MOUNT, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
 }
 
-bool pod_cgroup_usable(void)
+bool pod_cgroup_has(const char *controller)
 {
     char line[256] = "";
+    char *tasks mem_auto = mem_printf(MOUNT "/%s/tasks", controller);
     if (!pod_cgroup_v2())
-        return access(MOUNT "/memory/tasks", F_OK) == 0 && access(MOUNT "/cpu/tasks", F_OK) == 0;
+        return access(tasks, F_OK) == 0;
     FILE *file = fopen(MOUNT "/cgroup.controllers", "re");
-    bool has = file && fgets(line, sizeof(line), file) && strstr(line, "memory") && strstr(line, "cpu ");
+    bool has = false;
+    if (file && fgets(line, sizeof(line), file))
+        for (char *rest = line, *name; !has && (name = strsep(&rest, " \n"));)
+            has = strcmp(name, controller) == 0;
     if (file)
         fclose(file);
     return has;
+}
+
+bool pod_cgroup_usable(void)
+{
+    return pod_cgroup_has("memory") && pod_cgroup_has("cpu");
 }
 
 bool pod_cgroup_own(const json_t *pod)
@@ -155,6 +165,34 @@ static int set_v1(const json_t *pod, const struct pod_limits *limits, struct err
     return rc;
 }
 
+static int limit_huge_pages(const json_t *pod, const char *size, int64_t bytes, struct err *err)
+{
+    bool v2 = pod_cgroup_v2();
+    char *dir mem_auto = NULL,
+              *file mem_auto = mem_printf("hugetlb.%s.%s", size, v2 ? "max" : "limit_in_bytes");
+    int rc = make_group(v2 ? "" : "/hugetlb", pod, &dir, err);
+    if (v2) {
+        rc = rc ? rc : write_value(MOUNT, "cgroup.subtree_control", "+hugetlb", err);
+        rc = rc ? rc : write_value(MOUNT POD_CGROUP_ROOT, "cgroup.subtree_control", "+hugetlb", err);
+    }
+    return rc ? rc : write_number(dir, file, bytes, err);
+}
+
+static int set_huge_pages(const json_t *pod, struct err *err)
+{
+    const json_t *resources = json_at(pod, "spec", "resources");
+    const char *name;
+    json_t *amount;
+    json_object_foreach(json_object_get(resources, "limits"), name, amount)
+    {
+        char *size mem_auto = huge_pages_cgroup_size(name);
+        int64_t bytes = pod_resource_milli(resources, "limits", name) / 1000;
+        if (size && bytes && pod_cgroup_has("hugetlb") && limit_huge_pages(pod, size, bytes, err))
+            return err->code;
+    }
+    return 0;
+}
+
 /* What its RuntimeClass costs runs in the same cgroup. */
 static void add_overhead(struct pod_limits *limits, const json_t *spec)
 {
@@ -171,7 +209,8 @@ int pod_cgroup_set(const json_t *pod, struct err *err)
         return 0;
     struct pod_limits limits = pod_limits(json_at(pod, "spec", "resources"), NULL);
     add_overhead(&limits, json_object_get(pod, "spec"));
-    return pod_cgroup_v2() ? set_v2(pod, &limits, err) : set_v1(pod, &limits, err);
+    int rc = pod_cgroup_v2() ? set_v2(pod, &limits, err) : set_v1(pod, &limits, err);
+    return rc ? rc : set_huge_pages(pod, err);
 }
 
 void pod_cgroup_remove(const char *uid)

@@ -25,6 +25,9 @@ struct pod_limits {
 /* Of the resources of a container; where it has no limit, that of the whole pod counts (NULL: none). */
 struct pod_limits pod_limits(const json_t *resources, const json_t *whole);
 
+/* One of those limits, in thousandths. */
+int64_t pod_limit_milli(const json_t *resources, const json_t *whole, const char *name);
+
 /* An amount in thousandths; 0 where there is none. */
 int64_t pod_resource_milli(const json_t *resources, const char *group, const char *name);
 
@@ -42,6 +45,9 @@ char *pod_cgroup_pids_file(const json_t *pod, const char *container_id);
 
 /* Removes what there is of the pod with this uid, whose containers have ended. */
 void pod_cgroup_remove(const char *uid);
+
+/* Whether the host has a controller of cgroups, such as "memory". */
+bool pod_cgroup_has(const char *controller);
 
 /* Whether the host can limit pods as a whole: some boot without the controller for memory. */
 bool pod_cgroup_usable(void);

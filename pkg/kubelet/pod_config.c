@@ -5,8 +5,10 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/network.h"
 #include "codec/json.h"
 #include "kubelet/fields.h"
+#include "kubelet/huge_pages.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/pod_config_internal.h"
@@ -20,7 +22,9 @@
 void pod_mounts_add(struct pod_mounts *mounts, const char *host_path, const char *container_path,
                     bool read_only)
 {
-    struct pod_mount mount = {mem_strdup(host_path), mem_strdup(container_path), read_only, 0, false, NULL};
+    struct pod_mount mount = {.host_path = mem_strdup(host_path),
+                              .container_path = mem_strdup(container_path),
+                              .read_only = read_only};
     APPEND(mounts->items, mounts->count, mount);
 }
 
@@ -76,27 +80,23 @@ Cri__Pair *pod_config__pair(const char *key, const char *value)
 
 static void add_ports(Cri__PodSandboxConfig *config, const json_t *pod)
 {
-    size_t i, j;
-    json_t *container, *port;
-    if (json_bool_at(pod, "spec", "hostNetwork"))
-        return;
-    json_array_foreach(json_at(pod, "spec", "containers"), i, container)
+    json_auto_t *ports = json_bool_at(pod, "spec", "hostNetwork") ? NULL : network_pod_ports(pod);
+    size_t i;
+    json_t *port;
+    json_array_foreach(ports, i, port)
     {
-        json_array_foreach(json_object_get(container, "ports"), j, port)
-        {
-            int64_t host = json_int_or(0, port, "hostPort");
-            if (host == 0)
-                continue;
-            Cri__PortMapping *mapping = NEW(Cri__PortMapping, CRI__PORT_MAPPING__INIT);
-            const char *protocol = json_str_or_empty(port, "protocol");
-            mapping->protocol = strcmp(protocol, "UDP") == 0    ? CRI__PROTOCOL__UDP
-                                : strcmp(protocol, "SCTP") == 0 ? CRI__PROTOCOL__SCTP
-                                                                : CRI__PROTOCOL__TCP;
-            mapping->container_port = (int32_t)json_int_or(0, port, "containerPort");
-            mapping->host_port = (int32_t)host;
-            mapping->host_ip = mem_strdup(json_str_or_empty(port, "hostIP"));
-            APPEND(config->port_mappings, config->n_port_mappings, mapping);
-        }
+        int64_t host = json_int_or(0, port, "hostPort");
+        if (host == 0)
+            continue;
+        Cri__PortMapping *mapping = NEW(Cri__PortMapping, CRI__PORT_MAPPING__INIT);
+        const char *protocol = json_str_or_empty(port, "protocol");
+        mapping->protocol = strcmp(protocol, "UDP") == 0    ? CRI__PROTOCOL__UDP
+                            : strcmp(protocol, "SCTP") == 0 ? CRI__PROTOCOL__SCTP
+                                                            : CRI__PROTOCOL__TCP;
+        mapping->container_port = (int32_t)json_int_or(0, port, "containerPort");
+        mapping->host_port = (int32_t)host;
+        mapping->host_ip = mem_strdup(json_str_or_empty(port, "hostIP"));
+        APPEND(config->port_mappings, config->n_port_mappings, mapping);
     }
 }
 
@@ -143,6 +143,25 @@ int pod_config_oom_score(const json_t *pod, const json_t *container, int64_t nod
     return (int)(score < 3 ? 3 : score > 999 ? 999 : score);
 }
 
+/* Of each size that the node has: who has not asked for it gets none. */
+static void add_huge_pages(Cri__LinuxContainerResources *out, const struct pod_config_context *context,
+                           const json_t *container)
+{
+    const json_t *own = json_object_get(container, "resources"),
+                 *whole = json_at(context->pod, "spec", "resources");
+    const char *name;
+    json_t *bytes;
+    json_object_foreach((json_t *)context->huge_pages, name, bytes)
+    {
+        if (!json_integer_value(bytes))
+            continue;
+        Cri__HugepageLimit *limit = NEW(Cri__HugepageLimit, CRI__HUGEPAGE_LIMIT__INIT);
+        limit->page_size = huge_pages_cgroup_size(name);
+        limit->limit = (uint64_t)pod_limit_milli(own, whole, name) / 1000;
+        APPEND(out->hugepage_limits, out->n_hugepage_limits, limit);
+    }
+}
+
 static Cri__LinuxContainerResources *new_resources(const struct pod_config_context *context,
                                                    const json_t *container)
 {
@@ -155,6 +174,7 @@ static Cri__LinuxContainerResources *new_resources(const struct pod_config_conte
     out->cpu_quota = limits.cpu_quota;
     out->memory_limit_in_bytes = limits.memory;
     out->oom_score_adj = pod_config_oom_score(context->pod, container, context->node_memory_bytes);
+    add_huge_pages(out, context, container);
     /* A container that is out of memory ends as a whole. Version 1 of cgroups cannot do so. */
     if (context->cgroup2)
         APPEND(out->unified, out->n_unified, pod_config__pair("memory.oom.group", "1"));
@@ -297,7 +317,7 @@ static void add_mounts(Cri__ContainerConfig *config, const struct pod_mounts *mo
         mount->readonly = mounts->items[i].read_only;
         mount->recursive_read_only = context->read_only_trees && mounts->items[i].read_only_tree;
         mount->propagation = (Cri__MountPropagation)mounts->items[i].propagation;
-        if (context->user_range) {
+        if (context->user_range && !mounts->items[i].unmapped) {
             pod_config__map_ids(&mount->uid_mappings, &mount->n_uid_mappings, context->user_range);
             pod_config__map_ids(&mount->gid_mappings, &mount->n_gid_mappings, context->user_range);
         }

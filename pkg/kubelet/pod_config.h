@@ -17,9 +17,10 @@ struct pod_config_context {
     const char *log_directory;
     const char *data_dir; /* the node's */
     int64_t node_memory_bytes;
-    int cpus;             /* that the host can have */
-    bool cgroup2;         /* it has version 2 of cgroups */
-    bool read_only_trees; /* the runtime can mount them */
+    const json_t *huge_pages; /* of the node; see huge_pages.h */
+    int cpus;                 /* that the host can have */
+    bool cgroup2;             /* it has version 2 of cgroups */
+    bool read_only_trees;     /* the runtime can mount them */
     int user_range; /* of the host's ids, that the pod's users are: the first one by USER_RANGE_SIZE; 0: the
                        host's */
 };
@@ -31,7 +32,8 @@ struct pod_mount {
     bool read_only;
     int propagation;     /* Cri__MountPropagation */
     bool read_only_tree; /* also what is mounted below, where the runtime can */
-    char *permissions;   /* of a device, "rw"; NULL: it is a mount */
+    bool unmapped; /* its ids stay those of the host in a user namespace, since overlayfs cannot map them */
+    char *permissions; /* of a device, "rw"; NULL: it is a mount */
 };
 struct pod_mounts {
     struct pod_mount *items;

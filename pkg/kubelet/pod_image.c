@@ -107,11 +107,14 @@ static int pull_told(struct kubelet_container *c, const json_t *object, const ch
         container_event(c, object, EVENT_WARNING, "Failed", "Failed to pull image \"%s\": %s", image,
                         err.message);
         c->pull_failed_us = clock_wall_us();
+        free(c->pull_failed);
+        c->pull_failed = mem_strdup(image);
         container_start_failed(c, object, "ErrImagePull", err.message,
                                retry_time_us(++c->pull_failures, RETRY_MIN_US, RETRY_MAX_US));
         return rc;
     }
     c->pull_failures = 0;
+    pool_schedule(k->pool, &k->node_task, 0); /* the Node names its images */
     cri_free(*status);
     *status = NULL;
     rc = k->rt->ops->image_status(k->rt, image, status, &err);
@@ -135,13 +138,11 @@ static int bad_name(struct kubelet_container *c, const json_t *object, const cha
     return ERR_INVALID;
 }
 
-static int ensure(struct kubelet_container *c, const json_t *object, const json_t *spec,
+static int ensure(struct kubelet_container *c, const json_t *object, const char *image, const char *policy,
                   Cri__ImageStatusResponse **status)
 {
     struct kubelet *k = c->pod->kubelet;
     struct err err;
-    const char *image = json_str_or_empty(spec, "image");
-    const char *policy = json_str_or_empty(spec, "imagePullPolicy");
     char *problem mem_auto = image_name_problem(image);
     if (problem)
         return bad_name(c, object, image, problem);
@@ -171,10 +172,10 @@ static int ensure(struct kubelet_container *c, const json_t *object, const json_
     return ERR_NOT_FOUND;
 }
 
-int pod_image_ensure(struct kubelet_container *c, const json_t *object, const json_t *spec,
+int pod_image_ensure(struct kubelet_container *c, const json_t *object, const char *image, const char *policy,
                      Cri__ImageStatusResponse **status)
 {
-    int rc = ensure(c, object, spec, status);
+    int rc = ensure(c, object, image, policy, status);
     if (rc == 0 && !(*status)->image) {
         container_start_failed(c, object, "ImageInspectError",
                                "the image was removed as soon as it was there",

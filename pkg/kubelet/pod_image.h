@@ -1,12 +1,13 @@
-/* The image of a container: whether it is there, and pulling it with the pod's credentials. */
+/* The image of a container, or of one of its volumes: whether it is there, and pulling it with the pod's
+ * credentials. */
 #ifndef KATENA_KUBELET_POD_IMAGE_H
 #define KATENA_KUBELET_POD_IMAGE_H
 
 #include "kubelet/kubelet_internal.h"
 
-/* Applies imagePullPolicy, and tells what happens by events. *status is the image that is there, the caller's
+/* Applies a pull policy, and tells what happens by events. *status is the image that is there, the caller's
  * also on failure. On failure the container has the reason why it waits, and the time of the next attempt. */
-int pod_image_ensure(struct kubelet_container *c, const json_t *object, const json_t *spec,
+int pod_image_ensure(struct kubelet_container *c, const json_t *object, const char *image, const char *policy,
                      Cri__ImageStatusResponse **status);
 
 #endif

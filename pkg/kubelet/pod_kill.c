@@ -10,6 +10,7 @@
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
+#include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/volume.h"
@@ -147,6 +148,8 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
         rc = dra_release(pod->kubelet->dra, pod->uid, &err);
     if (rc == 0)
         rc = csi_release(pod->kubelet->csi, pod->uid, dir, &err);
+    if (rc == 0)
+        rc = image_volumes_release(pod, &err);
     if (rc == 0)
         rc = volume_teardown_all(dir, &err);
     if (rc && pod->kubelet->stopping)

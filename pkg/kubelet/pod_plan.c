@@ -81,15 +81,18 @@ static bool kill_if_wrong(struct pod_plan *out, const struct pod_plan_view *view
 
 enum init_result { INIT_GOING, INIT_DONE, INIT_FAILED };
 
-static bool any_app_started(const struct pod_plan_view *view)
+static bool any_app_started(const struct pod_plan_view *view, bool ever)
 {
-    for (size_t i = 0; i < view->container_count; i++)
-        if (view->containers[i].kind == POD_CONTAINER_APP && view->containers[i].state != POD_STATE_NONE)
+    for (size_t i = 0; i < view->container_count; i++) {
+        const struct pod_plan_container *c = &view->containers[i];
+        if (c->kind == POD_CONTAINER_APP && c->state != POD_STATE_NONE && (ever || !c->former))
             return true;
+    }
     return false;
 }
 
-/* Goes through the init containers in order; later, only the sidecars are still looked after. */
+/* Goes through the init containers in order, in each sandbox anew: what they have done to its network, or
+ * written to memory, has gone with the former one. Later, only the sidecars are still looked after. */
 static enum init_result plan_init(struct pod_plan *out, const struct pod_plan_view *view, bool apps_started)
 {
     for (size_t i = 0; i < view->container_count; i++) {
@@ -97,9 +100,10 @@ static enum init_result plan_init(struct pod_plan *out, const struct pod_plan_vi
         if (c->kind == POD_CONTAINER_APP)
             break;
         if (c->kind == POD_CONTAINER_INIT) {
-            if (apps_started || (c->state == POD_STATE_EXITED && c->exit_code == 0))
+            bool succeeded = c->state == POD_STATE_EXITED && c->exit_code == 0;
+            if (apps_started || (succeeded && !c->former))
                 continue;
-            if (c->state == POD_STATE_EXITED && !pod_restarts(view->restart, c))
+            if (c->state == POD_STATE_EXITED && !succeeded && !pod_restarts(view->restart, c))
                 return INIT_FAILED;
             if (!alive(c))
                 start_or_wait(out, view, i);
@@ -203,8 +207,7 @@ static void plan_sandbox(struct pod_plan *out, const struct pod_plan_view *view)
 void pod_plan(struct pod_plan *out, const struct pod_plan_view *view)
 {
     *out = (struct pod_plan){.wake_us = INT64_MAX};
-    bool apps_started = any_app_started(view);
-    out->initialized = apps_started;
+    out->initialized = any_app_started(view, true);
     if (view->deadline_us && !view->ended && !view->deleting) {
         out->deadline_exceeded = view->now_us >= view->deadline_us;
         if (!out->deadline_exceeded)
@@ -224,8 +227,8 @@ void pod_plan(struct pod_plan *out, const struct pod_plan_view *view)
         return;
     }
     plan_ephemeral(out, view);
-    enum init_result init = plan_init(out, view, apps_started);
-    out->initialized = init == INIT_DONE;
+    enum init_result init = plan_init(out, view, any_app_started(view, false));
+    out->initialized = out->initialized || init == INIT_DONE;
     if (init == INIT_FAILED || (init == INIT_DONE && !plan_apps(out, view)))
         plan_over(out, view);
 }

@@ -49,6 +49,7 @@ struct pod_plan_container {
     bool started;     /* running, and its startup probe has succeeded or there is none */
     bool unhealthy;   /* a liveness or startup probe has failed for good */
     bool changed;     /* has to start again, for another image or size */
+    bool former;      /* it ran in a sandbox that another one has replaced */
     bool killing;     /* is being stopped */
     int64_t retry_us; /* the last attempt to start it failed: not before this time; 0: none */
 };

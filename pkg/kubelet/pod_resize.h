@@ -6,7 +6,10 @@
  * which the chain refuses as it does a binding when they do not fit. So a resize and a new pod never get the
  * same room.
  *
- * Threads: the pod's task.
+ * Those that did not fit are tried again each time that pods may have left room, one after the other
+ * (resize_order.c).
+ *
+ * Threads: the pod's task, where nothing else is said.
  */
 #ifndef KATENA_KUBELET_POD_RESIZE_H
 #define KATENA_KUBELET_POD_RESIZE_H
@@ -16,11 +19,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct kubelet;
 struct kubelet_pod;
 
 struct pod_resize {
     char *refusal;        /* why the wish is not granted; NULL: there is none that waits */
     atomic_bool deferred; /* it may be, when another pod leaves room; read by the watch, too */
+    atomic_uint tried;    /* the kubelet's room_changes before the last attempt; read by other pods */
     int64_t generation;   /* of the wish */
     char *failure;        /* why what is granted is not applied */
     int failures;
@@ -50,5 +55,21 @@ bool pod_resize_in_progress(const struct kubelet_pod *pod);
 
 /* The object with what is granted in its spec, for all that is made from it. A new reference. */
 json_t *pod_resize_granted(const struct kubelet_pod *pod, json_t *object);
+
+/* ---- resize_order.c ---- */
+
+/* Whether the first pod gets room before the second. Pure. */
+bool pod_resize_precedes(const json_t *first, const json_t *second);
+
+/* Whether a pod takes less of its node than before, or may. Pure. */
+bool pod_resize_leaves_room(const json_t *before, const json_t *after);
+
+/* Wakes the pods that wait for room. Any thread, under the kubelet's lock. */
+void pod_resize_room_changed(struct kubelet *k);
+
+/* 0: the pod may try now, and calls pod_resize_tried then, with what room_changes was before. Else when to
+ * ask again at the latest, by the wall clock; INT64_MAX: it is woken. */
+int64_t pod_resize_turn(struct kubelet_pod *pod, const json_t *object);
+void pod_resize_tried(struct kubelet_pod *pod, unsigned room_changes);
 
 #endif

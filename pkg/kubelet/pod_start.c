@@ -9,6 +9,8 @@
 #include "kubelet/csi.h"
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
+#include "kubelet/huge_pages.h"
+#include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
 #include "kubelet/pod_cgroup.h"
@@ -35,6 +37,7 @@ static struct pod_config_context config_context(struct kubelet_pod *pod, const j
                                        .log_directory = logs,
                                        .data_dir = pod->kubelet->data_dir,
                                        .node_memory_bytes = pod->kubelet->memory_bytes,
+                                       .huge_pages = pod->kubelet->huge_pages,
                                        .cpus = pod->kubelet->cpus_max,
                                        .cgroup2 = pod->kubelet->cgroup2,
                                        .read_only_trees = pod->kubelet->read_only_trees,
@@ -201,6 +204,23 @@ static Cri__PodSandboxConfig *sandbox_config(struct kubelet_pod *pod, const json
     return config;
 }
 
+/* Memory that comes from another node goes on without init containers. */
+static void take_sandbox(struct kubelet_pod *pod, char *id)
+{
+    struct kubelet *k = pod->kubelet;
+    bool replaces = pod->sandbox_id != NULL;
+    for (size_t i = 0; replaces && !move_restores(pod) && i < pod->container_count; i++)
+        pod->containers[i]->now.former = true;
+    pthread_mutex_lock(&k->lock);
+    free(pod->sandbox_id);
+    pod->sandbox_id = id;
+    pthread_mutex_unlock(&k->lock);
+    pod->sandbox_failures = 0;
+    move_notice_sandbox(pod);
+    if (replaces)
+        kubelet_sweep_later(k);
+}
+
 int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
 {
     struct kubelet *k = pod->kubelet;
@@ -228,7 +248,9 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
     if (rc == 0) {
         struct pod_config_context context = config_context(pod, object, logs);
         Cri__PodSandboxConfig *config = sandbox_config(pod, object, &context);
+        k->starting++;
         rc = k->rt->ops->run_sandbox(k->rt, config, handler, &id, &err);
+        k->starting--;
         cri_free(config);
     }
     if (rc) {
@@ -238,12 +260,7 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
         pod->sandbox_retry_us = retry_time_us(++pod->sandbox_failures, RETRY_MIN_US * 5, RETRY_MIN_US * 300);
         return rc;
     }
-    pthread_mutex_lock(&k->lock);
-    free(pod->sandbox_id);
-    pod->sandbox_id = id;
-    pthread_mutex_unlock(&k->lock);
-    pod->sandbox_failures = 0;
-    move_notice_sandbox(pod);
+    take_sandbox(pod, id);
     rc = pod_sandbox_refresh(pod);
     if (rc == 0)
         rc = write_hosts(pod, object, dir, &err);
@@ -344,7 +361,7 @@ struct fields_context pod_fields(const struct kubelet_pod *pod, const json_t *ob
                                    .pod_ip = pod->ips,
                                    .host_ip = k->node_addresses,
                                    .node_cpu_milli = k->cpus * INT64_C(1000),
-                                   .node_memory_bytes = k->memory_bytes,
+                                   .node_memory_bytes = k->pod_memory_bytes,
                                    .node_storage_bytes = kubelet_storage_bytes(k)};
 }
 
@@ -414,7 +431,9 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
         Cri__ContainerConfig *config = pod_config_container(&context, &container);
         Cri__PodSandboxConfig *sandbox = pod_config_sandbox(&context, pod->sandbox_attempt);
         *reason = "CreateContainerError";
+        k->starting++;
         rc = k->rt->ops->create_container(k->rt, pod->sandbox_id, config, sandbox, id, err);
+        k->starting--;
         cri_free(config);
         cri_free(sandbox);
     }
@@ -426,11 +445,10 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
 static void shift_instances(struct kubelet_container *c, char *id, uint32_t attempt)
 {
     struct kubelet *k = c->pod->kubelet;
-    char *old_id = NULL;
+    bool had_last = c->now.id && c->last.id;
     uint32_t old_attempt = 0;
     pthread_mutex_lock(&c->pod->lock);
     if (c->now.id) {
-        old_id = c->last.id ? mem_strdup(c->last.id) : NULL;
         old_attempt = c->last.attempt;
         instance_clear(&c->last);
         c->last = c->now;
@@ -441,11 +459,10 @@ static void shift_instances(struct kubelet_container *c, char *id, uint32_t atte
     c->now.resources = json_incref(c->granted);
     c->now.state = POD_STATE_CREATED;
     pthread_mutex_unlock(&c->pod->lock);
-    if (!old_id)
+    if (!had_last)
         return;
-    k->rt->ops->remove_container(k->rt, old_id, NULL);
+    kubelet_sweep_later(k);
     container_remove_logs(c, old_attempt < attempt ? old_attempt + 1 : attempt);
-    free(old_id);
 }
 
 static void after_start(struct kubelet_container *c, const json_t *object, const json_t *spec)
@@ -464,6 +481,18 @@ static void after_start(struct kubelet_container *c, const json_t *object, const
     }
 }
 
+static void tell_unapplied(struct kubelet_container *c, const json_t *object, const json_t *spec)
+{
+    if (json_at(spec, "securityContext", "seLinuxOptions", "level") ||
+        json_at(object, "spec", "securityContext", "seLinuxOptions", "level"))
+        container_event(c, object, EVENT_WARNING, "SELinuxLevelNotApplied",
+                        "The container runs without its SELinux level: the node has no support for SELinux");
+    if (huge_pages_wanted(object) && !pod_cgroup_has("hugetlb"))
+        container_event(c, object, EVENT_WARNING, "HugePagesNotLimited",
+                        "The container can take more huge pages than it has asked for: the node has no "
+                        "cgroup controller hugetlb");
+}
+
 void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c)
 {
     struct err err = {0};
@@ -473,7 +502,10 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     bool restart = c->now.id != NULL;
     uint32_t attempt = restart ? c->now.attempt + 1 : 0;
     Cri__ImageStatusResponse *image = NULL;
-    int rc = pod_image_ensure(c, object, spec, &image);
+    int rc = image_volumes_mount(c, object, spec);
+    if (rc == 0)
+        rc = pod_image_ensure(c, object, json_str_or_empty(spec, "image"),
+                              json_str_or_empty(spec, "imagePullPolicy"), &image);
     if (rc) {
         cri_free(image);
         return;
@@ -493,15 +525,15 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     }
     if (restart) {
         c->restarts++;
-        c->crashes = pod_container_changed(c, object) ? 0 : c->crashes + 1;
+        bool initialized = c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0;
+        c->crashes = initialized || pod_container_changed(c, object) ? 0 : c->crashes + 1;
     }
     shift_instances(c, id, attempt);
     container_event(c, object, EVENT_NORMAL, "Created", "Container created");
-    if (json_at(spec, "securityContext", "seLinuxOptions", "level") ||
-        json_at(object, "spec", "securityContext", "seLinuxOptions", "level"))
-        container_event(c, object, EVENT_WARNING, "SELinuxLevelNotApplied",
-                        "The container runs without its SELinux level: the node has no support for SELinux");
+    tell_unapplied(c, object, spec);
+    pod->kubelet->starting++;
     rc = move_start_container(c, &err);
+    pod->kubelet->starting--;
     container_set_wait(c, NULL, NULL);
     c->start_failures = 0;
     c->retry_us = 0;

@@ -118,6 +118,25 @@ static void add_size(json_t *status, const struct kubelet_container *c)
                         json_deep_copy(c->now.state == POD_STATE_RUNNING ? c->now.resources : c->granted));
 }
 
+/* Only here can a user see what has come of recursiveReadOnly: IfPossible. */
+static void add_mounts(json_t *status, const struct kubelet_container *c, const json_t *spec)
+{
+    size_t i;
+    json_t *mount;
+    json_array_foreach(json_object_get(spec, "volumeMounts"), i, mount)
+    {
+        const char *wish = json_str(mount, "recursiveReadOnly") ?: "Disabled";
+        bool whole = c->pod->kubelet->read_only_trees && strcmp(wish, "Disabled") != 0;
+        json_t *shown = json_pack("{s:s, s:s}", "name", json_str_or_empty(mount, "name"), "mountPath",
+                                  json_str_or_empty(mount, "mountPath"));
+        if (json_bool_at(mount, "readOnly")) {
+            json_object_set_new(shown, "readOnly", json_true());
+            json_set_str(shown, "recursiveReadOnly", whole ? "Enabled" : "Disabled");
+        }
+        json_array_append_new(json_array_ensure(status, "volumeMounts"), shown);
+    }
+}
+
 static json_t *container_status(const struct kubelet_container *c, const struct pod_status_context *context,
                                 bool pod_has_init)
 {
@@ -143,6 +162,9 @@ static json_t *container_status(const struct kubelet_container *c, const struct 
         json_object_set_new(status, "containerID", json_sprintf("containerd://%s", c->now.id));
     json_object_set_new(status, "started", json_boolean(c->now.state == POD_STATE_RUNNING && c->started));
     add_size(status, c);
+    add_mounts(status, c, spec);
+    if (c->now.user)
+        json_object_set_new(status, "user", json_deep_copy(c->now.user));
     return status;
 }
 

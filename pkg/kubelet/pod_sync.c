@@ -263,6 +263,7 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
                                        .finished_us = c->now.finished_us,
                                        .crashes = c->crashes,
                                        .changed = pod_container_changed(c, object),
+                                       .former = c->now.former,
                                        .retry_us = c->retry_us};
     restart_policy_own(out, pod_container_spec(object, c));
     pthread_mutex_lock(&c->pod->lock);
@@ -363,7 +364,7 @@ static void report_waiting(struct turn *turn, const struct pod_plan *plan)
                 wake(turn, c->pull_failed_us + PULL_ERROR_SHOWN_US);
                 continue;
             }
-            const char *image = json_str_or_empty(pod_container_spec(turn->object, c), "image");
+            const char *image = c->pull_failed;
             char *message mem_auto =
                 mem_printf("Back-off pulling image \"%s\": ErrImagePull: %s", image, c->wait_message);
             container_set_wait(c, "ImagePullBackOff", message);
@@ -420,8 +421,10 @@ static void write_failed(struct turn *turn, const struct err *err)
 {
     struct kubelet_pod *pod = turn->pod;
     if (lacking(err)) {
-        if (!pod->resize.deferred)
+        if (!pod->resize.deferred) {
+            pod->resize.tried--; /* room that was left meanwhile has not woken it */
             wake(turn, clock_wall_us() + SECOND);
+        }
         pod_resize_withdraw(pod, turn->object, lacking(err));
     } else if (err->code != ERR_NOT_FOUND && err->code != ERR_CONFLICT) {
         log_warn("kubelet", "status of %s/%s: %s", pod->namespace, pod->name, err->message);
@@ -616,12 +619,9 @@ static bool read_anew(struct turn *turn)
     return true;
 }
 
-/* Grants what the spec asks for, if it fits; true: there is something new to apply. */
-static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
+static bool try_resize(struct turn *turn, const struct pod_plan *plan)
 {
     struct kubelet_pod *pod = turn->pod;
-    if (pod_resize_wanted(pod, turn->object) && !read_anew(turn))
-        return false;
     if (!pod_resize_propose(pod, turn->object))
         return false;
     if (!write_status(turn, plan)) {
@@ -631,6 +631,20 @@ static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
     pod_resize_confirm(pod, turn->object);
     pod->volumes_ready = false; /* they may show the size */
     return true;
+}
+
+/* Grants what the spec asks for, if it fits; true: there is something new to apply. */
+static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
+{
+    struct kubelet_pod *pod = turn->pod;
+    unsigned room_changes = pod->kubelet->room_changes;
+    bool wanted = pod_resize_wanted(pod, turn->object), waited = pod->resize.deferred;
+    if (wanted && (!is_done(turn, pod_resize_turn(pod, turn->object)) || !read_anew(turn)))
+        return false;
+    bool granted = try_resize(turn, plan);
+    if (wanted || waited)
+        pod_resize_tried(pod, room_changes);
+    return granted;
 }
 
 /* A pod that has ended stays for its logs. Its volumes may be needed on another node. */
@@ -800,6 +814,7 @@ void pod_release(struct task *task)
         instance_clear(&c->last);
         free(c->name);
         json_decref(c->granted);
+        free(c->pull_failed);
         free(c->wait_reason);
         free(c->wait_message);
         free(c->kill_id);

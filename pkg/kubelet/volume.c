@@ -8,6 +8,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
+#include "kubelet/huge_pages.h"
 #include "kubelet/sub_path.h"
 #include "kubelet/volume_source.h"
 #include "object/quantity.h"
@@ -34,6 +35,7 @@ enum volume_kind {
     CSI,
     NFS,
     HOST_PATH,
+    IMAGE,
     UNKNOWN
 };
 
@@ -51,6 +53,7 @@ static const struct {
     [CSI] = {"csi", CLAIM_VOLUME_DIR},
     [NFS] = {"nfs", CLAIM_VOLUME_DIR},
     [HOST_PATH] = {"hostPath", NULL},
+    [IMAGE] = {"image", NULL},
 };
 
 static enum volume_kind kind_of(const json_t *volume)
@@ -100,6 +103,8 @@ static char *volume_path(const char *pod_dir, enum volume_kind kind, const json_
 {
     if (kind == HOST_PATH)
         return mem_strdup(json_str_or_empty(volume, "hostPath", "path"));
+    if (kind == IMAGE)
+        return mem_printf("%s/" VOLUME_IMAGES "/%s", pod_dir, json_str_or_empty(volume, "name"));
     return mem_printf("%s/volumes/%s/%s", pod_dir, kinds[kind].directory, json_str_or_empty(volume, "name"));
 }
 
@@ -129,18 +134,40 @@ static int64_t fs_group(const json_t *pod)
     return json_int_or(-1, pod, "spec", "securityContext", "fsGroup");
 }
 
+/* The pages are charged to the container that touches them. */
+static int mount_huge_pages(const json_t *pod, const char *medium, const char *path, const char *options,
+                            struct err *err)
+{
+    int64_t page;
+    if (huge_pages_of_medium(&page, pod, medium, err))
+        return err->code;
+    char *all mem_auto = mem_printf("%s,pagesize=%lld", options, (long long)page);
+    if (!mounts_has(path) && mount("nodev", path, "hugetlbfs", 0, all) != 0)
+        return err_set_errno(err, "mount hugetlbfs at %s", path);
+    return 0;
+}
+
+static int mount_medium(const json_t *pod, const json_t *source, const char *path, struct err *err)
+{
+    const char *medium = json_str_or_empty(source, "medium"), *size = json_str(source, "sizeLimit");
+    char options[64] = "mode=0777";
+    int64_t limit;
+    if (size && quantity_value(size, &limit) && limit > 0)
+        snprintf(options, sizeof(options), "mode=0777,size=%lld", (long long)limit);
+    if (strcmp(medium, "Memory") == 0)
+        return mount_tmpfs(path, options, err);
+    if (strncmp(medium, HUGE_PAGES_MEDIUM, strlen(HUGE_PAGES_MEDIUM)) == 0)
+        return mount_huge_pages(pod, medium, path, options, err);
+    return *medium ? err_set(err, ERR_INVALID, "unknown storage medium \"%s\"", medium) : 0;
+}
+
 static int setup_empty_dir(const struct volume_context *context, const json_t *volume, const char *path,
                            struct err *err)
 {
-    int64_t group = fs_group(context->fields->pod), limit = 0;
+    int64_t group = fs_group(context->fields->pod);
     int rc = volume_make_dirs(path, 0777, err);
-    if (rc == 0 && strcmp(json_str_or_empty(volume, "emptyDir", "medium"), "Memory") == 0) {
-        char options[64] = "mode=0777";
-        const char *size = json_str(volume, "emptyDir", "sizeLimit");
-        if (size && quantity_value(size, &limit) && limit > 0)
-            snprintf(options, sizeof(options), "mode=0777,size=%lld", (long long)limit);
-        rc = mount_tmpfs(path, options, err);
-    }
+    if (rc == 0)
+        rc = mount_medium(context->fields->pod, json_object_get(volume, "emptyDir"), path, err);
     if (rc == 0 && group >= 0 && (chown(path, (uid_t)-1, (gid_t)group) != 0 || chmod(path, 02777) != 0))
         rc = err_set_errno(err, "set the group of %s", path);
     return rc;
@@ -205,11 +232,23 @@ int volume_setup_host_path(const json_t *volume, const char *path, struct err *e
                                                              : "file");
 }
 
+static int refuse_unknown(const json_t *volume, struct err *err)
+{
+    const char *member, *kind = "this kind";
+    json_t *source;
+    json_object_foreach((json_t *)volume, member, source) kind = json_is_object(source) ? member : kind;
+    return err_set(err, ERR_INVALID, "volumes of the kind %s are not supported; %s", kind,
+                   strcmp(kind, "gitRepo") == 0 ? "let an init container clone into an emptyDir"
+                                                : "use a CSI driver for that storage");
+}
+
 static int setup_one(const struct volume_context *context, const json_t *volume, struct err *err)
 {
     enum volume_kind kind = kind_of(volume);
     if (kind == UNKNOWN)
-        return err_set(err, ERR_INVALID, "this kind of volume is not supported");
+        return refuse_unknown(volume, err);
+    if (kind == IMAGE)
+        return 0; /* with the first container that has it */
     char *path mem_auto = volume_path(context->pod_dir, kind, volume);
     if (kind == EMPTY_DIR)
         return setup_empty_dir(context, volume, path, err);
@@ -247,7 +286,7 @@ int volume_teardown_all(const char *pod_dir, struct err *err)
     return 0;
 }
 
-static const json_t *volume_named(const json_t *pod, const char *name)
+const json_t *volume_named(const json_t *pod, const char *name)
 {
     size_t i;
     json_t *volume;
@@ -293,6 +332,7 @@ static int add_mount(struct pod_mounts *mounts, const json_t *pod, const json_t 
     bool read_only =
         json_bool_at(mount, "readOnly") || !writable || json_bool_at(volume, kinds[kind].member, "readOnly");
     pod_mounts_add(mounts, path, json_str_or_empty(mount, "mountPath"), read_only);
+    mounts->items[mounts->count - 1].unmapped = kind == IMAGE;
     const char *recursive = json_str_or_empty(mount, "recursiveReadOnly");
     mounts->items[mounts->count - 1].read_only_tree =
         strcmp(recursive, "Enabled") == 0 || strcmp(recursive, "IfPossible") == 0;

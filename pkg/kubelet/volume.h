@@ -11,6 +11,10 @@
 #include "kubelet/fields.h"
 #include "kubelet/pod_config.h"
 
+/* In a pod's directory: see image_volume.h. What lies in "volumes" counts as the pod's own use of the disk.
+ */
+#define VOLUME_IMAGES "images"
+
 struct volume_context {
     struct client *client;
     const struct fields_context *fields;
@@ -33,6 +37,9 @@ int volume_teardown_all(const char *pod_dir, struct err *err);
 /* Adds a container's volumeMounts, in their order, and its volumeDevices. env serves subPathExpr. */
 int volume_mounts(struct pod_mounts *mounts, const json_t *pod, const json_t *container, const char *pod_dir,
                   const json_t *env, struct err *err);
+
+/* The volume of the pod with that name, borrowed; NULL: none. */
+const json_t *volume_named(const json_t *pod, const char *name);
 
 /* Whether the pod has a volume (or one of a projection) from this config map or secret. */
 bool volume_uses(const json_t *pod, bool secret, const char *name);

@@ -19,10 +19,12 @@ pod() {
     cat <<Y
 ---
 {apiVersion: v1, kind: Pod, metadata: {name: $1}, spec: {$2,
-  volumes: [{name: v, $3}, {name: secret, secret: {secretName: word, defaultMode: 256}}, {name: empty, emptyDir: {}}],
+  volumes: [{name: v, $3}, {name: secret, secret: {secretName: word, defaultMode: 256}}, {name: empty, emptyDir: {}},
+    {name: image, image: {reference: "katena.local/busybox:1"}}],
   containers: [{name: c, image: "katena.local/busybox:1", command: [sh, -c, 'trap exit TERM; httpd -h /v; sleep 3000 & wait'],
     env: [{name: WORD, valueFrom: {secretKeyRef: {name: word, key: word}}}],
-    volumeMounts: [{name: v, mountPath: /v, ${4:-}}, {name: secret, mountPath: /secret}, {name: empty, mountPath: /empty}]}]}}
+    volumeMounts: [{name: v, mountPath: /v, ${4:-}}, {name: secret, mountPath: /secret}, {name: empty, mountPath: /empty},
+      {name: image, mountPath: /image}]}]}}
 Y
 }
 own_users() { pod "$1" 'hostUsers: false' 'persistentVolumeClaim: {claimName: data}'; }
@@ -52,6 +54,10 @@ check_fails "Permission denied" setpriv --reuid 65534 --regid 65534 --clear-grou
 echo "what else takes containerd 2"
 check_fails "Read-only file system" nk 1 exec plain -- touch /v/below/file
 check_equal "$(inside plain 'id -G')" "0 77"
+shown() { nk 1 get pod plain -o json | jq -c ".status.containerStatuses[0] | $1"; }
+check_equal "$(shown '.user.linux | [.uid, .gid, .supplementalGroups]')" "[0,0,[0,77]]"
+check_equal "$(shown '.volumeMounts[0].recursiveReadOnly')" '"Enabled"'
+check_equal "$(inside plain 'stat -c %u /image/etc/passwd') $(inside one 'stat -c %u /image/etc/passwd; head -c 4 /image/etc/passwd')" "0 65534 root"
 
 echo "pods keep their users over a restart, and a new one gets others"
 before=$(range one)

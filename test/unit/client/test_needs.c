@@ -60,6 +60,8 @@ static void test_claims(void **state)
     assert_string_equal(unmet(older, pod, "{}"), "PersistentVolumesNotSupported");
     assert_string_equal(unmet(newer, pod, "{}"), "");
     assert_string_equal(unmet(silent, pod, "{}"), "");
+    assert_string_equal(unmet(newer, "{'volumes':[{'image':{'reference':'i'}}]}", "{}"),
+                        "ImageVolumesNotSupported");
 }
 
 static void test_what_some_nodes_do(void **state)

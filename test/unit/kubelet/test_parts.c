@@ -8,6 +8,7 @@
 #include "client/kube.h"
 #include "fake_client.h"
 #include "kubelet/fields.h"
+#include "kubelet/huge_pages.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/log_read.h"
 #include "kubelet/pod_cgroup.h"
@@ -627,6 +628,81 @@ static void test_projections_that_nobody_knows(void **state)
     payload_free(&payload);
 }
 
+/* wanted: the size of the pages, or a part of the refusal. */
+static void expect_pages(const char *limits, const char *medium, const char *wanted)
+{
+    struct err err;
+    int64_t bytes;
+    char *text mem_auto = mem_printf("{'spec':{'containers':[{},{'resources':{'limits':{%s}}}]}}", limits);
+    json_auto_t *pod = parse(text);
+    char *got mem_auto = huge_pages_of_medium(&bytes, pod, medium, &err)
+                             ? mem_strdup(err.message)
+                             : mem_printf("%lld", (long long)bytes);
+    if (!strstr(got, wanted))
+        fail_msg("%s: %s", medium, got);
+}
+
+static void test_sizes_of_huge_pages(void **state)
+{
+    (void)state;
+    static const char one[] = "'memory':'1Gi','hugepages-2Mi':'4Mi'",
+                      two[] = "'hugepages-1Gi':'1Gi','hugepages-2Mi':'4Mi'";
+    expect_pages(one, "HugePages", "2097152");
+    expect_pages(two, "HugePages-1Gi", "1073741824");
+    expect_pages(two, "HugePages", "several sizes");
+    expect_pages(one, "HugePages-1Gi", "needs a limit of hugepages-1Gi");
+    expect_pages("", "HugePages", "needs a limit");
+    expect_pages(one, "HugePages-0", "unknown storage medium");
+    expect_pages(one, "HugePagesX", "unknown storage medium");
+    char *small mem_auto = huge_pages_cgroup_size("hugepages-64Ki"),
+                *large mem_auto = huge_pages_cgroup_size("hugepages-1Gi");
+    assert_string_equal(small, "64KB");
+    assert_string_equal(large, "1GB");
+    assert_null(huge_pages_cgroup_size("memory"));
+}
+
+static json_t *waiting_pod(const char *uid, int priority, const char *class, int since)
+{
+    char *text mem_auto =
+        mem_printf("{'metadata':{'uid':'%s'},'spec':{'priority':%d},'status':{'qosClass':'%s','conditions':"
+                   "[{'type':'PodResizePending','lastTransitionTime':'2026-01-01T00:00:0%dZ'}]}}",
+                   uid, priority, class, since);
+    return parse(text);
+}
+
+static void test_who_grows_first(void **state)
+{
+    (void)state;
+    json_auto_t *order = json_pack("[ooooo]", waiting_pod("e", 1, "Burstable", 9),
+                                   waiting_pod("d", 0, "Guaranteed", 8), waiting_pod("c", 0, "Burstable", 1),
+                                   waiting_pod("a", 0, "Burstable", 2), waiting_pod("b", 0, "Burstable", 2));
+    for (size_t i = 0; i < 5; i++)
+        for (size_t j = 0; j < 5; j++)
+            assert_int_equal(pod_resize_precedes(json_array_get(order, i), json_array_get(order, j)), i < j);
+}
+
+static json_t *sized_pod(const char *phase, int asked, int granted)
+{
+    char *text mem_auto =
+        mem_printf("{'spec':{'containers':[{'name':'c','resources':{'requests':{'cpu':'%d'}}}]},'status':{"
+                   "'phase':'%s','containerStatuses':[{'name':'c','resources':{},"
+                   "'allocatedResources':{'cpu':'%d'}}]}}",
+                   asked, phase, granted);
+    return parse(text);
+}
+
+static void test_who_leaves_room(void **state)
+{
+    (void)state;
+    json_auto_t *large = sized_pod("Running", 2, 2), *asks = sized_pod("Running", 1, 2),
+                *small = sized_pod("Running", 1, 1), *ended = sized_pod("Failed", 1, 1);
+    assert_false(pod_resize_leaves_room(NULL, large));
+    assert_false(pod_resize_leaves_room(large, asks));
+    assert_true(pod_resize_leaves_room(asks, small));
+    assert_true(pod_resize_leaves_room(small, ended));
+    assert_false(pod_resize_leaves_room(ended, ended));
+}
+
 static void test_payload_paths(void **state)
 {
     (void)state;
@@ -903,6 +979,9 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_payload_is_replaced_as_a_whole),
     cmocka_unit_test(test_how_long_a_token_stays),
     cmocka_unit_test(test_projections_that_nobody_knows),
+    cmocka_unit_test(test_sizes_of_huge_pages),
+    cmocka_unit_test(test_who_grows_first),
+    cmocka_unit_test(test_who_leaves_room),
     cmocka_unit_test(test_payload_paths),
     cmocka_unit_test(test_remove_deep_tree),
     cmocka_unit_test(test_log_lines),

@@ -254,7 +254,29 @@ static void test_ephemeral_containers(void **state)
     assert_true(plan.over);
 }
 
+static void test_init_in_each_sandbox(void **state)
+{
+    (void)state;
+    struct pod_plan_container pod[] = {INIT_DONE, SIDECAR, INIT_DONE, APP_EXIT(255, 0)};
+    pod[1] = (struct pod_plan_container){.kind = POD_CONTAINER_SIDECAR, .state = POD_STATE_EXITED};
+    for (size_t i = 0; i < 4; i++)
+        pod[i].former = true;
+    decide(ready, pod, 4);
+    expect("start 0");
+    assert_true(plan.initialized);
+    pod[0].former = false;
+    decide(ready, pod, 4);
+    expect("start 1");
+    pod[1] = (struct pod_plan_container)SIDECAR;
+    decide(ready, pod, 4);
+    expect("start 2");
+    pod[2].former = false;
+    decide(ready, pod, 4);
+    expect("start 3");
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_init_in_each_sandbox),
     cmocka_unit_test(test_start_order),
     cmocka_unit_test(test_sidecar_holds_back_until_started),
     cmocka_unit_test(test_init_failure),
