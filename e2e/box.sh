@@ -4,8 +4,10 @@
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/hack/lib/debian.sh"
 . "$ROOT/e2e/vm.sh"
+. "$ROOT/e2e/box_kernel.sh"
 
-BOX_PHASES=(vm_boot box_install box_reload box_switch_off box_switch_on box_late_disk box_purge box_nothing_left)
+BOX_PHASES=(vm_boot box_install box_reload box_switch_off box_switch_on box_kernel box_late_disk box_purge
+    box_nothing_left)
 
 # Unpacking what katena depends on would take most of the time under emulation, so the archive does that before the boot.
 box_make() {
@@ -19,6 +21,7 @@ box_make() {
     cp "$ROOT/e2e/box.yaml" root/
     cp "$ROOT/build/images/nginx.tar" root/image.tar
     mkdir root/notes
+    kernel_prepare root
     vm_begin root
     rm -rf --one-file-system root
 }

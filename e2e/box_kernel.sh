@@ -1,0 +1,47 @@
+# What pods get of Debian's kernel, which a host of the tests may lack: version 2 of cgroups, huge pages, and the project
+# quotas of ext4 and XFS. A part of box.sh. kubectl is costly there, so most is asked of the machine's own files.
+# shellcheck disable=SC2016 # commands of the machine's shell
+
+VM_KERNEL_OPTIONS+=(hugepages=8)
+
+# kernel_prepare ROOT
+kernel_prepare() {
+    cp "$ROOT/e2e/box_kernel.yaml" "$1/"
+    mke2fs -q -t ext4 -O quota,project "$1/ext4.img" 32M >/dev/null
+    mkfs.xfs -q -d "file,name=$1/xfs.img,size=300m"
+}
+
+kernel_pod() {
+    vm "katena kubectl get pod $1 --output json" | jq -r "$2"
+}
+
+box_kernel() {
+    vm 'for fs in ext4 xfs; do mkdir /$fs; mount -o loop,prjquota /$fs.img /$fs; done; katena kubectl create -f /box_kernel.yaml'
+    vm_wait 'cd /notes; [ -e limited ] && [ -e greedy ] && [ -e shared ]'
+    kernel_limits
+    kernel_growth
+    vm 'katena kubectl delete -f /box_kernel.yaml --timeout 10m'
+    vm_wait '[ -z "$(ls -d /ext4/v/* /xfs/v/* /sys/fs/cgroup/katena/pod*)" ] && grep "HugePages_Free: *8" /proc/meminfo'
+    vm umount /ext4 /xfs
+}
+
+kernel_limits() {
+    local node
+    node=$(vm katena kubectl get node box --output json)
+    check_equal "$(jq -r '.status | [.capacity, .allocatable] | "\(map(.["hugepages-2Mi"])) \(map(.memory[:-2] | tonumber) | .[0] - .[1])"' <<<"$node")" \
+        '["16Mi","16Mi"] 16384'
+    check_equal "$(vm cat /notes/limited | xargs)" "$((64 << 20)) 50000 100000 $((4 << 20)) pages: yes no /ext4: yes no /xfs: yes no"
+    check_equal "$(vm cat /notes/greedy)" 0
+    check_equal "$(vm 'cd /sys/fs/cgroup/katena/pod*; cat memory.max cpu.max hugetlb.2MB.max /notes/shared' | xargs)" \
+        "$((32 << 20)) 25000 100000 $((2 << 20)) $((2 << 20))"
+    vm katena kubectl wait --for "jsonpath='{.status.containerStatuses[1].state.terminated}'" --timeout 10m pod/kernel
+    check_equal "$(kernel_pod kernel '.status.containerStatuses[1].state.terminated | "\(.reason) \(.exitCode)"')" "OOMKilled 137"
+    vm_wait 'katena kubectl top pod kernel | grep -E " [0-9]+m +(8|9|1[0-9])Mi"'
+}
+
+kernel_growth() {
+    vm "katena kubectl patch pod kernel --subresource resize -p 'spec: {containers: [{name: limited, resources: {limits: {cpu: 1, memory: 96Mi}}}]}'
+        katena kubectl patch pvc ext4 xfs -p 'spec: {resources: {requests: {storage: 16Mi}}}'"
+    vm_wait '[ -e /notes/grown ]'
+    check_equal "$(vm cat /notes/grown | xargs)" "$((96 << 20)) 100000 100000 $((4 << 20)) /ext4: yes no /xfs: yes no"
+}
