@@ -9,9 +9,10 @@ import subprocess
 import sys
 import time
 
-from api import IMAGE, PATIENCE_S, call, changes, create_all, watch
+from api import IMAGE, PATIENCE_S, call, changes, watch
 
 PODS = "/api/v1/namespaces/default/pods"
+RUNNING = "fieldSelector=status.phase=Running"
 COUNT = int(sys.argv[2])
 
 
@@ -36,8 +37,11 @@ def arrivals(seen, begun, old=()):
 
 
 def keep():
-    seen, begun = changes(watch(PODS)), time.monotonic()
-    create_all(pod(i) for i in range(COUNT))
+    """By one connection that is open already: a handshake would take the processor from the pods."""
+    call("GET", PODS + "?limit=1")
+    seen, begun = changes(watch(PODS, RUNNING)), time.monotonic()
+    for i in range(COUNT):
+        call("POST", *pod(i))
     return arrivals(seen, begun)[-1]
 
 
