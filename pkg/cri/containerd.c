@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #define START_TIMEOUT_MS 30000
+#define START_LOOK_MS 10 /* after a boot all pods wait for it */
 #define RESPAWN_PAUSE_MS 1000
 
 struct containerd {
@@ -129,7 +130,7 @@ static int wait_until_ready(const struct containerd__paths *paths, pid_t pid, st
     int64_t deadline = clock_mono_us() + START_TIMEOUT_MS * INT64_C(1000);
     struct cri_runtime *rt = cri_connect(paths->socket);
     int rc;
-    for (int pause_ms = 5;; pause_ms = pause_ms < 100 ? pause_ms * 2 : 100) {
+    for (;;) {
         Cri__VersionResponse *version = NULL;
         rc = rt->ops->version(rt, &version, err);
         cri_free(version);
@@ -143,7 +144,7 @@ static int wait_until_ready(const struct containerd__paths *paths, pid_t pid, st
             err_wrap(err, "containerd does not answer");
             break;
         }
-        sleep_ms(pause_ms);
+        sleep_ms(START_LOOK_MS);
     }
     cri_disconnect(rt);
     return rc;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 
 #include <ctype.h>
+#include <pthread.h>
 #include <regex.h>
 #include <stdbool.h>
 #include <string.h>
@@ -14,15 +15,20 @@
 #define TAG "[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}"
 #define DIGEST "[A-Za-z][A-Za-z0-9]*([-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]{32,}"
 
+static regex_t pattern;
+static bool compiled;
+
+static void compile(void)
+{
+    compiled = !regcomp(&pattern, "^(" HOST "/)?" PATH_PART "(/" PATH_PART ")*(:" TAG ")?(@" DIGEST ")?$",
+                        REG_EXTENDED | REG_NOSUB);
+}
+
 static bool is_valid(const char *name)
 {
-    regex_t pattern;
-    if (regcomp(&pattern, "^(" HOST "/)?" PATH_PART "(/" PATH_PART ")*(:" TAG ")?(@" DIGEST ")?$",
-                REG_EXTENDED | REG_NOSUB) != 0)
-        return true; /* the runtime will say */
-    bool valid = regexec(&pattern, name, 0, NULL, 0) == 0;
-    regfree(&pattern);
-    return valid;
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, compile);
+    return !compiled || regexec(&pattern, name, 0, NULL, 0) == 0; /* without it the runtime will say */
 }
 
 char *image_name_repository(const char *name)

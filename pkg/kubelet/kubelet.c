@@ -14,6 +14,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
 #include "kubelet/pod_cgroup.h"
+#include "kubelet/slots.h"
 #include "kubelet/static_pods.h"
 #include "kubelet/volume.h"
 #include "kubelet/wakeups.h"
@@ -25,6 +26,9 @@
 #include <unistd.h>
 
 #define PLUGIN_DIR "/var/lib/kubelet"
+/* So many that are being made keep a processor busy. More only take it from each other, and all are late. */
+#define SANDBOXES_PER_CPU 2
+#define SANDBOX_PATIENCE_US INT64_C(1000000)
 
 char *kubelet_pod_dir(const struct kubelet_pod *pod)
 {
@@ -257,6 +261,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->events = event_recorder_new(options->client, "kubelet", options->node_name);
     k->cpus = (int)sysconf(_SC_NPROCESSORS_ONLN);
     k->cpus_max = (int)sysconf(_SC_NPROCESSORS_CONF);
+    k->sandbox_slots = slots_new((size_t)k->cpus * SANDBOXES_PER_CPU, SANDBOX_PATIENCE_US);
     k->cgroup2 = pod_cgroup_v2();
     if (sysinfo(&info) == 0)
         k->memory_bytes = (int64_t)info.totalram * info.mem_unit;
@@ -371,6 +376,7 @@ void kubelet_stop(struct kubelet *k)
     }
     wakeups_free(k->wakeups);
     pool_free(k->pool);
+    slots_free(k->sandbox_slots);
     event_recorder_free(k->events);
     images_free(k->images);
     cri_disconnect(k->rt);

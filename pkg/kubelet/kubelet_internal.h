@@ -188,6 +188,7 @@ struct kubelet {
     struct client_watch *watch, *configmap_watch, *secret_watch, *node_watch;
     atomic_uint room_changes;        /* how often pods may have left room; see pod_resize.h */
     _Atomic int64_t room_changed_us; /* monotonic */
+    struct slots *sandbox_slots;
     struct task sweep_task;
     atomic_int starting; /* sandboxes and containers that the runtime is busy with */
     struct task rotate_task;

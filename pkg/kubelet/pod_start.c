@@ -19,6 +19,7 @@
 #include "kubelet/pod_env.h"
 #include "kubelet/pod_hostname.h"
 #include "kubelet/pod_image.h"
+#include "kubelet/slots.h"
 #include "kubelet/volume.h"
 
 #include <errno.h>
@@ -221,7 +222,7 @@ static void take_sandbox(struct kubelet_pod *pod, char *id)
         kubelet_sweep_later(k);
 }
 
-int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
+static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
 {
     struct kubelet *k = pod->kubelet;
     struct err err = {0};
@@ -248,9 +249,7 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
     if (rc == 0) {
         struct pod_config_context context = config_context(pod, object, logs);
         Cri__PodSandboxConfig *config = sandbox_config(pod, object, &context);
-        k->starting++;
         rc = k->rt->ops->run_sandbox(k->rt, config, handler, &id, &err);
-        k->starting--;
         cri_free(config);
     }
     if (rc) {
@@ -264,6 +263,20 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
     rc = pod_sandbox_refresh(pod);
     if (rc == 0)
         rc = write_hosts(pod, object, dir, &err);
+    return rc;
+}
+
+/* The agents of other networks, which all pods may be waiting for, have the host's. They do not queue. */
+int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
+{
+    struct kubelet *k = pod->kubelet;
+    bool queues = !json_bool_at(object, "spec", "hostNetwork");
+    k->starting++;
+    struct slot slot = queues ? slots_take(k->sandbox_slots) : (struct slot){0};
+    int rc = create_sandbox(pod, object);
+    if (queues)
+        slots_give_back(k->sandbox_slots, slot);
+    k->starting--;
     return rc;
 }
 

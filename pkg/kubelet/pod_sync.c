@@ -28,6 +28,8 @@
 /* So long a failed pull is shown as ErrImagePull before it becomes ImagePullBackOff. */
 #define PULL_ERROR_SHOWN_US (2 * SECOND)
 #define ATTACH_US 300000
+/* So long a new pod may stay as it was scheduled, while its sandbox is made. */
+#define SILENCE_US (2 * SECOND)
 
 /* What one turn works with. */
 struct turn {
@@ -146,9 +148,9 @@ static void first_turn(struct turn *turn)
     pod->ended = has_ended(turn->object);
     pod->told = pod->ended && !any_running(pod);
     pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
-    if (pod->sandbox_id)
-        pod->sandbox_dirty = true;
-    else if (pod->unmet && !pod->ended && !kube_deleting(turn->object))
+    if (pod->sandbox == POD_SANDBOX_READY)
+        pod->sandbox_dirty = true; /* for its addresses */
+    else if (!pod->sandbox_id && pod->unmet && !pod->ended && !kube_deleting(turn->object))
         tell_unmet(turn);
 }
 
@@ -432,6 +434,23 @@ static void write_failed(struct turn *turn, const struct err *err)
     }
 }
 
+static json_t *status_now(const struct turn *turn, const struct pod_plan *plan)
+{
+    struct pod_status_context context = {
+        .object = turn->object, .over = plan->over, .deleting = deleting(turn), .now_us = clock_wall_us()};
+    pthread_mutex_lock(&turn->pod->lock);
+    json_t *status = pod_status(turn->pod, &context);
+    pthread_mutex_unlock(&turn->pod->lock);
+    return status;
+}
+
+static int patch_status(const struct kubelet_pod *pod, json_t *status, json_t **answer, struct err *err)
+{
+    json_auto_t *patch = json_pack("{s:{s:s}, s:O}", "metadata", "uid", pod->uid, "status", status);
+    return client_patch(pod->kubelet->client, &kube_pods, "status", pod->namespace, pod->name,
+                        CLIENT_PATCH_STRATEGIC, patch, answer, err);
+}
+
 /* Writes the status if it says something new. What a former kubelet has said of a pod's end stays: it knew
  * why, and the runtime forgets. Returns whether the API has the status now. */
 static bool write_status(struct turn *turn, const struct pod_plan *plan)
@@ -446,11 +465,7 @@ static bool write_status(struct turn *turn, const struct pod_plan *plan)
         wake(turn, later_us);
         return false;
     }
-    struct pod_status_context context = {
-        .object = turn->object, .over = plan->over, .deleting = deleting(turn), .now_us = clock_wall_us()};
-    pthread_mutex_lock(&pod->lock);
-    json_t *status = pod_status(pod, &context);
-    pthread_mutex_unlock(&pod->lock);
+    json_auto_t *status = status_now(turn, plan);
     hash_status(hash, status);
     bool shown = pod_status_covered(json_object_get(turn->object, "status"), status);
     bool written = memcmp(hash, pod->status_hash, sizeof(hash)) == 0;
@@ -458,14 +473,10 @@ static bool write_status(struct turn *turn, const struct pod_plan *plan)
     int64_t left_us = written ? pod->status_until_us - clock_mono_us() : 0;
     if (!shown && left_us > 0)
         wake(turn, clock_wall_us() + left_us);
-    if (shown || left_us > 0) {
-        json_decref(status);
+    if (shown || left_us > 0)
         return true;
-    }
-    json_auto_t *patch = json_pack("{s:{s:s}, s:o}", "metadata", "uid", pod->uid, "status", status);
     json_t *answer = NULL;
-    int rc = client_patch(pod->kubelet->client, &kube_pods, "status", pod->namespace, pod->name,
-                          CLIENT_PATCH_STRATEGIC, patch, &answer, &err);
+    int rc = patch_status(pod, status, &answer, &err);
     if (rc == 0) {
         memcpy(pod->status_hash, hash, sizeof(hash));
         pod->status_until_us = clock_mono_us() + 2 * SECOND;
@@ -689,6 +700,62 @@ static bool replaces_container(const struct turn *turn, const struct pod_plan *p
     return false;
 }
 
+struct first_status {
+    struct task task;
+    const struct kubelet_pod *pod;
+    json_t *status, *answer;
+};
+
+static int64_t write_first_status(struct task *task)
+{
+    struct first_status *first = (struct first_status *)task;
+    struct err err;
+    patch_status(first->pod, first->status, &first->answer, &err); /* the next one says it all, too */
+    return POOL_NEVER;
+}
+
+static bool is_first_sandbox(const struct turn *turn, const struct pod_plan *plan)
+{
+    return plan->action_count == 1 && plan->actions[0].type == POD_ACTION_CREATE_SANDBOX &&
+           !json_str(turn->object, "status", "startTime");
+}
+
+/* The status with the address follows so soon that the one before is worth a write to every node's disk only
+ * when it does not. */
+static bool make_first_sandbox(struct turn *turn, const struct pod_plan *plan)
+{
+    struct pool *pool = turn->pod->kubelet->pool;
+    struct first_status first = {.pod = turn->pod, .status = status_now(turn, plan)};
+    task_init(&first.task, write_first_status, NULL);
+    pool_schedule(pool, &first.task, clock_mono_us() + SILENCE_US);
+    bool made = act(turn, &plan->actions[0]);
+    pool_cancel(pool, &first.task);
+    json_decref(first.status);
+    if (first.answer) {
+        json_decref(turn->object);
+        turn->object = first.answer;
+    }
+    if (!made)
+        write_status(turn, plan);
+    return made;
+}
+
+/* Tells the API how things stand, and acts; false: the turn ends here. */
+static bool carry_out(struct turn *turn, const struct pod_plan *plan)
+{
+    if (is_first_sandbox(turn, plan))
+        return make_first_sandbox(turn, plan);
+    bool tell_later = replaces_container(turn, plan);
+    if (!tell_later && !(turn->pod->removed && plan->action_count))
+        write_status(turn, plan);
+    bool go_on = plan->action_count > 0;
+    for (size_t i = 0; i < plan->action_count && go_on; i++)
+        go_on = act(turn, &plan->actions[i]);
+    if (tell_later && !go_on)
+        write_status(turn, plan);
+    return go_on;
+}
+
 static void run_rounds(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
@@ -708,15 +775,7 @@ static void run_rounds(struct turn *turn)
         if (!plan.over && grant_resize(turn, &plan))
             continue;
         report_waiting(turn, &plan);
-        bool tell_later = replaces_container(turn, &plan);
-        if (!tell_later && !(pod->removed && plan.action_count))
-            write_status(turn, &plan);
-        bool go_on = plan.action_count > 0;
-        for (size_t i = 0; i < plan.action_count && go_on; i++)
-            go_on = act(turn, &plan.actions[i]);
-        if (tell_later && !go_on)
-            write_status(turn, &plan);
-        if (!go_on)
+        if (!carry_out(turn, &plan))
             return;
     }
     wake(turn, clock_wall_us());

@@ -142,15 +142,20 @@ static void run_head(struct pool *pool)
 
 static void spawn_thread(struct pool *pool);
 
+static void call_another(struct pool *pool)
+{
+    if (pool->idle)
+        pthread_cond_signal(&pool->work);
+    else if (pool->threads < THREADS_MAX)
+        spawn_thread(pool);
+}
+
 /* Somebody has to be there for what becomes due while this thread waits for another program. */
 static void keep_one_free(void *arg)
 {
     struct pool *pool = arg;
     pthread_mutex_lock(&pool->lock);
-    if (pool->idle)
-        pthread_cond_signal(&pool->work);
-    else if (pool->threads < THREADS_MAX)
-        spawn_thread(pool);
+    call_another(pool);
     pthread_mutex_unlock(&pool->lock);
 }
 
@@ -161,7 +166,7 @@ static void *thread_main(void *arg)
     pthread_mutex_lock(&pool->lock);
     while (wait_for_work(pool)) {
         if (pool->head->next && pool->head->next->due_us <= clock_mono_us())
-            pthread_cond_signal(&pool->work);
+            call_another(pool);
         run_head(pool);
     }
     pool->threads--;

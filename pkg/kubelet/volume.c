@@ -64,24 +64,21 @@ static enum volume_kind kind_of(const json_t *volume)
     return UNKNOWN;
 }
 
+/* From below: each mkdir locks the directory above, also when it has nothing to do. */
 int volume_make_dirs(const char *path, unsigned mode, struct err *err)
 {
-    char *copy mem_auto = mem_strdup(path);
-    for (char *p = copy + 1;; p++) {
-        if (*p != '/' && *p != '\0')
-            continue;
-        char c = *p;
-        *p = '\0';
-        if (mkdir(copy, c ? 0755 : mode) == 0) {
-            if (chmod(copy, c ? 0755 : mode) != 0) /* whatever the umask says */
-                return err_set_errno(err, "chmod %s", copy);
-        } else if (errno != EEXIST) {
-            return err_set_errno(err, "mkdir %s", copy);
-        }
-        *p = c;
-        if (c == '\0')
-            return 0;
+    const char *slash = strrchr(path, '/');
+    int rc = mkdir(path, mode);
+    if (rc != 0 && errno == ENOENT && slash && slash > path) {
+        char *parent mem_auto = mem_strndup(path, (size_t)(slash - path));
+        rc = volume_make_dirs(parent, 0755, err);
+        if (rc)
+            return rc;
+        rc = mkdir(path, mode);
     }
+    if (rc != 0)
+        return errno == EEXIST ? 0 : err_set_errno(err, "mkdir %s", path);
+    return chmod(path, mode) == 0 ? 0 : err_set_errno(err, "chmod %s", path); /* whatever the umask says */
 }
 
 static bool is_tmpfs(const char *path)

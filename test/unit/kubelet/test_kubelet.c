@@ -382,16 +382,28 @@ static void test_a_probe_that_is_led_away(void **state)
     close(listener);
 }
 
-static void kill_containerd(void)
+static void signal_containerd(int number)
 {
     char path[256];
     int pid = 0;
     snprintf(path, sizeof(path), "%s/containerd/containerd.pid", fixture.dir);
     FILE *file = fopen(path, "re");
     if (file && fscanf(file, "%d", &pid) == 1 && pid > 0)
-        kill(pid, SIGKILL);
+        kill(pid, number);
     if (file)
         fclose(file);
+}
+
+static void test_a_sandbox_that_takes_long_is_told_of(void **state)
+{
+    (void)state;
+    signal_containerd(SIGSTOP);
+    create_pod("slow", "{'containers':[" CONTAINER("c", "exec sleep 1000") "]}");
+    wait_for("slow", 60, "ContainerCreating", waiting_reason);
+    signal_containerd(SIGCONT);
+    wait_for("slow", 60, "True", ready);
+    delete_pod("slow", 0);
+    wait_for_sandboxes("slow", 0);
 }
 
 static void wait_for_runtime(void)
@@ -417,7 +429,7 @@ static void test_a_runtime_that_restarts_fails_no_probe(void **state)
     for (int i = 0; !has_event("Liveness probe errored and resulted in unknown state"); i++) {
         assert_true(i < 200);
         if (i % 20 == 0)
-            kill_containerd();
+            signal_containerd(SIGKILL);
         usleep(100000);
     }
     wait_for_runtime();
@@ -592,6 +604,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_image_that_is_not_there),
         cmocka_unit_test(test_a_runtime_that_restarts_fails_no_probe),
         cmocka_unit_test(test_probes),
+        cmocka_unit_test(test_a_sandbox_that_takes_long_is_told_of),
         cmocka_unit_test(test_a_probe_that_is_led_away),
         cmocka_unit_test(test_adoption),
         cmocka_unit_test(test_an_ended_pod_stays_as_it_was_told),
