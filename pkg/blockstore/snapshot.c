@@ -1,6 +1,7 @@
 /* See snapshot.h. */
 #include "blockstore/snapshot.h"
 
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "blockstore/recent.h"
 #include "chain/wire.h"
@@ -164,12 +165,10 @@ int snapshot_manifest_check(const struct snapshot_manifest *m, const uint8_t cha
     return rc;
 }
 
-/* FNV-1a: any hash that only depends on the key will do. */
+/* Any hash that only depends on the key will do. */
 static uint32_t key_hash(const uint8_t *key, size_t len)
 {
-    uint32_t hash = 2166136261u;
-    for (size_t i = 0; i < len; i++)
-        hash = (hash ^ key[i]) * 16777619u;
+    uint32_t hash = fnv32(key, len);
     return hash ^ hash >> 16;
 }
 

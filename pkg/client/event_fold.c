@@ -2,6 +2,7 @@
  * events, which costs a line of information and nothing else. */
 #include "client/event_fold.h"
 
+#include "base/fnv.h"
 #include "base/mem.h"
 
 #include <stdio.h>
@@ -53,9 +54,7 @@ void event_fold_free(struct event_fold *fold)
 
 static uint64_t digest_of(uint64_t seed, const char *text)
 {
-    uint64_t h = seed ^ 14695981039346656037ULL;
-    for (; *text; text++)
-        h = (h ^ (uint8_t)*text) * 1099511628211ULL;
+    uint64_t h = fnv64_text(seed ^ FNV64_START, text);
     return h ? h : 1;
 }
 

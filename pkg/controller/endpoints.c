@@ -8,6 +8,7 @@
 #include "controller/manager_internal.h"
 
 #include "base/buf.h"
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/endpoints_plan.h"
@@ -46,15 +47,13 @@ static void endpoints_stop(struct controller *self)
 
 static uint64_t digest_text(uint64_t h, const char *text)
 {
-    for (; *text; text++)
-        h = (h ^ (uint8_t)*text) * 1099511628211ULL;
-    return (h ^ 0xff) * 1099511628211ULL;
+    return fnv64_step(fnv64_text(h, text), 0xff);
 }
 
 /* What endpoints show of a pod, and its labels. */
 static void pod_text(struct buf *out, const json_t *pod)
 {
-    uint64_t h = 14695981039346656037ULL;
+    uint64_t h = FNV64_START;
     h = digest_text(h, json_str_or_empty(pod, "status", "podIP"));
     h = digest_text(h, json_str_or_empty(json_array_get(json_at(pod, "status", "podIPs"), 1), "ip"));
     h = digest_text(h, json_str_or_empty(pod, "spec", "nodeName"));

@@ -8,6 +8,7 @@
  */
 #include "controller/manager_internal.h"
 
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/ownership.h"
@@ -115,10 +116,7 @@ static json_int_t kind_bit(const struct watched *kind)
 
 static json_int_t place_of(const char *name)
 {
-    uint64_t h = 14695981039346656037ULL;
-    for (; *name; name++)
-        h = (h ^ (uint8_t)*name) * 1099511628211ULL;
-    return (json_int_t)(h >> 32 & PLACE_MASK);
+    return (json_int_t)(fnv64_text(FNV64_START, name) >> 32 & PLACE_MASK);
 }
 
 /* Whether a known owner is named from another namespace, where it is none. */

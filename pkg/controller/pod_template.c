@@ -1,6 +1,7 @@
 /* See pod_template.h. */
 #include "controller/pod_template.h"
 
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -27,10 +28,7 @@ void pod_template_hash(char out[POD_TEMPLATE_HASH_MAX], const json_t *template, 
 {
     static const char alphabet[] = "bcdfghjklmnpqrstvwxz2456789";
     mem_auto char *text = json_dumps(template, JSON_COMPACT | JSON_SORT_KEYS);
-    uint64_t h = 14695981039346656037ULL;
-    for (const char *p = text; p && *p; p++)
-        h = (h ^ (uint8_t)*p) * 1099511628211ULL;
-    h = (h ^ (uint64_t)collisions) * 1099511628211ULL;
+    uint64_t h = fnv64_step(fnv64_text(FNV64_START, text ?: ""), (uint64_t)collisions);
     h ^= h >> 32;
     int n = 10;
     for (int i = 0; i < n; i++, h /= sizeof(alphabet) - 1)

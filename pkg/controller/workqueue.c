@@ -2,6 +2,7 @@
  * worked on is in the table only. */
 #include "controller/workqueue.h"
 
+#include "base/fnv.h"
 #include "base/mem.h"
 
 #include <assert.h>
@@ -106,10 +107,7 @@ static struct node *heap_pop(struct workqueue *q)
 
 static uint64_t key_hash(int owner, const char *key)
 {
-    uint64_t h = 14695981039346656037ULL ^ (uint64_t)(unsigned)owner;
-    for (; *key; key++)
-        h = (h ^ (uint8_t)*key) * 1099511628211ULL;
-    return h;
+    return fnv64_text(FNV64_START ^ (unsigned)owner, key);
 }
 
 static void table_grow(struct workqueue *q)

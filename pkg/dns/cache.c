@@ -2,6 +2,7 @@
 #include "dns/cache.h"
 
 #include "base/buf.h"
+#include "base/fnv.h"
 #include "base/mem.h"
 
 #include <string.h>
@@ -57,9 +58,7 @@ static void put_key(struct buf *out, const ldns_pkt *query)
 
 static size_t index_of(const struct buf *key)
 {
-    uint32_t h = 2166136261U;
-    for (size_t i = 0; i < key->len; i++)
-        h = (h ^ (uint8_t)key->data[i]) * 16777619U;
+    uint32_t h = fnv32(key->data, key->len);
     return (h ^ h >> 16) % PLACES;
 }
 

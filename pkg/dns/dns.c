@@ -1,6 +1,7 @@
 /* See dns.h. Callbacks of the watches keep the zone under the lock; the thread reads it under the lock. */
 #include "dns/dns_internal.h"
 
+#include "base/fnv.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
@@ -99,9 +100,7 @@ static bool listen_beside(struct dns *dns, int datagrams)
  * while where it sent a client's packets. */
 static int listen_somewhere(struct dns *dns, const char *data_dir, struct err *err)
 {
-    uint32_t h = 2166136261U;
-    for (const char *p = data_dir; *p; p++)
-        h = (h ^ (uint8_t)*p) * 16777619U;
+    uint32_t h = fnv32(data_dir, strlen(data_dir));
     for (uint32_t i = 0; i < PORT_TRIES; i++)
         if (listen_beside(dns, open_socket(dns, SOCK_DGRAM, PORT_FIRST + (int)((h + i) % PORT_COUNT))))
             return 0;

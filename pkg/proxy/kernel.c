@@ -1,6 +1,7 @@
 /* See kernel.h. */
 #include "proxy/kernel.h"
 
+#include "base/fnv.h"
 #include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -49,9 +50,7 @@ struct kernel {
 
 static uint32_t digest_of(const char *data_dir)
 {
-    uint64_t h = 14695981039346656037ULL;
-    for (const char *p = data_dir; *p; p++)
-        h = (h ^ (uint8_t)*p) * 1099511628211ULL;
+    uint64_t h = fnv64_text(FNV64_START, data_dir);
     return (uint32_t)(h ^ (h >> 32));
 }
 

@@ -1,6 +1,7 @@
 /* See index.h. A tree of shelves by digest; on each lies a list of the pods that have one thing in common. */
 #include "scheduler/index.h"
 
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -27,10 +28,7 @@ struct sched_entry {
 
 static uint64_t digest_of(enum mark mark, const char *name, size_t len, const char *value)
 {
-    uint64_t h = sched_digest(value) + mark;
-    for (size_t i = 0; i < len; i++)
-        h = (h ^ (uint8_t)name[i]) * 1099511628211ULL;
-    return h;
+    return fnv64(sched_digest(value) + mark, name, len);
 }
 
 static uint64_t label_digest(enum mark mark, const char *name, const json_t *value)

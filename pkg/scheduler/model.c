@@ -1,6 +1,7 @@
 /* See model.h. */
 #include "scheduler/model.h"
 
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "client/needs.h"
@@ -79,14 +80,12 @@ void sched_model_free(struct sched_model *m)
 
 uint64_t sched_digest_more(uint64_t digest, const char *text)
 {
-    for (; *text; text++)
-        digest = (digest ^ (uint8_t)*text) * 1099511628211ULL;
-    return digest;
+    return fnv64_text(digest, text);
 }
 
 uint64_t sched_digest(const char *text)
 {
-    return sched_digest_more(14695981039346656037ULL, text);
+    return sched_digest_more(FNV64_START, text);
 }
 
 /* The index of a node, or where it belongs. */

@@ -1,6 +1,7 @@
 /* See list_index.h. */
 #include "watch/list_index.h"
 
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "call/call.h"
 #include "watch/list_past.h"
@@ -61,12 +62,11 @@ static size_t name_len(const struct list_search *search)
     return end ? (size_t)(end - search->telltale) + 2 : 0;
 }
 
-/* FNV-1a of the string that begins there, up to the next quote: what is sought has no escaped ones. */
+/* Of the string that begins there, up to the next quote: what is sought has no escaped ones. */
 static uint32_t hash_value(const char *at, const char *end)
 {
-    uint32_t hash = 2166136261U;
-    while (++at < end && *at != '"')
-        hash = (hash ^ (unsigned char)*at) * 16777619U;
+    const char *text = at + 1, *quote = memchr(text, '"', (size_t)(end - text));
+    uint32_t hash = fnv32(text, (size_t)((quote ?: end) - text));
     return hash == ANY ? 1 : hash;
 }
 
