@@ -68,15 +68,20 @@ static int64_t write_out_pass(struct blockstore *store, int fd)
 
 /* Before the sync, in small pieces, and what becomes dirty meanwhile once more until that is little: all at
  * once it would hold up the log's own syncs behind it in the disk's queue, a quarter of a second for 100 MB,
- * in which no commit ends. With pieces of 1 MiB, one commit in a hundred still took 4 ms instead of 2. */
+ * in which no commit ends. With pieces of 1 MiB, one commit in a hundred still took 4 ms instead of 2. A
+ * pass over a large file takes long even where nothing is dirty, so they also end when they get no shorter.
+ */
 static int write_out_gently(struct blockstore *store)
 {
     mdb_filehandle_t fd;
     int rc = mdb_env_get_fd(store->env, &fd);
-    int64_t took = INT64_MAX;
-    for (int pass = 0; !rc && pass < WRITE_OUT_PASSES && took > WRITE_OUT_LITTLE_US; pass++) {
-        took = write_out_pass(store, fd);
+    int64_t before = INT64_MAX;
+    for (int pass = 0; !rc && pass < WRITE_OUT_PASSES; pass++) {
+        int64_t took = write_out_pass(store, fd);
         rc = took < 0 ? errno : 0;
+        if (took <= WRITE_OUT_LITTLE_US || took > before / 4 * 3)
+            break;
+        before = took;
     }
     return rc;
 }
