@@ -13,7 +13,7 @@ wait_equal 120 10.99.0.254 ask 10.99.0.1
 
 replacing_configure 'disable: [loadbalancer]'
 wait_equal 120 '' addresses
-sed -E 's|quay.io/metallb/([a-z]+):.*|katena.local/\1:1|; s/timeoutSeconds: 1$/timeoutSeconds: 30/' \
+sed -E 's|image: .*/metallb/([a-z]+):.*|image: katena.local/\1:1|; s/timeoutSeconds: 1$/timeoutSeconds: 30/' \
     "$REPLACEMENTS/metallb/config/manifests/metallb-native.yaml" >metallb.yaml
 nk 1 apply -f metallb.yaml >/dev/null
 nk 1 -n metallb-system rollout status deployment/controller daemonset/speaker --timeout 10m
