@@ -105,6 +105,7 @@ static int on_conn_event(struct lws *wsi, struct conn *conn, enum lws_callback_r
         conn->fd = lws_get_socket_fd(wsi);
         if (conn->state != CONN_OPENING)
             return -1;
+        conn->deadline_us = clock_mono_us() + HANDSHAKE_US; /* three round trips are over, two may follow */
         session_open(conn);
         return conn->state == CONN_CLOSING ? -1 : 0;
     case LWS_CALLBACK_RECEIVE:

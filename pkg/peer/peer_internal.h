@@ -43,7 +43,7 @@
 #define UNPROVED_MAX 64          /* connections from others that have not proved who they are */
 #define UNPROVED_PER_HOST_MAX 16 /* of these, from one address */
 #define UNPROVED_BYTES_MAX 16384 /* what such a connection may send */
-#define HANDSHAKE_US 5000000     /* from the first packet to `up` */
+#define HANDSHAKE_US 5000000     /* from the first packet to the WebSocket, and again to `up` */
 #define CONNECT_US 1500000       /* for TCP: a second SYN after one second, then a new attempt */
 #define LINGER_US 1000000        /* for the one who was refused to read why */
 #define STALE_US 2000000         /* an older connection that the other side does not know of is dead */

@@ -24,7 +24,10 @@ write() {
     echo "{\"metadata\": {\"name\": \"$2\"}}" |
         nk_inside "$1" create --raw "/api/v1/namespaces/default/configmaps?${3:-}" -f - >/dev/null
 }
-net_spawn_member 2 --bind-address 0.0.0.0
+# Who dials with the higher key waits one round trip more, so it has that: a seed, and its public key.
+(umask 077 && mkdir "$(net_dir 2)/chain" && printf '%064X%s' 22186 FFFF9E0811E6BBB63125C4356D1A06467A5A6D972787CA19F05CE1A4D2AE4B96 |
+    basenc --base16 -d >"$(net_dir 2)/chain/node.key")
+net_spawn 2 --bind-address 0.0.0.0 --join https://10.99.0.1:6443 --token "$("$KATENA" token create --data-dir "$(net_dir 1)" | tail -1)"
 told "joining" wait_equal 180 2 net_acting 1
 for i in 1 2; do net_who_pod "pod$i" "$i"; done | nk 1 create -f -
 for i in 1 2; do
