@@ -149,8 +149,10 @@ static void release(struct task *task)
     free(kept);
 }
 
-static void wake(struct keep *k, const char *name, const json_t *claim_ref)
+/* volume: NULL where only its name is known. */
+static void wake(struct keep *k, const char *name, const json_t *volume)
 {
+    const json_t *claim_ref = json_at(volume, "spec", "claimRef");
     pthread_mutex_lock(&k->lock);
     struct kept **place = place_of(k, name);
     if (!*place) {
@@ -159,6 +161,8 @@ static void wake(struct keep *k, const char *name, const json_t *claim_ref)
             (struct kept){.keep = k, .name = mem_strdup(name), .shelf = mem_printf(KEPT_SHELF "%s", name)};
         task_init(&(*place)->task, run, release);
     }
+    if (volume)
+        (*place)->over = kept_is_over(volume);
     if (claim_ref)
         snprintf((*place)->claim, KUBE_KEY_MAX, "%s/%s", json_str_or_empty(claim_ref, "namespace"),
                  json_str_or_empty(claim_ref, "name"));
@@ -188,7 +192,7 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
     if (event == CLIENT_SYNCED)
         wake_for_disk(k);
     if (storage_is_kept(volume))
-        wake(k, kube_name(volume), json_at(volume, "spec", "claimRef"));
+        wake(k, kube_name(volume), volume);
     if (local_volume_is_here(volume, k->node))
         pool_schedule(k->pool, &k->snapshots, 0);
 }

@@ -67,6 +67,7 @@ struct kept {
     struct kept *next; /* under the lock, as are the next two */
     char claim[KUBE_KEY_MAX];
     bool woken;
+    atomic_bool over; /* kept_is_over, as the watch has told last: a pass may come when the volume is gone */
     struct copy_memory memory;
     int64_t copied_us, copy_retry_us;
     char trouble[512]; /* of the last copy */
@@ -101,6 +102,8 @@ int keep_copy(struct keep *k, const struct copy_place *at, const json_t *volume,
 
 /* When the next is due; POOL_RELEASE: nothing is left of the volume. */
 int64_t kept_pass(struct kept *kept);
+/* Whether its copies are to go. The provisioner of its holder removes the directory. */
+bool kept_is_over(const json_t *volume);
 /* Whether so much time has passed since *since_us, which is now at first; else sees to a pass then. */
 bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us);
 /* Writes the volume with the state of the view, unless somebody has changed it. */

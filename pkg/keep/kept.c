@@ -85,8 +85,7 @@ static int look(struct kept_pass *p, struct err *err)
     return rc;
 }
 
-/* The provisioner of its holder removes the directory. */
-static bool is_over(const json_t *volume)
+bool kept_is_over(const json_t *volume)
 {
     return local_volume_end(volume, NULL, local_volume_node(volume)) != LOCAL_VOLUME_STAYS;
 }
@@ -95,7 +94,8 @@ static int play_part(struct kept_pass *p, struct err *err)
 {
     struct kept *kept = p->kept;
     const json_t *volume = p->view.volume;
-    bool goes_on = storage_is_kept(volume) && local_volume_has_own_directory(volume) && !is_over(volume);
+    bool over = volume ? kept_is_over(volume) : kept->over;
+    bool goes_on = storage_is_kept(volume) && local_volume_has_own_directory(volume) && !over;
     if (goes_on && local_volume_is_here(volume, p->keep->node) &&
         (access(local_volume_path(volume), F_OK) == 0 || errno != ENOENT)) {
         kept->lost_since_us = kept->spare_since_us = 0;
@@ -104,7 +104,7 @@ static int play_part(struct kept_pass *p, struct err *err)
     copy_forget(&kept->memory);
     kept->copied_us = 0;
     kept->at_rest = false;
-    if (!is_over(volume))
+    if (!over)
         return kept_mind_copy(p, err) ?: goes_on ? kept_take_over(p, err) : 0;
     copy_keep_only(&p->place, NULL);
     return 0;
