@@ -613,11 +613,14 @@ static int sync_gone(struct garbage_controller *c, const struct schema_kind *kin
     if (rc)
         return rc;
     json_int_t number = number_of(c, owner->uid);
+    /* Once it is forgotten, no other key finds its dependents: and this one may be of a stranger's namespace.
+     */
+    struct owner_key where = {.uid = owner->uid, .namespace = lives ? owner->namespace : ""};
     if (!lives)
         forget_owner(c, owner->uid);
     struct collection collection = {.foreign = lives ? owner : NULL};
     removals_begin(&collection.removals, c->base.client);
-    rc = each_dependent(c, owner, number, collect_dependent, &collection, err);
+    rc = each_dependent(c, &where, number, collect_dependent, &collection, err);
     int removed = removals_end(&collection.removals, rc ? NULL : err);
     rc = rc ? rc : removed;
     if (rc) { /* it is tried again, and must know then where to look */
