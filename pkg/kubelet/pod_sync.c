@@ -13,12 +13,11 @@
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
 #include "kubelet/pod_config.h"
-#include "kubelet/pod_status.h"
+#include "kubelet/pod_turn.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/volume.h"
 #include "kubelet/wakeups.h"
 
-#include <sodium.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,29 +26,12 @@
 #define SECOND INT64_C(1000000)
 /* So long a failed pull is shown as ErrImagePull before it becomes ImagePullBackOff. */
 #define PULL_ERROR_SHOWN_US (2 * SECOND)
-#define ATTACH_US 300000
-/* So long a new pod may stay as it was scheduled, while its sandbox is made. */
-#define SILENCE_US (2 * SECOND)
-
-/* What one turn works with. */
-struct turn {
-    struct kubelet_pod *pod;
-    json_t *object;
-    bool gone;
-    int64_t wake_us; /* wall clock */
-};
-
-static void wake(struct turn *turn, int64_t at_us)
-{
-    if (at_us < turn->wake_us)
-        turn->wake_us = at_us;
-}
 
 /* For what answers 0, or when to try again. */
 static bool is_done(struct turn *turn, int64_t again_us)
 {
     if (again_us)
-        wake(turn, again_us);
+        turn_wake(turn, again_us);
     return !again_us;
 }
 
@@ -122,12 +104,6 @@ static void tell_unmet(const struct turn *turn)
         container_set_wait(pod->containers[i], pod->unmet->reason, message);
 }
 
-static bool has_ended(const json_t *object)
-{
-    const char *phase = json_str_or_empty(object, "status", "phase");
-    return strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
-}
-
 static bool any_running(const struct kubelet_pod *pod)
 {
     for (size_t i = 0; i < pod->container_count; i++)
@@ -145,7 +121,7 @@ static void first_turn(struct turn *turn)
     pod_containers_add(pod, turn->object);
     kubelet_adopt_states(pod, turn->object);
     pod_resize_begin(pod, turn->object);
-    pod->ended = has_ended(turn->object);
+    pod->ended = kube_pod_terminal(turn->object);
     pod->told = pod->ended && !any_running(pod);
     pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
     if (pod->sandbox == POD_SANDBOX_READY)
@@ -194,7 +170,7 @@ static bool prepare_volumes(struct turn *turn)
         return true;
     }
     if (move_volumes_expected(pod)) {
-        wake(turn, clock_wall_us() + SECOND / 4);
+        turn_wake(turn, clock_wall_us() + SECOND / 4);
         return false;
     }
     int64_t delay = SECOND / 10;
@@ -203,7 +179,7 @@ static bool prepare_volumes(struct turn *turn)
     if (pod->volume_failures++ == 2 || pod->volume_failures % 8 == 0)
         event_record(k->events, turn->object, EVENT_WARNING, "FailedMount",
                      "MountVolume.SetUp failed for volume \"%s\" : %s", failed, err.message);
-    wake(turn, clock_wall_us() + delay);
+    turn_wake(turn, clock_wall_us() + delay);
     return false;
 }
 
@@ -216,7 +192,7 @@ static void refresh(struct turn *turn)
     pthread_mutex_unlock(&pod->lock);
     if (sandbox && pod->sandbox_id && pod_sandbox_refresh(pod)) {
         pod->sandbox_dirty = true;
-        wake(turn, clock_wall_us() + SECOND);
+        turn_wake(turn, clock_wall_us() + SECOND);
     }
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
@@ -229,7 +205,7 @@ static void refresh(struct turn *turn)
             again_ms = 1000;
         if (again_ms) {
             c->dirty = true;
-            wake(turn, clock_wall_us() + again_ms * INT64_C(1000));
+            turn_wake(turn, clock_wall_us() + again_ms * INT64_C(1000));
         }
     }
     bool due = pod->volumes_due_us && clock_wall_us() >= pod->volumes_due_us;
@@ -238,11 +214,6 @@ static void refresh(struct turn *turn)
     if (pod->sandbox == POD_SANDBOX_READY && turn->object && !turn->gone &&
         (volumes || due || failed || !pod->volumes_ready))
         prepare_volumes(turn);
-}
-
-static bool deleting(const struct turn *turn)
-{
-    return turn->gone || kube_deleting(turn->object);
 }
 
 bool pod_container_changed(const struct kubelet_container *c, const json_t *object)
@@ -290,7 +261,7 @@ static bool take_orders(struct turn *turn)
     pthread_mutex_lock(&pod->lock);
     char *eviction mem_auto = pod->eviction;
     pod->eviction = NULL;
-    bool evicted = eviction && !pod->ended && !deleting(turn);
+    bool evicted = eviction && !pod->ended && !turn_deleting(turn);
     pod->clear = pod->clear || evicted;
     bool clear = pod->clear;
     pthread_mutex_unlock(&pod->lock);
@@ -308,7 +279,7 @@ static bool take_halt(struct turn *turn)
     struct kubelet_pod *pod = turn->pod;
     if (!shutdown_deadline_us(pod->kubelet, turn->object))
         return false;
-    if (!pod->ended && !deleting(turn) && any_running(pod) &&
+    if (!pod->ended && !turn_deleting(turn) && any_running(pod) &&
         restart_policy_of(turn->object) != POD_RESTART_ALWAYS) {
         pod->ended = true;
         end_pod(turn, EVENT_WARNING, "Terminated",
@@ -332,7 +303,7 @@ static void decide(struct turn *turn, struct pod_plan *plan)
     bool clear = take_orders(turn);
     bool halting = take_halt(turn);
     struct pod_plan_view view = {.restart = restart_policy_of(turn->object),
-                                 .deleting = deleting(turn),
+                                 .deleting = turn_deleting(turn),
                                  .ended = pod->ended,
                                  .clear = clear,
                                  .halting = halting,
@@ -351,7 +322,7 @@ static void decide(struct turn *turn, struct pod_plan *plan)
     if (plan->over && !view.deleting)
         pod->ended = true;
     if (plan->wake_us != INT64_MAX)
-        wake(turn, plan->wake_us);
+        turn_wake(turn, plan->wake_us);
 }
 
 /* Shows waiting containers as Kubernetes does: a failed pull turns into a back-off, a crash loop is told. */
@@ -363,7 +334,7 @@ static void report_waiting(struct turn *turn, const struct pod_plan *plan)
         struct kubelet_container *c = pod->containers[i];
         if (c->wait_reason && strcmp(c->wait_reason, "ErrImagePull") == 0) {
             if (now < c->pull_failed_us + PULL_ERROR_SHOWN_US) {
-                wake(turn, c->pull_failed_us + PULL_ERROR_SHOWN_US);
+                turn_wake(turn, c->pull_failed_us + PULL_ERROR_SHOWN_US);
                 continue;
             }
             const char *image = c->pull_failed;
@@ -382,111 +353,6 @@ static void report_waiting(struct turn *turn, const struct pod_plan *plan)
                             pod->namespace, pod->uid);
         }
     }
-}
-
-static void hash_status(uint8_t out[32], const json_t *status)
-{
-    struct buf text buf_auto = BUF_INIT;
-    json_dump_buf(&text, status);
-    crypto_generichash(out, 32, (const unsigned char *)text.data, text.len, NULL, 0);
-}
-
-/* When a pod that just came up may be told of: kubectl run attaches to a container with stdinOnce as soon as
- * it runs, and would miss what a short command has written by then. One that has ended meanwhile is told of
- * as ended, so that its log is read instead. 0: now. */
-static int64_t telling_us(const struct turn *turn)
-{
-    struct kubelet_pod *pod = turn->pod;
-    int64_t now = clock_wall_us();
-    if (strcmp(json_str_or_empty(turn->object, "status", "phase"), "Running") == 0)
-        return 0;
-    for (size_t i = 0; i < pod->container_count; i++) {
-        const struct kubelet_container *c = pod->containers[i];
-        int64_t until = c->now.started_us + ATTACH_US;
-        if (c->now.state == POD_STATE_RUNNING && until > now && until <= now + ATTACH_US &&
-            json_bool_at(pod_container_spec(turn->object, c), "stdinOnce"))
-            return until;
-    }
-    return 0;
-}
-
-/* The resource for whose lack the chain has refused a write; NULL: it failed for another reason. */
-static const char *lacking(const struct err *err)
-{
-    static const char words[] = "has not enough ";
-    const char *found = err->code == ERR_CONFLICT ? strstr(err->message, words) : NULL;
-    return found ? found + strlen(words) : NULL;
-}
-
-/* A size that was granted in a history that has lost may be refused when it is written again. */
-static void write_failed(struct turn *turn, const struct err *err)
-{
-    struct kubelet_pod *pod = turn->pod;
-    if (lacking(err)) {
-        if (!pod->resize.deferred) {
-            pod->resize.tried--; /* room that was left meanwhile has not woken it */
-            wake(turn, clock_wall_us() + SECOND);
-        }
-        pod_resize_withdraw(pod, turn->object, lacking(err));
-    } else if (err->code != ERR_NOT_FOUND && err->code != ERR_CONFLICT) {
-        log_warn("kubelet", "status of %s/%s: %s", pod->namespace, pod->name, err->message);
-        wake(turn, clock_wall_us() + SECOND * (1 + (pod->write_failures++ % 30)));
-    }
-}
-
-static json_t *status_now(const struct turn *turn, const struct pod_plan *plan)
-{
-    struct pod_status_context context = {
-        .object = turn->object, .over = plan->over, .deleting = deleting(turn), .now_us = clock_wall_us()};
-    pthread_mutex_lock(&turn->pod->lock);
-    json_t *status = pod_status(turn->pod, &context);
-    pthread_mutex_unlock(&turn->pod->lock);
-    return status;
-}
-
-static int patch_status(const struct kubelet_pod *pod, json_t *status, json_t **answer, struct err *err)
-{
-    json_auto_t *patch = json_pack("{s:{s:s}, s:O}", "metadata", "uid", pod->uid, "status", status);
-    return client_patch(pod->kubelet->client, &kube_pods, "status", pod->namespace, pod->name,
-                        CLIENT_PATCH_STRATEGIC, patch, answer, err);
-}
-
-/* Writes the status if it says something new. What a former kubelet has said of a pod's end stays: it knew
- * why, and the runtime forgets. Returns whether the API has the status now. */
-static bool write_status(struct turn *turn, const struct pod_plan *plan)
-{
-    struct kubelet_pod *pod = turn->pod;
-    struct err err;
-    uint8_t hash[32];
-    if (turn->gone || (pod->told && has_ended(turn->object)))
-        return false;
-    int64_t later_us = telling_us(turn);
-    if (later_us) {
-        wake(turn, later_us);
-        return false;
-    }
-    json_auto_t *status = status_now(turn, plan);
-    hash_status(hash, status);
-    bool shown = pod_status_covered(json_object_get(turn->object, "status"), status);
-    bool written = memcmp(hash, pod->status_hash, sizeof(hash)) == 0;
-    /* What was written comes back by the watch. If it does not, another writer or another history won. */
-    int64_t left_us = written ? pod->status_until_us - clock_mono_us() : 0;
-    if (!shown && left_us > 0)
-        wake(turn, clock_wall_us() + left_us);
-    if (shown || left_us > 0)
-        return true;
-    json_t *answer = NULL;
-    int rc = patch_status(pod, status, &answer, &err);
-    if (rc == 0) {
-        memcpy(pod->status_hash, hash, sizeof(hash));
-        pod->status_until_us = clock_mono_us() + 2 * SECOND;
-        pod->write_failures = 0;
-        json_decref(turn->object);
-        turn->object = answer;
-    } else {
-        write_failed(turn, &err);
-    }
-    return rc == 0;
 }
 
 static int64_t kill_grace(const struct turn *turn)
@@ -537,7 +403,7 @@ static void finish(struct turn *turn)
     int rc = client_delete(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, options, &err);
     if (rc && rc != ERR_NOT_FOUND && rc != ERR_CONFLICT) {
         log_warn("kubelet", "delete %s/%s: %s", pod->namespace, pod->name, err.message);
-        wake(turn, clock_wall_us() + SECOND);
+        turn_wake(turn, clock_wall_us() + SECOND);
     }
 }
 
@@ -568,7 +434,7 @@ static bool act(struct turn *turn, const struct pod_action *action)
     case POD_ACTION_STOP_SANDBOX:
         if (k->rt->ops->stop_sandbox(k->rt, pod->sandbox_id, &err) && err.code != ERR_NOT_FOUND) {
             log_warn("kubelet", "stop sandbox of %s/%s: %s", pod->namespace, pod->name, err.message);
-            wake(turn, clock_wall_us() + 2 * SECOND);
+            turn_wake(turn, clock_wall_us() + 2 * SECOND);
             return false;
         }
         pod->sandbox = POD_SANDBOX_NOT_READY;
@@ -576,7 +442,7 @@ static bool act(struct turn *turn, const struct pod_action *action)
     case POD_ACTION_REMOVE:
         pod->removed = pod_remove_all(pod, turn->object) == 0;
         if (!pod->removed)
-            wake(turn, clock_wall_us() + 2 * SECOND);
+            turn_wake(turn, clock_wall_us() + 2 * SECOND);
         return pod->removed;
     case POD_ACTION_FINISH:
         finish(turn);
@@ -622,7 +488,7 @@ static bool read_anew(struct turn *turn)
     struct err err;
     if (!client_settled(client) || client_get(client, &kube_pods, pod->namespace, pod->name, &object, &err) ||
         strcmp(kube_uid(object), pod->uid) != 0) {
-        wake(turn, clock_wall_us() + SECOND);
+        turn_wake(turn, clock_wall_us() + SECOND);
         return false;
     }
     json_decref(turn->object);
@@ -635,7 +501,7 @@ static bool try_resize(struct turn *turn, const struct pod_plan *plan)
     struct kubelet_pod *pod = turn->pod;
     if (!pod_resize_propose(pod, turn->object))
         return false;
-    if (!write_status(turn, plan)) {
+    if (!turn_tell(turn, plan)) {
         pod_resize_withdraw(pod, turn->object, NULL);
         return false;
     }
@@ -672,7 +538,7 @@ static void release_volumes(struct turn *turn)
         return;
     }
     log_warn("kubelet", "volumes of %s/%s: %s", pod->namespace, pod->name, err.message);
-    wake(turn, retry_time_us(++pod->volume_failures, SECOND, 120 * SECOND));
+    turn_wake(turn, retry_time_us(++pod->volume_failures, SECOND, 120 * SECOND));
 }
 
 static void release_devices(struct turn *turn)
@@ -683,7 +549,7 @@ static void release_devices(struct turn *turn)
     if (!dra_release(pod->kubelet->dra, pod->uid, &err))
         return;
     log_warn("kubelet", "devices of %s/%s: %s", pod->namespace, pod->name, err.message);
-    wake(turn, retry_time_us(++pod->claim_failures, SECOND, 120 * SECOND));
+    turn_wake(turn, retry_time_us(++pod->claim_failures, SECOND, 120 * SECOND));
 }
 
 /* Whether a container that was stopped for its new image starts now. As in Kubernetes, the pod is told of
@@ -700,43 +566,19 @@ static bool replaces_container(const struct turn *turn, const struct pod_plan *p
     return false;
 }
 
-struct first_status {
-    struct task task;
-    const struct kubelet_pod *pod;
-    json_t *status, *answer;
-};
-
-static int64_t write_first_status(struct task *task)
-{
-    struct first_status *first = (struct first_status *)task;
-    struct err err;
-    patch_status(first->pod, first->status, &first->answer, &err); /* the next one says it all, too */
-    return POOL_NEVER;
-}
-
 static bool is_first_sandbox(const struct turn *turn, const struct pod_plan *plan)
 {
     return plan->action_count == 1 && plan->actions[0].type == POD_ACTION_CREATE_SANDBOX &&
            !json_str(turn->object, "status", "startTime");
 }
 
-/* The status with the address follows so soon that the one before is worth a write to every node's disk only
- * when it does not. */
 static bool make_first_sandbox(struct turn *turn, const struct pod_plan *plan)
 {
-    struct pool *pool = turn->pod->kubelet->pool;
-    struct first_status first = {.pod = turn->pod, .status = status_now(turn, plan)};
-    task_init(&first.task, write_first_status, NULL);
-    pool_schedule(pool, &first.task, clock_mono_us() + SILENCE_US);
+    struct late_status *late = turn_tell_if_late(turn, plan);
     bool made = act(turn, &plan->actions[0]);
-    pool_cancel(pool, &first.task);
-    json_decref(first.status);
-    if (first.answer) {
-        json_decref(turn->object);
-        turn->object = first.answer;
-    }
+    turn_end_late(turn, late);
     if (!made)
-        write_status(turn, plan);
+        turn_tell(turn, plan);
     return made;
 }
 
@@ -747,12 +589,12 @@ static bool carry_out(struct turn *turn, const struct pod_plan *plan)
         return make_first_sandbox(turn, plan);
     bool tell_later = replaces_container(turn, plan);
     if (!tell_later && !(turn->pod->removed && plan->action_count))
-        write_status(turn, plan);
+        turn_tell(turn, plan);
     bool go_on = plan->action_count > 0;
     for (size_t i = 0; i < plan->action_count && go_on; i++)
         go_on = act(turn, &plan->actions[i]);
     if (tell_later && !go_on)
-        write_status(turn, plan);
+        turn_tell(turn, plan);
     return go_on;
 }
 
@@ -760,15 +602,15 @@ static void run_rounds(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
     struct pod_plan plan;
-    if (deleting(turn))
+    if (turn_deleting(turn))
         hurry_kills(turn);
     else if (is_done(turn, pod_admit(pod, turn->object)))
-        wake(turn, dra_check(pod, turn->object));
+        turn_wake(turn, dra_check(pod, turn->object));
     else
         return;
     for (int round = 0; round < ROUNDS_MAX && !pod->kubelet->stopping; round++) {
         refresh(turn);
-        wake(turn, pod_resize_apply(pod, turn->object));
+        turn_wake(turn, pod_resize_apply(pod, turn->object));
         decide(turn, &plan);
         if (plan.over && !any_running(pod)) /* before the status lets the scheduler give them away */
             release_devices(turn);
@@ -778,7 +620,7 @@ static void run_rounds(struct turn *turn)
         if (!carry_out(turn, &plan))
             return;
     }
-    wake(turn, clock_wall_us());
+    turn_wake(turn, clock_wall_us());
 }
 
 /* Finds out whether a pod whose object vanished is gone. *again_us: when to look (again); 0: no need to. */
@@ -835,26 +677,26 @@ int64_t pod_sync(struct task *task)
     if (!turn.object)
         return turn.gone ? remove_orphan(pod) : look_us ? look_us : POOL_NEVER;
     if (look_us)
-        wake(&turn, clock_wall_us() + look_us - clock_mono_us());
+        turn_wake(&turn, clock_wall_us() + look_us - clock_mono_us());
     if (!pod->containers)
         first_turn(&turn);
     else
         pod_containers_add(pod, turn.object);
-    enum move_verdict verdict = move_advance(pod, turn.object, deleting(&turn), &turn.wake_us);
+    enum move_verdict verdict = move_advance(pod, turn.object, turn_deleting(&turn), &turn.wake_us);
     if (verdict == MOVE_RUN) {
         run_rounds(&turn);
         release_volumes(&turn);
         move_notice(pod, turn.object, &turn.wake_us);
     }
     /* Nobody refreshes its volumes then. */
-    bool over = verdict != MOVE_RUN || deleting(&turn) || pod->sandbox != POD_SANDBOX_READY;
+    bool over = verdict != MOVE_RUN || turn_deleting(&turn) || pod->sandbox != POD_SANDBOX_READY;
     json_decref(turn.object);
     if (verdict == MOVE_FORGET || (turn.gone && pod->removed)) {
         kubelet_pod_unlink(pod->kubelet, pod);
         return POOL_RELEASE;
     }
     if (pod->volumes_due_us && !over)
-        wake(&turn, pod->volumes_due_us);
+        turn_wake(&turn, pod->volumes_due_us);
     if (turn.wake_us == INT64_MAX)
         return POOL_NEVER;
     int64_t delay = turn.wake_us - clock_wall_us();

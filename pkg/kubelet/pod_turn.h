@@ -1,0 +1,34 @@
+/* What one turn of a pod's task works with (pod_sync.c), and how it tells the API (pod_tell.c). */
+#ifndef KATENA_KUBELET_POD_TURN_H
+#define KATENA_KUBELET_POD_TURN_H
+
+#include "client/kube.h"
+#include "kubelet/kubelet_internal.h"
+
+struct turn {
+    struct kubelet_pod *pod;
+    json_t *object; /* a reference of its own; a write puts its answer here */
+    bool gone;
+    int64_t wake_us; /* wall clock */
+};
+
+static inline void turn_wake(struct turn *turn, int64_t at_us)
+{
+    if (at_us < turn->wake_us)
+        turn->wake_us = at_us;
+}
+
+static inline bool turn_deleting(const struct turn *turn)
+{
+    return turn->gone || kube_deleting(turn->object);
+}
+
+/* Writes the status if it says something new. Returns whether the API has it now. */
+bool turn_tell(struct turn *turn, const struct pod_plan *plan);
+
+/* For a status that the next follows so soon that it is worth a write to every node's disk only when that one
+ * does not: another thread writes it in a while, unless turn_end_late comes first. That frees it. */
+struct late_status *turn_tell_if_late(const struct turn *turn, const struct pod_plan *plan);
+void turn_end_late(struct turn *turn, struct late_status *late);
+
+#endif
