@@ -333,6 +333,6 @@ int64_t conn_tick(struct conn *conn, int64_t now_us)
     if (connecting)
         conn_close(conn, "no answer");
     else
-        conn_close(conn, "the handshake took longer than %d s", HANDSHAKE_US / 1000000);
+        conn_close(conn, "the handshake took longer than %d s", (int)((now_us - conn->created_us) / 1000000));
     return INT64_MAX;
 }

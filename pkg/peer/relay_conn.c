@@ -11,6 +11,8 @@
 #include <stdio.h>
 
 #define RECORD_MAX (TUNNEL_PAYLOAD_MAX - 32) /* with what TLS adds, one frame */
+/* Both steps of a direct connection, over a way that is twice as long. */
+#define RELAYED_HANDSHAKE_US (4 * (int64_t)HANDSHAKE_US)
 
 static void say(const struct relay *relay, enum tunnel_type type, const uint8_t *bytes, size_t len)
 {
@@ -93,7 +95,7 @@ void relay_conn_open(struct conn *hub, const uint8_t key[PEER_KEY_SIZE], uint64_
     snprintf(conn->remote, sizeof(conn->remote), "relay %.253s", contact_label(hub->contact));
     conn->fd = conn->accepted_fd = -1;
     conn->reached = true;
-    conn->deadline_us += HANDSHAKE_US; /* the way is twice as long */
+    conn->deadline_us = conn->created_us + RELAYED_HANDSHAKE_US;
     conn->relay = mem_alloc(sizeof(*conn->relay));
     *conn->relay = (struct relay){.hub = hub, .stream = stream, .tls = tls};
     memcpy(conn->relay->key, key, PEER_KEY_SIZE);
