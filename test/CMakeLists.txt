@@ -40,7 +40,7 @@ endforeach()
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node)_|integration_webhooks)")
+  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node)_|unit_cri_grpc|integration_webhooks)")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
 

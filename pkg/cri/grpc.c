@@ -1,33 +1,23 @@
-/*
- * gRPC by libcurl. Each call connects anew: libcurl 7.88 (Debian 12) fails with "Error in the HTTP2 framing
- * layer" when it uses an HTTP/2 prior-knowledge connection for a second request (repaired in 8.0). On a Unix
- * socket a connection costs some hundred microseconds, against milliseconds for what the calls do.
- */
+/* See grpc.h. */
 #include "cri/grpc.h"
 
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cri/h2.h"
 
-#include <curl/curl.h>
 #include <pthread.h>
-#include <stdatomic.h>
 #include <stdio.h>
-#include <strings.h>
-#include <sys/socket.h>
-#include <unistd.h>
+#include <string.h>
+#include <sys/queue.h>
 
-struct grpc_channel {
-    char *address;
-    atomic_bool aborted;
-    pthread_mutex_t lock;
-    struct exchange *active; /* calls in progress, under lock */
-};
+#define TICK_US INT64_C(1000000)
+/* A new connection costs both sides more than most calls do. */
+#define IDLE_MAX 8
 
 struct exchange {
-    struct grpc_channel *channel;
-    struct exchange *next;
-    int fd; /* of its connection; -1: none yet */
+    LIST_ENTRY(exchange) link;
+    struct h2 *h2;
     struct buf body;
     int grpc_status; /* -1 until seen */
     char message[512];
@@ -35,8 +25,18 @@ struct exchange {
     void *arg;
     bool stopped;
     bool bad_frame;
-    int64_t last_tick_us;
 };
+
+struct grpc_channel {
+    char *address;
+    pthread_mutex_t lock; /* everything below */
+    bool aborted;
+    LIST_HEAD(, exchange) active;
+    struct h2 *idle[IDLE_MAX];
+    size_t idle_count;
+};
+
+/* ---- connections ---- */
 
 struct grpc_channel *grpc_open(const char *address)
 {
@@ -48,6 +48,8 @@ struct grpc_channel *grpc_open(const char *address)
 
 void grpc_close(struct grpc_channel *channel)
 {
+    while (channel->idle_count)
+        h2_close(channel->idle[--channel->idle_count]);
     pthread_mutex_destroy(&channel->lock);
     free(channel->address);
     free(channel);
@@ -57,11 +59,44 @@ void grpc_abort(struct grpc_channel *channel)
 {
     pthread_mutex_lock(&channel->lock);
     channel->aborted = true;
-    for (struct exchange *x = channel->active; x; x = x->next)
-        if (x->fd >= 0)
-            shutdown(x->fd, SHUT_RDWR);
+    for (struct exchange *x = LIST_FIRST(&channel->active); x; x = LIST_NEXT(x, link))
+        h2_interrupt(x->h2);
     pthread_mutex_unlock(&channel->lock);
 }
+
+/* Gives an exchange its connection. Nothing here waits. */
+static int enlist(struct grpc_channel *channel, struct exchange *x, struct err *err)
+{
+    pthread_mutex_lock(&channel->lock);
+    int rc = channel->aborted ? err_set(err, ERR_UNAVAILABLE, "the call was aborted") : 0;
+    while (!rc && !x->h2 && channel->idle_count) {
+        struct h2 *h2 = channel->idle[--channel->idle_count];
+        if (h2_is_ready(h2))
+            x->h2 = h2;
+        else
+            h2_close(h2);
+    }
+    if (!rc && !x->h2)
+        rc = h2_open(&x->h2, channel->address, err);
+    if (!rc)
+        LIST_INSERT_HEAD(&channel->active, x, link);
+    pthread_mutex_unlock(&channel->lock);
+    return rc;
+}
+
+/* To close the connection of a call that has not ended is what tells the server. */
+static void dismiss(struct grpc_channel *channel, struct exchange *x)
+{
+    pthread_mutex_lock(&channel->lock);
+    LIST_REMOVE(x, link);
+    if (channel->idle_count < IDLE_MAX && h2_has_ended(x->h2) && h2_is_ready(x->h2))
+        channel->idle[channel->idle_count++] = x->h2;
+    else
+        h2_close(x->h2);
+    pthread_mutex_unlock(&channel->lock);
+}
+
+/* ---- the answer ---- */
 
 long grpc_frame_length(const void *data, size_t len)
 {
@@ -74,33 +109,19 @@ long grpc_frame_length(const void *data, size_t len)
     return len - 5 < size ? 0 : (long)size + 5;
 }
 
-/* Hands whole messages of a stream to its callback. */
-static bool stream_deliver(struct exchange *x)
-{
-    for (;;) {
-        long n = grpc_frame_length(x->body.data, x->body.len);
-        if (n < 0)
-            x->bad_frame = true;
-        if (n <= 0)
-            return n == 0;
-        if (!x->fn(x->arg, x->body.data + 5, (size_t)n - 5)) {
-            x->stopped = true;
-            return false;
-        }
-        buf_consume(&x->body, (size_t)n);
-    }
-}
-
-static size_t on_body(char *data, size_t size, size_t n, void *arg)
+/* A stream's callback gets each message when it is whole. */
+static void on_body(void *arg, const void *data, size_t len)
 {
     struct exchange *x = arg;
-    size_t len = size * n;
-    if (x->body.len + len > GRPC_MESSAGE_MAX + 5)
-        return 0;
+    if (x->stopped || x->bad_frame)
+        return;
     buf_append(&x->body, data, len);
-    if (x->fn && !stream_deliver(x))
-        return 0;
-    return len;
+    long n = grpc_frame_length(x->body.data, x->body.len);
+    for (; x->fn && n > 0 && !x->stopped; n = grpc_frame_length(x->body.data, x->body.len)) {
+        x->stopped = !x->fn(x->arg, x->body.data + 5, (size_t)n - 5);
+        buf_consume(&x->body, (size_t)n);
+    }
+    x->bad_frame = n < 0 || x->body.len > GRPC_MESSAGE_MAX + 5;
 }
 
 /* grpc-message is percent-encoded UTF-8. */
@@ -119,69 +140,13 @@ static void percent_decode(char *out, size_t max, const char *in, size_t len)
     out[o] = '\0';
 }
 
-static size_t on_header(char *data, size_t size, size_t n, void *arg)
+static void on_header(void *arg, const char *name, const char *value)
 {
     struct exchange *x = arg;
-    size_t len = size * n;
-    size_t text = len;
-    while (text > 0 && (data[text - 1] == '\r' || data[text - 1] == '\n'))
-        text--;
-    if (text > 13 && strncasecmp(data, "grpc-status: ", 13) == 0)
-        x->grpc_status = (int)strtol(data + 13, NULL, 10);
-    else if (text > 14 && strncasecmp(data, "grpc-message: ", 14) == 0)
-        percent_decode(x->message, sizeof(x->message), data + 14, text - 14);
-    return len;
-}
-
-static int on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
-{
-    (void)a, (void)b, (void)c, (void)d;
-    struct exchange *x = arg;
-    int64_t now = clock_mono_us();
-    if (x->channel->aborted)
-        return 1;
-    if (!x->fn)
-        return 0;
-    if (now - x->last_tick_us < 1000000)
-        return 0;
-    x->last_tick_us = now;
-    if (x->fn(x->arg, NULL, 0))
-        return 0;
-    x->stopped = true;
-    return 1;
-}
-
-/* An exchange is known to grpc_abort while it has a connection. */
-static curl_socket_t on_open(void *arg, curlsocktype purpose, struct curl_sockaddr *address)
-{
-    struct exchange *x = arg;
-    (void)purpose;
-    int fd = socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-    pthread_mutex_lock(&x->channel->lock);
-    x->fd = fd;
-    pthread_mutex_unlock(&x->channel->lock);
-    return fd < 0 ? CURL_SOCKET_BAD : fd;
-}
-
-static int on_close(void *arg, curl_socket_t fd)
-{
-    struct exchange *x = arg;
-    pthread_mutex_lock(&x->channel->lock);
-    x->fd = -1;
-    pthread_mutex_unlock(&x->channel->lock);
-    return close(fd);
-}
-
-static void exchange_enlist(struct exchange *x, bool on)
-{
-    pthread_mutex_lock(&x->channel->lock);
-    struct exchange **at = &x->channel->active;
-    while (!on && *at != x)
-        at = &(*at)->next;
-    if (on)
-        x->next = *at;
-    *at = on ? x : x->next;
-    pthread_mutex_unlock(&x->channel->lock);
+    if (!strcmp(name, "grpc-status"))
+        x->grpc_status = (int)strtol(value, NULL, 10);
+    else if (!strcmp(name, "grpc-message"))
+        percent_decode(x->message, sizeof(x->message), value, strlen(value));
 }
 
 /* The codes of grpc-status that say something to our callers. */
@@ -203,6 +168,8 @@ static int status_code(int grpc_status)
     }
 }
 
+/* ---- a call ---- */
+
 static void pack_frame(struct buf *out, const ProtobufCMessage *request)
 {
     size_t size = protobuf_c_message_get_packed_size(request);
@@ -213,21 +180,26 @@ static void pack_frame(struct buf *out, const ProtobufCMessage *request)
     out->len += size;
 }
 
-static int transfer_error(CURLcode code, const struct exchange *x, const char *method, const char *detail,
-                          struct err *err)
+/* Until the answer has ended, or a stream's callback has had enough. */
+static int await(struct exchange *x, int64_t deadline_us, struct err *err)
 {
-    if (x->stopped)
-        return 0;
-    if (x->bad_frame)
-        return err_set(err, ERR_CORRUPT, "%s: malformed answer", method);
-    if (code == CURLE_OPERATION_TIMEDOUT)
-        return err_set(err, ERR_TIMEOUT, "%s: no answer in time", method);
-    if (code != CURLE_OK)
-        return err_set(err, ERR_UNAVAILABLE, "%s: %s", method, *detail ? detail : curl_easy_strerror(code));
-    if (x->grpc_status > 0)
-        return err_set(err, status_code(x->grpc_status), "%s", x->message);
-    if (x->grpc_status < 0)
-        return err_set(err, ERR_UNAVAILABLE, "%s: the answer has no grpc-status", method);
+    int64_t tick_us = 0;
+    while (!h2_has_ended(x->h2) && !x->stopped) {
+        int rc = h2_advance(x->h2, tick_us < deadline_us ? tick_us : deadline_us, err);
+        if (x->stopped)
+            break;
+        if (x->bad_frame)
+            return err_set(err, ERR_CORRUPT, "malformed answer");
+        if (rc || h2_has_ended(x->h2))
+            return rc;
+        int64_t now_us = clock_mono_us();
+        if (now_us >= deadline_us)
+            return err_set(err, ERR_TIMEOUT, "no answer in time");
+        if (now_us >= tick_us) {
+            tick_us = now_us + TICK_US;
+            x->stopped = x->fn && !x->fn(x->arg, NULL, 0);
+        }
+    }
     return 0;
 }
 
@@ -235,58 +207,35 @@ static int transfer_error(CURLcode code, const struct exchange *x, const char *m
 static int transfer(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
                     int64_t timeout_ms, struct exchange *x, struct err *err)
 {
-    bool local = *channel->address == '/';
-    char url[512];
-    char detail[CURL_ERROR_SIZE] = "";
+    static const char agent[] = "katena/" KATENA_VERSION;
+    static const char *const headers[] = {"containerd-namespace", "k8s.io", "content-type",
+                                          "application/grpc",     "te",     "trailers",
+                                          "user-agent",           agent,    NULL};
+    bool containerd = !strncmp(method, GRPC_CONTAINERD, strlen(GRPC_CONTAINERD));
     struct buf frame buf_auto = BUF_INIT;
+    struct err why;
     pack_frame(&frame, request);
-    snprintf(url, sizeof(url), "http://%s%s", local ? "localhost" : channel->address, method);
-    struct curl_slist *headers = curl_slist_append(NULL, "content-type: application/grpc");
-    headers = curl_slist_append(headers, "te: trailers");
-    if (!strncmp(method, GRPC_CONTAINERD, strlen(GRPC_CONTAINERD)))
-        headers = curl_slist_append(headers, "containerd-namespace: k8s.io");
-    headers = curl_slist_append(headers, "user-agent: katena/" KATENA_VERSION);
-
-    CURL *curl = curl_easy_init();
-    if (local)
-        curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, channel->address);
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE);
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(curl, CURLOPT_POST, 1L);
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)frame.len);
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, frame.data);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, x);
-    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header);
-    curl_easy_setopt(curl, CURLOPT_HEADERDATA, x);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, detail);
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    if (timeout_ms > 0)
-        curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
-    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
-    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, x);
-    curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, on_open);
-    curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, x);
-    curl_easy_setopt(curl, CURLOPT_CLOSESOCKETFUNCTION, on_close);
-    curl_easy_setopt(curl, CURLOPT_CLOSESOCKETDATA, x);
-    exchange_enlist(x, true);
-    CURLcode code = channel->aborted ? CURLE_ABORTED_BY_CALLBACK : curl_easy_perform(curl);
-    int rc = transfer_error(code, x, method, detail, err);
-    curl_slist_free_all(headers);
-    curl_easy_cleanup(curl);
-    exchange_enlist(x, false);
-    return rc;
+    const struct h2_post post = {
+        method, containerd ? headers : headers + 2, frame.data, frame.len, on_header, on_body, x};
+    int rc = enlist(channel, x, &why);
+    if (!rc) {
+        h2_begin(x->h2, &post);
+        rc = await(x, timeout_ms > 0 ? clock_mono_us() + timeout_ms * 1000 : INT64_MAX, &why);
+        dismiss(channel, x);
+    }
+    if (rc)
+        return err_set(err, rc, "%s: %s", method, why.message);
+    if (x->stopped || x->grpc_status == 0)
+        return 0;
+    return x->grpc_status > 0 ? err_set(err, status_code(x->grpc_status), "%s", x->message)
+                              : err_set(err, ERR_UNAVAILABLE, "%s: the answer has no grpc-status", method);
 }
 
 int grpc_call(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
               const ProtobufCMessageDescriptor *response_type, int64_t timeout_ms, ProtobufCMessage **out,
               struct err *err)
 {
-    struct exchange x = {.channel = channel, .fd = -1, .grpc_status = -1};
+    struct exchange x = {.grpc_status = -1};
     int rc = transfer(channel, method, request, timeout_ms, &x, err);
     if (rc == 0 && out) {
         long n = grpc_frame_length(x.body.data, x.body.len);
@@ -303,7 +252,7 @@ int grpc_call(struct grpc_channel *channel, const char *method, const ProtobufCM
 int grpc_stream(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
                 grpc_stream_fn fn, void *arg, struct err *err)
 {
-    struct exchange x = {.channel = channel, .fd = -1, .grpc_status = -1, .fn = fn, .arg = arg};
+    struct exchange x = {.grpc_status = -1, .fn = fn, .arg = arg};
     int rc = transfer(channel, method, request, 0, &x, err);
     if (rc == 0 && !x.stopped)
         rc = err_set(err, ERR_UNAVAILABLE, "%s: the stream ended", method);

@@ -1,10 +1,10 @@
 /*
- * gRPC over HTTP/2 without TLS on a Unix socket or TCP, by libcurl: unary calls and server streams.
+ * gRPC over HTTP/2 without TLS on a Unix socket or TCP (h2.h): unary calls and server streams.
  * The frame: one byte 0 (not compressed), the length as 4 bytes big-endian, the message
  * (gRPC over HTTP2, "Length-Prefixed-Message"); the outcome comes in the trailers grpc-status and
  * grpc-message.
  *
- * Threads: any; each call has a connection of its own.
+ * Threads: any; each call has a connection to itself, which the channel keeps for later ones.
  */
 #ifndef KATENA_CRI_GRPC_H
 #define KATENA_CRI_GRPC_H
@@ -19,7 +19,7 @@
 
 struct grpc_channel;
 
-/* address: the path of a Unix socket, or "HOST:PORT". */
+/* address: the path of a Unix socket, or "ADDRESS:PORT". */
 struct grpc_channel *grpc_open(const char *address);
 void grpc_close(struct grpc_channel *channel); /* no call may be in progress */
 

@@ -6,9 +6,7 @@
 #include "codec/json.h"
 #include "cri/grpc.h"
 
-#include <curl/curl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <stdatomic.h>
 
 #define RUNTIME "/runtime.v1.RuntimeService/"
@@ -418,15 +416,8 @@ static const struct cri_ops client_ops = {
     .watch_exits = rt_watch_exits,
 };
 
-static void curl_init(void)
-{
-    curl_global_init(CURL_GLOBAL_DEFAULT);
-}
-
 struct cri_runtime *cri_connect(const char *socket_path)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, curl_init);
     struct client *client = mem_zalloc(sizeof(*client));
     client->runtime.ops = &client_ops;
     client->channel = grpc_open(socket_path);
