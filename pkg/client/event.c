@@ -19,6 +19,9 @@
 
 #define EVENT_QUEUE_MAX 1000
 #define EVENT_BATCH_MAX 64
+/* Normal events come in runs, as when pods start. They wait so long after a write, to share the next block.
+ */
+#define EVENT_PAUSE_US 250000
 
 struct event_item {
     struct event_item *next;
@@ -37,9 +40,10 @@ struct event_recorder {
     pthread_t thread;
     pthread_mutex_t lock; /* everything below */
     pthread_cond_t wake;  /* something to write, or the end */
-    pthread_cond_t idle;  /* everything is written */
+    pthread_cond_t idle;  /* something is written */
     struct event_item *first, **last;
     size_t queued; /* with those that are being written */
+    bool urgent;   /* one of them is not to wait */
     bool started, stopping;
 };
 
@@ -166,27 +170,37 @@ static void write_items(struct event_recorder *r, struct event_item **items, siz
         item_free(items[i]);
 }
 
+/* The lock is held. */
+static void gather(struct event_recorder *r, int64_t until_us)
+{
+    const struct timespec until = {.tv_sec = until_us / 1000000, .tv_nsec = until_us % 1000000 * 1000};
+    while (!r->stopping && !r->first)
+        pthread_cond_wait(&r->wake, &r->lock);
+    while (!r->stopping && !r->urgent && clock_mono_us() < until_us)
+        pthread_cond_clockwait(&r->wake, &r->lock, CLOCK_MONOTONIC, &until);
+}
+
 static void *event_thread(void *arg)
 {
     struct event_recorder *r = arg;
     pthread_mutex_lock(&r->lock);
-    for (;;) {
-        while (!r->first && !r->stopping)
-            pthread_cond_wait(&r->wake, &r->lock);
+    for (int64_t until_us = 0;; until_us = clock_mono_us() + EVENT_PAUSE_US) {
+        gather(r, until_us);
         struct event_item *items[EVENT_BATCH_MAX];
         size_t count = 0;
         for (; r->first && count < EVENT_BATCH_MAX; r->first = r->first->next)
             items[count++] = r->first;
         if (!count)
             break;
-        if (!r->first)
+        if (!r->first) {
             r->last = &r->first;
+            r->urgent = false;
+        }
         pthread_mutex_unlock(&r->lock);
         write_items(r, items, count);
         pthread_mutex_lock(&r->lock);
         r->queued -= count;
-        if (r->queued == 0)
-            pthread_cond_broadcast(&r->idle);
+        pthread_cond_broadcast(&r->idle);
     }
     pthread_mutex_unlock(&r->lock);
     return NULL;
@@ -243,8 +257,11 @@ void event_recorder_free(struct event_recorder *r)
 void event_recorder_flush(struct event_recorder *r)
 {
     pthread_mutex_lock(&r->lock);
-    while (r->queued)
+    while (r->queued) {
+        r->urgent = r->first != NULL;
+        pthread_cond_signal(&r->wake);
         pthread_cond_wait(&r->idle, &r->lock);
+    }
     pthread_mutex_unlock(&r->lock);
 }
 
@@ -296,8 +313,9 @@ static void event_queue(struct event_recorder *r, json_t *involved, const char *
             event_start(r);
         *r->last = item;
         r->last = &item->next;
-        r->queued++;
-        pthread_cond_signal(&r->wake);
+        r->urgent |= ++r->queued >= EVENT_BATCH_MAX || !strcmp(type, EVENT_WARNING);
+        if (r->urgent || r->first == item)
+            pthread_cond_signal(&r->wake);
     }
     pthread_mutex_unlock(&r->lock);
     if (!room)

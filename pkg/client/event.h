@@ -2,10 +2,10 @@
  * Events (core/v1): what a component tells users about an object, as `kubectl describe` shows it.
  *
  * Recording never blocks and never fails: the text goes into a bounded queue, and one thread per recorder
- * writes all that has gathered at once. It folds and limits as client-go does: an equal event within the
- * cache raises the count of the one that is there; more than ten that differ only in their message within ten
- * minutes are combined; and one object gets at most 25 events at once and then one per five minutes. The
- * thread sleeps while there is nothing to write.
+ * writes all that has gathered at once: a warning without delay, others at most four times a second. It folds
+ * and limits as client-go does: an equal event within the cache raises the count of the one that is there;
+ * more than ten that differ only in their message within ten minutes are combined; and one object gets at
+ * most 25 events at once and then one per five minutes. The thread sleeps while there is nothing to write.
  */
 #ifndef KATENA_CLIENT_EVENT_H
 #define KATENA_CLIENT_EVENT_H
