@@ -172,7 +172,7 @@ net_acting() {
 net_spawn_member() {
     local i=$1
     shift
-    if [ "$i" != 1 ] && [ ! -e "$(net_dir "$i")/chain" ]; then
+    if [ "$i" != 1 ] && [ -z "$(ls -A "$(net_dir "$i")/chain" 2>/dev/null)" ]; then
         local token
         token=$("$KATENA" token create --data-dir "$(net_dir 1)" | tail -1)
         set -- --join https://10.99.0.1:6443 --token "$token" "$@"

@@ -19,8 +19,9 @@ struct components_options {
     struct neighbours *neighbours;
     struct blobs *blobs;
     const char *data_dir, *node_name;
-    /* A new object with the nodes of the chain, this one too: {NAME: {"live", "votes", "serves": true or
-     * false}}. Any thread. */
+    /* A new object with the nodes of the chain, this one too: {NAME: {"live", "givenUp", "votes", "serves":
+     * true or false}}. This one is always live; it has given up while the others count it as down. Any
+     * thread. */
     json_t *(*nodes)(void *arg);
     /* A new object with which another process can ask the nodes of an array for some minutes: "ca", "cert",
      * "key", "addresses" by their names, and the "path" before a service's name. NULL: it can't. Any thread.

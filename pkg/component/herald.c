@@ -17,8 +17,9 @@ struct post {
     char *uid, *path; /* NULL: it has no volume for the file */
     char key[KUBE_KEY_MAX], holder[LEASE_HOLDER_MAX];
     int64_t term;
-    bool present, chosen, strict;
-    int64_t until_us; /* it leads so long; 0: it does not */
+    bool present, strict;
+    bool named, chosen; /* as the leader by its network; and this node goes by that */
+    int64_t until_us;   /* it leads so long; 0: it does not */
     struct guard guard;
     int64_t farewell_due_us; /* the guard needs a new one then, … */
     size_t farewell_live;    /* … or when another number of nodes is live */
@@ -55,14 +56,14 @@ static int read_posts(struct components *c, struct err *err)
         return rc;
     plan_sort(networks);
     for (struct post *post = c->posts; post; post = post->next)
-        post->present = post->chosen = false;
+        post->present = post->named = false;
     for (size_t i = 0; i < json_array_size(pods); i++) {
         const json_t *pod = json_array_get(pods, i), *network = network_of(networks, pod);
         if (!network || !kube_pod_active(pod))
             continue;
         struct post *post = post_of(c, pod);
         post->present = true;
-        post->chosen = !strcmp(network_leader_uid(network), post->uid) && !components_check_term(c, network);
+        post->named = !strcmp(network_leader_uid(network), post->uid) && !components_check_term(c, network);
         post->strict = network_is_strict(network);
         post->term = json_int_or(0, network, "status", "term");
         kube_key(post->key, network);
@@ -155,6 +156,19 @@ static void publish(struct components *c, const json_t *nodes)
     pthread_mutex_unlock(&c->lock);
 }
 
+/* A node whose disk takes no blocks would never hear that the others have chosen anew. */
+static bool gives_way(const struct components *c, json_t *nodes)
+{
+    const char *name;
+    json_t *node;
+    bool others = false;
+    json_object_foreach(nodes, name, node)
+    {
+        others |= json_bool_at(node, "live") && strcmp(name, c->o.node_name) != 0;
+    }
+    return others && json_bool_at(nodes, c->o.node_name, "givenUp");
+}
+
 int64_t herald_pass(void *arg)
 {
     struct components *c = arg;
@@ -165,7 +179,9 @@ int64_t herald_pass(void *arg)
         plan_due(&time, time.now_us + SECOND_US / 10);
     }
     json_auto_t *nodes = c->o.nodes(c->o.arg);
+    bool aside = gives_way(c, nodes);
     for (struct post *post = c->posts; post; post = post->next) {
+        post->chosen = post->named && !aside;
         post->until_us = !post->chosen  ? 0
                          : post->strict ? lease_until(c, post->key, post->holder, nodes)
                                         : INT64_MAX;

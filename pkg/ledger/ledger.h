@@ -230,6 +230,7 @@ struct ledger_validator {
     char name[254];
     uint8_t key[TX_KEY_SIZE];
     bool self, acting, live, producer, equivocated;
+    bool given_up; /* it is this node, and has told the others to count it as down, for its disk */
     uint64_t head_height;
 };
 size_t ledger_validators(struct ledger *ledger, struct ledger_validator *out, size_t max);

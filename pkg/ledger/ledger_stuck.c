@@ -16,6 +16,7 @@ void ledger_stuck_say(struct ledger *ledger, bool stuck)
     if (!stuck && !ledger->stuck_said)
         return;
     buf_auto struct buf frame = BUF_INIT;
+    ledger->members_changed |= stuck != ledger->stuck_said;
     ledger->stuck_said = stuck;
     sync_frame_encode(&frame, &(struct sync_frame){.type = stuck ? SYNC_STUCK : SYNC_FOLLOWS});
     pthread_rwlock_rdlock(&ledger->ops_lock);

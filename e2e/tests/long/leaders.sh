@@ -1,11 +1,12 @@
 # Two networks on three nodes, through a cut, a node that hangs and ones that are killed: the available one has a leader
 # on each side, the strict one never two, and a checkpoint outlives its node.
 . "$ROOT/e2e/netns.sh"
-trap 'rm -f observing; net_finish' EXIT
+trap 'rm -f observing; net_finish; for i in 1 2 3; do umount "$(net_dir $i)/chain"; done' EXIT
 NET_OPTIONS=(--cluster-cidr 10.152.0.0/16 --service-cidr 10.153.0.0/16 --disable "dns,ingress,storage" --node-monitor-grace-period 10m)
 net_begin 3
 for i in 1 2 3; do
     mkdir -p "$(net_dir "$i")/images" && cp "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
+    mkdir -m 700 "$(net_dir "$i")/chain" && mount -t tmpfs -o size=200m,mode=700 none "$(net_dir "$i")/chain"
     net_node_start "$i"
 done
 wait_equal 120 3 net_acting 1
@@ -98,6 +99,23 @@ wait_for 60 leads_after strict "$term"
 kill -CONT "$(net_pid "$old")"
 wait_equal 120 3 net_acting "$old"
 whole
+
+head -c 400000 /dev/zero | tr '\0' x >filler
+# gave_way NETWORK TERM
+gave_way() {
+    nk $((old % 3 + 1)) create configmap "filler-$(date +%s%N)" --from-file=filler >/dev/null
+    leads_after "$@" && grep -q false "$1-$old/leader"
+}
+for name in strict available; do
+    echo "the disk of the $name leader's node is full"
+    wait_for 60 find_leader $name
+    term=$(highest $name)
+    dd if=/dev/zero of="$(net_dir "$old")/chain/full" bs=1M 2>/dev/null || true
+    wait_for 60 gave_way $name "$term"
+    rm "$(net_dir "$old")/chain/full"
+    wait_for 60 net_ready "$old"
+    whole
+done
 
 echo "a node is killed"
 nk 1 create -f - <<<'{"apiVersion": "katena.io/v1alpha1", "kind": "Work", "metadata": {"name": "w"},
