@@ -5,34 +5,20 @@
 #ifndef KATENA_CODEC_JSON_PLAIN_H
 #define KATENA_CODEC_JSON_PLAIN_H
 
+#include "base/bytes16.h"
+
 #include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-/* The compiler makes SSE2 or NEON of it. */
-typedef unsigned char json_plain_bytes __attribute__((vector_size(16)));
-
-/* The place of the first byte that is not 0 among eight, of which one is not. */
-static inline size_t json_plain_first(uint64_t word)
-{
-    return (size_t)(__BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? __builtin_clzll(word) : __builtin_ctzll(word)) /
-           8;
-}
 
 /* The length of the plain beginning of text. With ascii, bytes above 0x7f end it. */
 static inline size_t json_plain_len(const char *text, size_t len, int ascii)
 {
     size_t i = 0;
-    for (; len - i >= sizeof(json_plain_bytes); i += sizeof(json_plain_bytes)) {
-        json_plain_bytes bytes;
-        memcpy(&bytes, text + i, sizeof(bytes));
-        __auto_type stops = (bytes < 0x20) | (bytes == '"') | (bytes == '\\');
-        if (ascii)
-            stops |= bytes > 0x7f;
-        uint64_t words[2];
-        memcpy(words, &stops, sizeof(words));
-        if (words[0] | words[1])
-            return words[0] ? i + json_plain_first(words[0]) : i + 8 + json_plain_first(words[1]);
+    for (; len - i >= sizeof(bytes16); i += sizeof(bytes16)) {
+        bytes16 bytes = bytes16_load(text + i);
+        bytes16 odd = ascii ? bytes < 0x20 : (bytes & -0x20) == 0; /* what is above 0x7f is negative */
+        unsigned stops = bytes16_bits(odd | (bytes == '"') | (bytes == '\\'));
+        if (stops)
+            return i + (size_t)__builtin_ctz(stops);
     }
     for (; i < len; i++) {
         unsigned char c = (unsigned char)text[i];
