@@ -1,5 +1,6 @@
 /* Pods. What their spec may hold is in validate_pod.c, with that of templates. */
 #include "kind/table_internal.h"
+#include "codec/json_clone.h"
 #include "kind/validate_internal.h"
 
 #include "base/timefmt.h"
@@ -241,7 +242,7 @@ static void check_gates_update(struct field_errors *errors, const struct where *
 /* A copy of the spec without what an update may change. */
 static json_t *fixed_part(const json_t *spec, bool gated, bool any_grace)
 {
-    json_t *copy = json_deep_copy(spec);
+    json_t *copy = json_clone(spec);
     static const char *const lists[] = {"containers", "initContainers"};
     for (size_t n = 0; n < 2; n++) {
         size_t i;

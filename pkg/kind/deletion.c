@@ -3,6 +3,7 @@
 
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "codec/json_clone.h"
 #include "kind/kind.h"
 #include "object/crd.h"
 
@@ -107,7 +108,7 @@ enum deletion deletion_decide(const struct schema_kind *kind, const json_t *live
                               const struct deletion_wish *wish, int64_t now_us, json_t **marked)
 {
     const struct kind_rules *rules = kind_rules(kind);
-    json_t *object = *marked = json_deep_copy(live);
+    json_t *object = *marked = json_clone(live);
     follow_policy(rules, object, wish->policy);
     if (is_marked(object)) {
         bool changed = shorten(kind, object, wish->grace_s, now_us) || !same_finalizers(object, live);

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "codec/json_clone.h"
 #include "object/crd.h"
 
 #include <assert.h>
@@ -300,7 +301,7 @@ json_t *decode__message(const struct decode__frame *frame, const struct schema_m
 /* Types are left to validation, which tells all that is wrong at once. */
 static json_t *decode_custom(struct decoder *d, struct crd_version *version, const json_t *value)
 {
-    json_t *out = json_deep_copy(value);
+    json_t *out = json_clone(value);
     enum structural_source source = d->complete ? STRUCTURAL_SENT : STRUCTURAL_APPLIED;
     if (structural_prune(crd_schema(version), out, source, d->unknown, d->err) >= 0)
         return out;

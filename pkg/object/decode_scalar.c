@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "codec/json_clone.h"
 #include "object/quantity.h"
 
 #include <sodium.h>
@@ -183,7 +184,7 @@ json_t *decode__scalar(const struct decode__frame *frame, enum schema_type type,
     case SCHEMA_DURATION:
         return decode_typed(frame, json_is_string(value), "v1.Duration", value, err);
     case SCHEMA_FIELDS_V1:
-        return json_is_object(value) ? json_deep_copy(value)
+        return json_is_object(value) ? json_clone(value)
                                      : decode_typed(frame, false, "v1.FieldsV1", value, err);
     case SCHEMA_INT32:
     case SCHEMA_INT64:
@@ -200,7 +201,7 @@ json_t *decode__scalar(const struct decode__frame *frame, enum schema_type type,
     case SCHEMA_STRINGS:
         return decode_strings(frame, value, err);
     default:
-        return json_deep_copy(value);
+        return json_clone(value);
     }
 }
 

@@ -2,6 +2,7 @@
 #include "object/patch.h"
 
 #include "codec/json.h"
+#include "codec/json_clone.h"
 
 #include <assert.h>
 
@@ -9,7 +10,7 @@
 static json_t *merge(json_t *target, const json_t *patch)
 {
     if (!json_is_object(patch))
-        return json_deep_copy(patch);
+        return json_clone(patch);
     json_t *merged = json_is_object(target) ? json_incref(target) : json_object();
     const char *name;
     json_t *value;
@@ -30,7 +31,7 @@ int patch_merge(const json_t *object, const json_t *patch, json_t **out, struct 
                        "error decoding patch: json: cannot unmarshal %s into Go value of type "
                        "map[string]interface {}",
                        json_kind_name(patch));
-    json_t *copy = json_deep_copy(object);
+    json_t *copy = json_clone(object);
     *out = merge(copy, patch);
     json_decref(copy);
     return 0;

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "codec/json_clone.h"
 
 #include <string.h>
 
@@ -167,13 +168,13 @@ static int place_remove(struct patching *p, const char *pointer)
 static int op_add(struct patching *p, const char *path, const char *from, const json_t *value)
 {
     (void)from;
-    return place_put(p, path, true, value ? json_deep_copy(value) : json_null());
+    return place_put(p, path, true, value ? json_clone(value) : json_null());
 }
 
 static int op_replace(struct patching *p, const char *path, const char *from, const json_t *value)
 {
     (void)from;
-    return place_put(p, path, false, value ? json_deep_copy(value) : json_null());
+    return place_put(p, path, false, value ? json_clone(value) : json_null());
 }
 
 static int op_remove(struct patching *p, const char *path, const char *from, const json_t *value)
@@ -208,7 +209,7 @@ static int op_copy(struct patching *p, const char *path, const char *from, const
     p->copied += json_dumpb(source, NULL, 0, JSON_ENCODE_ANY | JSON_COMPACT);
     if (p->copied > COPY_SIZE_MAX)
         return does_not_apply(p);
-    return place_put(p, path, true, json_deep_copy(source));
+    return place_put(p, path, true, json_clone(source));
 }
 
 /* Objects compare whatever their order, numbers by value; what is missing equals null. */
@@ -274,7 +275,7 @@ int patch_json(const json_t *object, const json_t *patch, json_t **out, struct e
     int rc = patch_check(patch, err);
     if (rc)
         return rc;
-    struct patching p = {.root = json_deep_copy(object), .err = err};
+    struct patching p = {.root = json_clone(object), .err = err};
     size_t i;
     json_t *operation;
     json_array_foreach((json_t *)patch, i, operation)

@@ -17,6 +17,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "codec/json_clone.h"
 #include "object/go_value.h"
 #include "object/places.h"
 
@@ -523,8 +524,8 @@ int patch_strategic(const struct schema_message *message, const json_t *object, 
                        "map[string]interface {}",
                        json_kind_name(patch));
     struct merge m = {.err = err};
-    json_t *original = json_deep_copy(object);
-    json_t *change = json_deep_copy(patch);
+    json_t *original = json_clone(object);
+    json_t *change = json_clone(patch);
     *out = merge_map(&m, original, change, (struct scope){message, false});
     json_decref(original);
     json_decref(change);

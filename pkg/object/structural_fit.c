@@ -2,6 +2,7 @@
 #include "object/structural.h"
 
 #include "codec/json.h"
+#include "codec/json_clone.h"
 #include "object/decode_internal.h"
 
 #include <string.h>
@@ -109,7 +110,7 @@ static json_t *default_for(const struct structural *node, const json_t *value, s
         *added > DEFAULTS_BYTES_MAX)
         return NULL;
     *added += node->default_size + (value ? 0 : strlen(node->name) + strlen("\"\":"));
-    return json_deep_copy(node->default_value);
+    return json_clone(node->default_value);
 }
 
 static void fill(const struct structural *node, json_t *value, size_t *added);

@@ -4,6 +4,7 @@
 #include "admission/admission.h"
 #include "client/kube.h"
 #include "client/move.h"
+#include "codec/json_clone.h"
 #include "object/registry.h"
 
 #include <stdio.h>
@@ -102,7 +103,7 @@ static json_t *copy_to_bind(json_t *live)
     own_member(metadata, "annotations");
     own_member(pod, "spec");
     if (json_object_get(live, "status"))
-        json_object_set_new(pod, "status", json_deep_copy(json_object_get(live, "status")));
+        json_object_set_new(pod, "status", json_clone(json_object_get(live, "status")));
     return pod;
 }
 

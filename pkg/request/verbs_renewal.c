@@ -1,6 +1,7 @@
 /* What a write over an object that can be renewed comes to: see docs/leases.md. */
 #include "request/verbs.h"
 
+#include "codec/json_clone.h"
 #include "request/renewals.h"
 
 #define SECOND_US (1000 * 1000LL)
@@ -19,7 +20,7 @@ static int64_t renewed_to(const struct api_call *call, const struct call_write *
     if (time_us <= rules->time_us(call->live) || duration_us > DURATION_MAX_US ||
         llabs(time_us - call->now_us) >= duration_us / SKEW_PARTS)
         return 0;
-    json_auto_t *renewed = json_deep_copy(call->live);
+    json_auto_t *renewed = json_clone(call->live);
     rules->set(renewed, time_us);
     return meta_same(write->object, renewed) ? time_us : 0;
 }
@@ -40,7 +41,7 @@ static void bring_along(struct api_call *call, json_t *object)
     enum renewal_standing standing = renewals_close(call->server, call->live_state.rv, call->live_state.rv);
     if (!object)
         return;
-    json_auto_t *shown = json_deep_copy(call->live);
+    json_auto_t *shown = json_clone(call->live);
     renewed_show(call->server, call->kind, shown);
     int64_t time_us = rules->time_us(shown);
     if (standing == RENEWAL_UNKNOWN)

@@ -3,6 +3,7 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "codec/json_clone.h"
 #include "object/crd.h"
 #include "object/jsonpath.h"
 #include "object/registry.h"
@@ -44,7 +45,7 @@ static json_t *scale_of(const struct schema_kind *kind, const json_t *object)
     for (size_t i = 0; i < sizeof(kept) / sizeof(*kept); i++) {
         json_t *value = json_at(object, "metadata", kept[i]);
         if (value)
-            json_object_set_new(metadata, kept[i], json_deep_copy(value));
+            json_object_set_new(metadata, kept[i], json_clone(value));
     }
     json_t *spec = json_object(), *status = status_of(kind->custom, object);
     int64_t replicas = json_integer_value(jsonpath_get(object, replicas_path(kind)));
@@ -87,7 +88,7 @@ static int scale_to(struct api_call *call, json_t *object, struct call_write *wr
     if (rc)
         return rc;
     if (call->admission.changes) {
-        json_object_set_new(object, "spec", json_deep_copy(json_object_get(object, "spec")));
+        json_object_set_new(object, "spec", json_clone(json_object_get(object, "spec")));
         set_replicas(call->kind, object, scale);
     }
     write->reply = scale_of(call->kind, object);
@@ -120,7 +121,7 @@ static int write_scale(struct api_call *call)
     if (rc)
         return rc;
     write.strict = write.strict && !patched;
-    json_auto_t *object = json_deep_copy(call->live);
+    json_auto_t *object = json_clone(call->live);
     set_replicas(call->kind, object, scale);
     return scale_to(call, object, &write);
 }
