@@ -12,6 +12,7 @@ import json
 import os
 import sys
 
+FIELD_MAX = 64
 TYPES = {
     name: "SCHEMA_" + name.upper()
     for name in (
@@ -58,6 +59,12 @@ def literal(text):
 
 def boolean(value):
     return "true" if value else "false"
+
+
+def is_always_written(field):
+    """As Go's generated code has it: plain scalars and structs, and what is inlined."""
+    plain = not field.get("pointer") and field.get("shape", "single") == "single"
+    return not field["name"] or (plain and TYPES[field["type"]] not in ("SCHEMA_BYTES", "SCHEMA_STRINGS"))
 
 
 class Message:
@@ -191,6 +198,12 @@ class Tables:
         rows = [self.field(message, field) for field in message.fields]
         fields = index = members = numbers = "NULL"
         listed = list(self.members(message))
+        by_number = sorted(range(len(rows)), key=lambda i: message.fields[i].get("number", 0))
+        numbered = {place: message.fields[i] for place, i in enumerate(by_number) if message.fields[i].get("number")}
+        if numbered and len(rows) > FIELD_MAX:
+            sys.exit(f"{message.name} has more than {FIELD_MAX} fields: see SCHEMA_FIELD_MAX")
+        turns = {field["name"]: place + 1 for place, field in numbered.items()}
+        always = sum(1 << place for place, field in numbered.items() if is_always_written(field))
         if rows:
             fields = f"fields_{message.symbol}"
             self.out.append(f"static const struct schema_field {fields}[] = {{")
@@ -198,10 +211,9 @@ class Tables:
             self.out.append("};")
             members, index = f"members_{message.symbol}", f"index_{message.symbol}"
             self.late.append(f"static const struct schema_member {members}[] = {{")
-            self.late += [f"    {{{literal(name)}, {len(name)}, {ref}}}," for name, ref in listed]
+            self.late += [f"    {{{literal(name)}, {len(name)}, {ref}, {turns.get(name, 0)}}}," for name, ref in listed]
             order = sorted(range(len(listed)), key=lambda i: (len(listed[i][0]), listed[i][0].encode()))
             numbers = f"numbers_{message.symbol}"
-            by_number = sorted(range(len(rows)), key=lambda i: message.fields[i].get("number", 0))
             self.out.append(f"static const uint8_t {numbers}[] = {{{', '.join(map(str, by_number))}}};")
             self.late += ["};", f"static const uint8_t {index}[] = {{{', '.join(map(str, order))}}};"]
         group = message.group
@@ -209,8 +221,8 @@ class Tables:
             f"static const struct schema_message {message.symbol} = {{\n"
             f"    .name = {literal(message.name)},\n"
             f"    .description = {literal(self.descriptions['messages'].get(message.short, ''))},\n"
-            f"    .fields = {fields}, .field_count = {len(rows)}, .numbers = {numbers}, .members = {members}, "
-            f".member_count = {len(listed)}, .index = {index}, .atomic = {boolean(message.atomic)},\n"
+            f"    .fields = {fields}, .field_count = {len(rows)}, .numbers = {numbers}, .always = {always:#x}u,\n"
+            f"    .members = {members}, .member_count = {len(listed)}, .index = {index}, .atomic = {boolean(message.atomic)},\n"
             f"    .group = {literal(group['group'] if message.is_kind else None)}, "
             f".version = {literal(group['version'] if message.is_kind else None)}, "
             f".kind = {literal(message.short if message.is_kind else None)}}};"

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "codec/json_tape.h"
+#include "codec/json_cursor.h"
 #include "codec/yaml.h"
 #include "kind/form.h"
 #include "kind/table.h"
@@ -146,30 +146,24 @@ static const struct schema_message *message_of(const struct represent *represent
     return registry_message(name);
 }
 
-static char *member_text(struct json_tape *tape, const char *name)
+static char *member_text(const char *json, size_t len, const char *name)
 {
-    size_t len;
-    const char *text = json_token_string(tape, json_token_member(tape, tape->tokens, name), &len);
-    return mem_strndup(text, len);
-}
-
-static void read_tape(struct json_tape *tape, const char *json, size_t len)
-{
-    bool read = json_tape_read(tape, json, len);
-    assert(read); /* the verbs write it */
+    buf_auto struct buf scratch = BUF_INIT;
+    struct json_cursor value = json_cursor_member(json_cursor_of(json, len), name);
+    struct json_text text = json_cursor_string(&value, &scratch);
+    return mem_strndup(text.bytes, text.len);
 }
 
 /* False when the type has no protobuf form. */
 static bool put_protobuf(struct buf *out, const struct represent *represent, const char *json, size_t len)
 {
-    json_tape_auto struct json_tape tape = {0};
-    read_tape(&tape, json, len);
-    mem_auto char *api_version = member_text(&tape, "apiVersion"), *kind = member_text(&tape, "kind");
+    mem_auto char *api_version = member_text(json, len, "apiVersion"), *kind = member_text(json, len, "kind");
     const struct schema_message *message = message_of(represent, api_version, kind);
     if (!message)
         return false;
     buf_auto struct buf raw = BUF_INIT;
-    protobuf_encode_tape(&raw, message, &tape);
+    buf_reserve(&raw, len);
+    protobuf_encode_text(&raw, message, json, len);
     protobuf_seal(out, api_version, kind, raw.data, raw.len);
     return true;
 }
@@ -286,9 +280,7 @@ static void item_protobuf(struct buf *out, const struct represent *represent, co
         json_auto_t *item = form_of_text(represent, json, len, false);
         protobuf_encode(out, message, item);
     } else {
-        json_tape_auto struct json_tape tape = {0};
-        read_tape(&tape, json, len);
-        protobuf_encode_tape(out, message, &tape);
+        protobuf_encode_text(out, message, json, len);
     }
     protobuf_wire_close(out, mark);
 }
@@ -413,7 +405,10 @@ void represent_event(struct buf *out, const struct represent *represent, bool fi
         event_protobuf(out, represent, type, json, len);
         return;
     }
-    buf_printf(out, "{\"type\":\"%s\",\"object\":", type);
+    buf_reserve(out, len + sizeof("{\"type\":\"MODIFIED\",\"object\":}\n"));
+    buf_puts(out, "{\"type\":\"");
+    buf_puts(out, type);
+    buf_puts(out, "\",\"object\":");
     put_object(out, represent, json, len, first);
     buf_puts(out, "}\n");
 }

@@ -45,9 +45,9 @@ int protobuf_decode(const struct schema_message *message, const uint8_t *raw, si
 
 /* The internal form to a bare message. */
 void protobuf_encode(struct buf *out, const struct schema_message *message, const json_t *value);
-/* The same of its text, which the tape has read (codec/json_tape.h). */
-struct json_tape;
-void protobuf_encode_tape(struct buf *out, const struct schema_message *message, struct json_tape *tape);
+/* The same of its text, which json_is_stored accepts. */
+void protobuf_encode_text(struct buf *out, const struct schema_message *message, const char *json,
+                          size_t len);
 
 /* Wraps a bare message in the envelope. */
 void protobuf_seal(struct buf *out, const char *api_version, const char *kind, const void *raw, size_t len);

@@ -2,7 +2,6 @@
 #include "object/protobuf_wire.h"
 
 #define NUMBER_MAX ((1u << 29) - 1)
-#define HEAD_MAX 16 /* bytes of a tag and a varint */
 
 bool protobuf_wire_varint(struct pbwire_reader *reader, uint64_t *value)
 {
@@ -70,52 +69,14 @@ int protobuf_wire_next(struct pbwire_reader *reader, struct pbwire_field *field)
     return read ? 1 : -1;
 }
 
-/* Where the next bytes go, with room for a tag, a varint and so many more. */
-static char *room(struct buf *out, size_t more)
-{
-    if (out->cap - out->len <= HEAD_MAX + more)
-        buf_reserve(out, HEAD_MAX + more);
-    return out->data + out->len;
-}
-
-static void ends_at(struct buf *out, char *at)
-{
-    *at = '\0';
-    out->len = (size_t)(at - out->data);
-}
-
-static char *varint_at(char *at, uint64_t value)
-{
-    for (; value >= 0x80; value >>= 7)
-        *at++ = (char)(value | 0x80);
-    *at = (char)value;
-    return at + 1;
-}
-
-static char *tag_at(char *at, uint32_t number, enum pbwire_type type)
-{
-    return varint_at(at, (uint64_t)number << 3 | type);
-}
-
 void protobuf_wire_put_varint(struct buf *out, uint64_t value)
 {
-    ends_at(out, varint_at(room(out, 0), value));
+    protobuf_wire__ends_at(out, protobuf_wire__varint_at(protobuf_wire__room(out, 0), value));
 }
 
 void protobuf_wire_put_tag(struct buf *out, uint32_t number, enum pbwire_type type)
 {
-    ends_at(out, tag_at(room(out, 0), number, type));
-}
-
-void protobuf_wire_put_bytes(struct buf *out, uint32_t number, const void *bytes, size_t len)
-{
-    char *at = varint_at(tag_at(room(out, len), number, WIRE_BYTES), len);
-    ends_at(out, len ? mempcpy(at, bytes, len) : at);
-}
-
-void protobuf_wire_put_int(struct buf *out, uint32_t number, int64_t value)
-{
-    ends_at(out, varint_at(tag_at(room(out, 0), number, WIRE_VARINT), (uint64_t)value));
+    protobuf_wire__ends_at(out, protobuf_wire__tag_at(protobuf_wire__room(out, 0), number, type));
 }
 
 void protobuf_wire_put_double(struct buf *out, uint32_t number, double value)
@@ -127,13 +88,7 @@ void protobuf_wire_put_double(struct buf *out, uint32_t number, double value)
         buf_putc(out, (char)(bits >> (8 * i)));
 }
 
-size_t protobuf_wire_open(struct buf *out, uint32_t number)
-{
-    protobuf_wire_put_bytes(out, number, NULL, 0);
-    return out->len;
-}
-
-void protobuf_wire_close(struct buf *out, size_t mark)
+void protobuf_wire__close_long(struct buf *out, size_t mark)
 {
     size_t len = out->len - mark;
     size_t more = 0;
@@ -141,10 +96,8 @@ void protobuf_wire_close(struct buf *out, size_t mark)
         more++;
     /* One byte was kept for the length; a longer one moves the message. */
     static const char zeros[10];
-    if (more) {
-        buf_append(out, zeros, more);
-        memmove(out->data + mark + more, out->data + mark, len);
-    }
+    buf_append(out, zeros, more);
+    memmove(out->data + mark + more, out->data + mark, len);
     for (size_t i = 0; i <= more; i++, len >>= 7)
         out->data[mark - 1 + i] = (char)(i < more ? (len & 0x7f) | 0x80 : len);
 }

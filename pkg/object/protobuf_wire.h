@@ -35,13 +35,70 @@ bool protobuf_wire_varint(struct pbwire_reader *reader, uint64_t *value);
 
 void protobuf_wire_put_varint(struct buf *out, uint64_t value);
 void protobuf_wire_put_tag(struct buf *out, uint32_t number, enum pbwire_type type);
-void protobuf_wire_put_bytes(struct buf *out, uint32_t number, const void *bytes, size_t len);
-void protobuf_wire_put_int(struct buf *out, uint32_t number, int64_t value);
 void protobuf_wire_put_double(struct buf *out, uint32_t number, double value);
+
+/* ---- what an object needs some hundred times ---- */
+
+#define PROTOBUF_WIRE__HEAD_MAX 16 /* bytes of a tag and a varint */
+
+/* Where the next bytes go, with room for a tag, a varint and so many more. */
+static inline char *protobuf_wire__room(struct buf *out, size_t more)
+{
+    if (out->cap - out->len <= PROTOBUF_WIRE__HEAD_MAX + more)
+        buf_reserve(out, PROTOBUF_WIRE__HEAD_MAX + more);
+    return out->data + out->len;
+}
+
+static inline void protobuf_wire__ends_at(struct buf *out, char *at)
+{
+    out->len = (size_t)(at - out->data);
+    *at = '\0';
+}
+
+static inline char *protobuf_wire__varint_at(char *at, uint64_t value)
+{
+    for (; value >= 0x80; value >>= 7)
+        *at++ = (char)(value | 0x80);
+    *at = (char)value;
+    return at + 1;
+}
+
+static inline char *protobuf_wire__tag_at(char *at, uint32_t number, enum pbwire_type type)
+{
+    return protobuf_wire__varint_at(at, (uint64_t)number << 3 | type);
+}
+
+void protobuf_wire__close_long(struct buf *out, size_t mark);
+
+static inline void protobuf_wire_put_bytes(struct buf *out, uint32_t number, const void *bytes, size_t len)
+{
+    char *at = protobuf_wire__tag_at(protobuf_wire__room(out, len), number, WIRE_BYTES);
+    at = protobuf_wire__varint_at(at, len);
+    protobuf_wire__ends_at(out, at + len);
+    if (len)
+        memcpy(at, bytes, len);
+}
+
+static inline void protobuf_wire_put_int(struct buf *out, uint32_t number, int64_t value)
+{
+    char *at = protobuf_wire__tag_at(protobuf_wire__room(out, 0), number, WIRE_VARINT);
+    protobuf_wire__ends_at(out, protobuf_wire__varint_at(at, (uint64_t)value));
+}
 
 /* A nested message whose length is not known before: open remembers the place, close puts the length there.
  */
-size_t protobuf_wire_open(struct buf *out, uint32_t number);
-void protobuf_wire_close(struct buf *out, size_t mark);
+static inline size_t protobuf_wire_open(struct buf *out, uint32_t number)
+{
+    protobuf_wire_put_bytes(out, number, NULL, 0);
+    return out->len;
+}
+
+static inline void protobuf_wire_close(struct buf *out, size_t mark)
+{
+    if (out->len - mark < 0x80)
+        out->data[mark - 1] = (char)(out->len - mark);
+    else
+        protobuf_wire__close_long(out, mark);
+}
 
 #endif

@@ -70,6 +70,7 @@ struct schema_member {
     const char *name;
     size_t name_len;
     const struct schema_field *field;
+    uint8_t turn; /* 1 + the field's place in `numbers`; 0: it has no number, or is an inlined message's */
 };
 
 struct schema_message {
@@ -77,7 +78,8 @@ struct schema_message {
     const char *description;
     const struct schema_field *fields; /* sorted as declared */
     size_t field_count;
-    const uint8_t *numbers;              /* fields in the order of their protobuf numbers */
+    const uint8_t *numbers; /* fields in the order of their protobuf numbers */
+    uint64_t always;        /* a bit for each of these that protobuf has whether or not it is set */
     const struct schema_member *members; /* in the order in which JSON shows them */
     size_t member_count;
     const uint8_t *index; /* members sorted by length and bytes of their names */
@@ -197,6 +199,7 @@ bool schema_has_text(const char *const *list, const char *text);
 const struct schema_subresource *schema_subresource_find(const struct schema_kind *kind, const char *name);
 
 #define SCHEMA_MEMBER_MAX 255 /* members of one message */
+#define SCHEMA_FIELD_MAX 64   /* fields of one that has a form in protobuf */
 
 /* The member with this JSON name, found by binary search; its place is member - message->members. */
 const struct schema_member *schema_member_find(const struct schema_message *message, const char *name,

@@ -22,7 +22,7 @@ static inline void schema_fixture_fill(struct schema_message *message, const cha
     struct schema_member *members = calloc(count, sizeof(*members));
     uint8_t *index = calloc(count, 1);
     for (size_t i = 0; i < count; i++) {
-        members[i] = (struct schema_member){fields[i].name, strlen(fields[i].name), &fields[i]};
+        members[i] = (struct schema_member){fields[i].name, strlen(fields[i].name), &fields[i], 0};
         size_t at = i;
         for (; at && schema_fixture_before(&members[i], &members[index[at - 1]]); at--)
             index[at] = index[at - 1];

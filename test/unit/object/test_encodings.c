@@ -3,9 +3,11 @@
  * through protobuf, JSON and YAML.
  */
 #include "unit.h"
+#include "protobuf_reference.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "codec/json_clone.h"
 #include "codec/yaml.h"
 #include "object/decode.h"
 #include "object/registry.h"
@@ -270,7 +272,91 @@ static void test_every_encoding_gives_back_the_others(void **state)
             check_object(registry_at(i)->message, seed);
 }
 
+static void check_bytes(const struct schema_message *message, const char *text, const json_t *value)
+{
+    buf_auto struct buf got = BUF_INIT, wanted = BUF_INIT;
+    buf_puts(&got, "before");
+    buf_puts(&wanted, "before");
+    protobuf_encode_text(&got, message, text, strlen(text));
+    reference_message(&wanted, message, value);
+    if (got.len != wanted.len || memcmp(got.data, wanted.data, got.len + 1) != 0)
+        fail_msg("protobuf of %s: %s", message->name, text);
+}
+
+/* With its members in another order, some that no schema has, and some values of other types. */
+static json_t *disordered(unsigned *seed, json_t *value)
+{
+    static const char *const strays[] = {"null", "true", "-7", "1.5", "\"}\"", "[[],{},1]", "{\"name\":[]}"};
+    const char *stray = strays[pick(seed, sizeof(strays) / sizeof(*strays))];
+    size_t count;
+    if (pick(seed, 25) == 0)
+        return json_parse(stray, strlen(stray), NULL);
+    json_t *out = json_is_object(value) ? json_object() : json_copy(value);
+    for (size_t i = 0; i < json_array_size(value); i++)
+        json_array_set_new(out, i, disordered(seed, json_array_get(value, i)));
+    mem_auto const char **names = json_sorted_keys(value, &count);
+    while (count) {
+        size_t i = pick(seed, (unsigned)count);
+        if (pick(seed, 10) == 0)
+            json_object_set_new(out, "unknown", json_parse(stray, strlen(stray), NULL));
+        json_object_set_new(out, names[i], disordered(seed, json_object_get(value, names[i])));
+        names[i] = names[--count];
+    }
+    return out;
+}
+
+static void test_protobuf_is_the_same_bytes_in_whatever_order_the_text_is(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < registry_message_count(); i++) {
+        const struct schema_message *message = registry_message_at(i);
+        for (unsigned round = 0, seed = 0; round < OBJECTS_OF_A_KIND; round++) {
+            json_auto_t *object = random_message(&seed, message, DEPTH_MAX);
+            json_auto_t *value = round % 2 ? disordered(&seed, object) : json_incref(object);
+            buf_auto struct buf text = BUF_INIT;
+            json_dump_buf(&text, value);
+            check_bytes(message, text.data, value);
+        }
+    }
+}
+
+static void test_in_protobuf_the_last_of_a_name_counts(void **state)
+{
+    (void)state;
+    static const char text[] =
+        " { \"spec\" : {\"nodeName\": \"a\"}, \"metadata\": {\"name\": \"a\", \"n\\u0061me\": \"bb\",\n"
+        " \"labels\": {\"a\": \"1\", \"\\u0061\": \"2\", \"b\": \"3\"}, \"finalizers\": [\"x\"], "
+        "\"finalizers\": []},"
+        " \"spec\": {\"volumes\": [{\"emptyDir\": {\"medium\": \"m\"}, \"name\": \"v\", \"emptyDir\": { }}]} "
+        "} ";
+    json_auto_t *value = json_parse_stored(text, strlen(text), NULL);
+    assert_non_null(value);
+    check_bytes(registry_message("io.k8s.api.core.v1.Pod"), text, value);
+}
+
+static void test_a_clone_is_the_same_and_its_own(void **state)
+{
+    (void)state;
+    assert_null(json_clone(NULL));
+    for (unsigned i = 0, seed = 0; i < registry_count(); i++) {
+        json_t *object = random_message(&seed, registry_at(i)->message, DEPTH_MAX);
+        json_t *text = json_string("a"), *list = json_pack("[o]", text);
+        json_object_set_new(object, "list", list);
+        json_auto_t *clone = json_clone(object);
+        buf_auto struct buf before = BUF_INIT, after = BUF_INIT;
+        json_dump_buf(&before, object);
+        json_string_set(text, "b");
+        json_array_clear(list);
+        json_decref(object);
+        json_dump_buf(&after, clone);
+        assert_string_equal(before.data, after.data);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_protobuf_is_the_same_bytes_in_whatever_order_the_text_is),
+    cmocka_unit_test(test_in_protobuf_the_last_of_a_name_counts),
+    cmocka_unit_test(test_a_clone_is_the_same_and_its_own),
     cmocka_unit_test(test_every_encoding_gives_back_the_others),
 };
 
