@@ -157,7 +157,8 @@ static ssize_t read_block(void *cls, uint64_t position, char *out, size_t max)
 {
     struct http_list *list = cls;
     (void)position;
-    if (list->sent > list->pending.len / 2) { /* else what is moved would be more than what is sent */
+    /* Only where something is to follow, and less is moved than was sent. */
+    if (!list->finished && list->sent > list->pending.len / 2) {
         buf_consume(&list->pending, list->sent);
         list->sent = 0;
     }

@@ -26,6 +26,7 @@ struct http_pump {
     struct task task;
     struct api_http *http;
     struct MHD_Connection *mhd;
+    struct http_sender *sender; /* the connection's */
     char *user;
     struct http_stream stream; /* notices that the client hangs up */
     struct http_gzip_source source;
@@ -97,6 +98,7 @@ static ssize_t read_front(void *cls, uint64_t position, char *out, size_t max)
         n = max;
     memcpy(out, pump->front.bytes + pump->front.sent, n);
     pump->front.sent += n;
+    pump->sender->more = pump->front.sent < pump->front.len;
     return (ssize_t)n;
 }
 
@@ -116,6 +118,7 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
     pump->task.fn = make_block;
     pump->http = request->http;
     pump->mhd = request->mhd;
+    pump->sender = &request->connection->sender;
     pump->user = mem_strdup(request->who->name);
     pump->source =
         packed ? (struct http_gzip_source){http_gzip_read, http_gzip_free, http_gzip_new(source)} : *source;

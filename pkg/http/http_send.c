@@ -56,7 +56,7 @@ ssize_t http_send_push(gnutls_transport_ptr_t ptr, const giovec_t *parts, int co
         all[i + 1] = (struct iovec){.iov_base = parts[i].iov_base, .iov_len = parts[i].iov_len};
     bool held = sender->held > 0;
     struct msghdr message = {.msg_iov = held ? all : all + 1, .msg_iovlen = (size_t)count + held};
-    ssize_t sent = sendmsg(sender->fd, &message, MSG_NOSIGNAL);
+    ssize_t sent = sendmsg(sender->fd, &message, MSG_NOSIGNAL | (sender->more ? MSG_MORE : 0));
     return sent < 0 ? sent : account(sender, (size_t)sent);
 }
 
@@ -91,7 +91,7 @@ void http_send_hold(struct http_sender *sender)
 void http_send_start(struct http_sender *sender, gnutls_session_t session, int fd)
 {
     sender->fd = fd;
-    sender->hold_next = false;
+    sender->hold_next = sender->more = false;
     sender->held = 0;
     sender->received = false;
     gnutls_transport_set_ptr(session, sender);

@@ -21,6 +21,7 @@ struct http_sender {
     int fd;
     bool received; /* anything */
     bool hold_next;
+    bool more; /* follows at once, so the kernel may wait for a whole segment */
     size_t held;
     uint8_t bytes[HTTP_SEND_HELD_MAX];
 };
