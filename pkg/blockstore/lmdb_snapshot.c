@@ -7,16 +7,26 @@
 #include "state/record.h"
 
 #include <string.h>
+#include <sys/param.h>
+
+#define AHEAD_MAX 16
+#define CACHE_LINE 64
+#define FETCHED_BYTES 640 /* of a record: its head and the beginning of the metadata */
+
+struct pair {
+    MDB_val key, value;
+};
 
 /* Merges what LMDB has, in the order of keys, with what is laid over it. */
 struct state_iter {
     struct state_snapshot *snapshot;
     MDB_cursor *cursor;
     bool started;
-    bool loaded; /* key and value are of LMDB's next object */
-    bool ended;  /* LMDB has no more */
-    MDB_val key, value;
-    size_t at; /* the overlay's next entry */
+    bool ended;                   /* the cursor has no more */
+    MDB_val key, value;           /* the cursor's */
+    struct pair ahead[AHEAD_MAX]; /* LMDB's next objects, … */
+    size_t next, count;           /* … and which of them are left */
+    size_t at;                    /* the overlay's next entry */
     /* By prefix. */
     uint8_t prefix[LMDB_KEY_MAX];
     size_t prefix_len;
@@ -184,13 +194,28 @@ static int load_by_term(struct state_iter *iter)
               : mdb_get(iter->snapshot->txn, iter->snapshot->store->dbs.objects, &iter->key, &iter->value);
 }
 
-static void load(struct state_iter *iter)
+/* A long walk would wait for memory at each record, so several are asked for at once: the more, the longer it
+ * has gone on. */
+static void load_more(struct state_iter *iter)
 {
-    if (iter->loaded || iter->ended)
-        return;
-    iter->ended = (iter->term ? load_by_term(iter) : load_by_prefix(iter)) != 0;
-    iter->loaded = !iter->ended;
-    iter->started = true;
+    size_t wanted = MIN(2 * iter->count + 1, AHEAD_MAX);
+    for (iter->next = iter->count = 0; iter->count < wanted; iter->count++) {
+        iter->ended = (iter->term ? load_by_term(iter) : load_by_prefix(iter)) != 0;
+        iter->started = true;
+        if (iter->ended)
+            return;
+        iter->ahead[iter->count] = (struct pair){iter->key, iter->value};
+        for (size_t at = 0; at < MIN(iter->value.mv_size, FETCHED_BYTES); at += CACHE_LINE)
+            __builtin_prefetch((const char *)iter->value.mv_data + at);
+    }
+}
+
+/* LMDB's next object; NULL: no more. */
+static const struct pair *next_pair(struct state_iter *iter)
+{
+    if (iter->next == iter->count && !iter->ended)
+        load_more(iter);
+    return iter->next < iter->count ? &iter->ahead[iter->next] : NULL;
 }
 
 /* The overlay's next entry that this walk could meet; NULL: no more. */
@@ -206,22 +231,22 @@ static const struct overlay_entry *next_entry(const struct state_iter *iter)
 static bool iter_next(struct state_iter *iter, struct state_object *out)
 {
     for (;;) {
-        load(iter);
+        const struct pair *pair = next_pair(iter);
         const struct overlay_entry *entry = next_entry(iter);
-        if (!entry && !iter->loaded)
+        if (!entry && !pair)
             return false;
         int order = !entry ? -1
-                    : !iter->loaded
+                    : !pair
                         ? 1
-                        : overlay_compare(iter->key.mv_data, iter->key.mv_size, entry->key, entry->key_len);
+                        : overlay_compare(pair->key.mv_data, pair->key.mv_size, entry->key, entry->key_len);
         if (order <= 0)
-            iter->loaded = false;
+            iter->next++;
         if (order >= 0) {
             iter->at++;
             if (entry->change->type == STATE_DELETED)
                 continue;
             *out = entry->change->object;
-        } else if (record_of(out, &iter->value, NULL) < 0) {
+        } else if (record_of(out, &pair->value, NULL) < 0) {
             return false;
         }
         if (!iter->term || state_has_term(out, iter->term, iter->value_text))

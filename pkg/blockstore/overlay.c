@@ -129,11 +129,11 @@ struct overlay *overlay_with(const struct overlay *before, struct late_block *bl
     size_t at = 0;
     for (size_t i = 0; i < block->entry_count; i++) {
         const struct overlay_entry *entry = &block->entries[i];
-        int order = -1;
-        while (at < count && (order = overlay_compare(before->entries[at].key, before->entries[at].key_len,
-                                                      entry->key, entry->key_len)) < 0)
+        size_t place = count ? overlay_lower_bound(before, entry->key, entry->key_len) : 0;
+        while (at < place)
             overlay->entries[overlay->count++] = before->entries[at++];
-        at += at < count && order == 0;
+        at += at < count && !overlay_compare(before->entries[at].key, before->entries[at].key_len, entry->key,
+                                             entry->key_len);
         overlay->entries[overlay->count++] = *entry;
     }
     while (at < count)

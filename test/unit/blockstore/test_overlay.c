@@ -128,6 +128,38 @@ static void test_walks_merge(void **state)
     expect_all();
 }
 
+/* LMDB's objects are fetched several at a time: a walk may begin and end anywhere among them. */
+static void test_long_walks_merge(void **state)
+{
+    (void)state;
+    enum { COUNT = 60 };
+    char name[COUNT][16];
+    const char *value[COUNT];
+    put("z", "1", false);
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(name[i], sizeof(name[i]), "n%02d", i);
+        value[i] = i % 10 == 3 ? NULL : "1";
+        if (value[i])
+            put(name[i], value[i], false);
+    }
+    hold();
+    for (int n = 0, i = 0; n < COUNT / 2; n++, i = (i + 37) % COUNT) {
+        value[i] = value[i] && n % 2 ? NULL : "2";
+        put(name[i], value[i], false);
+    }
+    for (int round = 0; round < 2; round++) {
+        for (int first = 0; first < COUNT; first++) {
+            buf_auto struct buf expected = BUF_INIT;
+            for (int i = first; i < COUNT; i++)
+                if (value[i])
+                    buf_printf(&expected, "%s=%s ", name[i], value[i]);
+            expect_names("n", name[first], buf_str(&expected));
+        }
+        if (!round)
+            let_go();
+    }
+}
+
 /* Claims, index terms, the head, blocks by height, hash, time and transaction. */
 static void show(struct buf *out)
 {
@@ -340,6 +372,7 @@ static void test_killed_while_they_wait(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_walks_merge, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_long_walks_merge, setup, teardown),
     cmocka_unit_test_setup_teardown(test_reads_are_the_same, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_snapshot_stays, setup, teardown),
     cmocka_unit_test_setup_teardown(test_ids_move_to_the_index, setup, teardown),
