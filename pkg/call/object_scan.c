@@ -4,6 +4,8 @@
  */
 #include "call/call.h"
 
+#include "base/find.h"
+
 struct scan {
     const char *at, *end;
 };
@@ -79,7 +81,7 @@ json_t *object_labels(const struct buf *text)
 
 static const char *find_text(const char *text, size_t len, const char *part)
 {
-    return memmem(text, len, part, strlen(part));
+    return find_bytes(text, len, part, strlen(part));
 }
 
 const char *object_labels_text(const char *text, size_t *len)

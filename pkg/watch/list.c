@@ -15,6 +15,7 @@
 #include "watch/list_past.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "base/mem.h"
 #include "object/selector.h"
 #include "watch/list.h"
@@ -192,7 +193,8 @@ static bool is_passed_over(const struct api_list *list, const struct item *item)
     if (list->telltale && list->of_labels)
         return !object_labels_spell((const char *)state->content, state->content_len, list->telltale);
     if (list->telltale)
-        return !memmem(state->content, state->content_len, list->telltale, strlen(list->telltale));
+        return !find_bytes((const char *)state->content, state->content_len, list->telltale,
+                           strlen(list->telltale));
     return list->told_namespace && !strcmp(list->told_namespace, item->key.namespace) &&
            !object_is_tied((const char *)state->content, state->content_len);
 }

@@ -1,6 +1,7 @@
 /* See list_index.h. */
 #include "watch/list_index.h"
 
+#include "base/find.h"
 #include "base/fnv.h"
 #include "base/mem.h"
 #include "call/call.h"
@@ -20,12 +21,19 @@ struct entry {
     uint32_t len;
 };
 
+/* A search, with what its telltale says. */
+struct sought {
+    struct list_search search;
+    size_t name_len;
+    uint32_t hash;
+};
+
 struct list_index {
-    struct list_search search; /* of who makes it */
-    char *about;               /* what tells it from the others */
-    uint64_t first_rv, rv;     /* it holds for the positions between them */
-    size_t objects, bytes;     /* that there were at first, … */
-    size_t first_len;          /* … and their entries */
+    struct sought sought;  /* by who makes it */
+    char *about;           /* what tells it from the others */
+    uint64_t first_rv, rv; /* it holds for the positions between them */
+    size_t objects, bytes; /* that there were at first, … */
+    size_t first_len;      /* … and their entries */
     struct buf entries;
     uint64_t used; /* the greater, the later */
 };
@@ -70,10 +78,11 @@ static uint32_t hash_value(const char *at, const char *end)
     return hash == ANY ? 1 : hash;
 }
 
-static uint32_t hash_sought(const struct list_search *search)
+static struct sought sought_by(const struct list_search *search)
 {
-    const char *value = search->telltale + name_len(search);
-    return *value ? hash_value(value, value + strlen(value)) : ANY;
+    size_t len = name_len(search);
+    const char *value = search->telltale + len;
+    return (struct sought){*search, len, *value ? hash_value(value, value + strlen(value)) : ANY};
 }
 
 static bool may_be(uint32_t hash, uint32_t sought)
@@ -91,9 +100,9 @@ static void put_entry(struct buf *entries, uint32_t hash, const struct resource_
 }
 
 /* One entry wherever the name has a string for its value. Returns whether the object may match. */
-static bool put_object(struct buf *entries, const struct list_search *search,
-                       const struct state_object *object)
+static bool put_object(struct buf *entries, const struct sought *sought, const struct state_object *object)
 {
+    const struct list_search *search = &sought->search;
     buf_auto struct buf opened = BUF_INIT;
     bool sealed = object->encoding == TX_CONTENT_SEALED, matches = false;
     if (sealed && !object_show(search->server, object, &opened)) {
@@ -101,16 +110,16 @@ static bool put_object(struct buf *entries, const struct list_search *search,
         return true;
     }
     const char *at = sealed ? opened.data : (const char *)object->content;
-    size_t len = sealed ? opened.len : object->content_len, name = name_len(search);
+    size_t len = sealed ? opened.len : object->content_len, name = sought->name_len;
     if (search->of_labels && !(at = object_labels_text(at, &len)))
         return false;
-    for (const char *end = at + len; (at = memmem(at, (size_t)(end - at), search->telltale, name));) {
+    for (const char *end = at + len; (at = find_bytes(at, (size_t)(end - at), search->telltale, name));) {
         at += name;
         if (at == end || *at != '"')
             continue;
         uint32_t hash = hash_value(at, end);
         put_entry(entries, hash, &object->key);
-        matches |= may_be(hash, hash_sought(search));
+        matches |= may_be(hash, sought->hash);
     }
     return matches;
 }
@@ -164,7 +173,7 @@ struct list_index *list_index_new(const struct list_search *search)
     if (!name_len(search))
         return NULL;
     struct list_index *index = mem_zalloc(sizeof(*index));
-    index->search = *search;
+    index->sought = sought_by(search);
     index->first_rv = index->rv = search->rv;
     return index;
 }
@@ -174,7 +183,7 @@ bool list_index_add(struct list_index *index, const struct state_object *object)
     size_t before = index->entries.len;
     index->objects++;
     index->bytes += object->content_len;
-    bool matches = put_object(&index->entries, &index->search, object);
+    bool matches = put_object(&index->entries, &index->sought, object);
     if (before > MEMORY_MAX) /* it will not be kept */
         index->entries.len = before;
     return matches;
@@ -182,13 +191,13 @@ bool list_index_add(struct list_index *index, const struct state_object *object)
 
 void list_index_keep(struct list_index *index)
 {
-    struct list_indexes *indexes = index->search.server->indexes;
+    struct list_indexes *indexes = index->sought.search.server->indexes;
     if (index->bytes < WORTH_BYTES || index->entries.len > MEMORY_MAX) {
         list_index_free(index);
         return;
     }
-    index->about = about(&index->search);
-    index->search = (struct list_search){0};
+    index->about = about(&index->sought.search);
+    index->sought = (struct sought){0};
     index->first_len = index->entries.len;
     pthread_mutex_lock(&indexes->lock);
     struct list_index **before = place_of(indexes, index->about);
@@ -211,7 +220,7 @@ void list_index_free(struct list_index *index)
 /* ---- what has changed since ---- */
 
 struct changes {
-    const struct list_search *search;
+    struct sought sought;
     struct buf entries;
     size_t bytes;
 };
@@ -219,21 +228,21 @@ struct changes {
 static bool on_change(void *arg, const struct state_change *change)
 {
     struct changes *changes = arg;
-    const struct list_search *search = changes->search;
+    const struct list_search *search = &changes->sought.search;
     const struct resource_key *key = &change->object.key;
     changes->bytes += change->object.content_len + CHANGE_BYTES;
     if (change->type != STATE_DELETED && !strcmp(key->resource, search->kind->plural) &&
         !strcmp(key->group, search->kind->group) &&
         (!*search->namespace || !strcmp(key->namespace, search->namespace)))
-        put_object(&changes->entries, search, &change->object);
+        put_object(&changes->entries, &changes->sought, &change->object);
     return changes->bytes <= CHANGES_BYTES;
 }
 
 /* False: they are too many or no longer kept, or one of the two positions is of a branch that was left. */
 static bool read_changes(struct changes *changes, uint64_t since)
 {
-    struct ledger *ledger = changes->search->server->ledger;
-    uint64_t rv = changes->search->rv, branch = ledger_branch(ledger);
+    struct ledger *ledger = changes->sought.search.server->ledger;
+    uint64_t rv = changes->sought.search.rv, branch = ledger_branch(ledger);
     struct err err;
     return since == rv ||
            (ledger_position(ledger, rv) == LEDGER_POSITION_KNOWN &&
@@ -244,12 +253,12 @@ static bool read_changes(struct changes *changes, uint64_t since)
 /* Unless somebody else was quicker. One that has doubled is better made anew. */
 static void catch_up(const struct changes *changes, const char *name, uint64_t first_rv, uint64_t since)
 {
-    struct list_indexes *indexes = changes->search->server->indexes;
+    struct list_indexes *indexes = changes->sought.search.server->indexes;
     pthread_mutex_lock(&indexes->lock);
     struct list_index **place = place_of(indexes, name), *index = place ? *place : NULL;
     if (index && index->first_rv == first_rv && index->rv == since) {
         buf_append(&index->entries, changes->entries.data, changes->entries.len);
-        index->rv = changes->search->rv;
+        index->rv = changes->sought.search.rv;
         *place = NULL;
         if (index->entries.len > 2 * index->first_len || index->entries.len > MEMORY_MAX)
             list_index_free(index);
@@ -265,7 +274,7 @@ static void catch_up(const struct changes *changes, const char *name, uint64_t f
 static bool collect(const struct buf *entries, const struct list_search *search, size_t most,
                     struct list_keys *out)
 {
-    uint32_t sought = hash_sought(search);
+    uint32_t sought = sought_by(search).hash;
     struct entry entry;
     for (size_t at = 0; at < entries->len; at += sizeof(entry) + entry.len) {
         memcpy(&entry, entries->data + at, sizeof(entry));
@@ -308,7 +317,7 @@ static void sort_keys(struct list_keys *found)
 bool list_index_find(const struct list_search *search, struct list_keys *out)
 {
     struct list_indexes *indexes = search->server->indexes;
-    struct changes changes = {.search = search};
+    struct changes changes = {.sought = sought_by(search)};
     mem_auto char *name = about(search);
     *out = (struct list_keys){0};
     pthread_mutex_lock(&indexes->lock);
