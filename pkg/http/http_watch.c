@@ -49,12 +49,8 @@ static ssize_t read_events(void *cls, uint64_t position, char *out, size_t max)
     struct http_watch *watch = cls;
     (void)position;
     http_stream_begin(&watch->stream);
-    if (watch->sent == watch->pending.len) {
-        buf_free(&watch->pending); /* an idle watch keeps no buffer */
-        watch->sent = 0;
-        if (!atomic_load(&watch->stream.ended))
-            fill(watch, max);
-    }
+    if (!watch->pending.len && !atomic_load(&watch->stream.ended))
+        fill(watch, max);
     size_t n = watch->pending.len - watch->sent;
     if (n == 0 && (watch->last || atomic_load(&watch->stream.ended)))
         return MHD_CONTENT_READER_END_OF_STREAM;
@@ -68,6 +64,10 @@ static ssize_t read_events(void *cls, uint64_t position, char *out, size_t max)
         n = max;
     memcpy(out, watch->pending.data + watch->sent, n);
     watch->sent += n;
+    if (watch->sent == watch->pending.len) {
+        buf_free(&watch->pending); /* at once, so that the next watch gets the same memory */
+        watch->sent = 0;
+    }
     return (ssize_t)n;
 }
 

@@ -197,6 +197,11 @@ bool selector_empty(const struct selector *selector)
     return !selector->nothing && !selector->count;
 }
 
+size_t selector_size(const struct selector *selector)
+{
+    return selector->count;
+}
+
 /* Adds to faults what labels.NewRequirement finds wrong; the path of a value is values[i][key]. */
 void requirement_check(const struct requirement *r, struct buf *faults)
 {

@@ -35,6 +35,7 @@ const char *selector_requires(const struct selector *selector, const char *name)
  * parsed: "name":"value", "name": or :"value". The caller frees it; NULL: there is none. */
 char *selector_telltale(const struct selector *selector);
 bool selector_empty(const struct selector *selector);
+size_t selector_size(const struct selector *selector); /* how many requirements it has */
 void selector_free(struct selector *selector);
 
 #endif

@@ -501,7 +501,9 @@ static int parse_selectors(struct api_call *call, struct api_watch *watch)
         watch->only_name = mem_strdup(name);
     else if (*request->name)
         watch->only_name = mem_strdup(request->name);
-    watch->selects = !selector_empty(watch->labels) || !selector_empty(watch->fields);
+    /* Of a watch of one name the key tells all. */
+    bool only_named = name && selector_size(watch->fields) == 1;
+    watch->selects = !selector_empty(watch->labels) || (!selector_empty(watch->fields) && !only_named);
     if (custom_is_shown(call))
         hub_custom_begin(call, watch);
     return 0;

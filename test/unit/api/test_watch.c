@@ -327,6 +327,43 @@ static void test_selector_transitions(void **state)
     api_fixture_close(&f);
 }
 
+static struct api_watch *watch_fields(struct api_fixture *f, const char *since, const char *fields)
+{
+    f->extra.field_selector = fields;
+    return watch(f, since);
+}
+
+/* Of a name alone only the keys are looked at; with a further requirement, the objects. */
+static void test_a_watch_of_one_name(void **state)
+{
+    (void)state;
+    static const char *const selectors[] = {"metadata.name=a", "metadata.name=a,metadata.namespace=default"};
+    struct api_fixture f;
+    api_fixture_open(&f);
+    json_auto_t *list = api_ok(&f, 200, API_LIST, "configmaps", "default", "", NULL);
+    const char *since = json_str(list, "metadata", "resourceVersion");
+    struct api_watch *none = watch_fields(&f, since, "metadata.name=a,metadata.namespace!=default"), *all[4];
+    for (size_t i = 0; i < 2; i++)
+        all[i] = watch_fields(&f, since, selectors[i]);
+    make(&f, "a", "x");
+    make(&f, "ab", "x");
+    relabel(&f, "ab", "y");
+    relabel(&f, "a", "y");
+    api_do(&f, 200, API_DELETE, "configmaps", "default", "a", NULL);
+    EXPECT(none, "");
+    api_watch_close(none);
+    for (size_t i = 0; i < 4; i++) {
+        if (i >= 2) /* nobody watches by now, so these read the chain */
+            all[i] = watch_fields(&f, since, selectors[i % 2]);
+        EXPECT(all[i], "ADDED a");
+        EXPECT(all[i], "MODIFIED a");
+        EXPECT(all[i], "DELETED a");
+        EXPECT(all[i], "");
+        api_watch_close(all[i]);
+    }
+    api_fixture_close(&f);
+}
+
 static void test_initial_events_end(void **state)
 {
     (void)state;
@@ -679,6 +716,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_initial_then_live),
     cmocka_unit_test(test_replay_from_history),
     cmocka_unit_test(test_selector_transitions),
+    cmocka_unit_test(test_a_watch_of_one_name),
     cmocka_unit_test(test_slow_list),
     cmocka_unit_test(test_behind_the_window),
     cmocka_unit_test(test_bookmark_when_due),
