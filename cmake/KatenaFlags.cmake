@@ -13,6 +13,18 @@ if(NOT CMAKE_LIBRARY_ARCHITECTURE MATCHES "^x86_64")
   add_compile_options(-fsigned-char -ffp-contract=off)
 endif()
 
+# The tables of schemas are full of pointers, whose relocations would be 0.7 MiB that each start reads. Debian 12's mold
+# takes the option too, but makes a program that does not start.
+if(NOT CMAKE_CROSSCOMPILING)
+  include(CheckCSourceRuns)
+  set(CMAKE_REQUIRED_LINK_OPTIONS -Wl,--fatal-warnings,-z,pack-relative-relocs)
+  check_c_source_runs("int main(void) { return 0; }" KATENA_PACKS_RELOCATIONS)
+  unset(CMAKE_REQUIRED_LINK_OPTIONS)
+  if(KATENA_PACKS_RELOCATIONS)
+    add_link_options(-Wl,-z,pack-relative-relocs)
+  endif()
+endif()
+
 if(KATENA_SANITIZE)
   add_compile_options(-fsanitize=${KATENA_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${KATENA_SANITIZE})
