@@ -56,6 +56,22 @@ static bool ports_free(const struct sched_node *node, const struct sched_pod *fa
     return true;
 }
 
+/* Pods of a node have a target in common only if they all just read. */
+static bool disks_free(const struct sched_node *node, const struct sched_pod *facts)
+{
+    size_t i;
+    json_t *want;
+    json_array_foreach(facts->disks, i, want)
+    {
+        const char *text = json_string_value(want), *iqn = strchr(text, ' ');
+        mem_auto char *written = mem_printf("rw%s", iqn), *read = mem_printf("ro%s", iqn);
+        if (json_object_get(node->disks, written) ||
+            (!strcmp(text, written) && json_object_get(node->disks, read)))
+            return false;
+    }
+    return true;
+}
+
 static enum sched_fit worse(enum sched_fit a, enum sched_fit b)
 {
     return a > b ? a : b;
@@ -125,8 +141,10 @@ static enum sched_fit fit_as_it_is(const struct sched_attempt *a, const struct s
         enum sched_fit fit = resources_fit(reasons, node, a->facts);
         if (fit != SCHED_FITS)
             return fit;
-        reason = sched_claims_refuse(a->claims, a->model, a->pod, node);
-        resolvable = sched_claims_taken(a->claims);
+        bool available = disks_free(node, a->facts);
+        reason = available ? sched_claims_refuse(a->claims, a->model, a->pod, node)
+                           : "node(s) had no available disk";
+        resolvable = !available || sched_claims_taken(a->claims);
     }
     if (!reason)
         reason = sched_topology_refuses(a->topology, node, &resolvable);

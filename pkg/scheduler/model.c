@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "client/needs.h"
+#include "client/network.h"
 #include "codec/json.h"
 #include "object/quantity.h"
 #include "scheduler/domains.h"
@@ -34,6 +35,7 @@ void sched_node_free(struct sched_node *n)
     json_decref(n->allocatable_json);
     json_decref(n->told);
     json_decref(n->ports);
+    json_decref(n->disks);
     free(n->images);
     sched_resources_free(&n->allocatable);
     sched_resources_free(&n->requested);
@@ -50,6 +52,7 @@ void sched_pod_free(struct sched_pod *p)
     json_decref(p->labels);
     json_decref(p->affinity);
     json_decref(p->ports);
+    json_decref(p->disks);
     sched_resources_free(&p->requests);
     free(p);
 }
@@ -115,6 +118,21 @@ struct sched_node *sched_model_node(const struct sched_model *m, const char *nam
     return found ? m->nodes[i] : NULL;
 }
 
+static void count_users(json_t *counts, const json_t *used, int sign)
+{
+    size_t i;
+    json_t *item;
+    json_array_foreach(used, i, item)
+    {
+        const char *name = json_string_value(item);
+        int64_t users = json_int_or(0, counts, name) + sign;
+        if (users > 0)
+            json_set_int(counts, name, users);
+        else
+            json_object_del(counts, name);
+    }
+}
+
 void sched_node_account(struct sched_node *n, const struct sched_pod *p, int sign)
 {
     n->requested.cpu_milli += sign * p->requests.cpu_milli;
@@ -132,16 +150,8 @@ void sched_node_account(struct sched_node *n, const struct sched_pod *p, int sig
         json_set_int(n->requested.extended, name,
                      json_int_or(0, n->requested.extended, name) + sign * json_integer_value(value));
     }
-    size_t i;
-    json_array_foreach(p->ports, i, value)
-    {
-        const char *port = json_string_value(value);
-        int64_t users = json_int_or(0, n->ports, port) + sign;
-        if (users > 0)
-            json_set_int(n->ports, port, users);
-        else
-            json_object_del(n->ports, port);
-    }
+    count_users(n->ports, p->ports, sign);
+    count_users(n->disks, p->disks, sign);
 }
 
 struct sched_node *sched_node_trial(const struct sched_node *node)
@@ -155,6 +165,7 @@ struct sched_node *sched_node_trial(const struct sched_node *node)
     json_incref(n->allocatable.extended);
     n->requested.extended = json_copy(node->requested.extended);
     n->ports = json_copy(node->ports);
+    n->disks = json_copy(node->disks);
     n->images = NULL; /* it is not scored */
     n->image_count = 0;
     return n;
@@ -239,6 +250,7 @@ bool sched_model_set_node(struct sched_model *m, const json_t *node)
     struct sched_node *n = m->nodes[at] = mem_zalloc(sizeof(*n));
     n->name = mem_strdup(kube_name(node));
     n->ports = json_object();
+    n->disks = json_object();
     node_load(n, node);
     sched_images_set(m, n, json_at(node, "status", "images"));
     renumber(m, at);
@@ -298,26 +310,39 @@ struct sched_pod *sched_model_pod(const struct sched_model *m, const char *key)
     return *pod_link(m, key);
 }
 
-static void add_host_ports(json_t **ports, const json_t *containers)
+static json_t *host_ports(const json_t *pod)
 {
-    size_t i, j;
-    json_t *container, *port;
-    json_array_foreach(containers, i, container)
+    json_auto_t *all = network_pod_ports(pod);
+    json_t *ports = NULL, *port;
+    size_t i;
+    json_array_foreach(all, i, port)
     {
-        json_array_foreach(json_object_get(container, "ports"), j, port)
-        {
-            int64_t number = json_int_or(0, port, "hostPort");
-            const char *protocol = json_str_or_empty(port, "protocol");
-            const char *ip = json_str_or_empty(port, "hostIP");
-            if (number <= 0)
-                continue;
-            mem_auto char *text = mem_printf("%s %s %lld", *protocol ? protocol : "TCP", *ip ? ip : "0.0.0.0",
-                                             (long long)number);
-            if (!*ports)
-                *ports = json_array();
-            json_array_append_new(*ports, json_string(text));
-        }
+        int64_t number = json_int_or(0, port, "hostPort");
+        const char *protocol = json_str_or_empty(port, "protocol");
+        const char *ip = json_str_or_empty(port, "hostIP");
+        if (number <= 0)
+            continue;
+        ports = ports ?: json_array();
+        json_array_append_new(ports, json_sprintf("%s %s %lld", *protocol ? protocol : "TCP",
+                                                  *ip ? ip : "0.0.0.0", (long long)number));
     }
+    return ports;
+}
+
+static json_t *inline_disks(const json_t *pod)
+{
+    json_t *disks = NULL, *volume;
+    size_t i;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume)
+    {
+        const char *iqn = json_str(volume, "iscsi", "iqn");
+        if (!iqn)
+            continue;
+        disks = disks ?: json_array();
+        json_array_append_new(
+            disks, json_sprintf("%s %s", json_bool_at(volume, "iscsi", "readOnly") ? "ro" : "rw", iqn));
+    }
+    return disks;
 }
 
 /* What a pod says about being near others; NULL: nothing. */
@@ -346,8 +371,8 @@ struct sched_pod *sched_pod_new(const json_t *pod)
         p->deleting && !strcmp(json_str_or_empty(kube_condition(pod, "DisruptionTarget"), "reason"),
                                "PreemptionByScheduler");
     p->started_us = kube_time(json_str(pod, "status", "startTime"));
-    add_host_ports(&p->ports, json_at(pod, "spec", "containers"));
-    add_host_ports(&p->ports, json_at(pod, "spec", "initContainers"));
+    p->ports = host_ports(pod);
+    p->disks = inline_disks(pod);
     const char *controller = json_str(kube_controller(pod), "uid");
     p->controller = controller ? sched_digest(controller) : 0;
     sched_requests(pod, &p->requests, &p->score_cpu_milli, &p->score_memory);

@@ -35,6 +35,7 @@ struct sched_pod {
     json_t *labels;     /* NULL: none. Owned */
     json_t *affinity; /* {podAffinity, podAntiAffinity, …}; NULL: it does not speak of other pods. Owned */
     json_t *ports;    /* array of "protocol address port"; NULL: none. Owned */
+    json_t *disks;    /* the targets of its inline iscsi volumes: "rw IQN", "ro IQN"; NULL: none. Owned */
     uint64_t controller; /* digest of its controller's uid; 0: none */
     struct sched_resources requests;
     int64_t score_cpu_milli; /* with a small amount for what asks for none */
@@ -55,6 +56,7 @@ struct sched_node {
     int64_t score_cpu_milli, score_memory;
     int64_t pod_count;
     json_t *ports;              /* "protocol address port" to how many pods; owned */
+    json_t *disks;              /* likewise */
     struct sched_image *images; /* images.h; owned */
     size_t image_count;
 };

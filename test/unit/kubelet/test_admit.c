@@ -22,6 +22,11 @@ static void test_host_ports(void **state)
     expect(view, PORT("'hostPort':80,'protocol':'TCP','hostIP':'10.0.0.2'"), "");
     expect(view, PORT("'hostPort':80,'protocol':'UDP'"), "");
     expect(view, PORT("'hostPort':81,'protocol':'TCP'"), "");
+    expect(
+        view,
+        "'spec':{'initContainers':[{'restartPolicy':'Always','ports':[{'hostPort':80,'protocol':'TCP'}]}]}",
+        "NodePorts");
+    expect(view, "'spec':{'initContainers':[{'ports':[{'hostPort':80,'protocol':'TCP'}]}]}", "");
 }
 
 static void test_labels_and_taints(void **state)

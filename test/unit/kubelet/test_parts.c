@@ -243,6 +243,19 @@ static void test_container_config(void **state)
     cri_free(sandbox);
 }
 
+static void test_host_ports_of_sidecars(void **state)
+{
+    (void)state;
+    json_auto_t *pod = parse("{'spec':{'initContainers':[{'ports':[{'containerPort':1,'hostPort':81}]},"
+                             "{'restartPolicy':'Always','ports':[{'containerPort':2,'hostPort':82}]}]}}");
+    Cri__PodSandboxConfig *sandbox =
+        pod_config_sandbox(&(struct pod_config_context){.pod = pod, .log_directory = "/logs"}, 0);
+    assert_int_equal(sandbox->n_port_mappings, 1);
+    assert_int_equal(sandbox->port_mappings[0]->container_port, 2);
+    assert_int_equal(sandbox->port_mappings[0]->host_port, 82);
+    cri_free(sandbox);
+}
+
 /* The user and group that the runtime is asked for, as "user:group". */
 static void expect_user(const char *pod_context, const char *context, const char *image_user,
                         const char *wanted)
@@ -965,6 +978,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_resource_fields),
     cmocka_unit_test(test_quality_of_service),
     cmocka_unit_test(test_limits_of_a_pod_as_a_whole),
+    cmocka_unit_test(test_host_ports_of_sidecars),
     cmocka_unit_test(test_limits_beyond_any_machine),
     cmocka_unit_test(test_endless_grace_period),
     cmocka_unit_test(test_service_environment),

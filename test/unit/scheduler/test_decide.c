@@ -212,6 +212,51 @@ static void test_host_ports(void **state)
     sched_model_free(&m);
 }
 
+/* Whether a pod with these members of its spec goes to the one node, which has a pod with those. */
+static bool fits_beside(const char *there, const char *members, const char *refusal)
+{
+    struct sched_model m;
+    sched_model_init(&m);
+    add_node(&m, "n1", "{}", "{}");
+    json_auto_t *a = jq("{'metadata':{'name':'a','namespace':'default'},'spec':{'nodeName':'n1',%s}}", there);
+    json_auto_t *b = jq("{'metadata':{'name':'b','namespace':'default'},'spec':{%s}}", members);
+    sched_model_set_pod(&m, a);
+    char *message = decide(&m, b);
+    bool fits = !strcmp(message, "n1");
+    assert_true(fits || strstr(message, refusal));
+    free(message);
+    sched_model_remove_pod(&m, "default/a");
+    message = decide(&m, b);
+    assert_string_equal(message, "n1");
+    free(message);
+    sched_model_free(&m);
+    return fits;
+}
+
+static void test_host_ports_of_init_containers(void **state)
+{
+    (void)state;
+    const char *app = "'containers':[{'ports':[{'hostPort':80}]}]",
+               *sidecar = "'initContainers':[{'restartPolicy':'Always','ports':[{'hostPort':80}]}]",
+               *init = "'initContainers':[{'ports':[{'hostPort':80}]}]";
+    assert_false(fits_beside(sidecar, app, "free ports"));
+    assert_false(fits_beside(app, sidecar, "free ports"));
+    assert_true(fits_beside(init, app, "free ports"));
+}
+
+#define ISCSI(iqn, read_only) "'volumes':[{'iscsi':{'iqn':'" iqn "','readOnly':" read_only "}}]"
+
+static void test_inline_disks(void **state)
+{
+    (void)state;
+    const char *refusal = "1 node(s) had no available disk";
+    assert_false(fits_beside(ISCSI("a", "false"), ISCSI("a", "false"), refusal));
+    assert_false(fits_beside(ISCSI("a", "false"), ISCSI("a", "true"), refusal));
+    assert_false(fits_beside(ISCSI("a", "true"), ISCSI("a", "false"), refusal));
+    assert_true(fits_beside(ISCSI("a", "true"), ISCSI("a", "true"), refusal));
+    assert_true(fits_beside(ISCSI("a", "false"), ISCSI("b", "false"), refusal));
+}
+
 #define TERM(app) "[{'topologyKey':'zone','labelSelector':{'matchLabels':{'app':'" app "'}}}]"
 #define REQUIRED(kind, app) \
     "'affinity':{'" kind "':{'requiredDuringSchedulingIgnoredDuringExecution':" TERM(app) "}},"
@@ -816,6 +861,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_reasons_are_counted_and_sorted),
     cmocka_unit_test(test_node_affinity_operators),
     cmocka_unit_test(test_host_ports),
+    cmocka_unit_test(test_host_ports_of_init_containers),
+    cmocka_unit_test(test_inline_disks),
     cmocka_unit_test(test_pod_affinity),
     cmocka_unit_test(test_pod_affinity_of_several_terms),
     cmocka_unit_test(test_terms_select_namespaces),
