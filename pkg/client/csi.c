@@ -53,6 +53,15 @@ bool csi_attaches(const json_t *wishes)
     return !json_is_false(json_object_get(wishes, "attachRequired"));
 }
 
+bool csi_node_given_up(const json_t *node)
+{
+    const json_t *taints = json_at(node, "spec", "taints");
+    for (size_t i = 0; i < json_array_size(taints); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(taints, i), "key"), "node.kubernetes.io/out-of-service"))
+            return true;
+    return false;
+}
+
 bool csi_lists(const json_t *list, const char *text)
 {
     for (size_t i = 0; i < json_array_size(list); i++)

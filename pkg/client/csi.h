@@ -23,6 +23,9 @@ int csi_read_wishes(struct client *client, const char *driver, json_t **out, str
 /* Whether a driver with that spec has its volumes attached. */
 bool csi_attaches(const json_t *wishes);
 
+/* Whether a Node has the taint out-of-service, by which a person says that it is off. */
+bool csi_node_given_up(const json_t *node);
+
 /* Whether a list of modes or names has this one. */
 bool csi_lists(const json_t *list, const char *text);
 

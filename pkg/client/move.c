@@ -65,7 +65,8 @@ static bool lies_elsewhere(const json_t *volume)
 int move_check_volume(const char *claim, const json_t *volume, struct err *err)
 {
     const json_t *spec = json_at(volume, "spec"), *access = json_at(spec, "accessModes");
-    bool shared = json_has_text(access, "ReadWriteMany") || json_has_text(access, "ReadOnlyMany");
+    bool held = json_at(spec, "iscsi") || json_at(spec, "fc"); /* by a node that writes */
+    bool shared = json_has_text(access, "ReadWriteMany") || (json_has_text(access, "ReadOnlyMany") && !held);
     if (storage_is_kept(volume) || json_at(spec, "nfs") || (shared && !json_at(spec, "hostPath")))
         return 0;
     return tied(err, "the claim ", claim);

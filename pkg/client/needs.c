@@ -140,6 +140,19 @@ static bool needs_drivers(const json_t *pod)
     return false;
 }
 
+static bool has_disk(const json_t *source)
+{
+    return json_object_get(source, "iscsi") || json_object_get(source, "fc");
+}
+
+static bool needs_disks(const json_t *pod)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume) if (has_disk(volume)) return true;
+    return false;
+}
+
 static bool needs_image_volumes(const json_t *pod)
 {
     size_t i;
@@ -299,6 +312,12 @@ static bool gives_drivers(const json_t *pod, const json_t *node)
     return declares_or_is_foreign(node, NEEDS_DRIVERS);
 }
 
+static bool gives_disks(const json_t *pod, const json_t *node)
+{
+    (void)pod;
+    return declares_or_is_foreign(node, NEEDS_DISKS);
+}
+
 static bool gives_image_volumes(const json_t *pod, const json_t *node)
 {
     (void)pod;
@@ -307,7 +326,8 @@ static bool gives_image_volumes(const json_t *pod, const json_t *node)
 
 bool needs_source_met(const json_t *source, const json_t *node)
 {
-    return !has_driver(source) || gives_drivers(NULL, node);
+    return (!has_driver(source) || gives_drivers(NULL, node)) &&
+           (!has_disk(source) || gives_disks(NULL, node));
 }
 
 static bool gives_sysctls(const json_t *pod, const json_t *node)
@@ -348,6 +368,7 @@ static const struct {
     {NEED("VolumeDriversNotSupported", "volumes of CSI and NFS"), needs_drivers, gives_drivers},
     {NEED("ResourceClaimsNotSupported", "resource claims"), needs_claims, gives_claims},
     {NEED("ImageVolumesNotSupported", "volumes of images"), needs_image_volumes, gives_image_volumes},
+    {NEED("SCSIVolumesNotSupported", "volumes of iSCSI and Fibre Channel"), needs_disks, gives_disks},
 };
 #define NEEDS (sizeof(table) / sizeof(table[0]))
 

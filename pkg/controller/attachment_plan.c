@@ -22,21 +22,12 @@ bool attachment_may_share(const json_t *volume)
     return csi_lists(modes, "ReadWriteMany") || csi_lists(modes, "ReadOnlyMany");
 }
 
-bool attachment_node_given_up(const json_t *node)
-{
-    const json_t *taints = json_at(node, "spec", "taints");
-    for (size_t i = 0; i < json_array_size(taints); i++)
-        if (!strcmp(json_str_or_empty(json_array_get(taints, i), "key"), "node.kubernetes.io/out-of-service"))
-            return true;
-    return false;
-}
-
 /* Kubernetes takes a volume from a silent node after six minutes. Here such a node goes on with its pods for
  * as long as the cut lasts, so only a person can say that it does not. */
 bool attachment_may_detach(const json_t *volume, const json_t *node, bool down)
 {
     mem_auto char *name = csi_unique_name(volume);
-    return !node || attachment_node_given_up(node) ||
+    return !node || csi_node_given_up(node) ||
            (!down && !csi_lists(json_at(node, "status", "volumesInUse"), name));
 }
 

@@ -18,7 +18,4 @@ bool attachment_may_detach(const json_t *volume, const json_t *node, bool down);
 /* status.volumesAttached of a node with the volume, or without; the caller's. */
 json_t *attachment_list(const json_t *node, const json_t *volume, bool attached);
 
-/* Whether a Node has the taint out-of-service, by which a person says that it is off. */
-bool attachment_node_given_up(const json_t *node);
-
 #endif

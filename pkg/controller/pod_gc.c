@@ -6,8 +6,8 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
+#include "client/csi.h"
 #include "codec/json.h"
-#include "controller/attachment_plan.h"
 #include "controller/pod_control.h"
 
 #include <stdlib.h>
@@ -57,7 +57,7 @@ static void add_unbound_key(struct controller *self, const json_t *pod)
 /* Somebody has said that it is off, and it does not say otherwise. */
 static bool is_out_of_service(const json_t *node)
 {
-    return attachment_node_given_up(node) && strcmp(kube_condition_status(node, "Ready"), "True") != 0;
+    return csi_node_given_up(node) && strcmp(kube_condition_status(node, "Ready"), "True") != 0;
 }
 
 static void add_off_key(struct controller *self, const char *node)

@@ -10,6 +10,7 @@
 #include "kubelet/device_volume.h"
 #include "kubelet/fs_group.h"
 #include "kubelet/nfs_volume.h"
+#include "kubelet/scsi_volume.h"
 #include "kubelet/size_limit.h"
 #include "object/storage.h"
 #include "kubelet/local_volume_plan.h"
@@ -20,6 +21,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 const struct client_resource claim_volume_claims = {"", "v1", "persistentvolumeclaims"};
@@ -95,6 +97,12 @@ bool claim_volume_is_device(const char *path)
     return stat(path, &st) == 0 && S_ISBLK(st.st_mode);
 }
 
+bool claim_volume_is_read_only(const char *path)
+{
+    struct statvfs fs;
+    return statvfs(path, &fs) == 0 && fs.f_flag & ST_RDONLY && mounts_has(path);
+}
+
 static int setup_local(const struct volume_context *context, const struct csi_source *source,
                        const char *path, struct err *err)
 {
@@ -119,8 +127,12 @@ static int setup_device(const struct volume_context *context, const struct csi_s
     *path = mem_printf("%s/devices/%s", context->pod_dir, json_str_or_empty(source->entry, "name"));
     if (mounts_has(*path))
         return 0;
-    int rc = device_volume_mount(json_object_get(source->volume, "spec"), *path, read_only,
-                                 context->cancel_fd, err);
+    const json_t *spec = json_object_get(source->volume, "spec");
+    const struct device_volume volume = {.device = json_str_or_empty(spec, "local", "path"),
+                                         .fs_type = json_str_or_empty(spec, "local", "fsType"),
+                                         .options = json_object_get(spec, "mountOptions"),
+                                         .writes = !read_only};
+    int rc = device_volume_mount(&volume, *path, context->cancel_fd, err);
     if (rc || read_only)
         return rc;
     rc = claim_volume_set_group(context->fields->pod, *path, err);
@@ -139,6 +151,8 @@ static int setup_source(const struct volume_context *context, const struct csi_s
         return csi_setup(context, source, path, err);
     if (json_object_get(holder, "nfs"))
         return nfs_volume_setup(context, json_str_or_empty(source->entry, "name"), holder, path, err);
+    if (json_object_get(holder, "iscsi") || json_object_get(holder, "fc"))
+        return scsi_volume_setup(context, source, path, err);
     if (local && claim_volume_is_device(local) &&
         strcmp(json_str_or_empty(holder, "volumeMode"), "Block") != 0)
         return setup_device(context, source, path, err);
@@ -172,7 +186,7 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
 {
     json_auto_t *claim = NULL, *found = NULL;
     mem_auto char *made = claim_volume_path(link), *path = NULL;
-    bool claimed = !json_object_get(volume, "csi") && !json_object_get(volume, "nfs");
+    bool claimed = json_object_get(volume, "persistentVolumeClaim") || json_object_get(volume, "ephemeral");
     if (made && is_ready(context, made))
         return 0;
     int rc = claimed ? read_claim(context, volume, made, &claim, err) : 0;

@@ -1,7 +1,7 @@
 /*
  * Volumes of a pod whose data lies elsewhere: those that stand for a PersistentVolumeClaim, and those that
- * name a CSI driver or an NFS server themselves. In the pod's directory there is a link to the data; what
- * removes that directory stops at mounts.
+ * name a CSI driver, an NFS server or a disk themselves. In the pod's directory there is a link to the data;
+ * what removes that directory stops at mounts.
  */
 #ifndef KATENA_KUBELET_CLAIM_VOLUME_H
 #define KATENA_KUBELET_CLAIM_VOLUME_H
@@ -22,6 +22,8 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
 char *claim_volume_path(const char *link);
 
 bool claim_volume_is_device(const char *path);
+/* Whether a device is mounted at path to be read only, which alone keeps nobody from writing to it. */
+bool claim_volume_is_read_only(const char *path);
 
 /* Gives the files at path to the pod's fsGroup, if it has one. */
 int claim_volume_set_group(const json_t *pod, const char *path, struct err *err);

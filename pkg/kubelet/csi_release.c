@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "codec/json.h"
+#include "kubelet/scsi_volume.h"
 
 #include <libgen.h>
 #include <string.h>
@@ -82,7 +83,8 @@ int csi_release(struct csi *csi, const char *uid, const char *pod_dir, struct er
         if (strcmp(json_str_or_empty(record, "pod", "uid"), uid) != 0)
             continue;
         mounts_detach_below(parts); /* they would keep the volume mounted */
-        if (release(csi, record, &own))
+        if (json_object_get(record, "disk") ? scsi_volume_release(csi, record, &own)
+                                            : release(csi, record, &own))
             rc = err_set(err, own.code, "%s", own.message);
     }
     return rc;

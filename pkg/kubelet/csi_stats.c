@@ -32,5 +32,5 @@ bool csi_stats(struct csi *csi, const char *path, json_t **out)
         json_object_set(*out, bytes ? "capacityBytes" : "inodes", json_at(usage, "total"));
         json_object_set(*out, bytes ? "usedBytes" : "inodesUsed", json_at(usage, "used"));
     }
-    return record;
+    return json_object_get(record, "driver");
 }

@@ -4,52 +4,62 @@
 #include "base/mem.h"
 #include "client/crew.h"
 #include "codec/json.h"
+#include "codec/json_texts.h"
 #include "kubelet/host_program.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sodium.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
+#define START_BYTES (1 << 20)
+
 /* Whatever has a signature is somebody's: a file system, partitions, a part of a RAID, encrypted data. */
-static int format_if_blank(int fd, const char *device, const char *type, bool read_only, int cancel_fd,
-                           struct err *err)
+static int format_if_blank(int fd, const struct device_volume *volume, int cancel_fd, struct err *err)
 {
-    char start[4096];
+    const char *device = volume->device;
+    mem_auto unsigned char *start = mem_alloc(START_BYTES);
     buf_auto struct buf signatures = BUF_INIT;
     const char *list[] = {"wipefs", "--no-act", "--parsable", device, NULL};
-    if (pread(fd, start, sizeof(start), 0) != (ssize_t)sizeof(start))
+    ssize_t len = pread(fd, start, START_BYTES, 0);
+    if (len <= 0)
         return err_set(err, ERR_UNAVAILABLE, "%s cannot be read", device);
     int rc = host_program_read(list, cancel_fd, &signatures, err);
     if (rc || signatures.len)
         return rc;
-    if (read_only)
+    if (!volume->writes)
         return err_set(err, ERR_INVALID, "%s has no file system, and gets none from a pod that only reads",
                        device);
-    mem_auto char *program = mem_printf("mkfs.%s", type);
+    if (volume->foreign && (len < START_BYTES || !sodium_is_zero(start, START_BYTES)))
+        return err_set(err, ERR_INVALID,
+                       "%s has no file system, and is not empty; if its data may go, make one there by hand",
+                       device);
+    mem_auto char *program = mem_printf("mkfs.%s", *volume->fs_type ? volume->fs_type : "ext4");
     const char *make[] = {program, device, NULL};
     return host_program_run(make, 0, err); /* to its end: half a file system would count as somebody's */
 }
 
-static int mount_device(const json_t *spec, const char *device, const char *type, const char *place,
-                        int cancel_fd, struct err *err)
+static int mount_device(const struct device_volume *volume, const char *place, int cancel_fd, struct err *err)
 {
     buf_auto struct buf options = BUF_INIT;
     size_t i;
     json_t *option;
     buf_puts(&options, "defaults");
-    json_array_foreach(json_object_get(spec, "mountOptions"), i, option)
-        buf_printf(&options, ",%s", json_or_empty_(option));
-    const char *argv[] = {"mount", "-t", type, "-o", buf_str(&options), device, place, NULL};
+    json_array_foreach(volume->options, i, option) buf_printf(&options, ",%s", json_or_empty_(option));
+    const char *type = *volume->fs_type ? volume->fs_type : "auto";
+    bool insists = volume->foreign && volume->writes && !json_has_text(volume->options, "ro");
+    const char *argv[] = {
+        "mount", "-t", type, "-o", buf_str(&options), volume->device, place, insists ? "--read-write" : NULL,
+        NULL};
     int rc = volume_make_dirs(place, 0750, err);
     return rc ? rc : host_program_run(argv, cancel_fd, err);
 }
 
-int device_volume_mount(const json_t *spec, const char *place, bool read_only, int cancel_fd, struct err *err)
+int device_volume_mount(const struct device_volume *volume, const char *place, int cancel_fd, struct err *err)
 {
-    const char *device = json_str_or_empty(spec, "local", "path"),
-               *type = json_str_or_empty(spec, "local", "fsType");
+    const char *device = volume->device, *type = volume->fs_type;
     if (*device != '/')
         return err_set(err, ERR_INVALID, "the path \"%s\" of a device must be absolute", device);
     if (type[strspn(type, "abcdefghijklmnopqrstuvwxyz0123456789")])
@@ -62,10 +72,9 @@ int device_volume_mount(const json_t *spec, const char *place, bool read_only, i
     do
         rc = flock(fd, LOCK_EX);
     while (rc != 0 && errno == EINTR);
-    rc = rc ? err_set_errno(err, "lock %s", device)
-            : format_if_blank(fd, device, *type ? type : "ext4", read_only, cancel_fd, err);
+    rc = rc ? err_set_errno(err, "lock %s", device) : format_if_blank(fd, volume, cancel_fd, err);
     if (!rc)
-        rc = mount_device(spec, device, *type ? type : "auto", place, cancel_fd, err);
+        rc = mount_device(volume, place, cancel_fd, err);
     flock(fd, LOCK_UN); /* a child that is about to start another program may have a copy of fd */
     close(fd);
     return rc;

@@ -34,6 +34,8 @@ enum volume_kind {
     OWN_CLAIM,
     CSI,
     NFS,
+    ISCSI,
+    FC,
     HOST_PATH,
     IMAGE,
     UNKNOWN
@@ -52,6 +54,8 @@ static const struct {
     [OWN_CLAIM] = {"ephemeral", CLAIM_VOLUME_DIR},
     [CSI] = {"csi", CLAIM_VOLUME_DIR},
     [NFS] = {"nfs", CLAIM_VOLUME_DIR},
+    [ISCSI] = {"iscsi", CLAIM_VOLUME_DIR},
+    [FC] = {"fc", CLAIM_VOLUME_DIR},
     [HOST_PATH] = {"hostPath", NULL},
     [IMAGE] = {"image", NULL},
 };
@@ -112,7 +116,7 @@ char *volume_empty_dir(const char *pod_dir, const json_t *volume)
 
 static bool is_linked(enum volume_kind kind)
 {
-    return kind == CLAIM || kind == OWN_CLAIM || kind == CSI || kind == NFS;
+    return kind == CLAIM || kind == OWN_CLAIM || kind == CSI || kind == NFS || kind == ISCSI || kind == FC;
 }
 
 /* Where its contents are. */
@@ -355,8 +359,9 @@ static int add_devices(struct pod_mounts *mounts, const json_t *pod, const json_
         if (!path || !claim_volume_is_device(path))
             return err_set(err, ERR_INVALID,
                            "volume \"%s\" is specified in volumeDevices, but is no block device", name);
-        pod_mounts_add_device(mounts, path, json_str_or_empty(device, "devicePath"),
-                              json_bool_at(volume, "persistentVolumeClaim", "readOnly") ? "r" : "mrw");
+        bool read_only =
+            json_bool_at(volume, "persistentVolumeClaim", "readOnly") || claim_volume_is_read_only(path);
+        pod_mounts_add_device(mounts, path, json_str_or_empty(device, "devicePath"), read_only ? "r" : "mrw");
     }
     return 0;
 }

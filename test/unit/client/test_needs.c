@@ -62,6 +62,7 @@ static void test_claims(void **state)
     assert_string_equal(unmet(silent, pod, "{}"), "");
     assert_string_equal(unmet(newer, "{'volumes':[{'image':{'reference':'i'}}]}", "{}"),
                         "ImageVolumesNotSupported");
+    assert_string_equal(unmet(newer, "{'volumes':[{'iscsi':{}}]}", "{}"), "SCSIVolumesNotSupported");
 }
 
 static void test_what_some_nodes_do(void **state)
