@@ -87,6 +87,7 @@ static const char usage[] =
     "                                      stands for all of theirs; takes programs that are built for it\n"
     "  --container-runtime-endpoint PATH   use this CRI socket instead of an own containerd\n"
     "  --allowed-unsafe-sysctls LIST       what else pods may set, such as net.core.somaxconn,kernel.msg*\n"
+    "  --selinux                           confine containers by SELinux; takes a policy for them\n"
     "  --eviction-hard LIST                when pods are evicted, such as "
     "memory.available<200Mi,pid.available<500\n"
     "  --kubelet-root-dir DIR              where CSI drivers and device plugins meet the node: "
@@ -125,6 +126,7 @@ enum {
     OPT_DISABLE,
     OPT_RUNTIME_ENDPOINT,
     OPT_SYSCTLS,
+    OPT_SELINUX,
     OPT_EVICTION,
     OPT_PLUGIN_DIR,
     OPT_CONTROL_PLANE_ONLY,
@@ -172,6 +174,7 @@ static const struct option long_options[] = {
     {"disable", required_argument, NULL, OPT_DISABLE},
     {"container-runtime-endpoint", required_argument, NULL, OPT_RUNTIME_ENDPOINT},
     {"allowed-unsafe-sysctls", required_argument, NULL, OPT_SYSCTLS},
+    {"selinux", no_argument, NULL, OPT_SELINUX},
     {"eviction-hard", required_argument, NULL, OPT_EVICTION},
     {"kubelet-root-dir", required_argument, NULL, OPT_PLUGIN_DIR},
     {"control-plane-only", no_argument, NULL, OPT_CONTROL_PLANE_ONLY},
@@ -474,6 +477,9 @@ static int parse_option(struct arguments *arguments, int option)
     case OPT_EVICTION:
         node->eviction = optarg;
         return check_eviction(optarg);
+    case OPT_SELINUX:
+        node->selinux = true;
+        return -1;
     case OPT_SYSCTLS:
         node->unsafe_sysctls = optarg;
         return -1;

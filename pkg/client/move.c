@@ -168,7 +168,7 @@ static int check_node(const json_t *node, enum move_mode mode, struct err *err)
     if (strcmp(kube_condition_status(node, "Ready"), "True") != 0)
         return unfit(err, node, "is not ready");
     if (mode == MOVE_MEMORY && !declares(node, MOVE_FEATURE_MEMORY))
-        return unfit(err, node, "has no CRIU; the modes Files and Restart need none");
+        return unfit(err, node, "has no CRIU, or uses SELinux; try mode Files or Restart");
     return 0;
 }
 

@@ -276,6 +276,12 @@ static bool gives_apparmor(const json_t *pod, const json_t *node)
     return declares(node, NEEDS_APPARMOR);
 }
 
+static bool gives_selinux(const json_t *pod, const json_t *node)
+{
+    (void)pod;
+    return declares(node, NEEDS_SELINUX);
+}
+
 static bool gives_pod_limits(const json_t *pod, const json_t *node)
 {
     (void)pod;
@@ -358,7 +364,7 @@ static const struct {
     {NEED("SupplementalGroupsPolicyNotSupported", "the supplementalGroupsPolicy Strict"), needs_strict_groups,
      gives_strict_groups},
     {NEED("AppArmor", "AppArmor"), needs_apparmor, gives_apparmor},
-    {NEED("SELinux", "SELinux"), needs_selinux, gives_none},
+    {NEED("SELinux", "SELinux"), needs_selinux, gives_selinux},
     {NEED("SysctlForbidden", "sysctls that are unsafe"), needs_sysctls, gives_sysctls},
     {NEED("PodLevelResourcesNotSupported", "pod-level resources"), needs_pod_limits, gives_pod_limits},
     {NEED("RecursiveReadOnlyNotSupported", "recursive read-only mounts"), needs_read_only_trees,

@@ -17,6 +17,7 @@
 #define NEEDS_APPARMOR_ANNOTATION "container.apparmor.security.beta.kubernetes.io/"
 /* Among a Node's declaredFeatures. */
 #define NEEDS_APPARMOR "AppArmor"
+#define NEEDS_SELINUX "SELinux"
 #define NEEDS_POD_RESOURCES "PodLevelResources"
 #define NEEDS_VOLUMES "PersistentVolumes"
 #define NEEDS_CLAIMS "ResourceClaims"

@@ -11,6 +11,8 @@
 
 #include "base/err.h"
 
+#include <stdbool.h>
+
 /* The image of sandbox containers, made by the node itself. */
 #define CONTAINERD_PAUSE_IMAGE "katena.local/pause:1"
 
@@ -25,6 +27,7 @@ struct containerd_options {
     /* The file with the key of sealed.h: this program is katena, and stands in front of runc (oci_runtime.h).
      * NULL: containerd calls runc itself. */
     const char *seal_key_file;
+    bool selinux; /* containers get labels */
 };
 
 /* Starts containerd, or attaches to the one that a former process of this node left running, and returns

@@ -164,10 +164,11 @@ static int write_runtimes(const struct containerd__paths *paths, const char *sea
     return rc ? rc : containerd__write_file(paths->sealed, buf_str(&sealed), 0755, err);
 }
 
-/* own: the runtimes are those of write_runtimes. */
-static void config_text(struct buf *out, const struct containerd__paths *paths, const char *data_dir,
-                        bool own_network, bool own)
+static void config_text(struct buf *out, const struct containerd__paths *paths,
+                        const struct containerd_options *options)
 {
+    const char *data_dir = options->data_dir;
+    bool own_network = options->pod_cidr, own = options->seal_key_file; /* the runtimes of write_runtimes */
     buf_puts(out, "version = 2\n");
     put_path(out, "root", paths->dir, "/root");
     put_path(out, "state", paths->state, "");
@@ -188,6 +189,8 @@ static void config_text(struct buf *out, const struct containerd__paths *paths, 
     buf_puts(out, "  netns_mounts_under_state_dir = true\n  disable_apparmor = false\n"
                   "  stream_server_address = \"127.0.0.1\"\n  stream_server_port = \"0\"\n"
                   "  max_container_log_line_size = 16384\n");
+    if (options->selinux)
+        buf_puts(out, "  enable_selinux = true\n");
     buf_puts(out, CRI_PLUGIN ".registry]\n");
     put_path(out, "  config_path", data_dir, "/registries:/etc/containerd/certs.d");
     buf_puts(out, CRI_PLUGIN ".cni]\n");
@@ -251,7 +254,7 @@ int containerd__write_config(const struct containerd__paths *paths, const struct
         rc = write_runtimes(paths, options->seal_key_file, err);
     if (rc)
         return rc;
-    config_text(&config, paths, options->data_dir, options->pod_cidr != NULL, options->seal_key_file != NULL);
+    config_text(&config, paths, options);
     cni_text(&cni, options, bridge);
     remove_old_bridge(cni_path, options->pod_cidr, bridge);
     char *old mem_auto = containerd__read_file(paths->config);

@@ -32,11 +32,14 @@ static json_t *declared_features(const struct kubelet *k)
         json_array_append_new(list, json_string(NEEDS_IMAGE_VOLUMES));
     if (has_apparmor())
         json_array_append_new(list, json_string(NEEDS_APPARMOR));
+    if (k->selinux_label)
+        json_array_append_new(list, json_string(NEEDS_SELINUX));
     if (pod_cgroup_usable())
         json_array_append_new(list, json_string(NEEDS_POD_RESOURCES));
     if (k->moves)
         json_array_append_new(list, json_string(MOVE_FEATURE));
-    if (k->moves && carry_possible())
+    /* A checkpoint has the labels of the node that it comes from. */
+    if (k->moves && carry_possible() && !k->selinux_label)
         json_array_append_new(list, json_string(MOVE_FEATURE_MEMORY));
     return list;
 }

@@ -11,12 +11,14 @@
 #include "kubelet/fs_group.h"
 #include "kubelet/nfs_volume.h"
 #include "kubelet/scsi_volume.h"
+#include "kubelet/selinux.h"
 #include "kubelet/size_limit.h"
 #include "object/storage.h"
 #include "kubelet/local_volume_plan.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -175,6 +177,42 @@ static int make_link(const char *link, const char *path, struct err *err)
     return rc;
 }
 
+/* ---- whether it is labelled: a link in the pod's directory says so, for a node with SELinux ---- */
+
+static char *label_note(const char *pod_dir, const char *name)
+{
+    return mem_printf("%s/relabel/%s", pod_dir, name);
+}
+
+/* Not what is the host's or a server's, and not for who only reads: its label would lock the writer out. */
+static int note_label(const struct volume_context *context, const struct csi_source *source, const char *path,
+                      struct err *err)
+{
+    const json_t *holder = source->volume ? json_object_get(source->volume, "spec") : source->entry;
+    bool hosts =
+        json_object_get(holder, "hostPath") && !(local_volume_is_here(source->volume, context->node) &&
+                                                 local_volume_has_own_directory(source->volume));
+    bool relabel = !hosts && !json_object_get(holder, "nfs") && !claim_volume_is_device(path) &&
+                   !json_bool_at(source->entry, "persistentVolumeClaim", "readOnly") &&
+                   selinux_can_relabel(path);
+    mem_auto char *note = label_note(context->pod_dir, json_str_or_empty(source->entry, "name"));
+    return make_link(note, relabel ? "yes" : "no", err);
+}
+
+static bool lacks_label_note(const struct volume_context *context, const json_t *volume)
+{
+    mem_auto char *note = label_note(context->pod_dir, json_str_or_empty(volume, "name"));
+    return context->selinux_label && faccessat(AT_FDCWD, note, F_OK, AT_SYMLINK_NOFOLLOW) != 0;
+}
+
+bool claim_volume_relabels(const char *pod_dir, const char *name)
+{
+    mem_auto char *note = label_note(pod_dir, name), *says = claim_volume_path(note);
+    return says && !strcmp(says, "yes");
+}
+
+/* ---- the link ---- */
+
 /* What is mounted for one pod has its uid in the path. That such a path is there says nothing. */
 static bool is_ready(const struct volume_context *context, const char *path)
 {
@@ -187,7 +225,8 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
     json_auto_t *claim = NULL, *found = NULL;
     mem_auto char *made = claim_volume_path(link), *path = NULL;
     bool claimed = json_object_get(volume, "persistentVolumeClaim") || json_object_get(volume, "ephemeral");
-    if (made && is_ready(context, made))
+    bool unlabelled = lacks_label_note(context, volume);
+    if (made && is_ready(context, made) && !unlabelled)
         return 0;
     int rc = claimed ? read_claim(context, volume, made, &claim, err) : 0;
     if (!rc && claimed)
@@ -198,8 +237,11 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
     }
     if (!rc)
         rc = check_node(context, found, err);
+    const struct csi_source source = {volume, claim, found};
     if (!rc)
-        rc = setup_source(context, &(struct csi_source){volume, claim, found}, &path, err);
+        rc = setup_source(context, &source, &path, err);
+    if (!rc && unlabelled)
+        rc = note_label(context, &source, path, err);
     return rc || (made && !strcmp(made, path)) ? rc : make_link(link, path, err);
 }
 

@@ -25,6 +25,9 @@ bool claim_volume_is_device(const char *path);
 /* Whether a device is mounted at path to be read only, which alone keeps nobody from writing to it. */
 bool claim_volume_is_read_only(const char *path);
 
+/* Whether the pod's volume of that name is to get the label of its containers. */
+bool claim_volume_relabels(const char *pod_dir, const char *name);
+
 /* Gives the files at path to the pod's fsGroup, if it has one. */
 int claim_volume_set_group(const json_t *pod, const char *path, struct err *err);
 

@@ -46,7 +46,8 @@ static int put_layers(struct buf *out, struct layers *layers, const char *paths,
     return 0;
 }
 
-static int mount_file_system(const Cri__SnapshotMount *how, const char *path, struct err *err)
+static int mount_file_system(const Cri__SnapshotMount *how, const char *path, const char *label,
+                             struct err *err)
 {
     buf_auto struct buf options = BUF_INIT;
     struct layers layers = {.count = 0};
@@ -58,6 +59,8 @@ static int mount_file_system(const Cri__SnapshotMount *how, const char *path, st
         else
             buf_puts(&options, how->options[i]);
     }
+    if (label)
+        buf_printf(&options, ",context=\"%s\"", label);
     if (!rc && mount(how->source, path, how->type, FLAGS, buf_str(&options)) != 0)
         rc = err_set_errno(err, "mount %s at %s", how->type, path);
     while (layers.count > 0)
@@ -65,13 +68,25 @@ static int mount_file_system(const Cri__SnapshotMount *how, const char *path, st
     return rc;
 }
 
-static int mount_view(const Cri__SnapshotResponse *view, const char *path, struct err *err)
+/* A bind mount takes no label. An overlay takes two layers, so the empty place is one. */
+static int mount_labelled(const char *folder, const char *path, const char *label, struct err *err)
+{
+    mem_auto char *layers = mem_printf(LOWER "%s:%s", folder, path);
+    char overlay[] = "overlay";
+    const Cri__SnapshotMount how = {.type = overlay, .source = overlay, .n_options = 1, .options = &layers};
+    return mount_file_system(&how, path, label, err);
+}
+
+/* label: of SELinux, for all its files; NULL: none. */
+static int mount_view(const Cri__SnapshotResponse *view, const char *path, const char *label, struct err *err)
 {
     if (view->n_mounts != 1)
         return err_set(err, ERR_INVALID, "the runtime's snapshotter takes %zu mounts for it", view->n_mounts);
     const Cri__SnapshotMount *how = view->mounts[0];
     if (strcmp(how->type, "bind") != 0)
-        return mounts_has(path) ? 0 : mount_file_system(how, path, err);
+        return mounts_has(path) ? 0 : mount_file_system(how, path, label, err);
+    if (label)
+        return mounts_has(path) ? 0 : mount_labelled(how->source, path, label, err);
     /* It is the image's own folder, in which a subPath that is missing must not be made. */
     if ((!mounts_has(path) && mount(how->source, path, NULL, MS_BIND, NULL) != 0) ||
         mount(NULL, path, NULL, MS_BIND | MS_REMOUNT | FLAGS, NULL) != 0)
@@ -109,7 +124,7 @@ static int mount_one(struct kubelet_container *c, const json_t *object, const ch
             return missing;
     }
     if (!rc)
-        rc = mount_view(mounts, path, &err);
+        rc = mount_view(mounts, path, k->selinux_label, &err);
     cri_free(mounts);
     return rc ? failed(c, object, name, &err) : 0;
 }

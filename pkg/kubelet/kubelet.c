@@ -14,6 +14,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
 #include "kubelet/pod_cgroup.h"
+#include "kubelet/selinux.h"
 #include "kubelet/slots.h"
 #include "kubelet/static_pods.h"
 #include "kubelet/volume.h"
@@ -299,6 +300,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     char node_selector[300];
     snprintf(node_selector, sizeof(node_selector), "spec.nodeName=%s", k->node_name);
     int rc = pressure_parse(k->thresholds, options->eviction, err);
+    if (rc == 0 && options->selinux)
+        rc = selinux_file_label(&k->selinux_label, err);
     if (rc == 0)
         rc = moves_start(k, options, err);
     if (rc == 0)
@@ -399,6 +402,7 @@ void kubelet_stop(struct kubelet *k)
     free(k->pod_cidr);
     free(k->api_endpoint);
     free(k->unsafe_sysctls);
+    free(k->selinux_label);
     free(k->cluster_dns);
     json_decref(k->abilities);
     free(k);

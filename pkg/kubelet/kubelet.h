@@ -43,6 +43,7 @@ struct kubelet_options {
     struct neighbours *neighbours;
     const char *api_endpoint;   /* "HOST:PORT" by which other nodes reach this one's API; NULL: not told */
     const char *unsafe_sysctls; /* that pods may set, as NEEDS_SYSCTLS of client/needs.h; NULL: none */
+    bool selinux;               /* the runtime gives labels to containers */
     const char *eviction;       /* thresholds, as pressure_parse reads them; NULL: the usual */
     const char *cluster_dns;    /* addresses of the cluster's DNS service, with commas; NULL: none */
     /* SEALED_KEY_SIZE bytes, copied: the runtime knows OCI_RUNTIME_HANDLER, and variables of containers that

@@ -223,6 +223,7 @@ struct kubelet {
     char *unsafe_sysctls; /* that pods may set; NULL: none */
     char *cluster_dns;    /* addresses with commas; NULL: none */
     json_t *abilities;    /* set at the start, as is the next */
+    char *selinux_label;  /* of the files of containers; NULL: the node uses no SELinux */
     bool read_only_trees; /* the runtime can mount them */
 };
 

@@ -316,6 +316,7 @@ static void add_mounts(Cri__ContainerConfig *config, const struct pod_mounts *mo
         mount->container_path = mem_strdup(mounts->items[i].container_path);
         mount->readonly = mounts->items[i].read_only;
         mount->recursive_read_only = context->read_only_trees && mounts->items[i].read_only_tree;
+        mount->selinux_relabel = context->selinux && mounts->items[i].relabel;
         mount->propagation = (Cri__MountPropagation)mounts->items[i].propagation;
         if (context->user_range && !mounts->items[i].unmapped) {
             pod_config__map_ids(&mount->uid_mappings, &mount->n_uid_mappings, context->user_range);

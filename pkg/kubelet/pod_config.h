@@ -21,6 +21,7 @@ struct pod_config_context {
     int cpus;                 /* that the host can have */
     bool cgroup2;             /* it has version 2 of cgroups */
     bool read_only_trees;     /* the runtime can mount them */
+    bool selinux;             /* it gives labels */
     int user_range; /* of the host's ids, that the pod's users are: the first one by USER_RANGE_SIZE; 0: the
                        host's */
 };
@@ -32,6 +33,7 @@ struct pod_mount {
     bool read_only;
     int propagation;     /* Cri__MountPropagation */
     bool read_only_tree; /* also what is mounted below, where the runtime can */
+    bool relabel;        /* with SELinux, its files get the label of the container */
     bool unmapped; /* its ids stay those of the host in a user namespace, since overlayfs cannot map them */
     char *permissions; /* of a device, "rw"; NULL: it is a mount */
 };

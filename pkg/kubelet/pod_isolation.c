@@ -5,6 +5,7 @@
 #include "client/needs.h"
 #include "codec/json.h"
 #include "kubelet/pod_cgroup.h"
+#include "kubelet/selinux.h"
 
 #include <string.h>
 
@@ -136,6 +137,20 @@ static Cri__SecurityProfile *new_apparmor(const json_t *pod, const json_t *conta
     return profile;
 }
 
+/* container NULL: of the sandbox. Without options the runtime draws a level for the pod. */
+static Cri__SELinuxOption *new_selinux(const struct pod_config_context *context, const json_t *container)
+{
+    const json_t *wanted = context->selinux ? selinux_options(context->pod, container) : NULL;
+    if (!wanted)
+        return NULL;
+    Cri__SELinuxOption *option = NEW(Cri__SELinuxOption, CRI__SELINUX_OPTION__INIT);
+    option->user = mem_strdup(json_str_or_empty(wanted, "user"));
+    option->role = mem_strdup(json_str_or_empty(wanted, "role"));
+    option->type = mem_strdup(json_str_or_empty(wanted, "type"));
+    option->level = mem_strdup(json_str_or_empty(wanted, "level"));
+    return option;
+}
+
 /* The sandbox's own program needs nothing special, and might not run under a profile made for the pod's. */
 static Cri__SecurityProfile *new_sandbox_seccomp(const json_t *pod)
 {
@@ -189,6 +204,7 @@ Cri__LinuxPodSandboxConfig *pod_config__sandbox(const struct pod_config_context 
     out->security_context = context;
     context->namespace_options = new_namespaces(pod_context);
     context->seccomp = new_sandbox_seccomp(pod);
+    context->selinux_options = new_selinux(pod_context, NULL);
     context->privileged = any_privileged(pod);
     context->supplemental_groups_policy = groups_policy(pod);
     int64_t user = pod_config_user(pod, NULL);
@@ -259,6 +275,7 @@ Cri__LinuxContainerSecurityContext *pod_config__security(const struct pod_config
     out->namespace_options = new_namespaces(context);
     out->seccomp = new_seccomp(context, security(pod, container, "seccompProfile"));
     out->apparmor = new_apparmor(pod, container);
+    out->selinux_options = new_selinux(context, container);
     out->supplemental_groups_policy = groups_policy(pod);
     const json_t *capabilities = json_at(container, "securityContext", "capabilities");
     if (capabilities) {

@@ -19,6 +19,7 @@
 #include "kubelet/pod_env.h"
 #include "kubelet/pod_hostname.h"
 #include "kubelet/pod_image.h"
+#include "kubelet/selinux.h"
 #include "kubelet/slots.h"
 #include "kubelet/volume.h"
 
@@ -42,6 +43,7 @@ static struct pod_config_context config_context(struct kubelet_pod *pod, const j
                                        .cpus = pod->kubelet->cpus_max,
                                        .cgroup2 = pod->kubelet->cgroup2,
                                        .read_only_trees = pod->kubelet->read_only_trees,
+                                       .selinux = pod->kubelet->selinux_label != NULL,
                                        .user_range = pod->user_range};
 }
 
@@ -347,6 +349,7 @@ static int add_termination_log(struct pod_mounts *mounts, const json_t *spec, co
     fchmod(fd, 0666);
     close(fd);
     pod_mounts_add(mounts, path, target && *target ? target : "/dev/termination-log", false);
+    mounts->items[mounts->count - 1].relabel = true;
     return 0;
 }
 
@@ -363,6 +366,7 @@ static int gather_mounts(struct pod_mounts *mounts, struct kubelet_pod *pod, con
     if (rc == 0 && !own_hosts && has_own_hosts(object)) {
         char *hosts mem_auto = mem_printf("%s/etc-hosts", dir);
         pod_mounts_add(mounts, hosts, "/etc/hosts", false);
+        mounts->items[mounts->count - 1].relabel = true;
     }
     return rc ? rc : add_termination_log(mounts, spec, dir, json_str_or_empty(spec, "name"), attempt, err);
 }
@@ -496,8 +500,7 @@ static void after_start(struct kubelet_container *c, const json_t *object, const
 
 static void tell_unapplied(struct kubelet_container *c, const json_t *object, const json_t *spec)
 {
-    if (json_at(spec, "securityContext", "seLinuxOptions", "level") ||
-        json_at(object, "spec", "securityContext", "seLinuxOptions", "level"))
+    if (!c->pod->kubelet->selinux_label && json_object_get(selinux_options(object, spec), "level"))
         container_event(c, object, EVENT_WARNING, "SELinuxLevelNotApplied",
                         "The container runs without its SELinux level: the node has no support for SELinux");
     if (huge_pages_wanted(object) && !pod_cgroup_has("hugetlb"))

@@ -159,6 +159,7 @@ static bool prepare_volumes(struct turn *turn)
                                      .node = k->node_name,
                                      .follow = move_volumes_to_follow(pod),
                                      .csi = k->csi,
+                                     .selinux_label = k->selinux_label,
                                      .cancel_fd = wakeups_stop_fd(k->wakeups),
                                      .now_us = clock_wall_us(),
                                      .due_us = &pod->volumes_due_us};

@@ -18,6 +18,7 @@
 #include "kubelet/iscsi_session.h"
 #include "kubelet/scsi_device.h"
 #include "kubelet/scsi_plan.h"
+#include "kubelet/selinux.h"
 #include "kubelet/wakeups.h"
 
 #include <errno.h>
@@ -205,6 +206,11 @@ static int mount_device(const struct setup *s, const char *device, struct err *e
     json_auto_t *options = json_copy(json_at(s->source->volume, "spec", "mountOptions")) ?: json_array();
     if (s->plan.mount_read_only)
         json_array_append_new(options, json_string("ro"));
+    const char *label = s->context->selinux_label, *name = json_str_or_empty(s->source->entry, "name");
+    mem_auto char *context =
+        label ? selinux_mount_option(label, s->context->fields->pod, name, s->source->volume) : NULL;
+    if (context)
+        json_array_append_new(options, json_string(context));
     const struct device_volume volume = {.device = device,
                                          .fs_type = s->plan.fs_type,
                                          .options = options,

@@ -334,6 +334,8 @@ static int add_mount(struct pod_mounts *mounts, const json_t *pod, const json_t 
         json_bool_at(mount, "readOnly") || !writable || json_bool_at(volume, kinds[kind].member, "readOnly");
     pod_mounts_add(mounts, path, json_str_or_empty(mount, "mountPath"), read_only);
     mounts->items[mounts->count - 1].unmapped = kind == IMAGE;
+    mounts->items[mounts->count - 1].relabel =
+        is_linked(kind) ? claim_volume_relabels(pod_dir, name) : kind != HOST_PATH && kind != IMAGE;
     const char *recursive = json_str_or_empty(mount, "recursiveReadOnly");
     mounts->items[mounts->count - 1].read_only_tree =
         strcmp(recursive, "Enabled") == 0 || strcmp(recursive, "IfPossible") == 0;

@@ -22,9 +22,10 @@ struct volume_context {
     json_t
         *follow; /* not NULL: the pod is yet to move here. Kept volumes are left out, and their paths added */
     struct csi *csi;
-    int cancel_fd;   /* ends programs that take long, see base/tool.h */
-    int64_t now_us;  /* wall clock */
-    int64_t *due_us; /* out: when to come again, as for a token; 0: never */
+    const char *selinux_label; /* see selinux_file_label; NULL: the node uses no SELinux */
+    int cancel_fd;             /* ends programs that take long, see base/tool.h */
+    int64_t now_us;            /* wall clock */
+    int64_t *due_us;           /* out: when to come again, as for a token; 0: never */
 };
 
 /* Makes all volumes of the pod, or brings their contents up to date. Tells of the first that fails, its

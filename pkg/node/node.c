@@ -170,7 +170,8 @@ static int start_own_containerd(struct node *node, struct err *err)
     struct containerd_options options = {.data_dir = node->data_dir,
                                          .pod_cidr = own_network(node),
                                          .bridge = bridge,
-                                         .seal_key_file = seal_key_file};
+                                         .seal_key_file = seal_key_file,
+                                         .selinux = node->options.selinux};
     return containerd_start(&node->containerd, &options, err);
 }
 
@@ -241,6 +242,7 @@ static int start_containers(struct node *node, struct err *err)
         .plugin_dir = node->options.plugin_dir,
         .eviction = node->options.eviction,
         .unsafe_sysctls = node->options.unsafe_sysctls,
+        .selinux = node->options.selinux,
         .cluster_dns = node->dns ? node->dns_address : node->options.cluster_dns,
         .seal_key = node->containerd ? pki_seal_key(node->pki) : NULL};
     int rc = kubelet_start(&node->kubelet, &options, err);

@@ -13,7 +13,7 @@ static const char plain[] =
 static const char able[] =
     "{'status':{'runtimeHandlers':[{'name':'other'},{'name':'','features':{'userNamespaces':true,"
     "'recursiveReadOnlyMounts':true}}],'features':{'supplementalGroupsPolicy':true},"
-    "'declaredFeatures':['AppArmor','PodLevelResources']}}";
+    "'declaredFeatures':['AppArmor','SELinux','PodLevelResources']}}";
 
 static const char *unmet(const char *node_text, const char *spec, const char *annotations)
 {
@@ -73,6 +73,8 @@ static void test_what_some_nodes_do(void **state)
            "SupplementalGroupsPolicyNotSupported", "SupplementalGroupsPolicyNotSupported", "");
     expect("{'initContainers':[{'volumeMounts':[{'recursiveReadOnly':'Enabled'}]}]}",
            "RecursiveReadOnlyNotSupported", "RecursiveReadOnlyNotSupported", "");
+    expect("{'securityContext':{'seLinuxOptions':{'type':'web_t','level':'s0:c1'}}}", "SELinux", "SELinux",
+           "");
     expect("{'resources':{'limits':{'memory':'1Gi'}}}", "PodLevelResourcesNotSupported", "", "");
     expect("{'securityContext':{'appArmorProfile':{'type':'RuntimeDefault'}}}", "AppArmor", "AppArmor", "");
     expect("{'containers':[{},{'securityContext':{'appArmorProfile':{'type':'Localhost'}}}]}", "AppArmor",
@@ -84,8 +86,6 @@ static void test_what_some_nodes_do(void **state)
 static void test_what_no_node_does(void **state)
 {
     (void)state;
-    expect("{'securityContext':{'seLinuxOptions':{'type':'web_t','level':'s0:c1'}}}", "SELinux", "SELinux",
-           "SELinux");
     expect("{'os':{'name':'windows'}}", "PodOSNotSupported", "PodOSNotSupported", "PodOSNotSupported");
     expect("{'containers':[{'securityContext':{'windowsOptions':{'runAsUserName':'a'}}}]}",
            "PodOSNotSupported", "PodOSNotSupported", "PodOSNotSupported");
