@@ -9,13 +9,18 @@
 BOX_PHASES=(vm_boot box_install box_reload box_switch_off box_switch_on box_kernel box_late_disk box_purge
     box_nothing_left)
 
-# Unpacking what katena depends on would take most of the time under emulation, so the archive does that before the boot.
-box_make() {
+# box_root SUITE-KIND [COMMAND]: ./root, with katena installed, after which the command has run there. Unpacking what katena
+# depends on would take most of the time under emulation, so the archive does that before the boot.
+box_root() {
     cp -a "$DEBIAN_CACHE/$1" root
     tar -C root/root -xf "$ROOT/build/vm/${1%-*}"/katena_*.tar
-    debian_enter root root/root /root unshare --net sh -ec '
+    debian_enter root root/root /root unshare --net sh -ec "
         katena_*/install -y -q -o Dpkg::Options::=--force-unsafe-io
-        dpkg --purge katena' >install.log 2>&1 || fail "$(tail install.log)"
+        ${2:-}" >install.log 2>&1 || fail "$(tail install.log)"
+}
+
+box_make() {
+    box_root "$1" "dpkg --purge katena"
     check_lacks "$(sed -n '/^Removing katena/,$p' install.log)" "katena:"
     check_lacks "$(<install.log)" "until the next boot"
     cp "$ROOT/e2e/box.yaml" root/
