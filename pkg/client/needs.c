@@ -153,6 +153,15 @@ static bool needs_disks(const json_t *pod)
     return false;
 }
 
+static bool needs_flex(const json_t *pod)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i,
+                       volume) if (json_object_get(volume, "flexVolume")) return true;
+    return false;
+}
+
 static bool needs_image_volumes(const json_t *pod)
 {
     size_t i;
@@ -324,6 +333,12 @@ static bool gives_disks(const json_t *pod, const json_t *node)
     return declares_or_is_foreign(node, NEEDS_DISKS);
 }
 
+static bool gives_flex(const json_t *pod, const json_t *node)
+{
+    (void)pod;
+    return declares_or_is_foreign(node, NEEDS_FLEX);
+}
+
 static bool gives_image_volumes(const json_t *pod, const json_t *node)
 {
     (void)pod;
@@ -333,7 +348,8 @@ static bool gives_image_volumes(const json_t *pod, const json_t *node)
 bool needs_source_met(const json_t *source, const json_t *node)
 {
     return (!has_driver(source) || gives_drivers(NULL, node)) &&
-           (!has_disk(source) || gives_disks(NULL, node));
+           (!has_disk(source) || gives_disks(NULL, node)) &&
+           (!json_object_get(source, "flexVolume") || gives_flex(NULL, node));
 }
 
 static bool gives_sysctls(const json_t *pod, const json_t *node)
@@ -375,6 +391,7 @@ static const struct {
     {NEED("ResourceClaimsNotSupported", "resource claims"), needs_claims, gives_claims},
     {NEED("ImageVolumesNotSupported", "volumes of images"), needs_image_volumes, gives_image_volumes},
     {NEED("SCSIVolumesNotSupported", "volumes of iSCSI and Fibre Channel"), needs_disks, gives_disks},
+    {NEED("FlexVolumesNotSupported", "FlexVolume drivers"), needs_flex, gives_flex},
 };
 #define NEEDS (sizeof(table) / sizeof(table[0]))
 

@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "kubelet/csi.h"
 #include "kubelet/device_volume.h"
+#include "kubelet/flex_volume.h"
 #include "kubelet/fs_group.h"
 #include "kubelet/nfs_volume.h"
 #include "kubelet/scsi_volume.h"
@@ -155,6 +156,8 @@ static int setup_source(const struct volume_context *context, const struct csi_s
         return nfs_volume_setup(context, json_str_or_empty(source->entry, "name"), holder, path, err);
     if (json_object_get(holder, "iscsi") || json_object_get(holder, "fc"))
         return scsi_volume_setup(context, source, path, err);
+    if (json_object_get(holder, "flexVolume"))
+        return flex_volume_setup(context, source, path, err);
     if (local && claim_volume_is_device(local) &&
         strcmp(json_str_or_empty(holder, "volumeMode"), "Block") != 0)
         return setup_device(context, source, path, err);
@@ -193,6 +196,7 @@ static int note_label(const struct volume_context *context, const struct csi_sou
         json_object_get(holder, "hostPath") && !(local_volume_is_here(source->volume, context->node) &&
                                                  local_volume_has_own_directory(source->volume));
     bool relabel = !hosts && !json_object_get(holder, "nfs") && !claim_volume_is_device(path) &&
+                   !flex_volume_keeps_labels(context->csi, path) &&
                    !json_bool_at(source->entry, "persistentVolumeClaim", "readOnly") &&
                    selinux_can_relabel(path);
     mem_auto char *note = label_note(context->pod_dir, json_str_or_empty(source->entry, "name"));

@@ -4,8 +4,8 @@
  * A *record* says that a driver may have mounted something for a pod, and has all that it takes to undo that
  * when pod and volume are gone from the API: pod {uid, namespace, name}, driver, volume_id, target_path,
  * staging_target_path, in_use (what the Node's status calls it, if it is attached) and published. It is a
- * file of <data-dir>/csi from before the first call until after the last. The disks of scsi_volume.h have
- * records there, too, with disk in the place of driver.
+ * file of <data-dir>/csi from before the first call until after the last. Those of scsi_volume.h and
+ * flex_volume.h lie there, too, with disk or program in the place of driver.
  */
 #ifndef KATENA_KUBELET_CSI_INTERNAL_H
 #define KATENA_KUBELET_CSI_INTERNAL_H

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "codec/json.h"
+#include "kubelet/flex_volume.h"
 #include "kubelet/scsi_volume.h"
 
 #include <libgen.h>
@@ -70,6 +71,14 @@ static int release(struct csi *csi, const json_t *record, struct err *err)
     return rc;
 }
 
+static int release_any(struct csi *csi, const json_t *record, struct err *err)
+{
+    if (json_object_get(record, "disk"))
+        return scsi_volume_release(csi, record, err);
+    return json_object_get(record, "program") ? flex_volume_release(csi, record, err)
+                                              : release(csi, record, err);
+}
+
 int csi_release(struct csi *csi, const char *uid, const char *pod_dir, struct err *err)
 {
     json_auto_t *records = csi__records(csi);
@@ -83,8 +92,7 @@ int csi_release(struct csi *csi, const char *uid, const char *pod_dir, struct er
         if (strcmp(json_str_or_empty(record, "pod", "uid"), uid) != 0)
             continue;
         mounts_detach_below(parts); /* they would keep the volume mounted */
-        if (json_object_get(record, "disk") ? scsi_volume_release(csi, record, &own)
-                                            : release(csi, record, &own))
+        if (release_any(csi, record, &own))
             rc = err_set(err, own.code, "%s", own.message);
     }
     return rc;

@@ -32,5 +32,5 @@ bool csi_stats(struct csi *csi, const char *path, json_t **out)
         json_object_set(*out, bytes ? "capacityBytes" : "inodes", json_at(usage, "total"));
         json_object_set(*out, bytes ? "usedBytes" : "inodesUsed", json_at(usage, "used"));
     }
-    return json_object_get(record, "driver");
+    return record && !json_object_get(record, "disk"); /* which the kernel knows without asking a server */
 }

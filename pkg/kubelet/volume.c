@@ -36,6 +36,7 @@ enum volume_kind {
     NFS,
     ISCSI,
     FC,
+    FLEX,
     HOST_PATH,
     IMAGE,
     UNKNOWN
@@ -56,6 +57,7 @@ static const struct {
     [NFS] = {"nfs", CLAIM_VOLUME_DIR},
     [ISCSI] = {"iscsi", CLAIM_VOLUME_DIR},
     [FC] = {"fc", CLAIM_VOLUME_DIR},
+    [FLEX] = {"flexVolume", CLAIM_VOLUME_DIR},
     [HOST_PATH] = {"hostPath", NULL},
     [IMAGE] = {"image", NULL},
 };
@@ -116,7 +118,7 @@ char *volume_empty_dir(const char *pod_dir, const json_t *volume)
 
 static bool is_linked(enum volume_kind kind)
 {
-    return kind == CLAIM || kind == OWN_CLAIM || kind == CSI || kind == NFS || kind == ISCSI || kind == FC;
+    return kinds[kind].directory && !strcmp(kinds[kind].directory, CLAIM_VOLUME_DIR);
 }
 
 /* Where its contents are. */
