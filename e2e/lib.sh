@@ -263,6 +263,18 @@ wait_for() {
     done
 }
 
+# wait_contains SECONDS PART COMMAND...: until the command prints PART among the rest.
+wait_contains() {
+    local deadline=$((SECONDS + $1)) part=$2 got tries=0
+    shift 2
+    until got=$("$@" 2>&1) && [[ $got = *"$part"* ]]; do
+        [ $SECONDS -lt $deadline ] || fail "not in time: $*
+wanted: $part
+in:     $got"
+        pause_after $((++tries))
+    done
+}
+
 # wait_equal SECONDS WANTED COMMAND...: until the command prints exactly WANTED.
 wait_equal() {
     local deadline=$((SECONDS + $1)) wanted=$2 got tries=0

@@ -4,7 +4,7 @@ k rollout status deployment/d --timeout=20s
 check_equal "$(k get deployment d -o 'jsonpath={.metadata.generation} {.status.observedGeneration}')" "1 1"
 check_contains "$(k get deployment d --subresource=scale)" "NAME   DESIRED   AVAILABLE   AGE"
 check_contains "$(k get deployment d --subresource=scale)" "d      1         1 "
-check_contains "$(k get events)" 'already present on machine and can be accessed by the pod'
+wait_contains 30 'already present on machine and can be accessed by the pod' k get events
 
 # A kind that is not served is told from a broken server.
 check_fails 'no matches for kind "Deployment" in version "v1"' k apply -f - <<'EOF'

@@ -9,6 +9,6 @@ scheduled() { k get jobs -o name | grep -c '/tidy-'; }
 wait_equal 30 1 scheduled
 k wait --for=condition=complete "$(k get jobs -o name | grep /tidy-)" --timeout=60s
 wait_equal 30 "" k get cronjob tidy -o 'jsonpath={.status.active}'
-check_contains "$(k describe cronjob tidy)" "SuccessfulCreate"
+wait_contains 30 "SuccessfulCreate" k describe cronjob tidy
 k delete cronjob tidy
 wait_equal 30 "" k get jobs -o name

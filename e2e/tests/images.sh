@@ -16,6 +16,7 @@ run() {
 
 run public "$registry/public/busybox:1"
 k wait --for=condition=Ready pod/public --timeout=60s
+wait_contains 30 Started k events --for pod/public
 events=$(k events --for pod/public)
 check_contains "$events" "Pulling image \"$registry/public/busybox:1\""
 check_contains "$events" "Successfully pulled image \"$registry/public/busybox:1\" in "
@@ -25,13 +26,13 @@ wait_for 30 named "$registry/public/busybox:1"
 
 run stranger "$registry/private/busybox:1"
 wait_equal 30 ImagePullBackOff waits stranger
-check_contains "$(k events --for pod/stranger)" "Failed to pull image \"$registry/private/busybox:1\": "
+wait_contains 30 "Failed to pull image \"$registry/private/busybox:1\": " k events --for pod/stranger
 check_contains "$(k get pod stranger)" "ImagePullBackOff"
 
 k create secret docker-registry login --docker-server="$registry" --docker-username=ann --docker-password=secret
 run friend "$registry/private/busybox:1" --overrides='{"spec": {"imagePullSecrets": [{"name": "login"}, {"name": "gone"}]}}'
 k wait --for=condition=Ready pod/friend --timeout=60s
-check_contains "$(k events --for pod/friend)" "Unable to retrieve some image pull secrets (gone); attempting to pull the image may not succeed."
+wait_contains 30 "Unable to retrieve some image pull secrets (gone); attempting to pull the image may not succeed." k events --for pod/friend
 
 k patch serviceaccount default -p '{"imagePullSecrets": [{"name": "login"}]}'
 run member "$registry/private/busybox:2"

@@ -114,7 +114,7 @@ scheduled() {
 wait_for 10 sh -c "$KUBECTL -n $NS get pod strict labelled -o yaml | grep -q 'support SELinux'"
 check_contains "$(scheduled labelled)" "Pending 0/1 nodes are available: 1 node(s) didn't support SELinux."
 wait_equal 60 levelled k get events --field-selector reason=SELinuxLevelNotApplied -o 'jsonpath={.items[0].involvedObject.name}'
-check_contains "$(k events --for pod/strict)" "didn't support the supplementalGroupsPolicy Strict"
+wait_contains 30 "didn't support the supplementalGroupsPolicy Strict" k events --for pod/strict
 cat <<Y | k apply -f -
 apiVersion: apps/v1
 kind: ReplicaSet
@@ -129,7 +129,7 @@ spec:
       containers: [{name: c, image: "katena.local/busybox:1", command: [sleep, "300"]}]
 Y
 wait_for 10 sh -c "$KUBECTL -n $NS get pods -l app=bound | grep -q SysctlForbidden"
-check_contains "$(k get events)" "The pod is not started, since its node does not support sysctls that are unsafe"
+wait_contains 30 "The pod is not started, since its node does not support sysctls that are unsafe" k get events
 check_equal "$(k get pods -l app=bound -o 'jsonpath={.items[*].status.phase}')" Pending
 
 # Limits of a pod as a whole hold for all of its containers together.

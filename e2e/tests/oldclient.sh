@@ -10,7 +10,7 @@ k20 rollout status deployment/web --timeout=60s
 check_contains "$(k20 get pods -o wide)" "Running"
 pod=$(k20 get pods -l app=web -o 'jsonpath={.items[0].metadata.name}')
 check_equal "$(k20 exec "$pod" -- echo hello)" hello
-check_contains "$(k20 describe deployment web)" "ScalingReplicaSet"
+wait_contains 30 "ScalingReplicaSet" k20 describe deployment web
 k20 delete deployment web
 
 # It evicts as policy/v1beta1.

@@ -43,11 +43,10 @@ check_equal "$(echo through stdin | k exec -i full -- cat)" "through stdin"
 status=0; k exec full -- sh -c 'exit 7' || status=$?
 check_equal "$status" 7
 check_contains "$(k exec full -- cat /var/run/secrets/kubernetes.io/serviceaccount/namespace)" "$NS"
-description=$(k describe pod full)
-check_contains "$description" "Successfully assigned $NS/full"
-check_contains "$description" "Started"
+wait_contains 30 "Successfully assigned $NS/full" k describe pod full
+wait_contains 30 "Container started" k describe pod full
 check_contains "$(k get pod full -o wide)" "Running"
-check_contains "$(k events)" "Scheduled"
+wait_contains 30 "Scheduled" k events
 
 k run crash --image=katena.local/busybox:1 --command -- sh -c 'echo once; exit 3'
 wait_for 60 sh -c "$KUBECTL -n $NS get pod crash | grep -q CrashLoopBackOff"

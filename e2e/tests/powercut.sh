@@ -62,7 +62,7 @@ wait_equal 60 "1 Running" restarts
 wait_equal 20 hello k logs server -c c
 k exec server -c c -- ls /data/kept /memory/prepared /files/usr/sbin/nginx
 check_contains "$(k exec server -c c -- cat /var/run/secrets/kubernetes.io/serviceaccount/namespace)" "$NS"
-check_contains "$(k events --for pod/server)" "Pod sandbox changed, it will be killed and re-created."
+wait_contains 30 "Pod sandbox changed, it will be killed and re-created." k events --for pod/server
 wait_equal 20 Failed k get pod once -o 'jsonpath={.status.phase}'
 
 echo "what a power cut has ended did not crash, so it does not pause"

@@ -34,7 +34,7 @@ reason() {
 }
 wait_equal 30 CreateContainerConfigError reason out
 wait_equal 30 CreateContainerConfigError reason up
-check_contains "$(k events --for pod/parts)" 'Error: subPath "out/etc" leads out of the volume'
+wait_contains 30 'Error: subPath "out/etc" leads out of the volume' k events --for pod/parts
 seen() { k exec parts -c good -- sh -c 'ls /data/new/deep /data/me; cat /linked/file /file /etc/one'; }
 wanted="/data/me:
 logs

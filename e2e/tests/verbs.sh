@@ -50,8 +50,8 @@ check_contains "$("$KUBECTL" get --raw /)" "/apis/apps/v1"
 check_contains "$(k cluster-info dump --namespaces "$NS")" '"kind": "PodList"'
 check_contains "$("$KUBECTL" describe namespace "$NS")" "No resource quota."
 check_contains "$("$KUBECTL" get events -A)" "REASON"
-check_contains "$(k events --for pod/later)" "Scheduled"
-check_contains "$(k get events.events.k8s.io --field-selector regarding.name=later)" "pod/later"
-check_contains "$(k get events.events.k8s.io -o 'jsonpath={.items[*].note}')" "Successfully assigned"
+wait_contains 30 "Scheduled" k events --for pod/later
+wait_contains 30 "pod/later" k get events.events.k8s.io --field-selector regarding.name=later
+wait_contains 30 "Successfully assigned" k get events.events.k8s.io -o 'jsonpath={.items[*].note}'
 "$KUBECTL" get leases -A
 check_contains "$("$KUBECTL" get namespaces)" "kube-system"

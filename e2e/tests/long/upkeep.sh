@@ -35,7 +35,7 @@ check_equal "$((($(used) - before) >> 20))" 4
 
 nk 1 exec own-node1 -- dd if=/dev/zero of=/e/file bs=1M count=2 || true
 wait_equal 180 /v/file nk 1 exec own-node1 -- find /e /v -type f
-check_contains "$(nk 1 events)" Evicted
+wait_contains 30 Evicted nk 1 events
 
 net_end 1 TERM
 in_net 1 "$KATENA" server --cleanup --data-dir "$data"
