@@ -14,6 +14,8 @@
 #include "http/http_gzip.h"
 
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define FIRST_LOOK (64 * 1024)          /* at so many bytes of objects, on the connection's thread */
 #define LATER_LOOK (4 * 1024 * 1024)    /* and then it is asked whether the client is there */
@@ -72,6 +74,15 @@ static void put_tail(struct http_list *list, struct buf *out)
     list->finished = true;
 }
 
+/* Pages that are asked for together cost half of those that are touched one by one. Where the kernel does not
+ * know that way, they come by the other. */
+static void provide_step(struct buf *pending)
+{
+    buf_reserve(pending, KEPT_STEP);
+    char *next = pending->data + pending->len;
+    madvise(next - (uintptr_t)next % (uintptr_t)getpagesize(), KEPT_STEP, MADV_POPULATE_WRITE);
+}
+
 static bool may_keep(struct http_list *list)
 {
     for (; list->pending.len > KEPT_STEP + list->taken; list->taken += KEPT_STEP) {
@@ -79,6 +90,7 @@ static bool may_keep(struct http_list *list)
             atomic_fetch_sub(&list->http->kept, KEPT_STEP);
             return false;
         }
+        provide_step(&list->pending);
     }
     return true;
 }
