@@ -5,6 +5,7 @@
  */
 #include "http/http_internal.h"
 
+#include "base/find.h"
 #include "base/mem.h"
 #include "object/crd.h"
 
@@ -25,7 +26,8 @@ struct http_aside {
 /* A short text may stand for a long one: operations that copy, and YAML's anchors. */
 static bool may_grow(const struct buf *body)
 {
-    return body->len && (memmem(body->data, body->len, "\"copy\"", 6) || memchr(body->data, '&', body->len));
+    return body->len &&
+           (find_bytes(body->data, body->len, "\"copy\"", 6) || memchr(body->data, '&', body->len));
 }
 
 /* A state of the past is made of what has changed since. */
