@@ -6,6 +6,7 @@
 #include "admission/admission.h"
 
 #include "base/mem.h"
+#include "client/kube.h"
 #include "object/quote.h"
 #include "object/registry.h"
 
@@ -164,9 +165,24 @@ static int check_binding(const struct checking *c, const json_t *binding)
     return check_rules(c, json_object_get(role, "rules"), json_str_or_empty(binding, "metadata", "name"));
 }
 
+/* The garbage collector holds none of the rules of what it releases, and a binding's role may be gone by
+ * then. Labels count, since they make a role part of others. */
+static bool grants_the_same(const json_t *old, const json_t *object)
+{
+    static const char *const members[] = {"rules", "aggregationRule", "roleRef", "subjects"};
+    bool same =
+        old && kube_equal(json_at(old, "metadata", "labels"), json_at(object, "metadata", "labels")) &&
+        kube_equal(json_at(old, "metadata", "annotations"), json_at(object, "metadata", "annotations"));
+    for (size_t i = 0; same && i < sizeof(members) / sizeof(*members); i++)
+        same = kube_equal(json_at(old, members[i]), json_at(object, members[i]));
+    return same;
+}
+
 static int run(struct api_call *call, int (*check)(const struct checking *c, const json_t *object),
                const json_t *object)
 {
+    if (grants_the_same(call->admission.old, object))
+        return 0;
     struct checking c = {call, ledger_policy(call->server->ledger), call->request->namespace};
     int rc = check(&c, object);
     rbac_policy_release(c.policy);

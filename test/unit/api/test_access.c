@@ -139,6 +139,40 @@ static void test_no_escalation(void **state)
     api_fixture_close(&f);
 }
 
+static void patch_a(struct api_fixture *f, int status, const char *resource, const char *patch)
+{
+    f->extra.content_type = "application/merge-patch+json";
+    api_do(f, status, API_PATCH, resource, "default", "a", patch);
+}
+
+/* As the garbage collector, which may change any object and holds few rights. */
+static void test_finalizers_grant_nothing(void **state)
+{
+    (void)state;
+    static const char *const resources[] = {"roles", "rolebindings"};
+    struct api_fixture f;
+    api_fixture_open(&f);
+    api_do(&f, 201, API_CREATE, "roles", "default", "",
+           "{\"metadata\":{\"name\":\"a\",\"finalizers\":[\"a.io/b\"]},"
+           "\"rules\":[{\"apiGroups\":[\"\"],\"resources\":[\"pods\"],\"verbs\":[\"create\"]}]}");
+    api_do(&f, 201, API_CREATE, "rolebindings", "default", "",
+           "{\"metadata\":{\"name\":\"a\",\"finalizers\":[\"a.io/b\"]},"
+           "\"roleRef\":{\"kind\":\"Role\",\"name\":\"a\"},\"subjects\":[{\"kind\":\"User\",\"name\":"
+           "\"jane\"}]}");
+    for (size_t i = 0; i < 2; i++)
+        api_do(&f, 200, API_DELETE, resources[i], "default", "a", NULL);
+    become(&f, "system:serviceaccount:kube-system:generic-garbage-collector");
+    patch_a(&f, 403, "roles", "{\"metadata\":{\"labels\":{\"a\":\"b\"}}}");
+    patch_a(&f, 403, "roles",
+            "{\"rules\":[{\"apiGroups\":[\"\"],\"resources\":[\"secrets\"],\"verbs\":[\"create\"]}]}");
+    patch_a(&f, 403, "rolebindings", "{\"subjects\":[{\"kind\":\"User\",\"name\":\"joe\"}]}");
+    for (size_t i = 0; i < 2; i++) {
+        patch_a(&f, 200, resources[i], "{\"metadata\":{\"finalizers\":null}}");
+        api_do(&f, 404, API_GET, resources[i], "default", "a", NULL);
+    }
+    api_fixture_close(&f);
+}
+
 static const char needle[] = "cGx1dG9uaXVtLXBhc3N3b3Jk"; /* base64 of a password */
 static int needle_hits;
 
@@ -308,6 +342,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_forbidden_texts),
     cmocka_unit_test(test_role_binding_grants),
     cmocka_unit_test(test_no_escalation),
+    cmocka_unit_test(test_finalizers_grant_nothing),
     cmocka_unit_test(test_secrets_are_sealed),
     cmocka_unit_test(test_access_reviews),
     cmocka_unit_test(test_reviews_have_bounds),
