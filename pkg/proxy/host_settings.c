@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <ifaddrs.h>
+#include <net/if.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -40,6 +41,24 @@ const char *host_interface(const struct ifaddrs *all, const struct ip *address)
         if (ip_from_socket(&own, i->ifa_addr) && !memcmp(&own, address, sizeof(own)))
             return i->ifa_name;
     return NULL;
+}
+
+bool host_find_address(struct ip *address)
+{
+    struct ifaddrs *all;
+    struct ip link_local, other;
+    if (getifaddrs(&all))
+        return false;
+    ip_parse_network(&link_local, address->family == IP_V6 ? "fe80::/10" : "169.254.0.0/16");
+    bool found = host_interface(all, address) != NULL;
+    for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next) {
+        found = !(i->ifa_flags & IFF_LOOPBACK) && ip_from_socket(&other, i->ifa_addr) &&
+                other.family == address->family && !ip_within(&other, &link_local);
+        if (found)
+            *address = other;
+    }
+    freeifaddrs(all);
+    return found;
 }
 
 static void load_module(const char *name)

@@ -9,6 +9,8 @@ struct ifaddrs;
 
 /* The name of the interface among all that has an address; NULL: none has. */
 const char *host_interface(const struct ifaddrs *all, const struct ip *address);
+/* Replaces an address that is not this host's, such as its router's, by one that is. False: there is none. */
+bool host_find_address(struct ip *address);
 
 /* Has packets between two ports of a bridge pass the tables of a family (br_netfilter); false: they do not.
  */

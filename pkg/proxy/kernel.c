@@ -32,6 +32,7 @@ struct kernel {
     char table[PROXY_TABLE_MAX];
     bool families[IP_FAMILIES];
     struct ip_pair node_ips;
+    char dns_host[IP_TEXT_MAX];
     struct ruleset_options ruleset;
     struct firewall_options firewall;
     struct rules *rules;
@@ -280,6 +281,18 @@ static int prepare_family(struct kernel *k, enum ip_family family, struct err *e
     return nft_run(command, err);
 }
 
+/* For ruleset_options.dns_host. */
+static const char *find_dns_host(struct kernel *k)
+{
+    const char *dns = k->options->dns_address;
+    const struct ip *own =
+        dns && !k->options->pod_cidr ? ip_pair_find(&k->node_ips, ip_family_of(dns)) : NULL;
+    if (!own)
+        return NULL;
+    struct ip address = *own;
+    return host_find_address(&address) ? ip_print(k->dns_host, &address) : NULL;
+}
+
 int kernel_open(struct kernel **out, const struct proxy_options *options, struct err *err)
 {
     struct ip_pair clusters;
@@ -297,6 +310,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
                                           .service_cidr = options->service_cidr,
                                           .dns_address = options->dns_address,
                                           .dns_port = options->dns_port,
+                                          .dns_host = find_dns_host(k),
                                           .tunnel = options->far_nodes ? k->interface : NULL};
     k->firewall = (struct firewall_options){.table = k->table,
                                             .cluster_cidr = options->cluster_cidr,

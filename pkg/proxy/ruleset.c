@@ -42,8 +42,10 @@ static void add_sets(json_t *t, const struct ruleset_scope *s)
 static void add_dns(json_t *t, const struct ruleset_scope *s)
 {
     int port = s->options->dns_port;
-    mem_auto char *rule =
-        mem_printf("%s daddr %s meta l4proto { tcp, udp } th dport 53 redirect to :%d", s->ip, s->dns, port);
+    const char *host = s->options->dns_host;
+    mem_auto char *to = host ? ip_with_port(host, port) : mem_printf(":%d", port);
+    mem_auto char *rule = mem_printf("%s daddr %s meta l4proto { tcp, udp } th dport 53 %s to %s", s->ip,
+                                     s->dns, host ? "dnat" : "redirect", to);
     if (*s->pods) { /* pods of another node on this host have that node's DNS */
         table_rule(t, "services", "%s saddr %s %s", s->ip, s->pods, rule);
         table_rule(t, "services", "%s saddr != %s %s", s->ip, s->cluster, rule);

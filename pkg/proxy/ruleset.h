@@ -33,6 +33,9 @@ struct ruleset_options {
      * for it (dns/dns.h). NULL: there is no such address. */
     const char *dns_address;
     int dns_port;
+    /* The address of this host that it leads to. NULL: that of the interface by which a question comes, which
+     * those of other plugins may lack. */
+    const char *dns_host;
     /* The kernel does not show this table the packets between two ports of a bridge. Answers of a pod to
      * another pod of this host would then bypass the translation: such connections are masqueraded too. */
     bool bridge_bypasses;

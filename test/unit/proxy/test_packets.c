@@ -333,6 +333,32 @@ static void answers_through_the_tunnel(void)
     close(server);
 }
 
+/* B1 is linked to its node as Cilium and Calico do it: by an interface that has no address there. */
+static void names_with_another_plugin(void)
+{
+    const char *dns = hosts.options[NODE_B].dns_address, *node_ips[] = {host_ip(NODE_B), OUTER_IP};
+    host_configure(NODE_B, mem_printf("link add lxc type veth peer name lxc netns /proc/self/fd/%d",
+                                      hosts.namespaces[B1]));
+    for (int i = 0; i < 2; i++)
+        host_configure(i ? B1 : NODE_B, mem_printf("link set lxc addrgenmode none\n"
+                                                   "link set lxc address 02:00:00:00:02:00 arp off up\n"
+                                                   "route add %s dev lxc",
+                                                   i ? dns : host_ip(B1)));
+    int server = host_socket(NODE_B, SOCK_STREAM, NULL, HOSTS_DNS_PORT);
+    for (int i = 0; i < 2; i++) {
+        hosts_stop();
+        hosts.options[NODE_B].pod_cidr = NULL;
+        hosts.options[NODE_B].node_ips = node_ips[i];
+        hosts_apply();
+        int client = host_socket(B1, SOCK_STREAM, dns, 53);
+        assert_true(hosts_ready(server, POLLIN, true));
+        close(accept(server, NULL, NULL));
+        close(client);
+    }
+    close(server);
+    host_configure(NODE_B, mem_strdup("link del lxc"));
+}
+
 static void source_ranges(void)
 {
     put_endpoint(A1, "");
@@ -457,6 +483,7 @@ static const struct CMUnitTest tests[] = {
     CASE(outer_addresses),
     CASE(clients_through_the_tunnel),
     CASE(answers_through_the_tunnel),
+    CASE(names_with_another_plugin),
     CASE(too_many_rules),
     CASE(source_ranges),
     CASE(local_traffic),
