@@ -26,6 +26,9 @@
 #define NETWORK_LENT "katena.io/lent-addresses"
 /* Of a Service, "true": its pods see the address of a node in place of the client's. */
 #define NETWORK_MASQUERADE "katena.io/masquerade"
+/* The label of a Service that only one proxy serves, and the nodes' name in it. */
+#define NETWORK_PROXY_NAME "service.kubernetes.io/service-proxy-name"
+#define NETWORK_OWN_PROXY "katena"
 /* The condition of a Service whose load balancer the nodes are. */
 #define NETWORK_BALANCED "katena.io/Balanced"
 

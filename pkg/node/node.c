@@ -128,6 +128,8 @@ static int start_dns(struct node *node, struct err *err)
 {
     if (!*node->dns_address)
         return 0;
+    if (node->options.disabled & NODE_NETWORK)
+        node_reserve_dns_service(node);
     node->dns_client = make_client(node, "system:katena:dns");
     struct dns_options options = {.client = node->dns_client,
                                   .address = node->dns_address,

@@ -148,6 +148,9 @@ void node_tunnel_stop(struct node *node);  /* before it */
 /* node_storage.c; when the kubelet has written its Node. A failure is logged. */
 void node_settle_storage_class(struct node *node);
 
+/* node_dns.c; where the pods' network is another plugin's. A failure is logged. */
+void node_reserve_dns_service(struct node *node);
+
 /* node_signer.c */
 struct certificate_signer node_signer(struct node *node);
 

@@ -116,9 +116,10 @@ static bool spec_is(const json_t *service, const char *member, const char *value
 /* By its labels a service can say that another program serves it. */
 static bool needs_rules(const json_t *service)
 {
+    const char *proxy = kube_label(service, NETWORK_PROXY_NAME);
     return !spec_is(service, "type", "ExternalName") &&
            !kube_label(service, "service.kubernetes.io/headless") &&
-           !kube_label(service, "service.kubernetes.io/service-proxy-name") &&
+           (!proxy || !strcmp(proxy, NETWORK_OWN_PROXY)) &&
            (network_service_ip(service, IP_V4) || network_service_ip(service, IP_V6));
 }
 

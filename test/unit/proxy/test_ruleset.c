@@ -268,6 +268,11 @@ static void test_services_for_others(void **state)
         assert_has_not(text, "10.43.0.10");
         assert_has_not(text, "30080");
         free(text);
+        json_object_set_new(json_at(service, "metadata"), "labels", json_pack("{ss}", labels[1], "katena"));
+        assert_true(proxy_model_service(&m, service, false));
+        text = render(&m);
+        assert_has(text, "30080");
+        free(text);
         proxy_model_free(&m);
     }
 }

@@ -1,0 +1,44 @@
+/*
+ * The Service kube-dns has no endpoints: only the node's own rules know where its address leads (dns/dns.h).
+ * A network plugin that serves Services itself, as Cilium does, would refuse the pods' questions before those
+ * rules see them. Kubernetes' label for that case has it leave the Service alone.
+ */
+#include "node/node_internal.h"
+
+#include "base/log.h"
+#include "client/kube.h"
+#include "client/network.h"
+#include "codec/json.h"
+#include "request/local.h"
+
+#include <string.h>
+
+#define NAMESPACE "kube-system"
+#define SERVICE "kube-dns"
+
+/* One with a selector is somebody's own DNS, which any proxy can serve. */
+static int reserve(struct client *client, const char *address, struct err *err)
+{
+    json_auto_t *service = NULL;
+    int rc = client_get(client, &kube_services, NAMESPACE, SERVICE, &service, err);
+    if (rc || kube_label(service, NETWORK_PROXY_NAME) || json_at(service, "spec", "selector") ||
+        strcmp(json_str_or_empty(service, "spec", "clusterIP"), address) != 0)
+        return rc;
+    json_auto_t *patch = json_pack("{s{s{ss}}}", "metadata", "labels", NETWORK_PROXY_NAME, NETWORK_OWN_PROXY);
+    return client_patch(client, &kube_services, NULL, NAMESPACE, SERVICE, CLIENT_PATCH_MERGE, patch, NULL,
+                        err);
+}
+
+void node_reserve_dns_service(struct node *node)
+{
+    static const char *const groups[] = {"system:masters", "system:authenticated"};
+    struct client *client = api_local_client(node->api, "system:katena", groups, 2);
+    struct err err;
+    int rc = reserve(client, node->dns_address, &err);
+    if (rc && rc != ERR_NOT_FOUND)
+        log_warn("node",
+                 "a network plugin may keep pods from the cluster's DNS until the Service " SERVICE
+                 " has the label " NETWORK_PROXY_NAME "=" NETWORK_OWN_PROXY ": %s",
+                 err.message);
+    api_local_client_free(client);
+}
