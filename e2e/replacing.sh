@@ -1,15 +1,17 @@
 # Nodes whose built-in parts are switched off and on while they run, for real programs to take their places. After netns.sh.
 #
 #   replacing_begin COUNT IMAGE...   prepares the nodes, with busybox and these images of hack/lib/replacements.sh
+#   replacing_own_hosts              gives each its own /etc, /opt, /run and /usr/lib, where network plugins install themselves
 #   replacing_start                  starts them
 #   replacing_configure [LINE...]    all go on with this configuration
 
 REPLACEMENTS=$TOOLS/replacements
 NET_OPTIONS=(--config "$PWD/config.yaml")
+REPLACING_HOSTS=() # processes that keep the nodes' mounts
 
 replacing_begin() {
     local i image
-    trap '[ $? = 0 ] || replacing_report; net_finish' EXIT
+    trap 'replacing_finish $?' EXIT
     net_begin "$1"
     : >config.yaml
     for i in $(seq "$1"); do
@@ -17,6 +19,36 @@ replacing_begin() {
         cp "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
         for image in "${@:2}"; do cp "$ROOT/build/images/replacements/$image.tar" "$(net_dir "$i")/images/"; done
     done
+}
+
+# The mounts are shared, as systemd has them, but with nobody outside.
+replacing_own_hosts() {
+    local i
+    for i in $(seq "$NET_COUNT"); do
+        mkdir -p "host$i"
+        # shellcheck disable=SC2016
+        unshare --mount sh -ec 'mount -t tmpfs none "$1"
+            for dir in etc opt usr/lib; do
+                mkdir -p "$1/$dir" "$1/$dir.work"
+                mount -t overlay none -o "lowerdir=/$dir,upperdir=$1/$dir,workdir=$1/$dir.work" "/$dir"
+            done
+            mount -t tmpfs none /run
+            mount --make-rshared /
+            rm -rf /etc/cni/net.d /opt/cni
+            touch "$1.ready"
+            exec sleep infinity' - "$PWD/host$i" &
+        REPLACING_HOSTS[i]=$!
+        wait_for 60 [ -e "host$i.ready" ]
+    done
+    # shellcheck disable=SC2317 # in the place of that of netns.sh
+    net_enter() { ENTER=(nsenter --net="/run/netns/$NET_SWITCH-$1" --mount="/proc/${REPLACING_HOSTS[$1]}/ns/mnt"); }
+}
+
+# replacing_finish STATUS
+replacing_finish() {
+    [ "$1" = 0 ] || replacing_report
+    net_finish
+    [ ${#REPLACING_HOSTS[@]} = 0 ] || kill "${REPLACING_HOSTS[@]}"
 }
 
 replacing_start() {

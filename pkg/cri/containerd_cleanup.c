@@ -17,12 +17,23 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <linux/sockios.h>
 #include <unistd.h>
 
-static void remove_pods(struct cri_runtime *rt)
+/* Of a pod whose plugin is gone. Its namespace may lie outside the data directory. */
+static void release_network(const char *path, const json_t *note, const char *unused)
+{
+    (void)unused;
+    const char *network = containerd__noted_network(note);
+    if (umount2(network, MNT_DETACH) == 0)
+        unlink(network);
+    unlink(path);
+}
+
+static void remove_pods(struct cri_runtime *rt, const struct containerd__paths *paths)
 {
     struct err err;
     Cri__ListPodSandboxResponse *list = NULL;
@@ -30,8 +41,11 @@ static void remove_pods(struct cri_runtime *rt)
         return;
     for (size_t i = 0; i < list->n_items; i++) {
         const char *id = list->items[i]->id;
-        if (rt->ops->stop_sandbox(rt, id, &err) || rt->ops->remove_sandbox(rt, id, &err))
-            log_warn("containerd", "cannot remove pod %s: %s", list->items[i]->metadata->name, err.message);
+        if (!rt->ops->stop_sandbox(rt, id, &err) && !rt->ops->remove_sandbox(rt, id, &err))
+            continue;
+        log_warn("containerd", "cannot remove pod %s: %s", list->items[i]->metadata->name, err.message);
+        char *notes mem_auto = mem_printf("*-%s-*", id);
+        containerd__each_note(paths, notes, release_network, NULL);
     }
     cri_free(list);
 }
@@ -136,7 +150,7 @@ static pid_t ensure_running(const struct containerd__paths *paths)
         if (rc)
             poll(NULL, 0, 20);
         else
-            remove_pods(rt);
+            remove_pods(rt, paths);
     }
     cri_disconnect(rt);
     return pid;

@@ -186,7 +186,9 @@ static void config_text(struct buf *out, const struct containerd__paths *paths,
     buf_printf(out, CRI_PLUGIN "]\n  sandbox_image = \"%s\"\n  enable_cdi = true\n", CONTAINERD_PAUSE_IMAGE);
     buf_printf(out, "  restrict_oom_score_adj = %s\n", has_sys_resource() ? "false" : "true");
     buf_printf(out, "  disable_hugetlb_controller = %s\n", may_limit_huge_pages() ? "false" : "true");
-    buf_puts(out, "  netns_mounts_under_state_dir = true\n  disable_apparmor = false\n"
+    /* The agents of other plugins look for the pods' namespaces in /run/netns. */
+    buf_printf(out, "  netns_mounts_under_state_dir = %s\n", own_network ? "true" : "false");
+    buf_puts(out, "  disable_apparmor = false\n"
                   "  stream_server_address = \"127.0.0.1\"\n  stream_server_port = \"0\"\n"
                   "  max_container_log_line_size = 16384\n");
     if (options->selinux)
@@ -228,13 +230,21 @@ static void cni_text(struct buf *out, const struct containerd_options *options, 
 }
 
 /* A bridge with an address of another network would keep pods from starting. The node has another network
- * only when it has no pods, or when other plugins take over. */
-static void remove_old_bridge(const char *cni_path, const char *pod_cidr, const char *bridge)
+ * only when it has no pods, or when other plugins take over. Those give the addresses to other pods, and when
+ * the old ones go, they take back nothing of what ours gave them. */
+static void remove_old_network(const struct containerd__paths *paths,
+                               const struct containerd_options *options, const char *cni_path,
+                               const char *bridge)
 {
+    const char *pod_cidr = options->pod_cidr;
     char *old mem_auto = containerd__read_file(cni_path);
     char *subnet mem_auto = pod_cidr ? mem_printf("\"%.*s\"", (int)strcspn(pod_cidr, ","), pod_cidr) : NULL;
-    if (old && *old && (!subnet || !strstr(old, subnet)))
-        containerd__remove_bridge(bridge);
+    char *addresses mem_auto = mem_printf("%s/cni/networks", options->data_dir);
+    if (!old || !*old || (subnet && strstr(old, subnet)))
+        return;
+    containerd__close_ports(paths, bridge);
+    containerd__remove_bridge(bridge);
+    containerd__remove_tree(addresses);
 }
 
 int containerd__write_config(const struct containerd__paths *paths, const struct containerd_options *options,
@@ -256,7 +266,7 @@ int containerd__write_config(const struct containerd__paths *paths, const struct
         return rc;
     config_text(&config, paths, options);
     cni_text(&cni, options, bridge);
-    remove_old_bridge(cni_path, options->pod_cidr, bridge);
+    remove_old_network(paths, options, cni_path, bridge);
     char *old mem_auto = containerd__read_file(paths->config);
     *changed = !old || strcmp(old, config.data) != 0;
     rc = containerd__write_file(cni_path, cni.data, 0644, err);

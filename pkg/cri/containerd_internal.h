@@ -53,6 +53,14 @@ json_t *containerd__handlers(const char *data_dir);
 int containerd__prepare_results(const char *data_dir, struct err *err);
 void containerd__release_results(const char *data_dir);
 char *containerd__own_results(const char *data_dir); /* the caller frees */
+/* Calls fn for the notes, of all runtimes of the host, whose names (NETWORK-SANDBOX-INTERFACE) match. */
+void containerd__each_note(const struct containerd__paths *paths, const char *pattern,
+                           void (*fn)(const char *path, const json_t *note, const char *arg),
+                           const char *arg);
+const char *containerd__noted_network(const json_t *note); /* the path of the namespace; "": none */
+
+/* host_ports.c: takes the rules and the notes of the pods on a bridge away. */
+void containerd__close_ports(const struct containerd__paths *paths, const char *bridge);
 
 /* For a host that has no such directory: what is beside it (NULL: the host has it), and, in the process that
  * becomes containerd, mounts of its own in which it is there. That one makes system calls only. */

@@ -10,10 +10,12 @@
 #include "cri/containerd_internal.h"
 
 #include "base/mem.h"
+#include "codec/json.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
@@ -63,6 +65,34 @@ void containerd__release_results(const char *data_dir)
     if (stat(own, &ours) == 0 && stat(CONTAINERD__RESULTS, &used) == 0 && ours.st_dev == used.st_dev &&
         ours.st_ino == used.st_ino)
         umount2(CONTAINERD__RESULTS, MNT_DETACH);
+}
+
+void containerd__each_note(const struct containerd__paths *paths, const char *pattern,
+                           void (*fn)(const char *path, const json_t *note, const char *arg), const char *arg)
+{
+    char *own mem_auto = mem_printf("%s/results", paths->results);
+    const char *place = access(own, F_OK) == 0 ? own : CONTAINERD__RESULTS "/results";
+    DIR *notes = opendir(place);
+    for (const struct dirent *entry; notes && (entry = readdir(notes));) {
+        char *path mem_auto = mem_printf("%s/%s", place, entry->d_name);
+        json_auto_t *note = fnmatch(pattern, entry->d_name, 0) == 0 ? json_load_file(path, 0, NULL) : NULL;
+        if (note)
+            fn(path, note, arg);
+    }
+    if (notes)
+        closedir(notes);
+}
+
+const char *containerd__noted_network(const json_t *note)
+{
+    size_t i;
+    json_t *interface;
+    json_array_foreach(json_at(note, "result", "interfaces"), i, interface)
+    {
+        if (json_str(interface, "sandbox"))
+            return json_str(interface, "sandbox");
+    }
+    return "";
 }
 
 char **containerd__list_cover(void)

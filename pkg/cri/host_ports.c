@@ -1,13 +1,12 @@
 /* The rules of hostPorts are made once, by CNI's portmap when a pod gets its network. Whoever flushes the
  * firewall takes them away; then portmap is told again what containerd told it, from what libcni has noted of
- * each pod. */
+ * each pod. By the same notes it removes them when other plugins take over, which would not. */
 #include "cri/containerd_internal.h"
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <spawn.h>
@@ -17,21 +16,24 @@
 #include <unistd.h>
 
 #define PLUGIN CONTAINERD__PLUGINS "/portmap"
+#define NOTES "katena-*"
 
-/* The network namespace of the pod; NULL: it has gone, or is another node's. */
-static const char *find_network(const json_t *note, const char *bridge)
+/* Otherwise the pod is another node's. */
+static bool is_on_bridge(const json_t *note, const char *bridge)
 {
-    const char *network = NULL;
-    bool ours = false;
     size_t i;
     json_t *interface;
     json_array_foreach(json_at(note, "result", "interfaces"), i, interface)
     {
-        ours |= !strcmp(json_str_or_empty(interface, "name"), bridge);
-        if (json_str(interface, "sandbox"))
-            network = json_str(interface, "sandbox");
+        if (!strcmp(json_str_or_empty(interface, "name"), bridge))
+            return true;
     }
-    return ours && network && access(network, F_OK) == 0 ? network : NULL;
+    return false;
+}
+
+static bool has_ports(const json_t *note)
+{
+    return json_array_size(json_at(note, "capabilityArgs", "portMappings")) > 0;
 }
 
 /* A file in memory that holds the plugin's input. */
@@ -50,12 +52,12 @@ static int open_input(const json_t *note)
     return fd;
 }
 
-static bool run_plugin(const char *command, const json_t *note, const char *network)
+static bool run_plugin(const char *command, const json_t *note)
 {
     char *environment[] = {mem_printf("CNI_COMMAND=%s", command),
                            mem_printf("CNI_CONTAINERID=%s", json_str_or_empty(note, "containerId")),
                            mem_printf("CNI_IFNAME=%s", json_str_or_empty(note, "ifName")),
-                           mem_printf("CNI_NETNS=%s", network),
+                           mem_printf("CNI_NETNS=%s", containerd__noted_network(note)),
                            mem_strdup("CNI_PATH=" CONTAINERD__PLUGINS),
                            mem_strdup("PATH=/usr/sbin:/usr/bin:/sbin:/bin"),
                            NULL};
@@ -79,30 +81,35 @@ static bool run_plugin(const char *command, const json_t *note, const char *netw
 }
 
 /* One pod's ports. When the pod goes meanwhile, its note has gone behind its rules. */
-static void restore(const char *path, const char *bridge)
+static void restore(const char *path, const json_t *note, const char *bridge)
 {
-    json_auto_t *note = json_load_file(path, 0, NULL);
-    const char *network = find_network(note, bridge);
-    if (!network || json_array_size(json_at(note, "capabilityArgs", "portMappings")) == 0)
+    if (!is_on_bridge(note, bridge) || !has_ports(note) || access(containerd__noted_network(note), F_OK) != 0)
         return;
-    if (!run_plugin("ADD", note, network))
+    if (!run_plugin("ADD", note))
         log_warn("containerd", "the host's ports of a pod could not be opened again (%s)", path);
     if (access(path, F_OK) != 0)
-        run_plugin("DEL", note, network);
+        run_plugin("DEL", note);
 }
 
 void containerd_restore_ports(const struct containerd *c)
 {
     const struct containerd__paths *paths = containerd__paths_of(c);
     char *bridge mem_auto = containerd__read_file(paths->bridge);
-    char *own mem_auto = mem_printf("%s/results", paths->results);
-    const char *place = access(own, F_OK) == 0 ? own : CONTAINERD__RESULTS "/results";
-    DIR *notes = bridge ? opendir(place) : NULL;
-    for (const struct dirent *entry; notes && (entry = readdir(notes));) {
-        char *path mem_auto = mem_printf("%s/%s", place, entry->d_name);
-        if (!strncmp(entry->d_name, "katena-", 7))
-            restore(path, bridge);
-    }
-    if (notes)
-        closedir(notes);
+    if (bridge)
+        containerd__each_note(paths, NOTES, restore, bridge);
+}
+
+static void close_ports(const char *path, const json_t *note, const char *bridge)
+{
+    if (!is_on_bridge(note, bridge))
+        return;
+    if (has_ports(note) && !run_plugin("DEL", note))
+        log_warn("containerd", "the host's ports of a pod could not be closed (%s)", path);
+    else
+        unlink(path);
+}
+
+void containerd__close_ports(const struct containerd__paths *paths, const char *bridge)
+{
+    containerd__each_note(paths, NOTES, close_ports, bridge);
 }
