@@ -148,11 +148,13 @@ static void save_from_driver(struct volume_plan *out)
                     "policy to Delete again to remove it"));
 }
 
-/* Its claim is gone. What a provisioner has made, that one removes. */
+/* Its claim is gone. What a provisioner has made, that one removes; a driver any volume of its own. */
 static void release(struct volume_plan *out, const json_t *volume)
 {
     const char *policy = json_str_or_empty(volume, "spec", "persistentVolumeReclaimPolicy");
     const char *maker = kube_annotation(volume, STORAGE_MADE_BY);
+    if (!maker && strcmp(phase_of(volume), "Failed") != 0) /* what is shown as not deleted stays so */
+        maker = csi_driver_of(volume);
     const char *given_up = kube_annotation(volume, STORAGE_GIVEN_UP);
     const char *uid = json_str_or_empty(volume, "spec", "claimRef", "uid");
     bool in_doubt = maker && !strcmp(policy, "Delete") && (!given_up || strcmp(given_up, uid) != 0);

@@ -84,6 +84,7 @@ static void expect_volume(const char *volume_text, const char *claim_text, const
 }
 
 #define LOCAL "'pv.kubernetes.io/provisioned-by':'rancher.io/local-path'"
+#define CSI ",'csi':{'driver':'a.io'}"
 #define DELETE ",'persistentVolumeReclaimPolicy':'Delete'"
 
 static void test_volumes_by_their_claim(void **state)
@@ -105,6 +106,12 @@ static void test_data_is_kept(void **state)
     expect_volume(VOLUME(LOCAL ",'katena.io/claim-deleted':'u'", REF("u") DELETE, "Bound"), "", "Released",
                   VOLUME_LEAVE, "");
     expect_volume(VOLUME(LOCAL, REF("u") DELETE, "Bound"), "", "Released", VOLUME_LEAVE, "VolumeKept");
+    /* A driver deletes those that it has not made, too; but none that was shown as Failed. */
+    expect_volume(VOLUME("'katena.io/claim-deleted':'u'", REF("u") DELETE CSI, "Bound"), "", "Released",
+                  VOLUME_LEAVE, "");
+    expect_volume(VOLUME("", REF("u") DELETE CSI, "Bound"), "", "Released", VOLUME_SAVE, "VolumeKept");
+    expect_volume(VOLUME("'katena.io/claim-deleted':'u'", REF("u") DELETE CSI, "Failed"), "", "Failed",
+                  VOLUME_LEAVE, "VolumeFailedDelete");
     /* One claim got two volumes, in two parts of a cut cluster. */
     expect_volume(VOLUME(LOCAL, REF("u") DELETE, "Bound"), CLAIM("", ",'volumeName':'w'"), "Released",
                   VOLUME_SAVE, "VolumeKept");
