@@ -1,6 +1,7 @@
 """csi_driver.py KUBELET_DIR: the node's part of a CSI driver, with its registrar. It prints the calls that it gets.
 
 A volume is the directory, or the device, that its attacher names. An inline one holds what the driver was told.
+It knows no volume `bad`, and makes none larger than 3 MiB. It unstages nothing while there is a file `busy`.
 """
 
 import json
@@ -21,12 +22,16 @@ def mount(*arguments: str) -> None:
 
 def stage(request: Message) -> None:
     print("stage", text(request, 1), *pairs(request, 5).values())
+    if text(request, 1) == "bad":
+        raise ValueError("no such volume")
     if not decode(request[4][0])[1]:
         mount("--bind", pairs(request, 2)["source"], text(request, 3))
 
 
 def unstage(request: Message) -> None:
     print("unstage", text(request, 1))
+    if os.path.exists("busy"):
+        raise ValueError("busy")
     subprocess.run(["umount", "-q", text(request, 2)], check=False)
 
 
@@ -52,6 +57,13 @@ def unpublish(request: Message) -> None:
         os.remove(text(request, 2))
 
 
+def expand(request: Message) -> None:
+    size = decode(request[3][0])[1][0]
+    print("expand", text(request, 1), size)
+    if size > 3 << 20:
+        raise ValueError("too large")
+
+
 driver = serve(
     ENDPOINT,
     "csi.v1.Node",
@@ -62,7 +74,7 @@ driver = serve(
     NodePublishVolume=publish,
     NodeUnpublishVolume=unpublish,
     NodeGetVolumeStats=lambda _: field(1, field(1, 3) + field(2, 10) + field(3, 7) + field(4, 1)),
-    NodeExpandVolume=lambda request: print("expand", text(request, 1), *decode(request[3][0])[1]),
+    NodeExpandVolume=expand,
 )
 serve(
     f"{sys.argv[1]}/plugins_registry/test.io-reg.sock",

@@ -47,7 +47,14 @@ def field(index: int, value: int | str | bytes) -> bytes:
 
 def handler(method: Callable[[Message], Any]) -> Any:
     kind = grpc.unary_stream_rpc_method_handler if isgeneratorfunction(method) else grpc.unary_unary_rpc_method_handler
-    return kind(lambda request, _: method(decode(request)) or b"")
+
+    def call(request: bytes, context: Any) -> Any:
+        try:
+            return method(decode(request)) or b""
+        except ValueError as refusal:
+            context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(refusal))
+
+    return kind(call)
 
 
 def serve(socket: str, service: str, **methods: Callable[[Message], Any]) -> Any:

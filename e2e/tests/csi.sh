@@ -102,11 +102,51 @@ k patch pv made -p 'spec: {capacity: {storage: 2Mi}}'
 status pvc/data 'allocatedResourceStatuses: {storage: NodeResizePending}, conditions: [{type: FileSystemResizePending, status: "True"}]'
 wait_equal 60 '2Mi fast' k get pvc data -o 'jsonpath={.status.capacity.storage}{.status.conditions[*]} {.status.currentVolumeAttributesClassName}'
 
+echo "a size that the driver refuses is not asked for again"
+k patch pvc data -p 'spec: {resources: {requests: {storage: 4Mi}}}'
+k patch pv made -p 'spec: {capacity: {storage: 4Mi}}'
+status pvc/data 'allocatedResourceStatuses: {storage: NodeResizePending}'
+wait_equal 60 'NodeResizeInfeasible failed to expand pvc with NodeExpandVolume: too large' \
+    k get pvc data -o 'jsonpath={.status.allocatedResourceStatuses.storage} {.status.conditions[?(@.type=="NodeResizeError")].message}'
+
+echo "a volume that another node has enlarged first, and one that the driver refuses"
+mkdir shared
+for name in shared bad; do
+    k create -f - <<Y
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: $name},
+ spec: {capacity: {storage: 1Mi}, accessModes: [ReadWriteMany], csi: {driver: test.io, volumeHandle: $name}}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $name},
+ spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Mi}}, storageClassName: "", volumeName: $name}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: $name}, spec: {volumes: [{name: v, persistentVolumeClaim: {claimName: $name}}],
+ terminationGracePeriodSeconds: 1, containers: [{name: c, image: "katena.local/busybox:1", command: [sleep, "1000"]}]}}
+Y
+    attach $name "$TEST_DIR/shared"
+done
+k wait pod/shared --for condition=Ready --timeout 60s
+k patch pv shared -p 'spec: {capacity: {storage: 2Mi}}'
+status pvc/shared 'capacity: {storage: 2Mi}'
+wait_equal 60 'stage publish expand 2097152' calls shared
+wait_for 60 told 'no such volume'
+
+echo "a pod does not wait for a volume that stays staged; its attachment does"
+touch busy
+k delete --timeout 60s pod/shared pod/bad
+attached() { k get volumeattachments -o 'jsonpath={.items[*].spec.source.persistentVolumeName}' | xargs -n1 | sort | xargs; }
+wait_contains 60 'unpublish unstage' calls shared
+wait_equal 60 'made shared' attached
+node_configure
+rm busy
+wait_equal 60 made attached
+k delete --timeout 60s {pvc,pv}/{shared,bad}
+
 k delete vac fast --wait=false
 k delete pod stays ends --timeout 60s
-check_contains "$(calls h1)" 'expand 2097152 unpublish unstage'
+check_contains "$(calls h1)" 'publish unpublish expand 2097152 expand 4194304 unpublish unstage'
 wait_equal 60 , in_use
 wait_equal 60 '' k get volumeattachments -o name
+check_lacks "$(calls bad)" un
 check_equal "$(cat disk/part/copy)$(ls "$plugins/pods")$(ls "$DATA_DIR/csi")" raw
 k delete --timeout 60s vac/fast pvc/data pvc/raw pv/made pv/raw sc/test csidriver/test.io
 rm "$plugins"/plugins_registry/*.sock

@@ -153,6 +153,9 @@ static void on_header(void *arg, const char *name, const char *value)
 static int status_code(int grpc_status)
 {
     switch (grpc_status) {
+    case 3:  /* INVALID_ARGUMENT */
+    case 11: /* OUT_OF_RANGE */
+        return ERR_INVALID;
     case 4:
         return ERR_TIMEOUT; /* DEADLINE_EXCEEDED */
     case 5:
@@ -161,11 +164,19 @@ static int status_code(int grpc_status)
         return ERR_EXISTS;
     case 12:
         return ERR_METHOD; /* UNIMPLEMENTED */
+    case 1:                /* CANCELLED */
+    case 8:                /* RESOURCE_EXHAUSTED */
+    case 10:               /* ABORTED */
     case 14:
         return ERR_UNAVAILABLE;
     default:
         return ERR_INTERNAL;
     }
+}
+
+bool grpc_is_final(int rc)
+{
+    return rc && rc != ERR_TIMEOUT && rc != ERR_UNAVAILABLE && rc != ERR_CORRUPT;
 }
 
 /* ---- a call ---- */

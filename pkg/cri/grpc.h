@@ -32,6 +32,10 @@ int grpc_call(struct grpc_channel *channel, const char *method, const ProtobufCM
               const ProtobufCMessageDescriptor *response_type, int64_t timeout_ms, ProtobufCMessage **out,
               struct err *err);
 
+/* Whether a call that returned this has failed and is over. After other failures the server may go on with
+ * it. */
+bool grpc_is_final(int rc);
+
 /* A server stream: fn gets each message (its bytes, borrowed), and NULL once the request is sent and then
  * about once a second; returning false ends the call. Returns 0 after such an end, else why the stream ended.
  */

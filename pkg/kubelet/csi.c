@@ -69,6 +69,7 @@ void csi__driver_came(struct csi *csi)
 {
     struct kubelet *k = csi->kubelet;
     kubelet_wake_pods(k);
+    pool_schedule(k->pool, &csi->unstage_task, 0);
     if (csi->node_watch)
         return;
     csi->node_watch = client_watch_start_metadata(k->client, &kube_csinodes, on_own_node, csi);
@@ -86,6 +87,7 @@ struct csi *csi_new(struct kubelet *k)
     turns_init(&csi->turns);
     task_init(&csi->registry_task, csi__look_for_drivers, NULL);
     task_init(&csi->report_task, csi__report_task, NULL);
+    task_init(&csi->unstage_task, csi__unstage_task, NULL);
     csi__load_records(csi);
     return csi;
 }
@@ -110,6 +112,7 @@ void csi_free(struct csi *csi)
     client_watch_stop(csi->attachment_watch);
     pool_cancel(csi->kubelet->pool, &csi->registry_task);
     pool_cancel(csi->kubelet->pool, &csi->report_task);
+    pool_cancel(csi->kubelet->pool, &csi->unstage_task);
     json_decref(csi->drivers);
     json_decref(csi->records);
     json_decref(csi->device_drivers);

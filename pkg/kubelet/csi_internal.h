@@ -3,9 +3,11 @@
  *
  * A *record* says that a driver may have mounted something for a pod, and has all that it takes to undo that
  * when pod and volume are gone from the API: pod {uid, namespace, name}, driver, volume_id, target_path,
- * staging_target_path, in_use (what the Node's status calls it, if it is attached) and published. It is a
- * file of <data-dir>/csi from before the first call until after the last. Those of scsi_volume.h and
- * flex_volume.h lie there, too, with disk or program in the place of driver.
+ * staging_target_path, in_use (what the Node's status calls it, if it is attached), published, and size (in
+ * bytes, that the pod has got). With refused, the driver has done nothing but say no; with unpublished, the
+ * pod has left and only unstaging remains. It is a file of <data-dir>/csi from before the first call until
+ * after the last. Those of scsi_volume.h and flex_volume.h lie there, too, with disk or program in the place
+ * of driver.
  */
 #ifndef KATENA_KUBELET_CSI_INTERNAL_H
 #define KATENA_KUBELET_CSI_INTERNAL_H
@@ -22,7 +24,7 @@
 
 struct csi {
     struct kubelet *kubelet;
-    struct task registry_task, report_task;
+    struct task registry_task, report_task, unstage_task;
     struct turns turns; /* by the ids of volumes, and after that CSI__NODE_TURN for what concerns all */
     /* registry task: */
     int registry_failures;
@@ -49,6 +51,9 @@ int csi__call(struct csi *csi, const json_t *driver, const struct plugin_method 
 
 /* csi_node.c: tells of the drivers in the CSINode, and in labels and an annotation of the Node */
 int csi__announce(struct kubelet *k, json_t *drivers, struct err *err);
+
+/* csi_release.c: unstages what pods have left */
+int64_t csi__unstage_task(struct task *task);
 
 /* csi_records.c */
 void csi__load_records(struct csi *csi);

@@ -2,6 +2,7 @@
 #include "kubelet/csi_plan.h"
 
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "client/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -10,6 +11,7 @@
 #include <string.h>
 
 #define PLUGIN "/plugins/kubernetes.io/csi"
+#define INFEASIBLE "NodeResizeInfeasible"
 
 enum access_mode {
     SINGLE_NODE_WRITER = 1,
@@ -177,6 +179,7 @@ bool csi_wants_expansion(const struct csi_source *source)
     const char *step = json_str_or_empty(source->claim, "status", "allocatedResourceStatuses", "storage");
     return storage_size(json_at(source->volume, "spec", "capacity")) >
                storage_size(json_at(source->claim, "status", "capacity")) &&
+           strcmp(step, INFEASIBLE) != 0 &&
            (kube_condition(source->claim, "FileSystemResizePending") ||
             !strncmp(step, "NodeResize", strlen("NodeResize")));
 }
@@ -192,4 +195,38 @@ json_t *csi_expanded_claim(const struct csi_source *source)
         if (strstr(json_str_or_empty(json_array_get(conditions, i), "type"), "Resiz"))
             json_array_remove(conditions, i);
     return claim;
+}
+
+/* A resizer takes up a changed request only when the one before is done or given up. */
+static bool gives_up(const struct csi_source *source, const struct err *why)
+{
+    bool changed = storage_size(json_at(source->claim, "spec", "resources", "requests")) !=
+                   storage_size(json_at(source->volume, "spec", "capacity"));
+    return why->code == ERR_INVALID || why->code == ERR_NOT_FOUND ||
+           (changed && kube_condition(source->claim, "NodeResizeError"));
+}
+
+json_t *csi_unexpanded_claim(const struct csi_source *source, const struct err *why, int64_t now_us)
+{
+    char now[TIMEFMT_MAX];
+    timefmt_seconds(now, now_us / 1000000);
+    json_auto_t *claim = json_deep_copy(source->claim);
+    json_t *status = json_object_ensure(claim, "status"),
+           *steps = json_at(status, "allocatedResourceStatuses");
+    if (json_at(steps, "storage"))
+        json_set_str(steps, "storage", gives_up(source, why) ? INFEASIBLE : "NodeResizeInProgress");
+    if (!kube_condition(claim, "NodeResizeError"))
+        json_array_append_new(json_array_ensure(status, "conditions"),
+                              json_pack("{ss ss ss so*}", "type", "NodeResizeError", "status", "True",
+                                        "lastTransitionTime", now, "message",
+                                        json_sprintf("failed to expand pvc with %s", why->message)));
+    return json_equal(claim, source->claim) ? NULL : json_incref(claim);
+}
+
+bool csi_expanded_elsewhere(const struct csi_source *source, int64_t size)
+{
+    bool shared = csi_lists(json_at(source->claim, "spec", "accessModes"), "ReadWriteMany");
+    return shared && size && size < storage_size(json_at(source->claim, "status", "capacity")) &&
+           !json_at(source->claim, "metadata", "annotations",
+                    "volume.kubernetes.io/node-expansion-not-required");
 }

@@ -47,5 +47,9 @@ bool csi_wants_group(const struct csi_view *view, const json_t *request);
  * caller's. */
 bool csi_wants_expansion(const struct csi_source *source);
 json_t *csi_expanded_claim(const struct csi_source *source);
+/* The claim after the driver has refused that, the caller's; NULL: it says so already. */
+json_t *csi_unexpanded_claim(const struct csi_source *source, const struct err *why, int64_t now_us);
+/* Whether another node may have enlarged the volume, of which a pod here has got this size (0: not known). */
+bool csi_expanded_elsewhere(const struct csi_source *source, int64_t size);
 
 #endif

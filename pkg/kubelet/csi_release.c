@@ -1,6 +1,8 @@
 /* A volume's way out of a pod, by its record: unpublished, and unstaged with the last pod that has it. */
 #include "kubelet/csi_internal.h"
 
+#include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "codec/json.h"
@@ -10,6 +12,8 @@
 #include <libgen.h>
 #include <string.h>
 #include <unistd.h>
+
+#define UNSTAGE_AGAIN_US INT64_C(5000000)
 
 static const struct plugin_method node_unpublish =
     PLUGIN_METHOD(CSI__NODE "NodeUnpublishVolume", unpublish, empty, CSI__TIMEOUT_S);
@@ -49,30 +53,94 @@ static size_t users_of(struct csi *csi, const char *staging)
     size_t users = 0;
     json_object_foreach(records, target, record)
     {
-        users += !strcmp(json_str_or_empty(record, "staging_target_path"), staging);
+        users += !strcmp(json_str_or_empty(record, "staging_target_path"), staging) &&
+                 !json_bool_at(record, "refused");
     }
     return users;
 }
 
+/* A driver that has refused a volume may refuse to give it back, too, and the pod would stay for ever. */
+static int forget(struct csi *csi, const json_t *record)
+{
+    remove_empty(json_str_or_empty(record, "target_path"), json_str_or_empty(record, "pod", "uid"));
+    csi__drop_record(csi, record);
+    return 0;
+}
+
+/* In the volume's turn. */
+static int unstage(struct csi *csi, const json_t *driver, const json_t *record, struct err *err)
+{
+    const char *staging = json_str(record, "staging_target_path");
+    int rc =
+        staging && users_of(csi, staging) == 1 ? undo(csi, driver, &node_unstage, record, staging, err) : 0;
+    if (!rc)
+        csi__drop_record(csi, record);
+    return rc;
+}
+
+/* The pod does not wait for that; the volume stays attached. */
+static int unstage_later(struct csi *csi, const json_t *record, struct err *err)
+{
+    json_auto_t *rest = json_deep_copy(record);
+    json_object_del(rest, "published");
+    json_object_set_new(rest, "unpublished", json_true());
+    int rc = csi__keep_record(csi, rest, err);
+    pool_schedule(csi->kubelet->pool, &csi->unstage_task, clock_mono_us() + UNSTAGE_AGAIN_US);
+    return rc;
+}
+
 static int release(struct csi *csi, const json_t *record, struct err *err)
 {
-    const char *id = json_str_or_empty(record, "volume_id"),
-               *staging = json_str(record, "staging_target_path");
+    const char *id = json_str_or_empty(record, "volume_id");
     json_auto_t *driver = csi__driver(csi, json_str_or_empty(record, "driver"), err);
     if (!driver)
         return err->code;
     turns_begin(&csi->turns, id);
     int rc = undo(csi, driver, &node_unpublish, record, json_str_or_empty(record, "target_path"), err);
-    if (!rc && staging && users_of(csi, staging) == 1)
-        rc = undo(csi, driver, &node_unstage, record, staging, err);
-    if (!rc)
-        csi__drop_record(csi, record);
+    if (!rc && unstage(csi, driver, record, err))
+        rc = unstage_later(csi, record, err);
     turns_end(&csi->turns, id);
     return rc;
 }
 
+static int unstage_left(struct csi *csi, const char *target, const json_t *seen, struct err *err)
+{
+    const char *id = json_str_or_empty(seen, "volume_id");
+    json_auto_t *driver = csi__driver(csi, json_str_or_empty(seen, "driver"), err);
+    if (!driver)
+        return err->code;
+    turns_begin(&csi->turns, id);
+    json_auto_t *now = csi__records(csi); /* the pod may have come back */
+    int rc = json_bool_at(now, target, "unpublished") ? unstage(csi, driver, seen, err) : 0;
+    turns_end(&csi->turns, id);
+    return rc;
+}
+
+int64_t csi__unstage_task(struct task *task)
+{
+    struct csi *csi = (struct csi *)((char *)task - offsetof(struct csi, unstage_task));
+    json_auto_t *records = csi__records(csi);
+    const char *target;
+    json_t *record;
+    int64_t again_us = POOL_NEVER;
+    json_object_foreach(records, target, record)
+    {
+        struct err err;
+        if (!json_bool_at(record, "unpublished") || !unstage_left(csi, target, record, &err))
+            continue;
+        log_warn("kubelet", "volume %s stays staged: %s", json_str_or_empty(record, "volume_id"),
+                 err.message);
+        again_us = clock_mono_us() + UNSTAGE_AGAIN_US;
+    }
+    return again_us;
+}
+
 static int release_any(struct csi *csi, const json_t *record, struct err *err)
 {
+    if (json_bool_at(record, "unpublished"))
+        return 0;
+    if (json_bool_at(record, "refused"))
+        return forget(csi, record);
     if (json_object_get(record, "disk"))
         return scsi_volume_release(csi, record, err);
     return json_object_get(record, "program") ? flex_volume_release(csi, record, err)

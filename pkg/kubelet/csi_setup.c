@@ -6,8 +6,10 @@
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "cri/grpc.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/volume_source.h"
+#include "object/storage.h"
 
 #include <libgen.h>
 #include <string.h>
@@ -27,7 +29,9 @@ struct setup {
     const struct volume_context *context;
     struct csi *csi;
     struct csi_view view;
+    const json_t *record; /* from before; NULL: none */
     json_t *request;
+    bool begun; /* the driver may have done something */
 };
 
 static void come_again(const struct volume_context *context, int64_t delay_us)
@@ -113,16 +117,19 @@ static int read_attachment(struct setup *s, struct err *err)
 
 /* ---- the calls ---- */
 
-static int note(struct setup *s, bool published, struct err *err)
+/* state: "published", "refused" or NULL; size: that the pod has, if it is published. */
+static int note(struct setup *s, const char *state, int64_t size, struct err *err)
 {
     const json_t *pod = s->view.pod;
     mem_auto char *in_use = needs_attachment(s) ? csi_unique_name(s->view.source.volume) : NULL;
     json_auto_t *record =
-        json_pack("{s{ss ss ss} ss ss ss ss* ss* sb}", "pod", "uid", kube_uid(pod), "namespace",
+        json_pack("{s{ss ss ss} ss ss ss ss* ss* sI}", "pod", "uid", kube_uid(pod), "namespace",
                   kube_namespace(pod), "name", kube_name(pod), "driver", json_str(s->view.driver, "name"),
                   "volume_id", json_str(s->request, "volume_id"), "target_path",
                   json_str(s->request, "target_path"), "staging_target_path",
-                  json_str(s->request, "staging_target_path"), "in_use", in_use, "published", published);
+                  json_str(s->request, "staging_target_path"), "in_use", in_use, "size", (json_int_t)size);
+    if (state)
+        json_object_set_new(record, state, json_true());
     return csi__keep_record(s->csi, record, err);
 }
 
@@ -131,10 +138,17 @@ static int hold(struct setup *s, struct err *err)
 {
     int rc = read_attachment(s, err);
     if (!rc)
-        rc = note(s, false, err);
+        rc = note(s, NULL, 0, err);
     if (!rc && needs_attachment(s))
         rc = csi__report(s->csi, err);
     return rc ? rc : read_attachment(s, err);
+}
+
+static int begin(struct setup *s, const struct plugin_method *method, struct err *err)
+{
+    int rc = csi__call(s->csi, s->view.driver, method, s->request, err);
+    s->begun |= !grpc_is_final(rc);
+    return rc;
 }
 
 static int stage(struct setup *s, struct err *err)
@@ -145,7 +159,7 @@ static int stage(struct setup *s, struct err *err)
     int rc = volume_make_dirs(path, 0750, err);
     if (!rc)
         rc = read_secrets(s, "nodeStageSecretRef", err);
-    return rc ? rc : csi__call(s->csi, s->view.driver, &node_stage, s->request, err);
+    return rc ? rc : begin(s, &node_stage, err);
 }
 
 /* The target itself is the driver's to make. */
@@ -158,21 +172,26 @@ static int publish(struct setup *s, struct err *err)
         rc = read_secrets(s, "nodePublishSecretRef", err);
     if (!rc)
         rc = add_tokens(s, err);
-    return rc ? rc : csi__call(s->csi, s->view.driver, &node_publish, s->request, err);
+    return rc ? rc : begin(s, &node_publish, err);
 }
 
 static int publish_first(struct setup *s, struct err *err)
 {
+    s->begun = s->record && !json_bool_at(s->record, "refused");
     int rc = hold(s, err);
-    if (!rc)
-        rc = csi__share(s->csi, err);
+    if (rc)
+        return rc;
+    rc = csi__share(s->csi, err);
     if (!rc)
         rc = stage(s, err);
     if (!rc)
         rc = publish(s, err);
     if (!rc && csi_wants_group(&s->view, s->request))
         rc = claim_volume_set_group(s->view.pod, json_str_or_empty(s->request, "target_path"), err);
-    return rc ? rc : note(s, true, err);
+    if (rc && !s->begun)
+        note(s, "refused", 0, NULL);
+    return rc ? rc
+              : note(s, "published", storage_size(json_at(s->view.source.claim, "status", "capacity")), err);
 }
 
 static int publish_again(struct setup *s, struct err *err)
@@ -181,20 +200,32 @@ static int publish_again(struct setup *s, struct err *err)
     return rc ? rc : publish(s, err);
 }
 
-static int expand(struct setup *s, struct err *err)
+/* Of this node's part alone: where several have the volume, each does its own. */
+static int expand_here(struct setup *s, struct err *err)
 {
-    json_auto_t *claim = csi_expanded_claim(&s->view.source);
     int rc = read_secrets(s, "nodeExpandSecretRef", err);
     if (!rc && csi_can(s->view.driver, CSI_EXPANDS))
         rc = csi__call(s->csi, s->view.driver, &node_expand, s->request, err);
-    if (!rc)
-        rc = client_update(s->context->client, &claim_volume_claims, "status", claim, NULL, err);
-    if (!rc)
+    return rc ? rc
+              : note(s, "published", storage_size(json_at(s->view.source.volume, "spec", "capacity")), err);
+}
+
+static int expand(struct setup *s, struct err *err)
+{
+    struct err own;
+    int rc = expand_here(s, err);
+    json_auto_t *claim = !rc                 ? csi_expanded_claim(&s->view.source)
+                         : grpc_is_final(rc) ? csi_unexpanded_claim(&s->view.source, err, s->context->now_us)
+                                             : NULL;
+    int written = claim ? client_update(s->context->client, &claim_volume_claims, "status", claim, NULL,
+                                        rc ? &own : err)
+                        : 0;
+    if (!rc && !written)
         event_record_kind(s->csi->kubelet->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL,
                           "FileSystemResizeSuccessful",
                           "MountVolume.NodeExpandVolume succeeded for volume \"%s\"",
                           kube_name(s->view.source.volume));
-    return rc == ERR_CONFLICT ? 0 : rc; /* the claim's change brings the pod here again */
+    return rc ?: written == ERR_CONFLICT ? 0 : written; /* the claim's change brings the pod here again */
 }
 
 /* Takes a step with the driver, while no other pod works on the volume. */
@@ -229,14 +260,15 @@ int csi_setup(const struct volume_context *context, const struct csi_source *sou
     json_auto_t *wishes = NULL, *records = csi__records(context->csi);
     int rc =
         csi_read_wishes(context->client, json_str_or_empty(csi_settings(source), "driver"), &wishes, err);
-    const struct setup s = {.context = context,
-                            .csi = context->csi,
-                            .view = {.source = *source,
-                                     .pod = context->fields->pod,
-                                     .wishes = wishes,
-                                     .plugin_dir = context->csi->kubelet->plugin_dir}};
+    struct setup s = {.context = context,
+                      .csi = context->csi,
+                      .view = {.source = *source,
+                               .pod = context->fields->pod,
+                               .wishes = wishes,
+                               .plugin_dir = context->csi->kubelet->plugin_dir}};
     *path = csi_target(&s.view);
-    bool published = json_bool_at(records, *path, "published");
+    s.record = json_object_get(records, *path);
+    bool published = json_bool_at(s.record, "published");
     if (!rc && !published)
         rc = with_driver(s, publish_first, err);
     if (rc)
@@ -248,5 +280,7 @@ int csi_setup(const struct volume_context *context, const struct csi_source *sou
     }
     if (csi_wants_expansion(source))
         try_step(&s, expand, "FileSystemResizeFailed");
+    else if (published && csi_expanded_elsewhere(source, json_int_or(0, s.record, "size")))
+        try_step(&s, expand_here, "FileSystemResizeFailed");
     return 0;
 }

@@ -35,7 +35,7 @@ static int check(const char *address, const char *service, int64_t timeout_s, st
     if (rc == ERR_TIMEOUT)
         return err_set(err, rc, "timeout: health rpc did not complete within %llds", (long long)timeout_s);
     if (rc)
-        return err_set(err, rc, "error: health rpc probe failed: %s", why.message);
+        return err_set(err, ERR_UNAVAILABLE, "error: health rpc probe failed: %s", why.message);
     Cri__ServingStatus status = response->status;
     protobuf_c_message_free_unpacked(&response->base, NULL);
     return status == CRI__SERVING_STATUS__SERVING
