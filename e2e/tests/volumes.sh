@@ -44,3 +44,12 @@ wait_equal 30 Terminating status
 k delete pod writer reader
 wait_for 60 [ ! -e "$folder" ]
 wait_equal 30 '' k get pv,pvc -o name
+
+echo "a pod that is deleted in the foreground and its ephemeral volume do not wait for each other"
+k create -f - <<<'---
+{apiVersion: v1, kind: Pod, metadata: {name: brief}, spec: {terminationGracePeriodSeconds: 1,
+ containers: [{name: c, image: "katena.local/busybox:1", command: [sleep, "1000"]}], volumes: [{name: v, ephemeral:
+ {volumeClaimTemplate: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Mi}}}}}}]}}'
+k wait pod/brief --for condition=Ready --timeout 60s
+k delete pod brief --cascade=foreground --timeout 60s
+wait_equal 30 '' k get pv,pvc -o name

@@ -82,7 +82,7 @@ static void volume_event(struct volume_binder *b, const json_t *volume)
 }
 
 /* A claim that is deleted waits for the pods that use it. */
-static void pod_gone(struct volume_binder *b, const json_t *pod)
+static void look_at_claims_of(struct volume_binder *b, const json_t *pod)
 {
     size_t i;
     json_t *volume;
@@ -107,8 +107,9 @@ static void binder_event(struct controller *self, const struct watched *kind, en
         volume_event(b, object);
     else if (kind->id == KIND_STORAGECLASS)
         look_at_waiting(b);
-    else if (kind->id == KIND_POD && event == CLIENT_DELETED)
-        pod_gone(b, object);
+    else if (kind->id == KIND_POD && (event == CLIENT_DELETED ||
+                                      json_int_or(-1, object, "metadata", "deletionGracePeriodSeconds") == 0))
+        look_at_claims_of(b, object);
 }
 
 static void binder_again(struct controller *self, const struct watched *kind, const json_t *object)

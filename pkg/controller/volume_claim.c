@@ -13,6 +13,14 @@
 
 /* ---- the end ---- */
 
+/* A pod that its kubelet is done with may stay to wait for what it owns: for the claim of an ephemeral
+ * volume. */
+static bool waits_for(const json_t *pod, const json_t *claim)
+{
+    return json_int_or(-1, pod, "metadata", "deletionGracePeriodSeconds") == 0 &&
+           kube_controlled_by(claim, kube_uid(pod));
+}
+
 /* Pods without a node do not count: their kubelet would not start them. */
 static int is_used(struct volume_binder *b, const json_t *claim, bool *used, struct err *err)
 {
@@ -20,8 +28,9 @@ static int is_used(struct volume_binder *b, const json_t *claim, bool *used, str
     size_t i;
     json_t *pod;
     int rc = client_list(b->base.client, &kube_pods, kube_namespace(claim), NULL, NULL, &pods, err);
-    json_array_foreach(pods, i, pod) *used |=
-        *json_str_or_empty(pod, "spec", "nodeName") && storage_pod_uses(pod, kube_name(claim));
+    json_array_foreach(pods, i, pod) *used |= *json_str_or_empty(pod, "spec", "nodeName") &&
+                                              storage_pod_uses(pod, kube_name(claim)) &&
+                                              !waits_for(pod, claim);
     return rc;
 }
 
