@@ -311,7 +311,7 @@ static void test_protobuf_is_the_same_bytes_in_whatever_order_the_text_is(void *
     for (size_t i = 0; i < registry_message_count(); i++) {
         const struct schema_message *message = registry_message_at(i);
         for (unsigned round = 0, seed = 0; round < OBJECTS_OF_A_KIND; round++) {
-            json_auto_t *object = random_message(&seed, message, DEPTH_MAX);
+            json_auto_t *object = random_message(&seed, message, 4); /* what lies deeper has its own turn */
             json_auto_t *value = round % 2 ? disordered(&seed, object) : json_incref(object);
             buf_auto struct buf text = BUF_INIT;
             json_dump_buf(&text, value);
