@@ -113,6 +113,12 @@ scale_reboots() {
     medians "  all $SCALE_PODS" all.ours all.bare
 }
 
+# The kernel goes on with the networks of pods that have just been removed.
+at_rest() {
+    sleep 1
+    "$@"
+}
+
 scale_pods() {
     heading "pods until they run, ms" "bare CRI"
     local socket ours bare
@@ -120,10 +126,10 @@ scale_pods() {
     socket=$(sed -n 's/^ *address = "\(.*\.sock\)"$/\1/p' "$data/containerd/config.toml" | head -1)
     at_machine "$scale_programs/pods.py" burst 1 >/dev/null # the image is unpacked
     for _ in $(seq "$SCALE_ROUNDS"); do
-        at_machine "$scale_programs/pods.py" burst 1 >>"$work/one.ours"
-        bare_pods 1 >>"$work/one.bare"
-        at_machine "$scale_programs/pods.py" burst "$SCALE_PODS" >>"$work/burst.ours"
-        bare_pods "$SCALE_PODS" together >>"$work/burst.bare"
+        at_rest at_machine "$scale_programs/pods.py" burst 1 >>"$work/one.ours"
+        at_rest bare_pods 1 >>"$work/one.bare"
+        at_rest at_machine "$scale_programs/pods.py" burst "$SCALE_PODS" >>"$work/burst.ours"
+        at_rest bare_pods "$SCALE_PODS" together >>"$work/burst.bare"
     done
     ours=$(median <"$work/one.ours")
     bare=$(median <"$work/one.bare")
