@@ -25,3 +25,14 @@ check_fails "may not change fields" k patch pod box -p '{"spec": {"ephemeralCont
 check_fails "may not be changed" k patch pod box --subresource=ephemeralcontainers \
     -p '{"spec": {"ephemeralContainers": [{"name": "look", "image": "y"}]}}'
 k delete pod box --grace-period=1
+
+echo "a volume keeps only those containers waiting that have it"
+k create -f - <<<'---
+{apiVersion: v1, kind: Pod, metadata: {name: spare}, spec: {terminationGracePeriodSeconds: 0, volumes: [{name: v, secret: {secretName: late}}],
+ containers: [{name: c, image: "katena.local/busybox:1", command: [sleep, "1000"]}]}}'
+k wait pod/spare --for condition=Ready --timeout 60s
+echo '{"volumeMounts": [{"name": "v", "mountPath": "/v"}]}' >mounts.json
+k debug spare --profile general --custom mounts.json --image katena.local/busybox:1 --container reader -- cat /v/word
+wait_contains 60 'MountVolume.SetUp failed for volume "v"' k events --for pod/spare
+k create secret generic late --from-literal word=here
+wait_equal 60 here k logs spare -c reader

@@ -91,6 +91,8 @@ void pod_containers_add(struct kubelet_pod *pod, const json_t *object)
                 add_container(pod, spec, sidecar ? POD_CONTAINER_SIDECAR : kinds[k], i);
         }
     }
+    if (known && seen > known)
+        pod->volumes_ready = false; /* it may be the first to need one */
 }
 
 /* Kubernetes fails such a pod, whose controller then makes one after the other. Here it waits for a user, and

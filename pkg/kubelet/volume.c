@@ -262,6 +262,28 @@ static int setup_one(const struct volume_context *context, const json_t *volume,
     return setup_payload(context, kind, volume, path, err);
 }
 
+static bool names(const json_t *list, const json_t *volume)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_equal(json_at(json_array_get(list, i), "name"), json_at(volume, "name")))
+            return true;
+    return false;
+}
+
+/* Kubernetes leaves a volume alone that no container has, and charts have such ones of Secrets that do not
+ * exist. A claim is always waited for, since its node was chosen by it. */
+static bool is_needed(const json_t *pod, const json_t *volume)
+{
+    static const char *const lists[] = {"containers", "initContainers", "ephemeralContainers"};
+    for (size_t k = 0; k < sizeof(lists) / sizeof(*lists); k++) {
+        const json_t *containers = json_at(pod, "spec", lists[k]);
+        for (size_t i = 0; i < json_array_size(containers); i++)
+            if (names(json_at(json_array_get(containers, i), "volumeMounts"), volume))
+                return true;
+    }
+    return json_at(volume, "persistentVolumeClaim") || json_at(volume, "ephemeral");
+}
+
 int volume_setup_all(const struct volume_context *context, const char **failed, struct err *err)
 {
     size_t i;
@@ -273,7 +295,7 @@ int volume_setup_all(const struct volume_context *context, const char **failed, 
         struct err own;
         /* The others go on: a token must not run out because a driver is away. */
         int code = setup_one(context, volume, &own);
-        if (!code || rc)
+        if (!code || rc || !is_needed(context->fields->pod, volume))
             continue;
         *failed = json_str_or_empty(volume, "name");
         rc = err_set(err, code, "%s", own.message);
