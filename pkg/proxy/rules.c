@@ -183,10 +183,13 @@ static int send_changes(const struct family *f, json_t *before, struct err *err)
 static int send_all(struct family *f, struct err *err)
 {
     json_auto_t *found = list_found(f);
+    uint32_t others = nft_changes_of_others();
     int rc = send_changes(f, found, err);
     if (rc && found)
         rc = send_changes(f, NULL, err);
     replace(&f->entrance, rc ? NULL : list_entrance(f));
+    if (!rc && !f->entrance && nft_changes_of_others() != others)
+        f->entrance = json_null(); /* gone already: no later look will find the same */
     return rc;
 }
 

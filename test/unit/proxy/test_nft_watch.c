@@ -2,6 +2,7 @@
 #include "net_fixture.h"
 
 #include "proxy/nft.h"
+#include "proxy/rules.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -72,9 +73,47 @@ static void test_changes_of_others_are_counted(void **state)
     assert_int_equal(nft_changes_of_others(), before + 1);
 }
 
+static void flush_once(void *armed)
+{
+    if (!atomic_exchange((atomic_bool *)armed, false))
+        return;
+    nft_run("flush ruleset", NULL);
+    sem_post(&told);
+}
+
+/* As when the host loads its firewall while the node starts. */
+static void test_rules_that_go_as_soon_as_they_come_are_missed(void **state)
+{
+    (void)state;
+    static const struct ruleset_options options = {.table = "katena-test",
+                                                   .node_name = "here",
+                                                   .cluster_cidr = "10.42.0.0/16",
+                                                   .service_cidr = "10.43.0.0/16"};
+    if (!net_isolate())
+        skip();
+    sem_init(&told, 0, 0);
+    for (int i = 0; i < 20; i++) {
+        struct rules *rules = rules_new(&options);
+        struct nft_watch *watch;
+        struct proxy_model m;
+        struct err err;
+        atomic_bool armed = true;
+        proxy_model_init(&m);
+        rules_plan(rules, &m, NULL);
+        assert_int_equal(nft_watch_start(&watch, flush_once, &armed, &err), 0);
+        assert_int_equal(rules_apply(rules, &err), 0);
+        sem_wait(&told);
+        assert_true(rules_lost(rules));
+        nft_watch_stop(watch);
+        rules_free(rules);
+        proxy_model_free(&m);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_elements_of_sets_are_not_told),
     cmocka_unit_test(test_changes_of_others_are_counted),
+    cmocka_unit_test(test_rules_that_go_as_soon_as_they_come_are_missed),
 };
 
 UNIT_MAIN(tests)
