@@ -5,11 +5,15 @@ RELEASE_FIRST=f193381d7f5d48a46a8b984b4be437bfc899568f
 # The newest one. What stands as it did then was found clean (./hack/test lint).
 RELEASE_NEWEST=b867aa44f891d7bee69a79291f79c2ed2c15defd
 
-# release_fetch COMMIT: gets it, where a clone lacks the history, and the packages that it is built with. Tests have no way
-# out, so this comes before them.
+# release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
-    local packages
     git -C "$ROOT" cat-file -e "$1^{commit}" 2>/dev/null || git -C "$ROOT" fetch --quiet --depth 1 origin "$1"
+}
+
+# release_prepare COMMIT: that, and the packages which it is built with. After common.sh.
+release_prepare() {
+    local packages
+    release_fetch "$1"
     read -ra packages < <(git -C "$ROOT" show "$1:hack/lib/common.sh" | sed -n '/^BUILD_PACKAGES=(/,/^)/s/^ //p' | xargs)
     install_packages "${packages[@]}"
 }
