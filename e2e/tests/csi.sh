@@ -58,7 +58,8 @@ spec:
   storageClassName: test
   volumeAttributesClassName: fast
   claimRef: {namespace: $NS, name: data}
-  csi: {driver: test.io, volumeHandle: h1, fsType: ext4, nodeStageSecretRef: {namespace: $NS, name: key}}
+  csi: {driver: test.io, volumeHandle: h1, fsType: ext4, nodeStageSecretRef: {namespace: $NS, name: key},
+        nodeExpandSecretRef: {namespace: $NS, name: late}}
 Y
 attach() { # HANDLE SOURCE
     wait_for 60 status "volumeattachment/csi-$(printf %s "$1test.io$node" | sha256sum | cut -c-64)" "attached: true, attachmentMetadata: {source: $2}"
@@ -100,6 +101,8 @@ check_equal "$(k exec stays -- cat /data/copy) $(stat -c %g disk/part/copy)" 'ra
 k patch pvc data -p 'spec: {resources: {requests: {storage: 2Mi}}}'
 k patch pv made -p 'spec: {capacity: {storage: 2Mi}}'
 status pvc/data 'allocatedResourceStatuses: {storage: NodeResizePending}, conditions: [{type: FileSystemResizePending, status: "True"}]'
+wait_for 60 told '"late" not found' # no refusal of the driver's, so it is tried again
+k create secret generic late
 wait_equal 60 '2Mi fast' k get pvc data -o 'jsonpath={.status.capacity.storage}{.status.conditions[*]} {.status.currentVolumeAttributesClassName}'
 
 echo "a size that the driver refuses is not asked for again"

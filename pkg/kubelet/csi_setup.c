@@ -31,7 +31,8 @@ struct setup {
     struct csi_view view;
     const json_t *record; /* from before; NULL: none */
     json_t *request;
-    bool begun; /* the driver may have done something */
+    bool begun;   /* the driver may have done something */
+    bool refused; /* a larger size, by the driver itself */
 };
 
 static void come_again(const struct volume_context *context, int64_t delay_us)
@@ -204,8 +205,10 @@ static int publish_again(struct setup *s, struct err *err)
 static int expand_here(struct setup *s, struct err *err)
 {
     int rc = read_secrets(s, "nodeExpandSecretRef", err);
-    if (!rc && csi_can(s->view.driver, CSI_EXPANDS))
+    if (!rc && csi_can(s->view.driver, CSI_EXPANDS)) {
         rc = csi__call(s->csi, s->view.driver, &node_expand, s->request, err);
+        s->refused = grpc_is_final(rc);
+    }
     return rc ? rc
               : note(s, "published", storage_size(json_at(s->view.source.volume, "spec", "capacity")), err);
 }
@@ -214,9 +217,9 @@ static int expand(struct setup *s, struct err *err)
 {
     struct err own;
     int rc = expand_here(s, err);
-    json_auto_t *claim = !rc                 ? csi_expanded_claim(&s->view.source)
-                         : grpc_is_final(rc) ? csi_unexpanded_claim(&s->view.source, err, s->context->now_us)
-                                             : NULL;
+    json_auto_t *claim = !rc          ? csi_expanded_claim(&s->view.source)
+                         : s->refused ? csi_unexpanded_claim(&s->view.source, err, s->context->now_us)
+                                      : NULL;
     int written = claim ? client_update(s->context->client, &claim_volume_claims, "status", claim, NULL,
                                         rc ? &own : err)
                         : 0;
