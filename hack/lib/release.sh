@@ -3,7 +3,7 @@
 # The first release.
 RELEASE_FIRST=f193381d7f5d48a46a8b984b4be437bfc899568f
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=b867aa44f891d7bee69a79291f79c2ed2c15defd
+RELEASE_NEWEST=dc4b53341a244e15118234babacc3ba0eb3b82fe
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
