@@ -106,7 +106,7 @@ bool claim_volume_is_read_only(const char *path)
     return statvfs(path, &fs) == 0 && fs.f_flag & ST_RDONLY && mounts_has(path);
 }
 
-static int setup_local(const struct volume_context *context, const struct csi_source *source,
+static int setup_local(const struct volume_context *context, const struct volume_origin *source,
                        const char *path, struct err *err)
 {
     bool block = !strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block");
@@ -123,7 +123,7 @@ static int setup_local(const struct volume_context *context, const struct csi_so
     return claim_volume_set_group(context->fields->pod, path, err);
 }
 
-static int setup_device(const struct volume_context *context, const struct csi_source *source, char **path,
+static int setup_device(const struct volume_context *context, const struct volume_origin *source, char **path,
                         struct err *err)
 {
     bool read_only = json_bool_at(source->entry, "persistentVolumeClaim", "readOnly");
@@ -145,7 +145,7 @@ static int setup_device(const struct volume_context *context, const struct csi_s
 }
 
 /* *path is the caller's. */
-static int setup_source(const struct volume_context *context, const struct csi_source *source, char **path,
+static int setup_source(const struct volume_context *context, const struct volume_origin *source, char **path,
                         struct err *err)
 {
     const json_t *holder = source->volume ? json_object_get(source->volume, "spec") : source->entry;
@@ -188,15 +188,15 @@ static char *label_note(const char *pod_dir, const char *name)
 }
 
 /* Not what is the host's or a server's, and not for who only reads: its label would lock the writer out. */
-static int note_label(const struct volume_context *context, const struct csi_source *source, const char *path,
-                      struct err *err)
+static int note_label(const struct volume_context *context, const struct volume_origin *source,
+                      const char *path, struct err *err)
 {
     const json_t *holder = source->volume ? json_object_get(source->volume, "spec") : source->entry;
     bool hosts =
         json_object_get(holder, "hostPath") && !(local_volume_is_here(source->volume, context->node) &&
                                                  local_volume_has_own_directory(source->volume));
     bool relabel = !hosts && !json_object_get(holder, "nfs") && !claim_volume_is_device(path) &&
-                   !flex_volume_keeps_labels(context->csi, path) &&
+                   !flex_volume_keeps_labels(context->records, path) &&
                    !json_bool_at(source->entry, "persistentVolumeClaim", "readOnly") &&
                    selinux_can_relabel(path);
     mem_auto char *note = label_note(context->pod_dir, json_str_or_empty(source->entry, "name"));
@@ -241,7 +241,7 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
     }
     if (!rc)
         rc = check_node(context, found, err);
-    const struct csi_source source = {volume, claim, found};
+    const struct volume_origin source = {volume, claim, found};
     if (!rc)
         rc = setup_source(context, &source, &path, err);
     if (!rc && unlabelled)

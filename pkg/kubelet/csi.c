@@ -16,9 +16,9 @@
 int csi__share(struct csi *csi, struct err *err)
 {
     const char *dir = csi->kubelet->plugin_dir;
-    turns_begin(&csi->turns, CSI__NODE_TURN);
+    turns_begin(&csi->records->turns, VOLUME_RECORDS_NODE_TURN);
     int rc = mounts_share(dir) ? 0 : err_set_errno(err, "share the mounts below %s", dir);
-    turns_end(&csi->turns, CSI__NODE_TURN);
+    turns_end(&csi->records->turns, VOLUME_RECORDS_NODE_TURN);
     return rc;
 }
 
@@ -81,14 +81,13 @@ void csi__driver_came(struct csi *csi)
 struct csi *csi_new(struct kubelet *k)
 {
     struct csi *csi = mem_alloc(sizeof(*csi));
-    *csi = (struct csi){
-        .kubelet = k, .drivers = json_object(), .records = json_object(), .device_drivers = json_object()};
+    *csi = (struct csi){.kubelet = k,
+                        .drivers = json_object(),
+                        .records = k->volume_records,
+                        .device_drivers = json_object()};
     pthread_mutex_init(&csi->lock, NULL);
-    turns_init(&csi->turns);
     task_init(&csi->registry_task, csi__look_for_drivers, NULL);
-    task_init(&csi->report_task, csi__report_task, NULL);
     task_init(&csi->unstage_task, csi__unstage_task, NULL);
-    csi__load_records(csi);
     return csi;
 }
 
@@ -111,12 +110,9 @@ void csi_free(struct csi *csi)
     client_watch_stop(csi->claim_watch);
     client_watch_stop(csi->attachment_watch);
     pool_cancel(csi->kubelet->pool, &csi->registry_task);
-    pool_cancel(csi->kubelet->pool, &csi->report_task);
     pool_cancel(csi->kubelet->pool, &csi->unstage_task);
     json_decref(csi->drivers);
-    json_decref(csi->records);
     json_decref(csi->device_drivers);
-    turns_free(&csi->turns);
     pthread_mutex_destroy(&csi->lock);
     free(csi);
 }

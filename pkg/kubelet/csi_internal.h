@@ -1,13 +1,9 @@
 /*
  * What the parts of csi.h share.
  *
- * A *record* says that a driver may have mounted something for a pod, and has all that it takes to undo that
- * when pod and volume are gone from the API: pod {uid, namespace, name}, driver, volume_id, target_path,
- * staging_target_path, in_use (what the Node's status calls it, if it is attached), published, and size (in
+ * The record (volume_records.h) of a driver's volume has driver, volume_id, staging_target_path and size (in
  * bytes, that the pod has got). With refused, the driver has done nothing but say no; with unpublished, the
- * pod has left and only unstaging remains. It is a file of <data-dir>/csi from before the first call until
- * after the last. Those of scsi_volume.h and flex_volume.h lie there, too, with disk or program in the place
- * of driver.
+ * pod has left and only unstaging remains.
  */
 #ifndef KATENA_KUBELET_CSI_INTERNAL_H
 #define KATENA_KUBELET_CSI_INTERNAL_H
@@ -15,17 +11,16 @@
 #include "cri/plugin.h"
 #include "kubelet/csi_plan.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/turns.h"
+#include "kubelet/volume_records.h"
 
 #define CSI__REGISTRY "plugins_registry"
 #define CSI__NODE "/csi.v1.Node/"
 #define CSI__TIMEOUT_S 120
-#define CSI__NODE_TURN ""
 
 struct csi {
     struct kubelet *kubelet;
-    struct task registry_task, report_task, unstage_task;
-    struct turns turns; /* by the ids of volumes, and after that CSI__NODE_TURN for what concerns all */
+    struct volume_records *records;
+    struct task registry_task, unstage_task;
     /* registry task: */
     int registry_failures;
     json_t *device_drivers; /* those of dra.h, which come by the same registry */
@@ -33,7 +28,6 @@ struct csi {
     pthread_mutex_t lock;
     /* under lock: */
     json_t *drivers; /* by the path of their socket in the registry */
-    json_t *records; /* by target_path */
 };
 
 /* csi.c */
@@ -54,14 +48,5 @@ int csi__announce(struct kubelet *k, json_t *drivers, struct err *err);
 
 /* csi_release.c: unstages what pods have left */
 int64_t csi__unstage_task(struct task *task);
-
-/* csi_records.c */
-void csi__load_records(struct csi *csi);
-json_t *csi__records(struct csi *csi); /* as they are now; the caller's */
-int csi__keep_record(struct csi *csi, const json_t *record, struct err *err);
-void csi__drop_record(struct csi *csi, const json_t *record);
-/* Brings status.volumesInUse of the Node up to date. */
-int csi__report(struct csi *csi, struct err *err);
-int64_t csi__report_task(struct task *task);
 
 #endif

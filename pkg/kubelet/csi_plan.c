@@ -33,12 +33,12 @@ bool csi_can(const json_t *driver, enum csi_capability capability)
     return false;
 }
 
-const json_t *csi_settings(const struct csi_source *source)
+const json_t *csi_settings(const struct volume_origin *source)
 {
     return source->volume ? json_at(source->volume, "spec", "csi") : json_object_get(source->entry, "csi");
 }
 
-static bool is_block(const struct csi_source *source)
+static bool is_block(const struct volume_origin *source)
 {
     return !strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block");
 }
@@ -52,7 +52,7 @@ static int64_t fs_group(const struct csi_view *view)
 
 char *csi_target(const struct csi_view *view)
 {
-    const struct csi_source *source = &view->source;
+    const struct volume_origin *source = &view->source;
     const char *name = source->volume ? kube_name(source->volume) : json_str_or_empty(source->entry, "name");
     if (is_block(source))
         return mem_printf("%s" PLUGIN "/volumeDevices/publish/%s/%s", view->plugin_dir, name,
@@ -174,7 +174,7 @@ bool csi_wants_group(const struct csi_view *view, const json_t *request)
 
 /* ---- growing ---- */
 
-bool csi_wants_expansion(const struct csi_source *source)
+bool csi_wants_expansion(const struct volume_origin *source)
 {
     const char *step = json_str_or_empty(source->claim, "status", "allocatedResourceStatuses", "storage");
     return storage_size(json_at(source->volume, "spec", "capacity")) >
@@ -184,7 +184,7 @@ bool csi_wants_expansion(const struct csi_source *source)
             !strncmp(step, "NodeResize", strlen("NodeResize")));
 }
 
-json_t *csi_expanded_claim(const struct csi_source *source)
+json_t *csi_expanded_claim(const struct volume_origin *source)
 {
     json_t *claim = json_deep_copy(source->claim), *status = json_object_ensure(claim, "status");
     json_t *conditions = json_object_get(status, "conditions");
@@ -198,7 +198,7 @@ json_t *csi_expanded_claim(const struct csi_source *source)
 }
 
 /* A resizer takes up a changed request only when the one before is done or given up. */
-static bool gives_up(const struct csi_source *source, const struct err *why)
+static bool gives_up(const struct volume_origin *source, const struct err *why)
 {
     bool changed = storage_size(json_at(source->claim, "spec", "resources", "requests")) !=
                    storage_size(json_at(source->volume, "spec", "capacity"));
@@ -206,7 +206,7 @@ static bool gives_up(const struct csi_source *source, const struct err *why)
            (changed && kube_condition(source->claim, "NodeResizeError"));
 }
 
-json_t *csi_unexpanded_claim(const struct csi_source *source, const struct err *why, int64_t now_us)
+json_t *csi_unexpanded_claim(const struct volume_origin *source, const struct err *why, int64_t now_us)
 {
     char now[TIMEFMT_MAX];
     timefmt_seconds(now, now_us / 1000000);
@@ -223,7 +223,7 @@ json_t *csi_unexpanded_claim(const struct csi_source *source, const struct err *
     return json_equal(claim, source->claim) ? NULL : json_incref(claim);
 }
 
-bool csi_expanded_elsewhere(const struct csi_source *source, int64_t size)
+bool csi_expanded_elsewhere(const struct volume_origin *source, int64_t size)
 {
     bool shared = csi_lists(json_at(source->claim, "spec", "accessModes"), "ReadWriteMany");
     return shared && size && size < storage_size(json_at(source->claim, "status", "capacity")) &&

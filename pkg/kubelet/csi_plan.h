@@ -20,7 +20,7 @@ enum csi_capability {
 bool csi_can(const json_t *driver, enum csi_capability capability);
 
 struct csi_view {
-    struct csi_source source;
+    struct volume_origin source;
     const json_t *pod;
     const json_t *driver;
     const json_t *wishes; /* the spec of its CSIDriver; NULL: it has none */
@@ -28,7 +28,7 @@ struct csi_view {
 };
 
 /* The member csi of the entry or of the PersistentVolume. */
-const json_t *csi_settings(const struct csi_source *source);
+const json_t *csi_settings(const struct volume_origin *source);
 
 /* Where the volume is published; for this the view needs no driver. The caller's. */
 char *csi_target(const struct csi_view *view);
@@ -45,11 +45,11 @@ bool csi_wants_group(const struct csi_view *view, const json_t *request);
 
 /* Whether the driver has enlarged the volume and waits for the node's part; the claim once that is done, the
  * caller's. */
-bool csi_wants_expansion(const struct csi_source *source);
-json_t *csi_expanded_claim(const struct csi_source *source);
+bool csi_wants_expansion(const struct volume_origin *source);
+json_t *csi_expanded_claim(const struct volume_origin *source);
 /* The claim after the driver has refused that, the caller's; NULL: it says so already. */
-json_t *csi_unexpanded_claim(const struct csi_source *source, const struct err *why, int64_t now_us);
+json_t *csi_unexpanded_claim(const struct volume_origin *source, const struct err *why, int64_t now_us);
 /* Whether another node may have enlarged the volume, of which a pod here has got this size (0: not known). */
-bool csi_expanded_elsewhere(const struct csi_source *source, int64_t size);
+bool csi_expanded_elsewhere(const struct volume_origin *source, int64_t size);
 
 #endif

@@ -6,8 +6,6 @@
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "codec/json.h"
-#include "kubelet/flex_volume.h"
-#include "kubelet/scsi_volume.h"
 
 #include <libgen.h>
 #include <string.h>
@@ -47,7 +45,7 @@ static int undo(struct csi *csi, const json_t *driver, const struct plugin_metho
 
 static size_t users_of(struct csi *csi, const char *staging)
 {
-    json_auto_t *records = csi__records(csi);
+    json_auto_t *records = volume_records_all(csi->records);
     const char *target;
     json_t *record;
     size_t users = 0;
@@ -63,7 +61,7 @@ static size_t users_of(struct csi *csi, const char *staging)
 static int forget(struct csi *csi, const json_t *record)
 {
     remove_empty(json_str_or_empty(record, "target_path"), json_str_or_empty(record, "pod", "uid"));
-    csi__drop_record(csi, record);
+    volume_records_drop(csi->records, record);
     return 0;
 }
 
@@ -74,7 +72,7 @@ static int unstage(struct csi *csi, const json_t *driver, const json_t *record, 
     int rc =
         staging && users_of(csi, staging) == 1 ? undo(csi, driver, &node_unstage, record, staging, err) : 0;
     if (!rc)
-        csi__drop_record(csi, record);
+        volume_records_drop(csi->records, record);
     return rc;
 }
 
@@ -84,7 +82,7 @@ static int unstage_later(struct csi *csi, const json_t *record, struct err *err)
     json_auto_t *rest = json_deep_copy(record);
     json_object_del(rest, "published");
     json_object_set_new(rest, "unpublished", json_true());
-    int rc = csi__keep_record(csi, rest, err);
+    int rc = volume_records_keep(csi->records, rest, err);
     pool_schedule(csi->kubelet->pool, &csi->unstage_task, clock_mono_us() + UNSTAGE_AGAIN_US);
     return rc;
 }
@@ -95,11 +93,11 @@ static int release(struct csi *csi, const json_t *record, struct err *err)
     json_auto_t *driver = csi__driver(csi, json_str_or_empty(record, "driver"), err);
     if (!driver)
         return err->code;
-    turns_begin(&csi->turns, id);
+    turns_begin(&csi->records->turns, id);
     int rc = undo(csi, driver, &node_unpublish, record, json_str_or_empty(record, "target_path"), err);
     if (!rc && unstage(csi, driver, record, err))
         rc = unstage_later(csi, record, err);
-    turns_end(&csi->turns, id);
+    turns_end(&csi->records->turns, id);
     return rc;
 }
 
@@ -109,17 +107,17 @@ static int unstage_left(struct csi *csi, const char *target, const json_t *seen,
     json_auto_t *driver = csi__driver(csi, json_str_or_empty(seen, "driver"), err);
     if (!driver)
         return err->code;
-    turns_begin(&csi->turns, id);
-    json_auto_t *now = csi__records(csi); /* the pod may have come back */
+    turns_begin(&csi->records->turns, id);
+    json_auto_t *now = volume_records_all(csi->records); /* the pod may have come back */
     int rc = json_bool_at(now, target, "unpublished") ? unstage(csi, driver, seen, err) : 0;
-    turns_end(&csi->turns, id);
+    turns_end(&csi->records->turns, id);
     return rc;
 }
 
 int64_t csi__unstage_task(struct task *task)
 {
     struct csi *csi = (struct csi *)((char *)task - offsetof(struct csi, unstage_task));
-    json_auto_t *records = csi__records(csi);
+    json_auto_t *records = volume_records_all(csi->records);
     const char *target;
     json_t *record;
     int64_t again_us = POOL_NEVER;
@@ -135,33 +133,9 @@ int64_t csi__unstage_task(struct task *task)
     return again_us;
 }
 
-static int release_any(struct csi *csi, const json_t *record, struct err *err)
+int csi_release(struct csi *csi, const json_t *record, struct err *err)
 {
     if (json_bool_at(record, "unpublished"))
         return 0;
-    if (json_bool_at(record, "refused"))
-        return forget(csi, record);
-    if (json_object_get(record, "disk"))
-        return scsi_volume_release(csi, record, err);
-    return json_object_get(record, "program") ? flex_volume_release(csi, record, err)
-                                              : release(csi, record, err);
-}
-
-int csi_release(struct csi *csi, const char *uid, const char *pod_dir, struct err *err)
-{
-    json_auto_t *records = csi__records(csi);
-    mem_auto char *parts = mem_printf("%s/volume-subpaths", pod_dir);
-    const char *target;
-    json_t *record;
-    int rc = 0;
-    json_object_foreach(records, target, record)
-    {
-        struct err own;
-        if (strcmp(json_str_or_empty(record, "pod", "uid"), uid) != 0)
-            continue;
-        mounts_detach_below(parts); /* they would keep the volume mounted */
-        if (release_any(csi, record, &own))
-            rc = err_set(err, own.code, "%s", own.message);
-    }
-    return rc;
+    return json_bool_at(record, "refused") ? forget(csi, record) : release(csi, record, err);
 }

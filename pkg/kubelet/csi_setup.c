@@ -131,7 +131,7 @@ static int note(struct setup *s, const char *state, int64_t size, struct err *er
                   json_str(s->request, "staging_target_path"), "in_use", in_use, "size", (json_int_t)size);
     if (state)
         json_object_set_new(record, state, json_true());
-    return csi__keep_record(s->csi, record, err);
+    return volume_records_keep(s->csi->records, record, err);
 }
 
 /* Once the Node says that the volume is in use, nobody begins to detach it; somebody may have before. */
@@ -141,7 +141,7 @@ static int hold(struct setup *s, struct err *err)
     if (!rc)
         rc = note(s, NULL, 0, err);
     if (!rc && needs_attachment(s))
-        rc = csi__report(s->csi, err);
+        rc = volume_records_report(s->csi->records, err);
     return rc ? rc : read_attachment(s, err);
 }
 
@@ -240,9 +240,9 @@ static int with_driver(struct setup s, int (*step)(struct setup *, struct err *)
     if (!request)
         return err->code;
     s.request = request;
-    turns_begin(&s.csi->turns, json_str_or_empty(request, "volume_id"));
+    turns_begin(&s.csi->records->turns, json_str_or_empty(request, "volume_id"));
     int rc = step(&s, err);
-    turns_end(&s.csi->turns, json_str_or_empty(request, "volume_id"));
+    turns_end(&s.csi->records->turns, json_str_or_empty(request, "volume_id"));
     return rc;
 }
 
@@ -257,10 +257,10 @@ static void try_step(const struct setup *s, int (*step)(struct setup *, struct e
     come_again(s->context, RETRY_US);
 }
 
-int csi_setup(const struct volume_context *context, const struct csi_source *source, char **path,
+int csi_setup(const struct volume_context *context, const struct volume_origin *source, char **path,
               struct err *err)
 {
-    json_auto_t *wishes = NULL, *records = csi__records(context->csi);
+    json_auto_t *wishes = NULL, *records = volume_records_all(context->records);
     int rc =
         csi_read_wishes(context->client, json_str_or_empty(csi_settings(source), "driver"), &wishes, err);
     struct setup s = {.context = context,

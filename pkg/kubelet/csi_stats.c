@@ -13,9 +13,7 @@ static const struct plugin_method get_stats =
 bool csi_stats(struct csi *csi, const char *path, json_t **out)
 {
     struct err err;
-    pthread_mutex_lock(&csi->lock);
-    json_auto_t *record = json_deep_copy(json_object_get(csi->records, path));
-    pthread_mutex_unlock(&csi->lock);
+    json_auto_t *record = volume_records_find(csi->records, path);
     json_auto_t *driver = csi__driver(csi, json_str_or_empty(record, "driver"), &err), *answer = NULL;
     if (csi_can(driver, CSI_STATS))
         plugin_call(csi->kubelet->plugin_calls, json_str_or_empty(driver, "endpoint"), &get_stats, record,

@@ -1,5 +1,4 @@
-/* See flex_volume.h. A record has the pod, target_path and published as that of CSI does; and program, the
- * driver's, with the capabilities that it has told. */
+/* See flex_volume.h. A record has program, the driver's, with the capabilities that it has told. */
 #include "kubelet/flex_volume.h"
 
 #include "base/mem.h"
@@ -7,8 +6,8 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
-#include "kubelet/csi_internal.h"
 #include "kubelet/host_program.h"
+#include "kubelet/volume_records.h"
 #include "kubelet/wakeups.h"
 
 #include <errno.h>
@@ -19,13 +18,13 @@
 #define OWN_PLACE "volumeplugins" /* in the kubelet's directory */
 #define KEY "kubernetes.io/"
 
-static const json_t *settings_of(const struct csi_source *source)
+static const json_t *settings_of(const struct volume_origin *source)
 {
     return source->volume ? json_at(source->volume, "spec", "flexVolume")
                           : json_at(source->entry, "flexVolume");
 }
 
-static bool is_read_only(const struct csi_source *source)
+static bool is_read_only(const struct volume_origin *source)
 {
     return json_bool_at(settings_of(source), "readOnly") ||
            json_bool_at(source->entry, "persistentVolumeClaim", "readOnly");
@@ -114,8 +113,8 @@ static int add_secret(json_t *options, const struct volume_context *context, con
 }
 
 /* Drivers go by the pod's name and account, so the volume's own options cannot say otherwise. */
-static int put_options(struct buf *out, const struct volume_context *context, const struct csi_source *source,
-                       struct err *err)
+static int put_options(struct buf *out, const struct volume_context *context,
+                       const struct volume_origin *source, struct err *err)
 {
     const json_t *pod = context->fields->pod, *settings = settings_of(source);
     int64_t group = json_int_or(-1, pod, "spec", "securityContext", "fsGroup");
@@ -136,8 +135,8 @@ static int put_options(struct buf *out, const struct volume_context *context, co
 
 /* ---- in and out ---- */
 
-static int publish(const struct volume_context *context, const struct csi_source *source, const char *program,
-                   const char *path, struct err *err)
+static int publish(const struct volume_context *context, const struct volume_origin *source,
+                   const char *program, const char *path, struct err *err)
 {
     const json_t *pod = context->fields->pod;
     json_auto_t *capabilities = NULL;
@@ -150,7 +149,7 @@ static int publish(const struct volume_context *context, const struct csi_source
     json_auto_t *record = json_pack("{s{ss ss ss} ss ss sO}", "pod", "uid", kube_uid(pod), "namespace",
                                     kube_namespace(pod), "name", kube_name(pod), "target_path", path,
                                     "program", program, "capabilities", capabilities);
-    if (put_options(&options, context, source, err) || csi__keep_record(context->csi, record, err))
+    if (put_options(&options, context, source, err) || volume_records_keep(context->records, record, err))
         return err->code;
     const char *mount[] = {program, "mount", path, buf_str(&options), NULL};
     if (!mounts_has(path) &&
@@ -159,40 +158,40 @@ static int publish(const struct volume_context *context, const struct csi_source
     if (!is_read_only(source) && can(capabilities, "fsGroup") && claim_volume_set_group(pod, path, err))
         return err->code;
     json_object_set_new(record, "published", json_true());
-    return csi__keep_record(context->csi, record, err);
+    return volume_records_keep(context->records, record, err);
 }
 
-int flex_volume_setup(const struct volume_context *context, const struct csi_source *source, char **path,
+int flex_volume_setup(const struct volume_context *context, const struct volume_origin *source, char **path,
                       struct err *err)
 {
-    json_auto_t *records = csi__records(context->csi);
+    json_auto_t *records = volume_records_all(context->records);
     mem_auto char *program = NULL;
     *path = mem_printf("%s/flex/%s", context->pod_dir, json_str_or_empty(source->entry, "name"));
     if (json_bool_at(records, *path, "published"))
         return 0;
     if (!strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block"))
         return err_set(err, ERR_INVALID, "a flexVolume is no block device");
-    return find_program(&program, context->csi->kubelet->plugin_dir,
+    return find_program(&program, context->records->kubelet->plugin_dir,
                         json_str_or_empty(settings_of(source), "driver"), err)
                ?: publish(context, source, program, *path, err);
 }
 
-bool flex_volume_keeps_labels(struct csi *csi, const char *path)
+bool flex_volume_keeps_labels(struct volume_records *r, const char *path)
 {
-    json_auto_t *records = csi__records(csi);
+    json_auto_t *records = volume_records_all(r);
     return !can(json_at(records, path, "capabilities"), "selinuxRelabel");
 }
 
 /* Many a driver fails to unmount what it could not mount. That must not keep the pod. */
-int flex_volume_release(struct csi *csi, const json_t *record, struct err *err)
+int flex_volume_release(struct volume_records *r, const json_t *record, struct err *err)
 {
     const char *path = json_str_or_empty(record, "target_path");
     const char *unmount[] = {json_str_or_empty(record, "program"), "unmount", path, NULL};
-    int rc = call(unmount, wakeups_stop_fd(csi->kubelet->wakeups), NULL, err);
+    int rc = call(unmount, wakeups_stop_fd(r->kubelet->wakeups), NULL, err);
     if (mounts_has(path))
         return rc ? rc : err_set(err, ERR_CONFLICT, "the driver has left %s mounted", path);
     if (rmdir(path) != 0 && errno != ENOENT && rc)
         return rc;
-    csi__drop_record(csi, record);
+    volume_records_drop(r, record);
     return 0;
 }

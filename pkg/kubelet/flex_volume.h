@@ -1,22 +1,22 @@
 /*
- * Volumes of FlexVolume drivers: programs of the host that mount below the directory of each pod. They are
- * noted among the records of CSI (csi_internal.h), so csi_release gives them back. See docs/csi.md.
+ * Volumes of FlexVolume drivers: programs of the host that mount below the directory of each pod. Their
+ * records (volume_records.h) have them given back. See docs/csi.md.
  *
  * Threads: that of the pod's task.
  */
 #ifndef KATENA_KUBELET_FLEX_VOLUME_H
 #define KATENA_KUBELET_FLEX_VOLUME_H
 
-#include "kubelet/csi.h"
+#include "kubelet/volume.h"
 
 /* Has the volume mounted unless it is. *path is where, the caller's. */
-int flex_volume_setup(const struct volume_context *context, const struct csi_source *source, char **path,
+int flex_volume_setup(const struct volume_context *context, const struct volume_origin *source, char **path,
                       struct err *err);
 
 /* Whether the driver of the volume at path wants its files to keep their labels of SELinux. */
-bool flex_volume_keeps_labels(struct csi *csi, const char *path);
+bool flex_volume_keeps_labels(struct volume_records *r, const char *path);
 
 /* Has the volume of a record with a program unmounted, and drops the record. */
-int flex_volume_release(struct csi *csi, const json_t *record, struct err *err);
+int flex_volume_release(struct volume_records *r, const json_t *record, struct err *err);
 
 #endif

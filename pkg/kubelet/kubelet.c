@@ -18,6 +18,7 @@
 #include "kubelet/slots.h"
 #include "kubelet/static_pods.h"
 #include "kubelet/volume.h"
+#include "kubelet/volume_records.h"
 #include "kubelet/wakeups.h"
 
 #include <poll.h>
@@ -278,6 +279,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     task_init(&k->disk_task, kubelet_check_disk, NULL);
     task_init(&k->pressure_task, kubelet_relieve, NULL);
     task_init(&k->node_task, kubelet_node_task, NULL);
+    k->volume_records = volume_records_new(k);
     k->csi = csi_new(k);
     k->dra = dra_new(k);
     k->static_pods = static_pods_new(k);
@@ -368,6 +370,7 @@ void kubelet_stop(struct kubelet *k)
     while (k->readers > 0)
         poll(NULL, 0, 10);
     csi_free(k->csi);
+    volume_records_free(k->volume_records);
     devices_free(k->devices);
     dra_free(k->dra);
     static_pods_free(k->static_pods);

@@ -169,6 +169,7 @@ struct kubelet {
     struct moves *moves; /* NULL: pods do not move */
     char *plugin_dir;
     struct plugin_calls *plugin_calls;
+    struct volume_records *volume_records;
     struct csi *csi;
     struct devices *devices;
     struct dra *dra;

@@ -11,10 +11,10 @@
 #include "client/kube.h"
 #include "client/network.h"
 #include "codec/json.h"
-#include "kubelet/csi.h"
 #include "kubelet/devices.h"
 #include "kubelet/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/volume_records.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -358,7 +358,7 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
     bool there = event == CLIENT_ADDED || event == CLIENT_MODIFIED;
     if (!there || strcmp(kube_name(node), k->node_name) != 0)
         return;
-    csi_check_node(k->csi, node);
+    volume_records_check_node(k->volume_records, node);
     const json_t *has = json_at(node, "status", "capacity"), *gives = json_at(node, "status", "allocatable");
     if (strcmp(kube_condition_status(node, "Ready"), "True") != 0 || lacks_extended(gives, has) ||
         lacks_extended(has, gives))

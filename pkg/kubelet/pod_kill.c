@@ -7,13 +7,13 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "kubelet/csi.h"
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
 #include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "kubelet/volume.h"
+#include "kubelet/volume_records.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -147,7 +147,7 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
     if (rc == 0)
         rc = dra_release(pod->kubelet->dra, pod->uid, &err);
     if (rc == 0)
-        rc = csi_release(pod->kubelet->csi, pod->uid, dir, &err);
+        rc = volume_records_release(pod->kubelet->volume_records, pod->uid, dir, &err);
     if (rc == 0)
         rc = image_volumes_release(pod, &err);
     if (rc == 0)

@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "kubelet/csi.h"
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
@@ -16,6 +15,7 @@
 #include "kubelet/pod_turn.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/volume.h"
+#include "kubelet/volume_records.h"
 #include "kubelet/wakeups.h"
 
 #include <stddef.h>
@@ -160,6 +160,7 @@ static bool prepare_volumes(struct turn *turn)
                                      .pod_dir = dir,
                                      .node = k->node_name,
                                      .follow = move_volumes_to_follow(pod),
+                                     .records = k->volume_records,
                                      .csi = k->csi,
                                      .selinux_label = k->selinux_label,
                                      .cancel_fd = wakeups_stop_fd(k->wakeups),
@@ -536,7 +537,7 @@ static void release_volumes(struct turn *turn)
     if (!(pod->ended || halting) || pod->sandbox == POD_SANDBOX_READY || any_running(pod))
         return;
     char *dir mem_auto = kubelet_pod_dir(pod);
-    if (!csi_release(pod->kubelet->csi, pod->uid, dir, &err)) {
+    if (!volume_records_release(pod->kubelet->volume_records, pod->uid, dir, &err)) {
         pod->halted = halting;
         return;
     }

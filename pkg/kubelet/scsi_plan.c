@@ -157,7 +157,7 @@ static int plan_fc(json_t *disk, const json_t *settings, struct err *err)
 /* ---- who may have it ---- */
 
 /* Unlike in Kubernetes, a writer holds an inline volume, too, and one that may also be ReadOnlyMany. */
-static void plan_access(struct scsi_plan *out, const struct csi_source *source, const json_t *settings)
+static void plan_access(struct scsi_plan *out, const struct volume_origin *source, const json_t *settings)
 {
     const json_t *modes = json_at(source->volume, "spec", "accessModes");
     bool read_only = json_bool_at(settings, "readOnly");
@@ -168,7 +168,7 @@ static void plan_access(struct scsi_plan *out, const struct csi_source *source, 
     out->mount_read_only = read_only || (!out->writes && !out->holds);
 }
 
-int scsi_plan(struct scsi_plan *out, const struct csi_source *source, const json_t *pod, const char *node,
+int scsi_plan(struct scsi_plan *out, const struct volume_origin *source, const json_t *pod, const char *node,
               struct err *err)
 {
     const json_t *holder = source->volume ? json_object_get(source->volume, "spec") : source->entry;

@@ -12,7 +12,7 @@
 #define KATENA_KUBELET_SCSI_PLAN_H
 
 #include "base/buf.h"
-#include "kubelet/csi.h"
+#include "kubelet/volume.h"
 
 struct scsi_plan {
     json_t *disk;        /* the caller's */
@@ -25,7 +25,7 @@ struct scsi_plan {
 };
 
 /* What open-iscsi is given as an argument, or makes a path of, is checked here. */
-int scsi_plan(struct scsi_plan *out, const struct csi_source *source, const json_t *pod, const char *node,
+int scsi_plan(struct scsi_plan *out, const struct volume_origin *source, const json_t *pod, const char *node,
               struct err *err);
 
 /* The name of another of the nodes that holds the disk, borrowed; NULL: none does, or one that is said to be

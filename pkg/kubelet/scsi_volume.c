@@ -1,6 +1,5 @@
 /*
- * See scsi_volume.h. A record has the pod, target_path, published and in_use as that of a driver does; and
- * disk (scsi_plan.h) and device.
+ * See scsi_volume.h. A record has disk (scsi_plan.h) and device.
  *
  * A node that is to hold a disk says so in its status, and only then looks whether another one does. Of two
  * that begin at once, at least one sees the other, and steps back.
@@ -13,12 +12,12 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
-#include "kubelet/csi_internal.h"
 #include "kubelet/device_volume.h"
 #include "kubelet/iscsi_session.h"
 #include "kubelet/scsi_device.h"
 #include "kubelet/scsi_plan.h"
 #include "kubelet/selinux.h"
+#include "kubelet/volume_records.h"
 #include "kubelet/wakeups.h"
 
 #include <errno.h>
@@ -30,7 +29,7 @@
 
 struct setup {
     const struct volume_context *context;
-    const struct csi_source *source;
+    const struct volume_origin *source;
     struct scsi_plan plan;
     json_t *record;
 };
@@ -90,11 +89,11 @@ static int unmount(const char *target, struct err *err)
     return remove(target) == 0 || errno == ENOENT ? 0 : err_set_errno(err, "remove %s", target);
 }
 
-static int release(struct csi *csi, const json_t *record, struct err *err)
+static int release(struct volume_records *r, const json_t *record, struct err *err)
 {
     const json_t *iscsi = json_at(record, "disk", "iscsi");
-    int cancel_fd = wakeups_stop_fd(csi->kubelet->wakeups);
-    json_auto_t *records = csi__records(csi);
+    int cancel_fd = wakeups_stop_fd(r->kubelet->wakeups);
+    json_auto_t *records = volume_records_all(r);
     struct others others = find_others(records, record);
     int rc = unmount(target_of(record), err);
     if (!rc && iscsi && !others.disk) {
@@ -104,15 +103,15 @@ static int release(struct csi *csi, const json_t *record, struct err *err)
     if (!rc && iscsi && !others.sessions)
         rc = iscsi_log_out(iscsi, cancel_fd, err);
     if (!rc)
-        csi__drop_record(csi, record);
+        volume_records_drop(r, record);
     return rc;
 }
 
-int scsi_volume_release(struct csi *csi, const json_t *record, struct err *err)
+int scsi_volume_release(struct volume_records *r, const json_t *record, struct err *err)
 {
-    turns_begin(&csi->turns, turn_of(record));
-    int rc = release(csi, record, err);
-    turns_end(&csi->turns, turn_of(record));
+    turns_begin(&r->turns, turn_of(record));
+    int rc = release(r, record, err);
+    turns_end(&r->turns, turn_of(record));
     return rc;
 }
 
@@ -135,17 +134,17 @@ static int check_other_nodes(const struct setup *s, struct err *err)
 /* The first look spares who has to wait two writes at each attempt. noted: it has a record from before. */
 static int take(const struct setup *s, bool noted, struct err *err)
 {
-    struct csi *csi = s->context->csi;
+    struct volume_records *r = s->context->records;
     struct err ignored;
     int rc = check_other_nodes(s, err);
     if (!rc) {
         noted = true;
-        rc = csi__keep_record(csi, s->record, err);
+        rc = volume_records_keep(r, s->record, err);
     }
     if (!rc && s->plan.holds)
-        rc = csi__report(csi, err) ?: check_other_nodes(s, err);
+        rc = volume_records_report(r, err) ?: check_other_nodes(s, err);
     if (rc == ERR_CONFLICT && noted)
-        release(csi, s->record, &ignored);
+        release(r, s->record, &ignored);
     return rc;
 }
 
@@ -228,13 +227,13 @@ static int attach(const struct setup *s, json_t *records, struct err *err)
     if (rc)
         return rc;
     json_set_str(s->record, "device", device);
-    return csi__keep_record(s->context->csi, s->record, err) ?: mount_device(s, device, err);
+    return volume_records_keep(s->context->records, s->record, err) ?: mount_device(s, device, err);
 }
 
 static int publish(const struct setup *s, struct err *err)
 {
     const char *target = target_of(s->record);
-    json_auto_t *records = csi__records(s->context->csi);
+    json_auto_t *records = volume_records_all(s->context->records);
     int rc = 0;
     if (mounts_has(target))
         json_object_update_missing(s->record, json_object_get(records, target));
@@ -243,14 +242,14 @@ static int publish(const struct setup *s, struct err *err)
     if (!rc && s->plan.writes && !s->plan.block)
         rc = claim_volume_set_group(s->context->fields->pod, target, err);
     json_object_set_new(s->record, "published", json_true());
-    return rc ? rc : csi__keep_record(s->context->csi, s->record, err);
+    return rc ? rc : volume_records_keep(s->context->records, s->record, err);
 }
 
-int scsi_volume_setup(const struct volume_context *context, const struct csi_source *source, char **path,
+int scsi_volume_setup(const struct volume_context *context, const struct volume_origin *source, char **path,
                       struct err *err)
 {
     const json_t *pod = context->fields->pod;
-    json_auto_t *records = csi__records(context->csi);
+    json_auto_t *records = volume_records_all(context->records);
     struct setup s = {.context = context, .source = source};
     *path = mem_printf("%s/devices/%s", context->pod_dir, json_str_or_empty(source->entry, "name"));
     if (json_bool_at(records, *path, "published") && mounts_has(*path))
@@ -264,8 +263,8 @@ int scsi_volume_setup(const struct volume_context *context, const struct csi_sou
     if (json_object_get(s.plan.disk, "iscsi") && iscsi_check_host(err))
         return err->code;
     s.record = record;
-    turns_begin(&context->csi->turns, turn_of(record));
+    turns_begin(&context->records->turns, turn_of(record));
     int rc = publish(&s, err);
-    turns_end(&context->csi->turns, turn_of(record));
+    turns_end(&context->records->turns, turn_of(record));
     return rc;
 }

@@ -21,11 +21,18 @@ struct volume_context {
     const char *pod_dir, *node;
     json_t
         *follow; /* not NULL: the pod is yet to move here. Kept volumes are left out, and their paths added */
+    struct volume_records *records;
     struct csi *csi;
     const char *selinux_label; /* see selinux_file_label; NULL: the node uses no SELinux */
     int cancel_fd;             /* ends programs that take long, see base/tool.h */
     int64_t now_us;            /* wall clock */
     int64_t *due_us;           /* out: when to come again, as for a token; 0: never */
+};
+
+/* What a volume of a pod stands for. */
+struct volume_origin {
+    const json_t *entry;          /* of the pod's volumes */
+    const json_t *claim, *volume; /* NULL: the entry says it all */
 };
 
 /* Makes all volumes of the pod, or brings their contents up to date. Tells of the first that fails, its

@@ -19,7 +19,7 @@ static json_t *disk_of(const char *namespace, const char *volume)
     json_auto_t *entry = jq("{%s}", volume), *pod = jq("{'metadata':{'namespace':'%s'}}", namespace);
     struct scsi_plan plan;
     struct err err;
-    return scsi_plan(&plan, &(struct csi_source){.entry = entry}, pod, "n", &err) ? NULL : plan.disk;
+    return scsi_plan(&plan, &(struct volume_origin){.entry = entry}, pod, "n", &err) ? NULL : plan.disk;
 }
 
 static void test_portals(void **state)
@@ -87,7 +87,7 @@ static void expect_access(const char *modes, bool volume_reads, bool claim_reads
                            volume_reads ? "true" : "false");
     json_auto_t *volume = json_pack("{sO}", "spec", spec),
                 *entry = json_pack("{s{sb}}", "persistentVolumeClaim", "readOnly", claim_reads);
-    const struct csi_source source = {.entry = modes ? entry : spec, .volume = modes ? volume : NULL};
+    const struct volume_origin source = {.entry = modes ? entry : spec, .volume = modes ? volume : NULL};
     struct scsi_plan plan;
     struct err err;
     assert_int_equal(scsi_plan(&plan, &source, NULL, "n", &err), 0);
