@@ -195,9 +195,10 @@ static json_t *network_annotations(const struct node *node)
 {
     const struct node_options *o = &node->options;
     mem_auto char *link = node_link_of(node->ips);
-    json_t *ways = own_network(node) ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS NETWORK_LINK_ALL_WAYS,
-                                                    link ?: NETWORK_LINK_NONE)
-                                     : json_null();
+    json_t *ways = own_network(node)
+                       ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS NETWORK_LINK_ALL_WAYS NETWORK_LINK_HOSTS,
+                                      link ?: NETWORK_LINK_NONE)
+                       : json_null();
     json_t *ports = o->disabled & NODE_LOAD_BALANCER ? json_null()
                                                      : json_sprintf("api=%d,peers=%d", o->port, o->peer_port);
     return json_pack("{s:o, s:o}", NETWORK_LINK, ways, NETWORK_BALANCER, ports);

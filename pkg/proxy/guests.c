@@ -92,7 +92,7 @@ void guests_add_far(struct far_networks *far, const struct proxy_model *m, const
 static void add_chains(json_t *t, const struct ruleset_scope *s)
 {
     table_chain(t, "guests_out", "nat hook postrouting priority 99");
-    /* Guests have no ways back. */
+    /* Guests have no ways back: this node would keep those, and the next move would end their connections. */
     table_rule(t, "guests_out", "ip daddr @guests meta mark set meta mark and %#x", ~RULESET_KEEP);
     if (s->options->tunnel) {
         table_rule(t, "guests_out", "oifname \"%s\" ip saddr @guests_here snat to ip saddr",

@@ -126,6 +126,11 @@ void host_trust_ways_back_at(const char *interface)
     write_setting(path, '1');
 }
 
+void host_reflect_marks(void)
+{
+    write_setting(SETTINGS "ipv6/fwmark_reflect", '1');
+}
+
 void host_open_loopback(const char *data_dir)
 {
     mem_auto char *note = mem_printf("%s/route_localnet", data_dir);

@@ -30,6 +30,10 @@ void host_keep_routers(const struct ip *address);
 void host_trust_ways_back(const struct ip *address);
 void host_trust_ways_back_at(const char *interface);
 
+/* Has a "too big" about a datagram of IPv6 change the route that its mark leads to. Else the way back of a
+ * host's endpoint (host_endpoints.h) would never learn how narrow the path is. */
+void host_reflect_marks(void);
+
 /* Node ports on 127.0.0.1, where people try a service first. The kernel lets packets of a loopback address
  * leave the host, and their answers in, only when route_localnet says so. Then others could reach what
  * listens on loopback, too: the rules keep them away (ruleset.c), and have to be in force before. It is noted

@@ -11,6 +11,7 @@
 #include "proxy/firewall.h"
 #include "proxy/guests.h"
 #include "proxy/health.h"
+#include "proxy/host_endpoints.h"
 #include "proxy/host_settings.h"
 #include "proxy/nft.h"
 #include "proxy/routes.h"
@@ -19,6 +20,7 @@
 
 #include <inttypes.h>
 #include <net/if.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -120,6 +122,7 @@ static void tell_too_large(struct kernel *k)
 void kernel_plan(struct kernel *k, struct proxy_model *m)
 {
     guests_follow(m);
+    host_endpoints_follow(m, k->options->node_name);
     if (m->stale_nodes && k->options->far_nodes)
         find_far(k, m);
     json_t *ways = routes_ways_back(m, &k->ruleset, k->options->sends_back, k->options->arg);
@@ -133,6 +136,7 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
         k->routes = routes_plan(m, &k->ruleset, ways);
         free(k->far.items);
         k->far = routes_far(m, &k->ruleset, ways);
+        host_endpoints_add_routes(&k->routes, m, k->options->node_name, ways);
         guests_add_routes(&k->routes, m, &k->ruleset);
         guests_add_far(&k->far, m, k->options->node_name);
         k->routes_due = true;
@@ -149,12 +153,22 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
     tell_too_large(k);
 }
 
+static bool has_host_datagrams_v6(const struct routes *routes)
+{
+    for (size_t i = 0; i < routes->count; i++)
+        if (routes->items[i].protocol == IPPROTO_UDP && routes->items[i].network.family == IP_V6)
+            return true;
+    return false;
+}
+
 static void apply_routes(struct kernel *k)
 {
     struct err err, of_tunnel;
     const struct ip *own = ip_pair_find(&k->node_ips, IP_V4);
     if (own && json_array_size(json_array_get(k->ways, IP_V4)))
         host_trust_ways_back(own);
+    if (has_host_datagrams_v6(&k->routes))
+        host_reflect_marks();
     bool no_tunnel = tun_follow(k->tun, &k->far, &of_tunnel) != 0;
     int rc = routes_apply(&k->routes, metric_of(k->options->data_dir), k->interface, &err);
     k->routes_due = no_tunnel || rc;

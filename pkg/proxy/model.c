@@ -27,8 +27,8 @@ void proxy_model_init(struct proxy_model *m)
 
 void proxy_model_free(struct proxy_model *m)
 {
-    json_t *all[] = {m->guests, m->services, m->slices,     m->slice_services, m->nodes,
-                     m->far,    m->policies, m->namespaces, m->pods,           m->stale_services};
+    json_t *all[] = {m->guests, m->host_endpoints, m->services,   m->slices, m->slice_services, m->nodes,
+                     m->far,    m->policies,       m->namespaces, m->pods,   m->stale_services};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);
 }
@@ -174,12 +174,16 @@ static bool has_node_ports(const json_t *fact)
     return false;
 }
 
-static bool keeps_addresses(const json_t *service, const json_t *fact)
+static void add_keeping(json_t *fact, const json_t *service)
 {
-    const char *masquerade = kube_annotation(service, NETWORK_MASQUERADE);
+    const char *masquerade = kube_annotation(service, NETWORK_MASQUERADE) ?: "";
     bool from_outside = json_bool_at(fact, "onNodes") || json_bool_at(fact, "nodePorts") ||
                         json_at(fact, "outer") || json_at(fact, "balancer");
-    return from_outside && (!masquerade || strcmp(masquerade, "true") != 0);
+    if (!from_outside || !strcmp(masquerade, "true"))
+        return;
+    json_object_set_new(fact, "keeps", json_true());
+    if (!strcmp(masquerade, "false"))
+        json_object_set_new(fact, "hosts", json_true());
 }
 
 static json_t *service_of(const json_t *service)
@@ -203,8 +207,7 @@ static json_t *service_of(const json_t *service)
         add_balancer(fact, service);
     if (has_node_ports(fact))
         json_object_set_new(fact, "nodePorts", json_true());
-    if (keeps_addresses(service, fact))
-        json_object_set_new(fact, "keeps", json_true());
+    add_keeping(fact, service);
     return fact;
 }
 
@@ -288,11 +291,12 @@ static json_t *node_of(const json_t *node)
     json_t *pods = pair_of(network_of(json_str_or_empty(node, "spec", "podCIDR")),
                            network_of(json_or_empty_(json_array_get(json_at(node, "spec", "podCIDRs"), 1))));
     const char *link = kube_annotation(node, NETWORK_LINK);
-    return json_pack("{ss* so so so ss* so* sb sb sI}", "lent", kube_annotation(node, NETWORK_LENT), "pods",
-                     pods, "inner", node_ips(node, "InternalIP"), "outer", node_ips(node, "ExternalIP"),
-                     "zone", kube_label(node, "topology.kubernetes.io/zone"), "link", link_of(link),
-                     "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS), "allWays",
-                     link && strstr(link, NETWORK_LINK_ALL_WAYS), "created", (json_int_t)kube_created(node));
+    return json_pack("{ss* so so so ss* so* sb sb sb sI}", "lent", kube_annotation(node, NETWORK_LENT),
+                     "pods", pods, "inner", node_ips(node, "InternalIP"), "outer",
+                     node_ips(node, "ExternalIP"), "zone", kube_label(node, "topology.kubernetes.io/zone"),
+                     "link", link_of(link), "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS),
+                     "allWays", link && strstr(link, NETWORK_LINK_ALL_WAYS), "hosts",
+                     link && strstr(link, NETWORK_LINK_HOSTS), "created", (json_int_t)kube_created(node));
 }
 
 bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)

@@ -20,6 +20,7 @@ struct proxy_model {
      *   onNodes   the nodes are that balancer
      *   nodePorts some of its ports have one
      *   keeps     the nodes show pods the addresses of clients that come from outside
+     *   hosts     also where those are in a host's network (host_endpoints.h)
      *   sources   [networks] of the balancer's clients; missing: all
      *   health    the port at which a balancer asks for this node's endpoints; 0: none
      *   affinity  for how many seconds a client stays with its endpoint; 0: not at all
@@ -29,16 +30,18 @@ struct proxy_model {
     /* "ns/service" to {"ns/slice": {ports, endpoints: [{ip, node, zones, ready, serving}]}} */
     json_t *slices;
     json_t *slice_services; /* "ns/slice" to "ns/service" */
-    json_t *nodes;          /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, allWays, created} */
-    json_t *far;            /* the names of the nodes that are behind the tunnel, as members */
-    json_t *policies;       /* "ns/name" to {namespace, spec} */
-    json_t *namespaces;     /* name to labels */
+    /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, allWays, hosts, created} */
+    json_t *nodes;
+    json_t *far;        /* the names of the nodes that are behind the tunnel, as members */
+    json_t *policies;   /* "ns/name" to {namespace, spec} */
+    json_t *namespaces; /* name to labels */
     /* "ns/name" to {uid, namespace, node, labels, ips: PAIR, ports, told}; without those of
      * hosts' networks and those that have ended. told: the addresses are from the kubelet itself. */
     json_t *pods;
 
-    json_t *guests; /* address to the node that has it (guests.h); may be NULL */
-    bool lends;     /* some node does, or did: it has "lent" then */
+    json_t *guests;         /* address to the node that has it (guests.h); may be NULL */
+    bool lends;             /* some node does, or did: it has "lent" then */
+    json_t *host_endpoints; /* PAIR of {"tcp . 80": port}, at this node's address; may be NULL */
 
     /* What has changed since the rules were made. */
     json_t *stale_services; /* names as members */

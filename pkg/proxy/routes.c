@@ -101,17 +101,29 @@ static void put_rule(struct request *request, const struct netlink *nl, const st
     request->head.nlmsg_flags |= add ? NLM_F_CREATE : 0;
     request->route.rtm_src_len = (unsigned char)rule->network.bits;
     request->route.rtm_type = FR_ACT_TO_TBL;
-    if (rule->kind == ROUTE_LAST_RULE) {
+    if (rule->kind == ROUTE_PORT_RULE) {
+        const struct fib_rule_port_range ports = {rule->port, rule->port};
+        put(request, FRA_IP_PROTO, &(uint8_t){(uint8_t)rule->protocol}, sizeof(uint8_t));
+        put(request, FRA_SPORT_RANGE, &ports, sizeof(ports));
+    }
+    if (rule->kind == ROUTE_LAST_RULE || rule->kind == ROUTE_PORT_RULE) {
         put(request, FRA_IIFNAME, "lo", sizeof("lo"));
         put_u32(request, FRA_PRIORITY, LAST_PRIORITY);
     } else {
+        uint32_t own = rule->kind == ROUTE_OWN_RULE ? RULESET_OWN : 0;
         put_ip(request, FRA_SRC, &rule->network);
         put_u32(request, FRA_PRIORITY, RULE_PRIORITY);
-        put_u32(request, FRA_FWMARK, rule->number);
-        put_u32(request, FRA_FWMASK, RULESET_VIA);
+        put_u32(request, FRA_FWMARK, rule->number | own);
+        put_u32(request, FRA_FWMASK, RULESET_VIA | own);
     }
     put_u32(request, FRA_TABLE, nl->tables | rule->number);
     put(request, FRA_PROTOCOL, &protocol, sizeof(protocol));
+}
+
+static bool is_rule(const struct route *route)
+{
+    return route->kind == ROUTE_RULE || route->kind == ROUTE_OWN_RULE || route->kind == ROUTE_PORT_RULE ||
+           route->kind == ROUTE_LAST_RULE;
 }
 
 /* What is to go may be gone already. */
@@ -125,8 +137,7 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
         struct nlmsgerr answer;
     } reply = {0};
     char gateway[IP_TEXT_MAX];
-    (route->kind == ROUTE_RULE || route->kind == ROUTE_LAST_RULE ? put_rule : put_route)(&request, nl, route,
-                                                                                         add);
+    (is_rule(route) ? put_rule : put_route)(&request, nl, route, add);
     int rc = send_request(nl, &request, err);
     if (rc)
         return rc;
@@ -140,7 +151,7 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
         return err_set_errno(err, "change a route into the tunnel");
     if (route->kind == ROUTE_LAST || route->kind == ROUTE_LAST_RULE)
         return err_set_errno(err, "change the route to Services, on the loopback interface");
-    return route->kind == ROUTE_RULE
+    return is_rule(route)
                ? err_set_errno(err, "change a rule for the answers of pods")
                : err_set_errno(err, "route to the pods of the node at %s, which must be a neighbour",
                                gateway);
@@ -164,6 +175,27 @@ static struct ip get_ip(const struct nlmsghdr *head, unsigned short type, enum i
     return ip;
 }
 
+/* The rest of a rule that leads to one of our tables; false when it is not ours. */
+static bool read_rule(struct route *out, const struct nlmsghdr *head, enum ip_family family,
+                      uint32_t priority)
+{
+    const struct rtmsg *message = NLMSG_DATA(head);
+    struct fib_rule_port_range ports = {0};
+    uint32_t mark = 0;
+    uint8_t protocol = 0;
+    get(&mark, sizeof(mark), head, FRA_FWMARK);
+    get(&protocol, sizeof(protocol), head, FRA_IP_PROTO);
+    get(&ports, sizeof(ports), head, FRA_SPORT_RANGE);
+    out->kind = !out->number         ? ROUTE_LAST_RULE
+                : protocol           ? ROUTE_PORT_RULE
+                : mark & RULESET_OWN ? ROUTE_OWN_RULE
+                                     : ROUTE_RULE;
+    out->protocol = protocol;
+    out->port = ports.start;
+    out->network = get_ip(head, FRA_SRC, family, message->rtm_src_len);
+    return priority == (mark ? RULE_PRIORITY : LAST_PRIORITY);
+}
+
 /* Takes a route or a rule of a dump; false when it is not ours. */
 static bool read_route(struct route *out, const struct netlink *nl, const struct nlmsghdr *head)
 {
@@ -174,11 +206,8 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
     get(&priority, sizeof(priority), head, RTA_PRIORITY);
     bool back = (table & ~RULESET_VIA) == nl->tables;
     *out = (struct route){.kind = back ? ROUTE_BACK : ROUTE_PODS, .number = back ? table & RULESET_VIA : 0};
-    if (head->nlmsg_type == RTM_NEWRULE) {
-        out->kind = out->number ? ROUTE_RULE : ROUTE_LAST_RULE;
-        out->network = get_ip(head, FRA_SRC, family, message->rtm_src_len);
-        return back && priority == (out->number ? RULE_PRIORITY : LAST_PRIORITY);
-    }
+    if (head->nlmsg_type == RTM_NEWRULE)
+        return back && read_rule(out, head, family, priority);
     out->network = get_ip(head, RTA_DST, family, message->rtm_dst_len);
     out->gateway = get_ip(head, RTA_GATEWAY, family, ip_family_bits(family));
     get(&interface, sizeof(interface), head, RTA_OIF);

@@ -6,7 +6,7 @@
  *
  * While some Service takes clients from outside, each other node also has a way back
  * (ruleset_return.c): a routing table with one route, to that node, and a rule that sends there what this
- * node's pods answer with its mark.
+ * node's pods answer with its mark. Endpoints in the host's network need more rules (host_endpoints.h).
  *
  * The kernel wants a route before it asks the rules of Services. For a host without a default route there is
  * one to their network in the table that IPv4 looks at last. IPv6 has no such table, and gets it by a rule.
@@ -30,6 +30,8 @@ enum route_kind {
     ROUTE_BACK,      /* by way of gateway, in the table for number; the network is all */
     ROUTE_FAR_BACK,  /* the same by the tunnel's interface with that number */
     ROUTE_RULE,      /* what comes from network with the mark number takes that table */
+    ROUTE_OWN_RULE,  /* the same for a socket of this host, by RULESET_OWN */
+    ROUTE_PORT_RULE, /* what this host sends from port takes that table when it has no other route */
     ROUTE_LAST,      /* to network, when the host has no other route there */
     ROUTE_LAST_RULE, /* what the host itself sends by IPv6 takes the table of that in the end */
 };
@@ -38,6 +40,7 @@ enum route_kind {
 struct route {
     enum route_kind kind;
     uint32_t number;
+    uint16_t protocol, port; /* IPPROTO_… */
     struct ip network, gateway;
 };
 
@@ -66,7 +69,7 @@ void routes_add(struct routes *routes, const struct route *route);
 typedef bool routes_able_fn(void *arg, const char *node);
 
 /* The other nodes with which this one has a way back: a new PAIR (model.h) of [{number, pods, link,
- * gateway, allWays}] or, through the tunnel, {number, pods, interface}. able may be NULL. */
+ * gateway, allWays, hosts}] or, through the tunnel, {number, pods, interface}. able may be NULL. */
 json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_options *options,
                          routes_able_fn *able, void *arg);
 

@@ -55,6 +55,7 @@ struct way_terms {
     const struct ip *cluster;
     const char *tunnel;
     bool balancers, node_ports; /* older programs have ways only while there are such */
+    bool hosts;                 /* a Service asks for them */
 };
 
 /* NULL: there is none, as in the next. */
@@ -64,9 +65,10 @@ static json_t *way_through_neighbour(const struct way_terms *t, const json_t *no
     if (!json_at(t->own, "link") || !json_at(node, "link") ||
         !(all || t->balancers || (t->node_ports && json_bool_at(node, "nodePorts"))))
         return NULL;
-    return json_pack("{si ss ss ss sb}", "number", (int)number_of(node, t->cluster), "pods",
+    return json_pack("{si ss ss ss sb sb}", "number", (int)number_of(node, t->cluster), "pods",
                      proxy_model_ip(node, "pods", t->cluster->family), "link", json_str(node, "link"),
-                     "gateway", proxy_model_ip(node, "inner", t->cluster->family), "allWays", all);
+                     "gateway", proxy_model_ip(node, "inner", t->cluster->family), "allWays", all, "hosts",
+                     t->hosts && json_bool_at(node, "hosts"));
 }
 
 static json_t *way_through_tunnel(const struct way_terms *t, const json_t *node)
@@ -92,7 +94,8 @@ json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_optio
     struct way_terms t = {.own = json_object_get(m->nodes, options->node_name),
                           .tunnel = options->tunnel,
                           .balancers = any_keeps(m, "onNodes"),
-                          .node_ports = any_keeps(m, "nodePorts")};
+                          .node_ports = any_keeps(m, "nodePorts"),
+                          .hosts = any_keeps(m, "hosts")};
     for (t.cluster = clusters.items; t.cluster < clusters.items + clusters.count; t.cluster++) {
         if (!number_of(t.own, t.cluster))
             continue;

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "proxy/flows.h"
 #include "proxy/guests.h"
+#include "proxy/host_endpoints.h"
 #include "proxy/nft.h"
 
 #include <string.h>
@@ -102,7 +103,9 @@ static void plan_family(struct family *f, const struct proxy_model *m, const jso
     if (m->stale_policies || !f->policies)
         replace(&f->policies, ruleset_policies(&f->scope, m, too_large));
     if (m->stale_nodes || !f->returns) {
-        replace(&f->returns, ruleset_return(&f->scope, m, json_array_get(ways, f->scope.family)));
+        const json_t *own = json_array_get(ways, f->scope.family);
+        replace(&f->returns, ruleset_return(&f->scope, m, own));
+        host_endpoints_add_rules(f->returns, &f->scope, m, own);
         guests_add_rules(f->returns, &f->scope, m);
     }
     replace(&f->planned.table, join_parts(f));

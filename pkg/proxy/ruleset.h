@@ -17,8 +17,10 @@
 #define RULESET_MASQUERADE 0x4000U /* the bit that kube-proxy uses too */
 #define RULESET_KEEP 0x1000U       /* not after all, if answers find their way without */
 #define RULESET_VIA 0x0fffU        /* the number of the node through which answers go */
-/* A connection's mark has that number, and this. */
+#define RULESET_OWN RULESET_KEEP   /* beside that number: the packet is to or from a socket of this host */
+/* A connection's mark has that number, and these. */
 #define RULESET_OUTER 0x1000U /* it came by an external IP, or by the address of another load balancer */
+#define RULESET_HOSTS 0x2000U /* its Service has "hosts" (model.h) */
 
 /* Networks are one, or one of each family with a comma between them. */
 struct ruleset_options {

@@ -191,6 +191,9 @@ static void add_inner_chain(json_t *t, char chain[TABLE_NAME_MAX], const char *k
     if (json_object_size(targets) == 0)
         return;
     name_chain(chain, kind, p);
+    /* Another node has chosen this one's endpoint, whose port is also one of the Service. */
+    if (json_bool_at(p->service, "hosts"))
+        table_rule(t, chain, "ct mark and %#x != 0 accept", RULESET_VIA);
     table_rule(t, chain, "%s saddr != %s meta mark set meta mark or %#x", p->scope->ip, p->scope->cluster,
                RULESET_MASQUERADE);
     add_choice(t, chain, p, targets);
@@ -213,11 +216,12 @@ static bool keeps(const struct port *p)
 }
 
 /* outer: the address that leads here is not one of the node. */
-static void add_keeping(json_t *t, const char *chain, bool outer)
+static void add_keeping(json_t *t, const char *chain, const struct port *p, bool outer)
 {
+    unsigned marks = (outer ? RULESET_OUTER : 0) | (json_bool_at(p->service, "hosts") ? RULESET_HOSTS : 0);
     table_rule(t, chain, "fib saddr type != local meta mark set meta mark or %#x", RULESET_KEEP);
-    if (outer)
-        table_rule(t, chain, "ct mark set ct mark or %#x", RULESET_OUTER);
+    if (marks)
+        table_rule(t, chain, "ct mark set ct mark or %#x", marks);
 }
 
 static void add_balancer_chain(json_t *t, char chain[TABLE_NAME_MAX], const struct port *p, const char *next)
@@ -227,7 +231,7 @@ static void add_balancer_chain(json_t *t, char chain[TABLE_NAME_MAX], const stru
     struct buf rules buf_auto = BUF_INIT; /* table_rule would copy the chain for each */
     name_chain(chain, "lb", p);
     if (keeps(p))
-        add_keeping(t, chain, !json_bool_at(p->service, "onNodes"));
+        add_keeping(t, chain, p, !json_bool_at(p->service, "onNodes"));
     json_array_foreach(sources, i, source)
     {
         if (ip_family_of(json_or_empty_(source)) == p->scope->family)
@@ -267,7 +271,7 @@ static void add_node_port(json_t *t, const struct port *p, const char *next)
     char chain[TABLE_NAME_MAX];
     if (*next && keeps(p)) {
         name_chain(chain, "port", p);
-        add_keeping(t, chain, false);
+        add_keeping(t, chain, p, false);
         table_rule(t, chain, "goto %s", next);
         next = chain;
     }
@@ -280,7 +284,7 @@ static void add_external_ips(json_t *t, const struct port *p, const char *next)
     char chain[TABLE_NAME_MAX];
     if (*next && keeps(p) && json_at(p->service, "outer")) {
         name_chain(chain, "ip", p);
-        add_keeping(t, chain, true);
+        add_keeping(t, chain, p, true);
         table_rule(t, chain, "goto %s", next);
         next = chain;
     }

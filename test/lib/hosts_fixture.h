@@ -213,14 +213,15 @@ static inline void hosts_begin(enum ip_family family, struct client *client)
                                                   .arg = &hosts.models[n]};
     }
     for (int n = 0; n < HOSTS_NODES; n++)
-        hosts_note(proxy_model_node,
-                   jq("{'metadata':{'name':'n%d','labels':{'topology.kubernetes.io/zone':'z%d'},"
-                      "'annotations':{'katena.io/link-address':'02:00:00:00:00:0%d node-ports all-ways'}},"
-                      "'spec':{'podCIDR':'10.42.%d.0/24','podCIDRs':['','fd00:42:0:%d::/"
-                      "64']},'status':{'addresses':["
-                      "{'type':'InternalIP','address':'%s'},{'type':'InternalIP','address':'%s'}]}}",
-                      n, n, n, n, n, hosts.ips[n][IP_V4], hosts.ips[n][IP_V6]),
-                   false);
+        hosts_note(
+            proxy_model_node,
+            jq("{'metadata':{'name':'n%d','labels':{'topology.kubernetes.io/zone':'z%d'},"
+               "'annotations':{'katena.io/link-address':'02:00:00:00:00:0%d node-ports all-ways hosts'}},"
+               "'spec':{'podCIDR':'10.42.%d.0/24','podCIDRs':['','fd00:42:0:%d::/"
+               "64']},'status':{'addresses':["
+               "{'type':'InternalIP','address':'%s'},{'type':'InternalIP','address':'%s'}]}}",
+               n, n, n, n, n, hosts.ips[n][IP_V4], hosts.ips[n][IP_V6]),
+            false);
 }
 
 static inline void hosts_end(void)

@@ -1,6 +1,7 @@
 # Both address families, IPv6 first. Two neighbours move at once; then one moves on behind a router, where their pods
 # meet through the tunnel, also after a restart and under a policy; then it comes back. Wherever it is, its pod sees
 # the address of a client that asks the other node; beside the newest release it may see that node's, but it answers.
+# Between neighbours a pod in the host's network sees it, too, if its Service asks for that.
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 newest=$(release_build "$RELEASE_NEWEST")
@@ -38,12 +39,11 @@ nk_inside 1 create -f - <<'Y'
 Y
 ip route add fd00:7::7 via fd00:98::1 src fd00:98::fe
 ip route add 10.7.0.7 via 10.99.0.1
-seen_by() {
+seen_at() {
     local url
-    for url in '[fd00:98::1]:30080' '[fd00:7::7]:8000' 10.99.0.1:30080 10.7.0.7:8000; do
-        curl -gs -m 2 --noproxy '*' "http://$url/cgi-bin/who"
-    done | sed 's/[][]//g; s/^::ffff://' | xargs
+    for url in "$@"; do curl -gs -m 2 --noproxy '*' "http://$url/cgi-bin/who"; done | sed 's/[][]//g; s/^::ffff://' | xargs
 }
+seen_by() { seen_at '[fd00:98::1]:30080' '[fd00:7::7]:8000' 10.99.0.1:30080 10.7.0.7:8000; }
 client='fd00:98::fe fd00:98::fe 10.99.0.254 10.99.0.254'
 answered() { seen_by | grep -Fx -e "$client" -e 'fd00:42:: fd00:42:: 10.42.0.0 10.42.0.0'; }
 # runs I PROGRAM
@@ -83,3 +83,16 @@ wait_for 60 goes "via fd00:98::2"
 pods_meet
 wait_equal 60 "$client" seen_by
 check_lacks "$(in_net 1 ip link)" katenat
+
+net_who_pod host 2 | sed 's/0.0.0.0:80/8080/; s/^spec:/&\n  hostNetwork: true/' | nk_inside 1 create -f -
+nk_inside 1 create -f - <<'Y'
+{apiVersion: v1, kind: Service, metadata: {name: host}, spec: {type: NodePort, ipFamilyPolicy: RequireDualStack,
+ selector: {app: host}, ports: [{port: 8080, nodePort: 30081}]}}
+Y
+host_sees() { wait_equal 60 "$1" seen_at '[fd00:98::1]:30081' 10.99.0.1:30081; }
+host_sees 'fd00:98::1 10.99.0.1'
+nk_inside 1 annotate service host katena.io/masquerade=false
+host_sees 'fd00:98::fe 10.99.0.254'
+runs 2 "$newest"
+host_sees 'fd00:98::1 10.99.0.1'
+wait_equal 60 "$client" seen_by

@@ -333,6 +333,186 @@ static void answers_through_the_tunnel(void)
     close(server);
 }
 
+/* ---- endpoints in a host's network ---- */
+
+#define KEEP "'katena.io/masquerade':'false'"
+#define BULK 1400 /* bytes: one packet on these links */
+
+/* As a program does that listens at all addresses. */
+static void answer(int server, int type, size_t size)
+{
+    static const char bytes[BULK];
+    struct sockaddr_storage peer = {0};
+    struct ip address;
+    socklen_t len = sizeof(peer);
+    assert_true(hosts_ready(server, POLLIN, true));
+    if (type == SOCK_STREAM) {
+        int fd = accept(server, (struct sockaddr *)&peer, &len);
+        assert_int_equal(send(fd, bytes, size, 0), size);
+        close(fd);
+    } else {
+        assert_int_equal(recvfrom(server, NULL, 0, 0, (struct sockaddr *)&peer, &len), 0);
+        assert_int_equal(sendto(server, bytes, size, 0, (struct sockaddr *)&peer, len), size);
+    }
+    assert_true(ip_from_socket(&address, (struct sockaddr *)&peer));
+    ip_print(seen, &address);
+}
+
+/* A datagram that is too large for the way is lost, and its sender learns from that: so it is asked for
+ * twice.
+ */
+static void fetch(int client, int server, int type, size_t size)
+{
+    char bytes[BULK];
+    for (int i = 0; i < (type == SOCK_DGRAM && size == BULK ? 2 : 1); i++) {
+        assert_true(type == SOCK_STREAM || send(client, "", 0, 0) == 0);
+        answer(server, type, size);
+    }
+    for (ssize_t n; size; size -= (size_t)n) {
+        assert_true(hosts_ready(client, POLLIN, true));
+        assert_true((n = recv(client, bytes, size, 0)) > 0);
+    }
+}
+
+/* By TCP and UDP, from port 80 of NODE_A and a port of NODE_B. */
+static void assert_host_sees(enum host from, int port, size_t size, const char *expected)
+{
+    static const int types[] = {SOCK_STREAM, SOCK_DGRAM};
+    for (size_t i = 0; i < 2; i++) {
+        int server = host_socket(NODE_B, types[i], NULL, port),
+            client = host_socket(from, types[i], host_ip(NODE_A), 80);
+        fetch(client, server, types[i], size);
+        assert_string_equal(seen, expected);
+        close(client);
+        close(server);
+    }
+}
+
+static void put_host_endpoint(enum host node, int port, bool gone)
+{
+    hosts_note(proxy_model_slice,
+               jq("{'metadata':{'namespace':'one','name':'h%d','labels':{'kubernetes.io/service-name':'s'}},"
+                  "'ports':[{'port':%d},{'port':%d,'protocol':'UDP'}],"
+                  "'endpoints':[{'addresses':['%s'],'nodeName':'n%d'}]}",
+                  node, port, port, host_ip(node), node),
+               gone);
+    hosts_apply();
+}
+
+static void hosts_see_clients_on_request(void)
+{
+    put_host_endpoint(NODE_B, PORT, false);
+    put_service("", "");
+    assert_host_sees(CLIENT, PORT, 1, host_ip(NODE_A));
+    put_service(KEEP, "");
+    assert_host_sees(CLIENT, PORT, 1, host_ip(CLIENT));
+    assert_host_sees(NODE_A, PORT, 1, host_ip(NODE_A));
+    assert_host_sees(A1, PORT, 1, host_ip(NODE_A));
+    make_older("hosts");
+    assert_host_sees(CLIENT, PORT, 1, host_ip(NODE_A));
+    put_service("", "");
+    host_enter(NODE_B);
+    net_run("! (ip rule; ip -6 rule) | grep -e 0x1fff -e sport");
+}
+
+static void hosts_behind_routers_do_not(void)
+{
+    hosts_set_far(true);
+    put_host_endpoint(NODE_B, PORT, false);
+    put_service(KEEP, "");
+    assert_host_sees(CLIENT, PORT, 1, host_ip(NODE_A));
+}
+
+/* It is another Service with the same endpoint that asks. */
+static void hosts_only_for_who_asks(void)
+{
+    hosts_note(proxy_model_service,
+               jq("{'metadata':{'namespace':'one','name':'other','annotations':{" KEEP "}},"
+                  "'spec':{'clusterIP':'%s','ports':[{'port':80,'nodePort':30081}]}}",
+                  by_family("10.43.0.8", "fd00:43::8")),
+               false);
+    hosts_note(
+        proxy_model_slice,
+        jq("{'metadata':{'namespace':'one','name':'o','labels':{'kubernetes.io/service-name':'other'}},"
+           "'ports':[{'port':%d}],'endpoints':[{'addresses':['%s']}]}",
+           PORT, host_ip(NODE_B)),
+        false);
+    put_host_endpoint(NODE_B, PORT, false);
+    put_service("", "");
+    assert_host_sees(CLIENT, PORT, 1, host_ip(NODE_A));
+}
+
+/* The client has an address beyond the nodes' network, to which NODE_A has a narrow way, and NODE_B at first
+ * none. */
+static void hosts_and_a_distant_client(void)
+{
+    const char *far = by_family("198.51.100.9", "2001:db8:9::9"), *router = host_ip(CLIENT),
+               *all = by_family("0.0.0.0/0", "::/0");
+    put_host_endpoint(NODE_B, PORT, false);
+    put_service(KEEP, "");
+    host_configure(CLIENT, mem_printf("addr add %s dev br0 %s", far, by_family("", "nodad")));
+    host_configure(CLIENT, mem_printf("route add %s dev br0 src %s", host_ip(NODE_A), far));
+    host_configure(NODE_A, mem_printf("route add %s via %s mtu lock 1300", far, router));
+    host_configure(NODE_B, mem_printf("route del %s", all));
+    assert_host_sees(CLIENT, PORT, 1, far);
+    host_configure(NODE_B, mem_printf("route add %s via %s", all, router));
+    assert_host_sees(CLIENT, PORT, BULK, far);
+    host_configure(NODE_A, mem_printf("route del %s", far));
+    host_configure(CLIENT, mem_printf("route del %s\naddr del %s/%d dev br0", host_ip(NODE_A), far,
+                                      ip_family_bits(hosts.family)));
+}
+
+/* The endpoint's port is the balancer's, too, as that of an ingress controller is. B1 stands for the
+ * endpoints to which NODE_B might pass a connection on once more. */
+static void hosts_at_the_balancers_port(void)
+{
+    put_host_endpoint(NODE_B, 80, false);
+    put_service(KEEP, "");
+    json_auto_t *before = json_deep_copy(hosts.models[NODE_A].slices);
+    put_endpoint(B1, "");
+    json_object_update(hosts.models[NODE_A].slices, before);
+    json_object_set_new(hosts.models[NODE_A].stale_services, "one/s", json_true());
+    hosts_apply();
+    for (int i = 0; i < 8; i++)
+        assert_host_sees(CLIENT, 80, 1, host_ip(CLIENT));
+}
+
+/* One socket of the client asks by way of NODE_A, and then NODE_B itself. */
+static void hosts_follow_the_client(void)
+{
+    struct sockaddr_storage direct;
+    socklen_t len = sizeof(direct);
+    put_host_endpoint(NODE_B, PORT, false);
+    put_service(KEEP, "");
+    int server = host_socket(NODE_B, SOCK_DGRAM, NULL, PORT),
+        client = host_socket(CLIENT, SOCK_DGRAM, host_ip(NODE_A), 80),
+        other = host_socket(CLIENT, SOCK_DGRAM, host_ip(NODE_B), PORT);
+    fetch(client, server, SOCK_DGRAM, 1);
+    assert_int_equal(getpeername(other, (struct sockaddr *)&direct, &len), 0);
+    assert_int_equal(connect(client, (struct sockaddr *)&direct, len), 0);
+    fetch(client, server, SOCK_DGRAM, 1);
+    close(other);
+    close(client);
+    close(server);
+}
+
+static void connections_outlast_a_hosts_endpoint(void)
+{
+    put_host_endpoint(NODE_B, PORT, false);
+    put_service(KEEP, "");
+    int server = host_socket(NODE_B, SOCK_STREAM, NULL, PORT),
+        client = host_socket(CLIENT, SOCK_STREAM, host_ip(NODE_A), 80);
+    assert_true(hosts_ready(server, POLLIN, true));
+    int taken = accept(server, NULL, NULL);
+    put_host_endpoint(NODE_B, PORT, true);
+    hosts_stop();
+    hosts_apply();
+    assert_true(arrives(taken, client, true) && arrives(client, taken, true));
+    close(taken);
+    close(client);
+    close(server);
+}
+
 /* B1 is linked to its node as Cilium and Calico do it: by an interface that has no address there. */
 static void names_with_another_plugin(void)
 {
@@ -483,6 +663,13 @@ static const struct CMUnitTest tests[] = {
     CASE(outer_addresses),
     CASE(clients_through_the_tunnel),
     CASE(answers_through_the_tunnel),
+    CASE(hosts_see_clients_on_request),
+    CASE(hosts_behind_routers_do_not),
+    CASE(hosts_only_for_who_asks),
+    CASE(hosts_and_a_distant_client),
+    CASE(hosts_at_the_balancers_port),
+    CASE(hosts_follow_the_client),
+    CASE(connections_outlast_a_hosts_endpoint),
     CASE(names_with_another_plugin),
     CASE(too_many_rules),
     CASE(source_ranges),

@@ -2,7 +2,9 @@
 #include "json_text.h"
 #include "net_fixture.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
+#include "proxy/host_endpoints.h"
 #include "proxy/proxy.h"
 #include "proxy/rules.h"
 
@@ -497,12 +499,66 @@ static void test_running_node_comes_first(void **state)
     proxy_model_free(&m);
 }
 
+/* The rules of the node "here" for WEB with an annotation, beside a neighbour that says link of itself. */
+static char *render_beside(const char *masquerade, const char *link)
+{
+    struct ruleset_options own = options;
+    struct buf text = BUF_INIT;
+    struct proxy_model m;
+    json_auto_t *service = parse(WEB);
+    own.pod_cidr = "10.42.0.0/24";
+    proxy_model_init(&m);
+    for (int n = 0; n < 2; n++) {
+        json_auto_t *node =
+            jq("{'metadata':{'name':'%s','annotations':{'katena.io/link-address':'02:00:00:00:00:0%d%s'}},"
+               "'spec':{'podCIDR':'10.42.%d.0/24'},"
+               "'status':{'addresses':[{'type':'InternalIP','address':'192.0.2.1%d'}]}}",
+               n ? "there" : "here", n, link, n, n);
+        proxy_model_node(&m, node, false);
+    }
+    json_object_set_new(json_at(service, "metadata"), "annotations",
+                        jq("{'katena.io/masquerade':'%s'}", masquerade));
+    proxy_model_service(&m, service, false);
+    set_slice(&m, SLICE(READY("192.0.2.10") "," READY("192.0.2.11")));
+    host_endpoints_follow(&m, "here");
+    json_auto_t *ways = routes_ways_back(&m, &own, NULL, NULL);
+    struct rules *rules = rules_new(&own);
+    rules_plan(rules, &m, ways);
+    rules_changes(&text, rules);
+    rules_free(rules);
+    proxy_model_free(&m);
+    return buf_steal(&text);
+}
+
+static void test_hosts_need_a_wish_and_an_able_neighbour(void **state)
+{
+    (void)state;
+    mem_auto char *both = render_beside("false", " node-ports all-ways hosts"),
+                  *unasked = render_beside("", " node-ports all-ways hosts"),
+                  *older = render_beside("false", " node-ports all-ways");
+    assert_has(both, "ip daddr 192.0.2.11 ct mark and 0x2000 != 0 goto kept");
+    assert_has(both, "host_endpoints { tcp . 8080 }");
+    assert_has(both, "route hook output");
+    for (int i = 0; i < 2; i++) {
+        const char *text = i ? older : unasked;
+        assert_has(text, "ip daddr 10.42.1.0/24 goto kept");
+        assert_has_not(text, "ip daddr 192.0.2.11");
+        assert_has_not(text, "route hook output");
+    }
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_running_node_comes_first),    cmocka_unit_test(test_endpoints_share),
-    cmocka_unit_test(test_ending_endpoints_serve_last), cmocka_unit_test(test_no_endpoint_refuses),
-    cmocka_unit_test(test_change_is_noticed_once),      cmocka_unit_test(test_only_differences_are_sent),
-    cmocka_unit_test(test_hostile_text_stays_out),      cmocka_unit_test(test_traffic_stays_on_the_node),
-    cmocka_unit_test(test_traffic_prefers_the_node),    cmocka_unit_test(test_services_for_others),
+    cmocka_unit_test(test_hosts_need_a_wish_and_an_able_neighbour),
+    cmocka_unit_test(test_running_node_comes_first),
+    cmocka_unit_test(test_endpoints_share),
+    cmocka_unit_test(test_ending_endpoints_serve_last),
+    cmocka_unit_test(test_no_endpoint_refuses),
+    cmocka_unit_test(test_change_is_noticed_once),
+    cmocka_unit_test(test_only_differences_are_sent),
+    cmocka_unit_test(test_hostile_text_stays_out),
+    cmocka_unit_test(test_traffic_stays_on_the_node),
+    cmocka_unit_test(test_traffic_prefers_the_node),
+    cmocka_unit_test(test_services_for_others),
     cmocka_unit_test(test_kernel_leads_connections),
 };
 UNIT_MAIN(tests)
