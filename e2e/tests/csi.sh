@@ -150,6 +150,7 @@ check_contains "$(calls h1)" 'publish unpublish expand 2097152 expand 4194304 un
 wait_equal 60 , in_use
 wait_equal 60 '' k get volumeattachments -o name
 check_lacks "$(calls bad)" un
+check_equal "$(find "$plugins/plugins" -name globalmount)" ""
 check_equal "$(cat disk/part/copy)$(ls "$plugins/pods")$(ls "$DATA_DIR/csi")" raw
 k delete --timeout 60s vac/fast pvc/data pvc/raw pv/made pv/raw sc/test csidriver/test.io
 rm "$plugins"/plugins_registry/*.sock

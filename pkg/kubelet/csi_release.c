@@ -60,8 +60,14 @@ static size_t users_of(struct csi *csi, const char *staging)
 /* A driver that has refused a volume may refuse to give it back, too, and the pod would stay for ever. */
 static int forget(struct csi *csi, const json_t *record)
 {
-    remove_empty(json_str_or_empty(record, "target_path"), json_str_or_empty(record, "pod", "uid"));
+    const char *id = json_str_or_empty(record, "volume_id"), *uid = json_str_or_empty(record, "pod", "uid"),
+               *staging = json_str(record, "staging_target_path");
+    turns_begin(&csi->records->turns, id);
+    remove_empty(json_str_or_empty(record, "target_path"), uid);
+    if (staging && users_of(csi, staging) == 0)
+        remove_empty(staging, uid);
     volume_records_drop(csi->records, record);
+    turns_end(&csi->records->turns, id);
     return 0;
 }
 
