@@ -8,6 +8,8 @@
 #include <sodium.h>
 #include <string.h>
 
+#define ATTACHMENT_PREFIX "csi-"
+
 const struct client_resource kube_csidrivers = {"storage.k8s.io", "v1", "csidrivers"};
 const struct client_resource kube_csinodes = {"storage.k8s.io", "v1", "csinodes"};
 const struct client_resource kube_csistoragecapacities = {"storage.k8s.io", "v1", "csistoragecapacities"};
@@ -37,7 +39,14 @@ char *csi_attachment_name(const json_t *volume, const char *node)
 {
     mem_auto char *all = mem_printf("%s%s%s", json_str_or_empty(volume, "spec", "csi", "volumeHandle"),
                                     csi_driver_of(volume), node);
-    return csi_digest("csi-", all);
+    return csi_digest(ATTACHMENT_PREFIX, all);
+}
+
+bool csi_is_attachment_name(const char *name)
+{
+    const size_t start = strlen(ATTACHMENT_PREFIX), digits = 2 * (size_t)crypto_hash_sha256_BYTES;
+    return !strncmp(name, ATTACHMENT_PREFIX, start) && strspn(name + start, "0123456789abcdef") == digits &&
+           !name[start + digits];
 }
 
 int csi_read_wishes(struct client *client, const char *driver, json_t **out, struct err *err)

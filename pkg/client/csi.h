@@ -15,6 +15,7 @@ const char *csi_driver_of(const json_t *volume);
  * caller's. */
 char *csi_unique_name(const json_t *volume);
 char *csi_attachment_name(const json_t *volume, const char *node);
+bool csi_is_attachment_name(const char *name); /* of any volume and node */
 /* The prefix, and the SHA-256 of the text in hexadecimal. The caller's. */
 char *csi_digest(const char *prefix, const char *text);
 

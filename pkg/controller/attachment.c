@@ -127,6 +127,7 @@ static int tell_node(struct controller *self, const json_t *node, const json_t *
                         NULL, err);
 }
 
+/* volume NULL: it is gone, or another one has its name. */
 static int keep_or_detach(struct controller *self, const json_t *volume, const json_t *attachment,
                           bool wanted, struct err *err)
 {
@@ -135,6 +136,10 @@ static int keep_or_detach(struct controller *self, const json_t *volume, const j
     int rc = client_get(self->client, &kube_nodes, NULL, name, &node, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
+    json_auto_t *lost = volume ? NULL : attachment_lost_volume(attachment, node);
+    volume = volume ?: lost;
+    if (!volume)
+        return 0;
     bool detach =
         !wanted && attachment_may_detach(volume, node, client_liveness(self->client, name) == CLIENT_DOWN);
     rc = tell_node(self, node, volume,
@@ -146,22 +151,23 @@ static int keep_or_detach(struct controller *self, const json_t *volume, const j
 }
 
 /* Takes the nodes that have the volume out of wanted. Attachments that others have made for reasons of their
- * own have other names. */
-static int look_at_present(struct controller *self, const json_t *volume, json_t *wanted, bool *any,
-                           struct err *err)
+ * own have other names. volume NULL: no driver has one with that key. */
+static int look_at_present(struct controller *self, const char *key, const json_t *volume, json_t *wanted,
+                           bool *any, struct err *err)
 {
     json_auto_t *all = NULL;
     int rc = client_list(self->client, &kube_volumeattachments, NULL, NULL, NULL, &all, err);
     for (size_t i = 0; !rc && i < json_array_size(all); i++) {
         const json_t *attachment = json_array_get(all, i);
         const char *node = json_str_or_empty(attachment, "spec", "nodeName");
-        mem_auto char *name = csi_attachment_name(volume, node);
-        if (strcmp(kube_name(attachment), name) != 0)
-            continue;
+        mem_auto char *name = volume ? csi_attachment_name(volume, node) : NULL;
+        bool same = name && !strcmp(kube_name(attachment), name);
         /* Two PersistentVolumes may stand for one volume of the driver. */
-        if (!strcmp(json_str_or_empty(attachment, "spec", "source", "persistentVolumeName"),
-                    kube_name(volume)))
-            rc = keep_or_detach(self, volume, attachment, json_object_get(wanted, node), err);
+        if (!strcmp(json_str_or_empty(attachment, "spec", "source", "persistentVolumeName"), key))
+            rc = keep_or_detach(self, same ? volume : NULL, attachment, same && json_object_get(wanted, node),
+                                err);
+        if (!same)
+            continue;
         json_object_del(wanted, node);
         *any = true;
     }
@@ -188,11 +194,13 @@ static int attachment_sync(struct controller *self, const struct sync_in *in, in
     const char *node;
     json_t *pod;
     int rc = client_get(self->client, &kube_volumes, NULL, in->key, &volume, err);
-    if (rc || !csi_driver_of(volume))
-        return rc == ERR_NOT_FOUND ? 0 : rc;
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    if (!csi_driver_of(volume))
+        return look_at_present(self, in->key, NULL, wanted, &any, err);
     rc = find_wanted(self, volume, wanted, err);
     if (!rc)
-        rc = look_at_present(self, volume, wanted, &any, err);
+        rc = look_at_present(self, in->key, volume, wanted, &any, err);
     json_object_foreach(wanted, node, pod)
     {
         if (rc)

@@ -15,6 +15,10 @@ bool attachment_may_share(const json_t *volume);
  * be reached, so what it said last may be outdated. */
 bool attachment_may_detach(const json_t *volume, const json_t *node, bool down);
 
+/* Stands in for the PersistentVolume of an attachment when that is gone, the caller's; NULL: the attachment
+ * is not one of ours. It has the handle only if the node, which may be NULL, lists the volume. */
+json_t *attachment_lost_volume(const json_t *attachment, const json_t *node);
+
 /* status.volumesAttached of a node with the volume, or without; the caller's. */
 json_t *attachment_list(const json_t *node, const json_t *volume, bool attached);
 

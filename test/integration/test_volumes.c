@@ -399,6 +399,50 @@ static void test_a_volume_moves_to_another_node(void **state)
     eventually(is_attached_only_to("other"));
 }
 
+static size_t count_of(const struct client_resource *resource)
+{
+    json_auto_t *all = list(resource, NULL, NULL);
+    return json_array_size(all);
+}
+
+static size_t attached_to_node(void)
+{
+    json_auto_t *node = get(&kube_nodes, NULL, "node");
+    return json_array_size(json_at(node, "status", "volumesAttached"));
+}
+
+static void remove_volume(const char *name)
+{
+    delete (&volumes, NULL, name, NULL);
+    patch(&volumes, NULL, NULL, name, jq("{'metadata':{'finalizers':null}}"));
+    eventually(!exists(&volumes, NULL, name));
+}
+
+static void test_an_attachment_outlasts_its_volume_only_while_in_use(void **state)
+{
+    (void)state;
+    mem_auto char *used = csi_digest("csi-", "useda.ionode");
+    create(&kube_volumeattachments, NULL,
+           jq("{'metadata':{'name':'foreign'},"
+              "'spec':{'attacher':'a.io','nodeName':'node','source':{'persistentVolumeName':'used'}}}"));
+    create_of_driver("used");
+    create_of_driver("idle");
+    create_pod("one", "used");
+    create_pod("two", "idle");
+    eventually(count_of(&kube_volumeattachments) == 3);
+    patch(&kube_volumeattachments, "status", NULL, used, jq("{'status':{'attached':true}}"));
+    eventually(attached_to_node() == 1);
+    patch(&kube_nodes, "status", NULL, "node",
+          jq("{'status':{'volumesInUse':['kubernetes.io/csi/a.io^used']}}"));
+    remove_volume("used");
+    remove_volume("idle");
+    eventually(count_of(&kube_volumeattachments) == 2);
+    assert_true(exists(&kube_volumeattachments, NULL, used));
+    patch(&kube_nodes, "status", NULL, "node", jq("{'status':{'volumesInUse':null}}"));
+    eventually(!exists(&kube_volumeattachments, NULL, used) && attached_to_node() == 0);
+    assert_true(exists(&kube_volumeattachments, NULL, "foreign"));
+}
+
 static void expect_released_with(const char *name, const char *policy)
 {
     delete (&claims, "default", name, NULL);
@@ -419,6 +463,7 @@ static void test_a_driver_removes_only_what_was_given_up(void **state)
 
 static const struct CMUnitTest tests[] = {
     STORAGE_TEST(test_a_volume_moves_to_another_node),
+    STORAGE_TEST(test_an_attachment_outlasts_its_volume_only_while_in_use),
     STORAGE_TEST(test_a_driver_removes_only_what_was_given_up),
     STORAGE_TEST(test_a_claim_and_its_pods),
     STORAGE_TEST(test_a_pod_that_waits_for_its_volume_names_the_node),
