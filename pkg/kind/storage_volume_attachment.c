@@ -22,11 +22,13 @@ static void check_volume(struct field_errors *errors, const struct where *at, co
 
 static void validate(struct field_errors *errors, const json_t *attachment, const json_t *old)
 {
-    (void)old;
     const struct where *at = AT(NULL, "spec");
     const json_t *spec = json_object_get(attachment, "spec");
     check_driver_name(errors, AT(at, "attacher"), text_at(spec, "attacher"));
     check_volume(errors, AT(at, "source"), json_object_get(spec, "source"));
+    if (!old)
+        check_disk(errors, AT(AT(at, "source"), "inlineVolumeSpec"),
+                   json_at(spec, "source", "inlineVolumeSpec"), true);
     check_name(errors, AT(at, "nodeName"), text_at(spec, "nodeName"), name_check_dns_subdomain);
 }
 

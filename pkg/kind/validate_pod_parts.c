@@ -1,7 +1,7 @@
 /*
  * Parts of a Pod's spec that stored objects may have wrong: the claims of ephemeral volumes, the volumes of
- * variables, the name of the host, and options for Windows. What has such a fault can still be labelled,
- * scaled and deleted.
+ * variables, disks, the name of the host, and options for Windows. What has such a fault can still be
+ * labelled, scaled and deleted.
  */
 #include "kind/validate_pod_parts.h"
 
@@ -157,9 +157,13 @@ static void check_below(struct field_errors *errors, const struct where *at, con
         json_at(object, "spec", "containers") ? json_str_or_empty(object, "metadata", "name") : "";
     check_claim_templates(errors, AT(at, "volumes"), json_object_get(value, "volumes"), pod);
     check_each_container(errors, at, value);
-    /* Pods do run with this fault, so an owner that is stored with it goes on making them. */
-    if (!json_array_size(json_at(object, "metadata", "ownerReferences")))
-        check_hostname(errors, at, value);
+    /* Pods do run with these faults, so an owner that is stored with one goes on making them. */
+    if (json_array_size(json_at(object, "metadata", "ownerReferences")))
+        return;
+    check_hostname(errors, at, value);
+    const json_t *volumes = json_object_get(value, "volumes");
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        check_disk(errors, AT_INDEX(AT(at, "volumes"), i), json_array_get(volumes, i), false);
 }
 
 void check_pod_parts(struct field_errors *errors, const json_t *object, const json_t *old)
