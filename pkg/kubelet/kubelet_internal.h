@@ -191,7 +191,8 @@ struct kubelet {
     _Atomic int64_t room_changed_us; /* monotonic */
     struct slots *sandbox_slots;
     struct task sweep_task;
-    atomic_int starting; /* sandboxes and containers that the runtime is busy with */
+    atomic_bool network_ready; /* the runtime has said so, and no sandbox has failed since */
+    atomic_int starting;       /* sandboxes and containers that the runtime is busy with */
     struct task rotate_task;
     struct task disk_task;
     char *image_dir;        /* disk task: where the runtime keeps images */

@@ -257,6 +257,7 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
     if (rc) {
         event_record(k->events, object, EVENT_WARNING, "FailedCreatePodSandBox",
                      "Failed to create pod sandbox: %s", err.message);
+        k->network_ready = false;
         pod->sandbox_attempt++; /* the name of a failed one may be taken for a while */
         pod->sandbox_retry_us = retry_time_us(++pod->sandbox_failures, RETRY_MIN_US * 5, RETRY_MIN_US * 300);
         return rc;
@@ -268,11 +269,39 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
     return rc;
 }
 
+/* Without a plugin the runtime would leave a sandbox that it cannot remove either. One that does not answer
+ * is left to fail with the sandbox. */
+static int check_network(struct kubelet *k, struct err *err)
+{
+    Cri__StatusResponse *answer = NULL;
+    if (k->network_ready || k->rt->ops->status(k->rt, &answer, NULL))
+        return 0;
+    int rc = 0;
+    for (size_t i = 0; answer->status && i < answer->status->n_conditions; i++) {
+        const Cri__RuntimeCondition *c = answer->status->conditions[i];
+        if (!strcmp(c->type, "NetworkReady") && !c->status)
+            rc = err_set(err, ERR_UNAVAILABLE,
+                         "container runtime network not ready: NetworkReady=false reason:%s message:%s",
+                         c->reason, c->message);
+    }
+    cri_free(answer);
+    k->network_ready = !rc;
+    return rc;
+}
+
 /* The agents of other networks, which all pods may be waiting for, have the host's. They do not queue. */
 int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
 {
     struct kubelet *k = pod->kubelet;
     bool queues = !json_bool_at(object, "spec", "hostNetwork");
+    struct err err;
+    if (queues && check_network(k, &err)) {
+        event_record(k->events, object, EVENT_WARNING, "NetworkNotReady", "network is not ready: %s",
+                     err.message);
+        /* The runtime tells nobody when that changes. */
+        pod->sandbox_retry_us = retry_time_us(1, RETRY_MIN_US * 5, RETRY_MIN_US * 5);
+        return err.code;
+    }
     k->starting++;
     struct slot slot = queues ? slots_take(k->sandbox_slots) : (struct slot){0};
     int rc = create_sandbox(pod, object);

@@ -11,6 +11,11 @@ net_who_pod old 1 | sed '/image:/a\    ports: [{containerPort: 80, hostPort: 808
 wait_for 180 curl -sf -m 2 --noproxy '*' http://10.99.0.1:8080/cgi-bin/who
 
 replacing_configure 'disable: [network, policy]'
+net_who_pod early 2 | nk 1 create -f -
+told() { nk 1 events --for pod/early; }
+wait_contains 120 'container runtime network not ready: NetworkReady=false' told
+check_lacks "$(told)" FailedCreatePodSandBox
+nk 1 delete pod early --grace-period 1 --timeout 2m
 mkdir networks
 for i in 1 2; do nk 1 get node "node$i" -o 'jsonpath={.spec.podCIDR}' >"networks/10.99.0.$i"; done
 cat >networks/.install <<'SH'
