@@ -22,12 +22,12 @@
 #define NETWORK_LINK_NODE_PORTS " node-ports"
 /* In the same way: also for external IPs, and through the tunnel. */
 #define NETWORK_LINK_ALL_WAYS " all-ways"
-/* And for endpoints at its own address, of Services that ask for it. */
+/* And for endpoints at its own address, or at one that it was lent. */
 #define NETWORK_LINK_HOSTS " hosts"
 /* Of a Node: addresses of its network that pods may have on other nodes, "ADDRESS=UID" with commas. */
 #define NETWORK_LENT "katena.io/lent-addresses"
 /* Of a Service, "true": its pods see the address of a node in place of the client's. "false": not even those
- * in a host's network do. */
+ * in a host's network do, or those that have taken their address along. */
 #define NETWORK_MASQUERADE "katena.io/masquerade"
 /* The label of a Service that only one proxy serves, and the nodes' name in it. */
 #define NETWORK_PROXY_NAME "service.kubernetes.io/service-proxy-name"

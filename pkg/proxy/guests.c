@@ -44,8 +44,19 @@ void guests_follow(struct proxy_model *m)
     m->guests = guests;
 }
 
+static void add_answer_rules(struct routes *routes, const struct ip *guest, const json_t *ways)
+{
+    json_t *way;
+    size_t i;
+    json_array_foreach(ways, i, way)
+    {
+        uint32_t number = (uint32_t)json_int_or(0, way, "number");
+        routes_add(routes, &(struct route){.kind = ROUTE_RULE, .number = number, .network = *guest});
+    }
+}
+
 void guests_add_routes(struct routes *routes, const struct proxy_model *m,
-                       const struct ruleset_options *options)
+                       const struct ruleset_options *options, const json_t *ways)
 {
     struct ip own, cluster;
     const char *address;
@@ -59,6 +70,8 @@ void guests_add_routes(struct routes *routes, const struct proxy_model *m,
         struct route route = {.kind = ROUTE_PODS, .gateway = routes->bridge};
         if (!ip_parse(&route.network, address) || !ip_within(&route.network, &cluster))
             continue;
+        if (!strcmp(name, options->node_name))
+            add_answer_rules(routes, &route.network, ways);
         if (json_at(m->far, name))
             routes_add(routes, &(struct route){.kind = ROUTE_FAR, .network = route.network});
         else if (!strcmp(name, options->node_name) ||
@@ -91,8 +104,7 @@ void guests_add_far(struct far_networks *far, const struct proxy_model *m, const
  */
 static void add_chains(json_t *t, const struct ruleset_scope *s)
 {
-    table_chain(t, "guests_out", "nat hook postrouting priority 99");
-    /* Guests have no ways back: this node would keep those, and the next move would end their connections. */
+    /* The chain keep would go by the lender's network. */
     table_rule(t, "guests_out", "ip daddr @guests meta mark set meta mark and %#x", ~RULESET_KEEP);
     if (s->options->tunnel) {
         table_rule(t, "guests_out", "oifname \"%s\" ip saddr @guests_here snat to ip saddr",
@@ -114,7 +126,47 @@ static void add_chains(json_t *t, const struct ruleset_scope *s)
                s->dns, s->options->dns_port);
 }
 
-void guests_add_rules(json_t *table, const struct ruleset_scope *scope, const struct proxy_model *m)
+static bool sends_back(const json_t *node, const json_t *ways)
+{
+    json_t *way;
+    size_t i;
+    json_array_foreach(ways, i, way)
+    {
+        if (json_equal(json_at(way, "pods"), json_array_get(json_at(node, "pods"), IP_V4)))
+            return json_bool_at(node, "hosts");
+    }
+    return false;
+}
+
+/* What ruleset_return.c does for the nodes' networks. */
+static void add_ways_back(json_t *t, const struct ruleset_scope *s, const struct proxy_model *m,
+                          const json_t *ways)
+{
+    const char *address;
+    json_t *host;
+    table_set(t, "guests_kept", "%s", s->type);
+    json_object_foreach(m->guests, address, host)
+    {
+        const char *name = json_string_value(host);
+        if (!strcmp(name, s->options->node_name) || sends_back(json_at(m->nodes, name), ways))
+            table_element(t, "guests_kept", NULL, "%s", address);
+    }
+    table_rule(t, "guests_out",
+               "ip daddr @guests_kept ct mark and %#x != 0 meta mark and %#x != 0 jump guests_keep",
+               RULESET_HOSTS, RULESET_KEEP);
+    ruleset_return_spare_nodes(t, "guests_keep", s);
+    table_rule(t, "guests_keep", "ip saddr != %s meta mark set meta mark and %#x snat to ip saddr",
+               s->cluster, ~(RULESET_KEEP | RULESET_MASQUERADE));
+    table_rule(t, "returns", "ip saddr @guests_here ct direction reply ct mark and %#x vmap @via_marks",
+               RULESET_VIA);
+    table_rule(t, "returns",
+               "ip saddr != %s ip daddr @guests_here ct direction original ip saddr != @nodes "
+               "ether saddr vmap @via_links",
+               s->cluster);
+}
+
+void guests_add_rules(json_t *table, const struct ruleset_scope *scope, const struct proxy_model *m,
+                      const json_t *ways)
 {
     const char *address;
     json_t *host;
@@ -128,5 +180,8 @@ void guests_add_rules(json_t *table, const struct ruleset_scope *scope, const st
         if (!strcmp(json_string_value(host), scope->options->node_name))
             table_element(table, "guests_here", NULL, "%s", address);
     }
+    table_chain(table, "guests_out", "nat hook postrouting priority 99");
+    if (json_array_size(ways))
+        add_ways_back(table, scope, m, ways);
     add_chains(table, scope);
 }

@@ -137,7 +137,7 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
         free(k->far.items);
         k->far = routes_far(m, &k->ruleset, ways);
         host_endpoints_add_routes(&k->routes, m, k->options->node_name, ways);
-        guests_add_routes(&k->routes, m, &k->ruleset);
+        guests_add_routes(&k->routes, m, &k->ruleset, json_array_get(ways, IP_V4));
         guests_add_far(&k->far, m, k->options->node_name);
         k->routes_due = true;
     }

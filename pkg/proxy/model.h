@@ -20,7 +20,7 @@ struct proxy_model {
      *   onNodes   the nodes are that balancer
      *   nodePorts some of its ports have one
      *   keeps     the nodes show pods the addresses of clients that come from outside
-     *   hosts     also where those are in a host's network (host_endpoints.h)
+     *   hosts     also pods in a host's network (host_endpoints.h), and guests (guests.h)
      *   sources   [networks] of the balancer's clients; missing: all
      *   health    the port at which a balancer asks for this node's endpoints; 0: none
      *   affinity  for how many seconds a client stays with its endpoint; 0: not at all

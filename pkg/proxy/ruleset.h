@@ -62,6 +62,8 @@ json_t *ruleset_service(const struct ruleset_scope *scope, const struct proxy_mo
 json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_model *m, json_t *too_large);
 /* ways: of routes_ways_back. Replaces the base's empty chain `keep`. */
 json_t *ruleset_return(const struct ruleset_scope *scope, const struct proxy_model *m, const json_t *ways);
+/* For such a part with ways: has a chain return where the client may be a node. */
+void ruleset_return_spare_nodes(json_t *table, const char *chain, const struct ruleset_scope *scope);
 
 /* Where UDP ports of services are, "IP . PORT" or, at all addresses of the host, " . PORT", each with the
  * endpoints that it leads to ("IP . PORT" as members). What the node's own DNS answers is none of them. */

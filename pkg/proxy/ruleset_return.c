@@ -91,6 +91,15 @@ static void add_way(json_t *t, const json_t *way)
         table_element(t, "via_links", chain, "%s", json_str_or_empty(way, "link"));
 }
 
+/* A node takes no packet from its own address. And a client that came by an address of which the cluster
+ * knows nothing may be such a node; what a node asks of a known one never leaves it. */
+void ruleset_return_spare_nodes(json_t *table, const char *chain, const struct ruleset_scope *s)
+{
+    table_rule(table, chain, "%s saddr @nodes return", s->ip);
+    table_rule(table, chain, "ct mark and %#x == 0 ct original %s daddr != @nodes return", RULESET_OUTER,
+               s->ip);
+}
+
 json_t *ruleset_return(const struct ruleset_scope *s, const struct proxy_model *m, const json_t *ways)
 {
     json_t *table = json_object(), *way;
@@ -103,12 +112,8 @@ json_t *ruleset_return(const struct ruleset_scope *s, const struct proxy_model *
     if (json_array_size(ways) == 0)
         return table;
     table_rule(table, "kept_far", "meta mark set meta mark and %#x accept", ~RULESET_MASQUERADE);
-    /* A node takes no packet from its own address. And a client that came by an address of which the cluster
-     * knows nothing may be such a node; what a node asks of a known one never leaves it. */
     add_node_addresses(table, s, m);
-    table_rule(table, "keep", "%s saddr @nodes return", s->ip);
-    table_rule(table, "keep", "ct mark and %#x == 0 ct original %s daddr != @nodes return", RULESET_OUTER,
-               s->ip);
+    ruleset_return_spare_nodes(table, "keep", s);
     add_hook(table, s);
     json_array_foreach(ways, i, way)
     {

@@ -25,10 +25,26 @@ client by-service 2 one
 client far 3 "$address"
 all_hear at-home by-service far
 
+# A client outside, whose address the pod sees, asks node 1. It says nothing while the pod moves, and so hears nothing.
+nk 1 create -f - <<'Y'
+{apiVersion: v1, kind: Service, metadata: {name: outer, annotations: {katena.io/masquerade: "false"}},
+ spec: {type: NodePort, selector: {app: one}, ports: [{port: 8080, nodePort: 30080}]}}
+Y
+wait_for 60 timeout 2 bash -c ': <>/dev/tcp/10.99.0.1/30080'
+exec 7<>/dev/tcp/10.99.0.1/30080
+outside_hears() {
+    local answer
+    echo >&7
+    read -r -t 90 answer _ <&7
+    check_equal "$answer" "$born"
+}
+outside_hears
+
 for node in 2 3 1; do
     echo "to node $node"
-    check_contains "$(move pod/one --to node$node --connections keep)" "open connections: 3"
+    check_contains "$(move pod/one --to node$node --connections keep)" "open connections: 4"
     all_hear at-home by-service far
+    outside_hears
     check_equal "$(pod_field one .status.podIP) $(life one)" "$address $born"
     # It finds names, and gets out of the cluster.
     nk 1 exec one -- sh -c 'nslookup one.default.svc.cluster.local && ping -c 1 10.99.0.254' >/dev/null

@@ -215,6 +215,7 @@ static void clients_keep_their_address(void)
 static void make_older(const char *lacking)
 {
     json_object_del(json_object_get(hosts.models[NODE_A].nodes, "n1"), lacking);
+    hosts.models[NODE_A].stale_nodes = true;
     hosts_apply();
 }
 
@@ -513,6 +514,48 @@ static void connections_outlast_a_hosts_endpoint(void)
     close(server);
 }
 
+/* B1 has brought an address of NODE_A's network along, as only a cluster without IPv6 allows. */
+static void guests_see_clients_on_request(void)
+{
+    if (hosts.family == IP_V6)
+        return;
+    host_configure(B1, mem_strdup("addr add 10.42.0.9/32 dev eth0"));
+    host_configure(NODE_B, mem_printf("route add unreachable %s", host_ip(CLIENT)));
+    hosts_stop();
+    for (int n = 0; n < HOSTS_NODES; n++) {
+        hosts.options[n].pod_cidr = n ? "10.42.1.0/24" : "10.42.0.0/24";
+        hosts.options[n].cluster_cidr = "10.42.0.0/17";
+        json_object_set_new(json_object_get(hosts.models[n].nodes, "n0"), "lent", json_string("10.42.0.9=u"));
+        hosts.models[n].lends = true;
+    }
+    hosts_note(proxy_model_pod,
+               jq("{'metadata':{'namespace':'one','name':'guest','uid':'u'},'spec':{'nodeName':'n1'},"
+                  "'status':{'podIP':'10.42.0.9'}}"),
+               false);
+    hosts_note(proxy_model_slice,
+               jq("{'metadata':{'namespace':'one','name':'g','labels':{'kubernetes.io/service-name':'s'}},"
+                  "'ports':[{'port':8080}],'endpoints':[{'addresses':['10.42.0.9'],'nodeName':'n1'}]}"),
+               false);
+    for (int far = 0; far <= 1; far++) {
+        hosts_set_far(far);
+        put_service("", "");
+        visit(CLIENT, host_ip(NODE_A), 80);
+        assert_string_equal(seen, far ? "10.42.0.0" : host_ip(NODE_A));
+        put_service(KEEP, "");
+        for (enum host from = NODE_A; from <= A2; from++)
+            assert_int_equal(visit(from, host_ip(NODE_A), 80), B1);
+        visit(CLIENT, host_ip(NODE_A), 80);
+        assert_string_equal(seen, host_ip(CLIENT));
+    }
+    host_configure(NODE_B, mem_printf("route del unreachable %s", host_ip(CLIENT)));
+    visit(CLIENT, host_ip(NODE_B), 80);
+    assert_string_equal(seen, host_ip(CLIENT));
+    make_older("hosts");
+    visit(CLIENT, host_ip(NODE_A), 80);
+    assert_string_equal(seen, "10.42.0.0");
+    host_configure(B1, mem_strdup("addr del 10.42.0.9/32 dev eth0"));
+}
+
 /* B1 is linked to its node as Cilium and Calico do it: by an interface that has no address there. */
 static void names_with_another_plugin(void)
 {
@@ -670,6 +713,7 @@ static const struct CMUnitTest tests[] = {
     CASE(hosts_at_the_balancers_port),
     CASE(hosts_follow_the_client),
     CASE(connections_outlast_a_hosts_endpoint),
+    CASE(guests_see_clients_on_request),
     CASE(names_with_another_plugin),
     CASE(too_many_rules),
     CASE(source_ranges),
