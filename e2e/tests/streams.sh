@@ -1,6 +1,15 @@
 # exec with a terminal, logs that follow, attach, port-forward.
 k run box --image=katena.local/busybox:1 --restart=Never --command -- sh -c 'i=0; while true; do echo line $i; i=$((i+1)); sleep 0.2; done'
 k wait --for=condition=Ready pod/box --timeout=60s
+# Whoever reads slowly gets all, wherever the output's end waits meanwhile. The pause spans two of kubectl's pings.
+readers=()
+for websockets in true false; do
+    for size in 1000000 4000000 7000000 10000000; do
+        { KUBECTL_REMOTE_COMMAND_WEBSOCKETS=$websockets k exec box -- head -c $size /dev/zero || true; } |
+            { sleep 12 && wc -c; } >"slow.$websockets.$size" &
+        readers+=($!)
+    done
+done
 check_contains "$(script -qec "$KUBECTL -n $NS exec -it box -- sh -c 'tty; stty size'" /dev/null </dev/null)" "/dev/pts/"
 timeout 60 "$KUBECTL" -n "$NS" logs -f box | head -n 30 >follow.txt || true
 [ "$(grep -c '^line' follow.txt)" = 30 ] || fail "logs -f gave $(wc -l <follow.txt) lines"
@@ -46,6 +55,8 @@ forward=$!
 wait_for 10 curl -sf http://127.0.0.1:18080/
 check_contains "$(curl -s http://127.0.0.1:18080/)" "Hello from a pod"
 kill $forward
+wait "${readers[@]}"
+for file in slow.*; do check_equal "$file $(cat "$file")" "$file ${file##*.}"; done
 k delete pod box web --grace-period=1
 
 # What a short command writes is seen, although it may end before kubectl can attach to it.

@@ -126,7 +126,7 @@ static bool attach_step(struct stream__attachment *a)
     ends[CLIENT].wanted = ends[MAIN].out.len < STREAM_BACKLOG;
     ends[MAIN].wanted = room;
     ends[APART].wanted = room && a->stderr_wanted;
-    bool going = stream__step(ends, SIDES, -1) && read_side(a, CLIENT) && read_side(a, MAIN) &&
+    bool going = stream__step(ends, SIDES) && read_side(a, CLIENT) && read_side(a, MAIN) &&
                  (!a->stderr_wanted || read_side(a, APART));
     for (int side = MAIN; side < SIDES; side++)
         if (ends[side].eof)
@@ -142,7 +142,7 @@ static void *attach_main(void *arg)
     pthread_setname_np(pthread_self(), "http-attach");
     while (attach_step(a))
         ;
-    stream__linger(a->ends, SIDES);
+    stream__linger(&a->ends[CLIENT], NULL);
     shutdown(a->ends[CLIENT].fd, SHUT_RDWR);
     return NULL;
 }
@@ -176,7 +176,7 @@ static int open_apart(struct stream__attachment *a, struct err *err)
         for (enum spdy_event event; (event = spdy_next(spdy, &frame)) != SPDY_NONE;)
             if (event == SPDY_ACCEPTED && ++accepted == 2)
                 return 0;
-        if (!stream__step(end, 1, -1) || end->eof)
+        if (!stream__step(end, 1) || end->eof)
             return err_set(err, ERR_UNAVAILABLE, "the runtime does not attach to stderr");
         spdy_feed(spdy, end->in, end->got);
     }

@@ -62,11 +62,10 @@ static int left_ms(const struct stream_frames *frames)
     return !frames->put ? -1 : ms < 0 ? 0 : ms > INT32_MAX ? INT32_MAX : (int)ms;
 }
 
-void stream__send_log(const struct stream_request *request)
+void stream__send_log(const struct stream_request *request, struct websocket_reader *reader)
 {
     char *piece mem_auto = mem_alloc(PIECE);
     struct buf out buf_auto = BUF_INIT;
-    struct websocket_reader reader = {0};
     bool base64 = strstr(request->subprotocol, "base64") != NULL, going = true;
     const struct stream_frames *frames = &request->frames;
     if (!frames->put)
@@ -77,7 +76,7 @@ void stream__send_log(const struct stream_request *request)
         if (poll(fds, 2, left_ms(frames)) < 0 && errno != EINTR)
             break;
         if (fds[0].revents)
-            going = listen_to(request->client_fd, &reader, &out);
+            going = listen_to(request->client_fd, reader, &out);
         if (fds[1].revents && frames->put)
             going &= frames->put(frames->arg, &out);
         if (!fds[1].revents || frames->put)
@@ -90,5 +89,4 @@ void stream__send_log(const struct stream_request *request)
     }
     websocket_write_close(&out, WEBSOCKET_NORMAL);
     flush(request->client_fd, &out);
-    websocket_reader_free(&reader);
 }

@@ -1,7 +1,6 @@
 /* See stream.h: what to speak with the client, and the way to the runtime. */
 #include "stream/stream_internal.h"
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 
@@ -17,12 +16,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define HANG_UP_MS 3000
-/* What a side sent before it hung up is still passed on, as long as the other one takes some of it within
- * this time. */
+#define SILENCE_MS 7000 /* kubectl pings every five seconds */
+/* What a client sent before it hung up is still passed on, as long as the runtime takes some of it within
+ * this time. A client that is there has no such limit: it may be a pager that waits for a key. */
 #define STALL_MS 30000
-/* What still waits for the client when the runtime is done has so long to leave. */
-#define LINGER_MS 5000
 
 /* In the order of preference; each table ends with NULL. */
 static const char *const spdy_exec[] = {"v4.channel.k8s.io", "v3.channel.k8s.io", "v2.channel.k8s.io",
@@ -201,19 +198,14 @@ static struct pollfd prepare(struct stream__end *end)
     return (struct pollfd){.fd = events ? end->fd : -1, .events = (short)events};
 }
 
-bool stream__step(struct stream__end *ends, size_t count, int timeout_ms)
+bool stream__step(struct stream__end *ends, size_t count)
 {
     struct pollfd fds[STREAM_ENDS_MAX];
-    bool stalls = false;
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count; i++)
         fds[i] = prepare(&ends[i]);
-        stalls = stalls || (timeout_ms < 0 && ends[i].gone && !ends[i].eof);
-    }
-    int ready = poll(fds, count, stalls ? STALL_MS : timeout_ms);
-    if (ready < 0)
-        return errno == EINTR;
-    if (ready == 0 && stalls)
-        return false;
+    int ready = poll(fds, count, ends[0].gone ? STALL_MS : -1);
+    if (ready <= 0)
+        return ready < 0 && errno == EINTR;
     for (size_t i = 0; i < count; i++) {
         ends[i].gone = ends[i].gone || (fds[i].revents & (POLLRDHUP | POLLHUP | POLLERR));
         if (fds[i].revents & POLLOUT)
@@ -224,30 +216,40 @@ bool stream__step(struct stream__end *ends, size_t count, int timeout_ms)
     return true;
 }
 
-void stream__linger(struct stream__end *ends, size_t count)
+/* Of these bytes only a close frame matters, which the reader notes. */
+static void pass_over(struct websocket_reader *reader, const char *bytes, size_t len)
 {
-    size_t before;
-    for (size_t i = 0; i < count; i++) {
-        ends[i].wanted = false;
-        if (i > 0)
-            buf_clear(&ends[i].out);
-    }
-    while ((before = ends[0].out.len) > 0)
-        if (!stream__step(ends, count, LINGER_MS) || ends[0].out.len == before)
-            return;
+    enum websocket_opcode opcode;
+    const char *data;
+    int rc;
+    websocket_reader_feed(reader, bytes, len);
+    while ((rc = websocket_reader_next(reader, &opcode, &data, &len)) > 0)
+        ;
+    if (rc < 0) /* nothing of it can be read any more */
+        buf_clear(&reader->in);
 }
 
-/* A connection that is closed with unread bytes is reset, and a reset may overtake what was sent last. So
- * the client, which ends the connection when it has seen the end of the streams, hangs up first. */
-static void await_hang_up(int client_fd)
+void stream__linger(struct stream__end *client, struct websocket_reader *reader)
+{
+    client->wanted = true; /* it may read only when it has said all */
+    while (client->out.len > 0 && !client->deaf && stream__step(client, 1))
+        if (reader)
+            pass_over(reader, client->in, client->got);
+}
+
+/* Bytes that come to a closed connection reset it, and what was still on its way to the client is lost. So
+ * the client ends it, when it has seen the end of the streams; only one that says nothing is not waited for.
+ */
+static void await_end(const struct stream_request *request, struct websocket_reader *reader)
 {
     char bytes[4096];
-    int64_t until_us = clock_mono_us() + HANG_UP_MS * 1000;
-    for (;;) {
-        int64_t left_ms = (until_us - clock_mono_us()) / 1000;
-        struct pollfd in = {.fd = client_fd, .events = POLLIN};
-        if (left_ms <= 0 || poll(&in, 1, (int)left_ms) <= 0 || recv(client_fd, bytes, sizeof(bytes), 0) <= 0)
+    struct pollfd in = {.fd = request->client_fd, .events = POLLIN};
+    while (!reader->closed && poll(&in, 1, SILENCE_MS) > 0) {
+        ssize_t n = recv(in.fd, bytes, sizeof(bytes), 0);
+        if (n <= 0)
             return;
+        if (request->protocol == STREAM_WEBSOCKET)
+            pass_over(reader, bytes, (size_t)n);
     }
 }
 
@@ -262,15 +264,10 @@ static const char *upstream_protocol(const struct stream_request *request)
     return status ? "v4.channel.k8s.io" : "v3.channel.k8s.io";
 }
 
-void stream_serve(const struct stream_request *request)
+static void join(const struct stream_request *request, struct websocket_reader *reader)
 {
     struct err err;
     struct buf rest buf_auto = BUF_INIT;
-    if (request->use == STREAM_LOG) {
-        stream__send_log(request);
-        await_hang_up(request->client_fd);
-        return;
-    }
     struct stream__attachment *attachment = NULL;
     const char *protocol = upstream_protocol(request);
     int fd = request->stderr_url
@@ -283,10 +280,22 @@ void stream_serve(const struct stream_request *request)
     if (request->protocol == STREAM_SPDY)
         stream__relay(request, fd, &rest);
     else if (!strncmp(request->subprotocol, "SPDY", 4))
-        stream__tunnel(request, fd, &rest);
+        stream__tunnel(request, reader, fd, &rest);
     else
-        stream__translate(request, fd, &rest);
+        stream__translate(request, reader, fd, &rest);
     close(fd);
     stream__detach(attachment);
-    await_hang_up(request->client_fd);
+    await_end(request, reader);
+}
+
+void stream_serve(const struct stream_request *request)
+{
+    struct websocket_reader reader = {0};
+    if (request->use == STREAM_LOG) {
+        stream__send_log(request, &reader);
+        await_end(request, &reader);
+    } else {
+        join(request, &reader);
+    }
+    websocket_reader_free(&reader);
 }

@@ -32,7 +32,7 @@ struct stream_request {
     struct stream_frames frames; /* all zero: none */
     const int *ports;            /* to forward, for WebSocket clients that do not name them in SPDY */
     size_t port_count;
-    /* What was asked for, as the runtime was asked; WebSocket exec and attach only. */
+    /* What was asked for, as the runtime was asked; exec and attach only. */
     bool stdin_, stdout_, stderr_, tty;
     int client_fd;     /* plain bytes after the client's 101; not closed here */
     const void *early; /* bytes that came with the upgrade request */

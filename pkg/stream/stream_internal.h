@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "stream/stream.h"
+#include "stream/websocket.h"
 
 #include <stdbool.h>
 
@@ -41,23 +42,27 @@ void stream__end_free(struct stream__end *end);
 
 #define STREAM_ENDS_MAX 3
 
-/* Waits until one side can go on, sends what waits, and reads from each side that is wanted. False when a
- * side has hung up and what it sent before is not taken. timeout_ms -1: none. */
-bool stream__step(struct stream__end *ends, size_t count, int timeout_ms);
+/* Waits until one side can go on, sends what waits, and reads from each side that is wanted. False when
+ * the first side, the client's, has hung up and nothing moves any more. */
+bool stream__step(struct stream__end *ends, size_t count);
 
-/* Sends the first side, the client's, what is left for it, as long as it takes some. */
-void stream__linger(struct stream__end *ends, size_t count);
+/* Sends the client what is left for it, however long it takes to read that. reader: NULL without WebSocket.
+ */
+void stream__linger(struct stream__end *client, struct websocket_reader *reader);
 
 /* Bytes unchanged in both directions. */
 void stream__relay(const struct stream_request *request, int upstream_fd, const struct buf *rest);
 
-/* SPDY bytes carried in the binary messages of a WebSocket. */
-void stream__tunnel(const struct stream_request *request, int upstream_fd, const struct buf *rest);
+/* SPDY bytes carried in the binary messages of a WebSocket. Here and below, the client's frames are read with
+ * the caller's reader, who goes on with it. */
+void stream__tunnel(const struct stream_request *request, struct websocket_reader *reader, int upstream_fd,
+                    const struct buf *rest);
 
 /* Channels of a WebSocket joined with streams of SPDY. */
-void stream__translate(const struct stream_request *request, int upstream_fd, const struct buf *rest);
+void stream__translate(const struct stream_request *request, struct websocket_reader *reader, int upstream_fd,
+                       const struct buf *rest);
 
 /* A log in the messages of a WebSocket, until it ends. */
-void stream__send_log(const struct stream_request *request);
+void stream__send_log(const struct stream_request *request, struct websocket_reader *reader);
 
 #endif

@@ -36,7 +36,7 @@ struct channel {
 
 struct translation {
     struct stream__end ends[2];
-    struct websocket_reader reader;
+    struct websocket_reader *reader;
     struct spdy spdy;
     struct channel channels[CHANNELS_MAX];
     unsigned count;
@@ -119,7 +119,7 @@ static void read_client(struct translation *t)
     const char *data;
     size_t len;
     int rc;
-    while (t->going && (rc = websocket_reader_next(&t->reader, &opcode, &data, &len)) != 0) {
+    while (t->going && (rc = websocket_reader_next(t->reader, &opcode, &data, &len)) != 0) {
         if (rc < 0 || opcode == WEBSOCKET_CLOSE) {
             send_close(t, rc < 0 ? (unsigned)-rc : WEBSOCKET_NORMAL);
             t->going = false;
@@ -226,9 +226,9 @@ static void run(struct translation *t)
         buf_clear(&t->spdy.out);
         client->wanted = upstream->out.len < STREAM_BACKLOG;
         upstream->wanted = client->out.len < STREAM_BACKLOG;
-        if (!stream__step(t->ends, 2, -1))
+        if (!stream__step(t->ends, 2))
             break;
-        websocket_reader_feed(&t->reader, client->in, client->got);
+        websocket_reader_feed(t->reader, client->in, client->got);
         read_client(t);
         spdy_feed(&t->spdy, upstream->in, upstream->got);
         read_upstream(t);
@@ -238,12 +238,13 @@ static void run(struct translation *t)
     if (client->eof)
         return;
     send_close(t, WEBSOCKET_NORMAL);
-    stream__linger(t->ends, 2);
+    stream__linger(client, t->reader);
 }
 
-void stream__translate(const struct stream_request *request, int upstream_fd, const struct buf *rest)
+void stream__translate(const struct stream_request *request, struct websocket_reader *reader, int upstream_fd,
+                       const struct buf *rest)
 {
-    struct translation t = {.going = true};
+    struct translation t = {.reader = reader, .going = true};
     stream__end_init(&t.ends[CLIENT], request->client_fd);
     stream__end_init(&t.ends[UPSTREAM], upstream_fd);
     t.base64 = strstr(request->subprotocol, "base64") != NULL;
@@ -260,13 +261,12 @@ void stream__translate(const struct stream_request *request, int upstream_fd, co
                                         : CHANNEL_ERROR,
                      "", 0);
     }
-    websocket_reader_feed(&t.reader, request->early, request->early_len);
+    websocket_reader_feed(reader, request->early, request->early_len);
     read_client(&t);
     spdy_feed(&t.spdy, rest->data, rest->len);
     read_upstream(&t);
     run(&t);
     spdy_free(&t.spdy);
-    websocket_reader_free(&t.reader);
     for (int i = 0; i < 2; i++)
         stream__end_free(&t.ends[i]);
 }

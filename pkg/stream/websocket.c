@@ -103,6 +103,7 @@ int websocket_reader_next(struct websocket_reader *reader, enum websocket_opcode
         if (!control)
             reader->in_message = false;
         *opcode = control ? frame.opcode : reader->opcode;
+        reader->closed |= *opcode == WEBSOCKET_CLOSE;
         *data = buf_str(target);
         *len = target->len;
         return 1;

@@ -35,6 +35,7 @@ struct websocket_reader {
     enum websocket_opcode opcode;
     bool in_message;
     struct buf control; /* the payload of a control frame */
+    bool closed;        /* a close frame was taken */
 };
 
 void websocket_reader_free(struct websocket_reader *reader);
