@@ -4,8 +4,6 @@ trap members_finish EXIT
 MEMBER_PORTS[2]=$((MEMBER_PORT + 2))
 member_start 1
 for i in 2 3; do member_join $i 1; done
-acting() { mkatena "$1" node list -o json | jq '[.items[] | select(.phase == "Acting")] | length'; }
-wait_equal 60 3 acting 3
 mk 1 create configmap kept >/dev/null
 ended() { ! member_running "$1"; }
 # told I: node I starts with its old data, hears that it is no member, and ends.

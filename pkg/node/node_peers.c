@@ -1,7 +1,6 @@
 /* See node_peers.h. */
 #include "node/node_peers_internal.h"
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "consensus/message.h"
@@ -12,13 +11,9 @@
 #include <string.h>
 #include <time.h>
 
-#define NOT_MEMBER "it is no member of this cluster (any more)"
-#define AS_OF ", as of block " /* the newest irreversible one; the first release does not tell it */
 #define STILL_JOINING "this node is still joining and knows only some of the others"
 #define HINTS_MAX 8
 #define LONELY_LOOK_US 1000000
-#define LONELY_END_US 3000000
-#define DENIAL_LIFE_US 6000000 /* more than two attempts are apart */
 
 int node_removed_err(struct err *err, const char *data_dir)
 {
@@ -113,15 +108,6 @@ void node_peers_reload(struct node_peers *p)
     p->member_count = count;
 }
 
-/* target_lock is held. */
-static uint64_t final_height(struct node_peers *p)
-{
-    struct ledger_state state = {.final_height = 0};
-    if (p->ledger)
-        ledger_state(p->ledger, &state);
-    return state.final_height;
-}
-
 static bool on_allowed(void *arg, const uint8_t key[PEER_KEY_SIZE], const char **reason)
 {
     struct node_peers *p = arg;
@@ -136,57 +122,11 @@ static bool on_allowed(void *arg, const uint8_t key[PEER_KEY_SIZE], const char *
     }
     pthread_mutex_unlock(&p->members_lock);
     if (!allowed)
-        snprintf(p->reason, sizeof(p->reason), NOT_MEMBER AS_OF "%llu", (unsigned long long)final_height(p));
+        node_peers_word_denial(p);
     pthread_rwlock_unlock(&p->target_lock);
     if (!allowed)
         *reason = has_chain ? p->reason : STILL_JOINING;
     return allowed;
-}
-
-/* ---- who says that this node does not ---- */
-
-/* Of two nodes that do not know each other, the one whose chain is irreversible further up is right: a node
- * that was removed has not seen that. Of one that does not tell how far it is, it has to do that it is a
- * member here. */
-static bool is_right(struct node_peers *p, const uint8_t *key, const char *reason)
-{
-    unsigned long long height;
-    if (strncmp(reason, NOT_MEMBER, strlen(NOT_MEMBER)) != 0)
-        return false;
-    pthread_rwlock_rdlock(&p->target_lock);
-    pthread_mutex_lock(&p->members_lock);
-    bool right = node_peers_find(p, key) != NULL;
-    pthread_mutex_unlock(&p->members_lock);
-    if (sscanf(reason + strlen(NOT_MEMBER), AS_OF "%llu", &height) == 1)
-        right = height > final_height(p);
-    pthread_rwlock_unlock(&p->target_lock);
-    return right;
-}
-
-static void on_denied(void *arg, const uint8_t key[PEER_KEY_SIZE], const char *reason)
-{
-    struct node_peers *p = arg;
-    if (!is_right(p, key, reason))
-        return;
-    int64_t now_us = clock_mono_us();
-    pthread_mutex_lock(&p->wake_lock);
-    if (!p->denied_since_us || now_us - p->denied_us > DENIAL_LIFE_US)
-        p->denied_since_us = now_us;
-    p->denied_us = now_us;
-    pthread_mutex_unlock(&p->wake_lock);
-}
-
-enum node_denial node_peers_denial(struct node_peers *p)
-{
-    pthread_rwlock_rdlock(&p->target_lock);
-    bool connected = p->connected_count > 0;
-    pthread_rwlock_unlock(&p->target_lock);
-    pthread_mutex_lock(&p->wake_lock);
-    if (connected || clock_mono_us() - p->denied_us > DENIAL_LIFE_US)
-        p->denied_since_us = 0;
-    int64_t since_us = p->denied_since_us, last_us = p->denied_us;
-    pthread_mutex_unlock(&p->wake_lock);
-    return !since_us ? DENIAL_NONE : last_us - since_us < LONELY_END_US ? DENIAL_HEARD : DENIAL_LASTS;
 }
 
 /* ---- the peer manager's callbacks ---- */
@@ -581,7 +521,7 @@ static int start_peers(struct node_peers *p, struct err *err)
                       .up = on_up,
                       .down = on_down,
                       .frame = on_frame,
-                      .denied = on_denied,
+                      .denied = node_peers_on_denied,
                       .distance = on_distance},
     };
     memcpy(options.chain_id, o->record->chain_id, sizeof(options.chain_id));

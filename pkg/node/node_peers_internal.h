@@ -1,6 +1,6 @@
 /*
  * Inside node_peers: node_peers.c joins peers and ledger and keeps the list of members, node_catch_up.c waits
- * for what other nodes have.
+ * for what other nodes have, node_denial.c finds out that the node is no member any more.
  *
  * Locks: target_lock is held while a callback of the peer manager hands something on, and taken for writing
  * by attach and detach; members_lock guards the list of validators. A block callback, which may run under
@@ -61,6 +61,25 @@ void node_peers_reload(struct node_peers *p);
 
 /* Who of the members has this key; members_lock is held. NULL: nobody. */
 const struct registry_validator *node_peers_find(const struct node_peers *p, const uint8_t *key);
+
+/* Puts into p->reason why a node that is no member is refused; target_lock is held. */
+void node_peers_word_denial(struct node_peers *p);
+
+/* What this node's chain says, when another node refuses it. */
+struct node_standing {
+    uint64_t final_height;
+    bool knows_other; /* as a member */
+    bool admitted;    /* its own entry stands in an irreversible block */
+};
+
+/* Whether such a refusal is to be believed. Of two nodes that do not know each other, the one whose chain is
+ * irreversible further up is right: a node that was removed has not seen that. A member that is just as far
+ * has seen an irreversible admission, so it has removed the node since. Of one that does not tell how far it
+ * is, it has to do that it is a member. Pure. */
+bool node_denial_holds(const struct node_standing *standing, const char *reason);
+
+/* The peer manager's callback `denied`. */
+void node_peers_on_denied(void *arg, const uint8_t key[TX_KEY_SIZE], const char *reason);
 
 /* Whether this node is alone and hears from others that it is no member: just now, or for some seconds
  * already. */
