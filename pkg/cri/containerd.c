@@ -232,9 +232,9 @@ static void *supervise(void *arg)
 }
 
 /* Takes over a running containerd, unless its configuration is no longer the one wanted. */
-static int attach_or_spawn(struct containerd *c, bool config_changed, struct err *err)
+static int attach_or_spawn(struct containerd *c, pid_t ahead, bool config_changed, struct err *err)
 {
-    c->pid = containerd__running_pid(&c->paths);
+    c->pid = ahead ?: containerd__running_pid(&c->paths);
     if (c->pid && config_changed) {
         log_info("containerd", "restarting for a changed configuration; containers go on");
         containerd__end_process(c->pid, 10000);
@@ -248,6 +248,22 @@ static int attach_or_spawn(struct containerd *c, bool config_changed, struct err
     return rc ? rc : ensure_pause_image(&c->paths, err);
 }
 
+pid_t containerd_start_ahead(const struct containerd_options *options)
+{
+    struct containerd__paths paths;
+    struct err err; /* containerd_start meets it again, and tells */
+    pid_t pid = 0;
+    containerd__paths_init(&paths, options->data_dir);
+    if (!containerd__running_pid(&paths) && containerd__is_configured(&paths, options) &&
+        !(paths.run && containerd__make_dirs(paths.run, &err)) &&
+        !containerd__prepare_results(options->data_dir, &err)) {
+        containerd__prepare_state(&paths);
+        containerd__spawn(&paths, &pid, &err);
+    }
+    containerd__paths_free(&paths);
+    return pid > 0 ? pid : 0;
+}
+
 int containerd_start(struct containerd **out, const struct containerd_options *options, struct err *err)
 {
     struct containerd *c = mem_zalloc(sizeof(*c));
@@ -257,7 +273,7 @@ int containerd_start(struct containerd **out, const struct containerd_options *o
     if (rc == 0)
         rc = containerd__prepare_results(options->data_dir, err);
     if (rc == 0)
-        rc = attach_or_spawn(c, changed, err);
+        rc = attach_or_spawn(c, options->ahead, changed, err);
     c->stop_fd = rc == 0 ? eventfd(0, EFD_CLOEXEC) : -1;
     if (rc == 0 && (c->stop_fd < 0 || pthread_create(&c->thread, NULL, supervise, c) != 0))
         rc = err_set(err, ERR_INTERNAL, "cannot supervise containerd");

@@ -12,6 +12,7 @@
 #include "base/err.h"
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 /* The image of sandbox containers, made by the node itself. */
 #define CONTAINERD_PAUSE_IMAGE "katena.local/pause:1"
@@ -28,7 +29,13 @@ struct containerd_options {
      * NULL: containerd calls runc itself. */
     const char *seal_key_file;
     bool selinux; /* containers get labels */
+    pid_t ahead;  /* of containerd_start_ahead */
 };
+
+/* After a boot, lets containerd read its state while the node looks for the others: starts it if its
+ * configuration is still right, and does not wait. pod_cidr may be "", for not known yet. Returns the process
+ * for containerd_start; 0 if it runs already, or is left to that. */
+pid_t containerd_start_ahead(const struct containerd_options *options);
 
 /* Starts containerd, or attaches to the one that a former process of this node left running, and returns
  * when it answers and the sandbox image is there. It is started again whenever it dies. */

@@ -247,6 +247,17 @@ static void remove_old_network(const struct containerd__paths *paths,
     containerd__remove_tree(addresses);
 }
 
+bool containerd__is_configured(const struct containerd__paths *paths,
+                               const struct containerd_options *options)
+{
+    struct buf config buf_auto = BUF_INIT;
+    char *old mem_auto = containerd__read_file(paths->config);
+    if (!old)
+        return false;
+    config_text(&config, paths, options);
+    return strcmp(old, config.data) == 0;
+}
+
 int containerd__write_config(const struct containerd__paths *paths, const struct containerd_options *options,
                              bool *changed, struct err *err)
 {

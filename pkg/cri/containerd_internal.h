@@ -33,6 +33,10 @@ void containerd__paths_free(struct containerd__paths *paths);
 int containerd__write_config(const struct containerd__paths *paths, const struct containerd_options *options,
                              bool *changed, struct err *err);
 
+/* Whether config.toml is what that would write. */
+bool containerd__is_configured(const struct containerd__paths *paths,
+                               const struct containerd_options *options);
+
 /* The process that was started with this node's configuration and still runs; 0: none. */
 pid_t containerd__running_pid(const struct containerd__paths *paths);
 

@@ -157,6 +157,31 @@ static const char *own_network(const struct node *node)
     return node->options.disabled & NODE_NETWORK ? NULL : node->pod_cidr;
 }
 
+static char *seal_key_path(const struct node *node)
+{
+    return mem_printf("%s/pki/seal.key", node->data_dir);
+}
+
+static struct containerd_options containerd_wanted(const struct node *node, const char *bridge,
+                                                   const char *seal_key_file)
+{
+    return (struct containerd_options){.data_dir = node->data_dir,
+                                       .pod_cidr = own_network(node),
+                                       .bridge = bridge,
+                                       .seal_key_file = seal_key_file,
+                                       .selinux = node->options.selinux,
+                                       .ahead = node->containerd_ahead};
+}
+
+void node_start_runtime_ahead(struct node *node)
+{
+    if (node->options.control_plane_only || node->options.container_runtime_endpoint)
+        return;
+    char *seal_key_file mem_auto = seal_key_path(node);
+    const struct containerd_options options = containerd_wanted(node, NULL, seal_key_file);
+    node->containerd_ahead = containerd_start_ahead(&options);
+}
+
 static int start_own_containerd(struct node *node, struct err *err)
 {
     char bridge[16];
@@ -168,12 +193,8 @@ static int start_own_containerd(struct node *node, struct err *err)
             "the pods' network %s is taken: interface %s has an address in it. Choose another with "
             "--cluster-cidr, or remove the interface",
             node->pod_cidr, interface);
-    char *seal_key_file mem_auto = mem_printf("%s/pki/seal.key", node->data_dir);
-    struct containerd_options options = {.data_dir = node->data_dir,
-                                         .pod_cidr = own_network(node),
-                                         .bridge = bridge,
-                                         .seal_key_file = seal_key_file,
-                                         .selinux = node->options.selinux};
+    char *seal_key_file mem_auto = seal_key_path(node);
+    const struct containerd_options options = containerd_wanted(node, bridge, seal_key_file);
     return containerd_start(&node->containerd, &options, err);
 }
 

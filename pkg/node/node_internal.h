@@ -49,6 +49,7 @@ struct node {
     struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client, *storage_client;
     struct client *move_client;
     struct client *dns_client, *ingress_client, *manifests_client, *helm_client;
+    pid_t containerd_ahead; /* while it is not supervised yet */
     struct containerd *containerd;
     struct kubelet *kubelet;
     struct api_kubelet_ops kubelet_ops; /* those that the API may use */
@@ -76,6 +77,9 @@ struct node {
  * ledger, fetches what it lacks, connects to the others (node_network.c). */
 int node_join_network(struct node *node, struct err *err);
 void node_leave_network(struct node *node);
+
+/* As soon as the data directory is this process' alone (node.c). */
+void node_start_runtime_ahead(struct node *node);
 
 /* After the control loops, and before them (node_components.c). */
 void node_start_components(struct node *node);

@@ -390,7 +390,10 @@ int node_join_network(struct node *node, struct err *err)
     fresh |= node->peers != NULL;
     if (!rc)
         rc = remember(node, err);
-    return rc ? rc : connect_chain(node, fresh, err);
+    if (rc)
+        return rc;
+    node_start_runtime_ahead(node);
+    return connect_chain(node, fresh, err);
 }
 
 void node_leave_network(struct node *node)
