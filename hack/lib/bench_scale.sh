@@ -89,25 +89,33 @@ bare_pods() {
     in_machine "$BUILD/test/cri_bench" "$socket" "$work/logs" katena.local/busybox:1 "$@"
 }
 
+# reboot_round SIDE COMMAND...: the command prints when the first pod ran, and when all did.
+reboot_round() {
+    local side=$1 first all
+    shift
+    sleep 1 # the runtime has written down what it runs
+    machine_off
+    machine_on
+    read -r first all < <(at_rest "$@")
+    echo "$first" >>"$work/first.$side"
+    echo "$all" >>"$work/all.$side"
+}
+
+bare_boot() {
+    in_machine mount --bind "$work/bare" "$data"
+    in_machine mount -t tmpfs none "$data/containerd/state"
+    in_machine setsid --fork containerd --config "$data/containerd/config.toml" >>"$work/containerd.log" 2>&1
+    bare_pods "$SCALE_PODS" again
+}
+
+# The floor has a copy of the data, so that both can take turns.
 scale_reboots() {
-    local first all
     at_machine "$scale_programs/pods.py" keep "$SCALE_PODS"
+    at_rest machine_off
+    cp -a "$data" "$work/bare"
     for _ in $(seq "$SCALE_ROUNDS"); do
-        machine_off
-        machine_on
-        read -r first all < <(in_machine "$scale_programs/pods.py" boot "$SCALE_PODS" "$work/katena.log" "${node_command[@]}")
-        echo "$first" >>"$work/first.ours"
-        echo "$all" >>"$work/all.ours"
-        sleep 1 # the runtime has written down what it runs
-    done
-    for _ in $(seq "$SCALE_ROUNDS"); do
-        machine_off
-        machine_on
-        in_machine mount -t tmpfs none "$data/containerd/state"
-        in_machine setsid --fork containerd --config "$data/containerd/config.toml" >>"$work/containerd.log" 2>&1
-        read -r first all < <(bare_pods "$SCALE_PODS" again)
-        echo "$first" >>"$work/first.bare"
-        echo "$all" >>"$work/all.bare"
+        reboot_round ours in_machine "$scale_programs/pods.py" boot "$SCALE_PODS" "$work/katena.log" "${node_command[@]}"
+        reboot_round bare bare_boot
     done
     medians "after a power cut, no network: the first" first.ours first.bare
     medians "  all $SCALE_PODS" all.ours all.bare
