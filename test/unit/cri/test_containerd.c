@@ -245,6 +245,26 @@ static void test_attach_and_respawn(void **state)
     pod_remove(&pod);
 }
 
+/* Never a second one, and none by a configuration that is outdated. */
+static void test_start_ahead(void **state)
+{
+    (void)state;
+    struct containerd_options options = {.data_dir = fixture.dir, .pod_cidr = "", .bridge = "kattest1"};
+    assert_int_equal(containerd_start_ahead(&options), 0);
+    containerd_release(fixture.containerd);
+    fixture.containerd = NULL;
+    OK(containerd_stop_all(fixture.dir, err));
+    assert_int_equal(containerd_start_ahead(&(struct containerd_options){.data_dir = fixture.dir}), 0);
+    options.ahead = containerd_start_ahead(&options);
+    assert_true(options.ahead > 0);
+    options.pod_cidr = "10.199.1.0/24";
+    OK(containerd_start(&fixture.containerd, &options, err));
+    assert_int_equal(fixture_pid(), options.ahead);
+    struct pod pod;
+    pod_run(&pod, (char[]){"after"});
+    pod_remove(&pod);
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -268,7 +288,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_version_and_latency), cmocka_unit_test(test_errors),
         cmocka_unit_test(test_pod_and_exit_events), cmocka_unit_test(test_an_abort_lets_commands_start),
-        cmocka_unit_test(test_attach_and_respawn),
+        cmocka_unit_test(test_attach_and_respawn),  cmocka_unit_test(test_start_ahead),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
