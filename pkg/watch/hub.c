@@ -91,8 +91,11 @@ static size_t collect_waking(struct api_hub *hub, bool due, bool all)
 {
     size_t count = 0;
     for (struct hub_channel *channel = hub->channels; channel; channel = channel->next) {
-        bool touched = channel->touched;
+        bool reached = channel->awaited_rv && channel->awaited_rv <= hub->head_rv;
+        bool touched = channel->touched || reached;
         channel->touched = false;
+        if (reached)
+            channel->awaited_rv = 0; /* who is still ahead says so again */
         if (!touched && !due)
             continue;
         for (struct api_watch *watch = channel->watches; watch; watch = watch->next) {
@@ -205,6 +208,7 @@ uint64_t hub_attach(struct api_hub *hub, struct api_watch *watch)
         channel->complete_since = channel->old_since = head;
     if (watch->selects && !channel->selecting++)
         channel->old_since = head;
+    watch->entry = (struct hub_position){branch, hub->switch_rv};
     watch->next = channel->watches;
     if (watch->next)
         watch->next->previous = watch;

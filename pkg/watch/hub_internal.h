@@ -14,7 +14,8 @@
  * A position is a branch (ledger_branch) and a resourceVersion on it. When the chain was exchanged for
  * another branch, the changes that lead from the one state to the other stand in the window between the two
  * branches: at (the new branch - 1, their place). So a watch that follows the window comes over without
- * reading the chain, and one that reads the chain begins behind them, at switch_rv or later. Between the
+ * reading the chain, and one that reads the chain begins behind them, at switch_rv or later: that is its
+ * entry, and until it is there the window is of no use to it, however many switches follow. Between the
  * switch and the ledger's telling of it nobody reads the chain: it is not yet the one that the window is of.
  *
  * Locks: hub->lock guards channels, windows and the list of watches. A watch's own state belongs to the
@@ -86,7 +87,8 @@ struct hub_channel {
     struct hub_position thinned; /* of the last event that was left out since there were no others */
     struct hub_event **window;   /* ring */
     size_t cap, first, count;
-    bool touched; /* by the block that is being published */
+    uint64_t awaited_rv; /* the least position of the watches that wait for the head; 0: none does */
+    bool touched;        /* by the block that is being published */
 };
 
 struct api_hub {
@@ -134,6 +136,7 @@ struct api_watch {
     bool ordered;      /* the client goes by the versions that it is given, so they must increase */
     uint64_t given_rv; /* the greatest of them */
     struct hub_position position; /* every change up to here is delivered or none of ours */
+    struct hub_position entry;    /* from here on the window leads on */
     bool untold;             /* position is of a branch that the hub had not been told of when it began */
     bool ahead;              /* position is a client's, and beyond the head: still to be looked at */
     bool abandoned;          /* position is of a branch that this node left */

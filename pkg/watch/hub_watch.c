@@ -226,33 +226,58 @@ static bool next_past(struct api_watch *watch, struct api_watch_event *out)
 
 enum live_result { LIVE_EVENT, LIVE_BEHIND, LIVE_BOOKMARK, LIVE_NOTHING, LIVE_AHEAD, LIVE_LOST };
 
+/* From where on the window has all that a watch needs; the lock is held. */
+static struct hub_position window_since(const struct api_watch *watch)
+{
+    const struct hub_channel *channel = watch->channel;
+    struct hub_position since = watch->selects ? channel->old_since : channel->complete_since;
+    if (!watch->tied && hub_before(since, channel->thinned))
+        since = channel->thinned;
+    return hub_before(since, watch->entry) ? watch->entry : since;
+}
+
+/* It is woken when the head is there, whatever kinds the blocks are about; the lock is held. */
+static enum live_result await_head(struct api_watch *watch)
+{
+    struct hub_channel *channel = watch->channel;
+    if (watch->position.rv <= watch->hub->head_rv)
+        return LIVE_AHEAD;
+    if (!channel->awaited_rv || watch->position.rv < channel->awaited_rv)
+        channel->awaited_rv = watch->position.rv;
+    return LIVE_NOTHING;
+}
+
 /* What the watch's position is to the hub; the lock is held. LIVE_EVENT: the window has what follows. */
 static enum live_result compare_with_hub(struct api_watch *watch, struct hub_position *until)
 {
     const struct api_hub *hub = watch->hub;
-    struct hub_position since = watch->selects ? watch->channel->old_since : watch->channel->complete_since;
-    if (!watch->tied && hub_before(since, watch->channel->thinned))
-        since = watch->channel->thinned;
+    struct hub_position entry = {hub->branch, hub->switch_rv};
     bool here = watch->position.branch == hub->branch;
-    if (watch->abandoned || (watch->untold && watch->position.branch < hub->branch))
+    bool held = ledger_branch(hub->server->ledger) != hub->branch;
+    if (watch->abandoned)
         return LIVE_LOST;
-    if (watch->untold && !here)
+    if (watch->untold && watch->position.branch > hub->branch)
         return LIVE_NOTHING; /* until the hub is told */
-    watch->untold = false;
+    if (watch->untold) {
+        /* Its position may be of blocks that were just being undone. Reading the chain would show that. */
+        watch->untold = false;
+        watch->entry = entry;
+        if (hub_before(entry, watch->position))
+            return LIVE_AHEAD;
+    }
     if (watch->ahead && !here)
         return LIVE_LOST; /* whatever it is that the client knows, it may be abandoned */
-    bool held = ledger_branch(hub->server->ledger) != hub->branch;
     if (watch->ahead)
-        return held || watch->position.rv > hub->head_rv ? LIVE_NOTHING : LIVE_AHEAD;
-    if (!hub_before(watch->position, since) && !(here && watch->position.rv < hub->switch_rv))
+        return held ? LIVE_NOTHING : await_head(watch);
+    struct hub_position since = window_since(watch);
+    if (!hub_before(watch->position, since))
         return LIVE_EVENT;
     if (watch->position.branch % 2)
         return LIVE_LOST; /* between two states: no position of the chain */
     if (held)
         return LIVE_NOTHING;
-    *until = (struct hub_position){hub->branch, hub->switch_rv};
-    if (since.branch == hub->branch && since.rv > until->rv)
-        until->rv = since.rv;
+    watch->entry = entry;
+    *until = hub_before(since, entry) ? entry : since;
     return LIVE_BEHIND;
 }
 
@@ -332,6 +357,8 @@ static bool next_change(struct api_watch *watch, struct api_watch_event *out)
             return true;
         case LIVE_AHEAD:
             check_position(watch);
+            /* What another branch says of it does not count. */
+            watch->ahead |= ledger_branch(watch->hub->server->ledger) != watch->position.branch;
             break;
         case LIVE_LOST:
             return give_lost(watch, out);

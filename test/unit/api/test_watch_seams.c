@@ -1,0 +1,272 @@
+/*
+ * Lists and watches that begin at chosen moments of chain switches. Node 0 is cut off and loses; the test
+ * says when a switch is told. A client comes to the state that is there, or hears that it has to list anew.
+ */
+#include "api_fixture.h"
+#include "ledger_cluster.h"
+
+#include "watch/hub_internal.h"
+
+#define NODES 3
+
+struct test {
+    struct cluster *cluster;
+    struct api_fixture api[NODES];
+    struct api_fixture *loser, *winner;
+    uint64_t branch; /* of the loser, when it was cut off */
+    unsigned writes;
+    struct api_watch *undoing; /* begun while the loser undid a block */
+};
+
+/* ---- the cluster ---- */
+
+static bool is_told(struct api_fixture *f)
+{
+    struct api_hub *hub = f->server->hub;
+    pthread_mutex_lock(&hub->lock);
+    bool told = hub->branch == ledger_branch(f->ledger);
+    pthread_mutex_unlock(&hub->lock);
+    return told;
+}
+
+/* All have one final head, and nothing is left to be brought back. */
+static bool settled(struct cluster *cluster, void *arg)
+{
+    if (!cluster_agrees(cluster, arg))
+        return false;
+    for (size_t i = 0; i < NODES; i++) {
+        struct ledger_state state;
+        ledger_state(cluster->nodes[i].ledger, &state);
+        if (state.orphans || state.pending || state.final_height != state.head_height)
+            return false;
+    }
+    return cluster_agrees(cluster, arg);
+}
+
+static bool quiet(struct cluster *cluster, void *arg)
+{
+    struct test *t = arg;
+    return settled(cluster, NULL) && is_told(&t->api[0]) && is_told(&t->api[1]) && is_told(&t->api[2]);
+}
+
+static int set_up(void **state)
+{
+    struct test *t = *state = mem_zalloc(sizeof(*t));
+    t->cluster = cluster_new_bare(NODES);
+    for (size_t i = 0; i < NODES; i++) {
+        t->api[i].ledger = t->cluster->nodes[i].ledger;
+        snprintf(t->api[i].dir, sizeof(t->api[i].dir), "%s", t->cluster->nodes[i].dir.path);
+        api_fixture_serve(&t->api[i]);
+    }
+    t->loser = &t->api[0];
+    t->winner = &t->api[1];
+    return !cluster_wait(quiet, t->cluster, t);
+}
+
+static int tear_down(void **state)
+{
+    struct test *t = *state;
+    for (size_t i = 0; i < NODES; i++)
+        api_fixture_end(&t->api[i]);
+    cluster_free(t->cluster);
+    free(t);
+    return 0;
+}
+
+static void make(struct api_fixture *f, const char *resource, const char *name)
+{
+    mem_auto char *body = mem_printf("{\"metadata\":{\"name\":\"%s\"}}", name);
+    api_do(f, 201, API_CREATE, resource, "default", "", body);
+}
+
+/* A block that no watch of these tests hears of. */
+static void write_elsewhere(struct test *t, struct api_fixture *f)
+{
+    mem_auto char *name = mem_printf("other-%u", t->writes++);
+    make(f, "secrets", name);
+}
+
+static void cut(struct test *t)
+{
+    assert_true(cluster_wait(settled, t->cluster, NULL));
+    t->branch = ledger_branch(t->loser->ledger);
+    cluster_link_all(t->cluster, 0, false);
+}
+
+static bool has_won(struct cluster *cluster, void *arg)
+{
+    struct ledger_state state;
+    (void)arg;
+    ledger_state(cluster->nodes[1].ledger, &state);
+    return state.final_height == state.head_height;
+}
+
+/* Both sides have written. The switch is not told before `tell`. */
+static void heal(struct test *t)
+{
+    assert_true(cluster_wait(has_won, t->cluster, NULL));
+    atomic_store(&t->loser->ledger->versions_later, true);
+    cluster_link_all(t->cluster, 0, true);
+    assert_true(cluster_wait(settled, t->cluster, NULL));
+    assert_true(ledger_branch(t->loser->ledger) > t->branch);
+    assert_false(is_told(t->loser));
+}
+
+static void tell(struct test *t)
+{
+    ledger_keep_versions(t->loser->ledger, atomic_load(&t->loser->ledger->keeps_versions));
+    assert_true(cluster_wait(quiet, t->cluster, t));
+}
+
+static void fork_and_heal(struct test *t)
+{
+    cut(t);
+    write_elsewhere(t, t->loser);
+    write_elsewhere(t, t->winner);
+    heal(t);
+}
+
+/* ---- a client of ConfigMaps ---- */
+
+static char *list(struct api_fixture *f, size_t count)
+{
+    json_auto_t *answer = api_ok(f, 200, API_LIST, "configmaps", "default", "", NULL);
+    assert_int_equal(json_array_size(json_object_get(answer, "items")), count);
+    return mem_strdup(json_str(answer, "metadata", "resourceVersion"));
+}
+
+/* version NULL: with the present state first. */
+static struct api_watch *watch(struct api_fixture *f, const char *version)
+{
+    f->extra.resource_version = version;
+    struct api_response *response = api_ask(f, API_WATCH, "configmaps", "default", "", NULL);
+    assert_int_equal(response->status, 200);
+    struct api_watch *opened = response->watch;
+    response->watch = NULL;
+    api_response_free(response);
+    return opened;
+}
+
+/* All events that are there, as "ADDED a, ERROR 410, ". */
+static void expect(struct api_watch *w, const char *events)
+{
+    buf_auto struct buf seen = BUF_INIT;
+    struct api_watch_event event;
+    while (api_watch_next(w, &event)) {
+        json_auto_t *object = json_loadb(event.json, event.json_len, 0, NULL);
+        if (!strcmp(event.type, "ERROR"))
+            buf_printf(&seen, "ERROR %d, ", (int)json_int_or(0, object, "code"));
+        else if (strcmp(event.type, "BOOKMARK") != 0)
+            buf_printf(&seen, "%s %s, ", event.type, json_str(object, "metadata", "name"));
+    }
+    assert_string_equal(buf_str(&seen), events);
+}
+
+/* ---- what the chain has to give, while the next switch comes ---- */
+
+static void test_a_switch_before_the_watch_and_one_before_it_reads(void **state)
+{
+    struct test *t = *state;
+    struct api_watch *earlier = watch(t->loser, NULL); /* so the window has all of both switches */
+    mem_auto char *version = list(t->loser, 0);
+    cut(t);
+    write_elsewhere(t, t->loser);
+    make(t->winner, "configmaps", "a");
+    heal(t);
+    tell(t);
+    struct api_watch *late = watch(t->loser, version);
+    fork_and_heal(t);
+    expect(late, "");
+    tell(t);
+    expect(late, "ADDED a, ");
+    expect(earlier, "ADDED a, ");
+    api_watch_close(late);
+    api_watch_close(earlier);
+}
+
+static void test_a_watch_that_begins_in_a_switch_which_another_follows(void **state)
+{
+    struct test *t = *state;
+    fork_and_heal(t);
+    struct api_watch *reading = watch(t->loser, NULL), *resting = watch(t->loser, NULL);
+    expect(reading, "");
+    expect(resting, "");
+    make(t->winner, "configmaps", "a");
+    assert_true(cluster_wait(settled, t->cluster, NULL));
+    tell(t);
+    fork_and_heal(t);
+    expect(reading, "");
+    tell(t);
+    expect(reading, "ADDED a, ");
+    expect(resting, "ADDED a, ");
+    api_watch_close(reading);
+    api_watch_close(resting);
+}
+
+/* ---- positions that turn out to be of another branch ---- */
+
+static void count_wake(void *arg)
+{
+    ++*(atomic_int *)arg;
+}
+
+static bool is_woken(struct cluster *cluster, void *arg)
+{
+    (void)cluster;
+    return *(atomic_int *)arg > 0;
+}
+
+static void test_a_watch_that_is_ahead_wakes_when_the_head_is_there(void **state)
+{
+    struct test *t = *state;
+    atomic_int wakes = 0;
+    cut(t);
+    make(t->winner, "configmaps", "a");
+    write_elsewhere(t, t->loser);
+    mem_auto char *version = list(t->loser, 0);
+    struct api_watch *w = watch(t->winner, version);
+    api_watch_on_ready(w, count_wake, &wakes);
+    expect(w, "");
+    write_elsewhere(t, t->winner);
+    assert_true(cluster_wait(is_woken, t->cluster, &wakes));
+    expect(w, "ERROR 410, ");
+    api_watch_close(w);
+}
+
+static void watch_when_undone(void *arg, const struct state_change *change)
+{
+    struct test *t = arg;
+    if (!t->undoing) {
+        t->loser->extra.in_process = true;
+        t->undoing = watch(t->loser, NULL);
+    }
+    ledger_mark_undone(t->loser->ledger, change);
+}
+
+/* The switch has begun, and the store still shows the branch that is left, whose head is the later one. */
+static void test_a_watch_that_begins_while_blocks_are_undone(void **state)
+{
+    struct test *t = *state;
+    make(t->loser, "secrets", "twice");
+    cut(t);
+    ledger_keep_versions(t->loser->ledger, false);
+    make(t->winner, "configmaps", "a");
+    api_do(t->winner, 200, API_DELETE, "secrets", "default", "twice", NULL);
+    api_do(t->loser, 200, API_DELETE, "secrets", "default", "twice", NULL);
+    blockstore_on_undone(t->loser->ledger->store, watch_when_undone, t);
+    heal(t);
+    tell(t);
+    expect(t->undoing, "ERROR 410, ");
+    api_watch_close(t->undoing);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+static const struct CMUnitTest tests[] = {
+    TEST(test_a_switch_before_the_watch_and_one_before_it_reads),
+    TEST(test_a_watch_that_begins_in_a_switch_which_another_follows),
+    TEST(test_a_watch_that_is_ahead_wakes_when_the_head_is_there),
+    TEST(test_a_watch_that_begins_while_blocks_are_undone),
+};
+
+UNIT_MAIN(tests)
