@@ -159,6 +159,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     }
     hub->head_rv = head_rv;
     if (switched) {
+        hub_listed_compare(hub, changes, count);
         hub->branch = branch;
         hub->switch_rv = head_rv;
     }
@@ -266,6 +267,7 @@ void hub_stop(struct api_server *server)
         detach(hub, hub->channels, hub->channels->watches);
     pthread_mutex_destroy(&hub->lock);
     pthread_cond_destroy(&hub->woken);
+    buf_free(&hub->listed);
     free(hub->waking);
     free(hub);
     server->hub = NULL;

@@ -100,6 +100,8 @@ struct api_hub {
     uint64_t head_rv;   /* on it */
     uint64_t switch_rv; /* of the head when it was told: what is older is not in a window of this branch */
     size_t window_bytes, window_events; /* over all channels */
+    struct buf listed;     /* versions that lists have shown in the switch under way (hub_listed.c) */
+    uint64_t listed_stale; /* the newest switch (odd) that told nothing of one of them; 0: none */
     int64_t bookmarked_us, trimmed_us;
     struct api_watch **waking; /* of the round under way */
     size_t waking_cap;
@@ -137,9 +139,10 @@ struct api_watch {
     uint64_t given_rv; /* the greatest of them */
     struct hub_position position; /* every change up to here is delivered or none of ours */
     struct hub_position entry;    /* from here on the window leads on */
-    bool untold;             /* position is of a branch that the hub had not been told of when it began */
-    bool ahead;              /* position is a client's, and beyond the head: still to be looked at */
-    bool abandoned;          /* position is of a branch that this node left */
+    bool untold;    /* position is of a branch that the hub had not been told of when it began */
+    bool ahead;     /* position is a client's, and beyond the head: still to be looked at */
+    bool listed;    /* position may be that of a list which was read during the switch that follows it */
+    bool abandoned; /* position is of a branch that this node left */
     struct hub_event **past; /* from the chain, in order; references */
     size_t past_count, past_at, past_cap;
     struct hub_position past_reached; /* the position after the last of them */
@@ -168,6 +171,12 @@ void hub_window_clear(struct api_hub *hub, struct hub_channel *channel);
 void hub_window_trim(struct api_hub *hub, int64_t now_us);
 /* The first event after position; NULL when there is none. Borrowed. */
 struct hub_event *hub_window_after(const struct hub_channel *channel, struct hub_position position);
+
+/* hub_listed.c. A list at told_rv, the position before a switch, gives an object of version rv, which is
+ * newer than the fork. Takes the lock. */
+void hub_listed_note(struct api_hub *hub, uint64_t told_rv, uint64_t rv);
+/* With the changes of that switch, before the hub goes over to the new branch; the lock is held. */
+void hub_listed_compare(struct api_hub *hub, const struct state_change *changes, size_t count);
 
 /* api_watch_next for what is stored, and (hub_custom.c) for a client's watch of custom objects. That takes
  * over a field selector that is about more than metadata. */

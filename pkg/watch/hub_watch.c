@@ -254,8 +254,9 @@ static enum live_result compare_with_hub(struct api_watch *watch, struct hub_pos
     struct hub_position entry = {hub->branch, hub->switch_rv};
     bool here = watch->position.branch == hub->branch;
     bool held = ledger_branch(hub->server->ledger) != hub->branch;
-    if (watch->abandoned)
+    if (watch->abandoned || (watch->listed && watch->position.branch < hub->listed_stale))
         return LIVE_LOST;
+    watch->listed &= here;
     if (watch->untold && watch->position.branch > hub->branch)
         return LIVE_NOTHING; /* until the hub is told */
     if (watch->untold) {
@@ -574,6 +575,7 @@ static bool begins_at_told(struct api_watch *watch, uint64_t told)
     pthread_mutex_unlock(&hub->lock);
     if (same)
         watch->position.branch = told;
+    watch->listed = same;
     return same;
 }
 

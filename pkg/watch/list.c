@@ -10,6 +10,7 @@
 #include "call/custom.h"
 #include "call/renewed.h"
 #include "call/rv.h"
+#include "watch/hub_internal.h"
 #include "watch/list_count.h"
 #include "watch/list_index.h"
 #include "watch/list_past.h"
@@ -59,6 +60,7 @@ struct api_list {
     struct buf start;
     uint64_t rv;       /* of the chain, … */
     uint64_t shown_rv; /* … and with the renewals that follow there */
+    uint64_t fork_rv;  /* of the switch that was held when it began; 0: none was */
     int64_t limit, returned;
     int64_t snapshot_us; /* when the snapshot was begun */
     int64_t hold_us;
@@ -359,6 +361,9 @@ static bool snapshot_next(struct api_list *list, struct buf *out)
     }
     if (!find_next(list, &item, out))
         return end(list);
+    uint64_t rv = item.from_past ? list->past.entries[item.past_index].rv : list->ahead.rv;
+    if (list->fork_rv && rv > list->fork_rv)
+        hub_listed_note(list->server->hub, list->rv, rv);
     buf_clear(&list->last);
     key_encode(&list->last, &item.key);
     if (list->tied_only) {
@@ -757,6 +762,7 @@ int list_open(struct api_call *call, struct api_list **out)
     if (told_rv) {
         list->past = told;
         list->rv = told_rv;
+        list->fork_rv = told.fork_rv;
         list->shown_rv = renewed_gap(call->server, list->kind, told_rv).last;
     }
     if (!rc && list->rv < least)

@@ -95,7 +95,7 @@ static void on_told(void *arg, const void *bytes, size_t len, const struct state
 {
     struct telling *t = arg;
     struct resource_key key;
-    struct list_past_entry entry = {.present = seen != NULL};
+    struct list_past_entry entry = {.present = seen != NULL, .rv = seen ? seen->rv : 0};
     if (!key_decode(&key, bytes, len) || shows_now(t, &key, seen) ||
         (seen && object_open(t->server, seen, &entry.text, NULL))) {
         buf_free(&entry.text);
@@ -115,6 +115,7 @@ static uint64_t read_told(struct api_call *call, const struct resource_key *key,
     bool held = ledger_told(call->server->ledger, prefix.data, prefix.len, &t.told, on_told, &t);
     if (out->count > 1)
         qsort(out->entries, out->count, sizeof(*out->entries), compare_entries);
+    out->fork_rv = t.told.fork_rv;
     return held ? t.told.rv : 0;
 }
 

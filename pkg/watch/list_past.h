@@ -11,6 +11,7 @@ struct list_past_entry {
     struct buf key;  /* key bytes */
     bool present;    /* false: it did not exist then */
     struct buf text; /* as it stood, when present */
+    uint64_t rv;     /* of that; only call_told tells it */
 };
 
 /* The order of lists. */
@@ -19,6 +20,7 @@ int key_bytes_compare(const struct buf *a, const struct buf *b);
 struct list_past {
     struct list_past_entry *entries; /* sorted by key bytes */
     size_t count;
+    uint64_t fork_rv; /* of call_told: up to here both branches are one */
 };
 
 /* Fills *out from the changes in (since, until] of a kind. ERR_EXPIRED when they are no longer kept. The

@@ -260,6 +260,36 @@ static void test_a_watch_that_begins_while_blocks_are_undone(void **state)
     api_watch_close(t->undoing);
 }
 
+/* ---- lists while a switch is held ---- */
+
+static void test_a_listed_object_that_is_gone_before_the_switch_is_told(void **state)
+{
+    struct test *t = *state;
+    fork_and_heal(t);
+    make(t->loser, "configmaps", "a");
+    mem_auto char *version = list(t->loser, 1);
+    struct api_watch *w = watch(t->loser, version);
+    api_do(t->loser, 200, API_DELETE, "configmaps", "default", "a", NULL);
+    tell(t);
+    expect(w, "ERROR 410, ");
+    api_watch_close(w);
+}
+
+static void test_listed_objects_that_the_switch_tells_of(void **state)
+{
+    struct test *t = *state;
+    cut(t);
+    make(t->loser, "configmaps", "a");
+    write_elsewhere(t, t->winner);
+    heal(t);
+    make(t->loser, "configmaps", "b");
+    mem_auto char *version = list(t->loser, 2);
+    struct api_watch *w = watch(t->loser, version);
+    tell(t);
+    expect(w, "MODIFIED a, ADDED b, ");
+    api_watch_close(w);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static const struct CMUnitTest tests[] = {
@@ -267,6 +297,8 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_watch_that_begins_in_a_switch_which_another_follows),
     TEST(test_a_watch_that_is_ahead_wakes_when_the_head_is_there),
     TEST(test_a_watch_that_begins_while_blocks_are_undone),
+    TEST(test_a_listed_object_that_is_gone_before_the_switch_is_told),
+    TEST(test_listed_objects_that_the_switch_tells_of),
 };
 
 UNIT_MAIN(tests)
