@@ -10,9 +10,7 @@
 #include <string.h>
 
 #define CONNECT_TIMEOUT_MS 10000
-#define TIMEOUT_MS 30000
-#define SLOWEST_BYTES_PER_MS 8 /* a longer time for a longer body */
-#define FETCH_TIMEOUT_MS 600000
+#define STALL_S 120 /* a slow line needs long for what the kernel has taken */
 #define TRIES 3
 #define PAGES_MAX (TARGET_NAMES_MAX / 1000)
 
@@ -83,16 +81,15 @@ static int ask(struct s3 *s3, const char *method, const char *url, const struct 
     hex_encode(header + strlen(header), hash, sizeof(hash));
     const char *const headers[] = {header, body ? "Content-Type: application/octet-stream" : NULL, NULL};
     const struct https_signer signer = {o->region ?: "us-east-1", "s3", o->access_key, o->secret_key};
-    const struct https_request request = {
-        .method = method,
-        .url = url,
-        .headers = headers,
-        .body = body,
-        .timeout_ms = body ? TIMEOUT_MS + (int64_t)body->len / SLOWEST_BYTES_PER_MS : FETCH_TIMEOUT_MS,
-        .connect_timeout_ms = CONNECT_TIMEOUT_MS,
-        .answer_max = TARGET_FILE_MAX,
-        .signer = &signer,
-        .give_up = s3->give_up};
+    const struct https_request request = {.method = method,
+                                          .url = url,
+                                          .headers = headers,
+                                          .body = body,
+                                          .stall_s = STALL_S,
+                                          .connect_timeout_ms = CONNECT_TIMEOUT_MS,
+                                          .answer_max = TARGET_FILE_MAX,
+                                          .signer = &signer,
+                                          .give_up = s3->give_up};
     https_answer_auto struct https_answer answer = {0};
     int rc, tries = 0;
     do

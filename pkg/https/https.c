@@ -9,6 +9,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#define STALLED_BYTES_PER_S 100L
+
 /* PEM under a path: not all TLS libraries of libcurl take it from memory. */
 struct pem_file {
     char *path; /* NULL: none */
@@ -205,6 +207,8 @@ static void set_request(struct transfer *transfer, const struct https_request *r
     curl_easy_setopt(curl, CURLOPT_USERAGENT, request->agent ? request->agent : "katena/" KATENA_VERSION);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)request->connect_timeout_ms);
+    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, request->stall_s ? STALLED_BYTES_PER_S : 0L);
+    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)request->stall_s);
 }
 
 void https__begin(struct transfer *transfer, CURL *curl, const struct https_client *client,

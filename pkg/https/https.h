@@ -46,6 +46,7 @@ struct https_request {
     const struct buf *body;     /* NULL: none */
     int64_t timeout_ms;         /* for all of it; 0: none */
     int64_t connect_timeout_ms; /* 0: none of its own */
+    int stall_s;                /* it fails when next to nothing has moved for so long; 0: never */
     int64_t until_us;  /* in a pool: it ends then (monotonic) at the latest; 0: by timeout_ms alone */
     size_t answer_max; /* of the body that is kept */
     /* Takes the body of an answer with status 200 as it comes, which is not kept then; false ends the

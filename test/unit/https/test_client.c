@@ -138,6 +138,18 @@ static void test_a_silent_server_holds_up_only_its_own(void **state)
     close(fd);
 }
 
+static void test_a_transfer_that_stalls_ends(void **state)
+{
+    (void)state;
+    int port, fd = https_server_listen(&port);
+    mem_auto char *silent = mem_printf("http://127.0.0.1:%d/", port);
+    https_answer_auto struct https_answer answer = {0};
+    struct https_options options = {.plain_too = true};
+    assert_int_equal(ask(&options, (struct https_request){.url = silent, .stall_s = 1}, &answer),
+                     ERR_TIMEOUT);
+    close(fd);
+}
+
 static struct pki *make_pki(struct scratch *dir)
 {
     const char *const names[] = {"127.0.0.1", "hook.test", NULL};
@@ -177,5 +189,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_who_is_believed, start, stop),
     cmocka_unit_test_setup_teardown(test_connections_are_kept_for_the_same_trust, start, stop),
     cmocka_unit_test_setup_teardown(test_a_silent_server_holds_up_only_its_own, start, stop),
+    cmocka_unit_test(test_a_transfer_that_stalls_ends),
 };
 UNIT_MAIN(tests)
