@@ -137,8 +137,13 @@ all_ready() {
 before=$(containers)
 
 echo "kill -9 of one katena: its pods go on, the other node does the work"
+k1 logs -f "$second" >followed 2>&1 &
+follower=$!
+wait_for 10 grep -q "I am" followed
 kill -9 "$(cat "$TEST_DIR/two.pid")"
 wait "$(cat "$TEST_DIR/two.pid")" 2>/dev/null || true
+wait $follower || true
+check_contains "$(cat followed)" "unexpected EOF"
 check_equal "$(curl -s -m 3 "http://$second_ip:8080/")" "$second"
 check_fails "connect: connection refused" k1 logs "$second"
 check_fails "error dialing backend: dial tcp 127.0.0.2:$NODES_PORT: connect: connection refused" k1 exec "$second" -- true

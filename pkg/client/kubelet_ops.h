@@ -22,8 +22,8 @@ struct api_pod_log_options {
     int64_t since_time_us; /* 0: all */
 };
 struct api_kubelet_ops {
-    /* A file descriptor from which the log can be read until end of file; the caller closes it, which ends
-     * a follow. */
+    /* A file descriptor from which the log can be read until end of file, or until an error where it was
+     * cut short; the caller closes it, which ends a follow. */
     int (*logs)(void *kubelet, const json_t *pod, const struct api_pod_log_options *options, int *fd,
                 struct err *err);
     /* URLs of the container runtime's streaming server (http://127.0.0.1:…); the caller frees *url. */

@@ -100,17 +100,15 @@ int http_forward_new(struct http_forward **out, struct http_request *request, co
     f->node = mem_strdup(node);
     f->upgrade = upgrade;
     f->path = make_path(request);
-    /* A plain answer goes to the end of the connection, so that its bytes need no unpacking: HTTP/1.0. */
-    buf_printf(&f->head, "%s %s HTTP/1.%d\r\n", request->method, f->path, upgrade ? 1 : 0);
+    buf_printf(&f->head, "%s %s HTTP/1.1\r\nConnection: %s\r\n", request->method, f->path,
+               upgrade ? "Upgrade" : "close");
     http_put_header(&f->head, "Host", node);
     http_put_header(&f->head, FORWARDED_BY, request->http->server->node_name);
     if (agent)
         http_put_header(&f->head, "User-Agent", agent);
     put_identity(&f->head, request->who);
-    if (upgrade) {
-        buf_puts(&f->head, "Connection: Upgrade\r\n");
+    if (upgrade)
         MHD_get_connection_values(request->mhd, MHD_HEADER_KIND, put_upgrade_header, &f->head);
-    }
     if (strcmp(request->method, "GET") != 0)
         buf_puts(&f->head, "Content-Length: 0\r\n");
     buf_puts(&f->head, "\r\n");
@@ -172,13 +170,9 @@ void http_forward_ask(struct http_forward *f, struct api_server *server)
 
 /* ---- answering ---- */
 
-enum MHD_Result http_forward_reply(struct http_request *request, struct http_forward *f)
+enum MHD_Result http_forward_reply(struct http_request *request, struct http_forward *f, bool finite)
 {
     if (!is_stream(f))
         return http_reply(request, f->status, "application/json", &f->body);
-    if (f->upgrade)
-        return http_upgrade_relay(request, &f->link);
-    int fd = -1;
-    return link_detach(&f->link, &fd, &request->err) ? http_reply_err(request)
-                                                     : http_pod_reply_log(request, fd);
+    return f->upgrade ? http_upgrade_relay(request, &f->link) : http_relay_log(request, &f->link, finite);
 }

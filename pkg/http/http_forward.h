@@ -19,8 +19,8 @@ int http_forward_new(struct http_forward **out, struct http_request *request, co
  * kube-apiserver when it cannot reach a kubelet. */
 void http_forward_ask(struct http_forward *forward, struct api_server *server);
 
-/* Answers the client with what the other node said. */
-enum MHD_Result http_forward_reply(struct http_request *request, struct http_forward *forward);
+/* Answers the client with what the other node said. finite: as for http_logs_reply. */
+enum MHD_Result http_forward_reply(struct http_request *request, struct http_forward *forward, bool finite);
 
 void http_forward_free(struct http_forward *forward); /* NULL is fine */
 

@@ -415,12 +415,9 @@ void http_pod_free(struct http_job *job);
 
 /* ---- http_logs.c ---- */
 
-/* Streams what can be read from fd, which is closed at the end. finite: the client is to see an error when it
- * is cut short. */
+/* Streams what can be read from fd, which is closed at the end. finite: the client is to see an error when
+ * reading fails or the server stops. */
 enum MHD_Result http_logs_reply(struct http_request *request, int fd, bool finite);
-
-/* The same for the log of a pod, in the messages of a WebSocket when the client wants that (http_pod.c). */
-enum MHD_Result http_pod_reply_log(struct http_request *request, int fd);
 
 /* ---- http_upgrade.c ---- */
 
@@ -460,5 +457,8 @@ void http_tunnel_run(gnutls_session_t session, int tls_fd, int fd);
  * nothing has moved for linger_ms, whatever the server does. */
 #define HTTP_TUNNEL_LINGER_MS 10000
 void http_tunnel_serve(gnutls_session_t session, int tls_fd, int fd, int linger_ms);
+/* Lets a socket fail whose other side is gone: its end does not get past bytes that nobody takes, nor over a
+ * line that is cut. */
+void http_keep_alive(int fd);
 
 #endif

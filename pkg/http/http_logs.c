@@ -27,7 +27,8 @@ static ssize_t read_log(void *cls, uint64_t position, char *out, size_t max)
         if (n < 0 && errno == EINTR)
             continue;
         if (n == 0 || errno != EAGAIN)
-            return MHD_CONTENT_READER_END_OF_STREAM;
+            return n < 0 && log->finite ? MHD_CONTENT_READER_END_WITH_ERROR
+                                        : MHD_CONTENT_READER_END_OF_STREAM;
         http_stream_wait_source(&log->stream, log->fd);
         return 0;
     }

@@ -413,7 +413,8 @@ enum MHD_Result http_pod_run(struct http_request *request)
     if (!code)
         code = job->kind == JOB_LOG ? log_options(job) : stream_options(job);
     if (!code && job->elsewhere)
-        code = http_forward_new(&job->forward, request, job->elsewhere, job->kind != JOB_LOG);
+        code = http_forward_new(&job->forward, request, job->elsewhere,
+                                job->kind != JOB_LOG || job->upgrade.websocket);
     else if (!code && !job->here)
         return reply_nothing(request); /* no node has run it yet */
     if (!code)
@@ -423,7 +424,7 @@ enum MHD_Result http_pod_run(struct http_request *request)
     return http_meet_wait(request) ? http_pod_resume(request) : MHD_YES;
 }
 
-enum MHD_Result http_pod_reply_log(struct http_request *request, int fd)
+static enum MHD_Result reply_log(struct http_request *request, int fd)
 {
     struct http_job *job = request->job;
     if (!job->upgrade.websocket)
@@ -440,10 +441,10 @@ enum MHD_Result http_pod_resume(struct http_request *request)
     if (job->kind == JOB_EXEC || (job->kind == JOB_LOG && !job->log.follow))
         http_spare(request);
     if (job->forward)
-        return http_forward_reply(request, job->forward);
+        return http_forward_reply(request, job->forward, !job->log.follow);
     if (job->kind != JOB_LOG)
         return http_upgrade_reply(request, &job->upgrade, job->url);
     int fd = job->fd;
     job->fd = -1;
-    return http_pod_reply_log(request, fd);
+    return reply_log(request, fd);
 }

@@ -277,6 +277,7 @@ struct passing {
     struct link *link;
     struct buf ready;
     struct page_room room; /* while ready is the page */
+    bool followed;         /* a stop of this server is a proper end of it */
 };
 
 static ssize_t pass_body(void *cls, uint64_t position, char *out, size_t max)
@@ -284,7 +285,9 @@ static ssize_t pass_body(void *cls, uint64_t position, char *out, size_t max)
     struct passing *p = cls;
     (void)position;
     http_stream_begin(&p->stream);
-    if (atomic_load(&p->stream.ended) || (!p->ready.len && link_read(p->link, &p->ready, false, NULL)))
+    if (atomic_load(&p->stream.ended))
+        return p->followed ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
+    if (!p->ready.len && link_read(p->link, &p->ready, false, NULL))
         return MHD_CONTENT_READER_END_WITH_ERROR;
     size_t n = p->ready.len < max ? p->ready.len : max;
     if (n) {
@@ -344,4 +347,17 @@ enum MHD_Result http_relay_resume(struct http_request *request)
                                           HTTP_BLOCK_SIZE, pass_body, p, passing_free);
     pass_headers(response, link_head(p->link), &relay->rewrite);
     return http_queue(request, relay->status, response);
+}
+
+enum MHD_Result http_relay_log(struct http_request *request, struct link **link, bool finite)
+{
+    struct passing *p = mem_alloc(sizeof(*p));
+    *p = (struct passing){.link = *link, .followed = !finite};
+    *link = NULL;
+    http_request_streams(request);
+    http_stream_open(&p->stream, request, 0);
+    struct MHD_Response *response =
+        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, pass_body, p, passing_free);
+    MHD_add_response_header(response, "Content-Type", "text/plain");
+    return http_queue(request, MHD_HTTP_OK, response);
 }

@@ -28,6 +28,10 @@ enum MHD_Result http_relay_run(struct http_request *request, const struct http_r
 enum MHD_Result http_relay_resume(struct http_request *request);
 void http_relay_free(struct http_relay *relay); /* NULL is fine */
 
+/* As http_logs_reply, with the body that comes over *link, which is taken. When that breaks off, so does the
+ * answer. */
+enum MHD_Result http_relay_log(struct http_request *request, struct link **link, bool finite);
+
 /* Appends a line of a head, without what would end it early. */
 void http_put_header(struct buf *out, const char *name, const char *value);
 /* ERR_FORBIDDEN for a user who would be somebody else in headers. */

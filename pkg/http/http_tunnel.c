@@ -153,11 +153,15 @@ void http_tunnel_run(gnutls_session_t session, int tls_fd, int fd)
         &(struct tunnel){.session = session, .tls_fd = tls_fd, .fd = fd, .linger_ms = HTTP_TUNNEL_LINGER_MS});
 }
 
+void http_keep_alive(int fd)
+{
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){KEEPALIVE_S}, sizeof(int));
+}
+
 void http_tunnel_serve(gnutls_session_t session, int tls_fd, int fd, int linger_ms)
 {
-    /* The end of a client does not get past bytes that nobody takes, nor over a line that is cut. */
-    setsockopt(tls_fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
-    setsockopt(tls_fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){KEEPALIVE_S}, sizeof(int));
+    http_keep_alive(tls_fd);
     carry(&(struct tunnel){
         .session = session, .tls_fd = tls_fd, .fd = fd, .asked_by_tls = true, .linger_ms = linger_ms});
 }

@@ -156,6 +156,7 @@ int link_open(struct link **out, const struct link_to *to, const atomic_bool *le
         link_free(link);
         return rc;
     }
+    http_keep_alive(link->fd);
     *out = link;
     return 0;
 }

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #define ADOPTION_LOOK_US 2000
@@ -121,7 +122,8 @@ static void *log_thread(void *arg)
     sigemptyset(&set);
     sigaddset(&set, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &set, NULL);
-    log_read(job->path, &job->options, job->fd);
+    if (log_read(job->path, &job->options, job->fd))
+        recv(job->fd, &(char){0}, 1, 0); /* see open_way */
     atomic_fetch_sub(&job->kubelet->readers, 1);
     job_free(job);
     return NULL;
@@ -166,21 +168,32 @@ static int no_log(const json_t *pod, const char *container, bool previous, struc
                    kube_name(pod), reason);
 }
 
+/* From fds[1] to fds[0], with an end that can be a failure: a socket that is closed with a byte unread gives
+ * its peer ECONNRESET behind the data. Who has written all takes that byte. */
+static int open_way(int fds[2], struct err *err)
+{
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0)
+        return err_set_errno(err, "socketpair");
+    send(fds[0], "", 1, 0);
+    fcntl(fds[1], F_SETFL, O_NONBLOCK);
+    return 0;
+}
+
 static int api_logs(void *context, const json_t *pod, const struct api_pod_log_options *options, int *fd,
                     struct err *err)
 {
     struct kubelet *k = context;
     uint32_t attempt = 0;
     enum pod_container_state state;
-    int pipe_fds[2];
+    int fds[2];
     char *id = find_container(k, pod, options->container, options->previous, &attempt, &state);
     if (!id && options->previous) /* the newest run has ended and there is no next yet */
         return no_log(pod, options->container, true, err);
     if (!id)
         return no_log(pod, options->container, false, err);
-    if (pipe2(pipe_fds, O_CLOEXEC) != 0) {
+    if (open_way(fds, err)) {
         free(id);
-        return err_set_errno(err, "pipe");
+        return err->code;
     }
     struct log_job *job = mem_zalloc(sizeof(*job));
     job->kubelet = k;
@@ -197,13 +210,12 @@ static int api_logs(void *context, const json_t *pod, const struct api_pod_log_o
                                              .running = still_running,
                                              .arg = job,
                                              .stop = &k->interrupted};
-    job->fd = pipe_fds[1];
-    fcntl(job->fd, F_SETFL, O_NONBLOCK);
+    job->fd = fds[1];
     int rc = start_log_thread(job, err);
     if (rc)
-        close(pipe_fds[0]);
+        close(fds[0]);
     else
-        *fd = pipe_fds[0];
+        *fd = fds[0];
     return rc;
 }
 

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -72,15 +73,16 @@ struct reader {
     int64_t left; /* bytes that may still be written; -1: any */
     bool middle;  /* the last record was partial */
     bool ended;   /* nobody reads any more, or the limit is reached */
+    bool cut;     /* something that was asked for is missing */
 };
 
-/* Waits until the pipe takes bytes again; false: nobody reads it any more, or the reading is to end. */
+/* Waits until out_fd takes bytes again; false: nobody reads it any more, or the reading is to end. */
 static bool wait_writable(const struct reader *reader)
 {
     struct pollfd out = {.fd = reader->out_fd, .events = POLLOUT};
     while (!reader->options->stop || !*reader->options->stop)
         if (poll(&out, 1, FOLLOW_CHECK_MS) > 0)
-            return !(out.revents & (POLLERR | POLLNVAL));
+            return !(out.revents & (POLLERR | POLLHUP | POLLNVAL));
     return false;
 }
 
@@ -93,7 +95,7 @@ static void emit(struct reader *reader, const char *data, size_t len)
         if (n < 0 && (errno == EINTR || (errno == EAGAIN && wait_writable(reader))))
             continue;
         if (n < 0) {
-            reader->ended = true;
+            reader->ended = reader->cut = true;
             return;
         }
         data += n;
@@ -127,6 +129,7 @@ static void drain(struct reader *reader, int fd, struct buf *rest)
     while (!reader->ended) {
         buf_reserve(rest, CHUNK);
         ssize_t n = read(fd, rest->data + rest->len, CHUNK);
+        reader->cut |= n < 0;
         if (n <= 0)
             break;
         rest->len += (size_t)n;
@@ -140,12 +143,50 @@ static void drain(struct reader *reader, int fd, struct buf *rest)
     }
 }
 
-/* Whether the log was rotated, and the runtime writes to the new file already. */
-static bool has_successor(int fd, const char *path)
+static bool is_same(const struct stat *a, const struct stat *b)
 {
-    struct stat a, b;
-    return fstat(fd, &a) == 0 && stat(path, &b) == 0 && (a.st_ino != b.st_ino || a.st_dev != b.st_dev) &&
-           b.st_size > 0;
+    return a->st_ino == b->st_ino && a->st_dev == b->st_dev;
+}
+
+/* Of the rotated files, whose names order by time (log_rotate.c), the one behind own; the oldest when own is
+ * removed. The caller's; NULL: none. */
+static char *rotated_after(const struct stat *own, const char *path)
+{
+    const char *name = strrchr(path, '/') + 1;
+    size_t len = strlen(name);
+    char *dir mem_auto = mem_strndup(path, (size_t)(name - path)), *next = NULL;
+    struct dirent **entries = NULL;
+    int count = scandir(dir, &entries, NULL, alphasort);
+    for (int i = 0; i < count; free(entries[i++])) {
+        struct stat st;
+        char *file mem_auto = mem_printf("%s%s", dir, entries[i]->d_name);
+        if (strncmp(entries[i]->d_name, name, len) != 0 || entries[i]->d_name[len] != '.' || stat(file, &st))
+            continue;
+        if (is_same(&st, own)) {
+            free(next);
+            next = NULL;
+        } else if (!next) {
+            next = mem_strdup(file);
+        }
+    }
+    free(entries);
+    return next;
+}
+
+/* The file that the runtime wrote to after that of fd; -1: it has not changed over. */
+static int open_successor(int fd, const char *path)
+{
+    struct stat own, st;
+    if (fstat(fd, &own) != 0 || (stat(path, &st) == 0 && is_same(&st, &own)))
+        return -1;
+    /* Opened first: should it be rotated meanwhile, it is found under its new name. */
+    int newest = open(path, O_RDONLY | O_CLOEXEC);
+    char *rotated mem_auto = rotated_after(&own, path);
+    if (!rotated && fstat(newest, &st) == 0 && !is_same(&st, &own) && st.st_size > 0)
+        return newest;
+    if (newest >= 0)
+        close(newest);
+    return rotated ? open(rotated, O_RDONLY | O_CLOEXEC) : -1;
 }
 
 /* Waits for more in the log; false: there will be none. notify_fd: -1 when the host has no watch to give (it
@@ -180,19 +221,16 @@ static int watch_dir(const char *path)
     return -1;
 }
 
-/* Reads what there is, from the next file too when there is one. */
+/* Reads what there is, from the next files too. */
 static void read_on(struct reader *reader, int *fd, const char *path, struct buf *rest)
 {
     drain(reader, *fd, rest);
-    if (!has_successor(*fd, path))
-        return;
-    drain(reader, *fd, rest); /* what came before the runtime changed over */
-    int next = open(path, O_RDONLY | O_CLOEXEC);
-    if (next < 0)
-        return;
-    close(*fd);
-    *fd = next;
-    drain(reader, *fd, rest);
+    for (int next; !reader->ended && (next = open_successor(*fd, path)) >= 0;) {
+        drain(reader, *fd, rest); /* what came before the runtime changed over */
+        close(*fd);
+        *fd = next;
+        drain(reader, *fd, rest);
+    }
 }
 
 static void follow(struct reader *reader, int *fd, const char *path, struct buf *rest)
@@ -206,13 +244,13 @@ static void follow(struct reader *reader, int *fd, const char *path, struct buf 
         close(notify_fd);
 }
 
-void log_read(const char *path, const struct log_read_options *options, int out_fd)
+bool log_read(const char *path, const struct log_read_options *options, int out_fd)
 {
     struct reader reader = {.options = options, .out_fd = out_fd, .left = options->limit_bytes};
     struct buf rest buf_auto = BUF_INIT;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
-        return;
+        return errno == ENOENT; /* nothing was written yet */
     if (options->tail_lines >= 0)
         lseek(fd, log_tail_offset(fd, options->tail_lines), SEEK_SET);
     if (options->follow)
@@ -220,6 +258,7 @@ void log_read(const char *path, const struct log_read_options *options, int out_
     else
         drain(&reader, fd, &rest);
     close(fd);
+    return !reader.cut;
 }
 
 size_t log_tail_text(char *out, size_t size, const char *path, int lines)

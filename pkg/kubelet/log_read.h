@@ -41,8 +41,8 @@ struct log_read_options {
 };
 
 /* Writes the log at path to out_fd, until its end, or with follow until the container has ended or the reader
- * of out_fd has gone away. */
-void log_read(const char *path, const struct log_read_options *options, int out_fd);
+ * of out_fd has gone away. False: not all that there was to write has been written. */
+bool log_read(const char *path, const struct log_read_options *options, int out_fd);
 
 /* The last lines of a log as one text of less than size bytes. */
 size_t log_tail_text(char *out, size_t size, const char *path, int lines);

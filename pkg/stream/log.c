@@ -66,7 +66,7 @@ void stream__send_log(const struct stream_request *request, struct websocket_rea
 {
     char *piece mem_auto = mem_alloc(PIECE);
     struct buf out buf_auto = BUF_INIT;
-    bool base64 = strstr(request->subprotocol, "base64") != NULL, going = true;
+    bool base64 = strstr(request->subprotocol, "base64") != NULL, going = true, cut = false;
     const struct stream_frames *frames = &request->frames;
     if (!frames->put)
         put_piece(&out, base64, "", 0); /* tells the client that the connection stands */
@@ -82,11 +82,11 @@ void stream__send_log(const struct stream_request *request, struct websocket_rea
         if (!fds[1].revents || frames->put)
             continue;
         ssize_t n = read(request->log_fd, piece, PIECE);
+        cut = n < 0 && errno != EAGAIN && errno != EINTR;
+        going = going && n != 0 && !cut;
         if (n > 0)
             put_piece(&out, base64, piece, (size_t)n);
-        else
-            going = going && n < 0 && (errno == EAGAIN || errno == EINTR);
     }
-    websocket_write_close(&out, WEBSOCKET_NORMAL);
+    websocket_write_close(&out, cut ? WEBSOCKET_INTERNAL_ERROR : WEBSOCKET_NORMAL);
     flush(request->client_fd, &out);
 }

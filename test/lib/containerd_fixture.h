@@ -12,6 +12,7 @@
 #include "cri/image.h"
 #include "cri/runtime.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,6 +98,30 @@ static inline int fixture_start(struct containerd_fixture *f, const char *bridge
         return rc;
     f->rt = cri_connect(containerd_endpoint(f->containerd));
     return fixture_import_busybox(f, err);
+}
+
+static inline void fixture_signal(const struct containerd_fixture *f, int number)
+{
+    char path[256];
+    int pid = 0;
+    snprintf(path, sizeof(path), "%s/containerd/containerd.pid", f->dir);
+    FILE *file = fopen(path, "re");
+    if (file && fscanf(file, "%d", &pid) == 1 && pid > 0)
+        kill(pid, number);
+    if (file)
+        fclose(file);
+}
+
+/* Until containerd answers. */
+static inline void fixture_await(const struct containerd_fixture *f)
+{
+    struct err err;
+    Cri__VersionResponse *version = NULL;
+    for (int i = 0; f->rt->ops->version(f->rt, &version, &err); i++) {
+        assert_true(i < 1000);
+        usleep(20000);
+    }
+    cri_free(version);
 }
 
 static inline void fixture_stop(struct containerd_fixture *f)

@@ -271,6 +271,41 @@ static void test_a_client_that_hangs_up_closes_the_log(void **state)
     close(kubelet.log_fds[1]);
 }
 
+/* Nothing but HTTP's last chunk tells a client that it has all. */
+static void test_a_log_that_is_cut_short_has_no_end(void **state)
+{
+    (void)state;
+    for (int cut = 0; cut < 2; cut++) {
+        struct http_client c;
+        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, kubelet.log_fds), 0);
+        assert_int_equal(write(kubelet.log_fds[1], "old\n", 4), 4);
+        assert_int_equal(write(kubelet.log_fds[0], "x", (size_t)cut), cut); /* unread, it makes a reset */
+        http_connect(&c, &f, f.admin);
+        assert_true(http_send_text(&c, "GET " PODS "/one/log HTTP/1.1\r\nHost: a\r\n\r\n"));
+        assert_true(http_receive_head(&c));
+        assert_true(http_chunk(&c, &c.body));
+        close(kubelet.log_fds[1]);
+        assert_int_equal(http_line(&c, &c.body), !cut);
+        http_disconnect(&c);
+    }
+}
+
+static void test_a_log_comes_over_a_websocket(void **state)
+{
+    (void)state;
+    struct http_client c;
+    log_with("old\n");
+    close(kubelet.log_fds[1]);
+    http_connect(&c, &f, f.admin);
+    assert_true(http_send_text(&c, "GET " PODS "/one/log HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n"
+                                   "Upgrade: websocket\r\nSec-WebSocket-Key: a2V5\r\n\r\n"));
+    assert_true(http_receive_head(&c));
+    assert_int_equal(c.status, 101);
+    assert_true(http_take(&c, 12, &c.body));
+    assert_memory_equal(c.body.data, "\x82\0\x82\4old\n\x88\2\x03\xe8", 12);
+    http_disconnect(&c);
+}
+
 static void test_log_errors(void **state)
 {
     (void)state;
@@ -616,6 +651,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_log_is_relayed),
         cmocka_unit_test(test_a_followed_log_grows),
         cmocka_unit_test(test_a_client_that_hangs_up_closes_the_log),
+        cmocka_unit_test(test_a_log_that_is_cut_short_has_no_end),
+        cmocka_unit_test(test_a_log_comes_over_a_websocket),
         cmocka_unit_test(test_log_errors),
         cmocka_unit_test(test_exec_errors_come_before_the_upgrade),
         cmocka_unit_test(test_stderr_is_attached_to_apart),
@@ -632,6 +669,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_log_is_relayed),
         cmocka_unit_test(test_a_followed_log_grows),
         cmocka_unit_test(test_a_client_that_hangs_up_closes_the_log),
+        cmocka_unit_test(test_a_log_that_is_cut_short_has_no_end),
+        cmocka_unit_test(test_a_log_comes_over_a_websocket),
         cmocka_unit_test(test_log_errors),
         cmocka_unit_test(test_exec_errors_come_before_the_upgrade),
         cmocka_unit_test(test_stderr_is_attached_to_apart),

@@ -382,39 +382,16 @@ static void test_a_probe_that_is_led_away(void **state)
     close(listener);
 }
 
-static void signal_containerd(int number)
-{
-    char path[256];
-    int pid = 0;
-    snprintf(path, sizeof(path), "%s/containerd/containerd.pid", fixture.dir);
-    FILE *file = fopen(path, "re");
-    if (file && fscanf(file, "%d", &pid) == 1 && pid > 0)
-        kill(pid, number);
-    if (file)
-        fclose(file);
-}
-
 static void test_a_sandbox_that_takes_long_is_told_of(void **state)
 {
     (void)state;
-    signal_containerd(SIGSTOP);
+    fixture_signal(&fixture, SIGSTOP);
     create_pod("slow", "{'containers':[" CONTAINER("c", "exec sleep 1000") "]}");
     wait_for("slow", 60, "ContainerCreating", waiting_reason);
-    signal_containerd(SIGCONT);
+    fixture_signal(&fixture, SIGCONT);
     wait_for("slow", 60, "True", ready);
     delete_pod("slow", 0);
     wait_for_sandboxes("slow", 0);
-}
-
-static void wait_for_runtime(void)
-{
-    struct err err;
-    Cri__VersionResponse *version = NULL;
-    for (int i = 0; fixture.rt->ops->version(fixture.rt, &version, &err); i++) {
-        assert_true(i < 1000);
-        usleep(20000);
-    }
-    cri_free(version);
 }
 
 /* A runtime that does not answer says nothing of a container; what it then says counts. */
@@ -429,10 +406,10 @@ static void test_a_runtime_that_restarts_fails_no_probe(void **state)
     for (int i = 0; !has_event("Liveness probe errored and resulted in unknown state"); i++) {
         assert_true(i < 200);
         if (i % 20 == 0)
-            signal_containerd(SIGKILL);
+            fixture_signal(&fixture, SIGKILL);
         usleep(100000);
     }
-    wait_for_runtime();
+    fixture_await(&fixture);
     wait_for("steady", 20, "True", ready);
     assert_false(has_event("Liveness probe failed"));
     json_auto_t *pod = get_pod("steady");
@@ -463,6 +440,33 @@ static void test_adoption(void **state)
     assert_int_equal(api->writes, writes);
     delete_pod("stay", 0);
     wait_for("stay", 10, NULL, phase);
+}
+
+static void test_a_log_that_a_stop_cuts_short_fails(void **state)
+{
+    (void)state;
+    const struct api_pod_log_options options = {.container = "c", .tail_lines = -1, .limit_bytes = -1};
+    struct err err;
+    char chunk[4096];
+    int fd;
+    ssize_t n;
+    create_pod("long",
+               "{'restartPolicy':'Never','containers':[" CONTAINER("c", "head -c 3000000 /dev/zero") "]}");
+    wait_for("long", 20, "Succeeded", phase);
+    json_auto_t *pod = get_pod("long");
+    for (int stopped = 0; stopped < 2; stopped++) {
+        assert_int_equal(kubelet_api_ops()->logs(kubelet, pod, &options, &fd, &err), 0);
+        if (stopped) {
+            kubelet_stop(kubelet);
+            start_kubelet();
+        }
+        while ((n = read(fd, chunk, sizeof(chunk))) > 0)
+            ;
+        close(fd);
+        assert_int_equal(n, stopped ? -1 : 0);
+    }
+    delete_pod("long", 0);
+    wait_for("long", 10, NULL, phase);
 }
 
 static const char *has_logged(const json_t *pod)
@@ -607,6 +611,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_sandbox_that_takes_long_is_told_of),
         cmocka_unit_test(test_a_probe_that_is_led_away),
         cmocka_unit_test(test_adoption),
+        cmocka_unit_test(test_a_log_that_a_stop_cuts_short_fails),
         cmocka_unit_test(test_an_ended_pod_stays_as_it_was_told),
         cmocka_unit_test(test_an_object_may_be_away_for_a_moment),
         cmocka_unit_test(test_a_node_says_that_it_is_there),

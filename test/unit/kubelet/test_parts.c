@@ -838,6 +838,45 @@ static void test_logs_are_followed_without_inotify(void **state)
     waitpid(child, NULL, 0);
 }
 
+struct rotation {
+    const char *path;
+    int count;
+};
+
+/* Rotates the log three times while its follower does not look, and ends the container. */
+static bool rotate_and_end(void *arg)
+{
+    struct rotation *r = arg;
+    while (r->count < 3) {
+        mem_auto char *old = mem_printf("%s.%d", r->path, ++r->count);
+        assert_int_equal(rename(r->path, old), 0);
+        int fd = open(r->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        dprintf(fd, "2026-01-01T00:00:00Z stdout F %d\n", r->count);
+        close(fd);
+    }
+    return false;
+}
+
+static void test_a_follower_skips_no_rotated_log(void **state)
+{
+    (void)state;
+    char dir[] = "/tmp/katena-log-XXXXXX";
+    buf_auto struct buf out = BUF_INIT;
+    assert_non_null(mkdtemp(dir));
+    mem_auto char *path = mem_printf("%s/0.log", dir), *earlier = mem_printf("%s.0", path);
+    for (int i = 0; i < 2; i++) {
+        int fd = open(i ? path : earlier, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        dprintf(fd, "2026-01-01T00:00:00Z stdout F %s\n", i ? "0" : "earlier");
+        close(fd);
+    }
+    struct rotation rotation = {.path = path};
+    struct log_read_options options = {
+        .follow = true, .tail_lines = -1, .limit_bytes = -1, .running = rotate_and_end, .arg = &rotation};
+    read_log(&out, path, &options);
+    tree_remove(dir);
+    assert_string_equal(out.data, "0\n1\n2\n3\n");
+}
+
 static void test_durations(void **state)
 {
     (void)state;
@@ -1001,6 +1040,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_log_lines),
     cmocka_unit_test(test_log_options),
     cmocka_unit_test(test_logs_are_followed_without_inotify),
+    cmocka_unit_test(test_a_follower_skips_no_rotated_log),
     cmocka_unit_test(test_durations),
     cmocka_unit_test(test_status_of_a_start),
     cmocka_unit_test(test_status_of_an_end),
