@@ -5,9 +5,11 @@ k wait --for=condition=Ready pod/box --timeout=60s
 readers=()
 for websockets in true false; do
     for size in 1000000 4000000 7000000 10000000; do
-        { KUBECTL_REMOTE_COMMAND_WEBSOCKETS=$websockets k exec box -- head -c $size /dev/zero || true; } |
-            { sleep 12 && wc -c; } >"slow.$websockets.$size" &
-        readers+=($!)
+        for input in true false; do
+            { KUBECTL_REMOTE_COMMAND_WEBSOCKETS=$websockets k exec --stdin=$input box -- head -c $size /dev/zero || true; } |
+                { sleep 12 && wc -c; } >"slow.$websockets.$input.$size" &
+            readers+=($!)
+        done
     done
 done
 check_contains "$(script -qec "$KUBECTL -n $NS exec -it box -- sh -c 'tty; stty size'" /dev/null </dev/null)" "/dev/pts/"

@@ -166,7 +166,7 @@ struct http_stream {
 
 struct http_upgraded {
     struct http_upgraded *prev, *next;
-    int fd;
+    int fd, tls_fd; /* towards the stream, and towards the client */
 };
 
 struct api_http {

@@ -282,11 +282,15 @@ int api_http_start(struct api_server *server, struct err *err)
 
 /* ---- stop ---- */
 
-static void end_upgraded(struct api_http *http)
+/* cut: also where a client has not read what is on its way. */
+static void end_upgraded(struct api_http *http, bool cut)
 {
     pthread_mutex_lock(&http->lock);
-    for (struct http_upgraded *u = http->upgraded; u; u = u->next)
+    for (struct http_upgraded *u = http->upgraded; u; u = u->next) {
         shutdown(u->fd, SHUT_RDWR);
+        if (cut)
+            shutdown(u->tls_fd, SHUT_RDWR);
+    }
     pthread_mutex_unlock(&http->lock);
 }
 
@@ -308,7 +312,7 @@ static void wait_until_idle(struct api_http *http)
     for (; ms < STOP_WAIT_MS && atomic_load(&http->waiting) > 0; ms += 2) {
         http_stream_end_all(http, ms >= STOP_ANSWER_MS);
         http_final_end_all(http);
-        end_upgraded(http);
+        end_upgraded(http, ms >= STOP_ANSWER_MS);
         if (ms == STOP_WRITES_MS)
             ledger_end_waiting(http->server->ledger);
         usleep(2000);

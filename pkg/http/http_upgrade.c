@@ -207,6 +207,7 @@ static struct upgraded *upgraded_new(struct http_request *request)
 static enum MHD_Result leave_http(struct http_request *request, struct upgraded *u)
 {
     u->node.fd = u->pair[1];
+    u->node.tls_fd = u->tls_fd;
     http_request_streams(request);
     upgraded_add(u->http, &u->node);
     atomic_store(&request->meeting, HTTP_RUNNING);
@@ -257,6 +258,7 @@ enum MHD_Result http_upgrade_reply(struct http_request *request, const struct ht
         .stdout_ = upgrade->out,
         .stderr_ = upgrade->error,
         .tty = upgrade->tty,
+        .stop = &request->http->stopping,
         .client_fd = u->pair[0],
     };
     write_head(request, &u->head, upgrade);

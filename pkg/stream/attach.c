@@ -142,6 +142,8 @@ static void *attach_main(void *arg)
     pthread_setname_np(pthread_self(), "http-attach");
     while (attach_step(a))
         ;
+    if (a->ends[CLIENT].eof)
+        stream__deliver(&a->ends[MAIN], a->ends[CLIENT].stop);
     stream__linger(&a->ends[CLIENT], NULL);
     shutdown(a->ends[CLIENT].fd, SHUT_RDWR);
     return NULL;
@@ -193,12 +195,13 @@ static void attachment_free(struct stream__attachment *a)
     free(a);
 }
 
-static int start(struct stream__attachment *a, struct err *err)
+static int start(struct stream__attachment *a, const atomic_bool *stop, struct err *err)
 {
     int fds[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0)
         return err_set_errno(err, "join an attachment");
     stream__end_init(&a->ends[CLIENT], fds[0]);
+    a->ends[CLIENT].stop = stop;
     spdy_init_server(&a->spdy[CLIENT]);
     int rc = pthread_create(&a->thread, NULL, attach_main, a);
     if (!rc)
@@ -207,17 +210,17 @@ static int start(struct stream__attachment *a, struct err *err)
     return err_set(err, ERR_UNAVAILABLE, "no thread for an attachment: %s", strerror(rc));
 }
 
-int stream__attach(struct stream__attachment **out, const char *url, const char *stderr_url,
+int stream__attach(struct stream__attachment **out, const struct stream_request *request,
                    const char *subprotocol, struct err *err)
 {
     struct stream__attachment *a = mem_zalloc(sizeof(*a));
-    int rc = connect_side(a, APART, stderr_url, subprotocol, err);
+    int rc = connect_side(a, APART, request->stderr_url, subprotocol, err);
     if (!rc)
         rc = open_apart(a, err);
     if (!rc)
-        rc = connect_side(a, MAIN, url, subprotocol, err);
+        rc = connect_side(a, MAIN, request->url, subprotocol, err);
     if (!rc)
-        rc = start(a, err);
+        rc = start(a, request->stop, err);
     if (rc < 0) {
         attachment_free(a);
         a = NULL;

@@ -3,55 +3,88 @@
 
 #include "stream/websocket.h"
 
+#include <string.h>
 #include <sys/ioctl.h>
+
+#define FRAME_HEAD 8
 
 enum { CLIENT, UPSTREAM };
 
 static void relay_init(struct stream__end ends[2], const struct stream_request *request, int upstream_fd)
 {
     stream__end_init(&ends[CLIENT], request->client_fd);
+    ends[CLIENT].stop = request->stop;
     stream__end_init(&ends[UPSTREAM], upstream_fd);
 }
 
-/* Sends the client what is left. */
+/* Sends each side what is left. */
 static void relay_finish(struct stream__end ends[2], struct websocket_reader *reader)
 {
+    bool left = ends[CLIENT].eof || (reader && reader->closed);
     stream__linger(&ends[CLIENT], reader);
+    if (left)
+        stream__deliver(&ends[UPSTREAM], ends[CLIENT].stop);
     for (int i = 0; i < 2; i++)
         stream__end_free(&ends[i]);
 }
 
-/* The runtime closes its socket when a command has ended, with output still in it. A ping that comes then
- * resets the connection, and that output is lost. So a client that has no input to give is heard only when
- * all output has been read. */
-static bool has_to_wait(const struct stream_request *request, const struct stream__end ends[2])
+/* One step, with so many bytes held back from the runtime; false: it is over. */
+static bool relay_step(struct stream__end ends[2], size_t held)
 {
-    int unread = 0;
-    if (request->use != STREAM_COMMAND || request->stdin_ || request->tty || ends[CLIENT].gone)
-        return false;
-    return ioctl(ends[UPSTREAM].fd, FIONREAD, &unread) == 0 && unread > 0;
-}
-
-/* One step; false: it is over. */
-static bool relay_step(const struct stream_request *request, struct stream__end ends[2])
-{
-    ends[CLIENT].wanted = ends[UPSTREAM].out.len < STREAM_BACKLOG && !has_to_wait(request, ends);
+    ends[CLIENT].wanted = ends[UPSTREAM].out.len + held < STREAM_BACKLOG;
     ends[UPSTREAM].wanted = ends[CLIENT].out.len < STREAM_BACKLOG;
     return stream__step(ends, 2) && !ends[CLIENT].eof && !ends[UPSTREAM].eof;
+}
+
+/* The runtime closes its socket when a command has ended, with output still in it. A ping that comes then
+ * resets the connection, and that output is lost. So pings wait until all output has been read. */
+struct sieve {
+    struct buf in; /* the beginning of a frame's head */
+    size_t left;   /* of the frame that is passing */
+    bool is_ping;
+    struct buf pings;
+};
+
+static void sift(struct sieve *s, const void *bytes, size_t len, struct stream__end *upstream)
+{
+    static const char ping[FRAME_HEAD] = {'\x80', 3, 0, 6, 0, 0, 0, 4};
+    size_t at = 0;
+    buf_append(&s->in, bytes, len);
+    while (s->in.len - at >= (s->left ? 1 : FRAME_HEAD)) {
+        const uint8_t *p = (const uint8_t *)s->in.data + at;
+        if (!s->left) {
+            s->left = FRAME_HEAD + ((size_t)p[5] << 16 | (size_t)p[6] << 8 | p[7]);
+            s->is_ping = !memcmp(p, ping, FRAME_HEAD);
+        }
+        size_t n = s->left < s->in.len - at ? s->left : s->in.len - at;
+        buf_append(s->is_ping ? &s->pings : &upstream->out, p, n);
+        s->left -= n;
+        at += n;
+    }
+    if (at)
+        buf_consume(&s->in, at);
+    int unread = 0;
+    if (s->pings.len && !s->left && ioctl(upstream->fd, FIONREAD, &unread) == 0 && !unread) {
+        buf_append(&upstream->out, s->pings.data, s->pings.len);
+        buf_clear(&s->pings);
+    }
 }
 
 void stream__relay(const struct stream_request *request, int upstream_fd, const struct buf *rest)
 {
     struct stream__end ends[2];
+    struct sieve sieve = {0};
     relay_init(ends, request, upstream_fd);
     buf_append(&ends[CLIENT].out, rest->data, rest->len);
-    buf_append(&ends[UPSTREAM].out, request->early, request->early_len);
+    sift(&sieve, request->early, request->early_len, &ends[UPSTREAM]);
     bool going = true;
     while (going) {
-        going = relay_step(request, ends);
-        buf_append(&ends[UPSTREAM].out, ends[CLIENT].in, ends[CLIENT].got);
+        going = relay_step(ends, sieve.pings.len);
+        sift(&sieve, ends[CLIENT].in, ends[CLIENT].got, &ends[UPSTREAM]);
         buf_append(&ends[CLIENT].out, ends[UPSTREAM].in, ends[UPSTREAM].got);
     }
+    buf_free(&sieve.in);
+    buf_free(&sieve.pings);
     relay_finish(ends, NULL);
 }
 
@@ -87,7 +120,7 @@ void stream__tunnel(const struct stream_request *request, struct websocket_reade
         websocket_write(&ends[CLIENT].out, WEBSOCKET_BINARY, rest->data, rest->len);
     bool open = unwrap(ends, reader), going = true;
     while (open && going) {
-        going = relay_step(request, ends);
+        going = relay_step(ends, 0);
         websocket_reader_feed(reader, ends[CLIENT].in, ends[CLIENT].got);
         open = unwrap(ends, reader);
         if (ends[UPSTREAM].got > 0)

@@ -1,11 +1,13 @@
 /* See stream.h: what to speak with the client, and the way to the runtime. */
 #include "stream/stream_internal.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -13,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,6 +23,7 @@
 /* What a client sent before it hung up is still passed on, as long as the runtime takes some of it within
  * this time. A client that is there has no such limit: it may be a pager that waits for a key. */
 #define STALL_MS 30000
+#define LOOK_MS 250 /* meanwhile, whether the node stops */
 
 /* In the order of preference; each table ends with NULL. */
 static const char *const spdy_exec[] = {"v4.channel.k8s.io", "v3.channel.k8s.io", "v2.channel.k8s.io",
@@ -198,22 +202,57 @@ static struct pollfd prepare(struct stream__end *end)
     return (struct pollfd){.fd = events ? end->fd : -1, .events = (short)events};
 }
 
+static int poll_a_while(struct pollfd *fds, size_t count, const atomic_bool *stop)
+{
+    int ready = 0;
+    for (int ms = 0; !ready && ms < STALL_MS && !(stop && *stop); ms += LOOK_MS)
+        ready = poll(fds, count, LOOK_MS);
+    return ready;
+}
+
 bool stream__step(struct stream__end *ends, size_t count)
 {
     struct pollfd fds[STREAM_ENDS_MAX];
     for (size_t i = 0; i < count; i++)
         fds[i] = prepare(&ends[i]);
-    int ready = poll(fds, count, ends[0].gone ? STALL_MS : -1);
+    int ready = ends[0].gone ? poll_a_while(fds, count, ends[0].stop) : poll(fds, count, -1);
     if (ready <= 0)
         return ready < 0 && errno == EINTR;
     for (size_t i = 0; i < count; i++) {
         ends[i].gone = ends[i].gone || (fds[i].revents & (POLLRDHUP | POLLHUP | POLLERR));
-        if (fds[i].revents & POLLOUT)
+        /* A full socket of a pair does not become writable when its other side is shut down. */
+        if (ends[i].out.len && (fds[i].revents & (POLLOUT | POLLHUP | POLLERR)))
             ends[i].deaf = !flush(&ends[i]);
         if ((fds[i].revents & (POLLIN | POLLHUP | POLLERR)) && ends[i].wanted && !ends[i].eof)
             take(&ends[i]);
     }
     return true;
+}
+
+/* In our buffer and in the kernel's. */
+static size_t unsent(const struct stream__end *end)
+{
+    int queued = 0;
+    ioctl(end->fd, SIOCOUTQNSD, &queued);
+    return end->out.len + (size_t)queued;
+}
+
+void stream__deliver(struct stream__end *runtime, const atomic_bool *stop)
+{
+    /* Output that comes to a closed socket costs what the kernel has not sent, so that is waited for, too. */
+    setsockopt(runtime->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){1}, sizeof(int));
+    int64_t moved_us = 0;
+    for (size_t before = SIZE_MAX, left; (left = unsent(runtime)) > 0; before = left) {
+        struct pollfd ready = {.fd = runtime->fd, .events = POLLIN | POLLOUT};
+        if (left < before)
+            moved_us = clock_mono_us();
+        if (runtime->eof || (stop && *stop) || clock_mono_us() - moved_us > STALL_MS * INT64_C(1000))
+            return;
+        poll(&ready, 1, LOOK_MS);
+        if (!flush(runtime))
+            return;
+        take(runtime); /* a program may read on only when it has written */
+    }
 }
 
 /* Of these bytes only a close frame matters, which the reader notes. */
@@ -270,9 +309,8 @@ static void join(const struct stream_request *request, struct websocket_reader *
     struct buf rest buf_auto = BUF_INIT;
     struct stream__attachment *attachment = NULL;
     const char *protocol = upstream_protocol(request);
-    int fd = request->stderr_url
-                 ? stream__attach(&attachment, request->url, request->stderr_url, protocol, &err)
-                 : stream__connect(request->url, protocol, &rest, &err);
+    int fd = request->stderr_url ? stream__attach(&attachment, request, protocol, &err)
+                                 : stream__connect(request->url, protocol, &rest, &err);
     if (fd < 0) {
         log_warn("stream", "%s", err.message);
         return;

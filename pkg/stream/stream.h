@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -34,8 +35,9 @@ struct stream_request {
     size_t port_count;
     /* What was asked for, as the runtime was asked; exec and attach only. */
     bool stdin_, stdout_, stderr_, tty;
-    int client_fd;     /* plain bytes after the client's 101; not closed here */
-    const void *early; /* bytes that came with the upgrade request */
+    const atomic_bool *stop; /* once it is true, input does not outlast its client; may be NULL */
+    int client_fd;           /* plain bytes after the client's 101; not closed here */
+    const void *early;       /* bytes that came with the upgrade request */
     size_t early_len;
 };
 

@@ -16,7 +16,7 @@ int stream__connect(const char *url, const char *subprotocol, struct buf *rest, 
 /* The same for an attachment whose stderr comes by stderr_url (attach.c). The socket is the caller's to
  * close; after that, *out, which is NULL on failure, is to be given to stream__detach. */
 struct stream__attachment;
-int stream__attach(struct stream__attachment **out, const char *url, const char *stderr_url,
+int stream__attach(struct stream__attachment **out, const struct stream_request *request,
                    const char *subprotocol, struct err *err);
 void stream__detach(struct stream__attachment *attachment);
 
@@ -34,6 +34,7 @@ struct stream__end {
     bool eof;  /* it sends no more, and all of it was read */
     bool gone; /* it has hung up; there may be more to read */
     bool deaf; /* it takes no more; what it sent last, such as how a command ended, may still wait */
+    const atomic_bool *stop; /* of a client: as in its request */
 };
 
 /* The socket stays the caller's. */
@@ -49,6 +50,9 @@ bool stream__step(struct stream__end *ends, size_t count);
 /* Sends the client what is left for it, however long it takes to read that. reader: NULL without WebSocket.
  */
 void stream__linger(struct stream__end *client, struct websocket_reader *reader);
+
+/* Sends the runtime what a client that has left had sent, as long as it takes some and *stop is false. */
+void stream__deliver(struct stream__end *runtime, const atomic_bool *stop);
 
 /* Bytes unchanged in both directions. */
 void stream__relay(const struct stream_request *request, int upstream_fd, const struct buf *rest);

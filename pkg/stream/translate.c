@@ -32,6 +32,7 @@ struct channel {
     bool gives;      /* something to the client */
     bool ended;      /* the runtime's side of it */
     bool closed;     /* ours */
+    bool spoke;      /* the runtime has sent something */
 };
 
 struct translation {
@@ -43,6 +44,7 @@ struct translation {
     bool forwards; /* ports; else it is a command */
     bool base64;
     bool v5;
+    bool has_status; /* success is told, too */
     bool going;
     bool close_sent; /* our close frame is on its way: nothing may follow it */
 };
@@ -170,6 +172,7 @@ static void on_stream(struct translation *t, const struct spdy_frame *frame)
             continue;
         if (frame->len > 0 && c->gives)
             send_channel(t, channel, frame->data, frame->len);
+        c->spoke |= frame->len > 0;
         c->ended = frame->fin;
     }
     if (is_over(t))
@@ -218,12 +221,24 @@ static void read_upstream(struct translation *t)
     }
 }
 
+/* A client takes a normal close without a failure before it for a command's success. */
+static bool is_broken_off(const struct translation *t)
+{
+    const struct channel *error = &t->channels[CHANNEL_ERROR];
+    return !t->forwards && !error->spoke && (t->has_status || !error->ended);
+}
+
+static void send_written(struct translation *t)
+{
+    buf_append(&t->ends[UPSTREAM].out, t->spdy.out.data, t->spdy.out.len);
+    buf_clear(&t->spdy.out);
+}
+
 static void run(struct translation *t)
 {
     struct stream__end *client = &t->ends[CLIENT], *upstream = &t->ends[UPSTREAM];
     while (t->going) {
-        buf_append(&upstream->out, t->spdy.out.data, t->spdy.out.len);
-        buf_clear(&t->spdy.out);
+        send_written(t);
         client->wanted = upstream->out.len < STREAM_BACKLOG;
         upstream->wanted = client->out.len < STREAM_BACKLOG;
         if (!stream__step(t->ends, 2))
@@ -235,10 +250,14 @@ static void run(struct translation *t)
         if (client->eof || upstream->eof)
             break;
     }
-    if (client->eof)
-        return;
-    send_close(t, WEBSOCKET_NORMAL);
-    stream__linger(client, t->reader);
+    bool left = client->eof || t->reader->closed;
+    if (!client->eof) {
+        send_close(t, is_broken_off(t) ? WEBSOCKET_INTERNAL_ERROR : WEBSOCKET_NORMAL);
+        stream__linger(client, t->reader);
+    }
+    send_written(t);
+    if (left)
+        stream__deliver(upstream, client->stop);
 }
 
 void stream__translate(const struct stream_request *request, struct websocket_reader *reader, int upstream_fd,
@@ -246,9 +265,11 @@ void stream__translate(const struct stream_request *request, struct websocket_re
 {
     struct translation t = {.reader = reader, .going = true};
     stream__end_init(&t.ends[CLIENT], request->client_fd);
+    t.ends[CLIENT].stop = request->stop;
     stream__end_init(&t.ends[UPSTREAM], upstream_fd);
     t.base64 = strstr(request->subprotocol, "base64") != NULL;
     t.v5 = strncmp(request->subprotocol, "v5.", 3) == 0;
+    t.has_status = t.v5 || strncmp(request->subprotocol, "v4.", 3) == 0;
     spdy_init(&t.spdy);
     if (request->use == STREAM_PORTS) {
         open_ports(&t, request);

@@ -4,6 +4,7 @@
  */
 #include "unit.h"
 
+#include "http/http.h"
 #include "http/kubelet_gate.h"
 #include "http_fixture.h"
 
@@ -420,10 +421,10 @@ static void test_exec_connects_client_and_runtime(void **state)
     while (c.in.len < 5)
         assert_true(http_more(&c));
     assert_memory_equal(c.in.data, "hello", 5);
-    assert_true(http_send_text(&c, "there"));
-    char back[5];
-    assert_int_equal(recv(fd, back, sizeof(back), MSG_WAITALL), 5);
-    assert_memory_equal(back, "there", 5);
+    assert_true(http_send_text(&c, "over there"));
+    char back[10];
+    assert_int_equal(recv(fd, back, sizeof(back), MSG_WAITALL), 10);
+    assert_memory_equal(back, "over there", 10);
     http_disconnect(&c);
     assert_int_equal(recv(fd, back, sizeof(back), 0), 0); /* the runtime's side ends with the client's */
     close(fd);
@@ -591,6 +592,30 @@ static void test_a_stop_ends_open_streams(void **state)
     http_disconnect(&log);
 }
 
+/* Neither side reads. The last one: there are no servers afterwards. A stop that had to leave a stream behind
+ * would abort. */
+static void test_a_stop_ends_streams_that_are_stuck(void **state)
+{
+    (void)state;
+    static const char bytes[16384];
+    const struct timeval full = {.tv_usec = 200000};
+    struct http_client c[2];
+    int fds[2];
+    for (int i = 0; i < 2; i++) {
+        fds[i] = exec_open(&c[i], "container=b&command=yes&stdin=true&stdout=true");
+        setsockopt(i ? fds[i] : c[i].fd, SOL_SOCKET, SO_SNDTIMEO, &full, sizeof(full));
+        while ((i ? write(fds[i], bytes, sizeof(bytes))
+                  : gnutls_record_send(c[i].session, bytes, sizeof(bytes))) > 0)
+            ;
+    }
+    api_http_stop(far.server);
+    api_http_stop(f.server);
+    for (int i = 0; i < 2; i++) {
+        http_disconnect(&c[i]);
+        close(fds[i]);
+    }
+}
+
 static void *take_kubelet_away(void *done)
 {
     api_server_set_kubelet(f.server, NULL, NULL);
@@ -663,6 +688,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_node_shows_who_it_is),
         cmocka_unit_test(test_a_request_is_passed_on_once),
         cmocka_unit_test(test_the_user_comes_along),
+        cmocka_unit_test(test_a_stop_ends_streams_that_are_stuck),
     };
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_usage),

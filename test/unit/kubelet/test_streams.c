@@ -292,30 +292,79 @@ static void test_stdin_end(void **state)
 }
 
 /* A whole file on stdin, in messages as large as kubectl's. */
-static void test_much_input(void **state)
+static void send_file(struct session *s, size_t size)
 {
-    (void)state;
-    enum { MESSAGE = 32768, MESSAGES = 61, TAIL = 1152 };
-    struct session s;
+    enum { MESSAGE = 32768 };
     uint8_t *frame mem_auto = mem_zalloc(14 + 1 + MESSAGE);
-    exec_begin(&s, "v5.channel.k8s.io", "cat | dd bs=1M of=/tmp-file 2>/dev/null; ls -l /tmp-file", true,
-               false);
-    for (int i = 0; i <= MESSAGES; i++) {
-        size_t len = 1 + (i < MESSAGES ? MESSAGE : TAIL);
+    for (size_t len; size > 0; size -= len - 1) {
+        len = 1 + (size < MESSAGE ? size : MESSAGE);
         frame[0] = 0x82;
         frame[1] = 0x80 | 126;
         frame[2] = (uint8_t)(len >> 8);
         frame[3] = (uint8_t)len;
         for (size_t at = 0; at < 8 + len;) {
-            ssize_t n = send(s.fd, frame + at, 8 + len - at, MSG_NOSIGNAL);
+            ssize_t n = send(s->fd, frame + at, 8 + len - at, MSG_NOSIGNAL);
             assert_true(n > 0);
             at += (size_t)n;
         }
     }
+}
+
+static void test_much_input(void **state)
+{
+    (void)state;
+    struct session s;
+    exec_begin(&s, "v5.channel.k8s.io", "cat | dd bs=1M of=/tmp-file 2>/dev/null; ls -l /tmp-file", true,
+               false);
+    send_file(&s, 2000000);
     ws_send(&s, 2, "\xff\0", 2);
     ws_read(&s, NULL);
     assert_non_null(strstr(buf_str(&s.channels[1]), " 2000000 "));
     session_end(&s);
+}
+
+/* Before v5 a client can end its input only by leaving, with a close frame or without. */
+static void test_input_outlives_its_client(void **state)
+{
+    (void)state;
+    for (int polite = 0; polite < 2; polite++) {
+        struct session s;
+        exec_begin(
+            &s, "v4.channel.k8s.io",
+            "echo go; n=0; while m=$(dd bs=64k count=1 2>&- | wc -c); [ $m != 0 ]; do n=$((n+m)); done;"
+            "echo $n >/count",
+            true, false);
+        ws_read(&s, "go");
+        send_file(&s, 12000000);
+        if (polite)
+            ws_send(&s, 8, "\x03\xe8", 2);
+        session_end(&s);
+        exec_begin(&s, "v4.channel.k8s.io", "until [ -s /count ]; do sleep 0.1; done; cat /count; rm /count",
+                   false, false);
+        ws_read(&s, NULL);
+        assert_string_equal(buf_str(&s.channels[1]), "12000000\n");
+        session_end(&s);
+    }
+}
+
+static void test_a_runtime_that_dies_is_no_success(void **state)
+{
+    (void)state;
+    struct session s[2];
+    exec_begin(&s[0], "v5.channel.k8s.io", "cat", true, false);
+    attach_begin(&s[1], STREAM_WEBSOCKET, "v5.channel.k8s.io", "left-alone", "cat");
+    for (int i = 0; i < 2; i++) {
+        ws_send(&s[i], 2, "\0here\n", 6);
+        ws_read(&s[i], "here\n");
+    }
+    fixture_signal(&fixture, SIGKILL);
+    for (int i = 0; i < 2; i++) {
+        ws_read(&s[i], NULL);
+        session_end(&s[i]);
+    }
+    fixture_await(&fixture);
+    assert_int_equal(s[0].close_status, 1011);
+    assert_int_equal(s[1].close_status, 1011);
 }
 
 static void test_terminal_size(void **state)
@@ -463,13 +512,22 @@ static int teardown(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_output_and_success),  cmocka_unit_test(test_exit_code),
-        cmocka_unit_test(test_stdin_end),           cmocka_unit_test(test_much_input),
-        cmocka_unit_test(test_terminal_size),       cmocka_unit_test(test_much_output),
-        cmocka_unit_test(test_oldest_protocol),     cmocka_unit_test(test_ports_over_channels),
-        cmocka_unit_test(test_log_in_messages),     cmocka_unit_test(test_ping_and_bad_frame),
-        cmocka_unit_test(test_spdy_client),         cmocka_unit_test(test_attached_output_is_whole),
-        cmocka_unit_test(test_attached_input_ends), cmocka_unit_test(test_spdy_client_attached),
+        cmocka_unit_test(test_output_and_success),
+        cmocka_unit_test(test_exit_code),
+        cmocka_unit_test(test_stdin_end),
+        cmocka_unit_test(test_much_input),
+        cmocka_unit_test(test_terminal_size),
+        cmocka_unit_test(test_much_output),
+        cmocka_unit_test(test_oldest_protocol),
+        cmocka_unit_test(test_ports_over_channels),
+        cmocka_unit_test(test_log_in_messages),
+        cmocka_unit_test(test_ping_and_bad_frame),
+        cmocka_unit_test(test_spdy_client),
+        cmocka_unit_test(test_attached_output_is_whole),
+        cmocka_unit_test(test_attached_input_ends),
+        cmocka_unit_test(test_spdy_client_attached),
+        cmocka_unit_test(test_input_outlives_its_client),
+        cmocka_unit_test(test_a_runtime_that_dies_is_no_success),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
