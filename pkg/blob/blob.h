@@ -47,7 +47,11 @@ int blob_commit(struct blobs *b, const char *shelf, const struct blob *list, siz
  * others as neighbours_ask. */
 int blob_fetch(struct blobs *b, const char *node, const char *shelf, const struct blob *list, size_t count,
                struct err *err);
-/* The same from a service that answers by blob_send, out of a folder that is not a shelf. */
+/* The same for a service whose asker waits: waiting (may be NULL) is written no bytes now and then while some
+ * come, and its failure ends the fetch. */
+int blob_fetch_for(struct blobs *b, const char *node, const char *shelf, const struct blob *list,
+                   size_t count, const struct sink *waiting, struct err *err);
+/* As blob_fetch, from a service that answers by blob_send, out of a folder that is not a shelf. */
 int blob_fetch_from(struct blobs *b, const char *node, const char *service, const char *shelf,
                     const struct blob *list, size_t count, struct err *err);
 int blob_send(const char *folder, const json_t *question, struct sink answer, struct err *err);

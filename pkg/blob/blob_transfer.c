@@ -4,6 +4,7 @@
  */
 #include "blob/blob_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"
 
@@ -13,6 +14,7 @@
 
 #define BATCH 1024
 #define PATIENCE_S 30
+#define TELL_US 1000000
 
 static int send_one(int dir, const char *digest, const json_t *wish, struct sink answer, struct err *err)
 {
@@ -51,10 +53,23 @@ int blob__serve(void *blobs, const json_t *question, struct sink answer, struct 
 struct batch {
     struct blobs *blobs;
     const char *node, *service, *shelf;
+    const struct sink *waiting;
     json_t *wishes;
     struct blob *wanted;
     size_t count;
+    struct source answer;
+    int64_t tell_us; /* when who waits is next told that bytes come */
 };
+
+static int read_and_tell(void *arg, void *out, size_t len, struct err *err)
+{
+    struct batch *batch = arg;
+    int rc = batch->answer.read(batch->answer.arg, out, len, err);
+    if (rc || !batch->waiting || clock_mono_us() < batch->tell_us)
+        return rc;
+    batch->tell_us = clock_mono_us() + TELL_US;
+    return batch->waiting->write(batch->waiting->arg, "", 0, err);
+}
 
 static void wish_for(struct batch *batch, const struct blob *blob)
 {
@@ -96,7 +111,8 @@ static int fetch_batch(struct batch *batch, bool *again, struct err *err)
     int rc = n ? neighbours_ask(n, batch->node, batch->service, question, PATIENCE_S, &call, err)
                : err_set(err, ERR_UNAVAILABLE, "there are no other nodes");
     while (!rc && whole < batch->count) {
-        rc = receive_one(batch, &batch->wanted[whole], neighbours_source(call), err);
+        batch->answer = neighbours_source(call);
+        rc = receive_one(batch, &batch->wanted[whole], (struct source){read_and_tell, batch}, err);
         whole += !rc;
     }
     neighbours_hang_up(call);
@@ -104,13 +120,15 @@ static int fetch_batch(struct batch *batch, bool *again, struct err *err)
     return blob_commit(batch->blobs, batch->shelf, batch->wanted, whole, err) ?: rc;
 }
 
-int blob_fetch_from(struct blobs *b, const char *node, const char *service, const char *shelf,
-                    const struct blob *list, size_t count, struct err *err)
+/* like: what all batches have in common. */
+static int fetch(struct batch like, const struct blob *list, size_t count, struct err *err)
 {
     mem_auto struct blob *wanted = mem_calloc(BATCH, sizeof(*wanted));
     for (size_t done = 0, repeats = 0; done < count;) {
         json_auto_t *wishes = json_object();
-        struct batch batch = {b, node, service, shelf, wishes, wanted, 0};
+        struct batch batch = like;
+        batch.wishes = wishes;
+        batch.wanted = wanted;
         size_t next = done;
         while (next < count && batch.count < BATCH)
             wish_for(&batch, &list[next++]);
@@ -119,14 +137,29 @@ int blob_fetch_from(struct blobs *b, const char *node, const char *service, cons
         if (again && repeats++ < count)
             continue;
         if (rc)
-            return err ? err_wrap(err, "fetch from node %s", node) : rc;
+            return err ? err_wrap(err, "fetch from node %s", like.node) : rc;
         done = next;
     }
     return 0;
 }
 
+int blob_fetch_from(struct blobs *b, const char *node, const char *service, const char *shelf,
+                    const struct blob *list, size_t count, struct err *err)
+{
+    return fetch((struct batch){.blobs = b, .node = node, .service = service, .shelf = shelf}, list, count,
+                 err);
+}
+
+int blob_fetch_for(struct blobs *b, const char *node, const char *shelf, const struct blob *list,
+                   size_t count, const struct sink *waiting, struct err *err)
+{
+    struct batch like = {
+        .blobs = b, .node = node, .service = BLOB_SERVICE, .shelf = shelf, .waiting = waiting};
+    return fetch(like, list, count, err);
+}
+
 int blob_fetch(struct blobs *b, const char *node, const char *shelf, const struct blob *list, size_t count,
                struct err *err)
 {
-    return blob_fetch_from(b, node, BLOB_SERVICE, shelf, list, count, err);
+    return blob_fetch_for(b, node, shelf, list, count, NULL, err);
 }

@@ -43,14 +43,14 @@ static struct blob *blobs_of(const json_t *checkpoints, size_t *count)
 
 /* work: as the node knows it that wants them here. */
 static int fetch(struct components *c, const char *node, const json_t *work, const json_t *checkpoints,
-                 struct err *err)
+                 const struct sink *waiting, struct err *err)
 {
     mem_auto char *shelf = shelf_of(work);
     size_t count;
     mem_auto struct blob *blobs = blobs_of(checkpoints, &count);
     pthread_mutex_lock(&c->shelf_lock);
     work_announce(json_object_ensure(c->announced, shelf), work, checkpoints);
-    int rc = blob_fetch(c->o.blobs, node, shelf, blobs, count, err);
+    int rc = blob_fetch_for(c->o.blobs, node, shelf, blobs, count, waiting, err);
     pthread_mutex_unlock(&c->shelf_lock);
     return rc;
 }
@@ -88,7 +88,7 @@ int checkpoints_restore(struct components *c, const json_t *work, int dir, const
         int said =
             !json_at(nodes, node) ? ERR_NOT_FOUND
             : json_bool_at(nodes, node, "live")
-                ? fetch(c, node, work, checkpoints, err)
+                ? fetch(c, node, work, checkpoints, NULL, err)
                 : err_set(err, ERR_UNAVAILABLE, "it waits for node %s, which has its checkpoints", node);
         rc = said == ERR_NOT_FOUND ? rc : said;
     }
@@ -210,7 +210,6 @@ int checkpoints_answer(void *arg, const json_t *question, struct sink answer, st
 {
     struct components *c = arg;
     json_auto_t *work = NULL;
-    (void)answer;
     int rc = client_get(c->o.client, &component_works, json_str_or_empty(question, "namespace"),
                         json_str_or_empty(question, "name"), &work, err);
     const json_t *theirs = json_at(question, "work");
@@ -218,7 +217,9 @@ int checkpoints_answer(void *arg, const json_t *question, struct sink answer, st
         (strcmp(kube_uid(work), kube_uid(theirs)) != 0 || plan_says("Failed", work, "status", "phase") ||
          plan_says("Finished", work, "status", "phase")))
         return err_set(err, ERR_CONFLICT, "it does not know the Work to be open"); /* and would sweep them */
-    return rc ?: fetch(c, json_str_or_empty(question, "node"), theirs, json_at(question, "checkpoints"), err);
+    return rc
+               ?: fetch(c, json_str_or_empty(question, "node"), theirs, json_at(question, "checkpoints"),
+                        &answer, err);
 }
 
 int checkpoints_copy(struct components *c, const json_t *work, const json_t *nodes, json_t *status,

@@ -72,12 +72,11 @@ int copy_fetch(const struct copy_place *at, const char *node, const struct blob 
                const struct sink *waiting, struct err *err)
 {
     buf_auto struct buf missing = BUF_INIT;
-    int rc = blob_fetch(at->blobs, node, at->shelf, index, 1, err) ?: list_missing(at, index, &missing, err);
+    int rc = blob_fetch_for(at->blobs, node, at->shelf, index, 1, waiting, err)
+                 ?: list_missing(at, index, &missing, err);
     for (size_t done = 0, all = copy_blob_count(&missing); !rc && done < all; done += FETCH_AT_ONCE) {
         size_t count = all - done < FETCH_AT_ONCE ? all - done : FETCH_AT_ONCE;
-        rc = blob_fetch(at->blobs, node, at->shelf, copy_blobs(&missing) + done, count, err);
-        if (!rc && waiting)
-            rc = waiting->write(waiting->arg, "", 0, err);
+        rc = blob_fetch_for(at->blobs, node, at->shelf, copy_blobs(&missing) + done, count, waiting, err);
     }
     return rc;
 }

@@ -19,7 +19,7 @@ static int take_copy(struct keep *k, const struct copy_place *at, const json_t *
                                  json_str(question, "state", "on", k->node, "id"));
     json_auto_t *all = json_pack("[s]", id);
     json_array_extend(all, old);
-    int rc = blob_fetch(at->blobs, holder, at->shelf, &index, 1, err);
+    int rc = blob_fetch_for(at->blobs, holder, at->shelf, &index, 1, &answer, err);
     if (!rc) {
         copy_keep_only(at, all);
         rc = copy_fetch(at, holder, &index, &answer, err);

@@ -132,6 +132,23 @@ static void no_byte_is_sent_twice(void **state)
     assert_true(blob_has(here.blobs, "s", &blob));
 }
 
+static int leave_early(void *blob, const void *data, size_t len, struct err *err)
+{
+    (void)data;
+    assert_int_equal(len, 0);
+    assert_false(blob_has(here.blobs, "s", blob));
+    return err_set(err, ERR_GONE, "nobody waits");
+}
+
+static void who_waits_hears_before_a_blob_is_whole(void **state)
+{
+    (void)state;
+    struct blob blob = make_there(2 * MIB);
+    const struct sink waiting = {leave_early, &blob};
+    assert_int_equal(blob_fetch_for(here.blobs, "there", "s", &blob, 1, &waiting, NULL), ERR_GONE);
+    assert_false(blob_has(here.blobs, "s", &blob));
+}
+
 static void damage_is_found_on_either_side(void **state)
 {
     (void)state;
@@ -184,6 +201,7 @@ static void nobody_waits_for_ever(void **state)
 static const struct CMUnitTest tests[] = {
     TEST(blobs_are_fetched_and_stay_as_told),
     TEST(no_byte_is_sent_twice),
+    TEST(who_waits_hears_before_a_blob_is_whole),
     TEST(damage_is_found_on_either_side),
     TEST(a_question_names_no_path),
     TEST(nobody_waits_for_ever),
