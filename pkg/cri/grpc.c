@@ -270,3 +270,14 @@ int grpc_stream(struct grpc_channel *channel, const char *method, const Protobuf
     buf_free(&x.body);
     return rc;
 }
+
+int grpc_call_while(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
+                    grpc_stream_fn fn, void *arg, struct err *err)
+{
+    struct exchange x = {.grpc_status = -1, .fn = fn, .arg = arg};
+    int rc = transfer(channel, method, request, 0, &x, err);
+    if (rc == 0 && x.stopped)
+        rc = err_set(err, ERR_TIMEOUT, "%s: no answer in time", method);
+    buf_free(&x.body);
+    return rc;
+}

@@ -43,6 +43,10 @@ typedef bool (*grpc_stream_fn)(void *arg, const void *message, size_t len);
 int grpc_stream(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
                 grpc_stream_fn fn, void *arg, struct err *err);
 
+/* A unary call without a limit of its own, with fn as for a stream. ERR_TIMEOUT when that has ended it. */
+int grpc_call_while(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
+                    grpc_stream_fn fn, void *arg, struct err *err);
+
 /* Reads one length-prefixed message at the front of data. Returns the bytes it takes in all (message at
  * data + 5), 0 when more must come, -1 when it is compressed or larger than GRPC_MESSAGE_MAX. */
 #define GRPC_MESSAGE_MAX (64u << 20)

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "cri/grpc.h"
+#include "cri/pull.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -13,9 +14,9 @@
 #define IMAGE "/runtime.v1.ImageService/"
 #define SNAPSHOTS GRPC_CONTAINERD "snapshots.v1.Snapshots/"
 
-/* A sandbox may have to wait for the network plugins; a pull for the network. */
+/* A sandbox may have to wait for the network plugins; a pull unpacks when its last byte has come. */
 #define TIMEOUT_MS (2 * 60 * 1000)
-#define PULL_TIMEOUT_MS (30 * 60 * 1000)
+#define PULL_PATIENCE_US (INT64_C(30) * 60 * 1000000)
 #define COMMAND_START_US 2000000
 
 struct client {
@@ -292,7 +293,7 @@ static int rt_pull_image(struct cri_runtime *rt, const char *image, const struct
         auth.password = field(login->password);
         request.auth = &auth;
     }
-    return call_empty(rt, IMAGE "PullImage", &request.base, PULL_TIMEOUT_MS, err);
+    return cri_pull(channel_of(rt), &request.base, PULL_PATIENCE_US, err);
 }
 
 static int rt_remove_image(struct cri_runtime *rt, const char *image, struct err *err)

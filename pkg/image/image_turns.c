@@ -13,7 +13,7 @@
 #define LOOK_S 1
 #define PATIENCE_S 20
 #define GIVERS_TRIED 4
-#define TURN_MAX_US (INT64_C(30) * 60 * 1000000) /* as long as a pull may take */
+#define TURN_MAX_US (INT64_C(24) * 3600 * 1000000) /* a slow line is not to carry an image twice */
 
 bool image_turn_take(struct images *images, const char *key, int wait_s)
 {
