@@ -103,6 +103,7 @@ struct http_request {
     struct query query;
     const struct kind_set *kinds; /* see http_kinds */
     const struct schema_kind *kind;
+    struct crd *crd;   /* see http_kinds_leave */
     json_t *elsewhere; /* the spec of the APIService whose server answers; NULL: this one does */
     enum api_verb verb;
     struct represent represent;
@@ -251,6 +252,9 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
 
 /* The kinds that are served, as they were when the request asked first. */
 const struct kind_set *http_kinds(struct http_request *request);
+/* For a request that lasts: from here on it has its own kind and the built-in ones, and keeps no set alive
+ * with all definitions and documents of its time. */
+void http_kinds_leave(struct http_request *request);
 
 /* The request has become a stream: it no longer counts as active. */
 void http_request_streams(struct http_request *request);

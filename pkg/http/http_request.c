@@ -20,6 +20,7 @@
 #include "http/http_relay.h"
 #include "http/http_audit.h"
 #include "http/http_fairness.h"
+#include "object/crd.h"
 
 #include <ctype.h>
 #include <netdb.h>
@@ -55,6 +56,13 @@ const struct kind_set *http_kinds(struct http_request *request)
         request->kinds = kinds_now(request->http->server->kinds);
     }
     return kind_set_served(request->kinds);
+}
+
+void http_kinds_leave(struct http_request *request)
+{
+    request->crd = request->kind->custom ? crd_hold(request->kind->custom->crd) : NULL;
+    kind_set_release(request->kinds);
+    request->kinds = request->api.kinds = request->represent.kinds = kind_set_hold(kind_set_built_in());
 }
 
 /* ---- suspension: see http_internal.h ---- */
@@ -430,6 +438,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     buf_free(&request->answer.body);
     free(request->selector);
     kind_set_release(request->kinds);
+    crd_release(request->crd);
     free(request);
     *request_cls = NULL;
 }

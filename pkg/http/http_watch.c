@@ -102,6 +102,7 @@ static enum MHD_Result reply(struct http_request *request, struct http_watch *wa
 
 enum MHD_Result http_watch_reply(struct http_request *request, struct api_response *response)
 {
+    http_kinds_leave(request);
     if (!strcasecmp(http_header(request, "Upgrade") ?: "", "websocket"))
         return http_watch_socket_reply(request, response, deadline_us(request));
     struct http_watch *watch = mem_zalloc(sizeof(*watch));

@@ -216,6 +216,46 @@ static void test_a_watch_keeps_no_set_of_kinds(void **state)
     api_response_free(response);
 }
 
+static sem_t set_ended;
+
+static void *note_set(const struct kind_set *set)
+{
+    (void)set;
+    return &set_ended;
+}
+
+static void post_ended(void *ended)
+{
+    sem_post(ended);
+}
+
+static void test_a_watch_over_http_keeps_no_set_of_kinds(void **state)
+{
+    (void)state;
+    static const struct kind_set_product witness = {note_set, post_ended};
+    struct http_client custom, built_in;
+    sem_init(&set_ended, 0, 0);
+    const struct kind_set *kinds = kinds_now(f.server->kinds);
+    kind_set_product(kinds, &witness);
+    kind_set_release(kinds);
+    watch_begin(&custom, V2 "?watch=1");
+    watch_begin(&built_in, DEFINITIONS "?watch=1");
+    watch_next(&custom, "'ADDED'");
+    watch_next(&built_in, "'ADDED'");
+    ask(201, "POST", DEFINITIONS, NULL,
+        jq("{'metadata':{'name':'jars.test.katena.io'},'spec':{'group':'test.katena.io','scope':'Cluster',"
+           "'names':{'plural':'jars','kind':'Jar'},'versions':[{'name':'v1','served':true,'storage':true,"
+           "'schema':{'openAPIV3Schema':{'type':'object'}}}]}}"));
+    get(200, "/apis/test.katena.io/v1/jars");
+    assert_int_equal(sem_timedwait(&set_ended, &(struct timespec){.tv_sec = time(NULL) + 20}), 0);
+    ask(200, "DELETE", V1 "/a", NULL, NULL);
+    watch_next(&custom, "'DELETED'");
+    expect(".object.apiVersion", "'test.katena.io/v2'");
+    watch_next(&built_in, "'ADDED'");
+    http_disconnect(&custom);
+    http_disconnect(&built_in);
+}
+
 static struct https_server converter;
 static sem_t held, released;
 
@@ -452,6 +492,7 @@ static const struct CMUnitTest tests[] = {
     CRATES_TEST(test_migration_to_another_storage_version),
     CRATES_TEST(test_only_served_versions_are_published),
     CRATES_TEST(test_a_watch_keeps_no_set_of_kinds),
+    CRATES_TEST(test_a_watch_over_http_keeps_no_set_of_kinds),
     CRATES_TEST(test_a_webhook_converts),
     CRATES_TEST(test_admission_gets_the_version_that_it_asks_for),
     CRATES_TEST(test_a_slow_webhook_holds_up_nobody_else),
