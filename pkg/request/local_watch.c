@@ -5,8 +5,9 @@
  * it takes them together now and then, and does not wake the thread for each block.
  *
  * A watch that falls behind reads the chain (hub_watch.c), so one expires only when its client has been stuck
- * for as long as the chain keeps its history. It is opened again then, and all objects come again as
- * CLIENT_ADDED.
+ * for as long as the chain keeps its history, or when it stands on an abandoned branch from which the window
+ * does not lead on. It is opened again then, and all objects come again as CLIENT_ADDED; what was deleted
+ * meanwhile is not told.
  *
  * Lock order: client->lock before the hub's.
  */

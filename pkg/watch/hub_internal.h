@@ -29,6 +29,7 @@
 
 #define HUB_WINDOW_BYTES (4u << 20)
 #define HUB_WINDOW_KEPT (256u << 10) /* not trimmed below this */
+#define HUB_SWITCH_BYTES (64u << 20) /* more for the changes of switches, which the chain cannot give */
 #define HUB_TRIM_US (50 * 1000)
 #define HUB_PARSED_EVENTS 16 /* the newest of a channel keep their parsed values, nine times the text */
 #define HUB_WINDOW_EVENTS 16384
@@ -100,6 +101,7 @@ struct api_hub {
     uint64_t head_rv;   /* on it */
     uint64_t switch_rv; /* of the head when it was told: what is older is not in a window of this branch */
     size_t window_bytes, window_events; /* over all channels */
+    size_t switch_bytes, switch_events; /* those of them that lead from one branch to another */
     struct buf listed;     /* versions that lists have shown in the switch under way (hub_listed.c) */
     uint64_t listed_stale; /* the newest switch (odd) that told nothing of one of them; 0: none */
     int64_t bookmarked_us, trimmed_us;

@@ -18,6 +18,10 @@ static void drop_first(struct api_hub *hub, struct hub_channel *channel)
         channel->old_since = event->at;
     hub->window_bytes -= hub_event_size(event);
     hub->window_events--;
+    if (event->at.branch % 2) {
+        hub->switch_bytes -= hub_event_size(event);
+        hub->switch_events--;
+    }
     channel->first = (channel->first + 1) % channel->cap;
     channel->count--;
     hub_event_release(event);
@@ -47,6 +51,14 @@ static void grow(struct hub_channel *channel)
     channel->first = 0;
 }
 
+/* A switch comes all at once, before any watch can read of it. */
+static bool is_overfull(const struct api_hub *hub)
+{
+    return hub->window_bytes - hub->switch_bytes > HUB_WINDOW_BYTES ||
+           hub->window_events - hub->switch_events > HUB_WINDOW_EVENTS ||
+           hub->switch_bytes > HUB_SWITCH_BYTES;
+}
+
 void hub_window_push(struct api_hub *hub, struct hub_channel *channel, struct hub_event *event)
 {
     assert(!channel->count || hub_before(at(channel, channel->count - 1)->at, event->at));
@@ -57,8 +69,11 @@ void hub_window_push(struct api_hub *hub, struct hub_channel *channel, struct hu
         hub_event_forget(at(channel, channel->count - 1 - HUB_PARSED_EVENTS));
     hub->window_bytes += hub_event_size(event);
     hub->window_events++;
-    while (hub->window_events > 1 &&
-           (hub->window_bytes > HUB_WINDOW_BYTES || hub->window_events > HUB_WINDOW_EVENTS))
+    if (event->at.branch % 2) {
+        hub->switch_bytes += hub_event_size(event);
+        hub->switch_events++;
+    }
+    while (hub->window_events > 1 && is_overfull(hub))
         drop_oldest(hub);
 }
 

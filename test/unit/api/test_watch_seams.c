@@ -203,6 +203,31 @@ static void test_a_watch_that_begins_in_a_switch_which_another_follows(void **st
     api_watch_close(resting);
 }
 
+/* Who is lost here cannot go on by the chain, and a component of the node would not hear of the deletion. */
+static void test_a_switch_that_is_larger_than_the_window(void **state)
+{
+    enum { SIZE = HUB_WINDOW_BYTES / 5 };
+    struct test *t = *state;
+    mem_auto char *text = memset(mem_zalloc(SIZE + 1), 'x', SIZE);
+    make(t->loser, "configmaps", "gone");
+    assert_true(cluster_wait(quiet, t->cluster, t));
+    struct api_watch *w = watch(t->loser, NULL);
+    expect(w, "ADDED gone, ");
+    cut(t);
+    write_elsewhere(t, t->loser);
+    expect(w, ""); /* it stands on the branch that loses */
+    api_do(t->winner, 200, API_DELETE, "configmaps", "default", "gone", NULL);
+    for (int name = 'a'; name <= 'f'; name++) {
+        mem_auto char *body =
+            mem_printf("{\"metadata\":{\"name\":\"%c\"},\"data\":{\"x\":\"%s\"}}", name, text);
+        api_do(t->winner, 201, API_CREATE, "configmaps", "default", "", body);
+    }
+    heal(t);
+    tell(t);
+    expect(w, "DELETED gone, ADDED a, ADDED b, ADDED c, ADDED d, ADDED e, ADDED f, ");
+    api_watch_close(w);
+}
+
 /* ---- positions that turn out to be of another branch ---- */
 
 static void count_wake(void *arg)
@@ -222,11 +247,15 @@ static void test_a_watch_that_is_ahead_wakes_when_the_head_is_there(void **state
     atomic_int wakes = 0;
     cut(t);
     make(t->winner, "configmaps", "a");
-    write_elsewhere(t, t->loser);
-    mem_auto char *version = list(t->loser, 0);
-    struct api_watch *w = watch(t->winner, version);
-    api_watch_on_ready(w, count_wake, &wakes);
-    expect(w, "");
+    struct api_watch *w = NULL;
+    struct api_watch_event event;
+    do { /* again, if the winner has made a block meanwhile */
+        api_watch_close(w);
+        write_elsewhere(t, t->loser);
+        mem_auto char *version = list(t->loser, 0);
+        w = watch(t->winner, version);
+        api_watch_on_ready(w, count_wake, &wakes);
+    } while (api_watch_next(w, &event));
     write_elsewhere(t, t->winner);
     assert_true(cluster_wait(is_woken, t->cluster, &wakes));
     expect(w, "ERROR 410, ");
@@ -283,6 +312,7 @@ static void test_listed_objects_that_the_switch_tells_of(void **state)
     write_elsewhere(t, t->winner);
     heal(t);
     make(t->loser, "configmaps", "b");
+    assert_true(cluster_wait(settled, t->cluster, NULL));
     mem_auto char *version = list(t->loser, 2);
     struct api_watch *w = watch(t->loser, version);
     tell(t);
@@ -295,6 +325,7 @@ static void test_listed_objects_that_the_switch_tells_of(void **state)
 static const struct CMUnitTest tests[] = {
     TEST(test_a_switch_before_the_watch_and_one_before_it_reads),
     TEST(test_a_watch_that_begins_in_a_switch_which_another_follows),
+    TEST(test_a_switch_that_is_larger_than_the_window),
     TEST(test_a_watch_that_is_ahead_wakes_when_the_head_is_there),
     TEST(test_a_watch_that_begins_while_blocks_are_undone),
     TEST(test_a_listed_object_that_is_gone_before_the_switch_is_told),
