@@ -14,7 +14,7 @@ export PATH=$PWD/bin:$PATH INVOCATION_ID=test
 echo running >state
 net_node_start 1
 wait_for 60 nk 1 wait --for=condition=Ready node node1
-# pod NAME SPEC CONTAINER
+# pod NAME SPEC CONTAINER VOLUME
 pod() {
     cat <<YAML
 ---
@@ -23,7 +23,7 @@ kind: Pod
 metadata: {name: $1}
 spec:
   $2
-  volumes: [{name: notes, hostPath: {path: $PWD/notes}}]
+  volumes: [{name: notes, hostPath: {path: $PWD/notes}}, ${4:-}]
   containers:
   - name: c
     image: katena.local/busybox:1
@@ -32,12 +32,25 @@ spec:
     ${3:-}
 YAML
 }
+hook="lifecycle: {preStop: {exec: {command: [sh, -c, 'sleep 1; echo hook >>/notes/ends']}}}"
+privileged="securityContext: {privileged: true}"
+claim="{name: data, persistentVolumeClaim: {claimName: data}}"
 {
-    pod shop "restartPolicy: Always" "lifecycle: {preStop: {exec: {command: [sh, -c, 'sleep 1; echo hook >>/notes/ends']}}}"
+    cat <<YAML
+---
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: data},
+ spec: {capacity: {storage: 1Mi}, accessModes: [ReadWriteOnce], hostPath: {path: $PWD/notes}}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data},
+ spec: {storageClassName: "", volumeName: data, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
+YAML
+    pod shop "restartPolicy: Always" "$hook"
+    pod monitor "priorityClassName: system-node-critical" "$hook" "$claim"
+    pod engine "" "$privileged"
     pod driver "priorityClassName: system-node-critical"
-    pod job "restartPolicy: OnFailure"
+    pod job "restartPolicy: OnFailure" "$privileged" "$claim"
 } | nk 1 -n kube-system create -f -
-wait_equal 120 3 grep -c '' notes/starts
+wait_equal 120 5 grep -c '' notes/starts
 
 net_end 1 TERM
 [ ! -e notes/ends ] || fail "pods have ended with katena: $(cat notes/ends)"
@@ -47,12 +60,14 @@ net_node_start 1
 echo stopping >state
 kill -TERM "$(net_pid 1)"
 wait_for 100 eval '! net_alive 1'
-check_equal "$(grep -v job notes/ends | xargs)" "hook shop driver"
+check_equal "$(head -3 notes/ends | grep -v job | xargs)" "hook shop"
+check_equal "$(sed -n 4,5p notes/ends | xargs)" "hook monitor"
+check_equal "$(tail -n +6 notes/ends | sort | xargs)" "driver engine"
 check_lacks "$(cat /proc/mounts)" "$(net_dir 1)/pods/"
-check_equal "$(grep -c '' notes/starts)" 3
+check_equal "$(grep -c '' notes/starts)" 5
 
 net_node_start 1
-wait_equal 120 5 grep -c '' notes/starts
+wait_equal 120 9 grep -c '' notes/starts
 # It has not done its work, whatever it answered the signal with.
 check_equal "$(nk 1 -n kube-system get pod job -o 'jsonpath={.status.phase} {.status.reason}')" "Failed Terminated"
 

@@ -37,6 +37,9 @@
 struct kubelet_pod;
 struct kubelet_container;
 
+/* The order in which pods end with their host; see shutdown.c. */
+enum halt_step { HALT_ORDINARY, HALT_CRITICAL_USERS, HALT_DRIVERS, HALT_STEPS };
+
 /* One run of a container, as the runtime knows it. Wall-clock microseconds. */
 struct kubelet_instance {
     char *id; /* NULL: none */
@@ -215,12 +218,12 @@ struct kubelet {
     bool pleg_running;
     atomic_bool stopping;
     atomic_bool interrupted;
-    atomic_int readers;                        /* of logs and of usage, on threads of others */
-    _Atomic int64_t halt_us, halt_critical_us; /* see shutdown_deadline_us */
-    int64_t memory_bytes;                      /* of the host */
-    json_t *huge_pages;                        /* of the host; see huge_pages.h */
-    int64_t pod_memory_bytes;                  /* without those */
-    int cpus, cpus_max;                        /* online; that it can have */
+    atomic_int readers;                  /* of logs and of usage, on threads of others */
+    _Atomic int64_t halt_us[HALT_STEPS]; /* see shutdown_deadline_us */
+    int64_t memory_bytes;                /* of the host */
+    json_t *huge_pages;                  /* of the host; see huge_pages.h */
+    int64_t pod_memory_bytes;            /* without those */
+    int cpus, cpus_max;                  /* online; that it can have */
     bool cgroup2;
     char *unsafe_sysctls; /* that pods may set; NULL: none */
     char *cluster_dns;    /* addresses with commas; NULL: none */

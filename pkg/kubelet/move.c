@@ -201,7 +201,7 @@ static struct move_step decide(struct kubelet_pod *pod)
     enum move_state state = state_of(pod);
     if (move_at_rest(state))
         return (struct move_step){MOVE_REST, state};
-    if (pod->kubelet->stopping || pod->kubelet->halt_us)
+    if (pod->kubelet->stopping || pod->kubelet->halt_us[HALT_ORDINARY])
         fail(pod, "katena was stopped");
     else if ((move_lets_run(state) || state == MOVE_SAVED) && move_called_off(pod))
         fail(pod, "the move was called off");

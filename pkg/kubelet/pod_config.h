@@ -72,6 +72,8 @@ Cri__ContainerConfig *pod_config_container(const struct pod_config_context *cont
 bool pod_config_takes_secrets(const json_t *container);
 bool pod_config_any_takes_secrets(const json_t *pod);
 
+bool pod_config_any_privileged(const json_t *pod); /* of its containers */
+
 /* What decides whether a running container is still the one the specification wants. */
 void pod_config_hash(char out[17], const json_t *container);
 

@@ -179,7 +179,7 @@ static void add_groups(int64_t **groups, size_t *count, const json_t *pod)
         APPEND(*groups, *count, json_integer_value(fs_group));
 }
 
-static bool any_privileged(const json_t *pod)
+bool pod_config_any_privileged(const json_t *pod)
 {
     static const char *const lists[] = {"containers", "initContainers", "ephemeralContainers"};
     for (size_t l = 0; l < 3; l++) {
@@ -205,7 +205,7 @@ Cri__LinuxPodSandboxConfig *pod_config__sandbox(const struct pod_config_context 
     context->namespace_options = new_namespaces(pod_context);
     context->seccomp = new_sandbox_seccomp(pod);
     context->selinux_options = new_selinux(pod_context, NULL);
-    context->privileged = any_privileged(pod);
+    context->privileged = pod_config_any_privileged(pod);
     context->supplemental_groups_policy = groups_policy(pod);
     int64_t user = pod_config_user(pod, NULL);
     if (user >= 0)

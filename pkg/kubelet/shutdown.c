@@ -6,19 +6,46 @@
  */
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/pod_config.h"
+#include "object/storage.h"
 
 #include <unistd.h>
 
 #define CRITICAL_PRIORITY 2000000000 /* system-cluster-critical */
-#define CRITICAL_SHARE 5             /* one part in so many of the time is kept for them */
-#define KILL_US 4000000              /* after the grace: for SIGKILL, the sandbox and the volumes */
+#define LATE_SHARE 10   /* one part in so many of the time is kept for each step after the first */
+#define KILL_US 4000000 /* after the grace: for SIGKILL, the sandbox and the volumes */
 #define LOOK_US 20000
+
+static bool may_need_driver(const json_t *pod)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume)
+    {
+        bool own;
+        mem_auto char *claim = storage_pod_claim(pod, volume, &own);
+        if (claim || json_object_get(volume, "csi"))
+            return true;
+    }
+    return false;
+}
+
+/* A volume can be unmounted only while its driver runs, and what serves its data. Not all charts make those
+ * critical (Longhorn's does not), but a driver has to be privileged to mount. */
+static enum halt_step step_of(const json_t *pod)
+{
+    bool critical = json_int_or(0, pod, "spec", "priority") >= CRITICAL_PRIORITY;
+    if (may_need_driver(pod))
+        return critical ? HALT_CRITICAL_USERS : HALT_ORDINARY;
+    return critical || pod_config_any_privileged(pod) ? HALT_DRIVERS : HALT_ORDINARY;
+}
 
 int64_t shutdown_deadline_us(const struct kubelet *k, const json_t *pod)
 {
-    return json_int_or(0, pod, "spec", "priority") >= CRITICAL_PRIORITY ? k->halt_critical_us : k->halt_us;
+    return k->halt_us[HALT_ORDINARY] ? k->halt_us[step_of(pod)] : 0;
 }
 
 static size_t count_halting(struct kubelet *k)
@@ -44,10 +71,10 @@ static void halt_until(struct kubelet *k, int64_t deadline_us)
 void kubelet_halt_pods(struct kubelet *k, int64_t grace_us)
 {
     int64_t end_us = clock_mono_us() + grace_us;
-    k->halt_us = end_us - grace_us / CRITICAL_SHARE;
-    halt_until(k, k->halt_us);
-    k->halt_critical_us = end_us;
-    halt_until(k, end_us);
+    for (int step = 0; step < HALT_STEPS; step++) {
+        k->halt_us[step] = end_us - (HALT_STEPS - 1 - step) * (grace_us / LATE_SHARE);
+        halt_until(k, k->halt_us[step]);
+    }
     size_t left = count_halting(k);
     if (left)
         log_warn("kubelet", "%zu pods have not ended in time", left);
