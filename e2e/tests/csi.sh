@@ -133,6 +133,15 @@ status pvc/shared 'capacity: {storage: 2Mi}'
 wait_equal 60 'stage publish expand 2097152' calls shared
 wait_for 60 told 'no such volume'
 
+echo "however often a pod has failed, it tries at short intervals again when an attachment or a driver has come"
+staged_bad() { [ "$(grep -c '^stage bad' calls)" -ge "$1" ]; }
+for round in $(seq 12); do
+    tries=$(grep -c '^stage bad' calls)
+    attach bad "$TEST_DIR/$round"
+    wait_for 60 staged_bad $((tries + 1))
+done
+wait_for 60 staged_bad $((tries + 4))
+
 echo "a pod does not wait for a volume that stays staged; its attachment does"
 touch busy
 k delete --timeout 60s pod/shared pod/bad

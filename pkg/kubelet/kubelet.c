@@ -102,6 +102,7 @@ json_t *kubelet_active_pods(struct kubelet *k)
 
 void kubelet_wake_pods(struct kubelet *k)
 {
+    k->wakes++;
     pthread_mutex_lock(&k->lock);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
         pool_schedule(k->pool, &pod->task, 0);

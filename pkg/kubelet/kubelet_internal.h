@@ -132,6 +132,7 @@ struct kubelet_pod {
     char *ip, *ips; /* the primary one; all, with a comma */
     bool volumes_ready;
     int volume_failures;
+    unsigned volume_wakes; /* the kubelet's wakes at the last of these */
     int claim_failures;
     int64_t claim_lost_us;  /* since when a claim lacks its devices; monotonic, 0: none does */
     int64_t volumes_due_us; /* when a token wants to be made anew; wall clock, 0: never */
@@ -218,6 +219,7 @@ struct kubelet {
     bool pleg_running;
     atomic_bool stopping;
     atomic_bool interrupted;
+    atomic_uint wakes;                   /* calls of kubelet_wake_pods */
     atomic_int readers;                  /* of logs and of usage, on threads of others */
     _Atomic int64_t halt_us[HALT_STEPS]; /* see shutdown_deadline_us */
     int64_t memory_bytes;                /* of the host */

@@ -145,6 +145,22 @@ static bool uses_configs(const json_t *object)
     return false;
 }
 
+/* The pauses begin anew when a driver or an attachment has come: its first failure is news, and often passes.
+ */
+static void volume_failed(struct turn *turn, const char *name, const struct err *err)
+{
+    struct kubelet_pod *pod = turn->pod;
+    unsigned wakes = pod->kubelet->wakes;
+    if (pod->volume_wakes != wakes)
+        pod->volume_failures = 0;
+    pod->volume_wakes = wakes;
+    int failures = ++pod->volume_failures;
+    if (failures == 3 || failures % 8 == 0)
+        event_record(pod->kubelet->events, turn->object, EVENT_WARNING, "FailedMount",
+                     "MountVolume.SetUp failed for volume \"%s\" : %s", name, err->message);
+    turn_wake(turn, retry_time_us(failures, SECOND / 10, 120 * SECOND));
+}
+
 /* Makes the volumes or refreshes them; false: not possible now. */
 static bool prepare_volumes(struct turn *turn)
 {
@@ -177,13 +193,7 @@ static bool prepare_volumes(struct turn *turn)
         turn_wake(turn, clock_wall_us() + SECOND / 4);
         return false;
     }
-    int64_t delay = SECOND / 10;
-    for (int i = 0; i < pod->volume_failures && delay < 120 * SECOND; i++)
-        delay *= 2;
-    if (pod->volume_failures++ == 2 || pod->volume_failures % 8 == 0)
-        event_record(k->events, turn->object, EVENT_WARNING, "FailedMount",
-                     "MountVolume.SetUp failed for volume \"%s\" : %s", failed, err.message);
-    turn_wake(turn, clock_wall_us() + delay);
+    volume_failed(turn, failed, &err);
     return false;
 }
 
