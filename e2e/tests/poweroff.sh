@@ -14,7 +14,7 @@ export PATH=$PWD/bin:$PATH INVOCATION_ID=test
 echo running >state
 net_node_start 1
 wait_for 60 nk 1 wait --for=condition=Ready node node1
-# pod NAME SPEC CONTAINER VOLUME
+# pod NAME SPEC CONTAINER VOLUME MOUNT
 pod() {
     cat <<YAML
 ---
@@ -27,7 +27,7 @@ spec:
   containers:
   - name: c
     image: katena.local/busybox:1
-    volumeMounts: [{name: notes, mountPath: /notes}]
+    volumeMounts: [{name: notes, mountPath: /notes}, ${5:-}]
     command: [sh, -c, 'trap "echo $1 >>/notes/ends; exit 0" TERM; echo >>/notes/starts; sleep 600 & wait']
     ${3:-}
 YAML
@@ -47,7 +47,8 @@ YAML
     pod shop "restartPolicy: Always" "$hook"
     pod monitor "priorityClassName: system-node-critical" "$hook" "$claim"
     pod engine "" "$privileged"
-    pod driver "priorityClassName: system-node-critical"
+    pod driver "priorityClassName: system-node-critical" "$privileged" "{name: kubelet, hostPath: {path: $(net_dir 1)/kubelet}}" \
+        "{name: kubelet, mountPath: /kubelet, mountPropagation: Bidirectional}"
     pod job "restartPolicy: OnFailure" "$privileged" "$claim"
 } | nk 1 -n kube-system create -f -
 wait_equal 120 5 grep -c '' notes/starts
@@ -71,7 +72,10 @@ wait_equal 120 9 grep -c '' notes/starts
 # It has not done its work, whatever it answered the signal with.
 check_equal "$(nk 1 -n kube-system get pod job -o 'jsonpath={.status.phase} {.status.reason}')" "Failed Terminated"
 
+# Without a driver, a privileged pod is an ordinary one.
+nk 1 -n kube-system delete pod driver
+: >notes/ends
 echo running >state
 kill -PWR "$(net_pid 1)"
 wait_for 100 eval '! net_alive 1'
-check_equal "$(grep -c driver notes/ends)" 2
+check_equal "$(sort notes/ends | xargs), $(tail -1 notes/ends)" "engine hook hook monitor shop, monitor"

@@ -219,8 +219,9 @@ struct kubelet {
     bool pleg_running;
     atomic_bool stopping;
     atomic_bool interrupted;
-    atomic_uint wakes;                   /* calls of kubelet_wake_pods */
-    atomic_int readers;                  /* of logs and of usage, on threads of others */
+    atomic_bool halts_drivers; /* some of the pods that end with the host are those of a CSI driver */
+    atomic_uint wakes;         /* calls of kubelet_wake_pods */
+    atomic_int readers;        /* of logs and of usage, on threads of others */
     _Atomic int64_t halt_us[HALT_STEPS]; /* see shutdown_deadline_us */
     int64_t memory_bytes;                /* of the host */
     json_t *huge_pages;                  /* of the host; see huge_pages.h */

@@ -12,6 +12,7 @@
 #include "kubelet/pod_config.h"
 #include "object/storage.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #define CRITICAL_PRIORITY 2000000000 /* system-cluster-critical */
@@ -33,19 +34,44 @@ static bool may_need_driver(const json_t *pod)
     return false;
 }
 
+static bool mounts_for_others(const json_t *pod)
+{
+    size_t i, j;
+    json_t *container, *mount;
+    json_array_foreach(json_at(pod, "spec", "containers"), i, container)
+    {
+        json_array_foreach(json_at(container, "volumeMounts"), j, mount)
+        {
+            if (!strcmp(json_str_or_empty(mount, "mountPropagation"), "Bidirectional"))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool has_driver_pod(struct kubelet *k)
+{
+    json_auto_t *pods = kubelet_active_pods(k);
+    for (size_t i = 0; i < json_array_size(pods); i++)
+        if (mounts_for_others(json_array_get(pods, i)))
+            return true;
+    return false;
+}
+
 /* A volume can be unmounted only while its driver runs, and what serves its data. Not all charts make those
- * critical (Longhorn's does not), but a driver has to be privileged to mount. */
-static enum halt_step step_of(const json_t *pod)
+ * critical (Longhorn's does not), but they are privileged. Without a driver such a pod is an application,
+ * which is to have its time. */
+static enum halt_step step_of(const struct kubelet *k, const json_t *pod)
 {
     bool critical = json_int_or(0, pod, "spec", "priority") >= CRITICAL_PRIORITY;
     if (may_need_driver(pod))
         return critical ? HALT_CRITICAL_USERS : HALT_ORDINARY;
-    return critical || pod_config_any_privileged(pod) ? HALT_DRIVERS : HALT_ORDINARY;
+    return critical || (k->halts_drivers && pod_config_any_privileged(pod)) ? HALT_DRIVERS : HALT_ORDINARY;
 }
 
 int64_t shutdown_deadline_us(const struct kubelet *k, const json_t *pod)
 {
-    return k->halt_us[HALT_ORDINARY] ? k->halt_us[step_of(pod)] : 0;
+    return k->halt_us[HALT_ORDINARY] ? k->halt_us[step_of(k, pod)] : 0;
 }
 
 static size_t count_halting(struct kubelet *k)
@@ -71,6 +97,7 @@ static void halt_until(struct kubelet *k, int64_t deadline_us)
 void kubelet_halt_pods(struct kubelet *k, int64_t grace_us)
 {
     int64_t end_us = clock_mono_us() + grace_us;
+    k->halts_drivers = has_driver_pod(k);
     for (int step = 0; step < HALT_STEPS; step++) {
         k->halt_us[step] = end_us - (HALT_STEPS - 1 - step) * (grace_us / LATE_SHARE);
         halt_until(k, k->halt_us[step]);
