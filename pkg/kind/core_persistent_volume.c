@@ -101,7 +101,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     check_affinity_of_volume(errors, AT(at, "nodeAffinity"), spec);
     check_persistent_source(errors, at, spec);
     if (!old)
-        check_disk(errors, at, spec, true);
+        check_disk(errors, at, spec);
     if (*text_at(spec, "storageClassName"))
         check_name(errors, AT(at, "storageClassName"), text_at(spec, "storageClassName"),
                    name_check_dns_subdomain);

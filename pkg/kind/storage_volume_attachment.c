@@ -28,7 +28,7 @@ static void validate(struct field_errors *errors, const json_t *attachment, cons
     check_volume(errors, AT(at, "source"), json_object_get(spec, "source"));
     if (!old)
         check_disk(errors, AT(AT(at, "source"), "inlineVolumeSpec"),
-                   json_at(spec, "source", "inlineVolumeSpec"), true);
+                   json_at(spec, "source", "inlineVolumeSpec"));
     check_name(errors, AT(at, "nodeName"), text_at(spec, "nodeName"), name_check_dns_subdomain);
 }
 

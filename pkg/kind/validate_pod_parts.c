@@ -157,13 +157,13 @@ static void check_below(struct field_errors *errors, const struct where *at, con
         json_at(object, "spec", "containers") ? json_str_or_empty(object, "metadata", "name") : "";
     check_claim_templates(errors, AT(at, "volumes"), json_object_get(value, "volumes"), pod);
     check_each_container(errors, at, value);
-    /* Pods do run with these faults, so an owner that is stored with one goes on making them. */
+    /* An owner that is stored with one of these faults goes on making pods, which may well run. */
     if (json_array_size(json_at(object, "metadata", "ownerReferences")))
         return;
     check_hostname(errors, at, value);
     const json_t *volumes = json_object_get(value, "volumes");
     for (size_t i = 0; i < json_array_size(volumes); i++)
-        check_disk(errors, AT_INDEX(AT(at, "volumes"), i), json_array_get(volumes, i), false);
+        check_disk(errors, AT_INDEX(AT(at, "volumes"), i), json_array_get(volumes, i));
 }
 
 void check_pod_parts(struct field_errors *errors, const json_t *object, const json_t *old)

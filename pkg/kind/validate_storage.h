@@ -20,7 +20,7 @@ void default_storage_phase(json_t *object);
 /* The source of a PersistentVolume; sources that a Pod has, too, are checked as there. */
 void check_persistent_source(struct field_errors *errors, const struct where *at, const json_t *spec);
 /* Its iscsi or fc, or that of a Pod's volume. Stored objects may have these wrong. */
-void check_disk(struct field_errors *errors, const struct where *at, const json_t *volume, bool persistent);
+void check_disk(struct field_errors *errors, const struct where *at, const json_t *volume);
 
 /* Of classes: who is asked, with which settings, and that the members (NULL-terminated) stay as they are. */
 void check_provisioner(struct field_errors *errors, const struct where *at, const char *provisioner);
