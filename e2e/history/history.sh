@@ -20,7 +20,7 @@ history_begin() {
 }
 
 answers() {
-    local name=probe-$1-$RANDOM
+    local name=probe-$1-$SRANDOM
     timeout 60 "$KUBECTL" --kubeconfig "$(net_config "$1")" --request-timeout 50s -n history create configmap "$name" >/dev/null ||
         fail "node $1 takes no write"
 }
@@ -39,7 +39,7 @@ has_answered() {
 meet() {
     local i k name
     for i in "$@"; do
-        name=meeting-$i-$RANDOM
+        name=meeting-$i-$SRANDOM
         nk "$i" -n history create configmap "$name" >/dev/null
         for k in "$@"; do wait_for 180 nk "$k" -n history get configmap "$name"; done
     done

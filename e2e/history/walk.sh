@@ -36,8 +36,8 @@ alone() {
     local others=(1 2 3)
     unset "others[$1 - 1]"
     net_cut "$1" "${others[*]}"
-    wait_for 20 answers "$1"
-    wait_for 20 answers $(($1 % 3 + 1)) # without a block of their own the others would just follow it
+    answers "$1"
+    answers $(($1 % 3 + 1)) # without a block of their own the others would just follow it
     sleep 1
 }
 
@@ -100,7 +100,7 @@ ahead_alone() {
 all_killed_alone() {
     local i
     net_cut 1 2 3
-    for i in 1 2 3; do wait_for 20 answers "$i"; done
+    for i in 1 2 3; do answers "$i"; done
     for i in 1 2 3; do net_end "$i" KILL; done
     net_heal
     back 1 2 3
