@@ -40,7 +40,7 @@ def leave(name, **_):
 PYTHON
 KUBECTL=$KUBECTL "$TOOLS/kopf/bin/kopf" run --standalone --namespace "$NS" greeter.py &
 operator=$!
-trap 'kill $operator' EXIT
+trap 'kill $operator || true' EXIT # kopf may end by itself, at the 404 for a definition that has gone
 
 define 5
 k create -f - <<<'{"apiVersion": "example.com/v1", "kind": "Greeting", "metadata": {"name": "g"}, "spec": {"text": "hello"}}'
