@@ -3,7 +3,7 @@
 # The first release.
 RELEASE_FIRST=f193381d7f5d48a46a8b984b4be437bfc899568f
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=dc4b53341a244e15118234babacc3ba0eb3b82fe
+RELEASE_NEWEST=2398dc972f20a1aa77e8fa61eac2d8ab21f2bf34
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
