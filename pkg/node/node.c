@@ -23,7 +23,6 @@
 #include "kubelet/pod_network.h"
 #include "ledger/ledger.h"
 #include "manifest/manifest.h"
-#include "peer/warm.h"
 #include "pki/pki.h"
 #include "proxy/proxy.h"
 #include "scheduler/scheduler.h"
@@ -443,10 +442,8 @@ int node_start(struct node **out, const struct node_options *options, struct err
 {
     struct node *node = mem_zalloc(sizeof(*node));
     node->options = *options;
-    struct peers_warmer warmer;
-    peers_warm_begin(&warmer);
     int rc = start_all(node, err);
-    peers_warm_end(&warmer);
+    peers_warm_end(&node->warmer);
     if (rc) {
         rc = why_it_failed(node, rc, err);
         node_stop(node);

@@ -8,6 +8,7 @@
 #include "node/node_peers.h"
 #include "node/node_record.h"
 #include "node/state_check.h"
+#include "peer/warm.h"
 #include "controller/manager.h"
 
 #include <net/if.h>
@@ -39,6 +40,7 @@ struct node {
     const char *advertise[REGISTRY_ADDRESSES_MAX + 1]; /* points to these */
     struct ledger *ledger;
     struct pki *pki;
+    struct peers_warmer warmer; /* during the start */
     struct node_peers *peers;
     struct state_check *check; /* of the state on the disk, at the start */
     bool has_others;           /* there were other nodes when this one was started */

@@ -370,6 +370,8 @@ int node_join_network(struct node *node, struct err *err)
         rc = resolve_name(node, err);
     if (rc)
         return rc;
+    if (node->record.peer_count)
+        peers_warm_begin(&node->warmer);
     node_resolve_address(node);
     resolve_peer_addresses(node);
     bool fresh = *node->record.rotation.token && node->record.rotation.left;

@@ -516,6 +516,7 @@ static int start_peers(struct node_peers *p, struct err *err)
         .searches = o->searches,
         .node_address = o->node_address,
         .api_address = o->api_address,
+        .alone = !o->record->peer_count,
         .callbacks = {.arg = p,
                       .allowed = on_allowed,
                       .up = on_up,

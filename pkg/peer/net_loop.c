@@ -4,10 +4,12 @@
 #include "base/clock.h"
 #include "base/log.h"
 
+#include <fcntl.h>
 #include <linux/sockios.h>
 #include <linux/tcp.h> /* knows more of struct tcp_info than the C library's */
 #include <netinet/in.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -349,7 +351,7 @@ static int descriptor_adopt(struct peers *peers, int descriptor, struct err *err
     return 0;
 }
 
-int net_open(struct peers *peers, struct err *err)
+static int context_open(struct peers *peers, struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     static const struct lws_protocols protocols[] = {
@@ -379,17 +381,15 @@ int net_open(struct peers *peers, struct err *err)
     if (!peers->context)
         return err_set(err, ERR_INTERNAL, "libwebsockets cannot be started");
     peers->vhost = lws_get_vhost_by_name(peers->context, PROTOCOL);
-    int rc = descriptor_adopt(peers, peers->listen_fd, err);
+    int rc = descriptor_adopt(peers, fcntl(peers->listen_fd, F_DUPFD_CLOEXEC, 0), err);
     if (rc)
         return rc;
     peers->sources_fd = epoll_create1(EPOLL_CLOEXEC);
     return descriptor_adopt(peers, peers->sources_fd, err);
 }
 
-void net_close(struct peers *peers)
+static void context_close(struct peers *peers)
 {
-    if (!peers->context)
-        return;
     search_end(peers);
     for (struct conn *conn = peers->conns; conn; conn = conn->next)
         if (conn->state == CONN_UP) /* with what it carries */
@@ -398,4 +398,34 @@ void net_close(struct peers *peers)
     lws_sul_cancel(&peers->timer);
     lws_context_destroy(peers->context);
     peers->context = NULL;
+}
+
+int net_open(struct peers *peers, struct err *err)
+{
+    int rc = net_tls_open(peers, err) ?: context_open(peers, err);
+    if (rc) {
+        net_close(peers);
+        return rc;
+    }
+    atomic_store(&peers->opened, true);
+    net_rearm(peers);                   /* there may be addresses to try, … */
+    lws_cancel_service(peers->context); /* … and commands that have woken alone_fd */
+    return 0;
+}
+
+void net_wake(struct peers *peers)
+{
+    if (atomic_load(&peers->opened))
+        lws_cancel_service(peers->context);
+    else
+        eventfd_write(peers->alone_fd, 1);
+}
+
+void net_close(struct peers *peers)
+{
+    if (peers->context)
+        context_close(peers);
+    if (peers->client_tls) /* or OpenSSL would be loaded for this */
+        SSL_CTX_free(peers->client_tls);
+    peers->client_tls = NULL;
 }

@@ -3,9 +3,11 @@
 
 #include "base/log.h"
 
+#include <errno.h>
 #include <openssl/decoder.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
+#include <unistd.h>
 
 static void tls_configure(SSL_CTX *context)
 {
@@ -56,6 +58,15 @@ static bool use_key(SSL_CTX *context, const char *file)
     EVP_PKEY_free(key);
     BIO_free(in);
     return used || SSL_CTX_use_PrivateKey_file(context, file, SSL_FILETYPE_PEM) == 1;
+}
+
+int net_tls_find(const struct peers *peers, struct err *err)
+{
+    const char *files[] = {peers->ca_file, peers->cert_file, peers->key_file};
+    for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++)
+        if (access(files[i], R_OK))
+            return err_set(err, ERR_INVALID, "read %s: %s", files[i], strerror(errno));
+    return 0;
 }
 
 /* libwebsockets' own context for clients would be lost when a second manager runs in the process (it keeps

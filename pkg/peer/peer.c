@@ -12,6 +12,7 @@
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define HEARTBEAT_US 1000000
@@ -31,7 +32,7 @@ bool peers_in_loop(const struct peers *peers)
 void peers_wake(struct peers *peers)
 {
     if (!atomic_exchange(&peers->woken, true))
-        lws_cancel_service(peers->context);
+        net_wake(peers);
 }
 
 static void resolver_wake(void *arg)
@@ -263,6 +264,8 @@ static void *peers_main(void *arg)
     struct peers *peers = arg;
     loop_of_this_thread = peers;
     pthread_setname_np(pthread_self(), "peers");
+    if (!atomic_load(&peers->opened) && !net_await_others(peers))
+        return NULL;
     while (!atomic_load(&peers->stopping)) {
         lws_service(peers->context, 0);
         peers_flush(peers);
@@ -274,7 +277,10 @@ static void peers_free(struct peers *peers)
 {
     resolver_close(peers->resolver); /* nobody wakes the loop any more */
     net_close(peers);
-    SSL_CTX_free(peers->client_tls);
+    if (peers->listen_fd >= 0)
+        close(peers->listen_fd);
+    if (peers->alone_fd >= 0)
+        close(peers->alone_fd);
     for (struct command *command = peers->commands, *next; command; command = next) {
         next = command->next;
         if (command->type == COMMAND_STREAM)
@@ -339,7 +345,6 @@ static int start_thread(struct peers *peers, struct err *err)
 {
     sigset_t all, before;
     sigfillset(&all);
-    net_rearm(peers); /* there may be seeds to try */
     pthread_sigmask(SIG_BLOCK, &all, &before);
     int rc = pthread_create(&peers->thread, NULL, peers_main, peers);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -355,12 +360,15 @@ int peers_start(struct peers **out, const struct peers_options *options, struct 
     peers->commands_tail = &peers->commands;
     take_options(peers, options);
     peers->resolver = resolver_open(resolver_wake, peers);
-    int rc = take_addresses(peers, options, err);
+    peers->listen_fd = -1;
+    peers->alone_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int rc =
+        peers->alone_fd < 0 ? err_set_errno(err, "start the peers") : take_addresses(peers, options, err);
     if (!rc)
-        rc = net_tls_open(peers, err);
+        rc = net_tls_find(peers, err);
     if (!rc)
         rc = net_listen(peers, err);
-    if (!rc)
+    if (!rc && !(options->alone && net_is_alone(peers)))
         rc = net_open(peers, err);
     *out = peers; /* callbacks may come before this returns */
     if (!rc)
@@ -377,7 +385,7 @@ void peers_stop(struct peers *peers)
     if (!peers)
         return;
     atomic_store(&peers->stopping, true);
-    lws_cancel_service(peers->context);
+    net_wake(peers);
     pthread_join(peers->thread, NULL); /* the context outlives its loop: others may still be waking it */
     peers_free(peers);
 }

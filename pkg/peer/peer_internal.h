@@ -10,6 +10,7 @@
  *   relay.c, relay_conn.c: connections by way of a third node
  *   tunnel.c, tunnel_stream.c: packets, and connections to the API, of nodes that are no neighbours
  *   report.c    what users and operators are told
+ *   net_alone.c the loop of a node that knows no other one
  *   net_loop.c  libwebsockets' context, its callbacks and its timer
  *   net_listen.c, net_tls.c: the listening socket, TLS
  *
@@ -194,6 +195,8 @@ struct peers {
     atomic_bool stopping;
     atomic_bool requires_program; /* peers_require_program */
     atomic_bool woken;
+    atomic_bool opened; /* net_open has succeeded; until then alone_fd wakes the loop */
+    int alone_fd;
     int listen_fd;
     int sources_fd; /* an epoll of net_sources */
     struct lws_context *context;
@@ -351,13 +354,18 @@ void relay_conn_kill(struct conn *conn);
 
 int net_listen(struct peers *peers, struct err *err);
 void net_accept(struct peers *peers);
-int net_own_end(int fd, char host[RESOLVE_TEXT_MAX]); /* returns the port */
+int net_own_end(int fd, char host[RESOLVE_TEXT_MAX]);         /* returns the port */
+int net_tls_find(const struct peers *peers, struct err *err); /* whether its files can be read */
 int net_tls_open(struct peers *peers, struct err *err);
 void net_tls_serve(struct peers *peers, SSL_CTX *context);
 void net_tls_verdict(struct conn *conn, X509_STORE_CTX *store);
 /* 32 bytes that only the two ends of this TLS session know; false: it is not as it must be, *why says. */
 bool net_tls_export(const struct conn *conn, uint8_t out[32], const char **why);
-int net_open(struct peers *peers, struct err *err);
+bool net_is_alone(const struct peers *peers);
+/* Runs commands until another node is known or comes, and calls net_open then. False: the peers stop. */
+bool net_await_others(struct peers *peers);
+int net_open(struct peers *peers, struct err *err); /* may be tried again */
+void net_wake(struct peers *peers);                 /* any thread */
 void net_close(struct peers *peers);
 void net_dial(struct conn *conn, const char *host, int port); /* conn_close follows on failure */
 void net_adopt(struct conn *conn, int fd);

@@ -223,7 +223,7 @@ struct peer_node_options {
     uint8_t chain;
     const char *bind; /* NULL: 127.0.0.1 */
     bool advertise;   /* from the second start on, when the port is known */
-    bool tunnels;
+    bool tunnels, alone;
     const char *api;
 };
 
@@ -247,6 +247,7 @@ static inline int peer_node_start(struct peer_node *node, struct peer_authority 
         .seeds = more->seeds,
         .node_address = more->tunnels ? "127.0.0.1" : NULL,
         .api_address = more->api,
+        .alone = more->alone,
         .heartbeat_us = more->heartbeat_us ? more->heartbeat_us : 500000,
         .callbacks = {node, peer_node_allowed, peer_node_up, peer_node_down, peer_node_frame,
                       peer_node_on_denied},

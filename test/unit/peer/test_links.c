@@ -378,6 +378,36 @@ static void test_options_that_cannot_work(void **state)
     free_pair(&a, &b);
 }
 
+/* A node that is alone reads its key when the first other one comes, and again if that has failed. */
+static void test_tls_begins_late(void **state)
+{
+    (void)state;
+    struct peer_authority late = authority;
+    struct peer_node a, b;
+    struct peer_info info;
+    struct err err;
+    scratch_make(&late.scratch);
+    const char *files[] = {"ca.crt", "peer.crt", "peer.key"};
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(symlink("/dev/null", scratch_file(&late.scratch, files[i])), 0);
+    peer_node_init(&a, "a");
+    peer_node_init(&b, "b");
+    const struct peer_node_options alone = {.alone = true};
+    assert_int_equal(peer_node_start(&a, &late, NULL, &err), ERR_INVALID);
+    assert_int_equal(peer_node_start(&a, &late, &alone, &err), 0);
+    start(&b, &alone);
+    peers_learn(a.peers, b.public_key, "b", (const char *[]){b.address}, 1);
+    assert_true(PEER_WAIT(peer_node_info(&a, b.public_key, &info), PEER_PATIENCE_MS));
+    for (size_t i = 0; i < 3; i++) {
+        mem_auto char *good = mem_strdup(scratch_file(&authority.scratch, files[i]));
+        assert_int_equal(unlink(scratch_file(&late.scratch, files[i])), 0);
+        assert_int_equal(symlink(good, scratch_file(&late.scratch, files[i])), 0);
+    }
+    assert_true(peer_node_wait_events(&a, "+", PEER_PATIENCE_MS));
+    free_pair(&a, &b);
+    scratch_remove(&late.scratch);
+}
+
 /* ---- many nodes ---- */
 
 #define MESH 5
@@ -587,6 +617,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_name_unknown),
         cmocka_unit_test(test_long_callback),
         cmocka_unit_test(test_options_that_cannot_work),
+        cmocka_unit_test(test_tls_begins_late),
         cmocka_unit_test(test_mesh),
         cmocka_unit_test(test_slow_link),
         cmocka_unit_test(test_ipv6),
