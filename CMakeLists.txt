@@ -18,6 +18,7 @@ include(KatenaComponent)
 include(KatenaEmbed)
 include(KatenaDependencies)
 include(KatenaSchemas)
+include(KatenaDefer)
 
 enable_testing()
 add_subdirectory(pkg)

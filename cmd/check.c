@@ -4,6 +4,7 @@
 #include "commands.h"
 #include "server.h"
 
+#include "base/deferred.h"
 #include "base/file.h"
 #include "base/listener.h"
 #include "base/mem.h"
@@ -158,6 +159,8 @@ static int check_host(const struct node_options *node)
 {
     struct check c = {.node = node};
     const char *dir = node->data_dir;
+    struct err err;
+    tell(&c, !deferred_check(deferred_functions, &err), NEEDED, err.message, "shared libraries");
     if (!node->control_plane_only) {
         tell(&c, geteuid() == 0, NEEDED, "pods take root, and so does this check; or --control-plane-only",
              "root");

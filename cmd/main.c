@@ -32,6 +32,7 @@ static const struct command {
     {"oci-runtime", cmd_oci_runtime, NULL}, /* for containerd, not for users */
     {"leader-guard", cmd_leader_guard, NULL},
     {"takes-port", cmd_takes_port, NULL},
+    {"libraries", cmd_libraries, NULL},
 };
 
 static void print_usage(FILE *out)

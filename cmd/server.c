@@ -5,6 +5,7 @@
 #include "settings.h"
 
 #include "base/child.h"
+#include "base/deferred.h"
 #include "base/err.h"
 #include "base/hex.h"
 #include "base/ip.h"
@@ -718,13 +719,12 @@ int cmd_server(int argc, char **argv)
         return status;
     if (arguments.cluster_reset)
         return server_cluster_reset(arguments.node.data_dir);
-    if (arguments.cleanup) {
-        struct err err;
+    struct err err;
+    if (arguments.cleanup)
         return node_cleanup(arguments.node.data_dir, &err) ? report(&err) : 0;
-    }
     if (!arguments.node.control_plane_only && geteuid() != 0) {
         fputs("katena: running pods needs root. Run as root, or with --control-plane-only.\n", stderr);
         return 1;
     }
-    return run_until_signal(&arguments);
+    return deferred_check(deferred_functions, &err) ? report(&err) : run_until_signal(&arguments);
 }

@@ -14,6 +14,7 @@
 #include "settings.h"
 
 #include "base/child.h"
+#include "base/deferred.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "update/programs.h"
@@ -61,6 +62,11 @@ static int approve(const struct node_options *options)
 
 int cmd_takes_port(int argc, char **argv)
 {
+    struct err err;
+    if (deferred_check(deferred_functions, &err)) {
+        log_error("server", "%s", err.message);
+        return NOT_RUN;
+    }
     return server_with_options(argc, argv, approve) ? MISCONFIGURED : 0;
 }
 

@@ -20,6 +20,19 @@ target_link_options(unit_api_generated PRIVATE -Wl,--wrap=rand_suffix)
 # It counts what lists read.
 target_link_options(unit_api_watch PRIVATE -Wl,--wrap=ledger_store_ops)
 
+# It is linked as katena is, with a library of its own. With a sanitizer nothing is loaded late.
+if(NOT KATENA_SANITIZE)
+  add_library(deferred_library SHARED unit/deferred/deferred_library.c)
+  add_library(deferred_caller OBJECT unit/deferred/test_deferred.c)
+  target_include_directories(deferred_caller PRIVATE lib)
+  target_link_libraries(deferred_caller PUBLIC deferred_library PkgConfig::CMOCKA)
+  add_executable(unit_deferred)
+  target_link_libraries(unit_deferred PRIVATE deferred_caller)
+  katena_defer(unit_deferred CALLERS deferred_caller LIBRARIES $<TARGET_FILE:deferred_library>)
+  add_test(NAME unit_deferred COMMAND unit_deferred)
+  set_tests_properties(unit_deferred PROPERTIES LABELS unit TIMEOUT 300)
+endif()
+
 if(KATENA_BLS)
   target_link_libraries(unit_chain_vote_aggregate PRIVATE blst) # for keys that bls.h does not make
 endif()
