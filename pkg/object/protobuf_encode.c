@@ -29,7 +29,8 @@ struct encoder {
 static void put_fields(struct encoder *e, const struct schema_message *message, struct json_cursor *in);
 static void put_field(struct encoder *e, const struct schema_field *field, struct json_cursor *in);
 
-static void put_time(struct encoder *e, struct json_cursor *in)
+/* Apart, or each value would pay for the guard of its array. */
+__attribute__((noinline)) static void put_time(struct encoder *e, struct json_cursor *in)
 {
     char terminated[TIME_TEXT_MAX];
     int64_t unix_us;
@@ -252,6 +253,20 @@ static void put_map(struct encoder *e, const struct schema_field *field, struct 
 
 /* ---- messages ---- */
 
+/* Most are strings and messages. */
+static inline void put_single(struct encoder *e, const struct schema_field *field, struct json_cursor *in)
+{
+    if (field->type == SCHEMA_STRING) {
+        put_text(e, field->number, in);
+    } else if (field->type == SCHEMA_MESSAGE) {
+        size_t mark = protobuf_wire_open(e->out, field->number);
+        put_fields(e, field->message, in);
+        protobuf_wire_close(e->out, mark);
+    } else {
+        put_value(e, field, field->number, in);
+    }
+}
+
 static void put_field(struct encoder *e, const struct schema_field *field, struct json_cursor *in)
 {
     if (field->shape == SCHEMA_SINGLE)
@@ -260,17 +275,30 @@ static void put_field(struct encoder *e, const struct schema_field *field, struc
         put_map(e, field, in);
     else
         for (bool list = json_cursor_enter(in, '['); list && json_cursor_more(in);)
-            put_value(e, field, field->number, in);
+            put_single(e, field, in);
+}
+
+static inline bool same_ends(const char *a, const char *b, size_t len, size_t end)
+{
+    return !memcmp(a, b, end) && !memcmp(a + len - end, b + len - end, end);
+}
+
+/* Most names are compared without a call. */
+static inline bool same_name(const char *a, const char *b, size_t len)
+{
+    return len >= 4 && len < 8     ? same_ends(a, b, len, 4)
+           : len >= 8 && len <= 16 ? same_ends(a, b, len, 8)
+                                   : !memcmp(a, b, len);
 }
 
 /* Stored texts have their members in the schema's order, so the search begins behind the one before. */
-static const struct schema_member *find_member(const struct schema_message *message, size_t *from,
-                                               struct json_text name)
+static const struct schema_member *find_member(const struct schema_message *message,
+                                               const struct schema_member **from, struct json_text name)
 {
-    for (size_t i = *from; i < message->member_count; i++) {
-        const struct schema_member *member = &message->members[i];
-        if (member->name_len == name.len && !memcmp(member->name, name.bytes, name.len)) {
-            *from = i + 1;
+    const struct schema_member *end = message->members + message->member_count;
+    for (const struct schema_member *member = *from; member != end; member++) {
+        if (member->name_len == name.len && same_name(member->name, name.bytes, name.len)) {
+            *from = member + 1;
             return member;
         }
     }
@@ -336,7 +364,7 @@ static void put_fields(struct encoder *e, const struct schema_message *message, 
     w.first = e->out->len;
     w.fields = 0;
     w.disordered = false;
-    size_t next = 0;
+    const struct schema_member *next = message->members;
     for (bool object = json_cursor_enter(in, '{'); object && json_cursor_more(in);) {
         const struct schema_member *member = find_member(message, &next, json_cursor_string(in, &e->scratch));
         if (!member || !member->turn) {
@@ -348,13 +376,14 @@ static void put_fields(struct encoder *e, const struct schema_message *message, 
         if (passed)
             put_unnamed(e, &w, passed);
         size_t from = e->out->len;
-        if (member->field->shape == SCHEMA_SINGLE && member->field->type == SCHEMA_STRING) /* most are */
-            put_text(e, member->field->number, in);
+        if (member->field->shape == SCHEMA_SINGLE)
+            put_single(e, member->field, in);
         else
             put_field(e, member->field, in);
         note_field(&w, place, from, e->out->len);
     }
-    put_unnamed(e, &w, message->always & ~w.fields);
+    if (message->always & ~w.fields)
+        put_unnamed(e, &w, message->always & ~w.fields);
     if (w.disordered && e->out->len > w.first)
         order_fields(e, &w);
 }
