@@ -143,7 +143,7 @@ static void *thread_main(void *arg)
 {
     struct task_pool *pool = arg;
     pthread_setname_np(pthread_self(), "api-tasks");
-    setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICE);
+    setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, (id_t)getpid()) + NICE);
     pthread_mutex_lock(&pool->lock);
     bool idle = false;
     while (!idle) {

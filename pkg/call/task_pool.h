@@ -26,7 +26,7 @@ struct task {
 struct task_pool;
 
 struct task_pool *task_pool_new(void);
-/* Waits for all tasks; none may be put in any more. */
+/* Waits for all tasks; only these may still put further ones in. */
 void task_pool_free(struct task_pool *pool);
 
 /* Has task->fn called on a thread of the pool. False when too many are waiting, unless it is the rest of what

@@ -3,8 +3,8 @@
  * so it holds up nobody, and the memory it takes has a bound. The list renews its snapshot (watch/list.c), so
  * a slow client holds none open.
  *
- * In protobuf the length of all items comes before the first. So they are kept until the last is there, in
- * memory that all such lists share. What finds no room is only measured, and read once more to be sent.
+ * In protobuf the length of all items comes before the first, so they are measured first (http_measure.h).
+ * Those that could not be kept meanwhile are read once more to be sent.
  */
 #include "http/http_internal.h"
 
@@ -12,23 +12,22 @@
 #include "base/mem.h"
 #include "codec/json_indent.h"
 #include "http/http_gzip.h"
+#include "http/http_measure.h"
 
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
-#define FIRST_LOOK (64 * 1024)          /* at so many bytes of objects, on the connection's thread */
-#define LATER_LOOK (4 * 1024 * 1024)    /* and then it is asked whether the client is there */
-#define KEPT_STEP ((size_t)1024 * 1024) /* each list may keep so much, and takes more in such steps */
+#define FIRST_LOOK (64 * 1024)       /* at so many bytes of objects, on the connection's thread */
+#define LATER_LOOK (4 * 1024 * 1024) /* and then it is asked whether the client is there */
 
 struct http_list {
     struct api_http *http;
+    char *user;
     struct api_list *list;
     struct represent represent;
     char *include_object; /* of represent, which outlives the request */
     struct represent_list writer;
     struct buf item;
-    struct buf text; /* not laid out yet, of a list that shall be; or only measured */
+    struct buf text; /* not laid out yet, of a list that shall be */
     struct buf pending;
     size_t sent; /* of pending */
     bool pretty;
@@ -36,16 +35,16 @@ struct http_list {
     bool finished;
     const atomic_bool *left; /* the client has; NULL on the connection's thread, which does not wait */
 
-    bool measured, again; /* again: the items behind the kept ones are read twice */
-    size_t items_len;     /* of all, and then of those that are not written yet */
-    size_t taken;         /* of http->kept */
+    bool measured, again;      /* again: the items behind the kept ones are read twice */
+    struct http_measure *kept; /* NULL: nothing is, or no more */
+    size_t owed;               /* bytes of items that the head has told of, and that are not written yet */
 };
 
 enum step { STEP_ITEM, STEP_END, STEP_PAUSE };
 
-static enum step next(struct http_list *list)
+static enum step next(struct http_list *list, struct buf *item)
 {
-    while (!api_list_next(list->list, &list->item)) {
+    while (!api_list_next(list->list, item)) {
         if (!api_list_paused(list->list))
             return STEP_END;
         if (!list->left || atomic_load(list->left))
@@ -74,61 +73,62 @@ static void put_tail(struct http_list *list, struct buf *out)
     list->finished = true;
 }
 
-/* Pages that are asked for together cost half of those that are touched one by one. Where the kernel does not
- * know that way, they come by the other. */
-static void provide_step(struct buf *pending)
+static void put_measured_head(struct http_list *list, size_t rest_len)
 {
-    buf_reserve(pending, KEPT_STEP);
-    char *next = pending->data + pending->len;
-    madvise(next - (uintptr_t)next % (uintptr_t)getpagesize(), KEPT_STEP, MADV_POPULATE_WRITE);
-}
-
-static bool may_keep(struct http_list *list)
-{
-    for (; list->pending.len > KEPT_STEP + list->taken; list->taken += KEPT_STEP) {
-        if (atomic_fetch_add(&list->http->kept, KEPT_STEP) >= HTTP_KEPT_MAX) {
-            atomic_fetch_sub(&list->http->kept, KEPT_STEP);
-            return false;
-        }
-        provide_step(&list->pending);
-    }
-    return true;
-}
-
-static void put_measured_head(struct http_list *list)
-{
-    buf_auto struct buf head = BUF_INIT;
+    buf_auto struct buf first = list->pending;
     struct represent_list_end end = end_of(list);
-    size_t kept = list->pending.len;
-    represent_list_measured_head(&head, &list->represent, &end, list->items_len);
-    buf_append(&list->pending, head.data, head.len);
-    memmove(list->pending.data + head.len, list->pending.data, kept);
-    memcpy(list->pending.data, head.data, head.len);
-    list->items_len -= kept;
+    list->pending = (struct buf)BUF_INIT;
+    represent_list_measured_head(&list->pending, &list->represent, &end, first.len + rest_len);
+    buf_append(&list->pending, first.data, first.len);
+    list->owed = rest_len;
+    list->measured = true;
 }
 
-/* Reads the list to its end and writes the head, with the kept items behind it. False: paused. */
-static bool measure(struct http_list *list)
+/* On the connection's thread. False: paused. */
+static bool measure_first(struct http_list *list)
 {
     enum step step;
-    while ((step = next(list)) == STEP_ITEM) {
-        struct buf *out = list->again ? &list->text : &list->pending;
-        size_t before = out->len;
-        put_item(list, out);
-        list->items_len += out->len - before;
-        buf_clear(&list->text);
-        if (!list->again && !may_keep(list))
-            list->again = api_list_mark(list->list);
-    }
+    while ((step = next(list, &list->item)) == STEP_ITEM)
+        put_item(list, &list->pending);
     if (step == STEP_PAUSE)
         return false;
-    put_measured_head(list);
+    put_measured_head(list, 0);
+    put_tail(list, &list->pending);
+    return true;
+}
+
+static bool next_item(void *list, struct buf *item)
+{
+    return next(list, item) == STEP_ITEM;
+}
+
+/* False: the client has left. */
+static bool measure_rest(struct http_list *list)
+{
+    const struct http_measure_source source = {list->http, list->user, &list->represent,
+                                               list->list, next_item,  list};
+    size_t len;
+    list->kept = http_measure_rest(&source, &len, &list->again);
+    if (api_list_paused(list->list))
+        return false;
+    put_measured_head(list, len);
     if (list->again)
         api_list_return(list->list);
-    else
-        put_tail(list, &list->pending);
-    list->measured = true;
     return true;
+}
+
+/* What is kept follows what is pending. 0: it is all sent. */
+static size_t read_kept(struct http_list *list, char *out, size_t max)
+{
+    size_t n = http_measure_read(list->kept, out, max);
+    list->owed -= n;
+    if (n)
+        return n;
+    http_measure_free(list->kept);
+    list->kept = NULL;
+    if (!list->again)
+        put_tail(list, &list->pending);
+    return 0;
 }
 
 static void lay_out(struct http_list *list)
@@ -142,14 +142,14 @@ static bool fill(struct http_list *list, size_t want)
 {
     struct buf *out = list->pretty ? &list->text : &list->pending;
     while (!list->finished && list->pending.len - list->sent < want) {
-        enum step step = next(list);
+        enum step step = next(list, &list->item);
         size_t before = out->len;
         if (step == STEP_PAUSE)
             return false;
         if (step == STEP_ITEM)
             put_item(list, out);
         if (list->measured)
-            list->items_len -= out->len - before;
+            list->owed -= out->len - before;
         if (step == STEP_END)
             put_tail(list, out);
         if (list->pretty)
@@ -160,15 +160,19 @@ static bool fill(struct http_list *list, size_t want)
 
 static bool advance(struct http_list *list, size_t want)
 {
-    if (represent_list_measured(&list->represent) && !list->measured && !measure(list))
-        return false;
-    return fill(list, want);
+    if (represent_list_measured(&list->represent) && !list->measured)
+        return list->left ? measure_rest(list) : measure_first(list);
+    return list->kept || fill(list, want);
 }
 
 static ssize_t read_block(void *cls, uint64_t position, char *out, size_t max)
 {
     struct http_list *list = cls;
     (void)position;
+    size_t n =
+        list->kept && list->measured && list->sent == list->pending.len ? read_kept(list, out, max) : 0;
+    if (n)
+        return (ssize_t)n;
     /* Only where something is to follow, and less is moved than was sent. */
     if (!list->finished && list->sent > list->pending.len / 2) {
         buf_consume(&list->pending, list->sent);
@@ -176,11 +180,11 @@ static ssize_t read_block(void *cls, uint64_t position, char *out, size_t max)
     }
     if (!advance(list, max))
         return MHD_CONTENT_READER_END_WITH_ERROR;
-    if (list->measured && list->finished && list->items_len) {
+    if (list->measured && list->finished && list->owed) {
         log_warn("http", "a list changed while it was sent"); /* its length has gone out already */
         return MHD_CONTENT_READER_END_WITH_ERROR;
     }
-    size_t n = list->pending.len - list->sent;
+    n = list->pending.len - list->sent;
     if (n == 0)
         return MHD_CONTENT_READER_END_OF_STREAM;
     if (n > max)
@@ -193,12 +197,13 @@ static ssize_t read_block(void *cls, uint64_t position, char *out, size_t max)
 static void list_free(void *cls)
 {
     struct http_list *list = cls;
-    atomic_fetch_sub(&list->http->kept, list->taken);
+    http_measure_free(list->kept);
     api_list_free(list->list);
     buf_free(&list->item);
     buf_free(&list->text);
     buf_free(&list->pending);
     free(list->include_object);
+    free(list->user);
     free(list);
 }
 
@@ -228,6 +233,7 @@ enum MHD_Result http_list_reply(struct http_request *request, struct api_respons
         list_free(list);
         return queued;
     }
+    list->user = mem_strdup(request->who->name);
     const struct http_gzip_source source = {read_block, list_free, list};
     return http_pump_reply(request, status, type, &source, &list->left);
 }

@@ -105,9 +105,12 @@ static void expect_the_same_in_all_forms(void)
         assert_true(json_equal(json, yaml));
         assert_true(json_equal(json_at(json, "metadata"), json_at(protobuf, "metadata")));
         assert_int_equal(json_array_size(json_at(protobuf, "items")), cases[i].count);
-        for (size_t k = 0; k < cases[i].count; k++)
-            assert_true(json_equal(json_at(json_array_get(json_at(json, "items"), k), "data"),
-                                   json_at(json_array_get(json_at(protobuf, "items"), k), "data")));
+        for (size_t k = 0; k < cases[i].count; k++) {
+            json_t *one = json_array_get(json_at(json, "items"), k),
+                   *other = json_array_get(json_at(protobuf, "items"), k);
+            assert_true(json_equal(json_at(one, "metadata", "name"), json_at(other, "metadata", "name")));
+            assert_true(json_equal(json_at(one, "data"), json_at(other, "data")));
+        }
     }
 }
 
@@ -160,16 +163,37 @@ static void test_others_are_served_meanwhile(void **state)
     http_disconnect(&c);
 }
 
+/* The help that a list in protobuf asks for gets its turn when the list is whole. */
+static void test_a_list_needs_no_second_thread(void **state)
+{
+    (void)state;
+    struct http_client c;
+    atomic_store(&gated, true);
+    http_connect(&c, &f, f.admin);
+    assert_true(http_send_text(&c, "GET " CONFIGMAPS " HTTP/1.1\r\nHost: a\r\n\r\n"));
+    sem_wait(&arrived);
+    atomic_store(&gated, false);
+    expect_the_same_in_all_forms();
+    sem_post(&opened);
+    assert_true(http_receive(&c));
+    http_disconnect(&c);
+}
+
 /* A client that goes in the middle leaves nothing behind. */
 static void test_a_list_ends_with_its_client(void **state)
 {
     (void)state;
-    struct http_client c;
-    http_connect(&c, &f, f.admin);
-    assert_true(http_send_text(&c, "GET " CONFIGMAPS " HTTP/1.1\r\nHost: a\r\n\r\n"));
-    assert_true(http_receive_head(&c));
-    http_disconnect(&c);
-    while (atomic_load(&f.server->http->active) > 0)
+    static const char *const media[] = {"json", "vnd.kubernetes.protobuf"};
+    for (size_t i = 0; i < 2; i++) {
+        struct http_client c;
+        mem_auto char *request =
+            mem_printf("GET " CONFIGMAPS " HTTP/1.1\r\nHost: a\r\nAccept: application/%s\r\n\r\n", media[i]);
+        http_connect(&c, &f, f.admin);
+        assert_true(http_send_text(&c, request));
+        assert_true(http_receive_head(&c));
+        http_disconnect(&c);
+    }
+    while (atomic_load(&f.server->http->active) > 0 || atomic_load(&f.server->http->kept) > 0)
         usleep(1000);
 }
 
@@ -180,6 +204,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_where_others_keep_too_much),
         cmocka_unit_test(test_a_table_in_yaml),
         cmocka_unit_test(test_others_are_served_meanwhile),
+        cmocka_unit_test(test_a_list_needs_no_second_thread),
         cmocka_unit_test(test_a_list_ends_with_its_client),
     };
     if (argc > 1)

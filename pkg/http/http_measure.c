@@ -1,0 +1,219 @@
+/*
+ * See http_measure.h. The threads take turns at the list, for a batch of items each, which they write without
+ * the lock into bytes of their own. The pieces say in which order these are read.
+ */
+#include "http/http_measure.h"
+
+#include "base/mem.h"
+
+#include <pthread.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#define BATCH_ITEMS 32
+#define BATCH_BYTES (64 * 1024)
+#define TURN_BATCHES 16
+#define HELP_FROM ((size_t)256 * 1024)  /* a shorter list is over before another thread is there */
+#define KEPT_STEP ((size_t)1024 * 1024) /* each list may keep so much, and takes more in such steps */
+
+struct writer {
+    struct buf bytes;
+    size_t provided, read; /* of them */
+};
+
+struct piece {
+    struct writer *writer;
+    size_t len; /* that is not read yet */
+};
+
+struct batch {
+    struct buf items[BATCH_ITEMS];
+    size_t count;
+    bool kept;
+    size_t piece;
+};
+
+struct http_measure {
+    struct task help;
+    atomic_uint holders; /* the help may get its turn when the list is long gone */
+    struct http_measure_source source;
+    struct writer own, helper;
+
+    pthread_mutex_t lock; /* for what follows, and the source */
+    pthread_cond_t helped;
+    unsigned helping; /* a turn may begin before the last is quite over */
+    bool ended, marked;
+    size_t len, taken; /* taken: of http->kept */
+    struct piece *pieces;
+    size_t count, cap, next;
+};
+
+static void release(struct http_measure *m)
+{
+    if (atomic_fetch_sub(&m->holders, 1) > 1)
+        return;
+    pthread_cond_destroy(&m->helped);
+    pthread_mutex_destroy(&m->lock);
+    free(m);
+}
+
+static bool may_keep(struct http_measure *m)
+{
+    for (; m->len > KEPT_STEP + m->taken; m->taken += KEPT_STEP) {
+        if (atomic_fetch_add(&m->source.http->kept, KEPT_STEP) >= HTTP_KEPT_MAX) {
+            atomic_fetch_sub(&m->source.http->kept, KEPT_STEP);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void take_batch(struct http_measure *m, struct writer *writer, struct batch *batch)
+{
+    if (!m->marked && !may_keep(m))
+        m->marked = api_list_mark(m->source.list);
+    batch->count = 0;
+    for (size_t bytes = 0; batch->count < BATCH_ITEMS && bytes < BATCH_BYTES;) {
+        m->ended = !m->source.next(m->source.arg, &batch->items[batch->count]);
+        if (m->ended)
+            break;
+        bytes += batch->items[batch->count++].len;
+    }
+    batch->kept = !m->marked;
+    if (!batch->kept)
+        return;
+    if (m->count == m->cap) {
+        m->cap = m->cap ? 2 * m->cap : 16;
+        m->pieces = mem_reallocarray(m->pieces, m->cap, sizeof(*m->pieces));
+    }
+    batch->piece = m->count;
+    m->pieces[m->count++] = (struct piece){writer, 0};
+}
+
+/* Pages that are asked for together cost half of those that are touched one by one. Where the kernel does not
+ * know that way, they come by the other. */
+static void provide(struct writer *writer)
+{
+    size_t step = MIN(writer->bytes.len, KEPT_STEP / 2);
+    if (step < BATCH_BYTES || writer->bytes.len + BATCH_BYTES < writer->provided)
+        return;
+    buf_reserve(&writer->bytes, step);
+    char *next = writer->bytes.data + writer->bytes.len;
+    madvise(next - (uintptr_t)next % (uintptr_t)getpagesize(), step, MADV_POPULATE_WRITE);
+    writer->provided = writer->bytes.len + step;
+}
+
+/* Returns its length. */
+static size_t write_batch(const struct represent *represent, struct writer *writer, struct batch *batch)
+{
+    struct represent_list list = {.represent = represent};
+    provide(writer);
+    size_t before = writer->bytes.len;
+    for (struct buf *item = batch->items; item < batch->items + batch->count; item++) {
+        represent_list_item(&writer->bytes, &list, item->data, item->len);
+        if (item->cap > BATCH_BYTES) /* or each place of the batch would come to hold the largest */
+            buf_free(item);
+    }
+    size_t len = writer->bytes.len - before;
+    if (!batch->kept)
+        writer->bytes.len = before;
+    return len;
+}
+
+/* The lock is held, and released meanwhile. */
+static void do_batch(struct http_measure *m, struct writer *writer, struct batch *batch)
+{
+    take_batch(m, writer, batch);
+    pthread_mutex_unlock(&m->lock);
+    size_t len = write_batch(m->source.represent, writer, batch);
+    pthread_mutex_lock(&m->lock);
+    m->len += len;
+    if (batch->kept)
+        m->pieces[batch->piece].len = len;
+}
+
+static void batch_free(struct batch *batch)
+{
+    for (size_t i = 0; i < BATCH_ITEMS; i++)
+        buf_free(&batch->items[i]);
+}
+
+/* The same holds for the lock: a pool that can have no thread does a task at once. */
+static void invite(struct http_measure *m)
+{
+    atomic_fetch_add(&m->holders, 1);
+    pthread_mutex_unlock(&m->lock);
+    if (!task_pool_put(m->source.http->tasks, &m->help, m->source.user, false))
+        atomic_fetch_sub(&m->holders, 1);
+    pthread_mutex_lock(&m->lock);
+}
+
+/* For a turn, after which the user's other tasks have theirs. */
+static void help(struct task *task)
+{
+    struct http_measure *m = (struct http_measure *)task; /* its first member */
+    struct batch batch = {0};
+    pthread_mutex_lock(&m->lock);
+    m->helping++;
+    for (int i = 0; i < TURN_BATCHES && !m->ended; i++)
+        do_batch(m, &m->helper, &batch);
+    if (!m->ended)
+        invite(m);
+    m->helping--;
+    pthread_cond_signal(&m->helped);
+    pthread_mutex_unlock(&m->lock);
+    batch_free(&batch);
+    release(m);
+}
+
+struct http_measure *http_measure_rest(const struct http_measure_source *source, size_t *len, bool *marked)
+{
+    struct http_measure *m = mem_alloc(sizeof(*m));
+    *m = (struct http_measure){.help.fn = help,
+                               .holders = 1,
+                               .source = *source,
+                               .lock = PTHREAD_MUTEX_INITIALIZER,
+                               .helped = PTHREAD_COND_INITIALIZER};
+    struct batch batch = {0};
+    pthread_mutex_lock(&m->lock);
+    while (!m->ended && m->len < HELP_FROM)
+        do_batch(m, &m->own, &batch);
+    if (!m->ended)
+        invite(m);
+    while (!m->ended)
+        do_batch(m, &m->own, &batch);
+    while (m->helping)
+        pthread_cond_wait(&m->helped, &m->lock);
+    *len = m->len;
+    *marked = m->marked;
+    pthread_mutex_unlock(&m->lock);
+    batch_free(&batch);
+    return m;
+}
+
+size_t http_measure_read(struct http_measure *m, char *out, size_t max)
+{
+    while (m->next < m->count && !m->pieces[m->next].len)
+        m->next++;
+    if (m->next == m->count)
+        return 0;
+    struct piece *piece = &m->pieces[m->next];
+    size_t n = MIN(piece->len, max);
+    memcpy(out, piece->writer->bytes.data + piece->writer->read, n);
+    piece->writer->read += n;
+    piece->len -= n;
+    return n;
+}
+
+void http_measure_free(struct http_measure *m)
+{
+    if (!m)
+        return;
+    atomic_fetch_sub(&m->source.http->kept, m->taken);
+    buf_free(&m->own.bytes);
+    buf_free(&m->helper.bytes);
+    free(m->pieces);
+    release(m);
+}

@@ -1,0 +1,33 @@
+/*
+ * The items of a long list in protobuf, whose length comes before the first of them. They are written and
+ * kept until the last is there, in memory that all such lists share. What finds no room is only measured.
+ *
+ * Nothing is sent meanwhile, so a second thread of the pool helps if the user has one to spare. Apart from
+ * that it belongs to one thread at a time.
+ */
+#ifndef KATENA_HTTP_MEASURE_H
+#define KATENA_HTTP_MEASURE_H
+
+#include "http/http_internal.h"
+
+struct http_measure;
+
+/* All is borrowed until http_measure_rest returns. */
+struct http_measure_source {
+    struct api_http *http;
+    const char *user;
+    const struct represent *represent;
+    struct api_list *list;
+    bool (*next)(void *arg,
+                 struct buf *item); /* of the list; by one thread at a time, and not again after false */
+    void *arg;
+};
+
+/* Takes all items that are left, on a thread of the pool. *len: of all. *marked: those behind the list's mark
+ * are not kept. */
+struct http_measure *http_measure_rest(const struct http_measure_source *source, size_t *len, bool *marked);
+/* The next bytes of what is kept; 0 at its end. */
+size_t http_measure_read(struct http_measure *measure, char *out, size_t max);
+void http_measure_free(struct http_measure *measure); /* takes NULL */
+
+#endif
