@@ -111,11 +111,14 @@ list_row() {
     pair "$1" "${times[@]}"
 }
 
-# The first that asks for a label or field makes katena's index of it.
+# first_list_row LABEL SELECTOR KEY KEY KEY: the first list that asks for a label or field makes katena's index of it, for
+# a namespace or for all. Of these six, the slower one in the middle counts.
 first_list_row() {
-    local side times=()
+    local side key scope times=()
     for side in katena_load kube_load; do
-        times+=("$(ratio "$("$side" katena-list "/api/v1/namespaces/bench/pods$2" 1 2>/dev/null | awk '{ print $2 }')" 1000)")
+        times+=("$(for key in "${@:3}"; do
+            for scope in /namespaces/bench ""; do "$side" katena-list "/api/v1$scope/pods?$2=$key%3Dother" 1 2>/dev/null; done
+        done | sort -nk2 | awk 'NR == 4 { printf "%.2f", $2 / 1000 }')")
     done
     pair "$1" "${times[@]}"
 }
@@ -130,8 +133,8 @@ kubernetes_lists() {
     heading "lists of 10,000 pods, p50 ms" Kubernetes
     pods_at_both
     list_row "in pages of 500, json" "?limit=500"
-    first_list_row "the very first by a label, json" "?labelSelector=app%3Dother"
-    first_list_row "the very first by a field, json" "?fieldSelector=spec.schedulerName%3Dother"
+    first_list_row "the very first by a label, json" labelSelector app tier track
+    first_list_row "the very first by a field, json" fieldSelector spec.schedulerName spec.restartPolicy status.phase
     for type in json vnd.kubernetes.protobuf; do
         list_row "whole, ${type##*.}" "" $type
         list_row "32 by a label, ${type##*.}" "?labelSelector=app%3Dfew" $type

@@ -151,7 +151,7 @@ static void katena_create_pod(struct client *client, long i)
     char body[2048];
     int n = snprintf(body, sizeof(body),
                      "{\"kind\":\"Pod\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"p%d-%ld\",\"labels\":{"
-                     "\"app\":\"%s\"}},\"spec\":{\"schedulerName\":\"%s\","
+                     "\"app\":\"%s\",\"tier\":\"a\",\"track\":\"b\"}},\"spec\":{\"schedulerName\":\"%s\","
                      "\"containers\":[{\"name\":\"c\",\"image\":\"x:1\"}]}}",
                      client->number, i, i ? "bench" : "few", i ? "none" : "few");
     katena_post(client, BASE "pods", body, (size_t)n);
