@@ -11,11 +11,11 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 static const char magic[8] = "KATENALG";
-#define ZERO_CHUNK (256u << 10)
 #define SEGMENT_SIZE_MAX (2ull * BLOCKLOG_RECORD_MAX)
 
 static void segment_name(char out[SEGMENT_NAME_MAX], uint32_t number)
@@ -175,20 +175,45 @@ void segment_close(struct segment *segment)
     segment->number = 0;
 }
 
+static bool is_full(void)
+{
+    return errno == ENOSPC || errno == EDQUOT;
+}
+
+/* Of errno. */
+static int not_written(uint32_t number, struct err *err)
+{
+    if (is_full())
+        return err_set(err, ERR_UNAVAILABLE, "the disk is full: no room for segment %u of the block log",
+                       number);
+    return err_set_errno(err, "cannot write segment %u of the block log", number);
+}
+
 int segment_zero(const struct segment *segment, uint64_t from, uint64_t to, struct err *err)
 {
-    mem_auto uint8_t *zeros = mem_zalloc(ZERO_CHUNK);
+    mem_auto uint8_t *zeros = mem_zalloc(WRITE_OUT_PIECE);
     while (from < to) {
-        size_t n = to - from < ZERO_CHUNK ? (size_t)(to - from) : ZERO_CHUNK;
-        if (!segment_write_all(segment->fd, zeros, n, from)) {
-            if (errno == ENOSPC || errno == EDQUOT)
-                return err_set(err, ERR_UNAVAILABLE,
-                               "the disk is full: no room for segment %u of the block log", segment->number);
-            return err_set_errno(err, "cannot write segment %u of the block log", segment->number);
-        }
+        size_t n = to - from < WRITE_OUT_PIECE ? (size_t)(to - from) : WRITE_OUT_PIECE;
+        if (!segment_write_all(segment->fd, zeros, n, from))
+            return not_written(segment->number, err);
         from += n;
     }
     return 0;
+}
+
+/* Commits go on meanwhile: the disk gets the next piece when it has taken the one before. The room is asked
+ * for first, so that a full disk is not filled up with each attempt. */
+static int zero_gently(const struct segment *segment, struct err *err)
+{
+    if (fallocate(segment->fd, 0, 0, (off_t)segment->size) < 0 && is_full())
+        return not_written(segment->number, err);
+    int rc = 0;
+    for (uint64_t at = 0; !rc && at < segment->size; at += WRITE_OUT_PIECE) {
+        rc = segment_zero(segment, at, MIN(at + WRITE_OUT_PIECE, segment->size), err);
+        if (!rc && !segment_write_out(segment->fd, at, WRITE_OUT_PIECE, true))
+            rc = not_written(segment->number, err);
+    }
+    return rc;
 }
 
 static int segment_fill(struct segment *segment, struct err *err)
@@ -196,11 +221,11 @@ static int segment_fill(struct segment *segment, struct err *err)
     rand_bytes(segment->salt, sizeof(segment->salt));
     uint8_t header[BLOCKLOG_HEADER_SIZE];
     header_encode(header, segment);
-    int rc = segment_zero(segment, 0, segment->size, err);
+    int rc = zero_gently(segment, err);
     if (rc < 0)
         return rc;
     if (!segment_write_all(segment->fd, header, sizeof(header), 0) || fdatasync(segment->fd) < 0)
-        return err_set_errno(err, "cannot write segment %u of the block log", segment->number);
+        return not_written(segment->number, err);
     return 0;
 }
 
@@ -211,9 +236,8 @@ int segment_make(int dir_fd, uint32_t number, uint64_t size, struct err *err)
     segment_name(name, number);
     struct segment segment = {.number = number, .size = size};
     segment.fd = openat(dir_fd, temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (segment.fd < 0 && (errno == ENOSPC || errno == EDQUOT))
-        return err_set(err, ERR_UNAVAILABLE, "the disk is full: no room for segment %u of the block log",
-                       number);
+    if (segment.fd < 0 && is_full())
+        return not_written(number, err);
     if (segment.fd < 0)
         return err_set_errno(err, "cannot make segment %u of the block log", number);
     int rc = segment_fill(&segment, err);

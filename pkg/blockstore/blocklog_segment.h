@@ -1,4 +1,4 @@
-/* The segment files of a block log: names, headers, making, finding. Used by blocklog.c only. */
+/* The segment files of a block log: names, headers, making, finding. For blocklog.c and the keeper. */
 #ifndef KATENA_BLOCKSTORE_BLOCKLOG_SEGMENT_H
 #define KATENA_BLOCKSTORE_BLOCKLOG_SEGMENT_H
 
@@ -11,6 +11,8 @@
 #define SEGMENT_SALT_SIZE 16
 #define SEGMENT_KEY_SIZE 32
 #define SEGMENT_NAME_MAX 32
+/* What the disk is given at a time of work that can wait: a commit's sync may have to stand behind it. */
+#define WRITE_OUT_PIECE (128u << 10)
 
 struct segment {
     uint32_t number;

@@ -20,7 +20,6 @@
 #include <time.h>
 
 #define GROWTH_MAX (16u << 20)
-#define WRITE_OUT_PIECE (128 << 10)
 #define WRITE_OUT_PASSES 8
 #define WRITE_OUT_LITTLE_US 10000
 #define FORGET_PAUSE_US 2000 /* between two steps, for the commits that wait */

@@ -8,6 +8,7 @@
 #include "store_steps.h"
 
 #include "base/mem.h"
+#include "blockstore/blocklog_segment.h"
 #include "blockstore/blockstore_internal.h"
 
 #include <assert.h>
@@ -16,6 +17,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -23,6 +25,8 @@
 
 static _Atomic int failures; /* of fdatasync that are to come */
 static void (*_Atomic watch)(void);
+static _Thread_local uint64_t waited_for; /* bytes that were written out piece by piece */
+static _Thread_local off_t largest_piece;
 
 /* A write that the disk refuses, of this file. As with the kernel's own calls, whoever asks first is told,
  * and whoever asks again is not. */
@@ -45,6 +49,10 @@ int sync_file_range(int fd, off_t offset, off_t len, unsigned flags)
     if (is_refused(fd, AT_WRITE_OUT)) {
         errno = EIO;
         return -1;
+    }
+    if (flags & SYNC_FILE_RANGE_WAIT_AFTER) {
+        waited_for += (uint64_t)len;
+        largest_piece = MAX(largest_piece, len);
     }
     return (int)syscall(SYS_sync_file_range, fd, offset, len, flags);
 }
@@ -424,10 +432,36 @@ static void test_refused_log(void **state)
     tx_fixture_end(&f);
 }
 
+/* A commit's sync would wait behind all that the disk is given at once. */
+static void test_segment_in_pieces(void **state)
+{
+    (void)state;
+    enum { SIZE = 4 << 20 };
+    struct scratch dir;
+    struct err err;
+    scratch_make(&dir);
+    int dir_fd = open(dir.path, O_RDONLY | O_DIRECTORY);
+    refused_name = "/log-next.tmp";
+    refusal = AT_WRITE_OUT;
+    assert_int_equal(segment_make(dir_fd, 1, SIZE, &err), ERR_IO);
+    refused_name = "/data.mdb";
+    assert_false(segment_exists(dir_fd, 1));
+    waited_for = largest_piece = 0;
+    assert_int_equal(segment_make(dir_fd, 1, SIZE, &err), 0);
+    assert_int_equal(waited_for, SIZE);
+    assert_int_equal(largest_piece, WRITE_OUT_PIECE);
+    close(dir_fd);
+    scratch_remove(&dir);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_unseen_until_durable), cmocka_unit_test(test_failed_sync),
-    cmocka_unit_test(test_refused_state),        cmocka_unit_test(test_refused_before),
-    cmocka_unit_test(test_refused_log),          cmocka_unit_test(test_no_room_for_a_checkpoint),
+    cmocka_unit_test(test_segment_in_pieces),
+    cmocka_unit_test(test_unseen_until_durable),
+    cmocka_unit_test(test_failed_sync),
+    cmocka_unit_test(test_refused_state),
+    cmocka_unit_test(test_refused_before),
+    cmocka_unit_test(test_refused_log),
+    cmocka_unit_test(test_no_room_for_a_checkpoint),
 };
 
 UNIT_MAIN(tests)
