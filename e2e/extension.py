@@ -3,7 +3,8 @@
 Usage: extension.py ADDRESS DIR
 
 DIR has tls.crt and tls.key, and clients.crt if clients need a certificate of that CA.
-The port is written to DIR/port once it listens.
+The port is written to DIR/port once it listens. The objects of boats.example.com are the files
+DIR/NAMESPACE/RESOURCE/NAME, each with the names of its finalizers in it.
 """
 
 import base64
@@ -15,6 +16,10 @@ from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from socketserver import ThreadingTCPServer
 from typing import Any
+from urllib.parse import unquote, urlsplit
+
+BOATS = "/apis/boats.example.com/v1"
+BOAT_VERBS = {"sails": ["list", "delete", "deletecollection"], "ropes": ["list", "delete"]}
 
 
 def sign(request: dict[str, Any]) -> dict[str, Any]:
@@ -49,8 +54,28 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(text)
 
+    def boat_files(self) -> list[Path]:
+        namespace, resource, *name = urlsplit(self.path).path.split("/")[5:]
+        folder = Path(sys.argv[2], namespace, resource)
+        return [folder / unquote(name[0])] if name else list(folder.glob("*"))
+
+    def do_DELETE(self) -> None:
+        if urlsplit(self.path).path.endswith("/ropes"):
+            self.reply(405, {})
+            return
+        for file in self.boat_files():
+            if not file.read_text():
+                file.unlink()
+        self.reply(200, {"kind": "Status", "status": "Success"})
+
     def do_GET(self) -> None:
-        if self.path.count("/") == 3:
+        if self.path == BOATS:
+            resources = [{"name": name, "namespaced": True, "verbs": verbs} for name, verbs in BOAT_VERBS.items()]
+            self.reply(200, {"kind": "APIResourceList", "groupVersion": self.path[6:], "resources": resources})
+        elif self.path.startswith(BOATS):
+            items = [{"metadata": {"name": f.name, "finalizers": f.read_text().split()}} for f in self.boat_files()]
+            self.reply(200, {"items": items})
+        elif self.path.count("/") == 3:
             kites = {"name": "kites", "kind": "Kite", "namespaced": True, "verbs": ["create", "list", "watch"]}
             self.reply(200, {"kind": "APIResourceList", "groupVersion": self.path[6:], "resources": [kites]})
         elif "watch=true" in self.path:  # one event, and no end

@@ -1,7 +1,7 @@
-# An APIService: its server is found, recognizes the API, hears who asks, and streams.
+# An APIService: its server is found, recognizes the API, hears who asks, streams, and is emptied with a namespace.
 # shellcheck source=e2e/extension.sh
 . "$ROOT/e2e/extension.sh"
-discovered() { k get --raw /apis | grep -c "kites.example.com\|external.metrics" || true; }
+discovered() { k get --raw /apis | grep -c "kites.example.com\|boats.example.com\|external.metrics" || true; }
 trap 'extension_stop; k delete apiservices -l "test=$NS"; wait_equal 60 0 discovered' EXIT
 reason() { k get apiservice "$1" -o 'jsonpath={.status.conditions[0].reason}'; }
 
@@ -64,3 +64,29 @@ register v1beta1 metrics.k8s.io
 check_contains "$(k get --raw /apis/metrics.k8s.io/v1beta1/nodes)" askedBy
 k delete apiservice v1beta1.metrics.k8s.io
 check_contains "$(k get --raw /apis/metrics.k8s.io/v1beta1/nodes)" NodeMetricsList
+
+# A namespace goes with what other servers have in it, and waits for their finalizers.
+register v1 boats.example.com
+wait_equal 60 Passed reason v1.boats.example.com
+condition() { k get namespace "$1" -o "jsonpath={.status.conditions[?(@.type=='$2')].$3}"; }
+mkdir -p "$NS"-{a,b}/{sails,ropes}
+touch "$NS"-{a,b}/sails/{main,jib} "$NS-a/ropes/why? not"
+echo example.com/knot >"$NS-a/ropes/tied"
+k create namespace "$NS-a"
+k create namespace "$NS-b"
+k delete namespace "$NS-a" --wait=false
+wait_equal 60 "Some resources are remaining: ropes.boats.example.com has 1 resource instances" \
+    condition "$NS-a" NamespaceContentRemaining message
+check_contains "$(condition "$NS-a" NamespaceFinalizersRemaining message)" "example.com/knot in 1"
+check_equal "$(find "$NS"-? -type f | sort | xargs)" "$NS-a/ropes/tied $NS-b/sails/jib $NS-b/sails/main"
+: >"$NS-a/ropes/tied"
+k label namespace "$NS-a" look=again
+k wait namespace "$NS-a" --for delete --timeout 60s
+
+# A server that is down holds it only if it has something to delete.
+extension_stop
+k delete namespace "$NS-b" --wait=false
+wait_equal 60 True condition "$NS-b" NamespaceDeletionContentFailure status
+check_contains "$(condition "$NS-b" NamespaceDeletionContentFailure message)" "1 remaining: APIService v1.boats.example.com: "
+k delete apiservice v1.boats.example.com
+k wait namespace "$NS-b" --for delete --timeout 60s

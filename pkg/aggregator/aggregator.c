@@ -21,7 +21,8 @@ struct remote {
     bool wanted;       /* an APIService has this spec */
     json_t *condition; /* NULL: it has not answered or failed yet */
     bool told;         /* the condition was held against that of the APIService */
-    json_t *resources; /* NULL: it is not available */
+    bool available;
+    json_t *resources; /* of the last time that it was; NULL: there was none */
     int64_t due_us;    /* WORKER_NEVER: it is being asked */
     int64_t pause_us;
 };
@@ -33,11 +34,14 @@ static void note(struct remote *r, json_t *resources, const char *reason, const 
     struct api_aggregator *a = r->aggregator;
     pthread_mutex_lock(&a->lock);
     json_decref(r->condition);
-    json_decref(r->resources);
     r->condition = json_pack("{ss ss}", "status", resources ? "True" : "False", "reason", reason);
     json_set_str(r->condition, "message", message);
     r->told = false;
-    r->resources = json_deep_copy(resources);
+    r->available = resources != NULL;
+    if (resources) {
+        json_decref(r->resources);
+        r->resources = json_deep_copy(resources);
+    }
     r->pause_us = resources ? 0 : worker_backoff(r->pause_us, AGAIN_MIN_US, AGAIN_MAX_US);
     r->due_us = clock_mono_us() + (resources ? CHECK_US : r->pause_us);
     pthread_mutex_unlock(&a->lock);
@@ -134,18 +138,28 @@ static void follow(struct api_aggregator *a, const json_t *services)
     pthread_mutex_unlock(&a->lock);
 }
 
-json_t *aggregator_offers(struct api_server *server)
+json_t *aggregator__known(struct api_server *server)
 {
     struct api_aggregator *a = server->aggregator;
     if (!a)
         return NULL;
-    json_auto_t *offers = json_array();
+    json_t *all = json_array();
     pthread_mutex_lock(&a->lock);
     for (struct remote *r = a->remotes; r; r = r->next)
         if (r->wanted)
-            json_array_append_new(offers, json_pack("{so so*}", "spec", json_deep_copy(r->spec), "resources",
-                                                    json_deep_copy(r->resources)));
+            json_array_append_new(all, json_pack("{so so* sb sb}", "spec", json_deep_copy(r->spec),
+                                                 "resources", json_deep_copy(r->resources), "available",
+                                                 r->available, "awaited", !r->condition));
     pthread_mutex_unlock(&a->lock);
+    return all;
+}
+
+json_t *aggregator_offers(struct api_server *server)
+{
+    json_auto_t *offers = aggregator__known(server);
+    for (size_t i = 0; i < json_array_size(offers); i++)
+        if (!json_bool_at(json_array_get(offers, i), "available"))
+            json_object_del(json_array_get(offers, i), "resources");
     return json_array_size(offers) ? json_incref(offers) : NULL;
 }
 

@@ -35,6 +35,12 @@ void aggregator_target_free(struct aggregator_target *target);
 int aggregator_get(struct api_server *server, const json_t *spec, const char *path, json_t **out,
                    struct err *err);
 
+/* Deletes what these servers have in a namespace, and waits for that. Returns the objects that are still
+ * there,
+ * {"RESOURCE.GROUP": […]}, the caller's. Why a server could not be emptied is appended to failures. One that
+ * is down counts only if this node knows it to have something that can be deleted. */
+json_t *aggregator_empty_namespace(struct api_server *server, const char *namespace, json_t *failures);
+
 /* What these servers offer, for offers.h; the caller's. NULL: there are none. */
 json_t *aggregator_offers(struct api_server *server);
 

@@ -25,6 +25,12 @@ struct api_aggregator {
     char *ca_pem, *cert_pem, *key_pem; /* NULL until they are needed, and then for good */
 };
 
+/* ---- aggregator.c ---- */
+
+/* Of each server {"spec", "resources": that it served last, if it ever did, "available", "awaited": it has
+ * neither answered nor failed yet}. The caller's; may be NULL. */
+json_t *aggregator__known(struct api_server *server);
+
 /* ---- target.c ---- */
 
 /* Makes the three PEM texts, unless they are there. */
@@ -32,6 +38,9 @@ int aggregator__credentials(struct api_aggregator *a, struct err *err);
 /* Asks the server of a spec what it serves. done is called unless an error is returned. */
 int aggregator__discover(struct api_aggregator *a, const json_t *spec, https_done_fn done, void *arg,
                          struct err *err);
+/* A request for a path (and query) below its group version, with all rights; returns as https_do does. */
+int aggregator__ask(struct api_server *server, const json_t *spec, const char *method, const char *path,
+                    struct https_answer *answer, struct err *err);
 /* What it has answered; NULL: no success, or no JSON. */
 json_t *aggregator__read(const struct https_answer *answer, struct err *err);
 

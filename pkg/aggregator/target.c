@@ -124,20 +124,27 @@ json_t *aggregator__read(const struct https_answer *answer, struct err *err)
     return NULL;
 }
 
-int aggregator_get(struct api_server *server, const json_t *spec, const char *path, json_t **out,
-                   struct err *err)
+int aggregator__ask(struct api_server *server, const json_t *spec, const char *method, const char *path,
+                    struct https_answer *answer, struct err *err)
 {
     struct question q;
     struct https_client *client = NULL;
-    https_answer_auto struct https_answer answer = {0};
     int rc = question_make(&q, server, spec, path, err);
+    q.request.method = method;
     crew_waits();
     if (!rc)
         rc = https_open(&client, &q.options, err);
     if (!rc)
-        rc = https_do(client, &q.request, &answer, err);
+        rc = https_do(client, &q.request, answer, err);
     https_close(client);
     question_free(&q);
-    *out = rc ? NULL : aggregator__read(&answer, err);
+    return rc;
+}
+
+int aggregator_get(struct api_server *server, const json_t *spec, const char *path, json_t **out,
+                   struct err *err)
+{
+    https_answer_auto struct https_answer answer = {0};
+    *out = aggregator__ask(server, spec, "GET", path, &answer, err) ? NULL : aggregator__read(&answer, err);
     return *out ? 0 : err->code;
 }

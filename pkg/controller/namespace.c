@@ -120,11 +120,10 @@ static void namespace_again(struct controller *self, const struct watched *kind,
         controller_add(self, kube_namespace(object));
 }
 
-static void count_remaining(struct content *content, const struct watched *kind, const json_t *items)
+static void count_remaining(struct content *content, const char *name, const json_t *items)
 {
     if (json_array_size(items) == 0)
         return;
-    mem_auto char *name = mem_printf("%s.%s", kind->kind->plural, kind->kind->group);
     json_set_int(content->remaining, name, (int64_t)json_array_size(items));
     size_t i, j;
     json_t *item, *finalizer;
@@ -161,7 +160,8 @@ static int delete_kind(struct controller *self, const struct watched *kind, cons
         return rc;
     json_auto_t *left = NULL;
     rc = client_list(self->client, &kind->resource, namespace, NULL, NULL, &left, err);
-    count_remaining(content, kind, left);
+    mem_auto char *name = mem_printf("%s.%s", kind->kind->plural, kind->kind->group);
+    count_remaining(content, name, left);
     return rc;
 }
 
@@ -170,28 +170,38 @@ static bool is_left(const struct content *content)
     return json_object_size(content->remaining) || json_array_size(content->failures);
 }
 
-static void delete_known(struct controller *self, const char *namespace, struct content *content)
+/* Pods, or all but these. */
+static void delete_known(struct controller *self, const char *namespace, bool pods, struct content *content)
 {
     watched_auto struct watched_copy watched = manager_watched(self->manager);
-    for (int pods = 1; pods >= 0; pods--) {
-        for (size_t i = 0; i < watched.count; i++) {
-            const struct watched *kind = &watched.items[i];
-            if (!kind->kind->namespaced || (kind->id == KIND_POD) != pods)
-                continue;
-            struct err err = {0};
-            if (delete_kind(self, kind, namespace, content, &err))
-                json_array_append_new(content->failures, json_string(err.message));
-        }
-        /* What pods still use, such as their Secrets and network policies, stays as long as they do. */
-        if (pods && is_left(content))
-            return;
+    for (size_t i = 0; i < watched.count; i++) {
+        const struct watched *kind = &watched.items[i];
+        if (!kind->kind->namespaced || (kind->id == KIND_POD) != pods)
+            continue;
+        struct err err = {0};
+        if (delete_kind(self, kind, namespace, content, &err))
+            json_array_append_new(content->failures, json_string(err.message));
     }
+}
+
+static void delete_elsewhere(struct controller *self, const char *namespace, struct content *content)
+{
+    const struct other_servers *servers = &self->options->other_servers;
+    json_auto_t *left = servers->empty ? servers->empty(servers->arg, namespace, content->failures) : NULL;
+    const char *name;
+    json_t *items;
+    json_object_foreach(left, name, items) count_remaining(content, name, items);
 }
 
 /* What is there of kinds that this program does not know goes by the nodes that do. */
 static void delete_content(struct controller *self, const char *namespace, struct content *content)
 {
-    delete_known(self, namespace, content);
+    delete_known(self, namespace, true, content);
+    /* What pods still use, such as their Secrets and network policies, stays as long as they do. */
+    if (is_left(content))
+        return;
+    delete_elsewhere(self, namespace, content);
+    delete_known(self, namespace, false, content);
     if (is_left(content))
         return;
     json_auto_t *stored = client_contents(self->client, namespace);

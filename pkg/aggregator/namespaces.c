@@ -1,0 +1,115 @@
+/* See aggregator.h: what other servers have in a namespace that is being deleted. */
+#include "aggregator/aggregator_internal.h"
+
+#include "base/mem.h"
+
+#define PAGE "?limit=500" /* who has more is asked again */
+#define BACKGROUND "?propagationPolicy=Background"
+
+/* One resource of a server, in the namespace. */
+struct collection {
+    struct api_server *server;
+    const json_t *spec, *resource;
+    const char *path;
+};
+
+static bool has_verb(const json_t *resource, const char *verb)
+{
+    const json_t *verbs = json_at(resource, "verbs");
+    for (size_t i = 0; i < json_array_size(verbs); i++)
+        if (!strcmp(json_or_empty_(json_array_get(verbs, i)), verb))
+            return true;
+    return false;
+}
+
+static bool is_deletable(const json_t *resource)
+{
+    return json_bool_at(resource, "namespaced") && !strchr(json_str_or_empty(resource, "name"), '/') &&
+           has_verb(resource, "list") && has_verb(resource, "delete");
+}
+
+/* What is not there is no failure: *out is NULL then. */
+static int ask(const struct collection *c, const char *method, const char *rest, json_t **out,
+               struct err *err)
+{
+    mem_auto char *path = mem_printf("%s%s", c->path, rest);
+    https_answer_auto struct https_answer answer = {0};
+    int rc = aggregator__ask(c->server, c->spec, method, path, &answer, err);
+    if (rc || answer.status == 404 || (answer.status / 100 == 2 && !out))
+        return rc;
+    json_auto_t *value = aggregator__read(&answer, err);
+    if (out)
+        *out = json_incref(value);
+    return value ? 0 : err->code;
+}
+
+static int delete_all(const struct collection *c, const json_t *items, struct err *err)
+{
+    if (has_verb(c->resource, "deletecollection"))
+        return ask(c, "DELETE", BACKGROUND, NULL, err);
+    int rc = 0;
+    for (size_t i = 0; !rc && i < json_array_size(items); i++) {
+        const json_t *item = json_array_get(items, i);
+        buf_auto struct buf rest = BUF_INIT;
+        buf_putc(&rest, '/');
+        https_url_escape(&rest, kube_name(item));
+        buf_puts(&rest, BACKGROUND);
+        if (*kube_name(item) && !kube_deleting(item))
+            rc = ask(c, "DELETE", buf_str(&rest), NULL, err);
+    }
+    return rc;
+}
+
+/* *left: the list that is there afterwards; may be NULL. */
+static int empty(const struct collection *c, json_t **left, struct err *err)
+{
+    json_auto_t *list = NULL;
+    int rc = ask(c, "GET", PAGE, &list, err);
+    if (rc || !json_array_size(json_at(list, "items")))
+        return rc;
+    return delete_all(c, json_at(list, "items"), err) ?: ask(c, "GET", PAGE, left, err);
+}
+
+/* known: as aggregator__known has it. A server that fails is not asked further. */
+static int empty_server(struct api_server *server, const json_t *known, const char *namespace, json_t *left,
+                        struct err *err)
+{
+    const json_t *spec = json_at(known, "spec"), *resource;
+    size_t i;
+    if (json_bool_at(known, "awaited"))
+        return err_set(err, ERR_UNAVAILABLE, "its server has not answered yet");
+    json_array_foreach(json_at(known, "resources"), i, resource)
+    {
+        if (!is_deletable(resource))
+            continue;
+        if (!json_bool_at(known, "available"))
+            return err_set(err, ERR_UNAVAILABLE,
+                           "its server is not available; bring it back, or delete the APIService");
+        const char *plural = json_str_or_empty(resource, "name");
+        mem_auto char *path = mem_printf("/namespaces/%s/%s", namespace, plural);
+        mem_auto char *name = mem_printf("%s.%s", plural, json_str_or_empty(spec, "group"));
+        json_auto_t *list = NULL;
+        if (empty(&(struct collection){server, spec, resource, path}, &list, err))
+            return err->code;
+        json_object_set(left, name, json_at(list, "items"));
+    }
+    return 0;
+}
+
+json_t *aggregator_empty_namespace(struct api_server *server, const char *namespace, json_t *failures)
+{
+    json_auto_t *all = aggregator__known(server);
+    json_t *left = json_object();
+    size_t i;
+    const json_t *known;
+    json_array_foreach(all, i, known)
+    {
+        struct err err;
+        if (!empty_server(server, known, namespace, left, &err))
+            continue;
+        err_wrap(&err, "APIService %s.%s", json_str_or_empty(known, "spec", "version"),
+                 json_str_or_empty(known, "spec", "group"));
+        json_array_append_new(failures, json_string(err.message));
+    }
+    return left;
+}
