@@ -3,13 +3,21 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "kind/api_service.h"
+#include "object/registry.h"
 #include "object/schema.h"
 
 struct offer {
     const char *group, *version;
     int64_t group_priority, version_priority;
     const json_t *resources;
+    const struct offer *before; /* by priority; NULL: none */
 };
+
+static const char *text_of(const json_t *item, bool in_metadata, const char *member)
+{
+    return json_str_or_empty(in_metadata ? json_at(item, "metadata") : item, member);
+}
 
 /* The item of a list that has a text in a member, itself or in its metadata; a new one at the end if none
  * has. */
@@ -19,7 +27,7 @@ static json_t *item_with(json_t *list, bool in_metadata, const char *member, con
     json_t *item;
     json_array_foreach(list, i, item)
     {
-        if (!strcmp(json_str_or_empty(in_metadata ? json_at(item, "metadata") : item, member), text))
+        if (!strcmp(text_of(item, in_metadata, member), text))
             return item;
     }
     json_array_append_new(list, item = json_object());
@@ -27,9 +35,38 @@ static json_t *item_with(json_t *list, bool in_metadata, const char *member, con
     return item;
 }
 
+/* The priority of a group in the document: the offers that come before this one are in it. */
+static int64_t priority_of(const char *group, const struct offer *offer)
+{
+    for (const struct offer *other = offer->before; other; other = other->before)
+        if (!strcmp(other->group, group))
+            return other->group_priority;
+    for (size_t i = 0; i < registry_count(); i++)
+        if (!strcmp(registry_at(i)->group, group))
+            return API_SERVICE_BUILT_IN_PRIORITY;
+    return API_SERVICE_CUSTOM_PRIORITY;
+}
+
+/* The offer's group. Clients take a name that several groups have for that of the first: a new one comes
+ * before those of a lower priority. */
+static json_t *group_in(json_t *list, bool in_metadata, const struct offer *offer)
+{
+    size_t count = json_array_size(list);
+    json_t *group = item_with(list, in_metadata, "name", offer->group);
+    for (size_t i = 0; i < count && json_array_size(list) > count; i++) {
+        const char *name = text_of(json_array_get(list, i), in_metadata, "name");
+        if (priority_of(name, offer) < offer->group_priority) {
+            json_array_insert(list, i, group);
+            json_array_remove(list, count + 1);
+            break;
+        }
+    }
+    return group;
+}
+
 static void add_to_groups(json_t *document, const struct offer *offer)
 {
-    json_t *group = item_with(json_array_ensure(document, "groups"), false, "name", offer->group);
+    json_t *group = group_in(json_array_ensure(document, "groups"), false, offer);
     json_t *versions = json_array_ensure(group, "versions");
     json_object_set_new(item_with(versions, false, "version", offer->version), "groupVersion",
                         json_sprintf("%s/%s", offer->group, offer->version));
@@ -63,7 +100,7 @@ static void add_resource(json_t *by_name, const struct offer *offer, const json_
 
 static void add_to_discovery(json_t *document, const struct offer *offer)
 {
-    json_t *group = item_with(json_array_ensure(document, "items"), true, "name", offer->group);
+    json_t *group = group_in(json_array_ensure(document, "items"), true, offer);
     json_t *version = item_with(json_array_ensure(group, "versions"), false, "version", offer->version);
     json_auto_t *by_name = json_object();
     for (size_t i = 0; i < json_array_size(offer->resources); i++)
@@ -101,8 +138,8 @@ static int by_priority(const void *x, const void *y)
 static struct offer read_offer(const json_t *offers, const json_t *one)
 {
     const json_t *spec = json_at(one, "spec");
-    struct offer offer = {json_str_or_empty(spec, "group"), json_str_or_empty(spec, "version"), 0,
-                          json_int_or(0, spec, "versionPriority"), json_at(one, "resources")};
+    struct offer offer = {json_str_or_empty(spec, "group"),        json_str_or_empty(spec, "version"), 0,
+                          json_int_or(0, spec, "versionPriority"), json_at(one, "resources"),          NULL};
     for (size_t i = 0; i < json_array_size(offers); i++) {
         const json_t *other = json_at(json_array_get(offers, i), "spec");
         int64_t priority = json_int_or(0, other, "groupPriorityMinimum");
@@ -122,6 +159,8 @@ void offers_add(json_t *document, enum offers_document type, const json_t *offer
     for (size_t i = 0; i < count; i++)
         sorted[i] = read_offer(offers, json_array_get(offers, i));
     qsort(sorted, count, sizeof(*sorted), by_priority);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        sorted[i].before = i ? &sorted[i - 1] : NULL;
         add[type](document, &sorted[i]);
+    }
 }

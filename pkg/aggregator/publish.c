@@ -22,7 +22,8 @@ static json_t *local_services(const struct kind_set *kinds)
                             json_pack("{s{ss s{ss}} s{ss ss si si}}", "metadata", "name", name, "labels",
                                       MANAGED, built_in ? "onstart" : "true", "spec", "group", kind->group,
                                       "version", kind->version, "groupPriorityMinimum",
-                                      built_in ? 18000 : 1000, "versionPriority", built_in ? 15 : 100));
+                                      built_in ? API_SERVICE_BUILT_IN_PRIORITY : API_SERVICE_CUSTOM_PRIORITY,
+                                      "versionPriority", built_in ? 15 : 100));
     }
     return all;
 }

@@ -6,6 +6,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* groupPriorityMinimum of the groups that the API serves itself. */
+#define API_SERVICE_BUILT_IN_PRIORITY 18000
+#define API_SERVICE_CUSTOM_PRIORITY 1000
+
 /* Whether it is the one built-in group that another server may take over. */
 bool api_service_may_take_over(const char *group);
 /* Whether no APIService can send a group version elsewhere. */

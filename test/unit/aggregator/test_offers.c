@@ -19,6 +19,22 @@ static void test_priorities(void **state)
     assert_string_equal(json_str(json_array_get(groups, 1), "preferredVersion", "groupVersion"), "b/v1");
 }
 
+/* As Calico has it: "ippools" are those of its server, not those of the definitions behind that. */
+static void test_place_among_groups(void **state)
+{
+    (void)state;
+    static const char *const wanted[] = {"top", "apps", "high", "next", "custom", "low"};
+    json_auto_t *list = jq("{'groups':[{'name':'apps'},{'name':'custom'}]}");
+    json_auto_t *offers =
+        jq("[%s},%s},%s},%s},%s}]", OFFER("low", "v1", 100, 1), OFFER("next", "v1", 1200, 1),
+           OFFER("high", "v1", 1500, 1), OFFER("high", "v2", 1, 1), OFFER("top", "v1", 20000, 1));
+    offers_add(list, OFFERS_GROUP_LIST, offers);
+    const json_t *groups = json_at(list, "groups");
+    assert_int_equal(json_array_size(groups), sizeof(wanted) / sizeof(*wanted));
+    for (size_t i = 0; i < json_array_size(groups); i++)
+        assert_string_equal(json_str(json_array_get(groups, i), "name"), wanted[i]);
+}
+
 static void test_an_offer_takes_the_place_of_what_is_there(void **state)
 {
     (void)state;
@@ -39,6 +55,7 @@ static void test_an_offer_takes_the_place_of_what_is_there(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_priorities),
+    cmocka_unit_test(test_place_among_groups),
     cmocka_unit_test(test_an_offer_takes_the_place_of_what_is_there),
 };
 UNIT_MAIN(tests)
