@@ -29,10 +29,13 @@ run_ctest() {
     return $TESTS_FAILED
 }
 
-# run_again SUITE DIR TEST
+# run_again SUITE DIR TEST SEED
 run_again() {
     if [ "$1" = e2e ]; then
-        FAILED_LIST=/dev/null "$ROOT/e2e/run" "$3"
+        (
+            [ "$4" = - ] || export SEED=$4
+            FAILED_LIST=/dev/null "$ROOT/e2e/run" "$3"
+        )
     else
         ctest --test-dir "$2" --output-on-failure --no-tests=error -R "^$3\$"
     fi
@@ -45,7 +48,7 @@ judge_failed() {
     while IFS=$'\t' read -r verdict suite dir test seed <&4; do
         name="$suite: $test"
         [ "$seed" = - ] || name+=" (seed $seed)"
-        if [ "$verdict" = again ] && step "once more by itself: $name" && run_again "$suite" "$dir" "$test"; then
+        if [ "$verdict" = again ] && step "once more by itself: $name" && run_again "$suite" "$dir" "$test" "$seed"; then
             flaky+=("$name")
         else
             broken+=("$name")

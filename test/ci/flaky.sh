@@ -38,6 +38,16 @@ judge_failed >/dev/null 2>&1
 check "$(printf '%s;' "${flaky[@]}")" "unit: shaky (seed 42);"
 check "$(printf '%s;' "${broken[@]}")" "unit: input (seed 42);unit: bad;"
 
+mkdir "$work/e2e"
+cat >"$work/e2e/run" <<'SH'
+#!/bin/sh
+echo "$1 ${SEED-none}" >>"$0.ran"
+SH
+chmod +x "$work/e2e/run"
+printf 'again\te2e\t-\t%s\t%s\n' long/walk 7 apply - >"$FAILED_LIST"
+(unset SEED && ROOT=$work judge_failed >/dev/null 2>&1)
+check "$(paste -sd';' "$work/e2e/run.ran")" "long/walk 7;apply none"
+
 rm "$work/CTestTestfile.cmake" "$FAILED_LIST"
 touch "$work/CTestTestfile.cmake"
 ! (run_ctest unit "$work" true >/dev/null 2>&1) || die "no tests at all passed"
