@@ -260,24 +260,29 @@ int grpc_call(struct grpc_channel *channel, const char *method, const ProtobufCM
     return rc;
 }
 
-int grpc_stream(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
-                grpc_stream_fn fn, void *arg, struct err *err)
+/* *stopped: fn has ended it, not the server. */
+static int transfer_while(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
+                          grpc_stream_fn fn, void *arg, bool *stopped, struct err *err)
 {
     struct exchange x = {.grpc_status = -1, .fn = fn, .arg = arg};
     int rc = transfer(channel, method, request, 0, &x, err);
-    if (rc == 0 && !x.stopped)
-        rc = err_set(err, ERR_UNAVAILABLE, "%s: the stream ended", method);
+    *stopped = x.stopped;
     buf_free(&x.body);
     return rc;
+}
+
+int grpc_stream(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
+                grpc_stream_fn fn, void *arg, struct err *err)
+{
+    bool stopped;
+    int rc = transfer_while(channel, method, request, fn, arg, &stopped, err);
+    return rc || stopped ? rc : err_set(err, ERR_UNAVAILABLE, "%s: the stream ended", method);
 }
 
 int grpc_call_while(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
                     grpc_stream_fn fn, void *arg, struct err *err)
 {
-    struct exchange x = {.grpc_status = -1, .fn = fn, .arg = arg};
-    int rc = transfer(channel, method, request, 0, &x, err);
-    if (rc == 0 && x.stopped)
-        rc = err_set(err, ERR_TIMEOUT, "%s: no answer in time", method);
-    buf_free(&x.body);
-    return rc;
+    bool stopped;
+    int rc = transfer_while(channel, method, request, fn, arg, &stopped, err);
+    return rc || !stopped ? rc : err_set(err, ERR_TIMEOUT, "%s: no answer in time", method);
 }

@@ -422,6 +422,10 @@ void http_pod_free(struct http_job *job);
 /* Streams what can be read from fd, which is closed at the end. finite: the client is to see an error when
  * reading fails or the server stops. */
 enum MHD_Result http_logs_reply(struct http_request *request, int fd, bool finite);
+/* The same with text that reader gives. stream is opened here, and closed by end. */
+enum MHD_Result http_logs_stream(struct http_request *request, struct http_stream *stream,
+                                 MHD_ContentReaderCallback reader, MHD_ContentReaderFreeCallback end,
+                                 void *arg);
 
 /* ---- http_upgrade.c ---- */
 

@@ -42,6 +42,18 @@ static void log_free(void *cls)
     free(log);
 }
 
+enum MHD_Result http_logs_stream(struct http_request *request, struct http_stream *stream,
+                                 MHD_ContentReaderCallback reader, MHD_ContentReaderFreeCallback end,
+                                 void *arg)
+{
+    http_request_streams(request);
+    http_stream_open(stream, request, 0);
+    struct MHD_Response *response =
+        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, reader, arg, end);
+    MHD_add_response_header(response, "Content-Type", "text/plain");
+    return http_queue(request, MHD_HTTP_OK, response);
+}
+
 enum MHD_Result http_logs_reply(struct http_request *request, int fd, bool finite)
 {
     struct http_log *log = mem_zalloc(sizeof(*log));
@@ -50,10 +62,5 @@ enum MHD_Result http_logs_reply(struct http_request *request, int fd, bool finit
     int flags = fcntl(fd, F_GETFL);
     if (flags >= 0)
         fcntl(fd, F_SETFL, flags | O_NONBLOCK);
-    http_request_streams(request);
-    http_stream_open(&log->stream, request, 0);
-    struct MHD_Response *stream =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_log, log, log_free);
-    MHD_add_response_header(stream, "Content-Type", "text/plain");
-    return http_queue(request, MHD_HTTP_OK, stream);
+    return http_logs_stream(request, &log->stream, read_log, log_free, log);
 }

@@ -354,10 +354,5 @@ enum MHD_Result http_relay_log(struct http_request *request, struct link **link,
     struct passing *p = mem_alloc(sizeof(*p));
     *p = (struct passing){.link = *link, .followed = !finite};
     *link = NULL;
-    http_request_streams(request);
-    http_stream_open(&p->stream, request, 0);
-    struct MHD_Response *response =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, pass_body, p, passing_free);
-    MHD_add_response_header(response, "Content-Type", "text/plain");
-    return http_queue(request, MHD_HTTP_OK, response);
+    return http_logs_stream(request, &p->stream, pass_body, passing_free, p);
 }
