@@ -2,16 +2,11 @@
  * Lists and watches that begin at chosen moments of chain switches. Node 0 is cut off and loses; the test
  * says when a switch is told. A client comes to the state that is there, or hears that it has to list anew.
  */
-#include "api_fixture.h"
-#include "ledger_cluster.h"
-
-#include "watch/hub_internal.h"
-
-#define NODES 3
+#include "api_cluster.h"
 
 struct test {
     struct cluster *cluster;
-    struct api_fixture api[NODES];
+    struct api_fixture api[API_NODES];
     struct api_fixture *loser, *winner;
     uint64_t branch; /* of the loser, when it was cut off */
     unsigned writes;
@@ -20,55 +15,19 @@ struct test {
 
 /* ---- the cluster ---- */
 
-static bool is_told(struct api_fixture *f)
-{
-    struct api_hub *hub = f->server->hub;
-    pthread_mutex_lock(&hub->lock);
-    bool told = hub->branch == ledger_branch(f->ledger);
-    pthread_mutex_unlock(&hub->lock);
-    return told;
-}
-
-/* All have one final head, and nothing is left to be brought back. */
-static bool settled(struct cluster *cluster, void *arg)
-{
-    if (!cluster_agrees(cluster, arg))
-        return false;
-    for (size_t i = 0; i < NODES; i++) {
-        struct ledger_state state;
-        ledger_state(cluster->nodes[i].ledger, &state);
-        if (state.orphans || state.pending || state.final_height != state.head_height)
-            return false;
-    }
-    return cluster_agrees(cluster, arg);
-}
-
-static bool quiet(struct cluster *cluster, void *arg)
-{
-    struct test *t = arg;
-    return settled(cluster, NULL) && is_told(&t->api[0]) && is_told(&t->api[1]) && is_told(&t->api[2]);
-}
-
 static int set_up(void **state)
 {
     struct test *t = *state = mem_zalloc(sizeof(*t));
-    t->cluster = cluster_new_bare(NODES);
-    for (size_t i = 0; i < NODES; i++) {
-        t->api[i].ledger = t->cluster->nodes[i].ledger;
-        snprintf(t->api[i].dir, sizeof(t->api[i].dir), "%s", t->cluster->nodes[i].dir.path);
-        api_fixture_serve(&t->api[i]);
-    }
+    t->cluster = api_cluster_new(t->api);
     t->loser = &t->api[0];
     t->winner = &t->api[1];
-    return !cluster_wait(quiet, t->cluster, t);
+    return 0;
 }
 
 static int tear_down(void **state)
 {
     struct test *t = *state;
-    for (size_t i = 0; i < NODES; i++)
-        api_fixture_end(&t->api[i]);
-    cluster_free(t->cluster);
+    api_cluster_free(t->cluster, t->api);
     free(t);
     return 0;
 }
@@ -88,7 +47,7 @@ static void write_elsewhere(struct test *t, struct api_fixture *f)
 
 static void cut(struct test *t)
 {
-    assert_true(cluster_wait(settled, t->cluster, NULL));
+    assert_true(cluster_wait(api_cluster_rests, t->cluster, NULL));
     t->branch = ledger_branch(t->loser->ledger);
     cluster_link_all(t->cluster, 0, false);
 }
@@ -107,15 +66,15 @@ static void heal(struct test *t)
     assert_true(cluster_wait(has_won, t->cluster, NULL));
     atomic_store(&t->loser->ledger->versions_later, true);
     cluster_link_all(t->cluster, 0, true);
-    assert_true(cluster_wait(settled, t->cluster, NULL));
+    assert_true(cluster_wait(api_cluster_rests, t->cluster, NULL));
     assert_true(ledger_branch(t->loser->ledger) > t->branch);
-    assert_false(is_told(t->loser));
+    assert_false(api_is_told(t->loser));
 }
 
 static void tell(struct test *t)
 {
     ledger_keep_versions(t->loser->ledger, atomic_load(&t->loser->ledger->keeps_versions));
-    assert_true(cluster_wait(quiet, t->cluster, t));
+    assert_true(cluster_wait(api_cluster_rests, t->cluster, t->api));
 }
 
 static void fork_and_heal(struct test *t)
@@ -133,18 +92,6 @@ static char *list(struct api_fixture *f, size_t count)
     json_auto_t *answer = api_ok(f, 200, API_LIST, "configmaps", "default", "", NULL);
     assert_int_equal(json_array_size(json_object_get(answer, "items")), count);
     return mem_strdup(json_str(answer, "metadata", "resourceVersion"));
-}
-
-/* version NULL: with the present state first. */
-static struct api_watch *watch(struct api_fixture *f, const char *version)
-{
-    f->extra.resource_version = version;
-    struct api_response *response = api_ask(f, API_WATCH, "configmaps", "default", "", NULL);
-    assert_int_equal(response->status, 200);
-    struct api_watch *opened = response->watch;
-    response->watch = NULL;
-    api_response_free(response);
-    return opened;
 }
 
 /* All events that are there, as "ADDED a, ERROR 410, ". */
@@ -167,14 +114,15 @@ static void expect(struct api_watch *w, const char *events)
 static void test_a_switch_before_the_watch_and_one_before_it_reads(void **state)
 {
     struct test *t = *state;
-    struct api_watch *earlier = watch(t->loser, NULL); /* so the window has all of both switches */
+    struct api_watch *earlier =
+        api_watch_configs(t->loser, NULL); /* so the window has all of both switches */
     mem_auto char *version = list(t->loser, 0);
     cut(t);
     write_elsewhere(t, t->loser);
     make(t->winner, "configmaps", "a");
     heal(t);
     tell(t);
-    struct api_watch *late = watch(t->loser, version);
+    struct api_watch *late = api_watch_configs(t->loser, version);
     fork_and_heal(t);
     expect(late, "");
     tell(t);
@@ -188,11 +136,12 @@ static void test_a_watch_that_begins_in_a_switch_which_another_follows(void **st
 {
     struct test *t = *state;
     fork_and_heal(t);
-    struct api_watch *reading = watch(t->loser, NULL), *resting = watch(t->loser, NULL);
+    struct api_watch *reading = api_watch_configs(t->loser, NULL),
+                     *resting = api_watch_configs(t->loser, NULL);
     expect(reading, "");
     expect(resting, "");
     make(t->winner, "configmaps", "a");
-    assert_true(cluster_wait(settled, t->cluster, NULL));
+    assert_true(cluster_wait(api_cluster_rests, t->cluster, NULL));
     tell(t);
     fork_and_heal(t);
     expect(reading, "");
@@ -210,8 +159,8 @@ static void test_a_switch_that_is_larger_than_the_window(void **state)
     struct test *t = *state;
     mem_auto char *text = memset(mem_zalloc(SIZE + 1), 'x', SIZE);
     make(t->loser, "configmaps", "gone");
-    assert_true(cluster_wait(quiet, t->cluster, t));
-    struct api_watch *w = watch(t->loser, NULL);
+    assert_true(cluster_wait(api_cluster_rests, t->cluster, t->api));
+    struct api_watch *w = api_watch_configs(t->loser, NULL);
     expect(w, "ADDED gone, ");
     cut(t);
     write_elsewhere(t, t->loser);
@@ -253,7 +202,7 @@ static void test_a_watch_that_is_ahead_wakes_when_the_head_is_there(void **state
         api_watch_close(w);
         write_elsewhere(t, t->loser);
         mem_auto char *version = list(t->loser, 0);
-        w = watch(t->winner, version);
+        w = api_watch_configs(t->winner, version);
         api_watch_on_ready(w, count_wake, &wakes);
     } while (api_watch_next(w, &event));
     write_elsewhere(t, t->winner);
@@ -267,7 +216,7 @@ static void watch_when_undone(void *arg, const struct state_change *change)
     struct test *t = arg;
     if (!t->undoing) {
         t->loser->extra.in_process = true;
-        t->undoing = watch(t->loser, NULL);
+        t->undoing = api_watch_configs(t->loser, NULL);
     }
     ledger_mark_undone(t->loser->ledger, change);
 }
@@ -297,7 +246,7 @@ static void test_a_listed_object_that_is_gone_before_the_switch_is_told(void **s
     fork_and_heal(t);
     make(t->loser, "configmaps", "a");
     mem_auto char *version = list(t->loser, 1);
-    struct api_watch *w = watch(t->loser, version);
+    struct api_watch *w = api_watch_configs(t->loser, version);
     api_do(t->loser, 200, API_DELETE, "configmaps", "default", "a", NULL);
     tell(t);
     expect(w, "ERROR 410, ");
@@ -312,9 +261,9 @@ static void test_listed_objects_that_the_switch_tells_of(void **state)
     write_elsewhere(t, t->winner);
     heal(t);
     make(t->loser, "configmaps", "b");
-    assert_true(cluster_wait(settled, t->cluster, NULL));
+    assert_true(cluster_wait(api_cluster_rests, t->cluster, NULL));
     mem_auto char *version = list(t->loser, 2);
-    struct api_watch *w = watch(t->loser, version);
+    struct api_watch *w = api_watch_configs(t->loser, version);
     tell(t);
     expect(w, "MODIFIED a, ADDED b, ");
     api_watch_close(w);

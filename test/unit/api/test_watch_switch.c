@@ -4,10 +4,7 @@
  * client goes on: from any resourceVersion that it has seen it is either told that it is too old, or comes to
  * the same state.
  */
-#include "api_fixture.h"
-#include "ledger_cluster.h"
-
-#include "watch/hub_internal.h"
+#include "api_cluster.h"
 
 #define NAMES 6
 #define ROUNDS 6
@@ -29,7 +26,7 @@ struct watcher {
 
 struct test {
     struct cluster *cluster;
-    struct api_fixture api[3];
+    struct api_fixture api[API_NODES];
     char seen[VERSIONS_MAX][24]; /* by any client */
     struct view states[VERSIONS_MAX];
     size_t seen_count;
@@ -55,14 +52,8 @@ static size_t place_of(const char *name)
 /* One that takes bookmarks goes by versions: rather than given an older one than before, it is lost. */
 static struct api_watch *open_watch(struct api_fixture *f, const char *resource_version, bool bookmarks)
 {
-    f->extra.resource_version = resource_version;
     f->extra.allow_bookmarks = bookmarks;
-    struct api_response *response = api_ask(f, API_WATCH, "configmaps", "default", "", NULL);
-    assert_int_equal(response->status, 200);
-    struct api_watch *watch = response->watch;
-    response->watch = NULL;
-    api_response_free(response);
-    return watch;
+    return api_watch_configs(f, resource_version);
 }
 
 static void list_now(struct api_fixture *f, struct view *view, char version[24])
@@ -148,31 +139,6 @@ static void change(struct test *t, size_t node, unsigned mark)
     api_response_free(response);
 }
 
-/* A switch is over for the ledger a moment before watches hear of it. */
-static bool is_told(struct api_fixture *f)
-{
-    struct api_hub *hub = f->server->hub;
-    pthread_mutex_lock(&hub->lock);
-    bool told = hub->branch == ledger_branch(f->ledger);
-    pthread_mutex_unlock(&hub->lock);
-    return told;
-}
-
-/* All have one final head, and nothing is left to be brought back or told. */
-static bool quiet(struct cluster *cluster, void *arg)
-{
-    struct test *t = arg;
-    if (!cluster_agrees(cluster, NULL)) /* or a switch could begin after the look at a node */
-        return false;
-    for (size_t i = 0; i < cluster->count; i++) {
-        struct ledger_state state;
-        ledger_state(cluster->nodes[i].ledger, &state);
-        if (state.orphans || state.pending || state.final_height != state.head_height || !is_told(&t->api[i]))
-            return false;
-    }
-    return cluster_agrees(cluster, NULL);
-}
-
 static void expect_view(const struct view *view, const struct view *expected, const char *what)
 {
     for (size_t i = 0; i < NAMES; i++)
@@ -186,7 +152,7 @@ static void move_on(struct test *t)
 {
     api_response_free(api_ask(&t->api[0], API_CREATE, "configmaps", "default", "",
                               "{\"metadata\":{\"generateName\":\"beyond-\"}}"));
-    assert_true(cluster_wait(quiet, t->cluster, t));
+    assert_true(cluster_wait(api_cluster_rests, t->cluster, t->api));
 }
 
 /* From everything that a client may have kept. A version that is ahead of the node, since it never saw the
@@ -236,7 +202,7 @@ static void play(struct test *t)
         change(t, 0, 200 + i);
         take(t, &eager, true, true);
     }
-    if (!cluster_wait(quiet, t->cluster, t)) {
+    if (!cluster_wait(api_cluster_rests, t->cluster, t->api)) {
         cluster_dump(t->cluster);
         fail_msg("the network does not come to rest");
     }
@@ -258,24 +224,16 @@ static void test_all_roads_lead_to_one_state(void **state)
 {
     (void)state;
     struct test *t = mem_zalloc(sizeof(*t));
-    t->cluster = cluster_new_bare(3);
+    t->cluster = api_cluster_new(t->api);
     rng = (uint32_t)clock_wall_us();
     printf("seed %u\n", rng);
-    for (size_t i = 0; i < 3; i++) {
-        t->api[i].ledger = t->cluster->nodes[i].ledger;
-        snprintf(t->api[i].dir, sizeof(t->api[i].dir), "%s", t->cluster->nodes[i].dir.path);
-        api_fixture_serve(&t->api[i]);
-    }
-    assert_true(cluster_wait(quiet, t->cluster, t));
     for (int round = 0; round < ROUNDS; round++)
         play(t);
     uint64_t branches = 0;
     for (size_t i = 0; i < 3; i++)
         branches += ledger_branch(t->api[i].ledger);
     assert_true(branches > 0);
-    for (size_t i = 0; i < 3; i++)
-        api_fixture_end(&t->api[i]);
-    cluster_free(t->cluster);
+    api_cluster_free(t->cluster, t->api);
     free(t);
 }
 
