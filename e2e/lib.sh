@@ -51,13 +51,18 @@ node_running() {
     pid=$(node_pid) && pid_running "$pid"
 }
 
-# Starts the node (again, with the same data) and waits until it is ready. The umask is that of a hardened host.
+# The calling shell becomes the node. The umask is that of a hardened host.
+node_exec() {
+    umask 077
+    KATENA_CONFIG=$E2E_DIR/config.yaml exec "$KATENA" server --data-dir "$DATA_DIR" --https-listen-port "$E2E_PORT" --peer-port "$((E2E_PORT + 1))" \
+        --cluster-cidr "${E2E_CLUSTER_CIDR:-10.142.0.0/16}" --service-cidr "${E2E_SERVICE_CIDR:-10.143.0.0/16}"
+}
+
+# Starts the node (again, with the same data) and waits until it is ready.
 node_start() {
     port_free "$E2E_PORT" && port_free "$((E2E_PORT + 1))" || return 1
     touch "$E2E_DIR/config.yaml"
-    (umask 077 && KATENA_CONFIG=$E2E_DIR/config.yaml exec "$KATENA" server --data-dir "$DATA_DIR" --https-listen-port "$E2E_PORT" --peer-port "$((E2E_PORT + 1))" \
-        --cluster-cidr "${E2E_CLUSTER_CIDR:-10.142.0.0/16}" --service-cidr "${E2E_SERVICE_CIDR:-10.143.0.0/16}") \
-        >>"$E2E_DIR/katena.log" 2>&1 &
+    node_exec >>"$E2E_DIR/katena.log" 2>&1 &
     echo $! >"$E2E_DIR/pid"
     local _
     for _ in $(seq 600); do

@@ -12,6 +12,28 @@ for signal in TERM KILL; do
     sleep 2
     check_equal "$(ids)" "$before"
 done
+
+echo "a start that fails leaves no containerd that it has started"
+runtime() { cat "$DATA_DIR/containerd/containerd.pid"; }
+runtime_ended() { ! pid_running "$(runtime)"; }
+node_end TERM
+ended=$(runtime)
+kill "$ended"
+wait_for 60 runtime_ended
+python3 -uc 'import signal, socket, sys
+held = socket.create_server(("", int(sys.argv[1])))
+print("held")
+signal.pause()' "$E2E_PORT" >held &
+holder=$!
+wait_for 60 grep -q held held
+check_fails "$E2E_PORT" node_exec
+[ "$(runtime)" != "$ended" ] || fail "it has started none"
+runtime_ended || fail "containerd is left running"
+kill $holder
+wait $holder || true
+node_start
+check_equal "$(ids)" "$before"
+
 wait_equal 20 2 k get deployment steady -o 'jsonpath={.status.readyReplicas}'
 k delete deployment steady
 wait_equal 60 "" k get pods -o name

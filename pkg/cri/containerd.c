@@ -26,6 +26,7 @@
 
 #define START_TIMEOUT_MS 30000
 #define START_LOOK_MS 10 /* after a boot all pods wait for it */
+#define END_GRACE_MS 10000
 #define RESPAWN_PAUSE_MS 1000
 
 struct containerd {
@@ -237,7 +238,7 @@ static int attach_or_spawn(struct containerd *c, pid_t ahead, bool config_change
     c->pid = ahead ?: containerd__running_pid(&c->paths);
     if (c->pid && config_changed) {
         log_info("containerd", "restarting for a changed configuration; containers go on");
-        containerd__end_process(c->pid, 10000);
+        containerd__end_process(c->pid, END_GRACE_MS);
         c->pid = 0;
     }
     if (!c->pid)
@@ -262,6 +263,12 @@ pid_t containerd_start_ahead(const struct containerd_options *options)
     }
     containerd__paths_free(&paths);
     return pid > 0 ? pid : 0;
+}
+
+void containerd_end_ahead(pid_t ahead)
+{
+    if (ahead)
+        containerd__end_process(ahead, END_GRACE_MS);
 }
 
 int containerd_start(struct containerd **out, const struct containerd_options *options, struct err *err)

@@ -36,6 +36,8 @@ struct containerd_options {
  * configuration is still right, and does not wait. pod_cidr may be "", for not known yet. Returns the process
  * for containerd_start; 0 if it runs already, or is left to that. */
 pid_t containerd_start_ahead(const struct containerd_options *options);
+/* Ends that process, if containerd_start is not to come. 0 is fine. */
+void containerd_end_ahead(pid_t ahead);
 
 /* Starts containerd, or attaches to the one that a former process of this node left running, and returns
  * when it answers and the sandbox image is there. It is started again whenever it dies. */

@@ -201,6 +201,7 @@ static int start_own_containerd(struct node *node, struct err *err)
             node->pod_cidr, interface);
     char *seal_key_file mem_auto = seal_key_path(node);
     const struct containerd_options options = containerd_wanted(node, bridge, seal_key_file);
+    node->containerd_ahead = 0;
     return containerd_start(&node->containerd, &options, err);
 }
 
@@ -511,6 +512,7 @@ static void stop(struct node *node, struct node_options *next)
     kubelet_retire(node->kubelet);
     node_tunnel_stop(node);
     proxy_stop(node->proxy);
+    containerd_end_ahead(node->containerd_ahead);
     containerd_release(node->containerd);
     if (next)
         next->dns_fd = dns_stop_for_next(node->dns);
