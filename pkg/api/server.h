@@ -23,6 +23,10 @@ struct api_options {
     int listen_fd; /* what api_server_hand_over gave, which becomes the server's; 0: none */
     struct authn_options authn;
     struct audit_options audit;
+    /* An in-process watch has begun anew, and its user may never hear of some deletions: whatever has come
+     * from such watches is to be dropped. Any thread; it must only wake somebody. May be NULL. */
+    void (*watch_lost)(void *arg);
+    void *watch_lost_arg;
     bool aggregates;    /* APIServices are kept and followed, which writes in the background */
     bool kubelet_comes; /* requests for it wait for api_server_set_kubelet */
 };

@@ -58,6 +58,9 @@ struct api_server {
     struct api_aggregator *aggregator; /* aggregator/aggregator.h; NULL: there is none */
     struct kubelet_gate *kubelet;      /* http/kubelet_gate.h */
 
+    void (*watch_lost)(void *arg); /* api_options */
+    void *watch_lost_arg;
+
     /* Set by api_server_set_peers. */
     pthread_rwlock_t peers_lock;
     struct peers *peers;

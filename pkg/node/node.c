@@ -33,6 +33,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define OUTCOME_LOOK_US (10 * 1000)
@@ -58,6 +59,12 @@ static int write_kubeconfig(struct node *node, struct err *err)
     return pki_write_kubeconfig(node->pki, node->kubeconfig, url, node->options.kubeconfig_name, err);
 }
 
+static void on_watch_lost(void *arg)
+{
+    const struct node *node = arg;
+    eventfd_write(node->watch_lost_fd, 1);
+}
+
 static int start_api(struct node *node, struct err *err)
 {
     struct api_options api = {.ledger = node->ledger,
@@ -72,6 +79,8 @@ static int start_api(struct node *node, struct err *err)
                               .cluster_cidr = node->cluster_cidr,
                               .dns_address = *node->dns_address ? node->dns_address : NULL,
                               .advertise_address = node->address,
+                              .watch_lost = on_watch_lost,
+                              .watch_lost_arg = node,
                               .aggregates = true,
                               .kubelet_comes = !node->options.control_plane_only,
                               .listen_fd = node->options.listen_fd};
@@ -450,6 +459,7 @@ int node_start(struct node **out, const struct node_options *options, struct err
 {
     struct node *node = mem_zalloc(sizeof(*node));
     node->options = *options;
+    node->watch_lost_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int rc = start_all(node, err);
     peers_warm_end(&node->warmer);
     if (rc) {
@@ -542,6 +552,7 @@ static void stop(struct node *node, struct node_options *next)
     if (node->options.dns_fd)
         close(node->options.dns_fd);
     node_leave_network(node);
+    close(node->watch_lost_fd);
     backup_free(node->backup);
     free(node->kubeconfig);
     free(node->data_dir);

@@ -93,8 +93,8 @@ enum node_outcome {
 int node_start(struct node **out, const struct node_options *options, struct err *err);
 
 /* Waits for one of these signals, which are blocked, and returns it; or returns 0 when the node is to be
- * started again because its host has another address, or the time for new certificates has come. It answers
- * for NODE.local meanwhile. */
+ * started again because its host has another address, the time for new certificates has come, or a watch of
+ * its own was lost. It answers for NODE.local meanwhile. */
 int node_await(struct node *node, const sigset_t *ending);
 
 /* Ends a node; every answered write is on disk. NULL is taken. */

@@ -2,7 +2,7 @@
  * What a running node has taken from its host can change: the address (DHCP that comes late, another
  * network), and the time (a clock that is set right), by which certificates are valid. The kernel tells of
  * both; nothing is polled but the end of certificates. The node is to be started again then, which takes
- * about a second and no pod notices.
+ * about a second and no pod notices. So it is when one of its components has lost a watch (local_watch.c).
  */
 #include "node/node_internal.h"
 
@@ -14,6 +14,7 @@
 #include <linux/rtnetlink.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
@@ -23,7 +24,7 @@
 #define NEVER_S 8000000000   /* in 2223 */
 #define SETTLE_MS 1000       /* addresses and routes come one after the other */
 
-enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, SOURCES };
+enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, WATCH_LOST, SOURCES };
 
 struct host {
     struct pollfd sources[SOURCES];
@@ -52,13 +53,14 @@ static int open_addresses(bool six)
 }
 
 /* What cannot be watched has a descriptor of -1, which poll leaves out. */
-static void open_sources(struct host *host, const sigset_t *ending, bool six)
+static void open_sources(struct host *host, const sigset_t *ending, bool six, int watch_lost_fd)
 {
     const int fds[SOURCES] = {
         [SIGNALS] = signalfd(-1, ending, SFD_CLOEXEC),
         [CLOCK] = timerfd_create(CLOCK_REALTIME, TFD_CLOEXEC | TFD_NONBLOCK),
         [ADDRESSES] = open_addresses(six),
         [QUESTIONS] = host->mdns ? mdns_fd(host->mdns) : -1,
+        [WATCH_LOST] = watch_lost_fd,
     };
     for (int i = 0; i < SOURCES; i++)
         host->sources[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
@@ -92,6 +94,8 @@ static int wait_for_host(struct host *host)
         if (ready > 0 && sources[SIGNALS].revents &&
             read(sources[SIGNALS].fd, &caught, sizeof(caught)) == sizeof(caught))
             return (int)caught.ssi_signo;
+        if (ready > 0 && sources[WATCH_LOST].revents)
+            return 0;
         if (ready > 0 && sources[CLOCK].revents) {
             uint64_t times;
             (void)!read(sources[CLOCK].fd, &times, sizeof(times));
@@ -131,6 +135,11 @@ static bool has_moved(const struct node *node)
 
 static bool is_outdated(struct node *node)
 {
+    eventfd_t lost;
+    if (eventfd_read(node->watch_lost_fd, &lost) == 0) {
+        log_warn("node", "a component may have missed deletions: starting again");
+        return true;
+    }
     if (!node_renew_certificates(node))
         return has_moved(node);
     log_info("node", "starting again with new certificates");
@@ -142,7 +151,8 @@ int node_await(struct node *node, const sigset_t *ending)
     struct host host = {.mdns = *node->local_name ? mdns_open(node->local_name, node->options.bind_address)
                                                   : NULL};
     int caught = 0;
-    open_sources(&host, ending, strchr(node->cluster_cidr, ':') || strchr(node->options.bind_address, ':'));
+    open_sources(&host, ending, strchr(node->cluster_cidr, ':') || strchr(node->options.bind_address, ':'),
+                 node->watch_lost_fd);
     while (!caught && !is_outdated(node)) {
         if (host.mdns)
             mdns_follow(host.mdns);

@@ -73,6 +73,7 @@ struct node {
     struct alerts *alerts;
     struct helm *helm;
     _Atomic enum node_outcome outcome;
+    int watch_lost_fd; /* readable: a component may have missed deletions */
 };
 
 /* From the options to a node that has its chain and is one of its network: joins, opens the PKI and the

@@ -6,8 +6,9 @@
  *
  * A watch that falls behind reads the chain (hub_watch.c), so one expires only when its client has been stuck
  * for as long as the chain keeps its history, or when it stands on an abandoned branch from which the window
- * does not lead on. It is opened again then, and all objects come again as CLIENT_ADDED; what was deleted
- * meanwhile is not told.
+ * does not lead on. It is opened again then, and all objects come again as CLIENT_ADDED. What was deleted
+ * meanwhile could only be told from a copy of all that each watch has given; instead the server's owner hears
+ * of it (watch_lost), and starts its components again.
  *
  * Lock order: client->lock before the hub's.
  */
@@ -33,6 +34,7 @@ struct local_watch {
     bool metadata;    /* is all that the callback looks at */
     bool ties;        /* client_watch_start_ties */
     bool synced;      /* CLIENT_SYNCED was given */
+    bool has_told;    /* of an object */
     int64_t later_us; /* when to look at it, if it is ready; 0: at once */
     bool busy;        /* the dispatcher is at it */
     bool ready;       /* may have events; the dispatcher knows */
@@ -59,6 +61,17 @@ static void look_again(struct local_watch *watch, int64_t later_us)
     pthread_mutex_unlock(&watch->client->lock);
 }
 
+static void give_up(struct local_watch *watch, const struct api_watch_event *error)
+{
+    struct api_server *server = watch->client->server;
+    log_warn("api", "in-process watch of %s begins anew: %.*s", watch->plural, (int)error->json_len,
+             error->json);
+    api_watch_close(watch->watch);
+    watch->watch = NULL;
+    if (watch->has_told && server->watch_lost)
+        server->watch_lost(server->watch_lost_arg);
+}
+
 /* One event to the callback; false when there was none. */
 static bool dispatch_one(struct local_watch *watch)
 {
@@ -72,10 +85,7 @@ static bool dispatch_one(struct local_watch *watch)
         return true;
     }
     if (!strcmp(event.type, "ERROR")) {
-        log_warn("api", "in-process watch of %s begins anew: %.*s", watch->plural, (int)event.json_len,
-                 event.json);
-        api_watch_close(watch->watch);
-        watch->watch = NULL;
+        give_up(watch, &event);
         return true;
     }
     if (!strcmp(event.type, "BOOKMARK"))
@@ -85,8 +95,10 @@ static bool dispatch_one(struct local_watch *watch)
     enum client_event type = *event.type == 'A'   ? CLIENT_ADDED
                              : *event.type == 'M' ? CLIENT_MODIFIED
                                                   : CLIENT_DELETED;
-    if (object && (type == CLIENT_DELETED || !object_is_stand_in(object)))
+    if (object && (type == CLIENT_DELETED || !object_is_stand_in(object))) {
+        watch->has_told = true;
         watch->fn(watch->arg, type, object);
+    }
     return true;
 }
 
