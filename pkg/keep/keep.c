@@ -88,15 +88,21 @@ static void wake_locked(struct kept *kept)
     pool_schedule(kept->keep->pool, &kept->task, 0);
 }
 
-static void on_node(void *arg, enum client_event event, const json_t *node)
+/* A node that was out of reach for some seconds has been Ready all the while. */
+static void on_members(void *arg)
 {
     struct keep *k = arg;
-    (void)event;
-    (void)node;
     pthread_mutex_lock(&k->lock);
     for (struct kept *kept = k->volumes; kept; kept = kept->next)
         wake_locked(kept);
     pthread_mutex_unlock(&k->lock);
+}
+
+static void on_node(void *arg, enum client_event event, const json_t *node)
+{
+    (void)event;
+    (void)node;
+    on_members(arg);
 }
 
 static void on_pod(void *arg, enum client_event event, const json_t *pod)
@@ -124,6 +130,7 @@ static int64_t run(struct task *task)
     struct kept *kept = (struct kept *)task;
     struct keep *k = kept->keep;
     if (!atomic_exchange(&k->watches_kept, true)) {
+        client_on_members(k->client, on_members, k); /* the watcher has the controllers' */
         k->node_watch = client_watch_start(k->watcher, &kube_nodes, NULL, NULL, on_node, k);
         k->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, NULL, on_pod, k);
     }
@@ -234,6 +241,7 @@ void keep_stop(struct keep *k)
         return;
     neighbours_withdraw(k->neighbours, KEPT_SERVICE);
     pool_stop(k->pool);
+    client_on_members(k->client, NULL, NULL);
     client_watch_stop(k->pod_watch);
     client_watch_stop(k->node_watch);
     client_watch_stop(k->snapshot_watch);

@@ -138,8 +138,6 @@ int kept_mind_strays(struct kept_pass *p, struct err *err)
         json_object_del(notes, local_volume_path(v->volume));
     if (!json_object_size(notes) || (v->volume && !json_object_get(v->live, holder))) {
         p->kept->stray_since_us = 0;
-        if (json_object_size(notes) && !kept_node_lost(v, holder))
-            kept_waited(p, &(int64_t){0}, LOOK_US);
         return 0;
     }
     if (kept_waited(p, &p->kept->stray_since_us, DOUBT_US))

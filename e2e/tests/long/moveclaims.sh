@@ -54,3 +54,18 @@ kill_both() { net_end 2 KILL && kill_source 1 && net_node_start 2; }
 move_despite kill_both Files Here
 wait_equal 60 node2 kept_at 1
 wait_equal 60 "" find node1/storage -name counts
+
+echo "the source has let go, and is back before the target, which no object shows to have been away"
+starts() { grep -c "server: ready" "node$1.log"; }
+restart_in_turn() {
+    local before
+    before=$(starts "$1")
+    wait_for 60 grep -qE "move default/m$MOVES: Clearing" "node$1.log"
+    net_end "$2" KILL
+    wait_for 60 grep -qE "move default/m$MOVES: Away" "node$1.log"
+    kill_source "$1"
+    wait_equal 60 $((before + 1)) starts "$1"
+    net_node_start "$2"
+}
+move_despite restart_in_turn Files Here
+wait_equal 60 node1 kept_at 1
