@@ -179,6 +179,15 @@ void client_on_members(struct client *client, client_members_fn fn, void *arg);
 bool client_settled(struct client *client);
 void client_await_settled(struct client *client, const atomic_bool *stop);
 
+/* Watches tell only the difference between the two ends of such a change. What is read while it goes on may
+ * be like neither, and no event will correct it. So who waits for events takes client_branch before reading,
+ * and if client_switched afterwards, reads again after CLIENT_REREAD_US. Cheap; any thread. */
+#define CLIENT_REREAD_US INT64_C(1000000)
+uint64_t client_branch(struct client *client);
+bool client_switched(struct client *client, uint64_t branch);
+/* All that for a pass which returns in how many microseconds the next is due; it begins when settled. */
+int64_t client_pass(struct client *client, const atomic_bool *stop, int64_t (*pass)(void *arg), void *arg);
+
 /* What an implementation provides; the functions above are made of these. */
 struct client_ops {
     int (*request)(struct client *client, const struct client_request *request, json_t **out,
@@ -196,12 +205,13 @@ struct client_ops {
                                                  const struct client_resource *resource, bool ties,
                                                  client_watch_fn fn, void *arg);
     void (*watch_stop)(struct client_watch *watch);
-    /* NULL, all five: there are no other nodes. */
+    /* NULL, all six: there are no other nodes. */
     bool (*owns)(struct client *client, const struct client_resource *kind, const void *work, size_t len);
     bool (*overlooks)(struct client *client, const struct client_resource *kind);
     enum client_liveness (*liveness)(struct client *client, const char *node);
     void (*on_members)(struct client *client, client_members_fn fn, void *arg);
     bool (*settled)(struct client *client);
+    uint64_t (*branch)(struct client *client); /* grows with each switch; odd until watches are told of it */
 };
 
 /* The first member of every implementation's client; a watch begins with its client pointer. */

@@ -326,6 +326,11 @@ static bool local_settled(struct client *base)
     return now - since >= SETTLE_US;
 }
 
+static uint64_t local_branch(struct client *base)
+{
+    return ledger_branch(ledger_of(base));
+}
+
 static void on_node_event(void *arg, enum ledger_event event)
 {
     struct local_client *client = arg;
@@ -386,6 +391,7 @@ static const struct client_ops local_ops = {
     .liveness = local_liveness,
     .on_members = local_on_members,
     .settled = local_settled,
+    .branch = local_branch,
 };
 
 struct client *api_local_client(struct api_server *server, const char *user, const char *const *groups,

@@ -1,0 +1,162 @@
+/* What makes a node look at a kept volume again although no object has changed. Node a holds it. */
+#include "unit.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/needs.h"
+#include "fake_client.h"
+#include "json_text.h"
+#include "keep/keep_internal.h"
+#include "scratch.h"
+
+#define PATIENCE_US (20 * KEEP_SECOND)
+
+static struct {
+    struct scratch dir;
+    struct fake_client *api;
+    struct client_ops ops;
+    struct keep_options options;
+    struct keep *keep;
+    client_members_fn on_members;
+    void *members_arg;
+    _Atomic uint64_t branch;
+    atomic_bool reached, asked; /* node b */
+    atomic_bool undone;         /* the volume is away */
+} t;
+
+static int request(struct client *client, const struct client_request *r, json_t **out, struct err *err)
+{
+    if (t.undone && r->verb == CLIENT_GET && !strcmp(r->resource.resource, keep_volumes.resource))
+        return err_set(err, ERR_NOT_FOUND, "its block is undone");
+    return fake_request(client, r, out, err);
+}
+
+static enum client_liveness liveness(struct client *client, const char *node)
+{
+    (void)client;
+    (void)node;
+    return t.reached ? CLIENT_LIVE : CLIENT_DOWN;
+}
+
+static void on_members(struct client *client, client_members_fn fn, void *arg)
+{
+    (void)client;
+    t.on_members = fn;
+    t.members_arg = arg;
+}
+
+static uint64_t branch(struct client *client)
+{
+    (void)client;
+    return t.branch;
+}
+
+static int dial(void *arg, const char *node, const char *service, const json_t *question, int *fd,
+                struct err *err)
+{
+    (void)arg;
+    (void)question;
+    *fd = -1;
+    t.asked = !strcmp(node, "b") && !strcmp(service, KEPT_SERVICE);
+    return err_set(err, ERR_UNAVAILABLE, "that it was asked is enough");
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    memset(&t, 0, sizeof(t));
+    scratch_make_in_memory(&t.dir);
+    t.api = fake_client_new();
+    t.ops = fake_ops;
+    t.ops.request = request;
+    t.ops.liveness = liveness;
+    t.ops.on_members = on_members;
+    t.ops.branch = branch;
+    t.api->base.ops = &t.ops;
+    struct neighbours *neighbours = neighbours_new("a", dial, NULL);
+    t.options =
+        (struct keep_options){&t.api->base, neighbours, blobs_new(t.dir.path, neighbours), t.dir.path, "a"};
+    t.keep = keep_start(&t.options);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    keep_interrupt(t.keep);
+    keep_stop(t.keep);
+    blobs_free(t.options.blobs);
+    neighbours_free(t.options.neighbours);
+    fake_client_free(t.api);
+    scratch_remove(&t.dir);
+    return 0;
+}
+
+static void make_volume(void)
+{
+    json_auto_t *node = jq("{'metadata':{'name':'b'},'status':{'declaredFeatures':['" NEEDS_COPIES "']}}");
+    json_auto_t *claim = jq("{'metadata':{'namespace':'n','name':'c','uid':'u'},"
+                            "'spec':{'resources':{'requests':{'storage':'1Gi'}}}}");
+    json_auto_t *class = jq("{'provisioner':'" STORAGE_KEPT "'}");
+    json_auto_t *volume = local_volume_new(claim, class, t.keep->root, "a", NULL);
+    assert_int_equal(mkdir(t.keep->root, 0700), 0);
+    assert_int_equal(mkdir(local_volume_path(volume), 0700), 0);
+    assert_int_equal(client_create(&t.api->base, &kube_nodes, NULL, node, NULL, NULL), 0);
+    assert_int_equal(client_create(&t.api->base, &keep_volumes, NULL, volume, NULL, NULL), 0);
+    struct local_volumes_copies hooks = keep_hooks(t.keep);
+    hooks.on_volume(hooks.arg, CLIENT_ADDED, volume);
+}
+
+/* The watches have told what there is, and the pass for that is over. */
+static bool rests(void)
+{
+    pthread_mutex_lock(&t.api->lock);
+    bool told = t.api->watches && !t.api->events && !t.api->busy;
+    pthread_mutex_unlock(&t.api->lock);
+    pthread_mutex_lock(&t.keep->lock);
+    bool passed = !(t.keep->volumes && t.keep->volumes->woken) && !json_object_size(t.keep->busy);
+    pthread_mutex_unlock(&t.keep->lock);
+    return told && passed;
+}
+
+static bool asks_for_copy(void)
+{
+    return t.asked;
+}
+
+static void await(bool (*condition)(void))
+{
+    for (int64_t until_us = clock_mono_us() + PATIENCE_US; !condition(); usleep(5000))
+        assert_true(clock_mono_us() < until_us);
+}
+
+/* One that was away for seconds is Ready all the while. */
+static void a_node_that_is_back_gets_its_copy(void **state)
+{
+    (void)state;
+    make_volume();
+    await(rests);
+    t.reached = true;
+    if (t.on_members)
+        t.on_members(t.members_arg);
+    await(asks_for_copy);
+}
+
+static void a_volume_that_was_away_during_a_switch_is_copied(void **state)
+{
+    (void)state;
+    t.reached = t.undone = true;
+    t.branch = 1;
+    make_volume();
+    await(rests);
+    t.undone = false;
+    t.branch = 2;
+    await(asks_for_copy);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+static const struct CMUnitTest tests[] = {
+    TEST(a_node_that_is_back_gets_its_copy),
+    TEST(a_volume_that_was_away_during_a_switch_is_copied),
+};
+UNIT_MAIN(tests)
