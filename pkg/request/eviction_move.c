@@ -95,9 +95,9 @@ int eviction_move_create(struct api_call *call, json_t *move)
     call->has_live = false;
     call->more = call->generated = true;
     defaults_apply(call->kind, move);
-    int rc = meta_prepare_create(call, move);
+    meta_prepare_create(call, move);
     call->name = mem_strdup(kube_name(move));
     struct call_write write = {
         .verb = "create", .subresource = "", .object = move, .status = 201, .user = &mover};
-    return rc ? rc : call_commit(call, &write);
+    return call_commit(call, &write);
 }

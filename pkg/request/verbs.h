@@ -49,7 +49,7 @@ int options_check_delete(struct api_call *call, const json_t *body);
 /* ---- verbs_meta.c ---- */
 
 /* Readies a decoded object for its creation: metadata that only the server sets, status, generation. */
-int meta_prepare_create(struct api_call *call, json_t *object);
+void meta_prepare_create(struct api_call *call, json_t *object);
 /* 409: the object with this UID is not there; live_uid "": nor is another one of its name. */
 int call_other_uid(struct api_call *call, const char *uid, const char *live_uid);
 /* Readies the new version of call->live: what a client may not change is kept. subresource "" or "status". */

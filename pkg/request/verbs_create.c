@@ -3,6 +3,7 @@
 
 #include "admission/admission.h"
 #include "base/mem.h"
+#include "call/rv.h"
 
 int call_check_valid(struct api_call *call, const json_t *object)
 {
@@ -26,6 +27,12 @@ static int find_taken(struct api_call *call, const char *name, bool *taken)
         return rc;
     err_clear(&call->err);
     return 0;
+}
+
+static bool has_version(const json_t *object)
+{
+    uint64_t rv = 0;
+    return rv_parse(json_str_or_empty(object, "metadata", "resourceVersion"), &rv) && rv;
 }
 
 /* A client owns what it sent and its defaults, but not what the cluster adds: so this comes before admission.
@@ -52,10 +59,11 @@ int call_create_from(struct api_call *call, json_t *object, const struct call_wr
     call->generated = !*json_str_or_empty(object, "metadata", "name");
     defaults_apply(call->kind, object);
     rc = admission_run(call, ADMISSION_ALLOCATE, object);
-    if (!rc)
-        rc = meta_prepare_create(call, object);
-    if (!rc)
-        rc = admission_run(call, ADMISSION_MADE, object);
+    if (rc)
+        return rc;
+    bool versioned = has_version(object);
+    meta_prepare_create(call, object);
+    rc = admission_run(call, ADMISSION_MADE, object);
     if (rc)
         return rc;
     if (owned)
@@ -64,6 +72,9 @@ int call_create_from(struct api_call *call, json_t *object, const struct call_wr
     rc = call_check_valid(call, object);
     if (!rc)
         rc = admission_run(call, ADMISSION_VALIDATE, object);
+    if (!rc && versioned) /* In Kubernetes the store says so, after all others had their say. */
+        rc = err_set(&call->err, ERR_UNCLASSIFIED,
+                     "resourceVersion should not be set on objects to be created");
     bool taken = false;
     if (!rc)
         rc = find_taken(call, call->name, &taken);

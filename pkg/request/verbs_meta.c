@@ -6,7 +6,6 @@
 
 #include "base/rand.h"
 #include "base/timefmt.h"
-#include "call/rv.h"
 #include "call/ask.h"
 #include "call/custom.h"
 #include "object/apply.h"
@@ -43,13 +42,9 @@ static void complete(const struct api_call *call, json_t *object)
         rules->hold(object);
 }
 
-int meta_prepare_create(struct api_call *call, json_t *object)
+void meta_prepare_create(struct api_call *call, json_t *object)
 {
     json_t *metadata = json_object_ensure(object, "metadata");
-    uint64_t rv = 0;
-    if (rv_parse(json_str_or_empty(metadata, "resourceVersion"), &rv) && rv)
-        return err_set(&call->err, ERR_UNCLASSIFIED,
-                       "resourceVersion should not be set on objects to be created");
     static const char *const cleared[] = {"resourceVersion", "selfLink", "deletionTimestamp",
                                           "deletionGracePeriodSeconds"};
     for (size_t i = 0; i < sizeof(cleared) / sizeof(*cleared); i++)
@@ -67,7 +62,6 @@ int meta_prepare_create(struct api_call *call, json_t *object)
     if (!call->applied)
         json_object_del(metadata, "managedFields");
     complete(call, object);
-    return 0;
 }
 
 /* Takes a member as it is in from, or away when it is not there. */

@@ -66,6 +66,8 @@ static void test_create_checks_body(void **state)
     assert_string_equal(json_string_value(json_array_get(f.warnings, 0)), "duplicate field \"data.k\"");
     api_fails(&f, 500, "resourceVersion should not be set on objects to be created", API_CREATE, "configmaps",
               "default", "", "{\"metadata\":{\"name\":\"b\",\"resourceVersion\":\"5\"}}");
+    api_do(&f, 422, API_CREATE, "configmaps", "default", "", /* that is the last of the refusals */
+           "{\"metadata\":{\"name\":\"B\",\"resourceVersion\":\"5\"}}");
     f.extra.content_type = "application/yaml";
     api_do(&f, 201, API_CREATE, "configmaps", "default", "", "metadata:\n  name: yam\ndata:\n  k: \"1\"\n");
     api_fixture_close(&f);
