@@ -39,6 +39,8 @@ mk 1 certificate approve jane --as clerk
 fetch jane
 check_equal "$(holder jane auth whoami -o 'jsonpath={.status.userInfo.username} {.status.userInfo.groups[0]}')" "jane dev"
 check_contains "$(openssl x509 -in jane.crt -noout -purpose)" "SSL server : No"
+at() { date -d "$(openssl x509 -in jane.crt -noout "$1" | cut -d= -f2)" +%s; }
+check_equal $(($(at -enddate) - $(at -startdate))) $((365 * 86400 + 300))
 
 mk 1 -n kube-system create secret generic bootstrap-token-abc123 --type=bootstrap.kubernetes.io/token \
     --from-literal={token-id=abc123,token-secret=0123456789abcdef,usage-bootstrap-authentication=true}

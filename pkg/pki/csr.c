@@ -9,6 +9,7 @@
 #define REQUEST_MAX 65536
 #define KEY_BITS_MAX 8192 /* a larger one takes long to verify */
 #define NAME_MAX_BYTES 1024
+#define BACKDATE_S 300 /* as in Kubernetes: clients tell by the whole period when to renew */
 #define GROUPS_MAX 64
 
 /* The caller's; "" when it is no base64. */
@@ -100,7 +101,8 @@ int csr_issue(const struct pki *pki, const char *request, int64_t now_s, int64_t
     if (!rc && (gnutls_pubkey_init(&key) < 0 || gnutls_pubkey_import_x509_crq(key, crq, 0) < 0))
         rc = err_set(err, ERR_INVALID, "its key cannot be read");
     if (!rc)
-        rc = pki_cert_make_for(pki, &cert, key, PKI_CLIENT, &subject, now_s, lifetime_s, err);
+        rc = pki_cert_make_for(pki, &cert, key, PKI_CLIENT, &subject,
+                               &(struct pki_period){now_s - BACKDATE_S, now_s + lifetime_s}, err);
     if (!rc)
         rc = pki_cert_export(cert, &pem, err);
     if (pem)

@@ -216,17 +216,16 @@ static int set_subject(gnutls_x509_crt_t cert, const struct pki_subject *subject
 }
 
 int pki_cert_make_for(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_pubkey_t key,
-                      enum pki_purpose purpose, const struct pki_subject *subject, int64_t now_s,
-                      int64_t lifetime_s, struct err *err)
+                      enum pki_purpose purpose, const struct pki_subject *subject,
+                      const struct pki_period *valid, struct err *err)
 {
     gnutls_x509_crt_t cert;
     int rc = gnutls_x509_crt_init(&cert);
     if (rc < 0)
         return pki_gnutls_error(err, "make a certificate", rc);
-    const struct pki_period valid = pki_period_from(now_s, lifetime_s);
     uint8_t serial[SERIAL_SIZE];
     rand_bytes(serial, sizeof(serial));
-    rc = set_common(cert, &valid);
+    rc = set_common(cert, valid);
     if (rc >= 0)
         rc = gnutls_x509_crt_set_pubkey(cert, key);
     if (rc >= 0)
@@ -266,8 +265,9 @@ int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_pri
         rc = gnutls_pubkey_init(&half);
     if (rc >= 0)
         rc = gnutls_pubkey_import_privkey(half, whole, 0, 0);
+    const struct pki_period valid = pki_period_from(now_s, lifetime_s);
     rc = rc < 0 ? pki_gnutls_error(err, "make a certificate", rc)
-                : pki_cert_make_for(pki, out, half, purpose, subject, now_s, lifetime_s, err);
+                : pki_cert_make_for(pki, out, half, purpose, subject, &valid, err);
     gnutls_pubkey_deinit(half);
     gnutls_privkey_deinit(whole);
     return rc;

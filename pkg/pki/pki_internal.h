@@ -80,8 +80,8 @@ int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_pri
                   int64_t lifetime_s, struct err *err);
 /* The same for somebody else's key. */
 int pki_cert_make_for(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_pubkey_t key,
-                      enum pki_purpose purpose, const struct pki_subject *subject, int64_t now_s,
-                      int64_t lifetime_s, struct err *err);
+                      enum pki_purpose purpose, const struct pki_subject *subject,
+                      const struct pki_period *valid, struct err *err);
 int pki_cert_export(gnutls_x509_crt_t cert, char **pem, struct err *err);
 int pki_cert_import(gnutls_x509_crt_t *out, const struct buf *pem, struct err *err);
 
