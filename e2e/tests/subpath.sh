@@ -23,10 +23,12 @@ spec:
         - {name: data, mountPath: /mine, subPathExpr: $(WHO)/logs}
         - {name: data, mountPath: /linked, subPath: link}
         - {name: data, mountPath: /file, subPath: link/file}
+        - {name: memory, mountPath: /memory}
+        - {name: memory, mountPath: /part, subPath: part}
         - {name: conf, mountPath: /etc/one, subPath: one}
     - {name: out, image: "katena.local/busybox:1", command: [ls, /x], volumeMounts: [{name: data, mountPath: /x, subPath: out/etc}]}
     - {name: up, image: "katena.local/busybox:1", command: [ls, /x], volumeMounts: [{name: data, mountPath: /x, subPath: up}]}
-  volumes: [{name: data, emptyDir: {}}, {name: conf, configMap: {name: conf}}]
+  volumes: [{name: data, emptyDir: {}}, {name: memory, emptyDir: {medium: Memory}}, {name: conf, configMap: {name: conf}}]
 Y
 k apply -f pod.yaml
 reason() {
@@ -46,6 +48,7 @@ found
 1"
 wait_equal 30 "$wanted" seen
 check_equal "$(k exec parts -c good -- stat -c %g /new/x)" 123
+check_equal "$(k exec parts -c good -- stat -c %a /data /new /memory /part | xargs)" "2777 2777 3777 3777"
 # The same again for the next run of the container.
 k exec parts -c good -- sh -c 'rm /new/x; touch /data/stop'
 wait_equal 30 1 k get pod parts -o 'jsonpath={.status.containerStatuses[?(@.name=="good")].restartCount}'

@@ -20,15 +20,16 @@ static int open_below(int root, const char *path)
     return (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
 }
 
-/* Whatever the umask says. What it has inherited stays: that its files get the volume's group. */
+/* Whatever the umask says. It is sticky where its parent is, and its files get the volume's group where those
+ * of its parent do. */
 static void open_to_all(int dir, const char *name)
 {
     int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return;
     struct stat st;
-    if (fstat(fd, &st) == 0)
-        fchmod(fd, 0777 | (st.st_mode & S_ISGID));
+    if (fstat(dir, &st) == 0)
+        fchmod(fd, 0777 | (st.st_mode & (S_ISGID | S_ISVTX)));
     close(fd);
 }
 

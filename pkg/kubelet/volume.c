@@ -153,10 +153,12 @@ static int mount_huge_pages(const json_t *pod, const char *medium, const char *p
 static int mount_medium(const json_t *pod, const json_t *source, const char *path, struct err *err)
 {
     const char *medium = json_str_or_empty(source, "medium"), *size = json_str(source, "sizeLimit");
-    char options[64] = "mode=0777";
+    char options[64];
     int64_t limit;
+    /* As in Kubernetes, a tmpfs has the sticky bit. */
+    int len = snprintf(options, sizeof(options), "mode=%s", strcmp(medium, "Memory") ? "0777" : "1777");
     if (size && quantity_value(size, &limit) && limit > 0)
-        snprintf(options, sizeof(options), "mode=0777,size=%lld", (long long)limit);
+        snprintf(options + len, sizeof(options) - (size_t)len, ",size=%lld", (long long)limit);
     if (strcmp(medium, "Memory") == 0)
         return mount_tmpfs(path, options, err);
     if (strncmp(medium, HUGE_PAGES_MEDIUM, strlen(HUGE_PAGES_MEDIUM)) == 0)
@@ -171,7 +173,10 @@ static int setup_empty_dir(const struct volume_context *context, const json_t *v
     int rc = volume_make_dirs(path, 0777, err);
     if (rc == 0)
         rc = mount_medium(context->fields->pod, json_object_get(volume, "emptyDir"), path, err);
-    if (rc == 0 && group >= 0 && (chown(path, (uid_t)-1, (gid_t)group) != 0 || chmod(path, 02777) != 0))
+    struct stat st;
+    if (rc == 0 && group >= 0 &&
+        (stat(path, &st) != 0 || chown(path, (uid_t)-1, (gid_t)group) != 0 ||
+         chmod(path, 02777 | (st.st_mode & S_ISVTX)) != 0))
         rc = err_set_errno(err, "set the group of %s", path);
     return rc;
 }
