@@ -64,10 +64,13 @@ Y
 attach() { # HANDLE SOURCE
     wait_for 60 status "volumeattachment/csi-$(printf %s "$1test.io$node" | sha256sum | cut -c-64)" "attached: true, attachmentMetadata: {source: $2}"
 }
-wait_for 60 told 'PV "made" is not attached to the node yet'
+wait_for 60 status "volumeattachment/csi-$(printf %s "h1test.io$node" | sha256sum | cut -c-64)" "attachError: {message: no cable}"
+wait_for 60 told 'AttachVolume.Attach failed for volume "made" : no cable'
 attach h1 "$TEST_DIR/disk"
+wait_for 60 told 'AttachVolume.Attach succeeded for volume "made"'
 inline() { k logs stays | jq -r '[.colour, .key, .["csi.storage.k8s.io/pod.name"], (.["csi.storage.k8s.io/serviceAccount.tokens"] | fromjson.vault.token[:2])] | join(" ")'; }
 wait_equal 60 'red sesame stays ey' inline
+check_lacks "$(k events)" "not attached to the node yet"
 in_use() { k get node "$node" -o 'jsonpath={.status.volumesInUse[*]},{.status.volumesAttached[*].name}'; }
 wait_equal 60 'kubernetes.io/csi/test.io^h1,kubernetes.io/csi/test.io^h1' in_use
 used() { k get --raw /metrics/volumes | grep "^kubelet_volume_stats_used_bytes{namespace=.$NS.,persistentvolumeclaim=.data.} 7$"; }

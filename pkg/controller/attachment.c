@@ -96,7 +96,7 @@ static void attachment_again(struct controller *self, const struct watched *kind
 
 /* ---- a volume ---- */
 
-/* wanted gets, by the name of its node, a pod that needs the volume attached there. */
+/* wanted gets, by the name of its node, the pods that need the volume attached there. */
 static int find_wanted(struct controller *self, const json_t *volume, json_t *wanted, struct err *err)
 {
     const char *namespace = json_str(volume, "spec", "claimRef", "namespace");
@@ -109,13 +109,14 @@ static int find_wanted(struct controller *self, const json_t *volume, json_t *wa
     json_array_foreach(pods, i, pod)
     {
         if (attachment_wanted_by(volume, pod))
-            json_object_set(wanted, json_str_or_empty(pod, "spec", "nodeName"), pod);
+            json_array_append(json_array_ensure(wanted, json_str_or_empty(pod, "spec", "nodeName")), pod);
     }
     return rc;
 }
 
+/* pods: those that wait for it there. */
 static int tell_node(struct controller *self, const json_t *node, const json_t *volume, bool attached,
-                     struct err *err)
+                     const json_t *pods, struct err *err)
 {
     json_auto_t *list = attachment_list(node, volume, attached);
     if (!node || kube_equal(list, json_at(node, "status", "volumesAttached")))
@@ -123,13 +124,26 @@ static int tell_node(struct controller *self, const json_t *node, const json_t *
     json_auto_t *patch =
         json_pack("{s{sO} s{sO}}", "metadata", "resourceVersion",
                   json_at(node, "metadata", "resourceVersion"), "status", "volumesAttached", list);
-    return client_patch(self->client, &kube_nodes, "status", NULL, kube_name(node), CLIENT_PATCH_MERGE, patch,
-                        NULL, err);
+    int rc = client_patch(self->client, &kube_nodes, "status", NULL, kube_name(node), CLIENT_PATCH_MERGE,
+                          patch, NULL, err);
+    for (size_t i = 0; !rc && attached && i < json_array_size(pods); i++)
+        event_record(self->events, json_array_get(pods, i), EVENT_NORMAL, "SuccessfulAttachVolume",
+                     "AttachVolume.Attach succeeded for volume \"%s\"", kube_name(volume));
+    return rc;
 }
 
-/* volume NULL: it is gone, or another one has its name. */
+static void tell_failure(struct controller *self, const json_t *volume, const json_t *attachment,
+                         const json_t *pods)
+{
+    const char *why = json_str(attachment, "status", "attachError", "message");
+    for (size_t i = 0; why && i < json_array_size(pods); i++)
+        event_record(self->events, json_array_get(pods, i), EVENT_WARNING, "FailedAttachVolume",
+                     "AttachVolume.Attach failed for volume \"%s\" : %s", kube_name(volume), why);
+}
+
+/* volume NULL: it is gone, or another one has its name. pods NULL: none wants it there. */
 static int keep_or_detach(struct controller *self, const json_t *volume, const json_t *attachment,
-                          bool wanted, struct err *err)
+                          const json_t *pods, struct err *err)
 {
     const char *name = json_str_or_empty(attachment, "spec", "nodeName");
     json_auto_t *node = NULL;
@@ -141,10 +155,11 @@ static int keep_or_detach(struct controller *self, const json_t *volume, const j
     if (!volume)
         return 0;
     bool detach =
-        !wanted && attachment_may_detach(volume, node, client_liveness(self->client, name) == CLIENT_DOWN);
-    rc = tell_node(self, node, volume,
-                   !detach && !kube_deleting(attachment) && json_bool_at(attachment, "status", "attached"),
-                   err);
+        !pods && attachment_may_detach(volume, node, client_liveness(self->client, name) == CLIENT_DOWN);
+    bool attached = json_bool_at(attachment, "status", "attached");
+    if (!attached)
+        tell_failure(self, volume, attachment, pods);
+    rc = tell_node(self, node, volume, attached && !detach && !kube_deleting(attachment), pods, err);
     if (!rc && detach && !kube_deleting(attachment))
         rc = client_delete(self->client, &kube_volumeattachments, NULL, kube_name(attachment), NULL, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -164,8 +179,8 @@ static int look_at_present(struct controller *self, const char *key, const json_
         bool same = name && !strcmp(kube_name(attachment), name);
         /* Two PersistentVolumes may stand for one volume of the driver. */
         if (!strcmp(json_str_or_empty(attachment, "spec", "source", "persistentVolumeName"), key))
-            rc = keep_or_detach(self, same ? volume : NULL, attachment, same && json_object_get(wanted, node),
-                                err);
+            rc = keep_or_detach(self, same ? volume : NULL, attachment,
+                                same ? json_object_get(wanted, node) : NULL, err);
         if (!same)
             continue;
         json_object_del(wanted, node);
@@ -192,7 +207,7 @@ static int attachment_sync(struct controller *self, const struct sync_in *in, in
     json_auto_t *volume = NULL, *wanted = json_object();
     bool any = false;
     const char *node;
-    json_t *pod;
+    json_t *pods;
     int rc = client_get(self->client, &kube_volumes, NULL, in->key, &volume, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
@@ -201,14 +216,15 @@ static int attachment_sync(struct controller *self, const struct sync_in *in, in
     rc = find_wanted(self, volume, wanted, err);
     if (!rc)
         rc = look_at_present(self, in->key, volume, wanted, &any, err);
-    json_object_foreach(wanted, node, pod)
+    json_object_foreach(wanted, node, pods)
     {
         if (rc)
             break;
-        if (!any || attachment_may_share(volume))
+        bool may = !any || attachment_may_share(volume);
+        if (may)
             rc = attach(self, volume, node, err);
-        else
-            event_record(self->events, pod, EVENT_WARNING, "FailedAttachVolume",
+        for (size_t i = 0; !may && i < json_array_size(pods); i++)
+            event_record(self->events, json_array_get(pods, i), EVENT_WARNING, "FailedAttachVolume",
                          "Multi-Attach error for volume \"%s\" Volume is already exclusively attached to one "
                          "node and can't be attached to another",
                          in->key);

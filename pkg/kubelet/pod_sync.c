@@ -146,8 +146,9 @@ static bool uses_configs(const json_t *object)
 }
 
 /* The pauses begin anew when a driver or an attachment has come: its first failure is news, and often passes.
- */
-static void volume_failed(struct turn *turn, const char *name, const struct err *err)
+ * To wait for an attachment is usual, and the controller tells how that ends: it is a failure only when it
+ * takes minutes. */
+static void volume_failed(struct turn *turn, const char *name, bool attaching, const struct err *err)
 {
     struct kubelet_pod *pod = turn->pod;
     unsigned wakes = pod->kubelet->wakes;
@@ -155,7 +156,8 @@ static void volume_failed(struct turn *turn, const char *name, const struct err 
         pod->volume_failures = 0;
     pod->volume_wakes = wakes;
     int failures = ++pod->volume_failures;
-    if (failures == 3 || failures % 8 == 0)
+    int first_told = attaching ? 11 : 3;
+    if (failures == first_told || (failures > first_told && failures % 8 == 0))
         event_record(pod->kubelet->events, turn->object, EVENT_WARNING, "FailedMount",
                      "MountVolume.SetUp failed for volume \"%s\" : %s", name, err->message);
     turn_wake(turn, retry_time_us(failures, SECOND / 10, 120 * SECOND));
@@ -168,6 +170,7 @@ static bool prepare_volumes(struct turn *turn)
     struct kubelet *k = pod->kubelet;
     struct err err;
     const char *failed = "";
+    bool attaching = false;
     char *dir mem_auto = kubelet_pod_dir(pod);
     json_auto_t *granted = pod_resize_granted(pod, turn->object);
     struct fields_context fields = pod_fields(pod, granted);
@@ -181,7 +184,8 @@ static bool prepare_volumes(struct turn *turn)
                                      .selinux_label = k->selinux_label,
                                      .cancel_fd = wakeups_stop_fd(k->wakeups),
                                      .now_us = clock_wall_us(),
-                                     .due_us = &pod->volumes_due_us};
+                                     .due_us = &pod->volumes_due_us,
+                                     .attaching = &attaching};
     if (uses_configs(turn->object))
         kubelet_watch_configs(k);
     if (volume_setup_all(&context, &failed, &err) == 0) {
@@ -193,7 +197,7 @@ static bool prepare_volumes(struct turn *turn)
         turn_wake(turn, clock_wall_us() + SECOND / 4);
         return false;
     }
-    volume_failed(turn, failed, &err);
+    volume_failed(turn, failed, attaching, &err);
     return false;
 }
 
