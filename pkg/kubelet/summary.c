@@ -21,10 +21,24 @@ static json_t *time_of(int64_t at_us)
     return json_string(text);
 }
 
-static json_t *usage_new(int64_t at_us, json_int_t cpu_ns, json_int_t memory)
+struct use {
+    json_int_t cpu_ns, working_set, used, rss;
+};
+
+/* Adds a container's counters. */
+static void use_add(struct use *use, const json_t *own)
 {
-    return json_pack("{s{so sI} s{so sI}}", "cpu", "time", time_of(at_us), "usageCoreNanoSeconds", cpu_ns,
-                     "memory", "time", time_of(at_us), "workingSetBytes", memory);
+    use->cpu_ns += json_int_or(0, own, "cpu");
+    use->working_set += json_int_or(0, own, "memory");
+    use->used += json_int_or(0, own, "used");
+    use->rss += json_int_or(0, own, "rss");
+}
+
+static json_t *usage_new(int64_t at_us, struct use use)
+{
+    return json_pack("{s{so sI} s{so sI sI sI}}", "cpu", "time", time_of(at_us), "usageCoreNanoSeconds",
+                     use.cpu_ns, "memory", "time", time_of(at_us), "usageBytes", use.used, "workingSetBytes",
+                     use.working_set, "rssBytes", use.rss);
 }
 
 /* NULL: it is not there. */
@@ -66,7 +80,7 @@ static json_t *volume_stats(struct kubelet *k, const json_t *pod, const json_t *
 static json_t *pod_stats(const json_t *pod, const json_t *counters)
 {
     json_auto_t *statuses = json_array(), *containers = json_array();
-    int64_t cpu_ns = 0, memory = 0;
+    struct use sum = {0};
     size_t i;
     json_t *item;
     json_array_extend(statuses, json_at(pod, "status", "initContainerStatuses"));
@@ -78,22 +92,33 @@ static json_t *pod_stats(const json_t *pod, const json_t *counters)
         const json_t *own = id && started ? json_object_get(counters, id + 1) : NULL;
         if (!own)
             continue;
-        json_t *stats = usage_new(json_int_or(0, own, "at") / 1000, json_int_or(0, own, "cpu"),
-                                  json_int_or(0, own, "memory"));
+        struct use use = {0};
+        use_add(&use, own);
+        use_add(&sum, own);
+        json_t *stats = usage_new(json_int_or(0, own, "at") / 1000, use);
         json_set_str(stats, "name", json_str_or_empty(item, "name"));
         json_set_str(stats, "startTime", started);
         json_array_append_new(containers, stats);
-        cpu_ns += json_int_or(0, own, "cpu");
-        memory += json_int_or(0, own, "memory");
     }
     if (!json_array_size(containers))
         return NULL;
-    json_t *stats = usage_new(clock_wall_us(), cpu_ns, memory);
+    json_t *stats = usage_new(clock_wall_us(), sum);
     json_object_update_new(stats,
                            json_pack("{s{ss ss ss} ss* sO}", "podRef", "name", kube_name(pod), "namespace",
                                      kube_namespace(pod), "uid", kube_uid(pod), "startTime",
                                      json_str(pod, "status", "startTime"), "containers", containers));
     return stats;
+}
+
+static json_t *node_stats(const struct kubelet *k)
+{
+    struct usage_node memory = usage_node_read();
+    json_t *node = usage_new(clock_wall_us(),
+                             (struct use){usage_node_cpu_ns(), memory.working_set, memory.used, memory.rss});
+    json_set_int(json_object_get(node, "memory"), "availableBytes", memory.available);
+    json_set_str(node, "nodeName", k->node_name);
+    json_object_set_new(node, "fs", file_system_at(k->data_dir));
+    return node;
 }
 
 int usage_summary(struct kubelet *k, bool volumes, json_t **out, struct err *err)
@@ -102,11 +127,8 @@ int usage_summary(struct kubelet *k, bool volumes, json_t **out, struct err *err
     int rc = usage_counters(k, &counters, err);
     if (rc)
         return rc;
-    json_t *node = usage_new(clock_wall_us(), usage_node_cpu_ns(), usage_node_memory()), *all = json_array(),
-           *pod;
+    json_t *all = json_array(), *pod;
     size_t i;
-    json_set_str(node, "nodeName", k->node_name);
-    json_object_set_new(node, "fs", file_system_at(k->data_dir));
     json_array_foreach(pods, i, pod)
     {
         json_t *stats = pod_stats(pod, counters);
@@ -116,6 +138,6 @@ int usage_summary(struct kubelet *k, bool volumes, json_t **out, struct err *err
                                   volume_stats(k, pod, json_array_get(list, j)));
         json_array_append_new(all, stats);
     }
-    *out = json_pack("{so so}", "node", node, "pods", all);
+    *out = json_pack("{so so}", "node", node_stats(k), "pods", all);
     return 0;
 }

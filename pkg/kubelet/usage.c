@@ -21,7 +21,7 @@
 #define API_VERSION "metrics.k8s.io/v1beta1"
 
 struct reading {
-    json_t *containers; /* id: {"at", "cpu": nanoseconds, "memory": bytes} */
+    json_t *containers; /* see usage_counters */
     int64_t at_us;      /* of the node's part */
     int64_t node_ns;    /* processor time of the whole machine */
 };
@@ -43,19 +43,35 @@ int64_t usage_node_cpu_ns(void)
     return (int64_t)(busy * (1000000000ull / (unsigned long long)sysconf(_SC_CLK_TCK)));
 }
 
-/* What cannot be taken back without hurting somebody: all memory without what is available. */
-int64_t usage_node_memory(void)
+/* proc(5), /proc/meminfo. The working set is what cannot be taken back without hurting somebody. */
+struct usage_node usage_node_read(void)
 {
     char line[128];
-    long long total = 0, available = 0;
+    long long total = 0, unused = 0, available = 0, anonymous = 0;
     FILE *file = fopen("/proc/meminfo", "re");
     while (file && fgets(line, sizeof(line), file)) {
         sscanf(line, "MemTotal: %lld", &total);
+        sscanf(line, "MemFree: %lld", &unused);
         sscanf(line, "MemAvailable: %lld", &available);
+        sscanf(line, "AnonPages: %lld", &anonymous);
     }
     if (file)
         fclose(file);
-    return (total - available) * 1024;
+    long long working = total - available;
+    return (struct usage_node){.working_set = working * 1024,
+                               .used = (unused < available ? total - unused : working) * 1024,
+                               .rss = anonymous * 1024,
+                               .available = available * 1024};
+}
+
+int64_t usage_node_memory(void)
+{
+    return usage_node_read().working_set;
+}
+
+static json_int_t value_of(const Cri__UInt64Value *value)
+{
+    return value ? (json_int_t)value->value : 0;
 }
 
 static int take_reading(struct cri_runtime *rt, struct reading *out, struct err *err)
@@ -67,13 +83,12 @@ static int take_reading(struct cri_runtime *rt, struct reading *out, struct err 
         const Cri__ContainerStats *stats = response->stats[i];
         if (!stats->attributes || !stats->cpu || !stats->cpu->usage_core_nano_seconds)
             continue;
-        const Cri__MemoryUsage *memory = stats->memory;
-        json_int_t bytes =
-            memory && memory->working_set_bytes ? (json_int_t)memory->working_set_bytes->value : 0;
+        const Cri__MemoryUsage none = CRI__MEMORY_USAGE__INIT, *memory = stats->memory ?: &none;
         json_object_set_new(out->containers, stats->attributes->id,
-                            json_pack("{s:I, s:I, s:I}", "at", (json_int_t)stats->cpu->timestamp, "cpu",
-                                      (json_int_t)stats->cpu->usage_core_nano_seconds->value, "memory",
-                                      bytes));
+                            json_pack("{sI sI sI sI sI}", "at", (json_int_t)stats->cpu->timestamp, "cpu",
+                                      value_of(stats->cpu->usage_core_nano_seconds), "memory",
+                                      value_of(memory->working_set_bytes), "used",
+                                      value_of(memory->usage_bytes), "rss", value_of(memory->rss_bytes)));
     }
     cri_free(response);
     out->at_us = clock_mono_us();

@@ -13,9 +13,16 @@ struct kubelet;
 /* {"nodes": [NodeMetrics], "pods": [PodMetrics, …]} of metrics.k8s.io, the caller's. Takes a second. */
 int usage_measure(struct kubelet *k, json_t **out, struct err *err);
 
-/* By the ids of containers {"at", "cpu": nanoseconds, "memory": bytes}; the caller's, also on failure. */
+/* By the ids of containers {"at", "cpu": nanoseconds, "memory": bytes of the working set, "used": with all
+ * caches, "rss"}; the caller's, also on failure. */
 int usage_counters(struct kubelet *k, json_t **out, struct err *err);
 int64_t usage_node_cpu_ns(void);
+
+/* Bytes of the whole machine's memory. */
+struct usage_node {
+    int64_t working_set, used, rss, available;
+};
+struct usage_node usage_node_read(void);
 
 /* summary.c: see api_kubelet_ops. */
 int usage_summary(struct kubelet *k, bool volumes, json_t **out, struct err *err);
