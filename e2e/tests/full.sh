@@ -25,6 +25,9 @@ refuses() {
 }
 wait_for 30 refuses
 [ ! -e unanswered ] || fail "a write is not answered: $(cat unanswered)"
+check_fails "disk of this node" nk 3 get --raw /readyz/etcd
+for path in '/readyz?exclude=etcd' /livez/etcd; do check_equal "$(nk 3 get --raw "$path")" ok; done
+check_contains "$(nk 3 get --raw /metrics/slis)" 'kubernetes_healthcheck{name="etcd",type="readyz"} 0'
 nk 1 -n full create configmap by-one >/dev/null
 nk 3 get namespace full >/dev/null # it can still be read
 counts_as_down() {

@@ -10,6 +10,7 @@
 #include "http/http_aggregate.h"
 #include "object/openapi.h"
 #include "http/http_fairness.h"
+#include "http/http_health.h"
 #include "trouble/survey.h"
 
 #include <gnutls/crypto.h>
@@ -19,7 +20,7 @@
 #define KUBERNETES_MAJOR "1"
 #define KUBERNETES_MINOR "35"
 #define KUBERNETES_VERSION "v1.35.0+katena1"
-#define TEXT_PLAIN "text/plain; charset=utf-8"
+#define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 #define JSON_TYPE "application/json"
 
 static enum MHD_Result reply_json(struct http_request *request, struct buf *body)
@@ -99,45 +100,7 @@ static enum MHD_Result reply_discovery(struct http_request *request)
     return reply_not_found(request);
 }
 
-/* ---- health and version ---- */
-
-/* Others have written what this node cannot: what it would answer is old. */
-static bool is_behind(const struct http_request *request)
-{
-    struct ledger_state state;
-    ledger_state(request->http->server->ledger, &state);
-    return state.stuck || state.needs_snapshot || state.outrun;
-}
-
-static enum MHD_Result reply_not_ready(struct http_request *request)
-{
-    struct buf body = BUF_INIT;
-    buf_puts(&body,
-             "[+]ping ok\n[-]ledger failed: the disk of this node is full or fails, or it was away for too "
-             "long: it is behind the others\nreadyz check failed\n");
-    return http_reply(request, MHD_HTTP_INTERNAL_SERVER_ERROR, TEXT_PLAIN, &body);
-}
-
-static enum MHD_Result reply_health(struct http_request *request)
-{
-    /* A server that can answer has its ledger open; what else could be wrong would have ended the process. */
-    static const char *const checks[] = {"ping", "ledger"};
-    struct buf body = BUF_INIT;
-    const char *check = request->route.check;
-    if (*check && strcmp(check, checks[0]) != 0 && strcmp(check, checks[1]) != 0)
-        return reply_not_found(request);
-    if (!strncmp(request->route.storage, "/readyz", 7) && strcmp(check, checks[0]) != 0 && is_behind(request))
-        return reply_not_ready(request);
-    if (!MHD_lookup_connection_value_n(request->mhd, MHD_GET_ARGUMENT_KIND, "verbose", 7, NULL, NULL)) {
-        buf_puts(&body, "ok");
-        return http_reply(request, MHD_HTTP_OK, TEXT_PLAIN, &body);
-    }
-    for (size_t i = 0; i < sizeof(checks) / sizeof(*checks); i++)
-        buf_printf(&body, "[+]%s ok\n", checks[i]);
-    buf_printf(&body, "%.*s check passed\n", (int)strcspn(request->route.storage + 1, "/"),
-               request->route.storage + 1);
-    return http_reply(request, MHD_HTTP_OK, TEXT_PLAIN, &body);
-}
+/* ---- version ---- */
 
 static const char *platform(void)
 {
@@ -246,6 +209,7 @@ static enum MHD_Result reply_index(struct http_request *request)
                                         "/katena/v1/upgrade",
                                         "/livez",
                                         "/metrics",
+                                        "/metrics/slis",
                                         "/openapi/v2",
                                         "/openapi/v3",
                                         "/openid/v1/jwks",
@@ -319,12 +283,11 @@ static void make_metrics_with_troubles(struct http_request *request, struct buf 
 /* Counting troubles reads every pod, so it is done only for who asks. */
 static enum MHD_Result reply_metrics(struct http_request *request)
 {
-    static const char type[] = "text/plain; version=0.0.4; charset=utf-8";
     struct buf body = BUF_INIT;
     if (!strcmp(http_argument(request, "troubles") ?: "", "true"))
-        return http_reply_made(request, type, "", make_metrics_with_troubles);
+        return http_reply_made(request, METRICS_TYPE, "", make_metrics_with_troubles);
     make_metrics(request, &body);
-    return http_reply(request, MHD_HTTP_OK, type, &body);
+    return http_reply(request, MHD_HTTP_OK, METRICS_TYPE, &body);
 }
 
 enum MHD_Result http_paths_run(struct http_request *request)
@@ -344,9 +307,13 @@ enum MHD_Result http_paths_run(struct http_request *request)
     case ROUTE_VERSION:
         return reply_version(request);
     case ROUTE_HEALTH:
-        return reply_health(request);
+        return http_health_run(request);
     case ROUTE_METRICS:
         return reply_metrics(request);
+    case ROUTE_SLIS:
+        http_health_metrics(request->http, &body);
+        metrics_process_start(&body);
+        return http_reply(request, MHD_HTTP_OK, METRICS_TYPE, &body);
     case ROUTE_OPENAPI_V2:
         return reply_openapi_v2(request);
     case ROUTE_OPENAPI_V3_INDEX:

@@ -41,7 +41,7 @@ static void write_memory(struct buf *out)
 
 /* proc(5): field 22 of /proc/self/stat, in ticks since the boot; the second one ends with the last bracket.
  */
-static void write_start(struct buf *out)
+void metrics_process_start(struct buf *out)
 {
     char text[1024] = "";
     FILE *file = fopen("/proc/self/stat", "re");
@@ -80,6 +80,6 @@ void metrics_process(struct buf *out)
     write_metric(out, "process_cpu_seconds_total", "counter", "Processor time spent.",
                  seconds(CLOCK_PROCESS_CPUTIME_ID));
     write_memory(out);
-    write_start(out);
+    metrics_process_start(out);
     write_files(out);
 }

@@ -102,6 +102,7 @@ static void parse_other(struct route *out, const struct parts *parts)
     } fixed[] = {
         {"version", "", ROUTE_VERSION},
         {"metrics", "", ROUTE_METRICS},
+        {"metrics", "slis", ROUTE_SLIS},
         {".well-known", "openid-configuration", ROUTE_OPENID},
     };
     const char *first = part_at(parts, 0);
@@ -115,6 +116,7 @@ static void parse_other(struct route *out, const struct parts *parts)
     if (parts->count <= 2 &&
         (strcmp(first, "healthz") == 0 || strcmp(first, "livez") == 0 || strcmp(first, "readyz") == 0)) {
         out->what = ROUTE_HEALTH;
+        out->name = first;
         out->check = part_at(parts, 1);
     }
     if (parts->count <= 2 && strcmp(first, "ui") == 0) {

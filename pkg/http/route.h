@@ -16,7 +16,8 @@ enum route_what {
     ROUTE_GROUP_VERSION,    /* /api/v1, /apis/GROUP/VERSION */
     ROUTE_INDEX,            /* / */
     ROUTE_VERSION,          /* /version */
-    ROUTE_HEALTH,           /* /healthz, /livez, /readyz, and one check below them */
+    ROUTE_HEALTH,           /* /healthz, /livez, /readyz (the name), and one check below them */
+    ROUTE_SLIS,             /* /metrics/slis */
     ROUTE_METRICS,          /* /metrics */
     ROUTE_OPENAPI_V2,       /* /openapi/v2 */
     ROUTE_OPENAPI_V3_INDEX, /* /openapi/v3 */

@@ -59,6 +59,36 @@ static void test_anonymous_sees_health_and_version_only(void **state)
     assert_int_equal(status_of(f.anonymous, "GET", "/livez", "Impersonate-User: system:admin\r\n"), 403);
 }
 
+static void assert_text(const char *path, int status, const char *wanted)
+{
+    struct http_client c;
+    http_connect(&c, &f, f.admin);
+    http_ask(&c, "GET", path, NULL, NULL);
+    assert_int_equal(c.status, status);
+    if (!strstr(buf_str(&c.body), wanted))
+        fail_msg("%s gives %s", path, buf_str(&c.body));
+    http_disconnect(&c);
+}
+
+static void test_health_has_named_checks(void **state)
+{
+    (void)state;
+    assert_text("/readyz?verbose", 200,
+                "[+]ping ok\n[+]ledger ok\n[+]etcd ok\n[+]etcd-readiness ok\nreadyz check passed\n");
+    assert_text("/livez/etcd", 200, "ok");
+    assert_text("/readyz/etcd-readiness", 200, "ok");
+    assert_text("/livez/etcd-readiness", 404, "/livez?verbose");
+    assert_text(
+        "/healthz?verbose&exclude=etcd&exclude=kms&exclude=log", 200,
+        "[+]ping ok\n[+]ledger excluded: ok\n[+]etcd excluded: ok\nwarn: some health checks cannot be "
+        "excluded: no matches for \"kms\",\"log\"\nhealthz check passed\n");
+    assert_int_equal(status_of(f.stranger, "GET", "/metrics/slis", NULL), 403);
+    assert_text("/metrics/slis", 200, "\nkubernetes_healthcheck{name=\"etcd\",type=\"readyz\"} 1\n");
+    assert_text("/livez?exclude=etcd", 200, "ok");
+    assert_text("/metrics/slis", 200, "_total{name=\"ping\",status=\"success\",type=\"livez\"} 1\n");
+    assert_text("/metrics/slis", 200, "_total{name=\"etcd\",status=\"success\",type=\"livez\"} 0\n");
+}
+
 static void test_users_without_rights_are_refused(void **state)
 {
     (void)state;
@@ -625,6 +655,7 @@ static void test_a_thousand_connections(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_health_has_named_checks), /* first: it counts the probes */
         cmocka_unit_test(test_anonymous_sees_health_and_version_only),
         cmocka_unit_test(test_users_without_rights_are_refused),
         cmocka_unit_test(test_foreign_certificates_are_nobody),
