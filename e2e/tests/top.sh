@@ -1,4 +1,4 @@
-# What nodes and pods use: kubectl top.
+# What nodes and pods use: kubectl top, and a kubelet's own paths.
 k run busy --image=katena.local/busybox:1 --restart=Never --labels=kind=busy --command -- sh -c 'while :; do :; done'
 k run idle --image=katena.local/busybox:1 --restart=Never --command -- sleep 300
 k wait --for=condition=Ready pod/busy pod/idle --timeout=60s
@@ -23,3 +23,36 @@ check_fails 'cannot get resource "nodes/metrics"' k get --raw /metrics/resource 
 k get --raw "/api/v1/nodes/$node/proxy/metrics/resource" >scraped
 grep -E "^container_cpu_usage_seconds_total\{container=.busy.,namespace=.$NS.,pod=.busy.\} [0-9.]*[1-9]0* [0-9]{13}$" scraped
 grep -E '^node_memory_working_set_bytes [1-9][0-9]+ [0-9]{13}$' scraped
+
+# Go's clients follow these without asking whether they are there.
+k get --raw "/api/v1/nodes/$node/proxy/stats/summary" | jq -e --arg ns "$NS" '
+    [.node, (.pods[] | select(.podRef.namespace == $ns) | ., .containers[])] |
+    length == 5 and all(.memory | .usageBytes >= .workingSetBytes and .workingSetBytes > 0 and .rssBytes > 0)'
+
+running() {
+    k get --raw "/api/v1/nodes/$node/proxy/runningpods/" |
+        jq -r --arg ns "$NS" '[.items[] | select(.metadata.namespace == $ns) | .spec.containers[].name] | sort | join(" ")'
+}
+check_equal "$(running)" "busy idle"
+k delete pod busy --grace-period=1
+wait_equal 60 idle running
+
+echo "the host's logs"
+mount -t tmpfs none /var/log # of this run alone
+trap 'umount -l /var/log' EXIT
+mkdir "/var/log/a <b>"
+seq 100000 >"/var/log/a <b>/long"
+ln -s "a <b>/long" /var/log/inside
+ln -s /etc/passwd /var/log/outside
+mkfifo /var/log/pipe
+logs=/api/v1/nodes/$node/proxy/logs
+check_contains "$(k get --raw "$logs")" '<a href="a%20%3Cb%3E/">'
+check_contains "$(k get --raw "$logs/a%20%3Cb%3E")" '<a href="long">'
+k get --raw "$logs/inside" | cmp - /var/log/inside
+for name in outside pipe nothing %2e%2e/%2e%2e/etc/passwd; do check_fails NotFound k get --raw "$logs/$name"; done
+check_fails BadRequest k get --raw "$logs/?query=kubelet"
+k create clusterrole "$NS-scraper" --verb=get --resource=nodes/proxy
+k create clusterrolebinding "$NS-scraper" --clusterrole="$NS-scraper" --user=scraper
+wait_contains 60 kubernetes_healthcheck k get --raw "/api/v1/nodes/$node/proxy/metrics/slis" --as=scraper
+for path in "$logs/inside" /logs/inside; do check_fails 'cannot get resource "nodes/log"' k get --raw "$path" --as=scraper; done
+k delete clusterrole,clusterrolebinding "$NS-scraper"

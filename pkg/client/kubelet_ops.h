@@ -37,6 +37,8 @@ struct api_kubelet_ops {
     int (*usage)(void *kubelet, json_t **out, struct err *err);
     /* A kubelet's Summary, the caller's. With volumes it may wait for drivers. */
     int (*summary)(void *kubelet, bool volumes, json_t **out, struct err *err);
+    /* A PodList of what runs according to the runtime, the caller's: only names, uids and images. */
+    int (*running)(void *kubelet, json_t **out, struct err *err);
 };
 
 #endif

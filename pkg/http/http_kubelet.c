@@ -1,9 +1,10 @@
-/* See http_kubelet.h. All are made of the kubelet's Summary. */
+/* See http_kubelet.h. All but the running pods and the host's logs are made of the kubelet's Summary. */
 #include "http/http_kubelet.h"
 
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "http/http_host_logs.h"
 #include "http/kubelet_gate.h"
 
 #include <inttypes.h>
@@ -94,12 +95,14 @@ static void put_volumes(struct buf *out, const json_t *summary)
 
 static const struct report {
     const char *path, *subresource, *type;
-    bool volumes;
+    enum { FROM_SUMMARY, FROM_VOLUMES /* the Summary with them */, FROM_RUNTIME } from;
     void (*put)(struct buf *out, const json_t *summary);
 } reports[] = {
-    {"/metrics/resource", "metrics", PROMETHEUS, false, put_resources},
-    {"/metrics/volumes", "metrics", PROMETHEUS, true, put_volumes},
-    {"/stats/summary", "stats", "application/json", true, json_dump_buf},
+    {"/metrics/resource", "metrics", PROMETHEUS, FROM_SUMMARY, put_resources},
+    {"/metrics/volumes", "metrics", PROMETHEUS, FROM_VOLUMES, put_volumes},
+    {"/stats/summary", "stats", "application/json", FROM_VOLUMES, json_dump_buf},
+    {"/runningpods", "pods", "application/json", FROM_RUNTIME, json_dump_buf},
+    {"/runningpods/", "pods", "application/json", FROM_RUNTIME, json_dump_buf},
     {0},
 };
 
@@ -113,7 +116,7 @@ static const struct report *report_at(const char *path)
 
 const char *http_kubelet_subresource(const char *path)
 {
-    return report_at(path)->subresource;
+    return http_host_logs_has(path) ? "log" : report_at(path)->subresource;
 }
 
 static int measure(struct http_work *work)
@@ -121,15 +124,17 @@ static int measure(struct http_work *work)
     struct http_request *request = work->request;
     struct api_server *server = request->http->server;
     const struct report *report = report_at(request->path);
-    json_auto_t *summary = NULL;
+    json_auto_t *found = NULL;
     void *kubelet;
     const struct api_kubelet_ops *ops = kubelet_gate_enter(server->kubelet, &kubelet);
     if (!ops)
         return err_set(&request->err, ERR_UNAVAILABLE, "this node runs no pods");
-    int rc = ops->summary(kubelet, report->volumes, &summary, &request->err);
+    int rc = report->from == FROM_RUNTIME
+                 ? ops->running(kubelet, &found, &request->err)
+                 : ops->summary(kubelet, report->from == FROM_VOLUMES, &found, &request->err);
     kubelet_gate_leave(server->kubelet);
     if (!rc)
-        report->put(&work->body, summary);
+        report->put(&work->body, found);
     return rc;
 }
 
@@ -139,6 +144,8 @@ enum MHD_Result http_kubelet_run(struct http_request *request)
         err_set(&request->err, ERR_METHOD, "%s takes GET", request->path);
     if (request->err.code)
         return http_reply_err(request);
+    if (http_host_logs_has(request->path))
+        return http_host_logs_run(request);
     if (!request->work)
         return http_work_run(request, measure);
     return http_reply(request, MHD_HTTP_OK, report_at(request->path)->type, &request->work->body);

@@ -1,5 +1,5 @@
-/* The paths at which a kubelet tells what its pods use. They are on the port of the API, which is the one
- * that the Node names as its kubelet's. On a connection's thread. */
+/* The paths at which a kubelet tells what runs, what that uses, and what its host has logged. They are on the
+ * port of the API, which is the one that the Node names as its kubelet's. On a connection's thread. */
 #ifndef KATENA_HTTP_HTTP_KUBELET_H
 #define KATENA_HTTP_HTTP_KUBELET_H
 

@@ -11,6 +11,7 @@
 #include "base/rand.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "http/http_host_logs.h"
 #include "http/http_kubelet.h"
 #include "http/node_link.h"
 #include "object/registry.h"
@@ -199,16 +200,28 @@ static enum MHD_Result to_service(const struct proxied *p, const json_t *service
 /* ---- nodes ---- */
 
 /* A kubelet has no server but the API of its node, which is asked with all rights: so only for these. */
-static char *kubelet_target(const struct proxied *p)
+static char *kubelet_target(const struct proxied *p, const char *path)
 {
-    mem_auto char *path = mem_strndup(p->rest, strcspn(p->rest, "?"));
     if (strcmp(p->request->method, "GET") != 0 || http_header(p->request, "Upgrade"))
         return NULL;
     if (!strcmp(path, "/pods") || !strcmp(path, "/pods/"))
         return mem_printf("/api/v1/pods?fieldSelector=spec.nodeName%%3D%s", p->name);
-    return !strcmp(path, "/healthz") || !strcmp(path, "/metrics") || http_kubelet_subresource(path)
+    if (http_host_logs_has(path))
+        return mem_strdup(p->rest);
+    return !strcmp(path, "/healthz") || !strcmp(path, "/metrics") || !strcmp(path, "/metrics/slis") ||
+                   http_kubelet_subresource(path)
                ? mem_strdup(path)
                : NULL;
+}
+
+/* Scrapers have nodes/proxy, and are not to read the host's files by that alone. */
+static int authorize_logs(const struct proxied *p)
+{
+    struct api_user user = api_identity_user(p->request->who);
+    struct rbac_attributes attributes = http_attributes(p->request);
+    attributes.subresource = "log";
+    attributes.name = p->name;
+    return api_authorize(p->request->http->server, &user, &attributes, &p->request->err);
 }
 
 static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
@@ -220,17 +233,20 @@ static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
         port != json_int_or(-1, node, "status", "daemonEndpoints", "kubeletEndpoint", "Port"))
         return pass_to(p, node_link_ip(node), port);
     char address[NODE_LINK_ADDRESS_MAX];
-    mem_auto char *target = kubelet_target(p), *cert = NULL, *key = NULL;
+    mem_auto char *path = mem_strndup(p->rest, strcspn(p->rest, "?"));
+    mem_auto char *target = kubelet_target(p, path), *cert = NULL, *key = NULL;
+    bool logs = http_host_logs_has(path);
     if (!target)
         err_set(err, ERR_NOT_FOUND,
-                "the kubelet answers GET for /healthz, /metrics, /metrics/resource, /metrics/volumes, "
-                "/stats/summary and /pods");
-    if (!target || node_link_address(address, server, p->name, err) ||
+                "the kubelet answers GET for /healthz, /logs/, /metrics, /metrics/resource, /metrics/slis, "
+                "/metrics/volumes, /pods, /runningpods and /stats/summary");
+    if (!target || (logs && authorize_logs(p)) || node_link_address(address, server, p->name, err) ||
         node_link_certificate(server, &cert, &key, err))
         return http_reply_err(p->request);
     return http_relay_run(p->request, &(struct http_relay_to){.address = address,
                                                               .target = target,
                                                               .tls = true,
+                                                              .prefix = logs ? p->prefix : NULL,
                                                               .ca_pem = pki_ca_cert(server->pki),
                                                               .server_name = p->name,
                                                               .node = p->name,

@@ -5,6 +5,7 @@
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/log_read.h"
+#include "kubelet/running_pods.h"
 #include "kubelet/usage.h"
 
 #include <fcntl.h>
@@ -268,6 +269,15 @@ static int api_summary(void *context, bool volumes, json_t **out, struct err *er
     return rc;
 }
 
+static int api_running(void *context, json_t **out, struct err *err)
+{
+    struct kubelet *k = context;
+    atomic_fetch_add(&k->readers, 1);
+    int rc = running_pods(k->api_rt, out, err);
+    atomic_fetch_sub(&k->readers, 1);
+    return rc;
+}
+
 const struct api_kubelet_ops *kubelet_api_ops(void)
 {
     static const struct api_kubelet_ops ops = {.logs = api_logs,
@@ -275,6 +285,7 @@ const struct api_kubelet_ops *kubelet_api_ops(void)
                                                .attach = api_attach,
                                                .port_forward = api_port_forward,
                                                .usage = api_usage,
-                                               .summary = api_summary};
+                                               .summary = api_summary,
+                                               .running = api_running};
     return &ops;
 }
