@@ -110,13 +110,18 @@ runtime_install() {
     rm -rf "$work"
 }
 
-# What takes the place of built-in parts in long/others: programs in build/tools/others/bin, where you put Traefik 3 and
-# CoreDNS without micromamba, and links to the modules that have a chart and definitions.
+# Traefik 3 and CoreDNS in build/tools/others/bin, where you put them without micromamba.
+others_servers_install() {
+    if [ ! -x "$TOOLS/others/bin/traefik" ] && command -v micromamba >/dev/null; then
+        micromamba create -y -q -p "$TOOLS/others" -c conda-forge traefik=3.7 coredns
+    fi
+}
+
+# What takes the place of built-in parts in long/others: those, a provisioner, and links to the modules that have a chart
+# and definitions.
 others_install() {
     local dir=$TOOLS/others storage=github.com/rancher/local-path-provisioner@v0.0.37 module
-    if [ ! -x "$dir/bin/traefik" ] && command -v micromamba >/dev/null; then
-        micromamba create -y -q -p "$dir" -c conda-forge traefik=3.7 coredns
-    fi
+    others_servers_install
     for module in $storage sigs.k8s.io/gateway-api@v1.5.1; do
         [ ! -e "$dir/${module##*/}" ] || continue
         go_find

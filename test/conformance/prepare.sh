@@ -53,8 +53,9 @@ registry_add() {
 
 # The images that the tests ask for, under their names and tags, of Debian's programs and those built above.
 conformance_images() {
-    local work root source name recipe
-    recipe=$(declare -f conformance_images registry_add rootfs_add | sha256sum)
+    local work root source name recipe coredns=$TOOLS/others/bin/coredns
+    [ -x "$coredns" ] || coredns=
+    recipe=$({ declare -f conformance_images registry_add rootfs_add; echo "${coredns:+coredns}"; } | sha256sum)
     [ ! -d "$CONFORMANCE/images" ] || [ "$(cat "$CONFORMANCE/recipe" 2>/dev/null)" != "$recipe" ] || return 0
     install_packages bind9-dnsutils conntrack netcat-openbsd wget
     step "building the images of the tests"
@@ -100,8 +101,10 @@ conformance_images() {
     ln -s agnhost "$root/agnhost-2"
     mkdir -m 1777 "$root/uploads" "$root/var/tmp"
     registry_add "$root/var/registry/pause" testing "$work/images/pause-3.10.1.tar"
-    for name in agnhost:2.55 agnhost:2.59; do IMAGE_ENTRYPOINT=/agnhost pack $name pause; done
+    IMAGE_ENTRYPOINT=/agnhost pack agnhost:2.55 pause
     IMAGE_ENTRYPOINT=/agnhost pack nautilus:1.7 test-webserver
+    [ -z "$coredns" ] || install -t "$root" "$coredns" # for one of the other tests
+    IMAGE_ENTRYPOINT=/agnhost pack agnhost:2.59 pause
 
     rm -rf "$CONFORMANCE/images"
     mv "$work/images" "$CONFORMANCE/images"
