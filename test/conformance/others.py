@@ -137,8 +137,8 @@ class Standing(NamedTuple):
 
 
 def read_standing(folder: Path) -> Standing:
-    """Of all runs in the folder: each test counts with its last."""
-    runs = [read_run(path) for path in sorted(folder.glob("*/report.json"))]
+    """Of all runs in the folder, in the order of their ends: each test counts with its last."""
+    runs = [read_run(path) for path in sorted(folder.glob("*/report.json"), key=lambda path: path.stat().st_mtime)]
     if not runs:
         sys.exit(f"{folder} holds no run")
     left_out = {name: why for name in runs[-1].names if (why := reason("left_out", name))}
