@@ -442,9 +442,11 @@ bool node_await_outcome(const struct node *node)
     return true;
 }
 
-/* What was to be written is refused when the chain here is too old to go on with (ledger.h). That it is so is
- * noted by the members' thread, which then calls `ended`, as it does on a node that runs already. */
-static int why_it_failed(struct node *node, int rc, struct err *err)
+/* A start is void when the chain here is too old to go on with (ledger.h), whether its writes were refused or
+ * not. That is noted by the members' thread, which then calls `ended`, as it does on a node that runs
+ * already.
+ */
+static int judge_start(struct node *node, int rc, struct err *err)
 {
     struct ledger_state state = {.head_height = 0};
     if (node->ledger)
@@ -462,8 +464,8 @@ int node_start(struct node **out, const struct node_options *options, struct err
     node->watch_lost_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int rc = start_all(node, err);
     peers_warm_end(&node->warmer);
+    rc = judge_start(node, rc, err);
     if (rc) {
-        rc = why_it_failed(node, rc, err);
         node_stop(node);
         return rc;
     }
