@@ -83,8 +83,8 @@ struct peers_options {
     bool searches;                /* for missed nodes, by multicast */
     const char *node_address;     /* at which neighbours reach its pods; NULL: it takes no part in tunnels */
     const char *api_address;      /* HOST:PORT in digits, for tunnel_connect of others; may be NULL */
-    bool
-        alone; /* none is expected: TLS is set up when one is known or comes, and what fails then is logged */
+    /* No other node is expected: TLS is set up when one is known or comes, and what fails then is logged. */
+    bool alone;
     struct peers_callbacks callbacks;
 };
 
