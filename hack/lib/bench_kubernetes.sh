@@ -88,18 +88,33 @@ rates() {
     for side in ours theirs; do sort -n "$work/$side" | awk 'NR == 2 { print $1 }'; done
 }
 
+# cpu_us PID...: the processor time that they have taken.
+cpu_us() {
+    local pid
+    for pid; do cat "/proc/$pid/stat"; done | awk -v hz="$(getconf CLK_TCK)" '{ ticks += $14 + $15 } END { printf "%.0f", ticks * 1e6 / hz }'
+}
+
+# write_rows VERB CLIENTS. The clients take some of the same processors, and so a larger share from the faster server.
+write_rows() {
+    local both ours theirs
+    ours=$(cpu_us "$katena_pid") theirs=$(cpu_us "$kube_pid" "$etcd_pid")
+    mapfile -t both < <(rates "katena-$1" "$2")
+    pair "$1, $2 at a time" "${both[@]}"
+    pair "  the server's processor time for one, us" \
+        $((($(cpu_us "$katena_pid") - ours) / $(awk '{ n += $4 } END { print n }' "$work/ours"))) \
+        $((($(cpu_us "$kube_pid" "$etcd_pid") - theirs) / $(awk '{ n += $4 } END { print n }' "$work/theirs")))
+}
+
 kubernetes_writes() {
-    local verb clients both floor
+    local verb clients floor
     heading "writes of 1 KiB per second" Kubernetes
     for verb in create update patch apply; do
-        for clients in 1 16 64; do
-            mapfile -t both < <(rates "katena-$verb" "$clients")
-            pair "$verb, $clients at a time" "${both[@]}"
-        done
+        for clients in 1 16 64; do write_rows $verb $clients; done
     done
     heading "one client, p50 us" "get + sync"
     floor=$(($(median_of 2 katena_load katena-get 1 1) + $(median_of 2 "$load" bare-sync "$work/synced" 1000)))
     for verb in create update patch apply; do pair "$verb" "$(median_of 2 katena_load "katena-$verb" 1 1)" "$floor"; done
+    pair "two signatures alone" "$(median_of 2 "$load" bare-sign 2 1000)" "$floor"
 }
 
 # list_row LABEL QUERY [TYPE]

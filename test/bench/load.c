@@ -15,6 +15,7 @@
  *   load katena-watch WATCHERS EVENTS    time from a write until all watchers have seen it
  *   load bare-watch WATCHERS EVENTS      the same without a server and TLS: a send to each, over loopback
  *   load bare-sync FILE REPEATS          a write of 1 KiB and fdatasync
+ *   load bare-sign COUNT REPEATS         so many signatures of Ed25519; a lone write has two
  *   load katena-start IMAGE REPEATS      a pod from its creation to Running
  *   load etcd-put|etcd-get CLIENTS SECONDS
  *   load etcd-list PREFIX REPEATS
@@ -31,6 +32,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sodium.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -370,6 +372,22 @@ static void run_sync(const char *path, int repeats)
     close(fd);
 }
 
+static void run_sign(int count, int repeats)
+{
+    uint8_t public_key[crypto_sign_PUBLICKEYBYTES], secret_key[crypto_sign_SECRETKEYBYTES];
+    uint8_t signature[crypto_sign_BYTES];
+    if (sodium_init() < 0 || crypto_sign_keypair(public_key, secret_key))
+        load_fail("cannot make a key");
+    int64_t begun = clock_mono_us();
+    for (int i = 0; i < repeats; i++) {
+        int64_t from = clock_mono_us();
+        for (int k = 0; k < count; k++)
+            crypto_sign_detached(signature, NULL, (const uint8_t *)filler, 64, secret_key);
+        sample_add(clock_mono_us() - from);
+    }
+    print_result(clock_mono_us() - begun);
+}
+
 static void run_pod_start(const char *image, int repeats)
 {
     struct client client = {0};
@@ -411,6 +429,10 @@ int main(int argc, char **argv)
     }
     if (!strcmp(name, "bare-sync")) {
         run_sync(argv[2], (int)second);
+        return 0;
+    }
+    if (!strcmp(name, "bare-sign")) {
+        run_sign(atoi(argv[2]), (int)second);
         return 0;
     }
     if (!strcmp(name, "katena-start")) {
