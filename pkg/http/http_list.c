@@ -124,10 +124,12 @@ static size_t read_kept(struct http_list *list, char *out, size_t max)
     list->owed -= n;
     if (n)
         return n;
-    http_measure_free(list->kept);
-    list->kept = NULL;
-    if (!list->again)
+    if (list->again) { /* which may take long */
+        http_measure_free(list->kept);
+        list->kept = NULL;
+    } else if (!list->finished) {
         put_tail(list, &list->pending);
+    }
     return 0;
 }
 
@@ -163,6 +165,13 @@ static bool advance(struct http_list *list, size_t want)
     if (represent_list_measured(&list->represent) && !list->measured)
         return list->left ? measure_rest(list) : measure_first(list);
     return list->kept || fill(list, want);
+}
+
+static bool has_kept(void *cls)
+{
+    const struct http_list *list = cls;
+    return list->kept && list->measured && list->sent == list->pending.len &&
+           http_measure_has_more(list->kept);
 }
 
 static ssize_t read_block(void *cls, uint64_t position, char *out, size_t max)
@@ -235,5 +244,5 @@ enum MHD_Result http_list_reply(struct http_request *request, struct api_respons
     }
     list->user = mem_strdup(request->who->name);
     const struct http_gzip_source source = {read_block, list_free, list};
-    return http_pump_reply(request, status, type, &source, &list->left);
+    return http_pump_reply(request, status, type, &source, has_kept, &list->left);
 }

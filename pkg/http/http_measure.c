@@ -12,9 +12,10 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define BATCH_ITEMS 32
-#define BATCH_BYTES (64 * 1024)
-#define TURN_BATCHES 16
+#define BATCH_ITEMS 128
+#define BATCH_BYTES ((size_t)192 * 1024)
+#define ITEM_KEPT_MAX (8 * 1024)
+#define TURN_BATCHES 8
 #define HELP_FROM ((size_t)256 * 1024)  /* a shorter list is over before another thread is there */
 #define KEPT_STEP ((size_t)1024 * 1024) /* each list may keep so much, and takes more in such steps */
 
@@ -113,7 +114,7 @@ static size_t write_batch(const struct represent *represent, struct writer *writ
     size_t before = writer->bytes.len;
     for (struct buf *item = batch->items; item < batch->items + batch->count; item++) {
         represent_list_item(&writer->bytes, &list, item->data, item->len);
-        if (item->cap > BATCH_BYTES) /* or each place of the batch would come to hold the largest */
+        if (item->cap > ITEM_KEPT_MAX) /* or each place of the batch would come to hold the largest */
             buf_free(item);
     }
     size_t len = writer->bytes.len - before;
@@ -193,11 +194,16 @@ struct http_measure *http_measure_rest(const struct http_measure_source *source,
     return m;
 }
 
-size_t http_measure_read(struct http_measure *m, char *out, size_t max)
+bool http_measure_has_more(struct http_measure *m)
 {
     while (m->next < m->count && !m->pieces[m->next].len)
         m->next++;
-    if (m->next == m->count)
+    return m->next < m->count;
+}
+
+size_t http_measure_read(struct http_measure *m, char *out, size_t max)
+{
+    if (!http_measure_has_more(m))
         return 0;
     struct piece *piece = &m->pieces[m->next];
     size_t n = MIN(piece->len, max);

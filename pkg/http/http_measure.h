@@ -28,6 +28,7 @@ struct http_measure_source {
 struct http_measure *http_measure_rest(const struct http_measure_source *source, size_t *len, bool *marked);
 /* The next bytes of what is kept; 0 at its end. */
 size_t http_measure_read(struct http_measure *measure, char *out, size_t max);
+bool http_measure_has_more(struct http_measure *measure);
 void http_measure_free(struct http_measure *measure); /* takes NULL */
 
 #endif

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "http/http_gzip.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define BLOCK (128 * 1024)
@@ -31,7 +32,9 @@ struct http_pump {
     struct http_stream stream; /* notices that the client hangs up */
     struct http_gzip_source source;
     struct block front, back;
-    int64_t budget_us; /* what is left for making blocks: a slow link takes nothing of it */
+    http_pump_ready_fn ready; /* NULL: none */
+    bool resting;             /* no block is being made, and the source is the connection's */
+    int64_t budget_us;        /* what is left for making blocks: a slow link takes nothing of it */
     atomic_int meeting;
     atomic_uint holders;
 };
@@ -76,6 +79,20 @@ static void begin_block(struct http_pump *pump)
     task_pool_put(pump->http->tasks, &pump->task, pump->user, true);
 }
 
+/* What the source only has to copy needs no other thread. 0: there is no more of it, and a block is begun. */
+static size_t read_ready(struct http_pump *pump, char *out, size_t max)
+{
+    if (!pump->ready(pump->source.cls)) {
+        pump->resting = false;
+        begin_block(pump);
+        return 0;
+    }
+    ssize_t n = pump->source.read(pump->source.cls, 0, out, max);
+    assert(n > 0);
+    pump->sender->more = pump->ready(pump->source.cls);
+    return (size_t)n;
+}
+
 static ssize_t read_front(void *cls, uint64_t position, char *out, size_t max)
 {
     struct http_pump *pump = cls;
@@ -83,12 +100,16 @@ static ssize_t read_front(void *cls, uint64_t position, char *out, size_t max)
     if (pump->front.sent == pump->front.len) {
         if (pump->front.end)
             return pump->front.end;
+        size_t ready = pump->resting ? read_ready(pump, out, max) : 0;
+        if (ready)
+            return (ssize_t)ready;
         if (!http_meeting_wait(pump->http, pump->mhd, &pump->meeting))
             return 0;
         struct block sent = pump->front;
         pump->front = pump->back;
         pump->back = sent;
-        if (!pump->front.end)
+        pump->resting = pump->ready && pump->ready(pump->source.cls);
+        if (!pump->front.end && !pump->resting)
             begin_block(pump);
         if (!pump->front.len)
             return pump->front.end;
@@ -111,7 +132,8 @@ static void pump_free(void *cls)
 }
 
 enum MHD_Result http_pump_reply(struct http_request *request, int status, const char *content_type,
-                                const struct http_gzip_source *source, const atomic_bool **left)
+                                const struct http_gzip_source *source, http_pump_ready_fn ready,
+                                const atomic_bool **left)
 {
     struct http_pump *pump = mem_zalloc(sizeof(*pump));
     bool packed = http_reads_gzip(request);
@@ -122,6 +144,7 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
     pump->user = mem_strdup(request->who->name);
     pump->source =
         packed ? (struct http_gzip_source){http_gzip_read, http_gzip_free, http_gzip_new(source)} : *source;
+    pump->ready = packed ? NULL : ready;
     pump->budget_us = request->query.budget_us;
     pump->stream.in_work = true;
     atomic_init(&pump->holders, 1);
