@@ -300,6 +300,7 @@ class Tables:
             "immutable": self.strings(kind.get("immutable")),
             "deprecated": literal(kind.get("deprecated")),
             "conditional": boolean(kind.get("conditionalUpdate")),
+            "update_creates": boolean(kind.get("createOnUpdate")),
             "field_aliases": self.strings([text for pair in kind.get("fieldAliases", {}).items() for text in pair]),
             "merge_rules": self.table(kind, "merge", "schema_merge_rule", self.merge_rule),
             "merge_rule_count": len(kind.get("merge", [])),

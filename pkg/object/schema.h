@@ -164,6 +164,7 @@ struct schema_kind {
     size_t merge_rule_count;
     const char *deprecated;     /* what every answer warns of; NULL: nothing */
     bool conditional;           /* an update must name the version that it replaces */
+    bool update_creates;        /* an update of what is not there makes it */
     bool sealed;                /* its contents are secret, also in the chain */
     bool delete_answers_object; /* a deletion is answered with the object, not a Status */
     unsigned rules;             /* what the API does with its objects: see kind/kind.h */

@@ -106,6 +106,8 @@ bool commit_wants_final(const json_t *object);
 int call_update_to(struct api_call *call, json_t *object, const struct call_write *write);
 /* The same for a new object. */
 int call_create_from(struct api_call *call, json_t *object, const struct call_write *write);
+/* An apply or update that makes what is not there takes the right to create, too. */
+int call_may_create(struct api_call *call);
 /* 422 with all that is wrong with a new object. */
 int call_check_valid(struct api_call *call, const json_t *object);
 /* The resourceVersion that object names as a precondition on call->live, if any. */

@@ -243,7 +243,8 @@ static bool may_retry(struct api_call *call, const struct ledger_result *result)
     if (code == ERR_STALE)
         return !call->strict;
     if (code == ERR_EXISTS)
-        return call->creating && (call->generated || call->request->verb == API_PATCH);
+        return call->creating &&
+               (call->generated || call->request->verb == API_PATCH || call->request->verb == API_UPDATE);
     /* Of a strict write it may be a quota's version that was another one. */
     if (code == ERR_CONFLICT && call->strict && call->quota.line)
         return true;

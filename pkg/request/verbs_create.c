@@ -90,6 +90,17 @@ int call_create_from(struct api_call *call, json_t *object, const struct call_wr
     return rc ? rc : call_commit(call, write);
 }
 
+int call_may_create(struct api_call *call)
+{
+    const struct rbac_attributes attributes = {.verb = "create",
+                                               .group = call_form(call)->group,
+                                               .resource = call->kind->plural,
+                                               .subresource = "",
+                                               .namespace = call->request->namespace,
+                                               .name = call->request->name};
+    return api_authorize(call->server, &call->request->user, &attributes, &call->err);
+}
+
 int verbs_create(struct api_call *call)
 {
     json_auto_t *object = NULL;

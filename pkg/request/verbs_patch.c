@@ -41,6 +41,8 @@ static int apply_patch(struct api_call *call, const struct schema_message *messa
 {
     if (content_is(call, PATCH_JSON)) {
         int rc = patch_json(object, patch, out, &call->err);
+        if (rc == ERR_INVALID) /* Kubernetes' words, which clients know a failed test by */
+            err_set(&call->err, rc, "the server rejected our request due to an error in our request");
         if (rc == ERR_INVALID)
             call_about(call, "", "", "");
         return rc;
@@ -161,18 +163,6 @@ int verbs_apply_read(struct api_call *call, const struct call_shape *shape, json
     return 0;
 }
 
-/* Server-side apply makes what is not there; that needs the right to create too, as upstream asks. */
-static int may_create(struct api_call *call)
-{
-    const struct rbac_attributes attributes = {.verb = "create",
-                                               .group = call_form(call)->group,
-                                               .resource = call->kind->plural,
-                                               .subresource = "",
-                                               .namespace = call->request->namespace,
-                                               .name = call->request->name};
-    return api_authorize(call->server, &call->request->user, &attributes, &call->err);
-}
-
 int verbs_apply_config(struct api_call *call, const json_t *config, json_t **out)
 {
     char api_version[256], now[TIMEFMT_MAX];
@@ -239,7 +229,7 @@ static int patch_config(struct api_call *call)
     if (!rc)
         rc = call_check_version(call, config, &write.strict);
     else if (!*call->request->subresource)
-        rc = may_create(call);
+        rc = call_may_create(call);
     if (rc)
         return rc;
     json_object_del(json_object_get(config, "metadata"), "resourceVersion");

@@ -113,6 +113,21 @@ static int refuse_blind(struct api_call *call)
     return rc;
 }
 
+/* The node's own components change what they have read, and bring nothing back. */
+static bool may_be_missing(const struct api_call *call)
+{
+    return call_form(call)->update_creates && !*call->request->subresource && !call->request->in_process;
+}
+
+/* A version that the client names is no precondition here; only a uid is. */
+static int create_missing(struct api_call *call, json_t *object)
+{
+    struct call_write write = {.verb = "create", .subresource = "", .object = object, .status = 201};
+    err_clear(&call->err);
+    json_object_del(json_object_get(object, "metadata"), "resourceVersion");
+    return call_may_create(call) ?: call_create_from(call, object, &write);
+}
+
 int verbs_update(struct api_call *call)
 {
     json_auto_t *object = NULL;
@@ -123,7 +138,9 @@ int verbs_update(struct api_call *call)
         rc = call_live(call);
     const char *uid = json_str_or_empty(object, "metadata", "uid");
     if (rc == ERR_NOT_FOUND && *uid)
-        rc = call_other_uid(call, uid, "");
+        return call_other_uid(call, uid, "");
+    if (rc == ERR_NOT_FOUND && may_be_missing(call))
+        return create_missing(call, object);
     struct call_write write = {.verb = "update", .subresource = call->request->subresource, .status = 200};
     if (!rc)
         rc = call_check_version(call, object, &write.strict);

@@ -161,6 +161,48 @@ static void test_update(void **state)
     api_fixture_close(&f);
 }
 
+static void test_an_update_creates_some_kinds(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *resource, *namespace, *more;
+    } cases[] = {
+        {"endpoints", "default", ""},
+        {"events", "default", ""},
+        {"leases", "default", ""},
+        {"limitranges", "default", ""},
+        {"roles", "default", ""},
+        {"clusterroles", "", ""},
+        {"rolebindings", "default", ",\"roleRef\":{\"kind\":\"Role\",\"name\":\"a\"}"},
+        {"clusterrolebindings", "", ",\"roleRef\":{\"kind\":\"ClusterRole\",\"name\":\"a\"}"},
+        {"runtimeclasses", "", ",\"handler\":\"h\""},
+        {"services", "default", ",\"spec\":{\"ports\":[{\"port\":80}]}"},
+    };
+    struct api_fixture f;
+    api_fixture_open(&f);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        mem_auto char *body =
+            mem_printf("{\"metadata\":{\"name\":\"a\",\"resourceVersion\":\"7\"}%s}", cases[i].more);
+        api_do(&f, 201, API_UPDATE, cases[i].resource, cases[i].namespace, "a", body);
+        api_do(&f, 409, API_UPDATE, cases[i].resource, cases[i].namespace, "a", body);
+    }
+    const char *plain = "{\"metadata\":{\"name\":\"b\"}}";
+    api_do(&f, 404, API_UPDATE, "services/status", "default", "b", plain);
+    api_do(&f, 409, API_UPDATE, "leases", "default", "b", "{\"metadata\":{\"name\":\"b\",\"uid\":\"gone\"}}");
+
+    api_do(&f, 200, API_UPDATE, "clusterroles", "", "a",
+           "{\"metadata\":{\"name\":\"a\"},\"rules\":[{\"apiGroups\":[\"*\"],\"resources\":[\"leases\"],"
+           "\"verbs\":[\"update\"]}]}");
+    api_do(&f, 200, API_UPDATE, "clusterrolebindings", "", "a",
+           "{\"metadata\":{\"name\":\"a\"},\"roleRef\":{\"kind\":\"ClusterRole\",\"name\":\"a\"},"
+           "\"subjects\":[{\"kind\":\"User\",\"name\":\"ann\"}]}");
+    f.user = (struct api_user){.name = "ann", .uid = ""};
+    f.extra.dry_run = true; /* which the chain does not check */
+    json_auto_t *refusal = api_ok(&f, 403, API_UPDATE, "leases", "default", "b", plain);
+    assert_non_null(strstr(json_str(refusal, "message"), "cannot create resource"));
+    api_fixture_close(&f);
+}
+
 static void test_update_same_writes_nothing(void **state)
 {
     (void)state;
@@ -217,6 +259,9 @@ static void test_patches(void **state)
                  "[{\"op\":\"replace\",\"path\":\"/metadata/labels/x\",\"value\":\"2\"}]");
     assert_string_equal(json_str(got, "metadata", "labels", "x"), "2");
     json_decref(got);
+    f.extra.content_type = "application/json-patch+json";
+    api_fails(&f, 422, "the server rejected our request due to an error in our request", API_PATCH,
+              "configmaps", "default", "a", "[{\"op\":\"remove\",\"path\":\"/none\"}]");
     f.extra.content_type = "application/strategic-merge-patch+json";
     got = api_ok(&f, 200, API_PATCH, "configmaps", "default", "a", "{\"data\":{\"m\":\"3\"}}");
     assert_string_equal(json_str(got, "data", "m"), "3");
@@ -403,6 +448,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_managers),
     cmocka_unit_test(test_generate_name),
     cmocka_unit_test(test_update),
+    cmocka_unit_test(test_an_update_creates_some_kinds),
     cmocka_unit_test(test_update_same_writes_nothing),
     cmocka_unit_test(test_dry_run),
     cmocka_unit_test(test_patches),
