@@ -5,6 +5,7 @@
 #include "admission/admission.h"
 #include "admission/allocate.h"
 #include "admission/match.h"
+#include "client/kube.h"
 #include "object/crd.h"
 #include "object/dra.h"
 #include "admission/kubelets.h"
@@ -141,6 +142,8 @@ int admission_of_action(struct api_call *call, enum admission_operation operatio
 {
     struct call_admission about = {
         .operation = operation, .subresource = call->request->subresource, .old = old, .action = true};
+    if (operation == ADMISSION_CREATE && call->kind->namespaced && !*kube_namespace(sent))
+        json_set_str(json_object_ensure(sent, "metadata"), "namespace", call->request->namespace);
     int rc = admission_begin(call, about, sent);
     return rc ? rc : admission_run(call, ADMISSION_VALIDATE, sent);
 }

@@ -6,7 +6,7 @@
 #include "object/decode.h"
 #include "object/registry.h"
 
-#define WARNINGS_BYTES_MAX 4096
+#define WARNINGS_MAX 256
 
 static int invalid(struct err *err, const char *why)
 {
@@ -86,14 +86,11 @@ static bool is_printable(const char *text, size_t len)
 static json_t *read_warnings(const json_t *sent)
 {
     json_t *warnings = json_array(), *warning;
-    size_t i, room = WARNINGS_BYTES_MAX;
+    size_t i;
     json_array_foreach(sent, i, warning)
     {
-        size_t len = json_string_length(warning);
-        if (len > room || !is_printable(json_or_empty_(warning), len))
-            continue;
-        json_array_append(warnings, warning);
-        room -= len;
+        if (i < WARNINGS_MAX && is_printable(json_or_empty_(warning), json_string_length(warning)))
+            json_array_append(warnings, warning);
     }
     return warnings;
 }

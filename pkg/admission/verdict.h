@@ -10,7 +10,7 @@
 struct verdict {
     json_t *refusal;     /* the Status to answer with; NULL: it allows */
     json_t *patch;       /* a JSON patch with an operation at least; NULL: none */
-    json_t *warnings;    /* texts that fit into headers */
+    json_t *warnings;    /* texts without control characters */
     json_t *annotations; /* for the audit log; borrowed from the response, and of any type */
 };
 

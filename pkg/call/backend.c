@@ -13,6 +13,7 @@ struct search {
     struct state_snapshot *snapshot;
     const json_t *service;
     const char *port_name;
+    bool last_resort; /* nobody is ready */
     uint32_t found;
     char *address; /* one of them */
 };
@@ -23,6 +24,14 @@ static void offer(struct search *search, const char *host, int64_t port)
         return;
     free(search->address);
     search->address = mem_printf(strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, (int)port);
+}
+
+/* As behind a Service's address, a pod that is told to end serves while there is no other. */
+static bool takes_requests(const struct search *search, const json_t *conditions)
+{
+    if (search->last_resort)
+        return json_bool_at(conditions, "terminating") && !json_is_false(json_at(conditions, "serving"));
+    return !json_is_false(json_at(conditions, "ready"));
 }
 
 static void offer_slice(struct search *search, const json_t *slice)
@@ -41,7 +50,7 @@ static void offer_slice(struct search *search, const json_t *slice)
     json_array_foreach(json_object_get(slice, "endpoints"), i, item)
     {
         const char *host = json_string_value(json_array_get(json_object_get(item, "addresses"), 0));
-        if (host && !json_is_false(json_at(item, "conditions", "ready")))
+        if (host && takes_requests(search, json_object_get(item, "conditions")))
             offer(search, host, number);
     }
 }
@@ -80,6 +89,9 @@ static int offer_service(struct search *search, int64_t port, struct err *err)
     if (!search->port_name)
         return err_set(err, ERR_INVALID, "no service port %d found for service \"%s\"", (int)port, name);
     offer_slices(search);
+    search->last_resort = !search->found;
+    if (search->last_resort)
+        offer_slices(search);
     return search->found ? 0
                          : err_set(err, ERR_UNAVAILABLE, "no endpoints available for service \"%s\"", name);
 }

@@ -8,8 +8,8 @@
 #include <jansson.h>
 
 /* Each returns a new object in *out and leaves its arguments alone. Errors are worded as the API server
- * words them: ERR_BAD_REQUEST for what is no patch, ERR_INVALID for a JSON patch that does not apply,
- * ERR_UNCLASSIFIED for what is wrong with a strategic one. */
+ * words them: ERR_BAD_REQUEST for what is no patch, ERR_UNCLASSIFIED for what is wrong with a strategic one.
+ * ERR_INVALID names the operation of a JSON patch that does not apply. */
 int patch_json(const json_t *object, const json_t *patch, json_t **out, struct err *err);
 int patch_merge(const json_t *object, const json_t *patch, json_t **out, struct err *err);
 int patch_strategic(const struct schema_message *message, const json_t *object, const json_t *patch,

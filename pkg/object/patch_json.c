@@ -1,7 +1,7 @@
 /*
  * JSON patches (RFC 6902), as the library behind the API server takes them: an index may count from the end
- * (-1 is the last element), "replace" also sets a member that is not there, a value that is missing is null,
- * and a patch that does not apply is answered with one fixed text.
+ * (-1 is the last element), "replace" also sets a member that is not there, and a value that is missing is
+ * null.
  */
 #include "object/patch.h"
 
@@ -17,6 +17,7 @@
 struct patching {
     json_t *root; /* owned */
     size_t copied;
+    const json_t *operation; /* that is being applied */
     struct err *err;
 };
 
@@ -30,7 +31,8 @@ struct place {
 
 static int does_not_apply(struct patching *p)
 {
-    return err_set(p->err, ERR_INVALID, "the server rejected our request due to an error in our request");
+    return err_set(p->err, ERR_INVALID, "%.16s of \"%.200s\" does not apply",
+                   json_str_or_empty(p->operation, "op"), json_str_or_empty(p->operation, "path"));
 }
 
 /* One reference token, unescaped (RFC 6901 section 4). The caller frees it. */
@@ -240,6 +242,7 @@ static const struct {
 
 static int operation_apply(struct patching *p, const json_t *operation)
 {
+    p->operation = operation;
     const char *name = json_str_or_empty(operation, "op");
     const char *path = json_str(operation, "path");
     const char *from = json_str(operation, "from");

@@ -2,6 +2,7 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "base/mem.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
 #include "object/registry.h"
@@ -153,6 +154,8 @@ int verbs_token(struct api_call *call)
     int rc = call_decode_message(call, "io.k8s.api.authentication.v1.TokenRequest", "authentication.k8s.io",
                                  "v1", "TokenRequest", &sent);
     struct state_object account;
+    if (!rc && !json_at(sent, "spec", "expirationSeconds"))
+        json_set_int(json_object_ensure(sent, "spec"), "expirationSeconds", TOKEN_SECONDS_DEFAULT);
     if (!rc)
         rc = admission_of_action(call, ADMISSION_CREATE, sent, NULL);
     if (!rc)

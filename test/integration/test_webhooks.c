@@ -3,6 +3,7 @@
 #include "https_server.h"
 
 #include "base/clock.h"
+#include "call/backend.h"
 #include "codec/base64.h"
 #include "request/handle.h"
 
@@ -143,7 +144,8 @@ static void test_bad_answers(void **state)
         {"'garbage'", "webhook response was absent", 500, 201},
         {"{'allowed':true,'uid':'other'}", "expected response.uid", 500, 201},
         {"{'allowed':true,'patchType':'JSONPatch','patch':'!'}", "not base64", 500, 201},
-        {SETS("/no/where", "1"), "the patch of admission webhook", 500, 500},
+        {SETS("/no/where", "1"),
+         "the patch of admission webhook \"a.b.c\": add of \"/no/where\" does not apply", 500, 500},
         {SETS("/data", "1"), "cannot unmarshal", 500, 500},
         {SETS("/kind", "'Secret'"), "changes kind", 500, 500},
         {SETS("/metadata/namespace", "'kube-system'"), "does not match the namespace", 400, 400},
@@ -157,6 +159,62 @@ static void test_bad_answers(void **state)
         expect(200, "", API_DELETE, MUTATING, "a", NULL);
         json_auto_t *request = asked("a");
         assert_true(json_bool_at(request, "dryRun"));
+    }
+}
+
+/* The edge cuts them to what a header takes. */
+static void test_long_warnings_are_not_lost(void **state)
+{
+    (void)state;
+    mem_auto char *response =
+        mem_printf("{'allowed':true,'warnings':['%05000d','%04000d','%0200d']}", 1, 2, 3);
+    hook(VALIDATING, "v", "'configmaps'", "", response);
+    expect(201, "", API_CREATE, "configmaps", "", named("a"));
+    assert_int_equal(json_array_size(c.api.warnings), 3);
+}
+
+/* Policies read these without asking whether they are there. */
+static void test_actions_are_complete(void **state)
+{
+    (void)state;
+    hook(VALIDATING, "no", "'*/token','*/eviction','*/binding'", "", "{}");
+    static const char *const resources[] = {"pods/eviction", "pods/binding", "serviceaccounts/token"};
+    for (size_t i = 0; i < sizeof(resources) / sizeof(*resources); i++) {
+        expect(400, "denied", API_CREATE, resources[i], "a", jq("{}"));
+        json_auto_t *request = asked("no");
+        assert_string_equal(json_str_or_empty(request, "object", "metadata", "namespace"), "default");
+        if (strstr(resources[i], "token"))
+            assert_int_equal(json_int_or(0, request, "object", "spec", "expirationSeconds"), 3600);
+    }
+}
+
+/* As through a Service's address: a pod that is told to end serves until another one is ready. */
+static void test_an_endpoint_that_ends_is_the_last_resort(void **state)
+{
+    (void)state;
+#define ENDPOINT(address, conditions) "{'addresses':['" address "'],'conditions':{" conditions "}}"
+#define ENDS ENDPOINT("10.0.0.1", "'ready':false,'serving':true,'terminating':true")
+#define SICK ENDPOINT("10.0.0.2", "'ready':false,'serving':false,'terminating':true")
+    static const char *const cases[][2] = {
+        {SICK, NULL},
+        {SICK "," ENDS, "10.0.0.1:8443"},
+        {ENDS "," ENDPOINT("10.0.0.3", "") "," ENDS, "10.0.0.3:8443"},
+    };
+    expect(201, "", API_CREATE, "services", "",
+           jq("{'metadata':{'name':'s'},'spec':{'ports':[{'port':443}]}}"));
+    expect(201, "", API_CREATE, "endpointslices", "",
+           jq("{'metadata':{'name':'s','labels':{'kubernetes.io/service-name':'s'}},'addressType':'IPv4',"
+              "'ports':[{'port':8443}]}"));
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        expect(200, "", API_PATCH, "endpointslices", "s", jq("{'endpoints':[%s]}", cases[i][0]));
+        for (int draw = 0; draw < 20; draw++) {
+            mem_auto char *address = NULL;
+            struct err err;
+            int rc = backend_address(&address, c.api.server, "default", "s", 443, &err);
+            assert_int_equal(rc, cases[i][1] ? 0 : ERR_UNAVAILABLE);
+            if (!rc)
+                assert_string_equal(address, cases[i][1]);
+        }
     }
 }
 
@@ -371,6 +429,9 @@ static int stop(void **state)
 static const struct CMUnitTest tests[] = {
     TEST(test_what_was_judged_is_stored),
     TEST(test_bad_answers),
+    TEST(test_long_warnings_are_not_lost),
+    TEST(test_actions_are_complete),
+    TEST(test_an_endpoint_that_ends_is_the_last_resort),
     TEST(test_who_is_asked),
     TEST(test_match_conditions),
     TEST(test_subresources_and_deletions),

@@ -4,6 +4,7 @@
  */
 #include "unit.h"
 
+#include "codec/json.h"
 #include "object/patch.h"
 #include "object/registry.h"
 #include "schema_fixture.h"
@@ -177,8 +178,12 @@ static void test_patch_json_that_does_not_apply(void **state)
         "[{'op':'add','path':'/b','value':1},{'op':'test','path':'/b','value':2}]",
     };
     for (size_t i = 0; i < sizeof(patches) / sizeof(patches[0]); i++) {
-        struct patch_case c = {"{'a':1,'l':[1,2]}", patches[i], NULL,
-                               "the server rejected our request due to an error in our request"};
+        json_auto_t *patch = parsed(patches[i]);
+        const json_t *last = json_array_get(patch, json_array_size(patch) - 1);
+        char error[64];
+        snprintf(error, sizeof(error), "%s of \"%s\" does not apply", json_str_or_empty(last, "op"),
+                 json_str_or_empty(last, "path"));
+        struct patch_case c = {"{'a':1,'l':[1,2]}", patches[i], NULL, error};
         check(&c, patch_json, ERR_INVALID);
     }
     static const struct patch_case malformed[] = {
