@@ -7,7 +7,11 @@ echo "{\"issuer\":\"$issuer\",\"jwks_uri\":\"$issuer/keys\"}" >openid-configurat
 echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"1\",\"e\":\"AQAB\",\"n\":\"$modulus\"}]}" >keys
 python3 "$ROOT/e2e/backend.py" 127.0.0.1 18444 cert key >said &
 provider=$!
-trap 'kill $provider || true; members_finish' EXIT
+ln -s cert tls.crt
+ln -s key tls.key
+python3 "$ROOT/e2e/extension.py" 127.0.0.1 . &
+webhook=$!
+trap 'kill $provider $webhook || true; members_finish' EXIT
 # id_token CLAIMS [ALGORITHM]
 id_token() {
     local text
@@ -43,11 +47,29 @@ for bad in opensesam "${other%.*}.${good##*.}" "$(id_token "${claims/katena/othe
     check_fails "logged in" by "$bad" get --raw /api
 done
 
+wait_for 60 test -s port
+by opensesame create -f - <<EOF
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: sign}
+webhooks:
+- name: sign.example.com
+  clientConfig: {url: "https://127.0.0.1:$(cat port)/sign", caBundle: $(base64 -w0 cert)}
+  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps, secrets]}]
+  matchConditions: [{name: ali, expression: "request.userInfo.username == 'ali'"}]
+  timeoutSeconds: 30
+  sideEffects: None
+  admissionReviewVersions: [v1]
+EOF
 by opensesame create configmap shown --from-literal=colour=green
 by opensesame create secret generic hidden --from-literal=password=x
 by opensesame label namespace default pod-security.kubernetes.io/audit=baseline
 by opensesame run mighty --image=x --privileged
 check_fails Forbidden by opensesame get pod none --as bob
+check_fails "is invalid" by opensesame create -f - <<<'{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "hollow"}}'
+by opensesame get endpoints kubernetes
+by opensesame create serviceaccount robot
+by opensesame create token robot >/dev/null
 
 # The provider is out of reach at the next start.
 kill $provider
@@ -67,5 +89,11 @@ assert hidden["responseStatus"]["code"] == 201 and "password" not in str(hidden)
 assert (refused["user"]["username"], refused["impersonatedUser"]["username"]) == ("ali", "bob"), refused
 assert refused["annotations"]["authorization.k8s.io/decision"] == "forbid", refused
 assert "privileged" in about["mighty"]["annotations"]["pod-security.kubernetes.io/audit-violations"]
+assert about["hollow"]["responseStatus"]["code"] == 422
+assert about["kubernetes"]["annotations"]["k8s.io/deprecated"] == "true"
+assert about["robot"]["annotations"]["authentication.kubernetes.io/issued-credential-id"].startswith("JTI=")
+patch = "patch.webhook.admission.k8s.io/round_0_index_0"
+assert "ali" in shown["annotations"][patch] and patch not in hidden["annotations"], (shown, hidden)
+assert '"mutated":true' in hidden["annotations"]["mutation.webhook.admission.k8s.io/round_0_index_0"], hidden
 assert any(event.get("responseStatus", {}).get("code") == 401 for event in events)
 EOF

@@ -86,6 +86,8 @@ static const struct compiled_type validating = {ADMISSION_GROUP, "validatingwebh
 /* A webhook's part in one request. */
 struct turn {
     const struct hook *hook;
+    unsigned index;   /* by which the audit log knows it */
+    bool failed_open; /* when it was asked last */
     unsigned asked;   /* how often */
     unsigned changes; /* of the object, when it had had its say */
 };
@@ -151,7 +153,11 @@ static int ask(struct api_call *call, struct turn *turn, json_t *request, struct
     int rc = call_ask(call, label, &question, &response, &why);
     if (!rc)
         rc = verdict_read(verdict, &hook->source, response, &why);
-    return rc && rc != ERR_WAITS ? failed(call, hook, &why) : rc;
+    bool fails = rc && rc != ERR_WAITS;
+    if (fails)
+        rc = failed(call, hook, &why);
+    turn->failed_open = fails && !rc;
+    return rc;
 }
 
 static int bad_patch(struct api_call *call, const struct hook *hook)
@@ -197,6 +203,37 @@ static void pass_on(struct api_call *call, const struct hook *hook, const struct
     }
 }
 
+static void annotate_turn(struct api_call *call, const struct turn *turn, const char *what, const char *text)
+{
+    mem_auto char *key =
+        mem_printf("%s.webhook.admission.k8s.io/round_%u_index_%u", what, turn->asked - 1, turn->index);
+    call_annotate(call, key, text);
+}
+
+/* Takes facts over. */
+static void annotate_facts(struct api_call *call, const struct turn *turn, const char *what, json_t *facts)
+{
+    json_auto_t *entry =
+        json_pack("{ss ss}", "configuration", turn->hook->configuration, "webhook", turn->hook->source.name);
+    buf_auto struct buf text = BUF_INIT;
+    json_object_update_new(entry, facts);
+    json_dump_buf(&text, entry);
+    annotate_turn(call, turn, what, buf_str(&text));
+}
+
+/* What came of asking it, for the audit log. patch: that was applied, or NULL. */
+static void record(struct api_call *call, const struct turn *turn, json_t *patch, bool mutated)
+{
+    const struct verdict_source *source = &turn->hook->source;
+    if (turn->failed_open)
+        annotate_turn(call, turn, source->mutating ? "failed-open.mutation" : "failed-open.validating",
+                      source->name);
+    if (source->mutating)
+        annotate_facts(call, turn, "mutation", json_pack("{sb}", "mutated", mutated));
+    if (patch)
+        annotate_facts(call, turn, "patch", json_pack("{sO ss}", "patch", patch, "patchType", "JSONPatch"));
+}
+
 static int consult(struct api_call *call, struct turn *turn, json_t *object)
 {
     const struct schema_kind *form;
@@ -206,11 +243,14 @@ static int consult(struct api_call *call, struct turn *turn, json_t *object)
     if (!rc && request)
         rc = ask(call, turn, request, &verdict);
     pass_on(call, turn->hook, &verdict);
-    if (verdict.refusal)
-        return call_refuse(call, verdict.refusal);
+    unsigned before = call->admission.changes;
     if (verdict.patch)
         rc = apply(call, object, form, json_object_get(request, "object"), verdict.patch);
     turn->changes = call->admission.changes;
+    if (request && rc != ERR_WAITS && call->request->annotations)
+        record(call, turn, rc ? NULL : verdict.patch, turn->changes != before);
+    if (verdict.refusal)
+        return call_refuse(call, verdict.refusal);
     return rc == ERR_BAD_REQUEST ? bad_patch(call, turn->hook) : rc;
 }
 
@@ -232,7 +272,8 @@ static int turns_find(struct turns *out, struct api_call *call, const struct com
     for (size_t i = 0; i < compiled_count(out->set); i++) {
         for (const struct hook *hook = compiled_at(out->set, i)->product; hook->spec; hook++) {
             out->items = mem_reallocarray(out->items, out->count + 1, sizeof(*out->items));
-            out->items[out->count++] = (struct turn){.hook = hook};
+            out->items[out->count] = (struct turn){.hook = hook, .index = (unsigned)out->count};
+            out->count++;
         }
     }
     return rc;
@@ -276,8 +317,11 @@ int admission_webhooks_validate(struct api_call *call, json_t *object)
 {
     struct turns turns;
     int rc = turns_find(&turns, call, &validating);
+    unsigned concerned = 0; /* only these are counted here */
     for (size_t i = 0; (!rc || rc == ERR_WAITS) && i < turns.count; i++) {
+        turns.items[i].index = concerned;
         int said = consult(call, &turns.items[i], object);
+        concerned += turns.items[i].asked;
         rc = said ? said : rc;
     }
     turns_free(&turns);

@@ -53,11 +53,27 @@ static void annotate(struct http_request *request, const char *name, const char 
     set_text(http_audit_annotations(request), name, value);
 }
 
+/* A webhook's patch has parts of the object, which may be a Secret. */
+static void omit_patches(json_t *annotations)
+{
+    static const char prefix[] = "patch.webhook.admission.k8s.io/";
+    const char *key;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(annotations, next, key, value)
+    {
+        if (!strncmp(key, prefix, sizeof(prefix) - 1))
+            json_object_del(annotations, key);
+    }
+}
+
 static void record(struct http_request *request, enum audit_stage stage)
 {
     json_t *event = request->audit->event;
     if (request->audit->verdict.omitted & 1u << stage)
         return;
+    if (request->audit->verdict.level < AUDIT_REQUEST)
+        omit_patches(json_object_get(event, "annotations"));
     json_set_str(event, "stage", audit_stages[stage]);
     set_now(event, "stageTimestamp");
     audit_write(request->http->server->audit, event);
@@ -153,6 +169,11 @@ void http_audit_answer(struct http_request *request)
     json_t *event = request->audit->event;
     if (answer->status >= MHD_HTTP_BAD_REQUEST) {
         json_object_set_new(event, "responseStatus", json_parse_stored(body->data, body->len, NULL));
+        if (request->verb == API_CREATE && request->kind && !*request->route.name &&
+            request->body.len <= OBJECT_MAX) {
+            json_auto_t *refused = read_body(request);
+            set_text(json_object_get(event, "objectRef"), "name", json_str(refused, "metadata", "name"));
+        }
     } else if (request->verb == API_CREATE) {
         json_auto_t *made = json_parse_beginning(body->data, body->len, "metadata", "managedFields", NULL);
         set_text(json_object_get(event, "objectRef"), "name", json_str(made, "metadata", "name"));
@@ -185,6 +206,8 @@ void http_audit_head(struct http_request *request, struct MHD_Response *response
         return;
     json_t *event = request->audit->event;
     json_set_int(json_object_ensure(event, "responseStatus"), "code", request->status);
+    if (request->kind && request->kind->deprecated)
+        annotate(request, "k8s.io/deprecated", "true");
     if (request->who->name)
         annotate_decision(request);
     hex_encode(tx, request->tx_id, TX_ID_SIZE);

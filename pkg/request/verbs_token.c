@@ -134,6 +134,8 @@ static int answer(struct api_call *call, json_t *sent, const json_t *claims, con
     int rc = pki_sign_token(call->server->pki, buf_str(&text), &token, &call->err);
     if (rc)
         return rc;
+    mem_auto char *credential = mem_printf("JTI=%s", json_str_or_empty(claims, "jti"));
+    call_annotate(call, "authentication.kubernetes.io/issued-credential-id", credential);
     char expires[TIMEFMT_MAX], now[TIMEFMT_MAX];
     timefmt_seconds(expires, json_int_or(0, claims, "exp"));
     timefmt_seconds(now, call->now_us / 1000000);

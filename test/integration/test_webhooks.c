@@ -173,6 +173,34 @@ static void test_long_warnings_are_not_lost(void **state)
     assert_int_equal(json_array_size(c.api.warnings), 3);
 }
 
+static void test_auditors_learn_who_changed_and_who_failed(void **state)
+{
+    (void)state;
+    hook(MUTATING, "a", "'configmaps'", ",'reinvocationPolicy':'IfNeeded'", ALLOWS);
+    hook(MUTATING, "b", "'secrets'", "", ALLOWS);
+    hook(MUTATING, "c", "'configmaps'", "", SETS("/immutable", "true"));
+    hook(MUTATING, "d", "'configmaps'", ",'failurePolicy':'Ignore'", "'garbage'");
+    hook(VALIDATING, "u", "'secrets'", "", ALLOWS);
+    hook(VALIDATING, "v", "'configmaps'", ",'failurePolicy':'Ignore'", "'garbage'");
+    json_auto_t *annotations = c.api.extra.annotations = json_object();
+    expect(201, "", API_CREATE, "configmaps", "", named("a"));
+#define AT(what, place) what ".webhook.admission.k8s.io/round_" place
+    static const char *const wanted[][2] = {
+        {AT("mutation", "0_index_0"), "{\"configuration\":\"a\",\"webhook\":\"a.b.c\",\"mutated\":false}"},
+        {AT("mutation", "0_index_2"), "{\"configuration\":\"c\",\"webhook\":\"c.b.c\",\"mutated\":true}"},
+        {AT("mutation", "0_index_3"), "{\"configuration\":\"d\",\"webhook\":\"d.b.c\",\"mutated\":false}"},
+        {AT("mutation", "1_index_0"), "{\"configuration\":\"a\",\"webhook\":\"a.b.c\",\"mutated\":false}"},
+        {AT("patch", "0_index_2"),
+         "{\"configuration\":\"c\",\"webhook\":\"c.b.c\",\"patch\":[{\"op\":\"add\","
+         "\"path\":\"/immutable\",\"value\":true}],\"patchType\":\"JSONPatch\"}"},
+        {AT("failed-open.mutation", "0_index_3"), "d.b.c"},
+        {AT("failed-open.validating", "0_index_0"), "v.b.c"},
+    };
+    for (size_t i = 0; i < sizeof(wanted) / sizeof(*wanted); i++)
+        assert_string_equal(json_str_or_empty(annotations, wanted[i][0]), wanted[i][1]);
+    assert_int_equal(json_object_size(annotations), sizeof(wanted) / sizeof(*wanted));
+}
+
 /* Policies read these without asking whether they are there. */
 static void test_actions_are_complete(void **state)
 {
@@ -430,6 +458,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_what_was_judged_is_stored),
     TEST(test_bad_answers),
     TEST(test_long_warnings_are_not_lost),
+    TEST(test_auditors_learn_who_changed_and_who_failed),
     TEST(test_actions_are_complete),
     TEST(test_an_endpoint_that_ends_is_the_last_resort),
     TEST(test_who_is_asked),
