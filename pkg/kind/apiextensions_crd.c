@@ -28,20 +28,6 @@ static bool lists(const json_t *list, const char *member, const char *text)
 
 /* ---- what is written ---- */
 
-static void defaults(json_t *object)
-{
-    json_t *spec = json_object_ensure(object, "spec"), *names = json_object_ensure(spec, "names");
-    mem_auto char *lower = mem_strdup(text_at(names, "kind")), *list = mem_printf("%sList", lower);
-    for (char *c = lower; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
-    if (*lower) {
-        default_text(names, "singular", lower);
-        default_text(names, "listKind", list);
-    }
-    if (!json_object_get(spec, "conversion"))
-        json_object_set_new(spec, "conversion", json_pack("{s:s}", "strategy", "None"));
-}
-
 static void note_storage_version(json_t *object)
 {
     size_t i;
@@ -58,6 +44,23 @@ static void note_storage_version(json_t *object)
         json_object_set_new(object, "status", status);
         return;
     }
+}
+
+static void defaults(json_t *object)
+{
+    json_t *spec = json_object_ensure(object, "spec"), *names = json_object_ensure(spec, "names");
+    mem_auto char *lower = mem_strdup(text_at(names, "kind")), *list = mem_printf("%sList", lower);
+    for (char *c = lower; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
+    if (*lower) {
+        default_text(names, "singular", lower);
+        default_text(names, "listKind", list);
+    }
+    if (!json_object_get(spec, "conversion"))
+        json_object_set_new(spec, "conversion", json_pack("{s:s}", "strategy", "None"));
+    /* With an empty list nothing would keep the storage version in the spec once another one follows it. */
+    if (json_object_get(object, "status") && !json_array_size(json_at(object, "status", "storedVersions")))
+        note_storage_version(object);
 }
 
 static void create(json_t *object, int64_t now_us)

@@ -169,6 +169,8 @@ static void test_migration_to_another_storage_version(void **state)
     assert_false(json_equal(first, json_at(last, "metadata", "resourceVersion")));
     ask(422, "PATCH", DEFINITION, OPERATIONS, jq("[{'op':'remove','path':'/spec/versions/0'}]"));
     ask(200, "PATCH", DEFINITION "/status", MERGE, jq("{'status':{'storedVersions':['v2']}}"));
+    ask(200, "PATCH", DEFINITION "/status", MERGE, jq("{'status':{'storedVersions':[]}}"));
+    expect(".status.storedVersions", "['v2']");
     ask(200, "PATCH", DEFINITION, OPERATIONS, jq("[{'op':'remove','path':'/spec/versions/0'}]"));
     get(404, V1 "/a");
     get(200, V2 "/a");
