@@ -91,7 +91,8 @@ struct api_call {
     bool may_fail;  /* a new pod that names its node, and that nobody would make again when it ends at once */
     bool generated; /* the name is ours: when it is taken, another one is tried */
     bool more;      /* the request has further rounds to go (deletecollection) */
-    char *name;     /* of the object written */
+    size_t deleting;         /* how many objects of a collection this round deletes or marks */
+    char *name;              /* of the object written */
     bool has_tx, wait_final; /* for the response */
     uint8_t tx_id[TX_ID_SIZE];
     uint64_t height, rv;

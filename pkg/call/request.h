@@ -91,6 +91,7 @@ struct api_request {
                             saves two hand-offs between threads; done is then called before api_handle returns */
     int tries;           /* kept by the verbs across retries; 0 at first */
     bool awaited;        /* likewise: it has waited for the version that it names */
+    int64_t deleted;     /* likewise: how many objects of a collection its rounds have deleted or marked */
     const char *lacking; /* likewise: what the node that a new pod names has not enough of; NULL: nothing */
     char let_go[64];     /* likewise: the uid of the pod for which a disruption budget was asked; "": none */
     struct api_asked *asked; /* likewise: what webhooks have answered (ask.h), … */

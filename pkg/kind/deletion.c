@@ -109,7 +109,7 @@ enum deletion deletion_decide(const struct schema_kind *kind, const json_t *live
 {
     const struct kind_rules *rules = kind_rules(kind);
     json_t *object = *marked = json_clone(live);
-    follow_policy(rules, object, wish->policy);
+    follow_policy(rules, object, rules->uncollected ? "Background" : wish->policy);
     if (is_marked(object)) {
         bool changed = shorten(kind, object, wish->grace_s, now_us) || !same_finalizers(object, live);
         return deletion_due(kind, object) ? DELETION_NOW : changed ? DELETION_MARK : DELETION_NOTHING;

@@ -124,6 +124,7 @@ struct kind_rules {
     /* It was marked: what changes beside its metadata. */
     void (*marked)(json_t *object);
     bool leaves_dependents; /* where a deletion does not say what becomes of them: they stay */
+    bool uncollected; /* the garbage collector passes over it, and would never take its finalizers away */
 
     /* ---- its place in the chain ---- */
 

@@ -297,6 +297,8 @@ static void on_done(void *arg, const struct ledger_result *result)
         call->height = result->height;
         memcpy(call->tx_id, result->tx_id, TX_ID_SIZE);
     }
+    if (!result->code)
+        call->request->deleted += (int64_t)call->deleting;
     if (result->code ? may_retry(call, result) : call->more)
         call_reply_retry(call);
     else if (!result->code)

@@ -3,6 +3,7 @@
 
 #include "admission/admission.h"
 #include "base/mem.h"
+#include "call/object_bytes.h"
 #include "call/rv.h"
 
 int call_check_valid(struct api_call *call, const json_t *object)
@@ -18,15 +19,23 @@ int call_check_valid(struct api_call *call, const json_t *object)
     return rc;
 }
 
-static int find_taken(struct api_call *call, const char *name, bool *taken)
+static int find_taken(struct api_call *call, struct state_object *other, bool *taken)
 {
-    struct state_object other;
-    int rc = call_find(call, call->kind, call->request->namespace, name, &other);
+    int rc = call_find(call, call->kind, call->request->namespace, call->name, other);
     *taken = !rc;
     if (rc != ERR_NOT_FOUND)
         return rc;
     err_clear(&call->err);
     return 0;
+}
+
+static int refuse_taken(struct api_call *call, const struct state_object *other)
+{
+    json_auto_t *object = object_parse_shown(call->server, other);
+    int rc = call_exists(call, call->name);
+    if (json_at(object, "metadata", "deletionTimestamp"))
+        err_wrap(&call->err, "object is being deleted");
+    return rc;
 }
 
 static bool has_version(const json_t *object)
@@ -75,16 +84,17 @@ int call_create_from(struct api_call *call, json_t *object, const struct call_wr
     if (!rc && versioned) /* In Kubernetes the store says so, after all others had their say. */
         rc = err_set(&call->err, ERR_UNCLASSIFIED,
                      "resourceVersion should not be set on objects to be created");
+    struct state_object other;
     bool taken = false;
     if (!rc)
-        rc = find_taken(call, call->name, &taken);
+        rc = find_taken(call, &other, &taken);
     if (!rc && taken && call->generated && call->request->tries < VERBS_TRIES_MAX) {
         *call->request->drawn.name_suffix = '\0';
         call_reply_retry(call);
         return 0;
     }
     if (!rc && taken)
-        rc = call_exists(call, call->name);
+        rc = refuse_taken(call, &other);
     if (!rc)
         call_warn_of(call, object);
     return rc ? rc : call_commit(call, write);

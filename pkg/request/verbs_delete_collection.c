@@ -1,6 +1,6 @@
 /*
  * Delete of a collection, in rounds: each round is one transaction that deletes or marks as many objects as
- * fit, and the request is handled again until there is nothing left to do.
+ * fit, and the request is handled again until there is nothing left to do, or its limit is reached.
  */
 #include "request/verbs.h"
 
@@ -93,6 +93,12 @@ static int add_one(struct api_call *call, struct round *round, const struct stat
     return rc;
 }
 
+static bool has_room(const struct api_request *request, const struct round *round)
+{
+    return round->count < ROUND_MAX && round->bytes < ROUND_BYTES_MAX &&
+           (request->limit <= 0 || request->deleted + (int64_t)round->count < request->limit);
+}
+
 static int collect(struct api_call *call, struct round *round)
 {
     const struct state_store_ops *ops = ledger_store_ops(call->server->ledger);
@@ -103,8 +109,7 @@ static int collect(struct api_call *call, struct round *round)
     struct state_iter *iter = ops->iter_begin(call_snapshot(call), bytes.data, bytes.len, NULL, 0);
     struct state_object state;
     int rc = 0;
-    while (!rc && round->count < ROUND_MAX && round->bytes < ROUND_BYTES_MAX &&
-           ops->iter_next(iter, &state)) {
+    while (!rc && has_room(call->request, round) && ops->iter_next(iter, &state)) {
         rc = call_check_left(call);
         if (!rc)
             rc = add_one(call, round, &state);
@@ -123,6 +128,7 @@ static int finish(struct api_call *call, struct round *round)
         return 0;
     }
     call->more = true;
+    call->deleting = round->count;
     return commit_end(call, round->tx);
 }
 
@@ -131,6 +137,9 @@ int verbs_delete_collection(struct api_call *call)
     struct round round = {.write = {.verb = "deletecollection", .subresource = "", .status = 200}};
     int rc = delete_options_read(call, &round.options);
     json_t *body = round.options.body;
+    if (!rc && *(call->request->continue_token ?: ""))
+        rc = err_set(&call->err, ERR_BAD_REQUEST,
+                     "continue is not supported when a collection is deleted: repeat the request without it");
     if (!rc)
         rc = parse_selectors(call, &round);
     if (!rc && custom_selects_shown(call))

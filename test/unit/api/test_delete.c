@@ -96,6 +96,37 @@ static void test_finalizer_holds(void **state)
     api_fixture_close(&f);
 }
 
+/* Who makes an object anew tells by this whether waiting helps. */
+static void test_a_create_is_told_of_a_deletion(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    const char *body = "{\"metadata\":{\"name\":\"a\",\"finalizers\":[\"example.com/hold\"]}}";
+    api_do(&f, 201, API_CREATE, "secrets", "default", "", body);
+    api_fails(&f, 409, "secrets \"a\" already exists", API_CREATE, "secrets", "default", "", body);
+    api_do(&f, 200, API_DELETE, "secrets", "default", "a", NULL);
+    api_fails(&f, 409, "object is being deleted: secrets \"a\" already exists", API_CREATE, "secrets",
+              "default", "", body);
+    api_fixture_close(&f);
+}
+
+static void test_an_event_goes_whatever_the_policy(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    static const char *const policies[] = {"Foreground", "Orphan"};
+    for (size_t i = 0; i < sizeof(policies) / sizeof(*policies); i++) {
+        api_do(&f, 201, API_CREATE, "events", "default", "",
+               "{\"metadata\":{\"name\":\"e\"},\"involvedObject\":{\"namespace\":\"default\"}}");
+        f.extra.propagation_policy = policies[i];
+        api_do(&f, 200, API_DELETE, "events", "default", "e", NULL);
+        api_do(&f, 404, API_GET, "events", "default", "e", NULL);
+    }
+    api_fixture_close(&f);
+}
+
 static void test_propagation(void **state)
 {
     (void)state;
@@ -168,6 +199,44 @@ static void test_collection(void **state)
     left = api_ok(&f, 200, API_LIST, "configmaps", "default", "", NULL);
     assert_int_equal(json_array_size(json_object_get(left, "items")), 0);
     json_decref(left);
+    api_fixture_close(&f);
+}
+
+static void test_a_limit_bounds_what_is_deleted(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    for (int i = 0; i < 140; i++)
+        api_do(&f, 201, API_CREATE, "configmaps", "default", "", "{\"metadata\":{\"generateName\":\"a\"}}");
+    f.extra.continue_token = "page";
+    api_do(&f, 400, API_DELETE_COLLECTION, "configmaps", "default", "", NULL);
+    static const struct {
+        int64_t limit;
+        size_t left;
+    } steps[] = {{2, 138}, {130, 8}, {500, 0}};
+    for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+        f.extra.limit = steps[i].limit;
+        api_do(&f, 200, API_DELETE_COLLECTION, "configmaps", "default", "", NULL);
+        json_auto_t *left = api_ok(&f, 200, API_LIST, "configmaps", "default", "", NULL);
+        assert_int_equal(json_array_size(json_object_get(left, "items")), steps[i].left);
+    }
+    api_fixture_close(&f);
+}
+
+/* Clients that are generated from OpenAPI fail on a Status in the place of these. */
+static void test_answers_that_are_objects(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    api_do(&f, 201, API_CREATE, "storageclasses", "", "",
+           "{\"metadata\":{\"name\":\"a\"},\"provisioner\":\"p\"}");
+    json_auto_t *class = api_ok(&f, 200, API_DELETE, "storageclasses", "", "a", NULL);
+    assert_string_equal(json_str_or_empty(class, "provisioner"), "p");
+    api_do(&f, 201, API_CREATE, "resourcequotas", "default", "", "{\"metadata\":{\"name\":\"a\"}}");
+    json_auto_t *quota = api_ok(&f, 200, API_DELETE, "resourcequotas", "default", "a", NULL);
+    assert_string_equal(json_str_or_empty(quota, "kind"), "ResourceQuota");
     api_fixture_close(&f);
 }
 
@@ -279,9 +348,13 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_unscheduled_pod_goes_at_once),
     cmocka_unit_test(test_bound_pod_gets_grace),
     cmocka_unit_test(test_finalizer_holds),
+    cmocka_unit_test(test_a_create_is_told_of_a_deletion),
+    cmocka_unit_test(test_an_event_goes_whatever_the_policy),
     cmocka_unit_test(test_propagation),
     cmocka_unit_test(test_namespace),
     cmocka_unit_test(test_collection),
+    cmocka_unit_test(test_a_limit_bounds_what_is_deleted),
+    cmocka_unit_test(test_answers_that_are_objects),
     cmocka_unit_test(test_a_dry_run_looks_at_the_whole_collection),
     cmocka_unit_test(test_pods_that_stay_are_warned_of),
     cmocka_unit_test(test_eviction_and_binding),
