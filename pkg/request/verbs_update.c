@@ -137,10 +137,8 @@ int verbs_update(struct api_call *call)
     if (!rc)
         rc = call_live(call);
     const char *uid = json_str_or_empty(object, "metadata", "uid");
-    if (rc == ERR_NOT_FOUND && *uid)
-        return call_other_uid(call, uid, "");
     if (rc == ERR_NOT_FOUND && may_be_missing(call))
-        return create_missing(call, object);
+        return *uid ? call_other_uid(call, uid, "") : create_missing(call, object);
     struct call_write write = {.verb = "update", .subresource = call->request->subresource, .status = 200};
     if (!rc)
         rc = call_check_version(call, object, &write.strict);

@@ -150,11 +150,9 @@ static void test_update(void **state)
     free(body);
     api_fails(&f, 400, "the name of the object (b) does not match the name on the URL (a)", API_UPDATE,
               "configmaps", "default", "a", "{\"metadata\":{\"name\":\"b\"}}");
-    api_fails(&f, 409,
-              "Operation cannot be fulfilled on configmaps \"c\": Precondition failed: UID in precondition: "
-              "gone, UID "
-              "in object meta: ",
-              API_UPDATE, "configmaps", "default", "c", "{\"metadata\":{\"name\":\"c\",\"uid\":\"gone\"}}");
+    /* Operators that update what was deleted meanwhile look for this answer. */
+    api_fails(&f, 404, "configmaps \"c\" not found", API_UPDATE, "configmaps", "default", "c",
+              "{\"metadata\":{\"name\":\"c\",\"uid\":\"gone\",\"resourceVersion\":\"5\"}}");
     api_fails(&f, 404, "configmaps \"c\" not found", API_UPDATE, "configmaps", "default", "c",
               "{\"metadata\":{\"name\":\"c\"}}");
     json_decref(made);
