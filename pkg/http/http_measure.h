@@ -18,8 +18,8 @@ struct http_measure_source {
     const char *user;
     const struct represent *represent;
     struct api_list *list;
-    bool (*next)(void *arg,
-                 struct buf *item); /* of the list; by one thread at a time, and not again after false */
+    /* Of the list; by one thread at a time, and not again after false. */
+    bool (*next)(void *arg, struct buf *item);
     void *arg;
 };
 
