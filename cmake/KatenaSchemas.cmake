@@ -33,7 +33,7 @@ endfunction()
 function(katena_newer_program name more)
   katena_schema_tables(tables ${CMAKE_BINARY_DIR}/generated/${name} ${more})
   add_executable(${name} $<TARGET_OBJECTS:katena> ${tables})
-  target_link_libraries(${name} PRIVATE katena_node)
+  target_link_libraries(${name} PRIVATE katena_commands)
 endfunction()
 
 # docs/api-coverage.md and crd/ must say what api/ holds.
