@@ -94,8 +94,8 @@ cpu_us() {
     for pid; do cat "/proc/$pid/stat"; done | awk -v hz="$(getconf CLK_TCK)" '{ ticks += $14 + $15 } END { printf "%.0f", ticks * 1e6 / hz }'
 }
 
-# write_rows VERB CLIENTS. The clients take some of the same processors, and so a larger share from the faster server.
-write_rows() {
+# verb_rows VERB CLIENTS. The clients take some of the same processors, and so a larger share from the faster server.
+verb_rows() {
     local both ours theirs
     ours=$(cpu_us "$katena_pid") theirs=$(cpu_us "$kube_pid" "$etcd_pid")
     mapfile -t both < <(rates "katena-$1" "$2")
@@ -109,7 +109,7 @@ kubernetes_writes() {
     local verb clients floor
     heading "writes of 1 KiB per second" Kubernetes
     for verb in create update patch apply; do
-        for clients in 1 16 64; do write_rows $verb $clients; done
+        for clients in 1 16 64; do verb_rows $verb $clients; done
     done
     heading "one client, p50 us" "get + sync"
     floor=$(($(median_of 2 katena_load katena-get 1 1) + $(median_of 2 "$load" bare-sync "$work/synced" 1000)))
