@@ -20,8 +20,6 @@
 #include <string.h>
 
 #define CHECK_US (10 * INT64_C(1000000))
-/* What pods take is measured so seldom that it costs a hundredth of the time. */
-#define MEASURE_SHARE 100
 
 static void measure(const char *path, struct disk_state *out)
 {
@@ -129,7 +127,7 @@ static void enforce_limits(struct kubelet *k)
     int64_t start_us = clock_mono_us();
     if (!any || start_us < k->measure_due_us || disk_usage_measure(k, true, &usages, &count, &err))
         return;
-    k->measure_due_us = start_us + MEASURE_SHARE * (clock_mono_us() - start_us);
+    k->measure_due_us = start_us + disk_measure_period(clock_mono_us() - start_us);
     for (size_t i = 0; i < count; i++) {
         char *excess = disk_usage_excess(&usages[i]);
         if (excess)

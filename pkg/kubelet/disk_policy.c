@@ -1,6 +1,10 @@
 /* See disk_policy.h. */
 #include "kubelet/disk_policy.h"
 
+#include <sys/param.h>
+
+#define MEASURE_PAUSE_MAX_US (60 * INT64_C(1000000))
+
 enum { COLLECT_PERCENT = 15, RELIEF_PERCENT = 20, STARVED_PERCENT = 5 };
 
 static bool is_below(int64_t free, int64_t all, int percent)
@@ -33,4 +37,9 @@ int64_t disk_threshold(const struct disk_state *state)
 bool disk_pressure(int64_t starved_us, int64_t now_us)
 {
     return starved_us && now_us - starved_us < DISK_PRESSURE_US;
+}
+
+int64_t disk_measure_period(int64_t took_us)
+{
+    return MIN(100 * took_us, took_us + MEASURE_PAUSE_MAX_US);
 }

@@ -32,4 +32,8 @@ int64_t disk_threshold(const struct disk_state *state);
  * clock. */
 bool disk_pressure(int64_t starved_us, int64_t now_us);
 
+/* How often what pods take is measured, if that took so long: it costs a hundredth of the time, but pauses
+ * for a minute at most, since it is slow just when a pod keeps the disk busy. */
+int64_t disk_measure_period(int64_t took_us);
+
 #endif

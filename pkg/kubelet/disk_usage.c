@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* From here on a pod is part of the system (system-cluster-critical, system-node-critical). */
 /* Containers can nest directories without end; what is deeper does not count. */
 #define DEPTH_MAX 200
 

@@ -290,11 +290,19 @@ static void test_thresholds_of_memory_and_processes(void **state)
         assert_int_equal(pressure_parse(t, bad[i], NULL), ERR_INVALID);
 }
 
+static void test_a_slow_measurement_suspends_no_limit(void **state)
+{
+    (void)state;
+    assert_int_equal(disk_measure_period(200000), 20000000);
+    assert_int_equal(disk_measure_period(30000000), 90000000);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest pure[] = {
         cmocka_unit_test(test_thresholds_of_memory_and_processes), cmocka_unit_test(test_policy),
-        cmocka_unit_test(test_blocks_that_are_kept_back), cmocka_unit_test(test_limits)};
+        cmocka_unit_test(test_blocks_that_are_kept_back), cmocka_unit_test(test_limits),
+        cmocka_unit_test(test_a_slow_measurement_suspends_no_limit)};
     const struct CMUnitTest real[] = {cmocka_unit_test(test_full_volume), cmocka_unit_test(test_full_disk)};
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
