@@ -8,6 +8,7 @@
 #include "client/crew.h"
 #include "controller/watched.h"
 #include "controller/workqueue.h"
+#include "object/crd.h"
 
 #include <string.h>
 #include <time.h>
@@ -100,11 +101,16 @@ static bool is_read_whole(const struct client_resource *resource)
     return false;
 }
 
+static bool is_read_for_ties(const struct watched *w)
+{
+    return w->id == KIND_CONFIGMAP || (w->kind->custom && !is_read_whole(&w->resource));
+}
+
 /* Of most kinds the controllers look only at whose they are and whether they go. */
 static struct client_watch *watch_kind(struct manager *m, const struct watched *w, client_watch_fn fn,
                                        void *arg)
 {
-    if (w->id == KIND_CONFIGMAP || (w->kind->custom && !is_read_whole(&w->resource)))
+    if (is_read_for_ties(w))
         return client_watch_start_ties(m->options.client, &w->resource, fn, arg);
     bool metadata = (w->id == KIND_OTHER && !is_read_whole(&w->resource)) || w->id == KIND_SECRET ||
                     w->id == KIND_EVENT || w->id == KIND_LEASE;
@@ -246,14 +252,22 @@ static void again_event(void *arg, enum client_event event, const json_t *object
     pthread_mutex_unlock(&m->lock);
 }
 
+/* A search for ties is silent for as long as it finds none, and ends by itself unless a webhook converts. */
+static int64_t patience_ends(const struct telling *t)
+{
+    const struct crd_version *custom = t->kind->kind->custom;
+    bool searches = is_read_for_ties(t->kind) && !(custom && custom->crd->webhook);
+    return searches ? NEVER : t->heard_us + PATIENCE_US;
+}
+
 /* By a watch beside the one that goes on, so that no change is missed and no list is held in memory. */
 static void tell_kind(struct manager *m, const struct watched *kind)
 {
     struct telling t = {.kind = kind, .heard_us = clock_mono_us()};
     struct client_watch *watch = watch_kind(m, kind, again_event, &t);
     pthread_mutex_lock(&m->lock);
-    while (!t.told && !m->stopping && !m->other_kinds && clock_mono_us() < t.heard_us + PATIENCE_US)
-        wait_until(m, &m->idle, t.heard_us + PATIENCE_US);
+    while (!t.told && !m->stopping && !m->other_kinds && clock_mono_us() < patience_ends(&t))
+        wait_until(m, &m->idle, patience_ends(&t));
     if (!t.told)
         plan_again(m); /* the other kinds first */
     pthread_mutex_unlock(&m->lock);

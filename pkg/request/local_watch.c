@@ -35,6 +35,7 @@ struct local_watch {
     bool ties;        /* client_watch_start_ties */
     bool synced;      /* CLIENT_SYNCED was given */
     bool has_told;    /* of an object */
+    bool paused;      /* in a search: others come first */
     int64_t later_us; /* when to look at it, if it is ready; 0: at once */
     bool busy;        /* the dispatcher is at it */
     bool ready;       /* may have events; the dispatcher knows */
@@ -109,8 +110,10 @@ static void open_watch(struct local_watch *watch)
     if (response && response->watch) {
         watch->watch = response->watch;
         response->watch = NULL;
-        if (watch->ties && !watch->synced)
+        if (watch->ties && !watch->synced) {
             api_watch_only_tied(watch->watch);
+            api_watch_bound(watch->watch); /* it may pass over any number of objects */
+        }
         api_watch_on_ready(watch->watch, on_ready, watch);
     } else {
         look_again(watch, clock_mono_us() + REOPEN_US);
@@ -130,7 +133,8 @@ static void take_turn(struct local_watch *watch)
         return;
     while (watch->watch && events < EVENTS_PER_TURN && !watch->stopped && dispatch_one(watch))
         events++;
-    if (!watch->watch || events == EVENTS_PER_TURN)
+    watch->paused = watch->watch && api_watch_paused(watch->watch);
+    if (!watch->watch || events == EVENTS_PER_TURN || watch->paused)
         look_again(watch, 0);
     else if (watch->metadata && events)
         look_again(watch, clock_mono_us() + REST_US);
@@ -140,16 +144,19 @@ static void take_turn(struct local_watch *watch)
 static struct local_watch *find_ready(struct local_client *client, int64_t *later_us)
 {
     int64_t now = clock_mono_us();
+    struct local_watch *paused = NULL;
     *later_us = 0;
     for (struct local_watch *watch = client->watches; watch; watch = watch->next) {
         if (!watch->ready || watch->stopped)
             continue;
-        if (watch->later_us <= now)
+        if (watch->paused)
+            paused = watch;
+        else if (watch->later_us <= now)
             return watch;
-        if (!*later_us || watch->later_us < *later_us)
+        else if (!*later_us || watch->later_us < *later_us)
             *later_us = watch->later_us;
     }
-    return NULL;
+    return paused;
 }
 
 static void wait_for_work(struct local_client *client, int64_t later_us)

@@ -303,6 +303,50 @@ static void test_watch_of_ties(void **state)
     api_fixture_close(&f);
 }
 
+struct search {
+    struct client *client;
+    struct seen secrets, maps;
+    int secrets_at_end;
+};
+
+/* Both watches are told on this thread. */
+static void on_searched(void *arg, enum client_event event, const json_t *object)
+{
+    struct search *search = arg;
+    json_auto_t *secret = json_pack("{s{ss}}", "metadata", "name", "meanwhile");
+    if (event == CLIENT_SYNCED)
+        search->secrets_at_end = search->secrets.added;
+    else if (!search->maps.added)
+        client_create(search->client, &(struct client_resource){"", "v1", "secrets"}, "default", secret, NULL,
+                      NULL);
+    on_event(&search->maps, event, object);
+}
+
+static void test_search_for_ties_holds_up_nobody(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    struct search search = {
+        .client = api_local_client(f.server, "system:test", api_masters, 1),
+        .secrets = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER},
+        .maps = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER}};
+    json_auto_t *loose = make_object("");
+    json_set_str(json_at(loose, "metadata"), "generateName", "loose-");
+    json_object_set_new(json_at(loose, "data"), "n", json_sprintf("%200000d", 0));
+    for (int i = 0; i < 8; i++)
+        assert_int_equal(client_create(search.client, &configmaps, "default", loose, NULL, NULL), 0);
+    client_watch_start(search.client, &(struct client_resource){"", "v1", "secrets"}, "default", NULL,
+                       on_event, &search.secrets);
+    wait_for(&search.secrets, &search.secrets.synced, 1);
+    client_watch_start_ties(search.client, &configmaps, on_searched, &search);
+    wait_for(&search.maps, &search.maps.synced, 1);
+    assert_int_equal(search.maps.added, 1);
+    assert_int_equal(search.secrets_at_end, 1);
+    api_local_client_free(search.client);
+    api_fixture_close(&f);
+}
+
 static json_t *pick_other_name(void *unwanted, json_t *object)
 {
     assert_null(json_at(object, "metadata", "managedFields"));
@@ -336,10 +380,15 @@ static void test_less_than_whole_objects(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_watch_of_ties),           cmocka_unit_test(test_requests),
-    cmocka_unit_test(test_less_than_whole_objects), cmocka_unit_test(test_many_at_once),
-    cmocka_unit_test(test_races_are_retried),       cmocka_unit_test(test_watch),
-    cmocka_unit_test(test_watch_of_metadata),       cmocka_unit_test(test_clients_share_events),
+    cmocka_unit_test(test_watch_of_ties),
+    cmocka_unit_test(test_requests),
+    cmocka_unit_test(test_less_than_whole_objects),
+    cmocka_unit_test(test_many_at_once),
+    cmocka_unit_test(test_races_are_retried),
+    cmocka_unit_test(test_watch),
+    cmocka_unit_test(test_watch_of_metadata),
+    cmocka_unit_test(test_clients_share_events),
+    cmocka_unit_test(test_search_for_ties_holds_up_nobody),
 };
 
 UNIT_MAIN(tests)
