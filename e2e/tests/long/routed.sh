@@ -1,10 +1,10 @@
 # Both address families, IPv6 first. Two neighbours move at once; then one moves on behind a router, where their pods
 # meet through the tunnel, also after a restart and under a policy; then it comes back. Wherever it is, its pod sees
-# the address of a client that asks the other node; beside the newest release it may see that node's, but it answers.
+# the address of a client that asks the other node; beside an older release it may see that node's, but it answers.
 # Between neighbours a pod in the host's network sees it, too, if its Service asks for that.
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/hack/lib/release.sh"
-newest=$(release_build "$RELEASE_NEWEST")
+older=$(release_build "$RELEASE_MASQUERADING")
 NET_OPTIONS=(--bind-address ::)
 net_begin 2
 forwarding=/proc/sys/net/ipv6/conf/all/forwarding
@@ -69,7 +69,7 @@ net_node_start 2
 pods_meet
 wait_equal 60 "$client" seen_by
 for i in 1 2; do
-    runs "$i" "$newest"
+    runs "$i" "$older"
     wait_for 60 answered
     runs "$i" "$KATENA"
     wait_equal 60 "$client" seen_by
@@ -93,6 +93,6 @@ host_sees() { wait_equal 60 "$1" seen_at '[fd00:98::1]:30081' 10.99.0.1:30081; }
 host_sees 'fd00:98::1 10.99.0.1'
 nk_inside 1 annotate service host katena.io/masquerade=false
 host_sees 'fd00:98::fe 10.99.0.254'
-runs 2 "$newest"
+runs 2 "$older"
 host_sees 'fd00:98::1 10.99.0.1'
 wait_equal 60 "$client" seen_by
