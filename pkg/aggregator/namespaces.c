@@ -2,6 +2,8 @@
 #include "aggregator/aggregator_internal.h"
 
 #include "base/mem.h"
+#include "base/url.h"
+#include "codec/json_texts.h"
 
 #define PAGE "?limit=500" /* who has more is asked again */
 #define BACKGROUND "?propagationPolicy=Background"
@@ -15,11 +17,7 @@ struct collection {
 
 static bool has_verb(const json_t *resource, const char *verb)
 {
-    const json_t *verbs = json_at(resource, "verbs");
-    for (size_t i = 0; i < json_array_size(verbs); i++)
-        if (!strcmp(json_or_empty_(json_array_get(verbs, i)), verb))
-            return true;
-    return false;
+    return json_has_text(json_at(resource, "verbs"), verb);
 }
 
 static bool is_deletable(const json_t *resource)
@@ -52,7 +50,7 @@ static int delete_all(const struct collection *c, const json_t *items, struct er
         const json_t *item = json_array_get(items, i);
         buf_auto struct buf rest = BUF_INIT;
         buf_putc(&rest, '/');
-        https_url_escape(&rest, kube_name(item));
+        url_put_encoded(&rest, kube_name(item));
         buf_puts(&rest, BACKGROUND);
         if (*kube_name(item) && !kube_deleting(item))
             rc = ask(c, "DELETE", buf_str(&rest), NULL, err);

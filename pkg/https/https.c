@@ -49,17 +49,11 @@ static char *url_address(const char *url)
     return mem_printf("%s:%s", host ? host : "", port ? port : "");
 }
 
-void https_url_escape(struct buf *url, const char *text)
-{
-    char *escaped = curl_easy_escape(NULL, text, 0);
-    buf_puts(url, escaped ? escaped : "");
-    curl_free(escaped);
-}
-
 void https_url_add(struct buf *url, const char *name, const char *value)
 {
-    buf_printf(url, "%c%s=", strchr(buf_str(url), '?') ? '&' : '?', name);
-    https_url_escape(url, value);
+    char *escaped = curl_easy_escape(NULL, value, 0);
+    buf_printf(url, "%c%s=%s", strchr(buf_str(url), '?') ? '&' : '?', name, escaped ? escaped : "");
+    curl_free(escaped);
 }
 
 /* ---- a client ---- */

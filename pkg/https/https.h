@@ -86,8 +86,6 @@ int https_do(struct https_client *client, const struct https_request *request, s
 
 /* The host of a URL, the caller's; NULL: it is none. */
 char *https_url_host(const char *url);
-/* Appends a text as one part of a path. */
-void https_url_escape(struct buf *url, const char *text);
 /* Appends ?name=value or &name=value, with the value escaped. */
 void https_url_add(struct buf *url, const char *name, const char *value);
 
