@@ -4,7 +4,7 @@ Usage: extension.py ADDRESS DIR
 
 DIR has tls.crt and tls.key, and clients.crt if clients need a certificate of that CA.
 The port is written to DIR/port once it listens. The objects of boats.example.com are the files
-DIR/NAMESPACE/RESOURCE/NAME, each with the names of its finalizers in it.
+DIR/NAMESPACE/RESOURCE/NAME, each with the names of its finalizers in it. Two sails are too large for one answer.
 """
 
 import base64
@@ -74,7 +74,9 @@ class Handler(BaseHTTPRequestHandler):
             self.reply(200, {"kind": "APIResourceList", "groupVersion": self.path[6:], "resources": resources})
         elif self.path.startswith(BOATS):
             items = [{"metadata": {"name": f.name, "finalizers": f.read_text().split()}} for f in self.boat_files()]
-            self.reply(200, {"items": items})
+            large = [{**item, "cloth": "x" * 2_000_000} for item in items]
+            limit = int(self.path.partition("limit=")[2])
+            self.reply(200, {"items": (large if "/sails" in self.path else items)[:limit]})
         elif self.path.count("/") == 3:
             kites = {"name": "kites", "kind": "Kite", "namespaced": True, "verbs": ["create", "list", "watch"]}
             self.reply(200, {"kind": "APIResourceList", "groupVersion": self.path[6:], "resources": [kites]})

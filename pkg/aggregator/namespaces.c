@@ -5,7 +5,6 @@
 #include "base/url.h"
 #include "codec/json_texts.h"
 
-#define PAGE "?limit=500" /* who has more is asked again */
 #define BACKGROUND "?propagationPolicy=Background"
 
 /* One resource of a server, in the namespace. */
@@ -33,12 +32,21 @@ static int ask(const struct collection *c, const char *method, const char *rest,
     mem_auto char *path = mem_printf("%s%s", c->path, rest);
     https_answer_auto struct https_answer answer = {0};
     int rc = aggregator__ask(c->server, c->spec, method, path, &answer, err);
+    if (rc == ERR_TOO_LARGE && !out) /* a deletion may be answered with all that it has deleted */
+        rc = 0;
     if (rc || answer.status == 404 || (answer.status / 100 == 2 && !out))
         return rc;
     json_auto_t *value = aggregator__read(&answer, err);
     if (out)
         *out = json_incref(value);
     return value ? 0 : err->code;
+}
+
+/* As many as an answer has room for: who has more is asked again. */
+static int list_some(const struct collection *c, json_t **out, struct err *err)
+{
+    int rc = ask(c, "GET", "?limit=500", out, err);
+    return rc == ERR_TOO_LARGE ? ask(c, "GET", "?limit=1", out, err) : rc;
 }
 
 static int delete_all(const struct collection *c, const json_t *items, struct err *err)
@@ -62,10 +70,10 @@ static int delete_all(const struct collection *c, const json_t *items, struct er
 static int empty(const struct collection *c, json_t **left, struct err *err)
 {
     json_auto_t *list = NULL;
-    int rc = ask(c, "GET", PAGE, &list, err);
+    int rc = list_some(c, &list, err);
     if (rc || !json_array_size(json_at(list, "items")))
         return rc;
-    return delete_all(c, json_at(list, "items"), err) ?: ask(c, "GET", PAGE, left, err);
+    return delete_all(c, json_at(list, "items"), err) ?: list_some(c, left, err);
 }
 
 /* known: as aggregator__known has it. A server that fails is not asked further. */
