@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 void load_fail(const char *format, ...)
 {
@@ -80,7 +81,8 @@ static ssize_t join_chunks(char *text, size_t len, size_t *whole)
     }
 }
 
-static int read_answer(struct http_connection *c, size_t *answer, size_t *answer_len)
+/* Returns the status. *body: where that begins in the buffer. *len: its length; SIZE_MAX for chunks. */
+static int read_head(struct http_connection *c, size_t *body, size_t *len)
 {
     char *end = NULL;
     c->length = 0;
@@ -89,11 +91,17 @@ static int read_answer(struct http_connection *c, size_t *answer, size_t *answer
             load_fail("the server closed the connection");
         end = memmem(c->buffer, c->length, "\r\n\r\n", 4);
     }
-    int status = atoi(c->buffer + 9);
-    *answer = (size_t)(end - c->buffer) + 4;
+    *body = (size_t)(end - c->buffer) + 4;
+    *end = '\0';
     char *length = strcasestr(c->buffer, "\r\ncontent-length:");
-    if (length && length < end) {
-        *answer_len = strtoul(length + 17, NULL, 10);
+    *len = length ? strtoul(length + 17, NULL, 10) : SIZE_MAX;
+    return atoi(c->buffer + 9);
+}
+
+static int read_answer(struct http_connection *c, size_t *answer, size_t *answer_len)
+{
+    int status = read_head(c, answer, answer_len);
+    if (*answer_len != SIZE_MAX) {
         while (c->length < *answer + *answer_len)
             if (!http_read_more(c))
                 load_fail("the answer is cut");
@@ -108,8 +116,8 @@ static int read_answer(struct http_connection *c, size_t *answer, size_t *answer
     return status;
 }
 
-int http_call(struct http_connection *c, const char *method, const char *path, const char *content_type,
-              const void *body, size_t body_len, size_t *answer, size_t *answer_len)
+static void send_request(struct http_connection *c, const char *method, const char *path,
+                         const char *content_type, const void *body, size_t body_len)
 {
     char request[8192];
     int n = snprintf(request, sizeof(request),
@@ -121,7 +129,68 @@ int http_call(struct http_connection *c, const char *method, const char *path, c
     if (body_len)
         memcpy(request + n, body, body_len);
     transport_send(&c->transport, request, (size_t)n + body_len);
+}
+
+int http_call(struct http_connection *c, const char *method, const char *path, const char *content_type,
+              const void *body, size_t body_len, size_t *answer, size_t *answer_len)
+{
+    send_request(c, method, path, content_type, body, body_len);
     return read_answer(c, answer, answer_len);
+}
+
+/* In the place of what was read up to *at. */
+static void read_on(struct http_connection *c, size_t *at)
+{
+    memmove(c->buffer, c->buffer + *at, c->length - *at);
+    c->length -= *at;
+    *at = 0;
+    if (!http_read_more(c))
+        load_fail("the answer is cut");
+}
+
+/* The number that the next line begins with. */
+static size_t skim_line(struct http_connection *c, size_t *at)
+{
+    const char *end;
+    while (!(end = memchr(c->buffer + *at, '\n', c->length - *at)))
+        read_on(c, at);
+    size_t number = c->buffer[*at] == '\r' ? 0 : strtoul(c->buffer + *at, NULL, 16);
+    *at = (size_t)(end - c->buffer) + 1;
+    return number;
+}
+
+static void skim_bytes(struct http_connection *c, size_t *at, size_t count, struct http_ends *ends)
+{
+    while (count) {
+        if (*at == c->length)
+            read_on(c, at);
+        size_t n = MIN(count, c->length - *at), last = MIN(n, HTTP_END_SIZE);
+        if (ends->len < HTTP_END_SIZE)
+            memcpy(ends->first + ends->len, c->buffer + *at, MIN(n, HTTP_END_SIZE - ends->len));
+        memmove(ends->last, ends->last + last, HTTP_END_SIZE - last);
+        memcpy(ends->last + HTTP_END_SIZE - last, c->buffer + *at + n - last, last);
+        ends->len += n;
+        *at += n;
+        count -= n;
+    }
+}
+
+int http_skim(struct http_connection *c, const char *path, struct http_ends *ends)
+{
+    size_t at, len;
+    *ends = (struct http_ends){0};
+    send_request(c, "GET", path, "application/json", NULL, 0);
+    int status = read_head(c, &at, &len);
+    if (len != SIZE_MAX) {
+        skim_bytes(c, &at, len, ends);
+        return status;
+    }
+    do {
+        len = skim_line(c, &at);
+        skim_bytes(c, &at, len, ends);
+        skim_line(c, &at);
+    } while (len);
+    return status;
 }
 
 void http_write(struct http_connection *c, const char *method, const char *path, const char *content_type,

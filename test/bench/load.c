@@ -315,24 +315,36 @@ static size_t etcd_list(struct client *client, const char *prefix)
     return grpc_call(&client->grpc, "/etcdserverpb.KV/Range", message, n);
 }
 
+/* Kubernetes has it before the items, katena behind them. NULL: there is none. */
+static char *continue_token(const struct http_ends *ends)
+{
+    static const char mark[] = "\"continue\":\"";
+    const char *both[] = {ends->first, ends->last};
+    for (size_t i = 0; i < 2; i++) {
+        const char *found = memmem(both[i], HTTP_END_SIZE, mark, strlen(mark));
+        const char *token = found ? found + strlen(mark) : NULL;
+        const char *quote = token ? memchr(token, '"', (size_t)(both[i] + HTTP_END_SIZE - token)) : NULL;
+        if (quote)
+            return mem_strndup(token, (size_t)(quote - token));
+    }
+    return NULL;
+}
+
 /* With all its pages, where the path has a limit and the answer is JSON. */
 static size_t katena_list(struct client *client, const char *path)
 {
-    static const char mark[] = "\"continue\":\"";
     char next[2048];
     snprintf(next, sizeof(next), "%s", path);
     for (size_t bytes = 0;;) {
-        size_t answer, len;
-        int status = http_call(&client->http, "GET", next, "application/json", NULL, 0, &answer, &len);
+        struct http_ends ends;
+        int status = http_skim(&client->http, next, &ends);
         if (status != 200)
             load_fail("GET %s: HTTP %d", next, status);
-        bytes += len;
-        const char *token =
-            strstr(path, "limit=") ? memmem(client->http.buffer + answer, len, mark, strlen(mark)) : NULL;
+        bytes += ends.len;
+        mem_auto char *token = continue_token(&ends);
         if (!token)
             return bytes;
-        token += strlen(mark);
-        snprintf(next, sizeof(next), "%s&continue=%.*s", path, (int)strcspn(token, "\""), token);
+        snprintf(next, sizeof(next), "%s&continue=%s", path, token);
     }
 }
 

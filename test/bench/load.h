@@ -52,6 +52,18 @@ int http_call(struct http_connection *c, const char *method, const char *path, c
 /* The same for a request that has to succeed. */
 void http_write(struct http_connection *c, const char *method, const char *path, const char *content_type,
                 const void *body, size_t body_len);
+
+#define HTTP_END_SIZE 1024
+
+/* Of a body; filled up with zeros where it is shorter. */
+struct http_ends {
+    size_t len;
+    char first[HTTP_END_SIZE], last[HTTP_END_SIZE];
+};
+
+/* A GET whose answer is read to its end, and not kept: what a client does with a list is not the server's
+ * time. */
+int http_skim(struct http_connection *c, const char *path, struct http_ends *ends);
 /* Sends a GET whose answer is a chunked stream. */
 void http_send_get(struct http_connection *c, const char *path);
 /* Appends what arrives to the buffer; false at the end. */
