@@ -57,6 +57,15 @@ struct json_text json_cursor_pass(struct json_cursor *c);
 int64_t json_cursor_integer(struct json_cursor *c);
 double json_cursor_number(struct json_cursor *c);
 
+/* Passes an object or array only if it is written just so. */
+static inline bool json_cursor_pass_same(struct json_cursor *c, struct json_text text)
+{
+    bool same = (size_t)(c->end - c->at) >= text.len && !memcmp(c->at, text.bytes, text.len);
+    if (same)
+        json_cursor__move(c, c->at + text.len);
+    return same;
+}
+
 /* A name or a string. Where it has escapes, its bytes are in scratch, in place of what was there. */
 static inline struct json_text json_cursor_string(struct json_cursor *c, struct buf *scratch)
 {

@@ -163,7 +163,7 @@ static bool put_protobuf(struct buf *out, const struct represent *represent, con
         return false;
     buf_auto struct buf raw = BUF_INIT;
     buf_reserve(&raw, len);
-    protobuf_encode_text(&raw, message, json, len);
+    protobuf_encode_text(&raw, message, json, len, NULL);
     protobuf_seal(out, api_version, kind, raw.data, raw.len);
     return true;
 }
@@ -270,8 +270,9 @@ static json_t *item_of(const struct represent *represent, json_t *object)
 }
 
 /* Of an object's text the message of metadata alone takes just that. */
-static void item_protobuf(struct buf *out, const struct represent *represent, const char *json, size_t len)
+static void item_protobuf(struct buf *out, const struct represent_list *list, const char *json, size_t len)
 {
+    const struct represent *represent = list->represent;
     bool whole = represent->form.as == NEGOTIATE_OBJECT;
     const struct schema_message *message =
         whole ? represent->kind->message : message_of(represent, "meta.k8s.io/v1", "PartialObjectMetadata");
@@ -280,7 +281,7 @@ static void item_protobuf(struct buf *out, const struct represent *represent, co
         json_auto_t *item = form_of_text(represent, json, len, false);
         protobuf_encode(out, message, item);
     } else {
-        protobuf_encode_text(out, message, json, len);
+        protobuf_encode_text(out, message, json, len, list->memo);
     }
     protobuf_wire_close(out, mark);
 }
@@ -307,7 +308,7 @@ void represent_list_item(struct buf *out, struct represent_list *list, const cha
         return;
     }
     if (represent->form.media == NEGOTIATE_PROTOBUF) {
-        item_protobuf(out, represent, json, len);
+        item_protobuf(out, list, json, len);
         return;
     }
     json_auto_t *object = json_parse_stored(json, len, NULL);

@@ -37,6 +37,7 @@ void represent_object(struct buf *out, const struct represent *represent, const 
 struct represent_list {
     const struct represent *represent;
     bool any;
+    struct protobuf_memo *memo; /* the caller's, for a long list; NULL: none */
 };
 struct represent_list_end {
     uint64_t rv;

@@ -45,9 +45,10 @@ int protobuf_decode(const struct schema_message *message, const uint8_t *raw, si
 
 /* The internal form to a bare message. */
 void protobuf_encode(struct buf *out, const struct schema_message *message, const json_t *value);
-/* The same of its text, which json_is_stored accepts. */
-void protobuf_encode_text(struct buf *out, const struct schema_message *message, const char *json,
-                          size_t len);
+/* The same of its text, which json_is_stored accepts. memo: of the objects before it in a list, or NULL. */
+struct protobuf_memo;
+void protobuf_encode_text(struct buf *out, const struct schema_message *message, const char *json, size_t len,
+                          struct protobuf_memo *memo);
 
 /* Wraps a bare message in the envelope. */
 void protobuf_seal(struct buf *out, const char *api_version, const char *kind, const void *raw, size_t len);

@@ -11,6 +11,7 @@
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "codec/json_cursor.h"
+#include "object/protobuf_memo.h"
 #include "object/protobuf_wire.h"
 
 #include <assert.h>
@@ -23,6 +24,8 @@
 struct encoder {
     struct buf *out;
     struct buf scratch;
+    struct protobuf_memo *memo; /* NULL: none */
+    uint32_t path;              /* of what is being written, for the memo */
 };
 
 /* All of these read one value, and take a cursor without a text for the zero value. */
@@ -274,8 +277,24 @@ static void put_field(struct encoder *e, const struct schema_field *field, struc
     else if (field->shape == SCHEMA_MAP)
         put_map(e, field, in);
     else
-        for (bool list = json_cursor_enter(in, '['); list && json_cursor_more(in);)
+        for (bool list = json_cursor_enter(in, '['); list && json_cursor_more(in); e->path++)
             put_single(e, field, in);
+}
+
+/* An object or array, which may be the same as in the object before. */
+static void put_remembered(struct encoder *e, const struct schema_field *field, struct json_cursor *in)
+{
+    uint32_t outer = e->path, mixed = (outer * 64 + field->number) * 0x9e3779b1;
+    struct protobuf_place place = {field, mixed ^ mixed >> 16};
+    if (protobuf_memo_repeat(e->memo, place, in, e->out))
+        return;
+    const char *text = in->at;
+    size_t first = e->out->len;
+    e->path = place.path;
+    put_field(e, field, in);
+    e->path = outer;
+    protobuf_memo_note(e->memo, place, (struct json_text){text, (size_t)(in->at - text)},
+                       buf_str(e->out) + first, e->out->len - first);
 }
 
 static inline bool same_ends(const char *a, const char *b, size_t len, size_t end)
@@ -376,7 +395,9 @@ static void put_fields(struct encoder *e, const struct schema_message *message, 
         if (passed)
             put_unnamed(e, &w, passed);
         size_t from = e->out->len;
-        if (member->field->shape == SCHEMA_SINGLE)
+        if (e->memo && (json_cursor_is(in, '{') || json_cursor_is(in, '[')))
+            put_remembered(e, member->field, in);
+        else if (member->field->shape == SCHEMA_SINGLE)
             put_single(e, member->field, in);
         else
             put_field(e, member->field, in);
@@ -388,9 +409,10 @@ static void put_fields(struct encoder *e, const struct schema_message *message, 
         order_fields(e, &w);
 }
 
-void protobuf_encode_text(struct buf *out, const struct schema_message *message, const char *json, size_t len)
+void protobuf_encode_text(struct buf *out, const struct schema_message *message, const char *json, size_t len,
+                          struct protobuf_memo *memo)
 {
-    struct encoder e = {out, BUF_INIT};
+    struct encoder e = {.out = out, .memo = memo};
     struct json_cursor in = json_cursor_of(json, len);
     put_fields(&e, message, &in);
     buf_free(&e.scratch);
@@ -400,5 +422,5 @@ void protobuf_encode(struct buf *out, const struct schema_message *message, cons
 {
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, value);
-    protobuf_encode_text(out, message, text.data, text.len);
+    protobuf_encode_text(out, message, text.data, text.len, NULL);
 }

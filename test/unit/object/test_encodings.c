@@ -10,6 +10,7 @@
 #include "codec/json_clone.h"
 #include "codec/yaml.h"
 #include "object/decode.h"
+#include "object/protobuf_memo.h"
 #include "object/registry.h"
 
 #include <stdlib.h>
@@ -272,15 +273,26 @@ static void test_every_encoding_gives_back_the_others(void **state)
             check_object(registry_at(i)->message, seed);
 }
 
-static void check_bytes(const struct schema_message *message, const char *text, const json_t *value)
+static void check_bytes_with(struct protobuf_memo *memo, const struct schema_message *message,
+                             const char *text, const json_t *value)
 {
     buf_auto struct buf got = BUF_INIT, wanted = BUF_INIT;
     buf_puts(&got, "before");
     buf_puts(&wanted, "before");
-    protobuf_encode_text(&got, message, text, strlen(text));
+    protobuf_encode_text(&got, message, text, strlen(text), memo);
     reference_message(&wanted, message, value);
     if (got.len != wanted.len || memcmp(got.data, wanted.data, got.len + 1) != 0)
         fail_msg("protobuf of %s: %s", message->name, text);
+}
+
+/* Also as the first of a list, and behind one like itself. */
+static void check_bytes(const struct schema_message *message, const char *text, const json_t *value)
+{
+    struct protobuf_memo memo = {0};
+    check_bytes_with(NULL, message, text, value);
+    check_bytes_with(&memo, message, text, value);
+    check_bytes_with(&memo, message, text, value);
+    protobuf_memo_free(&memo);
 }
 
 /* With its members in another order, some that no schema has, and some values of other types. */
@@ -320,6 +332,63 @@ static void test_protobuf_is_the_same_bytes_in_whatever_order_the_text_is(void *
     }
 }
 
+/* Some member or item, somewhere within it, goes or gets another value. */
+static void vary(unsigned *seed, json_t *value)
+{
+    size_t count = json_array_size(value);
+    mem_auto const char **names = count ? NULL : json_sorted_keys(value, &count);
+    if (!count)
+        return;
+    size_t i = pick(seed, (unsigned)count);
+    json_t *part = names ? json_object_get(value, names[i]) : json_array_get(value, i);
+    if (json_is_string(part))
+        json_string_set(part, pick(seed, 2) ? "one" : "two");
+    else if (pick(seed, 4))
+        vary(seed, part);
+    else if (names)
+        json_object_del(value, names[i]);
+    else
+        json_array_remove(value, i);
+}
+
+static void test_neighbours_in_a_list_change_no_byte_of_protobuf(void **state)
+{
+    (void)state;
+    struct protobuf_memo memo = {0}; /* one for all, so that places of different kinds meet */
+    for (unsigned i = 0, seed = 0; i < registry_count(); i++) {
+        const struct schema_message *message = registry_at(i)->message;
+        json_auto_t *object = random_message(&seed, message, DEPTH_MAX);
+        for (unsigned round = 0; round < OBJECTS_OF_A_KIND; round++, vary(&seed, object)) {
+            buf_auto struct buf text = BUF_INIT;
+            json_dump_buf(&text, object);
+            check_bytes_with(&memo, message, text.data, object);
+        }
+    }
+    assert_true(memo.size > 0);
+    protobuf_memo_free(&memo);
+}
+
+static void test_a_memo_has_a_bound_and_tells_fields_apart(void **state)
+{
+    (void)state;
+    static const struct schema_field fields[2];
+    static const char bytes[4096];
+    const struct json_text text = {"{}", 2};
+    struct protobuf_memo memo = {0};
+    buf_auto struct buf out = BUF_INIT;
+    for (uint32_t path = 0; path < 1000; path++)
+        protobuf_memo_note(&memo, (struct protobuf_place){fields, path}, text, bytes, sizeof(bytes));
+    assert_in_range(memo.size, 128 * 1024, 256 * 1024);
+    struct json_cursor in = json_cursor_of("{} ,1", 5), cut = json_cursor_of("{}", 1);
+    assert_false(protobuf_memo_repeat(&memo, (struct protobuf_place){fields, 999}, &in, &out));
+    assert_false(protobuf_memo_repeat(&memo, (struct protobuf_place){fields + 1, 0}, &in, &out));
+    assert_false(protobuf_memo_repeat(&memo, (struct protobuf_place){fields, 0}, &cut, &out));
+    assert_true(protobuf_memo_repeat(&memo, (struct protobuf_place){fields, 0}, &in, &out));
+    assert_int_equal(out.len, sizeof(bytes));
+    assert_int_equal(json_cursor_integer(&in), 1);
+    protobuf_memo_free(&memo);
+}
+
 static void test_in_protobuf_the_last_of_a_name_counts(void **state)
 {
     (void)state;
@@ -355,6 +424,8 @@ static void test_a_clone_is_the_same_and_its_own(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_protobuf_is_the_same_bytes_in_whatever_order_the_text_is),
+    cmocka_unit_test(test_neighbours_in_a_list_change_no_byte_of_protobuf),
+    cmocka_unit_test(test_a_memo_has_a_bound_and_tells_fields_apart),
     cmocka_unit_test(test_in_protobuf_the_last_of_a_name_counts),
     cmocka_unit_test(test_a_clone_is_the_same_and_its_own),
     cmocka_unit_test(test_every_encoding_gives_back_the_others),
