@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #define THREAD_CACHED_MAX 1024
 
@@ -53,6 +54,12 @@ void *mem_reallocarray(void *p, size_t n, size_t size)
     if (size && n > SIZE_MAX / size)
         mem_check(NULL, SIZE_MAX);
     return mem_realloc(p, n * size);
+}
+
+void *mem_map(size_t size)
+{
+    void *p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return mem_check(p == MAP_FAILED ? NULL : p, size);
 }
 
 void *mem_dup(const void *p, size_t size)
