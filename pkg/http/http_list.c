@@ -13,6 +13,7 @@
 #include "codec/json_indent.h"
 #include "http/http_gzip.h"
 #include "http/http_measure.h"
+#include "object/protobuf_memo.h"
 
 #include <string.h>
 
@@ -37,6 +38,7 @@ struct http_list {
 
     bool measured, again;      /* again: the items behind the kept ones are read twice */
     struct http_measure *kept; /* NULL: nothing is, or no more */
+    struct protobuf_memo memo; /* of those that are read again */
     size_t owed;               /* bytes of items that the head has told of, and that are not written yet */
 };
 
@@ -112,8 +114,10 @@ static bool measure_rest(struct http_list *list)
     if (api_list_paused(list->list))
         return false;
     put_measured_head(list, len);
-    if (list->again)
+    if (list->again) {
         api_list_return(list->list);
+        list->writer.memo = &list->memo;
+    }
     return true;
 }
 
@@ -208,6 +212,7 @@ static void list_free(void *cls)
     struct http_list *list = cls;
     http_measure_free(list->kept);
     api_list_free(list->list);
+    protobuf_memo_free(&list->memo);
     buf_free(&list->item);
     buf_free(&list->text);
     buf_free(&list->pending);

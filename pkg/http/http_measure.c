@@ -1,16 +1,15 @@
 /*
  * See http_measure.h. The threads take turns at the list, for a batch of items each, which they write without
- * the lock into bytes of their own. The pieces say in which order these are read.
+ * the lock into a queue of their own. The pieces say in which order these are read.
  */
 #include "http/http_measure.h"
 
+#include "base/byte_queue.h"
 #include "base/mem.h"
+#include "object/protobuf_memo.h"
 
 #include <pthread.h>
-#include <string.h>
-#include <sys/mman.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 #define BATCH_ITEMS 128
 #define BATCH_BYTES ((size_t)192 * 1024)
@@ -19,13 +18,8 @@
 #define HELP_FROM ((size_t)256 * 1024)  /* a shorter list is over before another thread is there */
 #define KEPT_STEP ((size_t)1024 * 1024) /* each list may keep so much, and takes more in such steps */
 
-struct writer {
-    struct buf bytes;
-    size_t provided, read; /* of them */
-};
-
 struct piece {
-    struct writer *writer;
+    struct byte_queue *queue;
     size_t len; /* that is not read yet */
 };
 
@@ -34,19 +28,23 @@ struct batch {
     size_t count;
     bool kept;
     size_t piece;
+    struct buf bytes; /* of the items */
+    struct protobuf_memo memo;
 };
 
 struct http_measure {
     struct task help;
     atomic_uint holders; /* the help may get its turn when the list is long gone */
     struct http_measure_source source;
-    struct writer own, helper;
+    struct byte_queue own, helper;
 
     pthread_mutex_t lock; /* for what follows, and the source */
     pthread_cond_t helped;
     unsigned helping; /* a turn may begin before the last is quite over */
     bool ended, marked;
-    size_t len, taken; /* taken: of http->kept */
+    size_t len;
+    size_t size;  /* of the queues */
+    size_t taken; /* of http->kept */
     struct piece *pieces;
     size_t count, cap, next;
 };
@@ -62,7 +60,7 @@ static void release(struct http_measure *m)
 
 static bool may_keep(struct http_measure *m)
 {
-    for (; m->len > KEPT_STEP + m->taken; m->taken += KEPT_STEP) {
+    for (; m->size > KEPT_STEP + m->taken; m->taken += KEPT_STEP) {
         if (atomic_fetch_add(&m->source.http->kept, KEPT_STEP) >= HTTP_KEPT_MAX) {
             atomic_fetch_sub(&m->source.http->kept, KEPT_STEP);
             return false;
@@ -71,7 +69,7 @@ static bool may_keep(struct http_measure *m)
     return true;
 }
 
-static void take_batch(struct http_measure *m, struct writer *writer, struct batch *batch)
+static void take_batch(struct http_measure *m, struct byte_queue *queue, struct batch *batch)
 {
     if (!m->marked && !may_keep(m))
         m->marked = api_list_mark(m->source.list);
@@ -90,55 +88,42 @@ static void take_batch(struct http_measure *m, struct writer *writer, struct bat
         m->pieces = mem_reallocarray(m->pieces, m->cap, sizeof(*m->pieces));
     }
     batch->piece = m->count;
-    m->pieces[m->count++] = (struct piece){writer, 0};
+    m->pieces[m->count++] = (struct piece){queue, 0};
 }
 
-/* Pages that are asked for together cost half of those that are touched one by one. Where the kernel does not
- * know that way, they come by the other. */
-static void provide(struct writer *writer)
+static void write_batch(const struct represent *represent, struct batch *batch)
 {
-    size_t step = MIN(writer->bytes.len, KEPT_STEP / 2);
-    if (step < BATCH_BYTES || writer->bytes.len + BATCH_BYTES < writer->provided)
-        return;
-    buf_reserve(&writer->bytes, step);
-    char *next = writer->bytes.data + writer->bytes.len;
-    madvise(next - (uintptr_t)next % (uintptr_t)getpagesize(), step, MADV_POPULATE_WRITE);
-    writer->provided = writer->bytes.len + step;
-}
-
-/* Returns its length. */
-static size_t write_batch(const struct represent *represent, struct writer *writer, struct batch *batch)
-{
-    struct represent_list list = {.represent = represent};
-    provide(writer);
-    size_t before = writer->bytes.len;
+    struct represent_list list = {.represent = represent, .memo = &batch->memo};
+    buf_clear(&batch->bytes);
     for (struct buf *item = batch->items; item < batch->items + batch->count; item++) {
-        represent_list_item(&writer->bytes, &list, item->data, item->len);
+        represent_list_item(&batch->bytes, &list, item->data, item->len);
         if (item->cap > ITEM_KEPT_MAX) /* or each place of the batch would come to hold the largest */
             buf_free(item);
     }
-    size_t len = writer->bytes.len - before;
-    if (!batch->kept)
-        writer->bytes.len = before;
-    return len;
 }
 
 /* The lock is held, and released meanwhile. */
-static void do_batch(struct http_measure *m, struct writer *writer, struct batch *batch)
+static void do_batch(struct http_measure *m, struct byte_queue *queue, struct batch *batch)
 {
-    take_batch(m, writer, batch);
+    size_t size = queue->size;
+    take_batch(m, queue, batch);
     pthread_mutex_unlock(&m->lock);
-    size_t len = write_batch(m->source.represent, writer, batch);
-    pthread_mutex_lock(&m->lock);
-    m->len += len;
+    write_batch(m->source.represent, batch);
     if (batch->kept)
-        m->pieces[batch->piece].len = len;
+        byte_queue_put(queue, batch->bytes.data, batch->bytes.len);
+    pthread_mutex_lock(&m->lock);
+    m->len += batch->bytes.len;
+    m->size += queue->size - size;
+    if (batch->kept)
+        m->pieces[batch->piece].len = batch->bytes.len;
 }
 
 static void batch_free(struct batch *batch)
 {
     for (size_t i = 0; i < BATCH_ITEMS; i++)
         buf_free(&batch->items[i]);
+    buf_free(&batch->bytes);
+    protobuf_memo_free(&batch->memo);
 }
 
 /* The same holds for the lock: a pool that can have no thread does a task at once. */
@@ -207,8 +192,7 @@ size_t http_measure_read(struct http_measure *m, char *out, size_t max)
         return 0;
     struct piece *piece = &m->pieces[m->next];
     size_t n = MIN(piece->len, max);
-    memcpy(out, piece->writer->bytes.data + piece->writer->read, n);
-    piece->writer->read += n;
+    byte_queue_take(piece->queue, out, n);
     piece->len -= n;
     return n;
 }
@@ -218,8 +202,8 @@ void http_measure_free(struct http_measure *m)
     if (!m)
         return;
     atomic_fetch_sub(&m->source.http->kept, m->taken);
-    buf_free(&m->own.bytes);
-    buf_free(&m->helper.bytes);
+    byte_queue_free(&m->own);
+    byte_queue_free(&m->helper);
     free(m->pieces);
     release(m);
 }
