@@ -384,11 +384,11 @@ void http_watch_socket_free(struct http_watch_socket *watch); /* NULL is fine */
 /* Whether the source has bytes that it only has to copy. */
 typedef bool (*http_pump_ready_fn)(void *cls);
 /* Answers with the bytes of a source, compressed where the client reads that, which is read and freed on
- * other threads, but for what is ready. *left becomes true when the client has left; it lives as long as the
- * source. */
+ * other threads, but for the first `made` bytes and what is ready. *left becomes true when the client has
+ * left; it lives as long as the source. */
 struct http_gzip_source;
 enum MHD_Result http_pump_reply(struct http_request *request, int status, const char *content_type,
-                                const struct http_gzip_source *source, http_pump_ready_fn ready,
+                                const struct http_gzip_source *source, size_t made, http_pump_ready_fn ready,
                                 const atomic_bool **left);
 
 /* ---- http_stream.c ---- */

@@ -16,6 +16,7 @@
 #include "object/protobuf_memo.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define FIRST_LOOK (64 * 1024)       /* at so many bytes of objects, on the connection's thread */
 #define LATER_LOOK (4 * 1024 * 1024) /* and then it is asked whether the client is there */
@@ -191,7 +192,7 @@ static ssize_t read_block(void *cls, uint64_t position, char *out, size_t max)
         buf_consume(&list->pending, list->sent);
         list->sent = 0;
     }
-    if (!advance(list, max))
+    if (!advance(list, MIN(max, HTTP_BLOCK_SIZE))) /* so `pending` stays small, and in the cache */
         return MHD_CONTENT_READER_END_WITH_ERROR;
     if (list->measured && list->finished && list->owed) {
         log_warn("http", "a list changed while it was sent"); /* its length has gone out already */
@@ -249,5 +250,6 @@ enum MHD_Result http_list_reply(struct http_request *request, struct api_respons
     }
     list->user = mem_strdup(request->who->name);
     const struct http_gzip_source source = {read_block, list_free, list};
-    return http_pump_reply(request, status, type, &source, has_kept, &list->left);
+    size_t made = represent_list_measured(&list->represent) ? 0 : list->pending.len;
+    return http_pump_reply(request, status, type, &source, made, has_kept, &list->left);
 }

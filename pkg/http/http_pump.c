@@ -14,8 +14,10 @@
 
 #include <assert.h>
 #include <string.h>
+#include <sys/param.h>
 
-#define BLOCK (128 * 1024)
+#define CHUNK (16 * 1024 - 8) /* with its frame a whole record of TLS: each is sent by itself */
+#define BLOCK (8 * CHUNK)
 
 struct block {
     char *bytes;
@@ -97,6 +99,7 @@ static ssize_t read_front(void *cls, uint64_t position, char *out, size_t max)
 {
     struct http_pump *pump = cls;
     (void)position;
+    max = MIN(max, CHUNK);
     if (pump->front.sent == pump->front.len) {
         if (pump->front.end)
             return pump->front.end;
@@ -114,13 +117,20 @@ static ssize_t read_front(void *cls, uint64_t position, char *out, size_t max)
         if (!pump->front.len)
             return pump->front.end;
     }
-    size_t n = pump->front.len - pump->front.sent;
-    if (n > max)
-        n = max;
+    size_t n = MIN(pump->front.len - pump->front.sent, max);
     memcpy(out, pump->front.bytes + pump->front.sent, n);
     pump->front.sent += n;
     pump->sender->more = pump->front.sent < pump->front.len;
     return (ssize_t)n;
+}
+
+/* What the source has made already leaves while the first block is made. */
+static void take_made(struct http_pump *pump, size_t made)
+{
+    pump->front.bytes = mem_alloc(BLOCK);
+    ssize_t n = pump->source.read(pump->source.cls, 0, pump->front.bytes, MIN(made, BLOCK));
+    assert(n > 0);
+    pump->front.len = (size_t)n;
 }
 
 static void pump_free(void *cls)
@@ -132,7 +142,7 @@ static void pump_free(void *cls)
 }
 
 enum MHD_Result http_pump_reply(struct http_request *request, int status, const char *content_type,
-                                const struct http_gzip_source *source, http_pump_ready_fn ready,
+                                const struct http_gzip_source *source, size_t made, http_pump_ready_fn ready,
                                 const atomic_bool **left)
 {
     struct http_pump *pump = mem_zalloc(sizeof(*pump));
@@ -151,6 +161,8 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
     http_stream_open(&pump->stream, request, 0);
     *left = &pump->stream.ended;
     http_spare(request);
+    if (made && !packed)
+        take_made(pump, made);
     begin_block(pump);
     struct MHD_Response *response =
         MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_front, pump, pump_free);

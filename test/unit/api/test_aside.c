@@ -169,7 +169,10 @@ static void test_a_list_ends_with_its_budget(void **state)
     }
     sem_wait(&arrived);
     open_gate_when_ended();
-    assert_false(http_line(&c, &c.body)); /* not even the last chunk, which would say that all is well */
+    size_t lines = 0;
+    for (; http_line(&c, &c.body); lines++)
+        assert_string_not_equal(c.body.data, "0"); /* the last chunk, which would say that all is well */
+    assert_true(lines > 0);                        /* the first item needs no other thread */
     http_disconnect(&c);
 }
 
