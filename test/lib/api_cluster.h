@@ -55,16 +55,4 @@ static inline void api_cluster_free(struct cluster *cluster, struct api_fixture 
     cluster_free(cluster);
 }
 
-/* Of the ConfigMaps in "default". version NULL: with the present state first. */
-static inline struct api_watch *api_watch_configs(struct api_fixture *f, const char *version)
-{
-    f->extra.resource_version = version;
-    struct api_response *response = api_ask(f, API_WATCH, "configmaps", "default", "", NULL);
-    assert_int_equal(response->status, 200);
-    struct api_watch *watch = response->watch;
-    response->watch = NULL;
-    api_response_free(response);
-    return watch;
-}
-
 #endif

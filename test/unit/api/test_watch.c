@@ -22,17 +22,6 @@ static void relabel(struct api_fixture *f, const char *name, const char *label)
     api_do(f, 200, API_PATCH, "configmaps", "default", name, body);
 }
 
-static struct api_watch *watch(struct api_fixture *f, const char *resource_version)
-{
-    f->extra.resource_version = resource_version;
-    struct api_response *response = api_ask(f, API_WATCH, "configmaps", "default", "", NULL);
-    assert_int_equal(response->status, 200);
-    struct api_watch *opened = response->watch;
-    response->watch = NULL;
-    api_response_free(response);
-    return opened;
-}
-
 /* The next event as "TYPE name"; "" when there is none. */
 static const char *next(struct api_watch *w, char out[300])
 {
@@ -75,7 +64,7 @@ static void test_new_objects_are_thinned_only_for_ties(void **state)
     struct client *client = api_local_client(f.server, "system:test", api_masters, 1);
     json_auto_t *list = api_ok(&f, 200, API_LIST, "configmaps", "default", "", NULL);
     const char *since = json_str(list, "metadata", "resourceVersion");
-    struct api_watch *ties = watch(&f, since);
+    struct api_watch *ties = api_watch_configs(&f, since);
     api_watch_only_tied(ties);
     json_auto_t *loose = json_pack("{s{ss}}", "metadata", "generateName", "c");
     int made = 0, told = 0;
@@ -91,7 +80,7 @@ static void test_new_objects_are_thinned_only_for_ties(void **state)
         told += count_events(ties);
     }
     assert_in_range(told, 1, made - 1);
-    struct api_watch *all = watch(&f, since);
+    struct api_watch *all = api_watch_configs(&f, since);
     assert_int_equal(count_events(all), made);
     api_watch_close(all);
     api_watch_close(ties);
@@ -253,7 +242,7 @@ static void test_initial_then_live(void **state)
     api_fixture_open(&f);
     make(&f, "a", "1");
     make(&f, "b", "1");
-    struct api_watch *w = watch(&f, NULL);
+    struct api_watch *w = api_watch_configs(&f, NULL);
     EXPECT(w, "ADDED a");
     make(&f, "c", "1"); /* while the initial state is being read */
     EXPECT(w, "ADDED b");
@@ -278,7 +267,7 @@ static void test_replay_from_history(void **state)
     make(&f, "b", "1");
     relabel(&f, "a", "2");
     api_do(&f, 200, API_DELETE, "configmaps", "default", "b", NULL);
-    struct api_watch *w = watch(&f, json_str(list, "metadata", "resourceVersion"));
+    struct api_watch *w = api_watch_configs(&f, json_str(list, "metadata", "resourceVersion"));
     make(&f, "c", "1");
     EXPECT(w, "ADDED b");
     EXPECT(w, "MODIFIED a");
@@ -286,7 +275,7 @@ static void test_replay_from_history(void **state)
     EXPECT(w, "ADDED c");
     EXPECT(w, "");
     api_watch_close(w);
-    w = watch(&f, "12345");
+    w = api_watch_configs(&f, "12345");
     char out[300];
     assert_memory_equal(next(w, out), "ERROR too old resource version: 12345 (", 39);
     EXPECT(w, "");
@@ -303,7 +292,7 @@ static void test_selector_transitions(void **state)
     make(&f, "a", "in");
     make(&f, "b", "out");
     f.extra.label_selector = "l=in";
-    struct api_watch *w = watch(&f, NULL);
+    struct api_watch *w = api_watch_configs(&f, NULL);
     EXPECT(w, "ADDED a");
     EXPECT(w, "");
     relabel(&f, "b", "in");
@@ -330,7 +319,7 @@ static void test_selector_transitions(void **state)
 static struct api_watch *watch_fields(struct api_fixture *f, const char *since, const char *fields)
 {
     f->extra.field_selector = fields;
-    return watch(f, since);
+    return api_watch_configs(f, since);
 }
 
 /* Of a name alone only the keys are looked at; with a further requirement, the objects. */
@@ -372,7 +361,7 @@ static void test_initial_events_end(void **state)
     make(&f, "a", "1");
     f.extra.send_initial_events = f.extra.send_initial_events_set = f.extra.allow_bookmarks = true;
     f.extra.resource_version_match = "NotOlderThan";
-    struct api_watch *w = watch(&f, NULL);
+    struct api_watch *w = api_watch_configs(&f, NULL);
     EXPECT(w, "ADDED a");
     struct api_watch_event event;
     assert_true(api_watch_next(w, &event));
@@ -511,7 +500,7 @@ static void test_a_bounded_watch_sees_all(void **state)
     char event[300];
     int pauses = 0;
     f.extra.label_selector = "l=yes";
-    struct api_watch *w = watch(&f, NULL);
+    struct api_watch *w = api_watch_configs(&f, NULL);
     api_watch_bound(w);
     assert_string_equal(next_bounded(w, event, &pauses), "ADDED seen");
     assert_true(pauses >= 2);
@@ -527,7 +516,7 @@ static void test_a_bounded_watch_sees_all(void **state)
         api_do(&f, 201, API_CREATE, "secrets", "default", "", body);
     }
     make(&f, "late", "yes");
-    w = watch(&f, version);
+    w = api_watch_configs(&f, version);
     api_watch_bound(w);
     pauses = 0;
     assert_string_equal(next_bounded(w, event, &pauses), "ADDED late");
@@ -543,7 +532,7 @@ static void test_behind_the_window(void **state)
     (void)state;
     struct api_fixture f;
     api_fixture_open(&f);
-    struct api_watch *w = watch(&f, NULL);
+    struct api_watch *w = api_watch_configs(&f, NULL);
     EXPECT(w, "");
     enum { count = 40, size = 200 * 1024 };
     char *body = mem_alloc(size + 200);
@@ -573,7 +562,7 @@ static void test_bookmark_when_due(void **state)
     struct api_fixture f;
     api_fixture_open(&f);
     f.extra.allow_bookmarks = true;
-    struct api_watch *w = watch(&f, NULL);
+    struct api_watch *w = api_watch_configs(&f, NULL);
     EXPECT(w, "");
     f.server->hub->bookmarked_us -= HUB_BOOKMARK_US;
     json_t *made = api_ok(&f, 201, API_CREATE, "secrets", "default", "", "{\"metadata\":{\"name\":\"s\"}}");
@@ -682,7 +671,7 @@ static void test_no_event_is_lost(void **state)
         usleep(3000);
         pthread_mutex_init(&r[i].lock, NULL);
         pthread_cond_init(&r[i].ready, NULL);
-        r[i].watch = watch(&f, json_str(list, "metadata", "resourceVersion"));
+        r[i].watch = api_watch_configs(&f, json_str(list, "metadata", "resourceVersion"));
         api_watch_on_ready(r[i].watch, on_ready, &r[i]);
         pthread_create(&readers[i], NULL, read_events, &r[i]);
     }

@@ -1,89 +1,8 @@
 /*
- * Lists and watches that begin at chosen moments of chain switches. Node 0 is cut off and loses; the test
- * says when a switch is told. A client comes to the state that is there, or hears that it has to list anew.
+ * Lists and watches that begin at chosen moments of chain switches. A client comes to the state that is
+ * there, or hears that it has to list anew.
  */
-#include "api_cluster.h"
-
-struct test {
-    struct cluster *cluster;
-    struct api_fixture api[API_NODES];
-    struct api_fixture *loser, *winner;
-    uint64_t branch; /* of the loser, when it was cut off */
-    unsigned writes;
-    struct api_watch *undoing; /* begun while the loser undid a block */
-};
-
-/* ---- the cluster ---- */
-
-static int set_up(void **state)
-{
-    struct test *t = *state = mem_zalloc(sizeof(*t));
-    t->cluster = api_cluster_new(t->api);
-    t->loser = &t->api[0];
-    t->winner = &t->api[1];
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    struct test *t = *state;
-    api_cluster_free(t->cluster, t->api);
-    free(t);
-    return 0;
-}
-
-static void make(struct api_fixture *f, const char *resource, const char *name)
-{
-    mem_auto char *body = mem_printf("{\"metadata\":{\"name\":\"%s\"}}", name);
-    api_do(f, 201, API_CREATE, resource, "default", "", body);
-}
-
-/* A block that no watch of these tests hears of. */
-static void write_elsewhere(struct test *t, struct api_fixture *f)
-{
-    mem_auto char *name = mem_printf("other-%u", t->writes++);
-    make(f, "secrets", name);
-}
-
-static void cut(struct test *t)
-{
-    assert_true(cluster_wait(api_cluster_rests, t->cluster, NULL));
-    t->branch = ledger_branch(t->loser->ledger);
-    cluster_link_all(t->cluster, 0, false);
-}
-
-static bool has_won(struct cluster *cluster, void *arg)
-{
-    struct ledger_state state;
-    (void)arg;
-    ledger_state(cluster->nodes[1].ledger, &state);
-    return state.final_height == state.head_height;
-}
-
-/* Both sides have written. The switch is not told before `tell`. */
-static void heal(struct test *t)
-{
-    assert_true(cluster_wait(has_won, t->cluster, NULL));
-    atomic_store(&t->loser->ledger->versions_later, true);
-    cluster_link_all(t->cluster, 0, true);
-    assert_true(cluster_wait(api_cluster_rests, t->cluster, NULL));
-    assert_true(ledger_branch(t->loser->ledger) > t->branch);
-    assert_false(api_is_told(t->loser));
-}
-
-static void tell(struct test *t)
-{
-    ledger_keep_versions(t->loser->ledger, atomic_load(&t->loser->ledger->keeps_versions));
-    assert_true(cluster_wait(api_cluster_rests, t->cluster, t->api));
-}
-
-static void fork_and_heal(struct test *t)
-{
-    cut(t);
-    write_elsewhere(t, t->loser);
-    write_elsewhere(t, t->winner);
-    heal(t);
-}
+#include "api_switch.h"
 
 /* ---- a client of ConfigMaps ---- */
 
@@ -113,19 +32,19 @@ static void expect(struct api_watch *w, const char *events)
 
 static void test_a_switch_before_the_watch_and_one_before_it_reads(void **state)
 {
-    struct test *t = *state;
+    struct api_switch *t = *state;
     struct api_watch *earlier =
         api_watch_configs(t->loser, NULL); /* so the window has all of both switches */
     mem_auto char *version = list(t->loser, 0);
-    cut(t);
-    write_elsewhere(t, t->loser);
-    make(t->winner, "configmaps", "a");
-    heal(t);
-    tell(t);
+    switch_cut(t);
+    switch_write_elsewhere(t, t->loser);
+    switch_make(t->winner, "configmaps", "a");
+    switch_heal(t);
+    switch_tell(t);
     struct api_watch *late = api_watch_configs(t->loser, version);
-    fork_and_heal(t);
+    switch_hold(t);
     expect(late, "");
-    tell(t);
+    switch_tell(t);
     expect(late, "ADDED a, ");
     expect(earlier, "ADDED a, ");
     api_watch_close(late);
@@ -134,18 +53,18 @@ static void test_a_switch_before_the_watch_and_one_before_it_reads(void **state)
 
 static void test_a_watch_that_begins_in_a_switch_which_another_follows(void **state)
 {
-    struct test *t = *state;
-    fork_and_heal(t);
+    struct api_switch *t = *state;
+    switch_hold(t);
     struct api_watch *reading = api_watch_configs(t->loser, NULL),
                      *resting = api_watch_configs(t->loser, NULL);
     expect(reading, "");
     expect(resting, "");
-    make(t->winner, "configmaps", "a");
+    switch_make(t->winner, "configmaps", "a");
     assert_true(cluster_wait(api_cluster_rests, t->cluster, NULL));
-    tell(t);
-    fork_and_heal(t);
+    switch_tell(t);
+    switch_hold(t);
     expect(reading, "");
-    tell(t);
+    switch_tell(t);
     expect(reading, "ADDED a, ");
     expect(resting, "ADDED a, ");
     api_watch_close(reading);
@@ -156,14 +75,14 @@ static void test_a_watch_that_begins_in_a_switch_which_another_follows(void **st
 static void test_a_switch_that_is_larger_than_the_window(void **state)
 {
     enum { SIZE = HUB_WINDOW_BYTES / 5 };
-    struct test *t = *state;
+    struct api_switch *t = *state;
     mem_auto char *text = memset(mem_zalloc(SIZE + 1), 'x', SIZE);
-    make(t->loser, "configmaps", "gone");
+    switch_make(t->loser, "configmaps", "gone");
     assert_true(cluster_wait(api_cluster_rests, t->cluster, t->api));
     struct api_watch *w = api_watch_configs(t->loser, NULL);
     expect(w, "ADDED gone, ");
-    cut(t);
-    write_elsewhere(t, t->loser);
+    switch_cut(t);
+    switch_write_elsewhere(t, t->loser);
     expect(w, ""); /* it stands on the branch that loses */
     api_do(t->winner, 200, API_DELETE, "configmaps", "default", "gone", NULL);
     for (int name = 'a'; name <= 'f'; name++) {
@@ -171,8 +90,8 @@ static void test_a_switch_that_is_larger_than_the_window(void **state)
             mem_printf("{\"metadata\":{\"name\":\"%c\"},\"data\":{\"x\":\"%s\"}}", name, text);
         api_do(t->winner, 201, API_CREATE, "configmaps", "default", "", body);
     }
-    heal(t);
-    tell(t);
+    switch_heal(t);
+    switch_tell(t);
     expect(w, "DELETED gone, ADDED a, ADDED b, ADDED c, ADDED d, ADDED e, ADDED f, ");
     api_watch_close(w);
 }
@@ -192,31 +111,33 @@ static bool is_woken(struct cluster *cluster, void *arg)
 
 static void test_a_watch_that_is_ahead_wakes_when_the_head_is_there(void **state)
 {
-    struct test *t = *state;
+    struct api_switch *t = *state;
     atomic_int wakes = 0;
-    cut(t);
-    make(t->winner, "configmaps", "a");
+    switch_cut(t);
+    switch_make(t->winner, "configmaps", "a");
     struct api_watch *w = NULL;
     struct api_watch_event event;
     do { /* again, if the winner has made a block meanwhile */
         api_watch_close(w);
-        write_elsewhere(t, t->loser);
+        switch_write_elsewhere(t, t->loser);
         mem_auto char *version = list(t->loser, 0);
         w = api_watch_configs(t->winner, version);
         api_watch_on_ready(w, count_wake, &wakes);
     } while (api_watch_next(w, &event));
-    write_elsewhere(t, t->winner);
+    switch_write_elsewhere(t, t->winner);
     assert_true(cluster_wait(is_woken, t->cluster, &wakes));
     expect(w, "ERROR 410, ");
     api_watch_close(w);
 }
 
+static struct api_watch *undoing; /* begun while the loser undid a block */
+
 static void watch_when_undone(void *arg, const struct state_change *change)
 {
-    struct test *t = arg;
-    if (!t->undoing) {
+    struct api_switch *t = arg;
+    if (!undoing) {
         t->loser->extra.in_process = true;
-        t->undoing = api_watch_configs(t->loser, NULL);
+        undoing = api_watch_configs(t->loser, NULL);
     }
     ledger_mark_undone(t->loser->ledger, change);
 }
@@ -224,52 +145,52 @@ static void watch_when_undone(void *arg, const struct state_change *change)
 /* The switch has begun, and the store still shows the branch that is left, whose head is the later one. */
 static void test_a_watch_that_begins_while_blocks_are_undone(void **state)
 {
-    struct test *t = *state;
-    make(t->loser, "secrets", "twice");
-    cut(t);
+    struct api_switch *t = *state;
+    switch_make(t->loser, "secrets", "twice");
+    switch_cut(t);
     ledger_keep_versions(t->loser->ledger, false);
-    make(t->winner, "configmaps", "a");
+    switch_make(t->winner, "configmaps", "a");
     api_do(t->winner, 200, API_DELETE, "secrets", "default", "twice", NULL);
     api_do(t->loser, 200, API_DELETE, "secrets", "default", "twice", NULL);
     blockstore_on_undone(t->loser->ledger->store, watch_when_undone, t);
-    heal(t);
-    tell(t);
-    expect(t->undoing, "ERROR 410, ");
-    api_watch_close(t->undoing);
+    switch_heal(t);
+    switch_tell(t);
+    expect(undoing, "ERROR 410, ");
+    api_watch_close(undoing);
 }
 
 /* ---- lists while a switch is held ---- */
 
 static void test_a_listed_object_that_is_gone_before_the_switch_is_told(void **state)
 {
-    struct test *t = *state;
-    fork_and_heal(t);
-    make(t->loser, "configmaps", "a");
+    struct api_switch *t = *state;
+    switch_hold(t);
+    switch_make(t->loser, "configmaps", "a");
     mem_auto char *version = list(t->loser, 1);
     struct api_watch *w = api_watch_configs(t->loser, version);
     api_do(t->loser, 200, API_DELETE, "configmaps", "default", "a", NULL);
-    tell(t);
+    switch_tell(t);
     expect(w, "ERROR 410, ");
     api_watch_close(w);
 }
 
 static void test_listed_objects_that_the_switch_tells_of(void **state)
 {
-    struct test *t = *state;
-    cut(t);
-    make(t->loser, "configmaps", "a");
-    write_elsewhere(t, t->winner);
-    heal(t);
-    make(t->loser, "configmaps", "b");
+    struct api_switch *t = *state;
+    switch_cut(t);
+    switch_make(t->loser, "configmaps", "a");
+    switch_write_elsewhere(t, t->winner);
+    switch_heal(t);
+    switch_make(t->loser, "configmaps", "b");
     assert_true(cluster_wait(api_cluster_rests, t->cluster, NULL));
     mem_auto char *version = list(t->loser, 2);
     struct api_watch *w = api_watch_configs(t->loser, version);
-    tell(t);
+    switch_tell(t);
     expect(w, "MODIFIED a, ADDED b, ");
     api_watch_close(w);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, switch_set_up, switch_tear_down)
 
 static const struct CMUnitTest tests[] = {
     TEST(test_a_switch_before_the_watch_and_one_before_it_reads),
