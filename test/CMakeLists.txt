@@ -50,10 +50,14 @@ foreach(source ${integration_sources})
   set_tests_properties(${program} PROPERTIES LABELS integration TIMEOUT 300)
 endforeach()
 
+# It holds requests up until a chain switch has begun.
+target_link_options(integration_switch_reads PRIVATE -Wl,--wrap=api_handle)
+target_link_libraries(integration_switch_reads PRIVATE katena_manifest)
+
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node)_|unit_cri_grpc|integration_webhooks)")
+  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node)_|unit_cri_grpc|integration_(webhooks|switch_reads))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
 

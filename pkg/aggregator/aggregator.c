@@ -194,12 +194,13 @@ static int publish(struct api_aggregator *a, const json_t *services, struct err 
     return aggregator__publish_local(a, services, err) ? err->code : rc;
 }
 
-static int64_t look_at_services(void *arg)
+static int64_t pass(void *arg)
 {
     static const char work[] = "aggregator";
     struct api_aggregator *a = arg;
     json_auto_t *services = NULL;
     struct err err;
+    client_await_settled(a->client, &a->worker.stopping);
     int rc = client_list(a->client, &aggregator__services, NULL, NULL, NULL, &services, &err);
     if (!rc)
         follow(a, services);
@@ -210,12 +211,6 @@ static int64_t look_at_services(void *arg)
     if (rc && rc != ERR_CONFLICT && rc != ERR_EXISTS && rc != ERR_NOT_FOUND)
         log_warn("aggregator", "%s", err.message);
     return rc && a->pause_us < next_us ? a->pause_us : next_us;
-}
-
-static int64_t pass(void *arg)
-{
-    struct api_aggregator *a = arg;
-    return client_pass(a->client, &a->worker.stopping, look_at_services, a);
 }
 
 static void wake(void *arg)

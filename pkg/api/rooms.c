@@ -58,6 +58,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
 void api_verbs_quiesce(struct api_server *server)
 {
     awaits_stop(server->awaits);
+    hub_end_waits(server);
     https_pool_stop(server->own_outside);
     https_pool_stop(server->outside);
 }

@@ -13,6 +13,7 @@
 #include "peer/pause.h"
 #include "request/renewals.h"
 #include "request/authn.h"
+#include "watch/watch.h"
 
 #include <unistd.h>
 
@@ -97,6 +98,7 @@ void api_server_await_lull(struct api_server *server)
 void api_server_end_waits(struct api_server *server)
 {
     https_pool_stop(server->own_outside);
+    hub_end_waits(server);
     neighbours_interrupt(server->neighbours);
 }
 

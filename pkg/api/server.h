@@ -37,8 +37,8 @@ int api_server_start(struct api_server **out, const struct api_options *options,
 void api_server_stop(struct api_server *server); /* ends connections, frees */
 /* Serves on until no user waits for a webhook, at most for as long as one may take. */
 void api_server_await_lull(struct api_server *server);
-/* From now on no in-process client waits for a webhook: what needs one gets 503. Before they are
- * stopped, which would take as long as their slowest webhook. */
+/* From now on no in-process client waits for a webhook, or for the end of a chain switch: it gets 503. Before
+ * they are stopped, which would take as long as their slowest webhook. */
 void api_server_end_waits(struct api_server *server);
 
 /* Before the stop of a server that another one follows on, perhaps in another process: answers what has come,

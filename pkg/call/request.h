@@ -63,7 +63,7 @@ struct api_request {
     const char *label_selector;
     const char *field_selector;
     const char *owner_uid; /* in-process only */
-    bool in_process;       /* reads what the chain has, be it older than what was seen before a switch */
+    bool in_process;       /* reads the chain as it is: local_client.c keeps it out of switches */
     const char *resource_version;
     const char *resource_version_match;
     const char *continue_token;

@@ -200,21 +200,3 @@ void client_await_settled(struct client *client, const atomic_bool *stop)
     while (!client_settled(client) && !(stop && atomic_load(stop)))
         poll(NULL, 0, SETTLE_POLL_MS);
 }
-
-uint64_t client_branch(struct client *client)
-{
-    return client->ops->branch ? client->ops->branch(client) : 0;
-}
-
-bool client_switched(struct client *client, uint64_t branch)
-{
-    return branch % 2 || branch != client_branch(client);
-}
-
-int64_t client_pass(struct client *client, const atomic_bool *stop, int64_t (*pass)(void *arg), void *arg)
-{
-    client_await_settled(client, stop);
-    uint64_t branch = client_branch(client);
-    int64_t next_us = pass(arg);
-    return next_us > CLIENT_REREAD_US && client_switched(client, branch) ? CLIENT_REREAD_US : next_us;
-}

@@ -8,6 +8,10 @@
  * client's one dispatcher thread, in order, and must not block or make calls: they queue keys.
  * What comes in numbers may lack managedFields: the objects of watches, of lists by owner and of
  * client_do_all.
+ *
+ * When the node switches to another branch of the chain, watches tell only the difference between the two
+ * ends. No event would correct what was seen in between, so nothing of it is shown: requests wait until the
+ * switch is told, 40 s at most, and new watches begin then.
  */
 #ifndef KATENA_CLIENT_CLIENT_H
 #define KATENA_CLIENT_CLIENT_H
@@ -49,6 +53,13 @@ enum client_extent { CLIENT_WHOLE, CLIENT_LEAN, CLIENT_OUTLINE };
  * It must not block or make calls. */
 typedef json_t *(*client_pick_fn)(void *arg, json_t *object);
 
+/* What a request does during a switch of branches. */
+enum client_in_switch {
+    CLIENT_WAIT,
+    CLIENT_FAIL,  /* with ERR_UNAVAILABLE */
+    CLIENT_GO_ON, /* with the chain as it is: for who asks again anyway, or whom the switch waits for */
+};
+
 struct client_request {
     enum client_verb verb;
     struct client_resource resource;
@@ -64,6 +75,7 @@ struct client_request {
     const char *field_selector;
     const char *owner_uid; /* list: only objects with this owner (an index, not part of REST) */
     enum client_extent extent;
+    enum client_in_switch in_switch;
     client_pick_fn pick; /* list, by the in-process client alone; NULL: all objects */
     void *pick_arg;
 };
@@ -173,20 +185,11 @@ typedef void (*client_members_fn)(void *arg);
 void client_on_members(struct client *client, client_members_fn fn, void *arg);
 
 /* Whether what is read now is what stays. False while this node changes over to another history, until the
- * changes that were undone by that are back: who acts on what is missing for that moment does too much.
- * Bounded: after some seconds it is true in any case. client_await_settled waits, and looks at *stop (which
- * may be NULL) meanwhile. */
+ * changes that were undone by that are back, which may be after watches were told: who acts on what is
+ * missing for that moment does too much. Bounded: after some seconds it is true in any case.
+ * client_await_settled waits, and looks at *stop (which may be NULL) meanwhile. */
 bool client_settled(struct client *client);
 void client_await_settled(struct client *client, const atomic_bool *stop);
-
-/* Watches tell only the difference between the two ends of such a change. What is read while it goes on may
- * be like neither, and no event will correct it. So who waits for events takes client_branch before reading,
- * and if client_switched afterwards, reads again after CLIENT_REREAD_US. Cheap; any thread. */
-#define CLIENT_REREAD_US INT64_C(1000000)
-uint64_t client_branch(struct client *client);
-bool client_switched(struct client *client, uint64_t branch);
-/* All that for a pass which returns in how many microseconds the next is due; it begins when settled. */
-int64_t client_pass(struct client *client, const atomic_bool *stop, int64_t (*pass)(void *arg), void *arg);
 
 /* What an implementation provides; the functions above are made of these. */
 struct client_ops {
@@ -205,13 +208,12 @@ struct client_ops {
                                                  const struct client_resource *resource, bool ties,
                                                  client_watch_fn fn, void *arg);
     void (*watch_stop)(struct client_watch *watch);
-    /* NULL, all six: there are no other nodes. */
+    /* NULL, all five: there are no other nodes. */
     bool (*owns)(struct client *client, const struct client_resource *kind, const void *work, size_t len);
     bool (*overlooks)(struct client *client, const struct client_resource *kind);
     enum client_liveness (*liveness)(struct client *client, const char *node);
     void (*on_members)(struct client *client, client_members_fn fn, void *arg);
     bool (*settled)(struct client *client);
-    uint64_t (*branch)(struct client *client); /* grows with each switch; odd until watches are told of it */
 };
 
 /* The first member of every implementation's client; a watch begins with its client pointer. */

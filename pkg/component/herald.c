@@ -47,12 +47,26 @@ static void post_drop(struct post **at)
     free(post);
 }
 
+/* Leases have to be passed on during a chain switch, too. */
+static int list_at_once(struct components *c, const struct client_resource *resource,
+                        const char *field_selector, json_t **items, struct err *err)
+{
+    json_auto_t *list = NULL;
+    struct client_request request = {.verb = CLIENT_LIST,
+                                     .resource = *resource,
+                                     .field_selector = field_selector,
+                                     .in_switch = CLIENT_FAIL};
+    int rc = client_do(c->o.client, &request, &list, err);
+    *items = json_incref(json_object_get(list, "items"));
+    return rc;
+}
+
 static int read_posts(struct components *c, struct err *err)
 {
     mem_auto char *here = mem_printf("spec.nodeName=%s", c->o.node_name);
     json_auto_t *pods = NULL, *networks = NULL;
-    int rc = client_list(c->o.client, &kube_pods, NULL, NULL, here, &pods, err);
-    if (rc || (rc = client_list(c->o.client, &component_networks, NULL, NULL, NULL, &networks, err)))
+    int rc = list_at_once(c, &kube_pods, here, &pods, err);
+    if (rc || (rc = list_at_once(c, &component_networks, NULL, &networks, err)))
         return rc;
     plan_sort(networks);
     for (struct post *post = c->posts; post; post = post->next)

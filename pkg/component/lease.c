@@ -29,8 +29,13 @@ static bool agrees(struct components *c, const char *key, const char *claimed)
     json_auto_t *network = NULL;
     struct err err;
     kube_key_split(parts, &namespace, &name);
-    if (!*namespace || !*name ||
-        client_get(c->o.client, &component_networks, namespace, name, &network, &err))
+    /* The leader asks again and again, and would step down while this waited for the end of a switch. */
+    struct client_request request = {.verb = CLIENT_GET,
+                                     .resource = component_networks,
+                                     .namespace = namespace,
+                                     .name = name,
+                                     .in_switch = CLIENT_GO_ON};
+    if (!*namespace || !*name || client_do(c->o.client, &request, &network, &err))
         return false;
     lease_holder(holder, network);
     return !strcmp(holder, claimed) && !components_check_term(c, network);

@@ -173,12 +173,13 @@ static void serve_pod(struct errand *e, const json_t *pod, const json_t *works)
     json_object_foreach(own, name, item) carry(e, all, item);
 }
 
-static int64_t serve_pods(void *arg)
+int64_t porter_pass(void *arg)
 {
     struct components *c = arg;
     char changes[4096];
     if (c->porter.fd >= 0 && read(c->porter.fd, changes, sizeof(changes)) > 0)
         usleep(REST_US);
+    client_await_settled(c->o.client, &c->porter.stopping);
     mem_auto char *here = mem_printf("spec.nodeName=%s", c->o.node_name);
     json_auto_t *pods = NULL, *works = NULL, *nodes = c->o.nodes(c->o.arg);
     struct errand e = {c, nodes, c->carried, .time = {clock_mono_us(), WORKER_NEVER}};
@@ -191,10 +192,4 @@ static int64_t serve_pods(void *arg)
         serve_pod(&e, json_array_get(pods, i), works);
     json_decref(e.carried);
     return plan_time_left(&e.time, clock_mono_us());
-}
-
-int64_t porter_pass(void *arg)
-{
-    struct components *c = arg;
-    return client_pass(c->o.client, &c->porter.stopping, serve_pods, c);
 }

@@ -264,9 +264,10 @@ static void go_round(struct round *r, const json_t *works, const json_t *labelle
     }
 }
 
-static int64_t look_at_networks(void *arg)
+int64_t steward_pass(void *arg)
 {
     struct components *c = arg;
+    client_await_settled(c->o.client, &c->steward.stopping);
     json_auto_t *labelled = NULL, *works = NULL, *networks = NULL, *queues = json_object(),
                 *nodes = c->o.nodes(c->o.arg);
     struct round r = {c, .nodes = nodes, .queues = queues, .time = {clock_wall_us(), WORKER_NEVER}};
@@ -284,10 +285,4 @@ static int64_t look_at_networks(void *arg)
     if (r.doubts || r.failed)
         plan_due(&r.time, now_us + (c->doubt_us ?: c->retry_us));
     return plan_time_left(&r.time, now_us);
-}
-
-int64_t steward_pass(void *arg)
-{
-    struct components *c = arg;
-    return client_pass(c->o.client, &c->steward.stopping, look_at_networks, c);
 }

@@ -395,14 +395,11 @@ static void sync_item(struct manager *m, struct work_item *item)
     int64_t again_us = 0;
     int rc = 0;
     client_await_settled(m->options.client, &m->stopping);
-    uint64_t branch = client_branch(m->options.client);
     if (manager_owns(c, item->key)) {
         struct sync_in in = {.key = item->key, .now_us = clock_wall_us()};
         rc = c->type->sync(c, &in, &again_us, &err);
         if (rc && kube_namespace_terminating(&err))
             rc = 0;
-        if (client_switched(m->options.client, branch) && (again_us <= 0 || again_us > CLIENT_REREAD_US))
-            again_us = CLIENT_REREAD_US;
     } else if (c->type->left_out) {
         c->type->left_out(c, item->key);
     }

@@ -260,11 +260,12 @@ static bool may_stand_in(struct helm *h, const json_t *chart)
             client_liveness(h->client, json_str_or_empty(chart, "status", "node")) != CLIENT_LIVE);
 }
 
-static int64_t serve_charts(void *arg)
+static int64_t run_pass(void *arg)
 {
     struct helm *h = arg;
     json_auto_t *all = NULL;
     struct err err;
+    client_await_settled(h->client, &h->worker.stopping);
     if (client_list(h->client, &charts, NULL, NULL, NULL, &all, &err)) {
         log_warn("helm", "%s", err.message);
         return LOOK_US;
@@ -283,12 +284,6 @@ static int64_t serve_charts(void *arg)
         next_us = again_us < next_us ? again_us : next_us;
     }
     return next_us;
-}
-
-static int64_t run_pass(void *arg)
-{
-    struct helm *h = arg;
-    return client_pass(h->client, &h->worker.stopping, serve_charts, h);
 }
 
 struct helm *helm_start(const struct helm_options *options)

@@ -68,6 +68,7 @@ static int look(struct kept_pass *p, struct err *err)
     json_auto_t *nodes = NULL;
     size_t i;
     json_t *node;
+    client_await_settled(k->watcher, &k->stopping);
     int rc = client_get(k->client, &keep_volumes, NULL, p->kept->name, &v->volume, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
@@ -143,13 +144,9 @@ int64_t kept_pass(struct kept *kept)
                           .view = {.nodes = json_object(), .live = json_object()},
                           .due_us = POOL_NEVER};
     struct err err = {0};
-    client_await_settled(k->watcher, &k->stopping);
-    uint64_t branch = client_branch(k->watcher);
     int rc = look(&p, &err) ?: play_part(&p, &err);
     keep_leave_shelf(k, kept->shelf);
     note_outcome(&p, rc ?: kept_mind_strays(&p, &err), &err);
-    if (client_switched(k->watcher, branch))
-        kept_waited(&p, &(int64_t){0}, CLIENT_REREAD_US);
     bool gone = !p.view.volume && p.due_us == POOL_NEVER;
     json_decref(p.view.volume);
     json_decref(p.view.state);

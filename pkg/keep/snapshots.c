@@ -179,12 +179,10 @@ int64_t snapshots_run(struct task *task)
     if (!k->snapshot_watch)
         k->snapshot_watch = client_watch_start(k->watcher, &keep_snapshots, NULL, NULL, on_snapshot, k);
     client_await_settled(k->watcher, &k->stopping);
-    uint64_t branch = client_branch(k->watcher);
     if (k->stopping || client_list(k->client, &keep_snapshots, NULL, NULL, NULL, &snapshots, &err))
         return clock_mono_us() + DOUBT_US;
     int64_t make_us = make_all(k, snapshots), sweep_us = sweep_when_due(k, snapshots);
-    int64_t due_us = make_us < sweep_us ? make_us : sweep_us, reread_us = clock_mono_us() + CLIENT_REREAD_US;
-    return reread_us < due_us && client_switched(k->watcher, branch) ? reread_us : due_us;
+    return make_us < sweep_us ? make_us : sweep_us;
 }
 
 /* ---- restoring ---- */

@@ -277,8 +277,7 @@ static int64_t run(struct task *task)
     pthread_mutex_unlock(&l->lock);
     json_object_foreach(due, key, value)
     {
-        uint64_t branch = client_branch(l->client);
-        if (l->stopping || (!work(l, key) && !client_switched(l->client, branch)))
+        if (l->stopping || !work(l, key))
             continue;
         json_object_set_new(failed, key, json_false());
         if (json_is_true(value)) /* it is not to wait as long as one that fails again and again */

@@ -126,7 +126,6 @@ void move_notice(struct kubelet_pod *pod, const json_t *object, int64_t *due_us)
     struct err err;
     if (!k->moves || (pod->move && move_side_of(pod->move->record).state != MOVE_HERE))
         return;
-    uint64_t branch = client_branch(k->client);
     bool astray = pod->move && strcmp(json_str_or_empty(object, "spec", "nodeName"), k->node_name) != 0;
     int rc = astray && !kube_deleting(object) ? move_bind(pod, k->node_name, &err) : 0;
     if (!rc)
@@ -134,7 +133,6 @@ void move_notice(struct kubelet_pod *pod, const json_t *object, int64_t *due_us)
     if (rc)
         log_warn("kubelet", "moving %s/%s: %s", pod->namespace, pod->name, err.message);
     int64_t again_us = clock_wall_us() + 2 * MOVE_SECOND;
-    bool unsure = kube_condition(object, MOVE_CONDITION) && client_switched(k->client, branch);
-    if ((rc || astray || unsure) && again_us < *due_us)
+    if ((rc || astray) && again_us < *due_us)
         *due_us = again_us;
 }

@@ -155,7 +155,6 @@ static int64_t run(struct task *task)
     json_auto_t *node = NULL, *pods = NULL, *wanted = json_object();
     struct err err;
     client_await_settled(k->client, &k->stopping);
-    uint64_t branch = client_branch(k->client);
     int rc = client_get(k->client, &kube_nodes, NULL, k->node_name, &node, &err);
     struct pass p = {.s = s, .node = node, .wanted = wanted, .told = json_object()};
     if (!rc)
@@ -168,7 +167,7 @@ static int64_t run(struct task *task)
         reconcile(&p, pods);
     json_decref(s->told);
     s->told = p.told;
-    return rc || p.again || client_switched(k->client, branch) ? clock_mono_us() + RETRY_US : POOL_NEVER;
+    return rc || p.again ? clock_mono_us() + RETRY_US : POOL_NEVER;
 }
 
 static int64_t changed(struct task *task)

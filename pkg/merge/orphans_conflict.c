@@ -194,16 +194,26 @@ static bool is_temporary(int code)
     return code == ERR_UNAVAILABLE || code == ERR_TIMEOUT || code == ERR_TOO_MANY;
 }
 
+/* A switch may be waiting for this thread. */
+static int write_now(struct orphan_conflicts *conflicts, struct client_request request, struct err *err)
+{
+    request.in_switch = CLIENT_GO_ON;
+    return client_do(conflicts->client, &request, NULL, err);
+}
+
 /* In its namespace, or, since one that is gone, or going, takes nothing new, in the fallback. ERR_EXISTS: it
  * is there already. */
 static int put(struct orphan_conflicts *conflicts, const struct client_resource *resource, json_t *object)
 {
     struct err err = {0};
     const char *namespace = kube_namespace(object);
-    int rc = client_create(conflicts->client, resource, namespace, object, NULL, &err);
+    struct client_request request = {
+        .verb = CLIENT_CREATE, .resource = *resource, .namespace = namespace, .body = object};
+    int rc = write_now(conflicts, request, &err);
     if (rc && rc != ERR_EXISTS && !is_temporary(rc) && strcmp(namespace, FALLBACK_NAMESPACE) != 0) {
         json_set_str(json_object_get(object, "metadata"), "namespace", FALLBACK_NAMESPACE);
-        rc = client_create(conflicts->client, resource, FALLBACK_NAMESPACE, object, NULL, &err);
+        request.namespace = FALLBACK_NAMESPACE;
+        rc = write_now(conflicts, request, &err);
     }
     if (rc && rc != ERR_EXISTS)
         log_error("replay", "a conflict could not be recorded: %s", err.message);
@@ -349,9 +359,12 @@ static void trim(struct orphan_conflicts *conflicts)
     if (count)
         qsort(list, count, sizeof(*list), by_age);
     for (size_t i = 0; i < count; i++) {
+        struct client_request request = {.verb = CLIENT_DELETE,
+                                         .resource = conflicts_resource,
+                                         .namespace = list[i].namespace,
+                                         .name = list[i].name};
         if (count - i > CONFLICTS_MAX || block_time_of_rv(list[i].rv) < oldest)
-            client_delete(conflicts->client, &conflicts_resource, list[i].namespace, list[i].name, NULL,
-                          NULL);
+            write_now(conflicts, request, NULL);
         free(list[i].namespace);
         free(list[i].name);
     }

@@ -2,6 +2,9 @@
  * The API in process: client.h over api_handle, with the whole pipeline but no HTTP. A request waits on a
  * condition variable for its answer, and is run again when it lost a race. Watches are in local_watch.c. What
  * is asked about other nodes, the ledger knows.
+ *
+ * No answer is of the middle of a chain switch: a request begins when none is held, and is run again if one
+ * has overtaken it, unless it has written.
  */
 #include "request/local_internal.h"
 
@@ -9,6 +12,7 @@
 #include "base/mem.h"
 #include "call/custom_kinds.h"
 #include "call/node_events.h"
+#include "client/crew.h"
 #include "codec/json_lean.h"
 #include "object/registry.h"
 #include "state/contents.h"
@@ -18,6 +22,7 @@
 
 /* An undone change whose node is away may take long to come back: others do not wait for it. */
 #define SETTLE_US 10000000LL
+#define RELIEF_US 1000000LL /* most switches are over before another thread is worth it */
 
 /* Requests under way, and who waits for them. */
 struct gathering {
@@ -29,7 +34,56 @@ struct gathering {
 struct answer {
     struct gathering *gathering;
     struct api_response *response;
+    enum client_in_switch in_switch;
+    uint64_t branch; /* on which it was asked for; odd: in a switch, and knowingly so */
 };
+
+/* Before the server has who brings orphans back, a switch would only end by its time. */
+static enum client_in_switch manner_of(const struct api_server *server, enum client_in_switch wanted)
+{
+    return wanted == CLIENT_GO_ON || !server->orphans ? CLIENT_GO_ON : wanted;
+}
+
+/* Finds the branch on which a request begins. False: it is not to, since a switch is held. */
+static bool enter_branch(struct api_server *server, enum client_in_switch in_switch, uint64_t *branch)
+{
+    while ((*branch = ledger_branch(server->ledger)) % 2 && in_switch != CLIENT_GO_ON) {
+        if (in_switch == CLIENT_FAIL)
+            return false;
+        if (hub_await_told(server, clock_mono_us() + RELIEF_US))
+            continue;
+        crew_waits();
+        if (!hub_await_told(server, INT64_MAX))
+            return false;
+    }
+    return true;
+}
+
+static struct api_response *refusal_in_switch(void)
+{
+    struct api_response *response = mem_zalloc(sizeof(*response));
+    response->status = err_http_status(ERR_UNAVAILABLE);
+    response->retry_after_s = 1;
+    api_status_text(&response->body, response->status, "this node is merging histories", NULL);
+    return response;
+}
+
+static bool may_have_written(const struct api_request *request, const struct api_response *response)
+{
+    if (request->verb == API_GET || request->verb == API_LIST || request->verb == API_WATCH)
+        return false;
+    bool refused = response->status >= 400 && response->status < 500;
+    bool unchanged = response->has_tx && !response->height;
+    return !refused && !unchanged;
+}
+
+/* Whether an answer may rest on a state in the middle of a switch, and another one can be had. */
+static bool is_overtaken(const struct api_server *server, const struct api_request *request,
+                         const struct answer *answer)
+{
+    return answer->in_switch != CLIENT_GO_ON && answer->branch % 2 == 0 &&
+           answer->branch != ledger_branch(server->ledger) && !may_have_written(request, answer->response);
+}
 
 static void on_answer(void *arg, struct api_response *response)
 {
@@ -48,6 +102,8 @@ static bool handle_round(struct api_server *server, struct api_request *requests
 {
     struct gathering gathering = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 1};
     for (size_t i = 0; i < count; i++) {
+        if (!answers[i].response && !enter_branch(server, answers[i].in_switch, &answers[i].branch))
+            answers[i].response = refusal_in_switch();
         if (answers[i].response)
             continue;
         answers[i].gathering = &gathering;
@@ -65,7 +121,7 @@ static bool handle_round(struct api_server *server, struct api_request *requests
     pthread_cond_destroy(&gathering.ready);
     bool complete = true;
     for (size_t i = 0; i < count; i++) {
-        if (!answers[i].response->retry)
+        if (!answers[i].response->retry && !is_overtaken(server, &requests[i], &answers[i]))
             continue;
         api_response_free(answers[i].response);
         answers[i].response = NULL;
@@ -75,9 +131,10 @@ static bool handle_round(struct api_server *server, struct api_request *requests
 }
 
 /* Handles the request to its end. The caller frees the response. */
-static struct api_response *handle(struct api_server *server, struct api_request *request)
+static struct api_response *handle(struct api_server *server, struct api_request *request,
+                                   enum client_in_switch in_switch)
 {
-    struct answer answer = {0};
+    struct answer answer = {.in_switch = manner_of(server, in_switch)};
     while (!handle_round(server, request, &answer, 1))
         ;
     return answer.response;
@@ -217,7 +274,7 @@ static int local_request(struct client *base, const struct client_request *reque
     int rc = translate(client, kinds, request, &translated, err);
     if (rc)
         return rc;
-    struct api_response *response = handle(client->server, &translated);
+    struct api_response *response = handle(client->server, &translated, request->in_switch);
     rc = read_answer(&translated, response, request, out, err);
     api_response_free(response);
     return rc;
@@ -235,6 +292,7 @@ static void local_request_all(struct client *base, struct client_call *calls, si
         if (translate(client, kinds, &calls[i].request, &requests[n], &calls[i].err))
             continue;
         requests[n].may_block = count == 1; /* else the first would be alone in its block */
+        answers[n].in_switch = manner_of(client->server, calls[i].request.in_switch);
         sent[n++] = &calls[i];
     }
     while (n && !handle_round(client->server, requests, answers, n))
@@ -254,11 +312,25 @@ static void put_contents(void *arg, const char *group, const char *resource, siz
     json_set_int(arg, name, (int64_t)count);
 }
 
+/* When the server stops, it may be of a switch; no write can follow from it while that goes on. */
+static struct state_snapshot *snapshot_outside_switch(struct api_server *server)
+{
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    for (;;) {
+        uint64_t branch;
+        bool entered = enter_branch(server, CLIENT_WAIT, &branch);
+        struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+        if (!entered || branch == ledger_branch(server->ledger))
+            return snapshot;
+        ops->snapshot_end(snapshot);
+    }
+}
+
 static json_t *local_contents(struct client *base, const char *namespace)
 {
-    struct ledger *ledger = ((struct local_client *)base)->server->ledger;
-    const struct state_store_ops *ops = ledger_store_ops(ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
+    struct api_server *server = ((struct local_client *)base)->server;
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = snapshot_outside_switch(server);
     json_t *contents = json_object();
     state_contents(ops, snapshot, namespace, put_contents, contents);
     ops->snapshot_end(snapshot);
@@ -278,7 +350,7 @@ struct api_response *local_watch_open(struct local_client *client, const struct 
     translated.allow_bookmarks = true;
     translated.send_initial_events = translated.send_initial_events_set = true;
     translated.resource_version_match = "NotOlderThan";
-    return handle(client->server, &translated);
+    return handle(client->server, &translated, CLIENT_FAIL);
 }
 
 static struct ledger *ledger_of(struct client *base)
@@ -324,11 +396,6 @@ static bool local_settled(struct client *base)
     if (!since)
         atomic_store(&client->unsettled_us, since = now);
     return now - since >= SETTLE_US;
-}
-
-static uint64_t local_branch(struct client *base)
-{
-    return ledger_branch(ledger_of(base));
 }
 
 static void on_node_event(void *arg, enum ledger_event event)
@@ -391,7 +458,6 @@ static const struct client_ops local_ops = {
     .liveness = local_liveness,
     .on_members = local_on_members,
     .settled = local_settled,
-    .branch = local_branch,
 };
 
 struct client *api_local_client(struct api_server *server, const char *user, const char *const *groups,

@@ -29,7 +29,8 @@ struct local_client {
     _Atomic int64_t unsettled_us; /* since when histories are being merged, monotonic; 0: they are not */
 };
 
-/* Opens a watch with the initial state; the caller frees the answer. NULL: no such resource. */
+/* Opens a watch with the initial state; the caller frees the answer, which has retry_after_s during a chain
+ * switch. NULL: no such resource. */
 struct api_response *local_watch_open(struct local_client *client, const struct client_resource *resource,
                                       const char *namespace, const char *field_selector);
 

@@ -20,6 +20,7 @@
 
 #define EVENTS_PER_TURN 64
 #define REOPEN_US (1000 * 1000)
+#define SWITCH_US (50 * 1000) /* the dispatcher has other watches, and cannot wait for its end */
 #define REST_US (20 * 1000)
 
 struct local_watch {
@@ -115,6 +116,8 @@ static void open_watch(struct local_watch *watch)
             api_watch_bound(watch->watch); /* it may pass over any number of objects */
         }
         api_watch_on_ready(watch->watch, on_ready, watch);
+    } else if (response && response->retry_after_s) {
+        look_again(watch, clock_mono_us() + SWITCH_US);
     } else {
         look_again(watch, clock_mono_us() + REOPEN_US);
         log_error("api", "in-process watch of %s failed: %s", watch->plural,

@@ -191,11 +191,14 @@ static int64_t judge(struct updater *u, const json_t *trial)
     return RETRY_US;
 }
 
-static int64_t read_order(void *arg)
+static int64_t pass(void *arg)
 {
     struct updater *u = arg;
     json_auto_t *state = programs_state(u->o.data_dir), *order = NULL;
     struct err err;
+    if (json_at(state, "trial")) /* else it is about to be started, or withdrawn */
+        return programs_on_trial(state) ? judge(u, json_at(state, "trial")) : SECOND_US;
+    client_await_settled(u->o.client, &u->worker.stopping);
     int rc = client_get(u->o.client, &kube_configmaps, ORDER_NAMESPACE, ORDER_NAME, &order, &err);
     if (rc)
         return rc == ERR_NOT_FOUND ? WORKER_NEVER : RETRY_US;
@@ -205,15 +208,6 @@ static int64_t read_order(void *arg)
     int64_t due_us = follow(&step, state);
     json_decref(step.release);
     return due_us;
-}
-
-static int64_t pass(void *arg)
-{
-    struct updater *u = arg;
-    json_auto_t *state = programs_state(u->o.data_dir);
-    if (json_at(state, "trial")) /* else it is about to be started, or withdrawn */
-        return programs_on_trial(state) ? judge(u, json_at(state, "trial")) : SECOND_US;
-    return client_pass(u->o.client, &u->worker.stopping, read_order, u);
 }
 
 static void on_members(void *worker)

@@ -162,6 +162,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
         hub_listed_compare(hub, changes, count);
         hub->branch = branch;
         hub->switch_rv = head_rv;
+        pthread_cond_broadcast(&hub->told);
     }
     hub_window_trim(hub, now);
     /* After a switch many a client knows only positions that are no more. */
@@ -173,6 +174,31 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     awaits_on_block(hub->server->awaits);
 }
 
+bool hub_await_told(struct api_server *server, int64_t until_us)
+{
+    struct api_hub *hub = server->hub;
+    struct timespec at = {.tv_sec = until_us / 1000000, .tv_nsec = until_us % 1000000 * 1000};
+    int rc = 0;
+    pthread_mutex_lock(&hub->lock);
+    while (!rc && !hub->stopping && ledger_branch(server->ledger) % 2)
+        rc = until_us == INT64_MAX ? pthread_cond_wait(&hub->told, &hub->lock)
+                                   : pthread_cond_clockwait(&hub->told, &hub->lock, CLOCK_MONOTONIC, &at);
+    bool told = !rc && !hub->stopping;
+    pthread_mutex_unlock(&hub->lock);
+    return told;
+}
+
+void hub_end_waits(struct api_server *server)
+{
+    struct api_hub *hub = server->hub;
+    if (!hub)
+        return;
+    pthread_mutex_lock(&hub->lock);
+    hub->stopping = true;
+    pthread_cond_broadcast(&hub->told);
+    pthread_mutex_unlock(&hub->lock);
+}
+
 int hub_start(struct api_server *server, struct err *err)
 {
     (void)err;
@@ -180,6 +206,7 @@ int hub_start(struct api_server *server, struct err *err)
     hub->server = server;
     pthread_mutex_init(&hub->lock, NULL);
     pthread_cond_init(&hub->woken, NULL);
+    pthread_cond_init(&hub->told, NULL);
     hub->bookmarked_us = clock_mono_us();
     server->hub = hub;
     ledger_subscribe(server->ledger, on_block, hub);
@@ -267,6 +294,7 @@ void hub_stop(struct api_server *server)
         detach(hub, hub->channels, hub->channels->watches);
     pthread_mutex_destroy(&hub->lock);
     pthread_cond_destroy(&hub->woken);
+    pthread_cond_destroy(&hub->told);
     buf_free(&hub->listed);
     free(hub->waking);
     free(hub);

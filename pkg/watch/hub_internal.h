@@ -96,6 +96,7 @@ struct api_hub {
     struct api_server *server;
     pthread_mutex_t lock;
     pthread_cond_t woken; /* a round of wake calls has ended */
+    pthread_cond_t told;  /* of a switch, or stopping is set */
     struct hub_channel *channels;
     uint64_t branch;    /* that the windows are of */
     uint64_t head_rv;   /* on it */
@@ -108,7 +109,7 @@ struct api_hub {
     struct api_watch **waking; /* of the round under way */
     size_t waking_cap;
     bool in_round;
-    bool stopping;
+    bool stopping; /* hub_end_waits */
 };
 
 /* What a watch of a kind that is renewed has besides. */

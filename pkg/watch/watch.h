@@ -42,6 +42,11 @@ int hub_start(struct api_server *server, struct err *err);
 void hub_stop(struct api_server *server);
 /* Wakes the watches of a kind, for which there are renewals (call/renewed.h). Any thread. */
 void hub_wake_kind(struct api_server *server, const struct schema_kind *kind);
+/* Waits for a moment in which no switch of branches is held. False: until_us (monotonic; INT64_MAX: never) or
+ * the end of waits came first. Any thread. */
+bool hub_await_told(struct api_server *server, int64_t until_us);
+/* Those who wait there return, and nobody waits again. */
+void hub_end_waits(struct api_server *server);
 /* Opens a watch for a request that is authorized. */
 int hub_watch(struct api_call *call, struct api_watch **out);
 

@@ -36,8 +36,6 @@ struct nodes {
     atomic_bool live[NODES];
     atomic_bool first_only; /* serves claims: the other one is of an older release */
     atomic_bool merging;
-    _Atomic uint64_t branch;
-    atomic_bool undoes; /* a switch begins when a Deployment is read, and none is there until it is told */
 };
 
 static struct nodes n;
@@ -80,10 +78,6 @@ static int member_request(struct client *client, const struct client_request *re
                           struct err *err)
 {
     struct member *m = member_of(client);
-    if (n.undoes && request->verb == CLIENT_GET && !strcmp(request->resource.resource, "deployments")) {
-        n.branch |= 1;
-        return err_set(err, ERR_NOT_FOUND, "its block is undone");
-    }
     int rc = m->real->request(client, request, out, err);
     count_request(m, request, rc);
     return rc;
@@ -131,12 +125,6 @@ static bool member_settled(struct client *client)
     return !n.merging;
 }
 
-static uint64_t member_branch(struct client *client)
-{
-    (void)client;
-    return n.branch;
-}
-
 static void member_open(struct member *m, int index, const char *user)
 {
     m->index = index;
@@ -150,7 +138,6 @@ static void member_open(struct member *m, int index, const char *user)
     m->ops.liveness = member_liveness;
     m->ops.on_members = member_on_members;
     m->ops.settled = member_settled;
-    m->ops.branch = member_branch;
     m->client->ops = &m->ops;
 }
 
@@ -412,21 +399,6 @@ static void test_garbage_of_both(void **state)
     json_decref(left);
 }
 
-/* The switch ends as it began, so watches have nothing to tell. */
-static void test_what_is_read_during_a_switch_is_read_again(void **state)
-{
-    (void)state;
-    eventually(nodes_take_pods());
-    n.undoes = true;
-    create_deployments("d", 1);
-    eventually(n.branch == 1);
-    for (int i = 0; i < NODES; i++)
-        assert_true(manager_settle(n.managers[i], 20000));
-    n.undoes = false;
-    n.branch = 2;
-    eventually(bound_pods() == 2);
-}
-
 static bool node_is(const char *name, const char *ready, bool evicts)
 {
     json_auto_t *node = api_ok(&n.api, 200, API_GET, "nodes", "", name, NULL);
@@ -464,7 +436,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_claims_beside_an_older_release, open_nodes, close_nodes),
     cmocka_unit_test_setup_teardown(test_one_that_comes_takes_its_part, open_nodes, close_nodes),
     cmocka_unit_test_setup_teardown(test_nobody_acts_while_histories_merge, open_nodes, close_nodes),
-    cmocka_unit_test_setup_teardown(test_what_is_read_during_a_switch_is_read_again, open_nodes, close_nodes),
     cmocka_unit_test_setup_teardown(test_garbage_of_both, open_nodes, close_nodes),
     cmocka_unit_test_setup_teardown(test_a_node_out_of_reach_is_lost_and_found, open_nodes, close_nodes),
 };

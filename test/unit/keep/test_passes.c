@@ -19,17 +19,8 @@ static struct {
     struct keep *keep;
     client_members_fn on_members;
     void *members_arg;
-    _Atomic uint64_t branch;
     atomic_bool reached, asked; /* node b */
-    atomic_bool undone;         /* the volume is away */
 } t;
-
-static int request(struct client *client, const struct client_request *r, json_t **out, struct err *err)
-{
-    if (t.undone && r->verb == CLIENT_GET && !strcmp(r->resource.resource, keep_volumes.resource))
-        return err_set(err, ERR_NOT_FOUND, "its block is undone");
-    return fake_request(client, r, out, err);
-}
 
 static enum client_liveness liveness(struct client *client, const char *node)
 {
@@ -43,12 +34,6 @@ static void on_members(struct client *client, client_members_fn fn, void *arg)
     (void)client;
     t.on_members = fn;
     t.members_arg = arg;
-}
-
-static uint64_t branch(struct client *client)
-{
-    (void)client;
-    return t.branch;
 }
 
 static int dial(void *arg, const char *node, const char *service, const json_t *question, int *fd,
@@ -68,10 +53,8 @@ static int set_up(void **state)
     scratch_make_in_memory(&t.dir);
     t.api = fake_client_new();
     t.ops = fake_ops;
-    t.ops.request = request;
     t.ops.liveness = liveness;
     t.ops.on_members = on_members;
-    t.ops.branch = branch;
     t.api->base.ops = &t.ops;
     struct neighbours *neighbours = neighbours_new("a", dial, NULL);
     t.options =
@@ -142,21 +125,8 @@ static void a_node_that_is_back_gets_its_copy(void **state)
     await(asks_for_copy);
 }
 
-static void a_volume_that_was_away_during_a_switch_is_copied(void **state)
-{
-    (void)state;
-    t.reached = t.undone = true;
-    t.branch = 1;
-    make_volume();
-    await(rests);
-    t.undone = false;
-    t.branch = 2;
-    await(asks_for_copy);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     TEST(a_node_that_is_back_gets_its_copy),
-    TEST(a_volume_that_was_away_during_a_switch_is_copied),
 };
 UNIT_MAIN(tests)
