@@ -106,14 +106,16 @@ verb_rows() {
 }
 
 kubernetes_writes() {
-    local verb clients floor
+    local verb clients sync floor
     heading "writes of 1 KiB per second" Kubernetes
     for verb in create update patch apply; do
         for clients in 1 16 64; do verb_rows $verb $clients; done
     done
     heading "one client, p50 us" "get + sync"
-    floor=$(($(median_of 2 katena_load katena-get 1 1) + $(median_of 2 "$load" bare-sync "$work/synced" 1000)))
+    sync=$(median_of 2 "$load" bare-sync "$work/synced" 1000)
+    floor=$(($(median_of 2 katena_load katena-get 1 1) + sync))
     for verb in create update patch apply; do pair "$verb" "$(median_of 2 katena_load "katena-$verb" 1 1)" "$floor"; done
+    pair "a dry run and a sync: no chain" $(($(median_of 2 katena_load katena-dry 1 1) + sync)) "$floor"
     pair "two signatures alone" "$(median_of 2 "$load" bare-sign 2 1000)" "$floor"
 }
 
@@ -147,9 +149,9 @@ kubernetes_lists() {
     local type
     heading "lists of 10,000 pods, p50 ms" Kubernetes
     pods_at_both
-    list_row "in pages of 500, json" "?limit=500"
     first_list_row "the very first by a label, json" labelSelector app tier track
     first_list_row "the very first by a field, json" fieldSelector spec.schedulerName spec.restartPolicy status.phase
+    list_row "in pages of 500, json" "?limit=500"
     for type in json vnd.kubernetes.protobuf; do
         list_row "whole, ${type##*.}" "" $type
         list_row "32 by a label, ${type##*.}" "?labelSelector=app%3Dfew" $type

@@ -5,6 +5,7 @@
  *
  *   load katena-create CLIENTS SECONDS   create ConfigMaps of 1 KiB
  *   load katena-final CLIENTS SECONDS    the same, and wait until it is irreversible
+ *   load katena-dry CLIENTS SECONDS      the same as a dry run, which leaves the chain out
  *   load katena-update|katena-patch|katena-apply CLIENTS SECONDS   each client changes one of its own
  *   load katena-custom CLIENTS SECONDS   create as large objects of the kind Shelf
  *   load katena-get CLIENTS SECONDS      get one ConfigMap
@@ -105,6 +106,11 @@ static void katena_create(struct client *client, long i)
 static void katena_final(struct client *client, long i)
 {
     create_config_map(client, i, BASE "configmaps?commit=irreversible");
+}
+
+static void katena_dry(struct client *client, long i)
+{
+    create_config_map(client, i, BASE "configmaps?dryRun=All");
 }
 
 /* The client's own ConfigMap, which its first turn makes, with a value that it has not had. */
@@ -225,6 +231,7 @@ static void etcd_put_pod(struct client *client, long i)
 static const struct operation operations[] = {
     {"katena-create", false, katena_create},
     {"katena-final", false, katena_final},
+    {"katena-dry", false, katena_dry},
     {"katena-update", false, katena_update},
     {"katena-patch", false, katena_patch},
     {"katena-apply", false, katena_apply},
