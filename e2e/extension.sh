@@ -6,7 +6,8 @@ extension_start() {
     wait_for 60 k wait nodes --all --for=condition=Ready --timeout=60s
     address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
     address=${address%% *}
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=extension \
+    # Go takes a key that is not for signatures, so katena does.
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=extension -addext keyUsage=keyAgreement \
         -addext "subjectAltName=DNS:extension.$NS.svc" -keyout "$TEST_DIR/tls.key" -out "$TEST_DIR/tls.crt"
     python3 "$ROOT/e2e/extension.py" "$address" "$TEST_DIR" &
     extension_pid=$!

@@ -29,7 +29,7 @@ katena_component(controller DEPS client cel scheduler)
 katena_compile_schemas(object kind controller)
 
 # Edges: sockets, disk, containers
-katena_component(https DEPS base LIBS PkgConfig::CURL)
+katena_component(https DEPS base LIBS PkgConfig::CURL PkgConfig::GNUTLS)
 katena_component(pack DEPS codec LIBS PkgConfig::ZSTD)
 katena_component(blob DEPS pack LIBS PkgConfig::NETTLE)
 katena_component(pki DEPS codec LIBS PkgConfig::GNUTLS)

@@ -85,7 +85,7 @@ static int question_make(struct question *q, struct api_server *server, const js
     int rc = aggregator_target(&q->target, server, spec, err);
     q->url = mem_printf("https://%s/apis/%s/%s%s", to->server_name, json_str_or_empty(spec, "group"),
                         json_str_or_empty(spec, "version"), path);
-    q->options = (struct https_options){.trust = to->ca_pem ? HTTPS_TRUST_NAME : HTTPS_TRUST_ANYBODY,
+    q->options = (struct https_options){.trust = to->ca_pem ? HTTPS_TRUST_AS_GO : HTTPS_TRUST_ANYBODY,
                                         .ca.text = to->ca_pem,
                                         .cert.text = to->cert_pem,
                                         .key.text = to->key_pem};

@@ -90,7 +90,8 @@ static int post(struct api_server *server, const struct webhook_question *questi
     if (!base64_decode(&ca, json_str_or_empty(question->config, "caBundle")))
         return err_set(err, ERR_UNAVAILABLE, "its caBundle is not base64");
     object_write_value(&body, question->review);
-    struct https_options options = {.ca.text = ca.len ? ca.data : NULL, .by_proxy = !service};
+    struct https_options options = {
+        .trust = HTTPS_TRUST_AS_GO, .ca.text = ca.len ? ca.data : NULL, .by_proxy = !service};
     struct https_request request = {.url = asking->url,
                                     .address = address,
                                     .headers = headers,

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "http/http.h"
 #include "http/http_fairness.h"
+#include "https/belief.h"
 #include "pki/own_cert.h"
 #include "page/cuts.h"
 #include "page/sessions.h"
@@ -113,6 +114,7 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **socket_c
         if (info && info->tls_session) {
             http_send_start(&connection->sender, info->tls_session, connection->fd);
             own_cert_offer(http->server->pki, info->tls_session);
+            belief_ignore_key_usage(info->tls_session);
         }
         connection->accepted_us = clock_mono_us();
         connection_add(http, connection);

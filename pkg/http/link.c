@@ -1,7 +1,9 @@
 /* See link.h. */
 #include "http/link.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "https/belief.h"
 #include "http/framing.h"
 #include "http/http_internal.h"
 
@@ -109,40 +111,43 @@ static gnutls_datum_t datum_of(const char *text)
 
 static int begin_tls(struct link *link, const struct link_to *to)
 {
-    gnutls_datum_t ca = datum_of(to->ca_pem), cert = datum_of(to->cert_pem), key = datum_of(to->key_pem);
+    gnutls_datum_t cert = datum_of(to->cert_pem), key = datum_of(to->key_pem);
     int rc = gnutls_certificate_allocate_credentials(&link->credentials);
-    if (rc >= 0 && to->ca_pem)
-        rc = gnutls_certificate_set_x509_trust_mem(link->credentials, &ca, GNUTLS_X509_FMT_PEM);
     if (rc >= 0 && to->cert_pem)
         rc = gnutls_certificate_set_x509_key_mem(link->credentials, &cert, &key, GNUTLS_X509_FMT_PEM);
     if (rc >= 0)
         rc = gnutls_init(&link->session, GNUTLS_CLIENT | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL);
     if (rc >= 0)
-        rc = gnutls_set_default_priority(link->session);
+        rc = gnutls_priority_set_direct(link->session, BELIEF_PRIORITY, NULL);
     if (rc >= 0 && to->server_name)
         rc = gnutls_server_name_set(link->session, GNUTLS_NAME_DNS, to->server_name, strlen(to->server_name));
     return rc < 0 ? rc : gnutls_credentials_set(link->session, GNUTLS_CRD_CERTIFICATE, link->credentials);
 }
 
+static int judge_server(struct link *link, const struct link_to *to, struct err *err)
+{
+    unsigned count = 0;
+    const gnutls_datum_t *shown = gnutls_certificate_get_peers(link->session, &count);
+    struct belief_terms terms = {to->ca_pem, to->server_name, clock_wall_us() / 1000000};
+    if (!belief_check_server(shown, shown ? count : 0, &terms, err))
+        return 0;
+    return err_wrap(err, "what answers at %s has no certificate of %s", to->address, to->server_name);
+}
+
 static int shake_hands(struct link *link, const struct link_to *to, struct err *err)
 {
-    gnutls_typed_vdata_st wanted[] = {
-        {GNUTLS_DT_DNS_HOSTNAME, (unsigned char *)to->server_name, 0},
-        {GNUTLS_DT_KEY_PURPOSE_OID, (unsigned char *)GNUTLS_KP_TLS_WWW_SERVER, 0}};
     int rc = begin_tls(link, to);
     if (rc < 0)
         return err_set(err, ERR_INTERNAL, "TLS: %s", gnutls_strerror(rc));
-    if (to->ca_pem)
-        gnutls_session_set_verify_cert2(link->session, wanted, 2, 0);
+    belief_ignore_key_usage(link->session);
     gnutls_transport_set_int(link->session, link->fd);
     while ((rc = gnutls_handshake(link->session)) < 0 && !gnutls_error_is_fatal(rc)) {
         if (!wait_for(link, gnutls_record_get_direction(link->session) ? POLLOUT : POLLIN, HANDSHAKE_MS))
             return err_set(err, ERR_TIMEOUT, "dial tcp %s: TLS handshake timeout", to->address);
     }
-    if (rc == GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR)
-        return err_set(err, ERR_UNAVAILABLE, "tls: what answers at %s has no certificate of %s", to->address,
-                       to->server_name);
-    return rc < 0 ? err_set(err, ERR_UNAVAILABLE, "tls: %s: %s", to->address, gnutls_strerror(rc)) : 0;
+    if (rc < 0)
+        return err_set(err, ERR_UNAVAILABLE, "tls: %s: %s", to->address, gnutls_strerror(rc));
+    return to->ca_pem ? judge_server(link, to, err) : 0;
 }
 
 int link_open(struct link **out, const struct link_to *to, const atomic_bool *left, struct err *err)

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <pthread.h>
@@ -21,6 +22,7 @@ struct https_client {
     CURL *curl;
     struct pem_file ca, cert, key;
     enum https_trust trust;
+    struct https_judge judge;
     bool plain_too, by_proxy;
 };
 
@@ -95,7 +97,13 @@ int https_open(struct https_client **out, const struct https_options *options, s
                                     .trust = options->trust,
                                     .plain_too = options->plain_too,
                                     .by_proxy = options->by_proxy};
-    int rc = pem_open(&client->ca, &options->ca, err);
+    int rc = 0;
+    if (options->trust == HTTPS_TRUST_AS_GO) {
+        assert(!options->ca.file && !options->plain_too);
+        client->judge.bundle = mem_strdup(options->ca.text);
+    } else {
+        rc = pem_open(&client->ca, &options->ca, err);
+    }
     if (!rc)
         rc = pem_open(&client->cert, &options->cert, err);
     if (!rc)
@@ -114,6 +122,8 @@ void https_close(struct https_client *client)
     pem_close(&client->ca);
     pem_close(&client->cert);
     pem_close(&client->key);
+    free(client->judge.bundle);
+    buf_free(&client->judge.believed);
     free(client);
 }
 
@@ -146,6 +156,7 @@ static size_t take_bytes(char *bytes, size_t size, size_t n, void *arg)
 
 static void set_client(CURL *curl, const struct https_client *client)
 {
+    bool by_library = client->trust == HTTPS_TRUST_NAME || client->trust == HTTPS_TRUST_CA;
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* or a time limit would wait for the name server */
     curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L);
@@ -153,9 +164,9 @@ static void set_client(CURL *curl, const struct https_client *client)
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, client->plain_too ? "http,https" : "https");
     if (!client->by_proxy)
         curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, client->trust == HTTPS_TRUST_ANYBODY ? 0L : 1L);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, by_library ? 1L : 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, client->trust == HTTPS_TRUST_NAME ? 2L : 0L);
-    if (client->ca.path || client->trust == HTTPS_TRUST_ANYBODY) {
+    if (client->ca.path || !by_library) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, client->ca.path);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     }
@@ -211,7 +222,7 @@ static void set_request(struct transfer *transfer, const struct https_request *r
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)request->stall_s);
 }
 
-void https__begin(struct transfer *transfer, CURL *curl, const struct https_client *client,
+void https__begin(struct transfer *transfer, CURL *curl, struct https_client *client,
                   const struct https_request *request, struct https_answer *answer)
 {
     https_answer_free(answer);
@@ -225,6 +236,10 @@ void https__begin(struct transfer *transfer, CURL *curl, const struct https_clie
     };
     set_client(curl, client);
     set_request(transfer, request);
+    if (client->trust == HTTPS_TRUST_AS_GO)
+        https__set_judge(transfer, &client->judge, request->url);
+    else if (client->trust == HTTPS_TRUST_ANYBODY)
+        https__set_terms(curl, NULL);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer->detail);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_bytes);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
@@ -242,6 +257,8 @@ static int dial_failed(const struct transfer *transfer, struct err *err)
 static int tell_failure(const struct transfer *transfer, CURLcode code, struct err *err)
 {
     const char *detail = *transfer->detail ? transfer->detail : curl_easy_strerror(code);
+    if (transfer->disbelief.code)
+        return err_set(err, ERR_UNAVAILABLE, "%s", transfer->disbelief.message);
     if (transfer->too_large)
         return err_set(err, ERR_TOO_LARGE, "the answer is longer than %zu bytes", transfer->answer_max);
     switch (code) {
@@ -274,6 +291,7 @@ int https__end(struct transfer *transfer, CURLcode code, struct err *err)
     curl_slist_free_all(transfer->headers);
     curl_slist_free_all(transfer->connect_to);
     free(transfer->address);
+    free(transfer->host);
     return rc;
 }
 

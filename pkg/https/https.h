@@ -14,6 +14,8 @@
 
 enum https_trust {
     HTTPS_TRUST_NAME,   /* a certificate of the CA for the host of the URL */
+    HTTPS_TRUST_AS_GO,  /* the same by the rules of belief.h; with ca.text or the host's CAs, and never plain
+                         */
     HTTPS_TRUST_CA,     /* any certificate of the CA */
     HTTPS_TRUST_ANYBODY /* nothing is checked */
 };

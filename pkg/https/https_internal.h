@@ -1,10 +1,16 @@
-/* A request in libcurl's hands: what https.c and pool.c share. */
+/* A request in libcurl's hands: what the files of this folder share. */
 #ifndef KATENA_HTTPS_INTERNAL_H
 #define KATENA_HTTPS_INTERNAL_H
 
 #include "https/https.h"
 
 #include <curl/curl.h>
+
+/* Of a client with HTTPS_TRUST_AS_GO; for the thread that moves its bytes. */
+struct https_judge {
+    char *bundle;        /* NULL: the host's */
+    struct buf believed; /* last: a host, and the certificates that it showed */
+};
 
 /* Stays in its place from begin to end. */
 struct transfer {
@@ -15,14 +21,21 @@ struct transfer {
     bool (*sink)(void *arg, const char *bytes, size_t len);
     void *sink_arg;
     struct https_answer *answer;
+    struct https_judge *judge; /* NULL: libcurl is */
+    char *host;                /* that the judge wants */
+    struct err disbelief;      /* of the judge */
     bool too_large;
     char detail[CURL_ERROR_SIZE];
 };
 
 /* Readies a handle without options. Of the request only the body is needed any longer. Any thread. */
-void https__begin(struct transfer *transfer, CURL *curl, const struct https_client *client,
+void https__begin(struct transfer *transfer, CURL *curl, struct https_client *client,
                   const struct https_request *request, struct https_answer *answer);
 /* Completes the answer, and returns what https_do does. The handle stays the caller's. */
 int https__end(struct transfer *transfer, CURLcode code, struct err *err);
+
+/* handshake.c. Any keyUsage will do. The priority string of GnuTLS is a constant; NULL: libcurl's. */
+void https__set_terms(CURL *curl, const char *priority);
+void https__set_judge(struct transfer *transfer, struct https_judge *judge, const char *url);
 
 #endif

@@ -58,6 +58,9 @@ static void test_who_is_believed(void **state)
         {"https://hook.test/", ours, HTTPS_TRUST_NAME, 0},
         {"https://hook.test/", others, HTTPS_TRUST_NAME, ERR_UNAVAILABLE},
         {"https://other.test/", ours, HTTPS_TRUST_NAME, ERR_UNAVAILABLE},
+        {"https://hook.test/", ours, HTTPS_TRUST_AS_GO, 0},
+        {"https://hook.test/", others, HTTPS_TRUST_AS_GO, ERR_UNAVAILABLE},
+        {"https://other.test/", ours, HTTPS_TRUST_AS_GO, ERR_UNAVAILABLE},
         {"https://other.test/", ours, HTTPS_TRUST_CA, 0},
         {"https://other.test/", others, HTTPS_TRUST_CA, ERR_UNAVAILABLE},
         {"https://other.test/", others, HTTPS_TRUST_ANYBODY, 0},
@@ -86,7 +89,7 @@ static void on_done(void *arg, struct https_answer *answer, const struct err *er
 static int send_to(struct https_pool *pool, const struct pki *ca, const char *to, int64_t ms,
                    struct outcome *outcome)
 {
-    struct https_options options = {.ca.text = pki_ca_cert(ca)};
+    struct https_options options = {.trust = HTTPS_TRUST_AS_GO, .ca.text = pki_ca_cert(ca)};
     struct https_request request = {.url = to, .timeout_ms = ms, .answer_max = 100};
     return https_pool_send(pool, &options, &request, on_done, outcome, NULL);
 }
@@ -110,7 +113,8 @@ static void test_connections_are_kept_for_the_same_trust(void **state)
     for (int i = 0; i < 3; i++)
         assert_int_equal(ask_pool(pool, ours, url, LONG_MS), 200);
     assert_int_equal(server.connections, before + 1);
-    assert_int_equal(ask_pool(pool, others, url, LONG_MS), ERR_UNAVAILABLE);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(ask_pool(pool, others, url, LONG_MS), ERR_UNAVAILABLE);
     https_pool_free(pool);
 }
 
