@@ -2,6 +2,8 @@
  */
 #include "server.h"
 
+#include "base/mem.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -32,9 +34,17 @@ int server_take_api_arg(struct node_options *node, const char *text)
     for (size_t i = 0; name[len] && i < count; i++) {
         if (strlen(known[i].name) != len || strncmp(known[i].name, name, len) != 0)
             continue;
+        if (*known[i].value &&
+            (known[i].value == &oidc->required_claims || known[i].value == &oidc->signing_algs)) {
+            static char *lists[sizeof(known) / sizeof(*known)]; /* for as long as the process lives */
+            char *longer = mem_printf("%s,%s", *known[i].value, name + len + 1);
+            if (lists[i] == *known[i].value)
+                free(lists[i]);
+            *known[i].value = lists[i] = longer;
+            return -1;
+        }
         if (*known[i].value) {
-            fprintf(stderr, "katena: --kube-apiserver-arg %s may be given once; lists take commas\n",
-                    known[i].name);
+            fprintf(stderr, "katena: --kube-apiserver-arg %s may be given once\n", known[i].name);
             return 2;
         }
         *known[i].value = name + len + 1;

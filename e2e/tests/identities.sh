@@ -1,7 +1,10 @@
 # Users from a token file and from an OpenID Connect provider, and what the audit log says of them.
 issuer=https://127.0.0.1:18444/files
 url64() { basenc --base64url -w0 | tr -d =; }
-openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=provider -addext subjectAltName=IP:127.0.0.1 -keyout key -out cert
+# As Go does, katena takes a certificate that is not for signatures, and whose issuer is not in the bundle.
+openssl req -x509 -newkey ed25519 -nodes -subj /CN=issuer -keyout issuer.key -out issuer.crt
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=provider -addext subjectAltName=IP:127.0.0.1 -keyout key -out cert \
+    -addext keyUsage=keyEncipherment -CA issuer.crt -CAkey issuer.key
 modulus=$(openssl rsa -in key -noout -modulus | cut -d= -f2 | basenc --base16 -d | url64)
 echo "{\"issuer\":\"$issuer\",\"jwks_uri\":\"$issuer/keys\"}" >openid-configuration
 echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"1\",\"e\":\"AQAB\",\"n\":\"$modulus\"}]}" >keys
@@ -32,7 +35,7 @@ rules:
 EOF
 options=(--kube-apiserver-arg={token-auth-file=tokens,audit-policy-file=policy,audit-log-path=audit.log}
     --kube-apiserver-arg=oidc-{issuer-url=$issuer,client-id=katena,ca-file=cert,username-claim=email}
-    --kube-apiserver-arg=oidc-{groups-claim=teams,groups-prefix=oidc:})
+    --kube-apiserver-arg=oidc-{groups-claim=teams,groups-prefix=oidc:,signing-algs=RS256,signing-algs=ES256})
 check_fails "not \"etcd-servers=x\"" "$KATENA" server --data-dir never --control-plane-only --kube-apiserver-arg etcd-servers=x
 wait_for 60 grep -q listening said
 member_start 1 "${options[@]}"
@@ -46,6 +49,22 @@ for bad in opensesam "${other%.*}.${good##*.}" "$(id_token "${claims/katena/othe
     "$(id_token "$claims"',"email_verified":false')" "$(id_token "$claims" none)"; do
     check_fails "logged in" by "$bad" get --raw /api
 done
+for more in "\"nbf\":$(($(date +%s) + 290))" '"nbf":"4000000000"' '"iat":"today"' '"sub":1'; do
+    check_fails "logged in" by "$(id_token "$claims,$more")" get --raw /api
+done
+check_fails "logged in" by "$(id_token "${claims/\"dev\"/7}")" get --raw /api
+check_contains "$(by "$(id_token "${claims/4000000000/\"4000000000\"}"',"jti":"j"')" auth whoami)" JTI=j
+
+# Certificates that an operator has made with the cluster's CA.
+# certified SUBJECT [OPTION OF OPENSSL...]
+certified() {
+    openssl req -x509 -key key -subj "$1" -CA "$(member_dir 1)/pki/ca.crt" -CAkey "$(member_dir 1)/pki/ca.key" -out user.crt "${@:2}"
+    by "" --client-certificate user.crt --client-key key auth whoami \
+        -o 'jsonpath={.status.userInfo.username}|{.status.userInfo.uid}|{.status.userInfo.groups[*]}'
+}
+check_equal "$(certified '/CN=first/CN=Doe, "J"/O=R\+D' -addext keyUsage=keyEncipherment)" 'Doe, "J"||R+D system:authenticated'
+check_equal "$(certified /CN=jo/1.3.6.1.4.1.57683.2=7 -config <(printf 'oid_section=o\n[o]\nid=1.3.6.1.4.1.57683.2'))" 'jo|7|system:authenticated'
+check_fails "selfsubjectreviews API is not enabled in the cluster or you do not have permission" certified /CN=jo/O=system:unauthenticated
 
 wait_for 60 test -s port
 by opensesame create -f - <<EOF

@@ -87,7 +87,7 @@ static bool has_signed(const json_t *jwk, const struct algorithm *algorithm, gnu
 int jwt_verify(const char *token, const json_t *set, const char *algorithms, struct err *err)
 {
     json_auto_t *header = read_part(token);
-    const char *name = json_str_or_empty(header, "alg"), *id = json_str(header, "kid"),
+    const char *name = json_str_or_empty(header, "alg"), *id = json_str_or_empty(header, "kid"),
                *dot = strrchr(token, '.');
     const struct algorithm *algorithm = find_algorithm(name, strlen(name));
     buf_auto struct buf signature = BUF_INIT;
@@ -100,13 +100,13 @@ int jwt_verify(const char *token, const json_t *set, const char *algorithms, str
         return err_set(err, ERR_UNAUTHORIZED, "the token has no signature");
     json_array_foreach(json_object_get(set, "keys"), i, jwk)
     {
-        if ((id && strcmp(id, json_str_or_empty(jwk, "kid")) != 0) ||
+        if ((*id && strcmp(id, json_str_or_empty(jwk, "kid")) != 0) ||
             !strcmp(json_str_or_empty(jwk, "use"), "enc"))
             continue;
         if (has_signed(jwk, algorithm, datum(token, (size_t)(dot - token)), &signature))
             return 0;
         tried = true;
     }
-    return err_set(err, tried && id ? ERR_UNAUTHORIZED : ERR_NOT_FOUND,
+    return err_set(err, tried && *id ? ERR_UNAUTHORIZED : ERR_NOT_FOUND,
                    "no key of its issuer has signed the token");
 }

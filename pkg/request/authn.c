@@ -48,11 +48,28 @@ void api_identity_add_group(struct api_identity *identity, const char *group)
     identity->groups[identity->group_count++] = mem_strdup(group);
 }
 
+void api_identity_add_authenticated(struct api_identity *identity)
+{
+    for (size_t i = 0; i < identity->group_count; i++)
+        if (!strcmp(identity->groups[i], "system:unauthenticated"))
+            return;
+    if (strcmp(identity->name, AUTHN_ANONYMOUS) != 0)
+        api_identity_add_group(identity, GROUP_AUTHENTICATED);
+}
+
 void api_identity_add_extra(struct api_identity *identity, const char *name, const char *value)
 {
     if (!identity->extra)
         identity->extra = json_object();
     json_array_append_new(json_array_ensure(identity->extra, name), json_string(value));
+}
+
+void api_identity_add_token_id(struct api_identity *identity, const json_t *claims)
+{
+    const char *id = json_str_or_empty(claims, "jti");
+    mem_auto char *credential = mem_printf("JTI=%s", id);
+    if (*id)
+        api_identity_add_extra(identity, "authentication.kubernetes.io/credential-id", credential);
 }
 
 /* Whether an object lives with this UID. */
@@ -145,11 +162,7 @@ static void identity_from_claims(struct api_identity *out, const json_t *claims)
     api_identity_add_group(out, GROUP_SERVICE_ACCOUNTS);
     api_identity_add_group(out, group);
     api_identity_add_group(out, GROUP_AUTHENTICATED);
-    const char *id = json_str_or_empty(claims, "jti");
-    if (*id) {
-        mem_auto char *credential = mem_printf("JTI=%s", id);
-        api_identity_add_extra(out, "authentication.kubernetes.io/credential-id", credential);
-    }
+    api_identity_add_token_id(out, claims);
     add_extra_claim(out, claims, "node", "name", "authentication.kubernetes.io/node-name");
     add_extra_claim(out, claims, "node", "uid", "authentication.kubernetes.io/node-uid");
     add_extra_claim(out, claims, "pod", "name", "authentication.kubernetes.io/pod-name");

@@ -33,6 +33,10 @@ int api_bearers_start(struct api_server *server, const struct authn_options *opt
 void api_bearers_stop(struct api_server *server); /* also after a start that failed */
 
 void api_identity_add_group(struct api_identity *identity, const char *group);
+/* system:authenticated, unless its name or a group says that it is not. */
+void api_identity_add_authenticated(struct api_identity *identity);
+/* The credential-id of a token with these claims, if it has one. */
+void api_identity_add_token_id(struct api_identity *identity, const json_t *claims);
 void api_identity_add_extra(struct api_identity *identity, const char *name, const char *value);
 
 /* The user of a verified client certificate: CN and O (authn_cert.c). False when the client sent none, or

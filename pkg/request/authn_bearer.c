@@ -185,7 +185,7 @@ int api_authn_bearer(struct api_server *server, const char *token, const char *c
         return api_authn_token(server, token, audiences, audience_count, now_s, out, err);
     if (rc)
         return rc;
-    api_identity_add_group(out, "system:authenticated");
+    api_identity_add_authenticated(out);
     out->audiences = json_pack("[s]", API_TOKEN_AUDIENCE);
     return 0;
 }

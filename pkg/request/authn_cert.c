@@ -2,13 +2,17 @@
 #include "request/authn.h"
 
 #include "base/mem.h"
+#include "codec/json.h"
+#include "https/certificate.h"
+#include "pki/dn.h"
 
 #include <gnutls/crypto.h>
 #include <gnutls/x509.h>
 #include <string.h>
 
 #define NAME_MAX_BYTES 1024
-#define ORGANIZATIONS_MAX 256
+#define PARTS_MAX 256
+#define OID_UID "1.3.6.1.4.1.57683.2" /* of Kubernetes */
 
 /* Whether the chain is good for a TLS client. */
 static bool peer_verified(gnutls_session_t session)
@@ -20,11 +24,23 @@ static bool peer_verified(gnutls_session_t session)
     return gnutls_certificate_verify_peers(session, &data, 1, &status) >= 0 && status == 0;
 }
 
-/* One component of the subject as text; false at the end, or when it is not plain text. */
-static bool subject_part(gnutls_x509_crt_t cert, const char *oid, unsigned index, char *out, size_t size)
+/* The parts of the subject of one type, the caller's; NULL when they are too many, or no plain texts. */
+static json_t *subject_parts(gnutls_x509_crt_t cert, const char *oid)
 {
-    int rc = gnutls_x509_crt_get_dn_by_oid(cert, oid, index, 0, out, &size);
-    return rc >= 0 && strlen(out) == size;
+    json_auto_t *parts = json_array();
+    for (unsigned i = 0; i <= PARTS_MAX; i++) {
+        char text[NAME_MAX_BYTES];
+        size_t size = sizeof(text);
+        /* GnuTLS makes no text of a type that it does not know. */
+        bool raw = !gnutls_x509_dn_oid_known(oid);
+        int rc = gnutls_x509_crt_get_dn_by_oid(cert, oid, i, raw, text, &size);
+        if (rc == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE)
+            return json_incref(parts);
+        if (rc < 0 || !(raw ? dn_decode(text, size) : dn_unescape(text, size)) ||
+            json_array_append_new(parts, json_string(text)))
+            break;
+    }
+    return NULL;
 }
 
 static void add_credential_id(struct api_identity *out, const gnutls_datum_t *der)
@@ -42,27 +58,33 @@ static void add_credential_id(struct api_identity *out, const gnutls_datum_t *de
     api_identity_add_extra(out, "authentication.kubernetes.io/credential-id", text);
 }
 
+/* False: it names nobody. Of several common names the last counts, as in Go. */
+static bool read_subject(gnutls_x509_crt_t cert, struct api_identity *out)
+{
+    json_auto_t *names = subject_parts(cert, GNUTLS_OID_X520_COMMON_NAME),
+                *uids = subject_parts(cert, OID_UID),
+                *groups = subject_parts(cert, GNUTLS_OID_X520_ORGANIZATION_NAME);
+    const char *name = json_or_empty_(json_array_get(names, json_array_size(names) - 1)),
+               *uid = json_or_empty_(json_array_get(uids, 0));
+    if (!*name || !groups || !uids || json_array_size(uids) != (*uid ? 1 : 0))
+        return false;
+    *out = (struct api_identity){.name = mem_strdup(name), .uid = mem_strdup(uid)};
+    for (size_t i = 0; i < json_array_size(groups); i++)
+        api_identity_add_group(out, json_string_value(json_array_get(groups, i)));
+    api_identity_add_authenticated(out);
+    return true;
+}
+
 bool authn_certificate(gnutls_session_t session, struct api_identity *out)
 {
     unsigned count = 0;
     const gnutls_datum_t *chain = gnutls_certificate_get_peers(session, &count);
-    char text[NAME_MAX_BYTES];
-    gnutls_x509_crt_t cert;
-    if (!chain || count == 0 || !peer_verified(session) || gnutls_x509_crt_init(&cert) < 0)
-        return false;
-    bool known = gnutls_x509_crt_import(cert, &chain[0], GNUTLS_X509_FMT_DER) >= 0 &&
-                 subject_part(cert, GNUTLS_OID_X520_COMMON_NAME, 0, text, sizeof(text)) && *text;
-    if (known) {
-        *out = (struct api_identity){.name = mem_strdup(text), .uid = mem_strdup("")};
-        for (unsigned i = 0; i < ORGANIZATIONS_MAX; i++) {
-            if (!subject_part(cert, GNUTLS_OID_X520_ORGANIZATION_NAME, i, text, sizeof(text)))
-                break;
-            api_identity_add_group(out, text);
-        }
-        api_identity_add_group(out, "system:authenticated");
+    struct certificates own = {0};
+    bool known = chain && count && peer_verified(session) && certificates_add_der(&own, &chain[0]) &&
+                 read_subject(own.items->x509, out);
+    if (known)
         add_credential_id(out, &chain[0]);
-    }
-    gnutls_x509_crt_deinit(cert);
+    certificates_free(&own);
     return known;
 }
 

@@ -78,9 +78,9 @@ static void add_implied_groups(struct api_identity *identity, bool any_asked)
         api_identity_add_group(identity, "system:serviceaccounts");
         api_identity_add_group(identity, group);
     }
-    api_identity_add_group(identity, strcmp(identity->name, "system:anonymous") == 0
-                                         ? "system:unauthenticated"
-                                         : "system:authenticated");
+    if (!strcmp(identity->name, AUTHN_ANONYMOUS))
+        api_identity_add_group(identity, "system:unauthenticated");
+    api_identity_add_authenticated(identity);
 }
 
 int authn_impersonate(struct api_server *server, struct api_identity *identity,

@@ -13,7 +13,7 @@
 #define ANSWER_MAX (1u << 20)
 #define PAUSE_US 10000000LL /* between two fetches: anybody can make up a token that asks for one */
 #define KEYS_GOOD_US 3600000000LL
-#define SKEW_S 300
+#define SKEW_S 60
 
 struct oidc {
     struct oidc_options options; /* with defaults */
@@ -47,7 +47,7 @@ static void end_fetch(struct oidc *o, json_t *keys, const char *why)
 
 static void fetch(struct oidc *o, const char *url, https_done_fn done)
 {
-    struct https_options options = {.ca.text = o->ca.data, .by_proxy = true};
+    struct https_options options = {.trust = HTTPS_TRUST_AS_GO, .ca.text = o->ca.data, .by_proxy = true};
     struct https_request request = {.url = url, .timeout_ms = FETCH_MS, .answer_max = ANSWER_MAX};
     struct err err;
     if (https_pool_send(o->pool, &options, &request, done, o, &err))
@@ -128,6 +128,26 @@ static json_t *listed(const json_t *claims, const char *name)
     return json_is_array(value) ? json_incref(value) : json_pack("[s*]", json_string_value(value));
 }
 
+/* Whether a claim is absent, or one text, or with many a list of texts. */
+static bool is_text(const json_t *claims, const char *name, bool many)
+{
+    const json_t *value = name ? json_object_get(claims, name) : NULL;
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (!json_is_string(json_array_get(value, i)))
+            return false;
+    return !value || json_is_null(value) || json_is_string(value) || (many && json_is_array(value));
+}
+
+/* Some providers put it in quotes. An absent one is 0. False: it is no number. */
+static bool read_time(double *out, const json_t *claims, const char *name)
+{
+    const json_t *value = json_object_get(claims, name);
+    json_auto_t *quoted =
+        json_is_string(value) ? json_loads(json_string_value(value), JSON_DECODE_ANY, NULL) : NULL;
+    *out = json_number_value(quoted ?: value);
+    return !value || json_is_null(value) || json_is_number(quoted ?: value);
+}
+
 static bool has_required(const struct oidc *o, const json_t *claims)
 {
     mem_auto char *copy = mem_strdup(o->options.required_claims);
@@ -145,13 +165,19 @@ static const char *find_fault(const struct oidc *o, const json_t *claims, int64_
     json_auto_t *audiences = listed(claims, "aud");
     const json_t *verified = json_object_get(claims, "email_verified");
     bool for_us = false;
+    double end_s, begin_s, issued_s;
+    if (!read_time(&end_s, claims, "exp") || !read_time(&begin_s, claims, "nbf") ||
+        !read_time(&issued_s, claims, "iat") || !is_text(claims, "aud", true) ||
+        !is_text(claims, "sub", false) || !is_text(claims, "nonce", false) ||
+        !is_text(claims, o->options.groups_claim, true))
+        return "has a claim of the wrong type";
     for (size_t i = 0; i < json_array_size(audiences); i++)
         for_us |= !strcmp(json_or_empty_(json_array_get(audiences, i)), o->options.client_id);
     if (!for_us)
         return "is for another client";
-    if (json_number_value(json_at(claims, "exp")) <= (double)now_s)
+    if (end_s <= (double)now_s)
         return "has expired";
-    if (json_number_value(json_at(claims, "nbf")) > (double)(now_s + SKEW_S))
+    if (begin_s > (double)(now_s + SKEW_S))
         return "is not valid yet";
     if (!*json_str_or_empty(claims, o->options.username_claim))
         return "names no user";
@@ -179,6 +205,7 @@ int oidc_identify(struct oidc *o, const char *token, int64_t now_s, struct api_i
         if (json_string_length(json_array_get(groups, i)))
             api_identity_add_group(out, group);
     }
+    api_identity_add_token_id(out, claims);
     return 0;
 }
 
