@@ -117,10 +117,23 @@ int admission_certificate_approval(struct api_call *call, json_t *request)
     return rc;
 }
 
+/* A signer that sends a verdict in other words than it was given in changes nothing, and is not refused. */
+static void keep_verdicts(const struct api_call *call, json_t *request)
+{
+    json_t *conditions = json_at(request, "status", "conditions");
+    for (size_t i = 0; i < json_array_size(conditions); i++) {
+        const char *type = json_str_or_empty(json_array_get(conditions, i), "type");
+        const json_t *old = kube_condition(call->live, type);
+        if (old && (!strcmp(type, "Approved") || !strcmp(type, "Denied")))
+            json_array_set_new(conditions, i, json_deep_copy(old));
+    }
+}
+
 int admission_certificate_status(struct api_call *call, json_t *request)
 {
     const char *issued = json_str_or_empty(request, "status", "certificate");
     struct err err;
+    keep_verdicts(call, request);
     if (kube_equal(json_at(request, "status"), json_at(call->live, "status")))
         return 0;
     int rc = check_signer(call, "sign");

@@ -6,6 +6,7 @@
 #include "base/timefmt.h"
 #include "codec/json.h"
 
+#define SIGNER_MAX 571 /* a domain, and the namespace and name of an object */
 #define EXPIRATION_S_MIN 600
 
 static const char *const verdicts[] = {"Approved", "Denied", "Failed", NULL};
@@ -13,6 +14,17 @@ static const char *const verdicts[] = {"Approved", "Denied", "Failed", NULL};
 static void keep_spec(json_t *object, const json_t *live)
 {
     json_object_set(object, "spec", json_object_get(live, "spec"));
+}
+
+/* Each part between two dots, up to the first that is bad. */
+static bool check_parts(struct field_errors *errors, const struct where *at, const char *text,
+                        name_check *check)
+{
+    mem_auto char *copy = mem_strdup(text);
+    for (char *rest = copy, *part; (part = strsep(&rest, "."));)
+        if (!check_name(errors, at, part, check))
+            return false;
+    return true;
 }
 
 static void check_signer(struct field_errors *errors, const struct where *at, const char *name)
@@ -27,10 +39,13 @@ static void check_signer(struct field_errors *errors, const struct where *at, co
                            "must be a fully qualified domain and path of the form 'example.com/signer-name'");
     } else {
         mem_auto char *domain = mem_strndup(name, (size_t)(slash - name));
-        if (check_name(errors, at, domain, name_check_dns_subdomain) && !strchr(domain, '.'))
+        if (check_name(errors, at, domain, name_check_dns_subdomain) &&
+            check_parts(errors, at, domain, name_check_dns_label) && !strchr(domain, '.'))
             error_invalid_text(errors, at, domain,
                                "should be a domain with at least two segments separated by dots");
-        check_name(errors, at, slash + 1, name_check_dns_subdomain);
+        check_parts(errors, at, slash + 1, name_check_dns_subdomain);
+        if (strlen(name) > SIGNER_MAX)
+            error_too_long(errors, at, SIGNER_MAX);
     }
 }
 
@@ -75,11 +90,11 @@ static void check_usages(struct field_errors *errors, const struct where *at, co
 
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
-    (void)old;
     const json_t *spec = json_object_get(object, "spec");
     const struct where *at = AT(NULL, "spec");
     check_usages(errors, AT(at, "usages"), json_object_get(spec, "usages"));
-    check_signer(errors, AT(at, "signerName"), text_at(spec, "signerName"));
+    if (!old) /* it stays as it was accepted */
+        check_signer(errors, AT(at, "signerName"), text_at(spec, "signerName"));
     if (json_int_or(EXPIRATION_S_MIN, spec, "expirationSeconds") < EXPIRATION_S_MIN)
         error_invalid_int(errors, AT(at, "expirationSeconds"), int_at(spec, "expirationSeconds"),
                           "may not specify a duration less than 600 seconds (10 minutes)");

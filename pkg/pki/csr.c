@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "pki/dn.h"
 #include "pki/pki_internal.h"
 #include "codec/base64.h"
 
@@ -19,6 +20,14 @@ static char *decode(const char *base64)
     return mem_strdup(base64_decode(&text, base64) ? buf_str(&text) : "");
 }
 
+/* One that signers written in Go can verify. */
+static bool is_usual_signature(gnutls_sign_algorithm_t algorithm)
+{
+    gnutls_digest_algorithm_t hash = gnutls_sign_get_hash_algorithm(algorithm);
+    return hash == GNUTLS_DIG_SHA1 || hash == GNUTLS_DIG_SHA256 || hash == GNUTLS_DIG_SHA384 ||
+           hash == GNUTLS_DIG_SHA512;
+}
+
 /* *crq is the caller's, also after a failure. */
 static int read_request(gnutls_x509_crq_t *crq, const char *request, struct err *err)
 {
@@ -27,8 +36,8 @@ static int read_request(gnutls_x509_crq_t *crq, const char *request, struct err 
     const char *block = strstr(pem, "-----BEGIN ");
     unsigned bits = 0;
     /* Of several blocks, who approves might be shown another one than is signed. */
-    if (!block || block != strstr(pem, "-----BEGIN CERTIFICATE REQUEST-----") ||
-        strstr(block + 1, "-----BEGIN "))
+    if (!block || (block > pem && block[-1] != '\n') ||
+        block != strstr(pem, "-----BEGIN CERTIFICATE REQUEST-----") || strstr(block + 1, "-----BEGIN "))
         return err_set(err, ERR_INVALID, "PEM block type must be CERTIFICATE REQUEST");
     if (datum.size > REQUEST_MAX)
         return err_set(err, ERR_INVALID, "must have at most %d bytes", REQUEST_MAX);
@@ -39,6 +48,8 @@ static int read_request(gnutls_x509_crq_t *crq, const char *request, struct err 
         rc = gnutls_x509_crq_get_pk_algorithm(*crq, &bits);
     if (bits > KEY_BITS_MAX)
         return err_set(err, ERR_INVALID, "its key must have at most %d bits", KEY_BITS_MAX);
+    if (rc >= 0 && !is_usual_signature(gnutls_x509_crq_get_signature_algorithm(*crq)))
+        return err_set(err, ERR_INVALID, "x509: cannot verify signature: algorithm unimplemented");
     if (rc >= 0)
         rc = gnutls_x509_crq_verify(*crq, 0);
     return rc < 0 ? err_set(err, ERR_INVALID, "%s", gnutls_strerror(rc)) : 0;
@@ -54,7 +65,7 @@ static json_t *read_parts(gnutls_x509_crq_t crq, const char *oid, unsigned max)
         int rc = gnutls_x509_crq_get_dn_by_oid(crq, oid, i, 0, text, &size);
         if (rc == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE)
             return json_incref(parts);
-        if (rc < 0 || strlen(text) != size || json_array_append_new(parts, json_string(text)))
+        if (rc < 0 || !dn_unescape(text, size) || json_array_append_new(parts, json_string(text)))
             break;
     }
     return NULL;
