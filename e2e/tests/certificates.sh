@@ -24,7 +24,7 @@ fetch() {
 }
 
 check_fails "system:masters group is not allowed" request root kube-apiserver-client /CN=x/O=system:masters mk 1
-request jane kube-apiserver-client /CN=jane/O=dev mk 1
+request jane kube-apiserver-client /CN=jane/O=dev,ops mk 1
 request boss kube-apiserver-client /CN=boss mk 1
 mk 1 create clusterrolebinding boss --clusterrole=cluster-admin --user=boss
 mk 1 create clusterrole clerk --verb=get,update,patch --resource=csr,csr/approval,csr/status
@@ -37,7 +37,9 @@ mk 1 create clusterrolebinding approver --user=clerk --clusterrole=system:certif
 check_fails "its subject may let nodes join" mk 1 certificate approve boss --as clerk
 mk 1 certificate approve jane --as clerk
 fetch jane
-check_equal "$(holder jane auth whoami -o 'jsonpath={.status.userInfo.username} {.status.userInfo.groups[0]}')" "jane dev"
+check_equal "$(holder jane auth whoami -o 'jsonpath={.status.userInfo.username} {.status.userInfo.groups[0]}')" "jane dev,ops"
+mk 1 patch csr jane --subresource=status -p "$approved"
+check_equal "$(mk 1 get csr jane -o 'jsonpath={.status.conditions[0].reason}')" KubectlApprove
 check_contains "$(openssl x509 -in jane.crt -noout -purpose)" "SSL server : No"
 at() { date -d "$(openssl x509 -in jane.crt -noout "$1" | cut -d= -f2)" +%s; }
 check_equal $(($(at -enddate) - $(at -startdate))) $((365 * 86400 + 300))
@@ -66,7 +68,9 @@ check_fails "is not allowed to modify" holder guest label node guest node-restri
 mk 1 create secret generic needed
 check_fails "no relationship" holder guest get secret needed
 mk 1 run own --image=x --overrides='{"spec":{"nodeName":"guest","imagePullSecrets":[{"name":"needed"}],
-    "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}]}}'
+    "resourceClaims":[{"name":"c","resourceClaimTemplateName":"c"}],
+    "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}},{"name":"w","persistentVolumeClaim":{"claimName":"disk"}},
+    {"name":"x","csi":{"driver":"other.example","volumeAttributes":{"secretName":"attach"}}}]}}'
 mk 1 create -f - <<<'apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: data}
@@ -80,5 +84,63 @@ check_contains "$(holder guest get pods --field-selector spec.nodeName=guest)" o
 check_fails "is not its own" holder guest run spy --image=x --overrides='{"spec":{"nodeName":"member-1"}}'
 mk 1 label pod own app=x --dry-run=client -o json | grep -v resourceVersion >labelled
 check_fails "not allowed to modify app" holder guest replace --raw /api/v1/namespaces/default/pods/own/status -f labelled
-wait_for 60 holder guest create token default --bound-object-kind Pod --bound-object-name own
+mk 1 patch pod own --dry-run=client -o json -p '{"status":{"resourceClaimStatuses":[{"name":"c","resourceClaimName":"foreign"}]}}' |
+    grep -v resourceVersion >claiming
+check_fails "modify resourceClaimStatuses" holder guest replace --raw /api/v1/namespaces/default/pods/own/status -f claiming
+check_fails "modify configSource" holder guest patch node guest \
+    -p '{"spec":{"configSource":{"configMap":{"name":"a","namespace":"b","kubeletConfigKey":"c"}}}}'
+
+# Of a volume it gets what mounting takes.
+mk 1 create -f - <<EOF
+{"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": "disk.example"},
+ "spec": {"attachRequired": false, "tokenRequests": [{"audience": "disks"}]}}
+{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "disk"}, "spec": {"capacity": {"storage": "1"},
+ "accessModes": ["ReadWriteOnce"], "claimRef": {"namespace": "default", "name": "disk"},
+ "csi": {"driver": "disk.example", "volumeHandle": "1", "nodeStageSecretRef": {"namespace": "default", "name": "stage"},
+  "controllerPublishSecretRef": {"namespace": "default", "name": "attach"}}}}
+{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "disk"}, "spec": {"volumeName": "disk",
+ "storageClassName": "", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1"}}}}
+EOF
+check_fails NotFound holder guest get secret stage
+for foreign in secret/attach volumeattachment/foreign volumeattachments resourceslices endpoints; do
+    check_fails "no relationship" holder guest get $foreign
+done
+holder guest get runtimeclasses
+holder guest get resourceslices --field-selector spec.nodeName=guest
+
+# Tokens are for its pods, and for the audiences that those ask for.
+bound=(default --bound-object-kind Pod --bound-object-name own)
 check_fails "not bound to a pod" holder guest create token default
+check_fails "without a uid" holder guest create token "${bound[@]}"
+bound+=(--bound-object-uid "$(mk 1 get pod own -o 'jsonpath={.metadata.uid}')")
+wait_for 60 holder guest create token "${bound[@]}"
+holder guest create token "${bound[@]}" --audience disks
+check_fails "not found in pod spec" holder guest create token "${bound[@]}" --audience vault
+check_fails "0 or 1 audiences" holder guest create token "${bound[@]}" --audience disks --audience vault
+request again kube-apiserver-client-kubelet /CN=system:node:guest/O=system:nodes holder guest
+check_fails "with CN=system:node:guest" request foreign kube-apiserver-client-kubelet /CN=system:node:other/O=system:nodes holder guest
+
+# mirror MORE-OF-ITS-OWNER [MORE-OF-ITS-SPEC]
+mirror() {
+    holder guest run mirror --image=x --annotations=kubernetes.io/config.mirror=x --overrides='{"metadata":{"ownerReferences":
+        [{"apiVersion":"v1","kind":"Node","name":"guest","controller":true,'"$1"'}]},"spec":{"nodeName":"guest"'"${2:-}"'}}'
+}
+uid="\"uid\":\"$(mk 1 get node guest -o 'jsonpath={.metadata.uid}')\""
+check_fails "another uid" mirror '"uid":"1"'
+check_fails blockOwnerDeletion mirror "$uid"',"blockOwnerDeletion":true'
+check_fails "reference resourceclaims" mirror "$uid" ',"resourceClaims":[{"name":"c","resourceClaimName":"c"}]'
+check_fails "reference csidrivers" mirror "$uid" ',"volumes":[{"name":"v","csi":{"driver":"disk.example"}}]'
+check_fails "reference serviceaccounts" mirror "$uid" ',"volumes":[{"name":"v","projected":{"sources":[{"serviceAccountToken":{"path":"t"}}]}}]'
+mirror "$uid"
+evict() { holder guest create --raw "/api/v1/namespaces/default/pods/$1/eviction" -f - <<<'{"apiVersion":"policy/v1","kind":"Eviction"}'; }
+evict mirror
+
+# No role lets it write what is another node's.
+mk 1 create clusterrolebinding all --clusterrole=cluster-admin --user=system:node:guest
+mk 1 run foreign --image=x
+check_fails "is not its own" holder guest delete pod foreign
+check_fails "is not its own" evict foreign
+mk 1 create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "foreign"}}'
+check_fails "name of another node" holder guest delete node foreign
+check_fails "update their status" holder guest label pod own app=x
+holder guest delete pod own --wait=false

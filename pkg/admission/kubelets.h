@@ -22,12 +22,17 @@ int kubelet_authorize(struct api_server *server, const struct api_user *user,
 /* Whether a pod needs the object of a resource that has this name; name NULL: any. */
 bool kubelet_pod_needs(const json_t *pod, const char *resource, const char *name);
 
-/* Steps of admission: for claims; for objects that are named after their node; for Nodes; for pods. */
+/* The PersistentVolumes that are bound to a pod's claims: an array, the caller's. */
+json_t *kubelet_pod_volumes(struct api_server *server, struct state_snapshot *snapshot, const json_t *pod);
+
+/* Steps of admission, which hold whatever RBAC allows. */
 int admission_kubelet_claim(struct api_call *call, json_t *claim);
-int admission_kubelet_name(struct api_call *call, json_t *object);
+int admission_kubelet_lease(struct api_call *call, json_t *lease);
+int admission_kubelet_name(struct api_call *call, json_t *object); /* for what is named after its node */
 int admission_kubelet_node(struct api_call *call, json_t *node);
-int admission_kubelet_pod(struct api_call *call, json_t *pod);
-/* For a TokenRequest, by the claims under "kubernetes.io" that its token would have. */
-int admission_kubelet_token(struct api_call *call, const json_t *claims);
+int admission_kubelet_pod(struct api_call *call, json_t *object);      /* also for a pod's subresources */
+int admission_kubelet_request(struct api_call *call, json_t *request); /* for a certificate */
+int admission_kubelet_slice(struct api_call *call, json_t *slice);
+int admission_kubelet_token(struct api_call *call, json_t *request);
 
 #endif

@@ -2,6 +2,8 @@
 #include "admission/kubelets.h"
 
 #include "client/kube.h"
+#include "object/registry.h"
+#include "pki/csr.h"
 
 /* NULL: the writer is not confined. */
 static const char *writer(const struct api_call *call)
@@ -80,9 +82,39 @@ static bool is_any(const char *key)
 
 int admission_kubelet_name(struct api_call *call, json_t *object)
 {
-    if (!writer(call) || !strcmp(kube_name(object), writer(call)))
+    const json_t *about = object ?: call->live;
+    if (!writer(call) || !strcmp(kube_name(about), writer(call)))
         return 0;
-    return refuse(call, object, "modify", "what has the name of another node");
+    return refuse(call, about, "modify", "what has the name of another node");
+}
+
+int admission_kubelet_lease(struct api_call *call, json_t *lease)
+{
+    if (writer(call) && strcmp(call->request->namespace, "kube-node-lease") != 0)
+        return refuse(call, lease ?: call->live, "modify leases", "outside of kube-node-lease");
+    return admission_kubelet_name(call, lease);
+}
+
+int admission_kubelet_slice(struct api_call *call, json_t *slice)
+{
+    const json_t *about = call->live ?: slice;
+    if (!writer(call) || !strcmp(json_str_or_empty(about, "spec", "nodeName"), writer(call)))
+        return 0;
+    return refuse(call, about, "write slices", "whose spec.nodeName is not its own");
+}
+
+int admission_kubelet_request(struct api_call *call, json_t *request)
+{
+    static const char *const signers[] = {"kubernetes.io/kube-apiserver-client-kubelet",
+                                          "kubernetes.io/kubelet-serving", NULL};
+    struct err err;
+    if (!writer(call) || !schema_has_text(signers, json_str_or_empty(request, "spec", "signerName")))
+        return 0;
+    json_auto_t *subject = csr_subject(json_str_or_empty(request, "spec", "request"), &err);
+    if (!strcmp(json_str_or_empty(subject, "user"), call->request->user.name))
+        return 0;
+    return call_forbidden(call, kube_name(request), "can only create a node CSR with CN=%s",
+                          call->request->user.name);
 }
 
 int admission_kubelet_node(struct api_call *call, json_t *node)
@@ -96,9 +128,11 @@ int admission_kubelet_node(struct api_call *call, json_t *node)
     /* Other nodes would route these addresses to it. */
     if (changes(call, node, "spec", "podCIDR") || changes(call, node, "spec", "podCIDRs"))
         return refuse(call, node, "modify", "podCIDR");
+    if (json_at(node, "spec", "configSource") && changes(call, node, "spec", "configSource"))
+        return refuse(call, node, "modify", "configSource");
     if (call->live && changes(call, node, "spec", "taints"))
         return refuse(call, node, "modify", "taints");
-    if (changes(call, node, "metadata", "ownerReferences"))
+    if (call->live && changes(call, node, "metadata", "ownerReferences"))
         return refuse(call, node, "modify", "ownerReferences");
     return admission_kubelet_name(call, node);
 }
@@ -120,46 +154,179 @@ int admission_kubelet_claim(struct api_call *call, json_t *claim)
 {
     if (!writer(call))
         return 0;
+    if (!claim || strcmp(call->admission.subresource, "status") != 0)
+        return refuse(call, claim ?: call->live, "write claims", "but for their status");
     json_auto_t *now = without_growth(claim), *before = without_growth(call->live);
     return json_equal(now, before)
                ? 0
                : refuse(call, claim, "update fields", "other than status.capacity and status.conditions");
 }
 
-static int check_mirror(struct api_call *call, const json_t *pod)
+/* The caller's; NULL: there is none. */
+static json_t *find(struct api_call *call, const char *group, const char *resource, const char *namespace,
+                    const char *name)
 {
-    static const char *const resources[] = {"serviceaccounts", "secrets", "configmaps",
-                                            "persistentvolumeclaims"};
+    struct state_object state;
+    struct err err;
+    return !*name || call_find(call, registry_by_resource(group, "v1", resource), namespace, name, &state)
+               ? NULL
+               : object_parse(call->server, &state, &err);
+}
+
+/* ---- pods ---- */
+
+static int check_owner(struct api_call *call, const json_t *pod)
+{
     const json_t *owner = kube_controller(pod);
-    if (!kube_annotation(pod, KUBELET_MIRROR))
-        return refuse(call, pod, "create pods", "other than mirror pods");
     if (json_array_size(json_at(pod, "metadata", "ownerReferences")) != 1 ||
+        strcmp(json_str_or_empty(owner, "apiVersion"), "v1") != 0 ||
         strcmp(json_str_or_empty(owner, "kind"), "Node") != 0 ||
         strcmp(json_str_or_empty(owner, "name"), writer(call)) != 0)
         return refuse(call, pod, "create pods", "whose one controller is not its Node");
-    for (size_t i = 0; i < sizeof(resources) / sizeof(*resources); i++)
-        if (kubelet_pod_needs(pod, resources[i], NULL))
-            return refuse(call, pod, "create pods that reference", resources[i]);
+    if (json_bool_at(owner, "blockOwnerDeletion"))
+        return refuse(call, pod, "set", "blockOwnerDeletion");
+    json_auto_t *node = find(call, "", "nodes", "", writer(call));
+    if (!node)
+        return call_not_found(call, registry_by_resource("", "v1", "nodes"), writer(call));
+    if (!json_equal(json_at(owner, "uid"), json_at(node, "metadata", "uid")))
+        return refuse(call, pod, "create pods", "whose controller has another uid than its Node");
     return 0;
 }
 
-int admission_kubelet_pod(struct api_call *call, json_t *pod)
+/* Of which resource a pod needs an object; NULL: of none. */
+static const char *referenced(const json_t *pod)
 {
-    if (!writer(call))
-        return 0;
-    if (strcmp(json_str_or_empty(call->live ?: pod, "spec", "nodeName"), writer(call)) != 0)
-        return refuse(call, pod, "write pods", "whose spec.nodeName is not its own");
-    if (!call->live)
-        return check_mirror(call, pod);
+    static const char *const resources[] = {"serviceaccounts", "secrets", "configmaps",
+                                            "persistentvolumeclaims"};
+    size_t i;
+    const json_t *volume;
+    for (i = 0; i < sizeof(resources) / sizeof(*resources); i++)
+        if (kubelet_pod_needs(pod, resources[i], NULL))
+            return resources[i];
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume)
+    {
+        if (json_at(volume, "csi") || json_at(volume, "glusterfs"))
+            return json_at(volume, "csi") ? "csidrivers" : "endpoints";
+        for (size_t k = 0; k < json_array_size(json_at(volume, "projected", "sources")); k++)
+            if (json_at(json_array_get(json_at(volume, "projected", "sources"), k), "serviceAccountToken"))
+                return "serviceaccounts";
+    }
+    return json_array_size(json_at(pod, "spec", "resourceClaims")) ? "resourceclaims" : NULL;
+}
+
+static int check_mirror(struct api_call *call, const json_t *pod)
+{
+    const char *resource = referenced(pod);
+    if (!kube_annotation(pod, KUBELET_MIRROR))
+        return refuse(call, pod, "create pods", "other than mirror pods");
+    return resource ? refuse(call, pod, "create pods that reference", resource) : check_owner(call, pod);
+}
+
+static int check_status(struct api_call *call, const json_t *pod)
+{
+    /* It could read the claims that it has named there. */
+    static const char *const members[] = {"resourceClaimStatuses", "extendedResourceClaimStatus"};
     const char *key =
         changed_key(call, pod, "labels", is_any) ?: changed_key(call, pod, "annotations", is_mirror_mark);
+    for (size_t i = 0; !key && i < sizeof(members) / sizeof(*members); i++)
+        key = changes(call, pod, "status", members[i]) ? members[i] : NULL;
     return key ? refuse(call, pod, "modify", key) : 0;
 }
 
-int admission_kubelet_token(struct api_call *call, const json_t *claims)
+int admission_kubelet_pod(struct api_call *call, json_t *object)
 {
-    if (!writer(call) ||
-        (json_at(claims, "pod") && !strcmp(json_str_or_empty(claims, "node", "name"), writer(call))))
+    const char *part = call->admission.subresource;
+    if (!writer(call) || call->admission.inner)
         return 0;
-    return call_forbidden(call, call->request->name, "node requested token not bound to a pod of its own");
+    bool status = !strcmp(part, "status"), evicts = !strcmp(part, "eviction");
+    if (!status && !evicts && (*part || call->admission.operation == ADMISSION_UPDATE))
+        return call_forbidden(call, call->request->name,
+                              "node \"%s\" can only create, delete and evict pods, and update their status",
+                              writer(call));
+    json_auto_t *evicted =
+        evicts ? find(call, "", "pods", call->request->namespace, call->request->name) : NULL;
+    const json_t *pod = evicts ? evicted : call->live ?: object;
+    if (pod && strcmp(json_str_or_empty(pod, "spec", "nodeName"), writer(call)) != 0)
+        return refuse(call, pod, "write pods", "whose spec.nodeName is not its own");
+    if (evicts || call->admission.operation == ADMISSION_DELETE)
+        return 0;
+    return status ? check_status(call, object) : check_mirror(call, object);
+}
+
+/* ---- tokens ---- */
+
+/* Whether an item of a list has it, in its member if one is named. */
+static bool lists_audience(const json_t *list, const char *member, const char *audience)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *item =
+            member ? json_object_get(json_array_get(list, i), member) : json_array_get(list, i);
+        if (item && !strcmp(json_str_or_empty(item, "audience"), audience))
+            return true;
+    }
+    return false;
+}
+
+static bool driver_asks(struct api_call *call, const json_t *source, const char *audience)
+{
+    json_auto_t *driver =
+        find(call, "storage.k8s.io", "csidrivers", "", json_str_or_empty(source, "csi", "driver"));
+    return lists_audience(json_at(driver, "spec", "tokenRequests"), NULL, audience);
+}
+
+static bool pod_asks(struct api_call *call, const json_t *pod, const char *audience)
+{
+    json_auto_t *claimed = kubelet_pod_volumes(call->server, call_snapshot(call), pod);
+    size_t i;
+    const json_t *volume;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume)
+    {
+        if (lists_audience(json_at(volume, "projected", "sources"), "serviceAccountToken", audience) ||
+            driver_asks(call, volume, audience))
+            return true;
+    }
+    for (i = 0; i < json_array_size(claimed); i++)
+        if (driver_asks(call, json_at(json_array_get(claimed, i), "spec"), audience))
+            return true;
+    return false;
+}
+
+static int check_audience(struct api_call *call, const json_t *pod, const json_t *audiences)
+{
+    const struct api_request *request = call->request;
+    const char *audience = json_or_empty_(json_array_get(audiences, 0));
+    struct rbac_attributes right = {.verb = "request-serviceaccounts-token-audience",
+                                    .group = "",
+                                    .resource = audience,
+                                    .subresource = "",
+                                    .namespace = request->namespace,
+                                    .name = request->name};
+    if (json_array_size(audiences) > 1)
+        return call_forbidden(call, request->name, "node may only request 0 or 1 audiences");
+    if (pod_asks(call, pod, audience) || !api_authorize(call->server, &request->user, &right, NULL))
+        return 0;
+    return call_forbidden(call, request->name,
+                          "audience \"%s\" not found in pod spec volume, %s is not authorized to request "
+                          "tokens for this audience",
+                          audience, request->user.name);
+}
+
+int admission_kubelet_token(struct api_call *call, json_t *request)
+{
+    const json_t *bound = json_at(request, "spec", "boundObjectRef");
+    const char *name = json_str_or_empty(bound, "name");
+    if (!writer(call))
+        return 0;
+    if (strcmp(json_str_or_empty(bound, "kind"), "Pod") != 0 || !*name)
+        return call_forbidden(call, call->request->name, "node requested token not bound to a pod");
+    if (!*json_str_or_empty(bound, "uid"))
+        return call_forbidden(call, call->request->name,
+                              "node requested token with a pod binding without a uid");
+    json_auto_t *pod = find(call, "", "pods", call->request->namespace, name);
+    if (!pod)
+        return call_not_found(call, registry_by_resource("", "v1", "pods"), name);
+    if (strcmp(json_str_or_empty(pod, "spec", "nodeName"), writer(call)) != 0)
+        return call_forbidden(call, call->request->name,
+                              "node requested token bound to a pod scheduled on a different node");
+    return check_audience(call, pod, json_at(request, "spec", "audiences"));
 }

@@ -6,7 +6,6 @@
 #include "base/rand.h"
 #include "base/timefmt.h"
 #include "object/registry.h"
-#include "admission/kubelets.h"
 
 #include <stdio.h>
 
@@ -182,8 +181,6 @@ int verbs_token(struct api_call *call)
     const json_t *ref = json_object_get(spec, "boundObjectRef");
     if (json_is_object(ref))
         rc = bind_to(call, ref, kubernetes);
-    if (!rc)
-        rc = admission_kubelet_token(call, kubernetes);
     if (rc)
         return rc;
     json_auto_t *claims = make_claims(call, audiences, seconds, kubernetes);
