@@ -4,7 +4,7 @@ Usage: extension.py ADDRESS DIR
 
 DIR has tls.crt and tls.key, and clients.crt if clients need a certificate of that CA.
 The port is written to DIR/port once it listens. The objects of boats.example.com are the files
-DIR/NAMESPACE/RESOURCE/NAME, each with the names of its finalizers in it. Two sails are too large for one answer.
+DIR/NAMESPACE/RESOURCE/NAME, each with the names of its finalizers in it. Nine of them are too large for one answer.
 """
 
 import base64
@@ -16,7 +16,7 @@ from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from socketserver import ThreadingTCPServer
 from typing import Any
-from urllib.parse import unquote, urlsplit
+from urllib.parse import parse_qsl, unquote, urlsplit
 
 BOATS = "/apis/boats.example.com/v1"
 BOAT_VERBS = {"sails": ["list", "delete", "deletecollection"], "ropes": ["list", "delete"]}
@@ -57,7 +57,7 @@ class Handler(BaseHTTPRequestHandler):
     def boat_files(self) -> list[Path]:
         namespace, resource, *name = urlsplit(self.path).path.split("/")[5:]
         folder = Path(sys.argv[2], namespace, resource)
-        return [folder / unquote(name[0])] if name else list(folder.glob("*"))
+        return [folder / unquote(name[0])] if name else sorted(folder.glob("*"))
 
     def do_DELETE(self) -> None:
         if urlsplit(self.path).path.endswith("/ropes"):
@@ -74,9 +74,11 @@ class Handler(BaseHTTPRequestHandler):
             self.reply(200, {"kind": "APIResourceList", "groupVersion": self.path[6:], "resources": resources})
         elif self.path.startswith(BOATS):
             items = [{"metadata": {"name": f.name, "finalizers": f.read_text().split()}} for f in self.boat_files()]
-            large = [{**item, "cloth": "x" * 2_000_000} for item in items]
-            limit = int(self.path.partition("limit=")[2])
-            self.reply(200, {"items": (large if "/sails" in self.path else items)[:limit]})
+            query = dict(parse_qsl(urlsplit(self.path).query))
+            first = int(query.get("continue", 0))
+            end = first + int(query["limit"])
+            large = [{**item, "hemp": "x" * 2_000_000} for item in items[first:end]]
+            self.reply(200, {"metadata": {"continue": str(end) if end < len(items) else ""}, "items": large})
         elif self.path.count("/") == 3:
             kites = {"name": "kites", "kind": "Kite", "namespaced": True, "verbs": ["create", "list", "watch"]}
             self.reply(200, {"kind": "APIResourceList", "groupVersion": self.path[6:], "resources": [kites]})

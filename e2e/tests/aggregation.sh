@@ -70,7 +70,7 @@ register v1 boats.example.com
 wait_equal 60 Passed reason v1.boats.example.com
 condition() { k get namespace "$1" -o "jsonpath={.status.conditions[?(@.type=='$2')].$3}"; }
 mkdir -p "$NS"-{a,b}/{sails,ropes}
-touch "$NS"-{a,b}/sails/{main,jib} "$NS-a/ropes/why? not"
+touch "$NS"-{a,b}/sails/{main,jib} "$NS-a"/ropes/{"why? not",u{1..8}}
 echo example.com/knot >"$NS-a/ropes/tied"
 k create namespace "$NS-a"
 k create namespace "$NS-b"

@@ -205,6 +205,8 @@ static int64_t pass(void *arg)
     if (!rc)
         follow(a, services);
     int64_t next_us = ask_due(a);
+    if (!rc)
+        aggregator__others_update(a->others);
     if (!rc && client_owns(a->client, NULL, work, sizeof(work)))
         rc = publish(a, services, &err);
     a->pause_us = rc ? worker_backoff(a->pause_us, AGAIN_MIN_US, CHECK_US) : 0;
@@ -231,6 +233,7 @@ void aggregator_start(struct api_server *server)
     struct api_aggregator *a = server->aggregator = mem_zalloc(sizeof(*a));
     a->server = server;
     a->client = api_local_client(server, "system:apiserver", groups, 1);
+    a->others = aggregator__others_new(a);
     a->follower = (struct kinds_follower){.fn = wake, .arg = a};
     pthread_mutex_init(&a->lock, NULL);
     worker_init(&a->worker, pass, a);
@@ -240,12 +243,24 @@ void aggregator_start(struct api_server *server)
     worker_start(&a->worker, "aggregator");
 }
 
+struct other_servers *aggregator_other_servers(struct api_server *server)
+{
+    return server->aggregator ? server->aggregator->others : NULL;
+}
+
+void aggregator_interrupt(struct api_server *server)
+{
+    if (server->aggregator)
+        server->aggregator->interrupted = true;
+}
+
 void aggregator_stop(struct api_server *server)
 {
     struct api_aggregator *a = server->aggregator;
     if (!a)
         return;
     worker_stop(&a->worker);
+    aggregator__others_free(a->others);
     client_watch_stop(a->service_watch);
     client_leave_kinds(a->client, &a->follower);
     api_local_client_free(a->client);

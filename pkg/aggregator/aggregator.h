@@ -11,8 +11,11 @@
 #define KATENA_AGGREGATOR_H
 
 #include "call/shared.h"
+#include "client/other_servers.h"
 
 void aggregator_start(struct api_server *server);
+/* Ends what the node's own components ask these servers, within a second, and refuses more. */
+void aggregator_interrupt(struct api_server *server);
 void aggregator_stop(struct api_server *server); /* once server->outside has; without a start: nothing */
 
 /* The spec of the APIService that sends a group version elsewhere, the caller's; NULL: there is none. */
@@ -35,11 +38,8 @@ void aggregator_target_free(struct aggregator_target *target);
 int aggregator_get(struct api_server *server, const json_t *spec, const char *path, json_t **out,
                    struct err *err);
 
-/* Deletes what these servers have in a namespace, and waits for that. Returns the objects that are still
- * there,
- * {"RESOURCE.GROUP": […]}, the caller's. Why a server could not be emptied is appended to failures. One that
- * is down counts only if this node knows it to have something that can be deleted. */
-json_t *aggregator_empty_namespace(struct api_server *server, const char *namespace, json_t *failures);
+/* For the controllers; lives until aggregator_stop. NULL without a start. */
+struct other_servers *aggregator_other_servers(struct api_server *server);
 
 /* What these servers offer, for offers.h; the caller's. NULL: there are none. */
 json_t *aggregator_offers(struct api_server *server);

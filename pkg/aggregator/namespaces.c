@@ -1,4 +1,4 @@
-/* See aggregator.h: what other servers have in a namespace that is being deleted. */
+/* What other servers have in a namespace that is being deleted. */
 #include "aggregator/aggregator_internal.h"
 
 #include "base/mem.h"
@@ -14,7 +14,7 @@ struct collection {
     const char *path;
 };
 
-static bool has_verb(const json_t *resource, const char *verb)
+bool aggregator__has_verb(const json_t *resource, const char *verb)
 {
     return json_has_text(json_at(resource, "verbs"), verb);
 }
@@ -22,37 +22,35 @@ static bool has_verb(const json_t *resource, const char *verb)
 static bool is_deletable(const json_t *resource)
 {
     return json_bool_at(resource, "namespaced") && !strchr(json_str_or_empty(resource, "name"), '/') &&
-           has_verb(resource, "list") && has_verb(resource, "delete");
+           aggregator__has_verb(resource, "list") && aggregator__has_verb(resource, "delete");
 }
 
-/* What is not there is no failure: *out is NULL then. */
-static int ask(const struct collection *c, const char *method, const char *rest, json_t **out,
-               struct err *err)
+/* What is not there is no failure. */
+static int delete_at(const struct collection *c, const char *rest, struct err *err)
 {
     mem_auto char *path = mem_printf("%s%s", c->path, rest);
     https_answer_auto struct https_answer answer = {0};
-    int rc = aggregator__ask(c->server, c->spec, method, path, &answer, err);
-    if (rc == ERR_TOO_LARGE && !out) /* a deletion may be answered with all that it has deleted */
-        rc = 0;
-    if (rc || answer.status == 404 || (answer.status / 100 == 2 && !out))
+    struct aggregator_question question = {.method = "DELETE", .path = path};
+    int rc = aggregator__ask(c->server, c->spec, &question, &answer, err);
+    if (rc && rc != ERR_TOO_LARGE) /* a deletion may be answered with all that it has deleted */
         return rc;
-    json_auto_t *value = aggregator__read(&answer, err);
-    if (out)
-        *out = json_incref(value);
-    return value ? 0 : err->code;
+    if (answer.status == 404 || answer.status / 100 == 2)
+        return 0;
+    json_decref(aggregator__read(&answer, err));
+    return err->code;
 }
 
-/* As many as an answer has room for: who has more is asked again. */
-static int list_some(const struct collection *c, json_t **out, struct err *err)
+/* Nor is it here: *out is NULL then. */
+static int list_all(const struct collection *c, json_t **out, struct err *err)
 {
-    int rc = ask(c, "GET", "?limit=500", out, err);
-    return rc == ERR_TOO_LARGE ? ask(c, "GET", "?limit=1", out, err) : rc;
+    int rc = aggregator__list(c->server, c->spec, &(struct aggregator_question){.path = c->path}, out, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 static int delete_all(const struct collection *c, const json_t *items, struct err *err)
 {
-    if (has_verb(c->resource, "deletecollection"))
-        return ask(c, "DELETE", BACKGROUND, NULL, err);
+    if (aggregator__has_verb(c->resource, "deletecollection"))
+        return delete_at(c, BACKGROUND, err);
     int rc = 0;
     for (size_t i = 0; !rc && i < json_array_size(items); i++) {
         const json_t *item = json_array_get(items, i);
@@ -61,7 +59,7 @@ static int delete_all(const struct collection *c, const json_t *items, struct er
         url_put_encoded(&rest, kube_name(item));
         buf_puts(&rest, BACKGROUND);
         if (*kube_name(item) && !kube_deleting(item))
-            rc = ask(c, "DELETE", buf_str(&rest), NULL, err);
+            rc = delete_at(c, buf_str(&rest), err);
     }
     return rc;
 }
@@ -70,10 +68,10 @@ static int delete_all(const struct collection *c, const json_t *items, struct er
 static int empty(const struct collection *c, json_t **left, struct err *err)
 {
     json_auto_t *list = NULL;
-    int rc = list_some(c, &list, err);
+    int rc = list_all(c, &list, err);
     if (rc || !json_array_size(json_at(list, "items")))
         return rc;
-    return delete_all(c, json_at(list, "items"), err) ?: list_some(c, left, err);
+    return delete_all(c, json_at(list, "items"), err) ?: list_all(c, left, err);
 }
 
 /* known: as aggregator__known has it. A server that fails is not asked further. */
@@ -102,7 +100,7 @@ static int empty_server(struct api_server *server, const json_t *known, const ch
     return 0;
 }
 
-json_t *aggregator_empty_namespace(struct api_server *server, const char *namespace, json_t *failures)
+json_t *aggregator__empty_namespace(struct api_server *server, const char *namespace, json_t *failures)
 {
     json_auto_t *all = aggregator__known(server);
     json_t *left = json_object();

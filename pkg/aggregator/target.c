@@ -71,29 +71,49 @@ void aggregator_target_free(struct aggregator_target *target)
 
 struct question {
     struct aggregator_target target;
-    char *url;
+    char *url, *accept;
+    const char *headers[5];
+    struct buf body;
     struct https_options options;
     struct https_request request;
 };
 
-static int question_make(struct question *q, struct api_server *server, const json_t *spec, const char *path,
-                         struct err *err)
+static void question_fill(struct question *q, const struct aggregator_question *asked)
 {
-    static const char *const headers[] = {"Accept: application/json", "X-Remote-User: system:kube-aggregator",
-                                          "X-Remote-Group: system:masters", NULL};
+    const char **header = q->headers;
+    *header++ = q->accept = mem_printf("Accept: %s", asked->accept ?: "application/json");
+    *header++ = "X-Remote-User: " AGGREGATOR_ASKER;
+    *header++ = "X-Remote-Group: system:masters";
+    if (asked->body) {
+        json_dump_buf(&q->body, asked->body);
+        *header = strcmp(asked->method, "PATCH") ? "Content-Type: application/json"
+                                                 : "Content-Type: application/merge-patch+json";
+    }
+    q->request = (struct https_request){.method = asked->method,
+                                        .url = q->url,
+                                        .address = q->target.address,
+                                        .headers = q->headers,
+                                        .body = asked->body ? &q->body : NULL,
+                                        .timeout_ms = TIMEOUT_MS + asked->lasts_s * 1000LL,
+                                        .connect_timeout_ms = TIMEOUT_MS,
+                                        .answer_max = AGGREGATOR_ANSWER_MAX,
+                                        .sink = asked->sink,
+                                        .sink_arg = asked->sink_arg};
+}
+
+static int question_make(struct question *q, struct api_server *server, const json_t *spec,
+                         const struct aggregator_question *asked, struct err *err)
+{
+    *q = (struct question){0};
     const struct aggregator_target *to = &q->target;
     int rc = aggregator_target(&q->target, server, spec, err);
     q->url = mem_printf("https://%s/apis/%s/%s%s", to->server_name, json_str_or_empty(spec, "group"),
-                        json_str_or_empty(spec, "version"), path);
+                        json_str_or_empty(spec, "version"), asked->path);
     q->options = (struct https_options){.trust = to->ca_pem ? HTTPS_TRUST_AS_GO : HTTPS_TRUST_ANYBODY,
                                         .ca.text = to->ca_pem,
                                         .cert.text = to->cert_pem,
                                         .key.text = to->key_pem};
-    q->request = (struct https_request){.url = q->url,
-                                        .address = to->address,
-                                        .headers = headers,
-                                        .timeout_ms = TIMEOUT_MS,
-                                        .answer_max = API_BODY_MAX};
+    question_fill(q, asked);
     return rc;
 }
 
@@ -101,13 +121,15 @@ static void question_free(struct question *q)
 {
     aggregator_target_free(&q->target);
     free(q->url);
+    free(q->accept);
+    buf_free(&q->body);
 }
 
 int aggregator__discover(struct api_aggregator *a, const json_t *spec, https_done_fn done, void *arg,
                          struct err *err)
 {
     struct question q;
-    int rc = question_make(&q, a->server, spec, "", err);
+    int rc = question_make(&q, a->server, spec, &(struct aggregator_question){.path = ""}, err);
     if (!rc)
         rc = https_pool_send(a->server->outside, &q.options, &q.request, done, arg, err);
     question_free(&q);
@@ -124,13 +146,18 @@ json_t *aggregator__read(const struct https_answer *answer, struct err *err)
     return NULL;
 }
 
-int aggregator__ask(struct api_server *server, const json_t *spec, const char *method, const char *path,
+int aggregator__ask(struct api_server *server, const json_t *spec, const struct aggregator_question *question,
                     struct https_answer *answer, struct err *err)
 {
+    const atomic_bool *give_up = question->give_up ?: &server->aggregator->interrupted;
     struct question q;
     struct https_client *client = NULL;
-    int rc = question_make(&q, server, spec, path, err);
-    q.request.method = method;
+    if (*give_up)
+        return err_set(err, ERR_GONE, "the server is shutting down");
+    int rc = question_make(&q, server, spec, question, err);
+    if (rc) /* ERR_NOT_FOUND would say that what is asked for is gone */
+        rc = err->code = ERR_UNAVAILABLE;
+    q.request.give_up = give_up;
     crew_waits();
     if (!rc)
         rc = https_open(&client, &q.options, err);
@@ -145,6 +172,7 @@ int aggregator_get(struct api_server *server, const json_t *spec, const char *pa
                    struct err *err)
 {
     https_answer_auto struct https_answer answer = {0};
-    *out = aggregator__ask(server, spec, "GET", path, &answer, err) ? NULL : aggregator__read(&answer, err);
+    struct aggregator_question question = {.path = path};
+    *out = aggregator__ask(server, spec, &question, &answer, err) ? NULL : aggregator__read(&answer, err);
     return *out ? 0 : err->code;
 }

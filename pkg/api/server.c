@@ -99,6 +99,7 @@ void api_server_end_waits(struct api_server *server)
 {
     https_pool_stop(server->own_outside);
     hub_end_waits(server);
+    aggregator_interrupt(server);
     neighbours_interrupt(server->neighbours);
 }
 

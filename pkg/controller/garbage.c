@@ -5,6 +5,9 @@
  * Keys name owners: "apiVersion|kind|namespace|name|uid". An owner is looked at when the first object names
  * it, when it is deleted, when it begins to wait, and when something that it waits for is gone. Beside the
  * store's owner index, all that is kept is a number for the uid of each owner.
+ *
+ * Owners and dependents may be objects of other servers (client/other_servers.h), which have a client of
+ * their own.
  */
 #include "controller/manager_internal.h"
 
@@ -26,6 +29,9 @@
 #define SEEN_GONE (1LL << KIND_BITS)
 #define PLACE_SHIFT (KIND_BITS + 1)
 #define PLACE_MASK 0x3fffff
+#define NUMBER_ELSEWHERE (KIND_BITS - 1) /* of all kinds of other servers */
+
+#define AWAITED_AGAIN_US 200000
 
 struct garbage_controller {
     struct controller base;
@@ -55,31 +61,63 @@ static void garbage_stop(struct controller *self)
     pthread_mutex_destroy(&c->lock);
 }
 
-/* The kind as which objects of an "apiVersion" and a kind name are stored; NULL when there is none. */
-static const struct schema_kind *kind_of(const struct kind_set *kinds, const char *api_version,
-                                         const char *kind)
+/* Whether another server has the version of an "apiVersion"; *out is its kind then, or NULL. */
+static bool kind_elsewhere(struct garbage_controller *c, const char *api_version, const char *kind,
+                           const struct schema_kind **out)
 {
-    const struct schema_kind *found = kind_set_by_api_version(kinds, api_version, kind);
+    struct other_servers *others = c->base.options->other_servers;
+    mem_auto char *group = mem_strdup(api_version);
+    char *version = group;
+    strsep(&version, "/");
+    if (!others || !version || !others->serve(others, group, version))
+        return false;
+    for (size_t cursor = 0; (*out = others->next_kind(others, &cursor));)
+        if (!strcmp((*out)->group, group) && !strcmp((*out)->kind, kind))
+            break;
+    return true;
+}
+
+/* The kind as which objects of an "apiVersion" and a kind name are stored, or watched; NULL when there is
+ * none. As for any client, another server goes before a definition. */
+static const struct schema_kind *kind_of(struct garbage_controller *c, const struct kind_set *kinds,
+                                         const char *api_version, const char *kind)
+{
+    const struct schema_kind *found = kind_set_by_api_version(kinds, api_version, kind), *other;
+    if ((!found || found->custom) && kind_elsewhere(c, api_version, kind, &other))
+        return other;
     return found ? schema_storage(found) : NULL;
 }
 
-static const struct schema_kind *kind_of_reference(const struct kind_set *kinds, const json_t *ref)
+static const struct schema_kind *kind_of_reference(struct garbage_controller *c, const struct kind_set *kinds,
+                                                   const json_t *ref)
 {
-    return kind_of(kinds, json_str_or_empty(ref, "apiVersion"), json_str_or_empty(ref, "kind"));
+    return kind_of(c, kinds, json_str_or_empty(ref, "apiVersion"), json_str_or_empty(ref, "kind"));
 }
 
-static struct client_resource resource_of(const struct schema_kind *kind)
+/* Who has the objects of a kind. */
+struct source {
+    struct client *client;
+    struct client_resource resource;
+    const struct schema_kind *kind;
+    bool elsewhere;
+};
+
+static struct source source_of(struct garbage_controller *c, const struct schema_kind *kind)
 {
-    return (struct client_resource){.group = kind->group, .version = kind->version, .resource = kind->plural};
+    bool elsewhere = !kind->custom && !kind->message; /* a kind of another server has no schema */
+    return (struct source){elsewhere ? &c->base.options->other_servers->client : c->base.client,
+                           {kind->group, kind->version, kind->plural},
+                           kind,
+                           elsewhere};
 }
 
 /* An owner in another namespace is none: references reach the own namespace and the cluster. */
-static char *reference_key(struct client *client, const json_t *ref, const char *namespace)
+static char *reference_key(struct garbage_controller *c, const json_t *ref, const char *namespace)
 {
     char api_version[256];
     const char *kind = json_str_or_empty(ref, "kind");
-    kind_set_auto const struct kind_set *kinds = client_kinds(client);
-    const struct schema_kind *schema = kind_of_reference(kinds, ref);
+    kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
+    const struct schema_kind *schema = kind_of_reference(c, kinds, ref);
     if (!schema)
         return NULL; /* nothing is known of it, so nothing may be deleted because of it */
     registry_api_version(api_version, sizeof(api_version), schema);
@@ -108,10 +146,9 @@ static struct owner_key key_parse(const char *key)
     return out;
 }
 
-static json_int_t kind_bit(const struct watched *kind)
+static json_int_t kind_bit(unsigned number)
 {
-    return (
-        json_int_t)(1ULL << (kind->number % KIND_BITS)); /* shared bits cost a list too many, nothing else */
+    return (json_int_t)(1ULL << (number % KIND_BITS)); /* shared bits cost a list too many, nothing else */
 }
 
 static json_int_t place_of(const char *name)
@@ -120,13 +157,13 @@ static json_int_t place_of(const char *name)
 }
 
 /* Whether a known owner is named from another namespace, where it is none. */
-static bool named_from_elsewhere(struct client *client, json_int_t number, const json_t *ref,
-                                 const char *namespace)
+static bool named_from_outside(struct garbage_controller *c, json_int_t number, const json_t *ref,
+                               const char *namespace)
 {
     if (number >> PLACE_SHIFT == place_of(namespace))
         return false;
-    kind_set_auto const struct kind_set *kinds = client_kinds(client);
-    const struct schema_kind *kind = kind_of_reference(kinds, ref);
+    kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
+    const struct schema_kind *kind = kind_of_reference(c, kinds, ref);
     return kind && kind->namespaced;
 }
 
@@ -143,12 +180,12 @@ static void note_owners(struct garbage_controller *c, const struct watched *kind
         json_t *known = json_object_get(c->owners, uid);
         json_int_t number = known ? json_integer_value(known) : place_of(namespace) << PLACE_SHIFT;
         if (!known)
-            json_object_set_new(c->owners, uid, json_integer(number | kind_bit(kind)));
-        else if (!(number & kind_bit(kind)))
-            json_integer_set(known, number | kind_bit(kind));
+            json_object_set_new(c->owners, uid, json_integer(number | kind_bit(kind->number)));
+        else if (!(number & kind_bit(kind->number)))
+            json_integer_set(known, number | kind_bit(kind->number));
         pthread_mutex_unlock(&c->lock);
-        bool look = all || !known || named_from_elsewhere(c->base.client, number, ref, namespace);
-        mem_auto char *key = look ? reference_key(c->base.client, ref, namespace) : NULL;
+        bool look = all || !known || named_from_outside(c, number, ref, namespace);
+        mem_auto char *key = look ? reference_key(c, ref, namespace) : NULL;
         if (key)
             controller_add(&c->base, key);
     }
@@ -209,47 +246,82 @@ static void garbage_again(struct controller *self, const struct watched *kind, c
         note_object((struct garbage_controller *)self, kind, object, true);
 }
 
-/* What is done with each dependent of an owner. */
-typedef int (*dependent_fn)(struct garbage_controller *c, const struct client_resource *resource,
-                            json_t *object, void *arg, struct err *err);
+void garbage_event_elsewhere(void *self, const struct schema_kind *kind, enum client_event event,
+                             const json_t *object)
+{
+    garbage_event(self, &(struct watched){.kind = kind, .number = NUMBER_ELSEWHERE}, event, object);
+}
 
+void garbage_again_elsewhere(void *self, const struct schema_kind *kind, enum client_event event,
+                             const json_t *object)
+{
+    (void)event;
+    garbage_again(self, &(struct watched){.kind = kind, .number = NUMBER_ELSEWHERE}, object);
+}
+
+/* What is done with each dependent of an owner. */
+typedef int (*dependent_fn)(struct garbage_controller *c, const struct source *source, json_t *object,
+                            void *arg, struct err *err);
+
+static int each_of_source(struct garbage_controller *c, const struct source *source,
+                          const struct owner_key *owner, dependent_fn fn, void *arg, struct err *err)
+{
+    if (*owner->namespace && !source->kind->namespaced)
+        return 0;
+    json_auto_t *items = NULL;
+    int rc = kube_list_owned(source->client, &source->resource, *owner->namespace ? owner->namespace : NULL,
+                             owner->uid, &items, err);
+    for (size_t i = 0; (!rc || rc == ERR_NOT_FOUND) && i < json_array_size(items); i++)
+        rc = fn(c, source, json_array_get(items, i), arg, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* Those of other servers come last, so that one that is down holds up no more than it must. */
 static int each_dependent(struct garbage_controller *c, const struct owner_key *owner, json_int_t kinds,
                           dependent_fn fn, void *arg, struct err *err)
 {
     watched_auto struct watched_copy watched = manager_watched(c->base.manager);
-    for (size_t i = 0; i < watched.count; i++) {
+    struct other_servers *others = kinds & kind_bit(NUMBER_ELSEWHERE) ? c->base.options->other_servers : NULL;
+    const struct schema_kind *kind;
+    int rc = 0;
+    for (size_t i = 0; !rc && i < watched.count; i++) {
         const struct watched *w = &watched.items[i];
-        if (!(kinds & kind_bit(w)) || w->id == KIND_EVENT || (*owner->namespace && !w->kind->namespaced))
-            continue;
-        json_auto_t *items = NULL;
-        int rc = kube_list_owned(c->base.client, &w->resource, *owner->namespace ? owner->namespace : NULL,
-                                 owner->uid, &items, err);
-        size_t j;
-        json_t *item;
-        json_array_foreach(items, j, item)
-        {
-            rc = fn(c, &w->resource, item, arg, err);
-            if (rc && rc != ERR_NOT_FOUND)
-                return rc;
-        }
-        if (rc && rc != ERR_NOT_FOUND)
-            return rc;
+        struct source source = {c->base.client, w->resource, w->kind, false};
+        if ((kinds & kind_bit(w->number)) && w->id != KIND_EVENT)
+            rc = each_of_source(c, &source, owner, fn, arg, err);
     }
-    return 0;
+    for (size_t cursor = 0; !rc && others && (kind = others->next_kind(others, &cursor));) {
+        struct source source = source_of(c, kind);
+        rc = each_of_source(c, &source, owner, fn, arg, err);
+    }
+    return rc;
 }
 
-static int patch_object(struct garbage_controller *c, const struct client_resource *resource,
-                        const json_t *object, json_t *patch, struct err *err)
+static int patch_object(const struct source *source, const json_t *object, json_t *patch, struct err *err)
 {
     const char *namespace = kube_namespace(object);
-    int rc = client_patch(c->base.client, resource, NULL, *namespace ? namespace : NULL, kube_name(object),
-                          CLIENT_PATCH_MERGE, patch, NULL, err);
+    int rc = client_patch(source->client, &source->resource, NULL, *namespace ? namespace : NULL,
+                          kube_name(object), CLIENT_PATCH_MERGE, patch, NULL, err);
     json_decref(patch);
     return rc;
 }
 
-static int remove_finalizer(struct garbage_controller *c, const struct client_resource *resource,
-                            const json_t *object, const char *name, struct err *err)
+/* What is in the chain goes with the others of removals. */
+static int remove_object(struct removals *removals, const struct source *source, json_t *object,
+                         const char *policy, struct err *err)
+{
+    if (!source->elsewhere) {
+        removals_add(removals, &source->resource, object, policy);
+        return 0;
+    }
+    struct removals own;
+    removals_begin(&own, source->client);
+    removals_add(&own, &source->resource, object, policy);
+    return removals_end(&own, err);
+}
+
+static int remove_finalizer(const struct source *source, const json_t *object, const char *name,
+                            struct err *err)
 {
     json_t *finalizers = json_array();
     size_t i;
@@ -261,13 +333,14 @@ static int remove_finalizer(struct garbage_controller *c, const struct client_re
     }
     json_t *patch = json_pack("{s{ss ss* so}}", "metadata", "uid", kube_uid(object), "resourceVersion",
                               json_str(object, "metadata", "resourceVersion"), "finalizers", finalizers);
-    return patch_object(c, resource, object, patch, err);
+    return patch_object(source, object, patch, err);
 }
 
-static int release_dependent(struct garbage_controller *c, const struct client_resource *resource,
-                             json_t *object, void *arg, struct err *err)
+static int release_dependent(struct garbage_controller *c, const struct source *source, json_t *object,
+                             void *arg, struct err *err)
 {
-    return patch_object(c, resource, object, ownership_release_patch(object, arg), err);
+    (void)c;
+    return patch_object(source, object, ownership_release_patch(object, arg), err);
 }
 
 static bool is_owner(struct garbage_controller *c, const char *uid)
@@ -325,10 +398,10 @@ static void circle_add(struct circle *circle, const json_t *object)
     json_array_append_new(circle->namespaces, json_string(kube_namespace(object)));
 }
 
-static int follow_dependent(struct garbage_controller *c, const struct client_resource *resource,
-                            json_t *object, void *arg, struct err *err)
+static int follow_dependent(struct garbage_controller *c, const struct source *source, json_t *object,
+                            void *arg, struct err *err)
 {
-    (void)resource, (void)err;
+    (void)source, (void)err;
     struct circle *circle = arg;
     if (!holding_reference(object, circle->at))
         return 0;
@@ -365,16 +438,15 @@ struct waiting_for {
     bool blocked;
 };
 
-static int set_owners(struct garbage_controller *c, const struct client_resource *resource, json_t *object,
-                      json_t *references, struct err *err)
+static int set_owners(const struct source *source, json_t *object, json_t *references, struct err *err)
 {
     json_t *patch = json_pack("{s{ss ss* sO}}", "metadata", "uid", kube_uid(object), "resourceVersion",
                               json_str(object, "metadata", "resourceVersion"), "ownerReferences", references);
-    return patch_object(c, resource, object, patch, err);
+    return patch_object(source, object, patch, err);
 }
 
 /* Of two that would wait for each other, the dependent lets go. */
-static int open_circle(struct garbage_controller *c, const struct client_resource *resource, json_t *object,
+static int open_circle(struct garbage_controller *c, const struct source *source, json_t *object,
                        const struct owner_key *owner, struct err *err)
 {
     bool closed = false;
@@ -382,15 +454,15 @@ static int open_circle(struct garbage_controller *c, const struct client_resourc
     if (rc || !closed)
         return rc;
     json_object_set_new(holding_reference(object, owner), "blockOwnerDeletion", json_false());
-    return set_owners(c, resource, object, json_at(object, "metadata", "ownerReferences"), err);
+    return set_owners(source, object, json_at(object, "metadata", "ownerReferences"), err);
 }
 
 static int reference_dangles(struct garbage_controller *c, const json_t *ref, const char *namespace,
                              bool *dangles, struct err *err);
 
 /* A dependent that has another owner stays, and loses only this one. */
-static int leave_to_others(struct garbage_controller *c, const struct client_resource *resource,
-                           json_t *object, const struct owner_key *owner, bool *left, struct err *err)
+static int leave_to_others(struct garbage_controller *c, const struct source *source, json_t *object,
+                           const struct owner_key *owner, bool *left, struct err *err)
 {
     json_auto_t *others = json_array();
     size_t i;
@@ -405,25 +477,25 @@ static int leave_to_others(struct garbage_controller *c, const struct client_res
             json_array_append(others, ref);
     }
     *left = json_array_size(others) > 0;
-    return *left ? set_owners(c, resource, object, others, err) : 0;
+    return *left ? set_owners(source, object, others, err) : 0;
 }
 
-static int delete_blocking(struct garbage_controller *c, const struct client_resource *resource,
-                           json_t *object, void *arg, struct err *err)
+static int delete_blocking(struct garbage_controller *c, const struct source *source, json_t *object,
+                           void *arg, struct err *err)
 {
     struct waiting_for *w = arg;
     bool left = false;
-    int rc = kube_deleting(object) ? 0 : leave_to_others(c, resource, object, w->owner, &left, err);
+    int rc = kube_deleting(object) ? 0 : leave_to_others(c, source, object, w->owner, &left, err);
     if (rc || left)
         return rc;
-    rc = holding_reference(object, w->owner) ? open_circle(c, resource, object, w->owner, err) : 0;
+    rc = holding_reference(object, w->owner) ? open_circle(c, source, object, w->owner, err) : 0;
     if (rc)
         return rc;
     w->blocked |= holding_reference(object, w->owner) != NULL;
-    if (!kube_deleting(object))
-        removals_add(&w->removals, resource, object,
-                     is_owner(c, kube_uid(object)) ? "Foreground" : "Background");
-    return 0;
+    if (kube_deleting(object))
+        return 0;
+    return remove_object(&w->removals, source, object,
+                         is_owner(c, kube_uid(object)) ? "Foreground" : "Background", err);
 }
 
 /* Deletes the dependents that are not being deleted yet; *blocked: there are some to wait for. */
@@ -439,7 +511,7 @@ static int delete_dependents(struct garbage_controller *c, const struct owner_ke
 }
 
 static int sync_waiting(struct garbage_controller *c, const char *key, const struct owner_key *owner,
-                        const struct client_resource *resource, const json_t *object, struct err *err)
+                        const struct source *source, const json_t *object, struct err *err)
 {
     /* Noted before looking, so that whatever vanishes from now on brings the owner back here. */
     pthread_mutex_lock(&c->lock);
@@ -455,7 +527,7 @@ static int sync_waiting(struct garbage_controller *c, const char *key, const str
         if (rc || still)
             return rc;
     }
-    return remove_finalizer(c, resource, object, FINALIZER_FOREGROUND, err);
+    return remove_finalizer(source, object, FINALIZER_FOREGROUND, err);
 }
 
 /* Whether an owner that is no object of its custom kind is one of another definition of the group: that may
@@ -470,9 +542,9 @@ static int lives_displaced(struct garbage_controller *c, const struct schema_kin
         if (other == kind || !other->custom || !schema_is_storage(other) ||
             strcmp(other->group, kind->group) != 0 || (other->namespaced && !*owner->namespace))
             continue;
-        struct client_resource resource = resource_of(other);
+        struct source source = source_of(c, other);
         json_auto_t *object = NULL;
-        int rc = client_get_lean(c->base.client, &resource, other->namespaced ? owner->namespace : NULL,
+        int rc = client_get_lean(source.client, &source.resource, other->namespaced ? owner->namespace : NULL,
                                  owner->name, &object, err);
         if (rc && rc != ERR_NOT_FOUND)
             return rc;
@@ -486,13 +558,13 @@ static int reference_dangles(struct garbage_controller *c, const json_t *ref, co
                              bool *dangles, struct err *err)
 {
     kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
-    const struct schema_kind *kind = kind_of_reference(kinds, ref);
+    const struct schema_kind *kind = kind_of_reference(c, kinds, ref);
     *dangles = false;
     if (!kind)
         return 0;
-    struct client_resource resource = resource_of(kind);
+    struct source source = source_of(c, kind);
     json_auto_t *owner = NULL;
-    int rc = client_get_lean(c->base.client, &resource, kind->namespaced ? namespace : NULL,
+    int rc = client_get_lean(source.client, &source.resource, kind->namespaced ? namespace : NULL,
                              json_str_or_empty(ref, "name"), &owner, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
@@ -505,15 +577,11 @@ static int reference_dangles(struct garbage_controller *c, const json_t *ref, co
 }
 
 /* Tells why an object goes, or its reference has no effect: the owner is in another namespace. */
-static void report_foreign_owner(struct garbage_controller *c, const struct client_resource *resource,
+static void report_foreign_owner(struct garbage_controller *c, const struct source *source,
                                  const json_t *object, const struct owner_key *owner)
 {
-    kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
-    const struct schema_kind *kind =
-        kind_set_by_resource(kinds, resource->group, resource->version, resource->resource);
+    const struct schema_kind *kind = source->kind;
     char api_version[256];
-    if (!kind)
-        return; /* it went meanwhile */
     registry_api_version(api_version, sizeof(api_version), kind);
     const char *namespace = kube_namespace(object);
     event_record_kind(c->base.events, api_version, kind->kind, object, EVENT_WARNING,
@@ -524,14 +592,14 @@ static void report_foreign_owner(struct garbage_controller *c, const struct clie
 
 /* An object of the cluster cannot have an owner in a namespace. That is a mistake, not an owner that is gone.
  */
-static bool has_impossible_owner(struct client *client, const json_t *object)
+static bool has_impossible_owner(struct garbage_controller *c, const json_t *object)
 {
-    kind_set_auto const struct kind_set *kinds = client_kinds(client);
+    kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
     size_t i;
     json_t *ref;
     json_array_foreach(json_at(object, "metadata", "ownerReferences"), i, ref)
     {
-        const struct schema_kind *kind = kind_of_reference(kinds, ref);
+        const struct schema_kind *kind = kind_of_reference(c, kinds, ref);
         if (kind && kind->namespaced && !*kube_namespace(object))
             return true;
     }
@@ -543,15 +611,15 @@ struct collection {
     const struct owner_key *foreign; /* the owner, if it lives, but in another namespace; else NULL */
 };
 
-static int collect_dependent(struct garbage_controller *c, const struct client_resource *resource,
-                             json_t *object, void *arg, struct err *err)
+static int collect_dependent(struct garbage_controller *c, const struct source *source, json_t *object,
+                             void *arg, struct err *err)
 {
     struct collection *collection = arg;
     if (kube_deleting(object))
         return 0;
     if (collection->foreign)
-        report_foreign_owner(c, resource, object, collection->foreign);
-    if (has_impossible_owner(c->base.client, object))
+        report_foreign_owner(c, source, object, collection->foreign);
+    if (has_impossible_owner(c, object))
         return 0;
     json_auto_t *solid = json_array();
     const json_t *references = json_at(object, "metadata", "ownerReferences");
@@ -569,12 +637,11 @@ static int collect_dependent(struct garbage_controller *c, const struct client_r
     if (json_array_size(solid) == json_array_size(references))
         return 0;
     if (json_array_size(solid) > 0)
-        return set_owners(c, resource, object, solid, err);
+        return set_owners(source, object, solid, err);
     const char *policy = kube_has_finalizer(object, FINALIZER_ORPHAN)       ? "Orphan"
                          : kube_has_finalizer(object, FINALIZER_FOREGROUND) ? "Foreground"
                                                                             : "Background";
-    removals_add(&collection->removals, resource, object, policy);
-    return 0;
+    return remove_object(&collection->removals, source, object, policy, err);
 }
 
 static void forget_owner(struct garbage_controller *c, const char *uid)
@@ -586,16 +653,16 @@ static void forget_owner(struct garbage_controller *c, const char *uid)
 }
 
 /* Whether an owner that is not where a reference leads is in another namespace. */
-static int lives_elsewhere(struct garbage_controller *c, const struct schema_kind *kind,
-                           const struct owner_key *owner, bool *lives, struct err *err)
+static int lives_outside(struct garbage_controller *c, const struct schema_kind *kind,
+                         const struct owner_key *owner, bool *lives, struct err *err)
 {
     *lives = false;
-    if (!kind->namespaced || (number_of(c, owner->uid) & SEEN_GONE))
+    struct source source = source_of(c, kind);
+    if (!kind->namespaced || source.elsewhere || (number_of(c, owner->uid) & SEEN_GONE))
         return 0;
-    struct client_resource resource = resource_of(kind);
     mem_auto char *selector = mem_printf("metadata.name=%s", owner->name);
     json_auto_t *items = NULL;
-    int rc = client_list(c->base.client, &resource, NULL, NULL, selector, &items, err);
+    int rc = client_list(source.client, &source.resource, NULL, NULL, selector, &items, err);
     size_t i;
     json_t *item;
     json_array_foreach(items, i, item) *lives |= !strcmp(kube_uid(item), owner->uid);
@@ -609,7 +676,7 @@ static int sync_gone(struct garbage_controller *c, const struct schema_kind *kin
     int rc = lives_displaced(c, kind, owner, &lives, err);
     if (rc || lives)
         return rc;
-    rc = lives_elsewhere(c, kind, owner, &lives, err);
+    rc = lives_outside(c, kind, owner, &lives, err);
     if (rc)
         return rc;
     json_int_t number = number_of(c, owner->uid);
@@ -633,10 +700,10 @@ static int sync_gone(struct garbage_controller *c, const struct schema_kind *kin
 }
 
 /* *object is NULL when the owner is gone, or its name is another object's now. */
-static int read_owner(struct garbage_controller *c, const struct owner_key *owner,
-                      const struct client_resource *resource, json_t **object, struct err *err)
+static int read_owner(const struct owner_key *owner, const struct source *source, json_t **object,
+                      struct err *err)
 {
-    int rc = client_get_lean(c->base.client, resource, *owner->namespace ? owner->namespace : NULL,
+    int rc = client_get_lean(source->client, &source->resource, *owner->namespace ? owner->namespace : NULL,
                              owner->name, object, err);
     if (!rc && strcmp(kube_uid(*object), owner->uid) != 0) {
         json_decref(*object);
@@ -647,35 +714,41 @@ static int read_owner(struct garbage_controller *c, const struct owner_key *owne
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int sync_owner(struct garbage_controller *c, const char *key, struct owner_key *owner, struct err *err)
+static int sync_owner(struct garbage_controller *c, const char *key, struct owner_key *owner,
+                      int64_t *again_us, struct err *err)
 {
     kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
-    const struct schema_kind *kind = kind_of(kinds, owner->api_version, owner->kind);
+    const struct schema_kind *kind = kind_of(c, kinds, owner->api_version, owner->kind);
     if (!kind)
         return 0;
-    struct client_resource resource = resource_of(kind);
+    struct source source = source_of(c, kind);
     json_auto_t *object = NULL;
-    int rc = read_owner(c, owner, &resource, &object, err);
+    int rc = read_owner(owner, &source, &object, err);
     if (rc)
         return rc;
     if (!object)
         return sync_gone(c, kind, owner, err);
     if (!kube_deleting(object))
         return 0;
+    /* A dependent that is overlooked now would be deleted later, though it was to stay. */
+    struct other_servers *others = c->base.options->other_servers;
+    if (others && others->awaited(others)) {
+        *again_us = AWAITED_AGAIN_US;
+        return 0;
+    }
     if (kube_has_finalizer(object, FINALIZER_ORPHAN)) {
         rc = each_dependent(c, owner, -1, release_dependent, (void *)owner->uid, err);
-        return rc ? rc : remove_finalizer(c, &resource, object, FINALIZER_ORPHAN, err);
+        return rc ? rc : remove_finalizer(&source, object, FINALIZER_ORPHAN, err);
     }
     if (kube_has_finalizer(object, FINALIZER_FOREGROUND))
-        return sync_waiting(c, key, owner, &resource, object, err);
+        return sync_waiting(c, key, owner, &source, object, err);
     return 0;
 }
 
 static int garbage_sync(struct controller *self, const struct sync_in *in, int64_t *again_us, struct err *err)
 {
-    (void)again_us;
     struct owner_key owner = key_parse(in->key);
-    int rc = sync_owner((struct garbage_controller *)self, in->key, &owner, err);
+    int rc = sync_owner((struct garbage_controller *)self, in->key, &owner, again_us, err);
     free(owner.text);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -687,13 +760,13 @@ static void garbage_left_out(struct controller *self, const char *key)
     struct garbage_controller *c = (struct garbage_controller *)self;
     struct owner_key owner = key_parse(key);
     kind_set_auto const struct kind_set *kinds = client_kinds(c->base.client);
-    const struct schema_kind *kind = kind_of(kinds, owner.api_version, owner.kind);
-    struct client_resource resource = kind ? resource_of(kind) : (struct client_resource){0};
+    const struct schema_kind *kind = kind_of(c, kinds, owner.api_version, owner.kind);
+    struct source source = kind ? source_of(c, kind) : (struct source){0};
     json_auto_t *object = NULL;
     struct err err;
     bool lives;
-    if (kind && !read_owner(c, &owner, &resource, &object, &err) && !object &&
-        !lives_elsewhere(c, kind, &owner, &lives, &err) && !lives)
+    if (kind && !read_owner(&owner, &source, &object, &err) && !object &&
+        !lives_outside(c, kind, &owner, &lives, &err) && !lives)
         forget_owner(c, owner.uid);
     free(owner.text);
 }

@@ -288,6 +288,11 @@ static void tell_again(struct manager *m)
         tell_kind(m, kind);
         pthread_mutex_lock(&m->lock);
     }
+    if (m->options.other_servers) {
+        pthread_mutex_unlock(&m->lock);
+        m->options.other_servers->tell(m->options.other_servers, garbage_again_elsewhere, m->controllers[0]);
+        pthread_mutex_lock(&m->lock);
+    }
     m->again_runs = false;
     m->again_last_us = clock_mono_us();
     if (m->other_kinds)
@@ -305,6 +310,17 @@ static void kinds_changed(void *arg)
     pthread_cond_signal(&m->wake);
     pthread_cond_broadcast(&m->idle); /* whoever is told of a kind that is gone would wait for ever */
     pthread_mutex_unlock(&m->lock);
+}
+
+/* Of the objects of other servers only the garbage collector hears. */
+static void event_elsewhere(void *arg, const struct schema_kind *kind, enum client_event event,
+                            const json_t *object)
+{
+    struct manager *m = arg;
+    if (event == CLIENT_SYNCED)
+        members_changed(m); /* what refers to objects of the kind may have come before it */
+    else
+        garbage_event_elsewhere(m->controllers[0], kind, event, object);
 }
 
 /* Lists all kinds that are served now, and ends the watches of others. */
@@ -485,6 +501,8 @@ int manager_start(struct manager **out, const struct manager_options *options, s
     find_own_kinds(m);
     start_watches(m);
     client_on_members(options->client, members_changed, m);
+    if (options->other_servers)
+        options->other_servers->follow(options->other_servers, event_elsewhere, m);
     m->workers = crew_start(options->workers > 0 ? options->workers : WORKERS_DEFAULT, work, m);
     if (!m->workers) {
         manager_stop(m);
@@ -506,6 +524,8 @@ void manager_stop(struct manager *m)
     pthread_cond_broadcast(&m->idle);
     pthread_mutex_unlock(&m->lock);
     crew_join(m->workers);
+    if (m->options.other_servers) /* only now: a worker must not find their kinds gone */
+        m->options.other_servers->follow(m->options.other_servers, NULL, NULL);
     watched_list_free(&m->watched);
     for (size_t i = 0; i < type_count(); i++) {
         if (type_at(i)->stop)

@@ -22,6 +22,7 @@
 
 #include "base/err.h"
 #include "client/client.h"
+#include "client/other_servers.h"
 #include "controller/readings.h"
 #include "base/buf.h"
 
@@ -36,12 +37,6 @@ struct certificate_signer {
     void *arg;
 };
 
-/* Those that serve aggregated APIs; empty is aggregator_empty_namespace. NULL: there are none. */
-struct other_servers {
-    json_t *(*empty)(void *arg, const char *namespace, json_t *failures);
-    void *arg;
-};
-
 struct manager_options {
     struct client *client; /* borrowed; outlives the manager */
     const char *ca_pem;    /* for the ConfigMap kube-root-ca.crt of each namespace; NULL: none is published */
@@ -50,7 +45,7 @@ struct manager_options {
     int64_t node_grace_us; /* how long another node may be away before it counts as lost; 0: 10 s */
     struct metrics_source metrics; /* for autoscalers */
     struct certificate_signer signer;
-    struct other_servers other_servers;
+    struct other_servers *other_servers; /* borrowed; NULL: there are none */
 };
 
 /* Starts watches and workers; a controller begins when the kinds that it needs have been read. */

@@ -135,6 +135,12 @@ void watched_copy_free(struct watched_copy *copy);
 #define watched_auto __attribute__((cleanup(watched_copy_free)))
 
 extern const struct controller_type garbage_controller;
+/* Its event and again for objects of other servers: each is an other_servers_fn, whose arg is the controller.
+ */
+void garbage_event_elsewhere(void *self, const struct schema_kind *kind, enum client_event event,
+                             const json_t *object);
+void garbage_again_elsewhere(void *self, const struct schema_kind *kind, enum client_event event,
+                             const json_t *object);
 /* Those that kind files name: made from api/. */
 extern const struct controller_type *const controller__types[];
 extern const size_t controller__type_count;

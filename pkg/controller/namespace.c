@@ -186,8 +186,8 @@ static void delete_known(struct controller *self, const char *namespace, bool po
 
 static void delete_elsewhere(struct controller *self, const char *namespace, struct content *content)
 {
-    const struct other_servers *servers = &self->options->other_servers;
-    json_auto_t *left = servers->empty ? servers->empty(servers->arg, namespace, content->failures) : NULL;
+    struct other_servers *servers = self->options->other_servers;
+    json_auto_t *left = servers ? servers->empty(servers, namespace, content->failures) : NULL;
     const char *name;
     json_t *items;
     json_object_foreach(left, name, items) count_remaining(content, name, items);

@@ -117,11 +117,6 @@ static int get_metrics(void *api, const char *path, json_t **out, struct err *er
     return api_http_metrics(api, path, out, err);
 }
 
-static json_t *empty_other_servers(void *api, const char *namespace, json_t *failures)
-{
-    return aggregator_empty_namespace(api, namespace, failures);
-}
-
 static int start_control_loops(struct node *node, struct err *err)
 {
     node->scheduler_client = make_client(node, "system:kube-scheduler");
@@ -133,7 +128,7 @@ static int start_control_loops(struct node *node, struct err *err)
                                       .ca_pem = pki_ca_cert(node->pki),
                                       .metrics = {get_metrics, node->api},
                                       .signer = node_signer(node),
-                                      .other_servers = {empty_other_servers, node->api},
+                                      .other_servers = aggregator_other_servers(node->api),
                                       .node_name = node->options.control_plane_only ? NULL : node->name,
                                       .node_grace_us = node->options.node_monitor_grace_us};
     return manager_start(&node->manager, &manager, err);
