@@ -1,6 +1,7 @@
 /* See custom.h. */
 #include "call/custom.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "call/ask.h"
 #include "call/object_bytes.h"
@@ -29,7 +30,8 @@ bool custom_selects_shown(const struct api_call *call)
 
 enum fit { FIT_ALREADY, FIT_NOW, FIT_BY_WEBHOOK };
 
-/* By the schema of its own version first, which may have gained defaults. */
+/* As in Kubernetes, an object has the defaults of its own version, which may have gained some, and not those
+ * of the one that it is shown in. */
 static enum fit fit(struct crd_version *to, json_t *object)
 {
     struct crd_version *own = crd_version_of(to->crd, object);
@@ -37,7 +39,8 @@ static enum fit fit(struct crd_version *to, json_t *object)
         crd_fit(own, object);
     if (own != to && to->crd->webhook && !object_is_stand_in(object))
         return FIT_BY_WEBHOOK;
-    return crd_fit(to, object) ? FIT_NOW : FIT_ALREADY;
+    bool changed = own && own != to ? crd_prune(to, object) : crd_fit(to, object);
+    return changed ? FIT_NOW : FIT_ALREADY;
 }
 
 /* ---- the webhook ---- */
@@ -107,6 +110,7 @@ struct showing {
     struct crd_version *to; /* with a reference to its definition */
     struct buf *texts;
     size_t count, at;
+    int64_t until_us;
     json_t *asked;       /* the objects of the review that is under way, … */
     struct buf **places; /* … and the text of each */
     custom_shown_fn done;
@@ -141,6 +145,7 @@ static void showing_go_on(struct showing *s)
         return;
     }
     struct webhook_question question = question_for(s->to, s->asked);
+    question.until_us = s->until_us;
     webhook_send(s->server, &question, on_answer, s);
     question_free(&question);
 }
@@ -151,6 +156,8 @@ static void on_answer(void *arg, json_t *response, const struct err *failure)
     struct err err;
     int rc = take_answer(s->to, s->asked, response, failure, &err);
     json_decref(response);
+    if (rc && s->until_us && clock_mono_us() >= s->until_us)
+        err_set(&err, ERR_TIMEOUT, "Timeout: request did not complete within the allotted timeout");
     if (rc) {
         showing_end(s, &err);
         return;
@@ -161,13 +168,14 @@ static void on_answer(void *arg, json_t *response, const struct err *failure)
 }
 
 void custom_show_all(struct api_server *server, struct crd_version *to, struct buf *texts, size_t count,
-                     custom_shown_fn done, void *arg)
+                     int64_t until_us, custom_shown_fn done, void *arg)
 {
     struct showing *s = mem_alloc(sizeof(*s));
     *s = (struct showing){.server = server,
                           .to = to,
                           .texts = texts,
                           .count = count,
+                          .until_us = until_us,
                           .asked = json_array(),
                           .places = mem_calloc(count + 1, sizeof(struct buf *)),
                           .done = done,
@@ -200,7 +208,10 @@ int custom_convert_all(struct api_call *call, struct crd_version *to, json_t *ob
 int custom_convert(struct api_call *call, struct crd_version *to, json_t *object)
 {
     json_auto_t *one = json_pack("[O]", object);
-    return custom_convert_all(call, to, one);
+    int rc = custom_convert_all(call, to, one);
+    if (!rc)
+        crd_fit(to, object);
+    return rc;
 }
 
 int custom_convert_live(struct api_call *call)

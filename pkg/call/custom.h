@@ -1,8 +1,9 @@
 /*
  * Custom objects between the store and a request. An object is stored in the version that was for storage
  * when it was written, as the schema of that time had it. A request has it in the version that it names,
- * pruned and defaulted by the schema of now. The node's own components read what is stored: they look at
- * metadata, and must not depend on a webhook to do so.
+ * pruned by the schema of now; defaults are those of the stored version, and in a write those of both. The
+ * node's own components read what is stored: they look at metadata, and must not depend on a webhook to do
+ * so.
  */
 #ifndef KATENA_CALL_CUSTOM_H
 #define KATENA_CALL_CUSTOM_H
@@ -35,15 +36,16 @@ bool custom_selects_shown(const struct api_call *call);
 bool custom_show(struct crd_version *to, struct buf *text);
 
 /* The same for any texts, which are the callee's until done is called: once, before this returns or on
- * another thread, where it must not block. */
+ * another thread, where it must not block. until_us is as in struct api_request. */
 typedef void (*custom_shown_fn)(void *arg, const struct err *err);
 void custom_show_all(struct api_server *server, struct crd_version *to, struct buf *texts, size_t count,
-                     custom_shown_fn done, void *arg);
+                     int64_t until_us, custom_shown_fn done, void *arg);
 
 /* ---- writing: these may return ERR_WAITS (ask.h) ---- */
 
-/* Brings an object, or an array of them, of any version of the call's resource into this one, in place. */
+/* Brings an object of any version of the call's resource into this one, in place, with its defaults. */
 int custom_convert(struct api_call *call, struct crd_version *to, json_t *object);
+/* Makes an array of them what a read would show. */
 int custom_convert_all(struct api_call *call, struct crd_version *to, json_t *objects);
 
 /* The same for call->live, which was just read. Sets call->live_outdated. */

@@ -13,6 +13,7 @@
 #include <semaphore.h>
 
 #define INVALID "received invalid webhook response: "
+#define SAID_MAX 200
 
 struct asking {
     char *url;
@@ -47,6 +48,18 @@ json_t *webhook_response(const json_t *review, const void *text, size_t len, str
     return NULL;
 }
 
+/* Tells what the webhook says of it: the message of a Status, or the first line of a text. */
+static void refused(const char *url, const struct https_answer *answer, struct err *err)
+{
+    json_auto_t *status = json_parse(buf_str(&answer->body), answer->body.len, NULL);
+    const char *text = json_is_object(status) ? json_str_or_empty(status, "message") : buf_str(&answer->body);
+    int len = 0;
+    while (len < SAID_MAX && text[len] >= ' ' && text[len] <= '~')
+        len++;
+    err_set(err, ERR_UNAVAILABLE, "failed to call webhook: Post \"%s\": the answer has status %d%s%.*s", url,
+            answer->status, len ? ": " : "", len, text);
+}
+
 static void on_answer(void *arg, struct https_answer *answer, const struct err *why)
 {
     struct asking *asking = arg;
@@ -55,8 +68,7 @@ static void on_answer(void *arg, struct https_answer *answer, const struct err *
     if (why->code)
         err_set(&err, why->code, "failed to call webhook: Post \"%s\": %s", asking->url, why->message);
     else if (answer->status < 200 || answer->status > 206)
-        err_set(&err, ERR_UNAVAILABLE, "failed to call webhook: Post \"%s\": the answer has status %d",
-                asking->url, answer->status);
+        refused(asking->url, answer, &err);
     else
         response = webhook_response(asking->envelope, buf_str(&answer->body), answer->body.len, &err);
     asking->done(asking->arg, response, &err);

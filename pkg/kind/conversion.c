@@ -76,7 +76,7 @@ static int take_one(struct crd_version *to, json_t *object, const json_t *return
     json_object_clear(object);
     json_object_update(object, converted);
     json_object_set_new(object, "metadata", metadata);
-    crd_fit(to, object);
+    crd_prune(to, object);
     return 0;
 }
 

@@ -89,6 +89,8 @@ bool crd_is_compiled(const struct crd_version *version);
 /* Makes an object one of this version as it is defined now: apiVersion, kind, no unknown members, defaults.
  * Returns whether that changed it. */
 bool crd_fit(struct crd_version *version, json_t *object);
+/* The same without defaults. */
+bool crd_prune(struct crd_version *version, json_t *object);
 
 /* The built-in kinds and those of the definitions, which name other resources, as a set with one reference.
  */

@@ -76,7 +76,7 @@ bool crd_is_compiled(const struct crd_version *version)
     return atomic_load(&version->_tree) && atomic_load(&version->_rules_type);
 }
 
-bool crd_fit(struct crd_version *version, json_t *object)
+bool crd_prune(struct crd_version *version, json_t *object)
 {
     const struct schema_kind *kind = &version->kind;
     const struct structural *schema = crd_schema(version);
@@ -87,6 +87,11 @@ bool crd_fit(struct crd_version *version, json_t *object)
         json_object_set_new(object, "apiVersion", json_sprintf("%s/%s", kind->group, kind->version));
     }
     changed |= structural_prune(schema, object, STRUCTURAL_STORED, NULL, NULL) > 0;
-    changed |= structural_default(schema, object);
     return changed;
+}
+
+bool crd_fit(struct crd_version *version, json_t *object)
+{
+    bool changed = crd_prune(version, object);
+    return structural_default(crd_schema(version), object) || changed;
 }

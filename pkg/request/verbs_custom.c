@@ -25,7 +25,8 @@ void custom_answer(struct api_call *call, struct buf *text)
     call->text = *text;
     *text = (struct buf)BUF_INIT;
     call_snapshot_end(call);
-    custom_show_all(call->server, call->kind->custom, &call->text, 1, on_shown, call);
+    custom_show_all(call->server, call->kind->custom, &call->text, 1, call->request->until_us, on_shown,
+                    call);
 }
 
 /* A page is read and converted before any of it is sent: then a failure is an error, not a list that breaks
@@ -92,8 +93,8 @@ int custom_list(struct api_call *call)
         page.texts[page.count++] = text;
         text = (struct buf)BUF_INIT;
     }
-    custom_show_all(call->server, call->kind->custom, page.texts, page.count, on_page_shown,
-                    mem_dup(&page, sizeof(page)));
+    custom_show_all(call->server, call->kind->custom, page.texts, page.count, call->request->until_us,
+                    on_page_shown, mem_dup(&page, sizeof(page)));
     return 0;
 }
 
@@ -103,7 +104,8 @@ int custom_list(struct api_call *call)
 static int answer_from(struct api_call *call, const json_t *stored, json_t **reply)
 {
     *reply = json_deep_copy(stored);
-    int rc = custom_convert(call, call->kind->custom, *reply);
+    json_auto_t *one = json_pack("[O]", *reply);
+    int rc = custom_convert_all(call, call->kind->custom, one);
     if (call->dry_run && call->live)
         json_set_str(json_object_get(*reply, "metadata"), "resourceVersion",
                      json_str_or_empty(call->live, "metadata", "resourceVersion"));

@@ -299,6 +299,10 @@ static int convert(struct MHD_Connection *connection, const char *path, const st
     (void)connection, (void)path;
     json_auto_t *review = json_loadb(body->data, body->len, 0, NULL);
     json_t *request = json_object_get(review, "request"), *objects = json_object_get(request, "objects");
+    if (!strcmp(json_str_or_empty(json_array_get(objects, 0), "spec", "color"), "none")) {
+        buf_puts(out, "out of paint\n");
+        return 503;
+    }
     for (size_t i = 0; i < json_array_size(objects); i++)
         convert_crate(json_array_get(objects, i), json_str(request, "desiredAPIVersion"));
     json_object_set_new(review, "response",
@@ -351,11 +355,31 @@ static void test_a_webhook_converts(void **state)
     http_disconnect(&watch);
     get(500, V2);
     assert_non_null(strstr(json_str(last, "message"), "must have the same name: a != other"));
+    ask(500, "POST", V2, NULL, jq("{'metadata':{'name':'c'},'spec':{'color':'none'}}"));
+    assert_non_null(strstr(json_str(last, "message"), "status 503: out of paint"));
     https_server_stop(&converter);
     get(500, V2 "/a");
     ask(500, "POST", V2, NULL, jq("{'metadata':{'name':'c'}}"));
     get(200, V1);
     expect(".items[-1].metadata.name", "'a'");
+}
+
+static void test_a_read_has_the_defaults_of_the_stored_version(void **state)
+{
+    (void)state;
+    redefine(200, "/spec/versions/1/schema/openAPIV3Schema/properties/spec/properties",
+             "{'size':{'type':'integer','default':5},'lid':{'type':'boolean','default':true}}");
+    for (int webhook = 0; webhook < 2; webhook++) {
+        if (webhook)
+            converter_start();
+        get(200, V2 "/a");
+        expect(".spec", "{'size':3}");
+        ask(200, "PUT", V2 "/a", NULL, json_incref(last));
+        expect(".metadata.generation", "1");
+        ask(201, "POST", V2, NULL, jq("{'metadata':{'generateName':'b'},'spec':{}}"));
+        expect(".spec", "{'size':5}");
+    }
+    https_server_stop(&converter);
 }
 
 static void test_admission_gets_the_version_that_it_asks_for(void **state)
@@ -387,10 +411,12 @@ static void test_a_slow_webhook_holds_up_nobody_else(void **state)
         send_get(&waiting[i], paths[i % 3]);
         sem_wait(&held);
     }
+    get(504, V2 "/a?timeout=100ms");
+    get(504, V2 "?timeout=100ms");
     ask(200, "DELETE", V1 "/a", NULL, NULL);
     for (size_t i = 1; i < count; i++)
         http_disconnect(&waiting[i]);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count + 2; i++)
         sem_post(&released);
     assert_true(http_receive(&waiting[0]));
     assert_non_null(strstr(buf_str(&waiting[0].body), "Slow"));
@@ -496,6 +522,7 @@ static const struct CMUnitTest tests[] = {
     CRATES_TEST(test_a_watch_keeps_no_set_of_kinds),
     CRATES_TEST(test_a_watch_over_http_keeps_no_set_of_kinds),
     CRATES_TEST(test_a_webhook_converts),
+    CRATES_TEST(test_a_read_has_the_defaults_of_the_stored_version),
     CRATES_TEST(test_admission_gets_the_version_that_it_asks_for),
     CRATES_TEST(test_a_slow_webhook_holds_up_nobody_else),
 };
