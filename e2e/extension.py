@@ -46,10 +46,11 @@ class Handler(BaseHTTPRequestHandler):
     def body(self) -> Any:
         return json.loads(self.rfile.read(int(self.headers["Content-Length"])))
 
-    def reply(self, status: int, value: Any) -> None:
+    def reply(self, status: int, value: Any, *headers: tuple[str, str]) -> None:
         text = json.dumps(value).encode()
         self.send_response(status)
-        self.send_header("Content-Type", "application/json")
+        for header in (("Content-Type", "application/json"), *headers):
+            self.send_header(*header)
         self.send_header("Content-Length", str(len(text)))
         self.end_headers()
         self.wfile.write(text)
@@ -79,6 +80,14 @@ class Handler(BaseHTTPRequestHandler):
             end = first + int(query["limit"])
             large = [{**item, "hemp": "x" * 2_000_000} for item in items[first:end]]
             self.reply(200, {"metadata": {"continue": str(end) if end < len(items) else ""}, "items": large})
+        elif self.path == "/apis/kites.example.com/v2":
+            self.reply(500, {})
+        elif self.path.endswith("/moved"):
+            self.reply(307, {}, ("Location", "red"))
+        elif self.path.endswith("/busy"):
+            self.reply(429, {}, ("Retry-After", "7"), ("Cache-Control", "max-age=3"))
+        elif "/silent" in self.path:
+            self.close_connection = False
         elif self.path.count("/") == 3:
             kites = {"name": "kites", "kind": "Kite", "namespaced": True, "verbs": ["create", "list", "watch"]}
             self.reply(200, {"kind": "APIResourceList", "groupVersion": self.path[6:], "resources": [kites]})
@@ -93,7 +102,7 @@ class Handler(BaseHTTPRequestHandler):
             self.reply(200, {"items": [{"metricName": "wind", "value": "20"}]})
         else:
             user = [self.headers["X-Remote-User"], *self.headers.get_all("X-Remote-Group", [])]
-            kite = {"metadata": {"name": "red"}, "askedBy": user}
+            kite = {"metadata": {"name": "red"}, "askedBy": user, "query": urlsplit(self.path).query}
             self.reply(200, {"kind": "KiteList", "apiVersion": "kites.example.com/v1", "items": [kite]})
 
     def do_POST(self) -> None:

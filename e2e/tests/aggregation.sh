@@ -44,6 +44,27 @@ check_contains "$(echo '{"colour": "blue"}' | k create --raw "$path" -f -)" blue
 "$KUBECTL" get --raw "$path?watch=true" >events &
 wait_for 60 grep -q ADDED events
 kill $!
+check_fails "attempted to redirect" k get --raw "$path/moved"
+check_fails "within the allotted timeout" k get --raw "$path/silent?timeout=100ms"
+k config view --raw -o 'jsonpath={.users[0].user.client-key-data}' | base64 -d >admin.key
+server=$(k config view -o 'jsonpath={.clusters[0].cluster.server}')
+check_equal "$(curl -ksi --cert admin.crt --key admin.key "$server$path/busy" | grep -i '^retry\|^cache' | tr -d '\r' | xargs)" \
+    "Retry-After: 7 Cache-Control: max-age=3"
+
+# Who may have one name may select it, and the server is told so first.
+k create role red --verb list --resource kites --resource-name red
+k create rolebinding red --role red --user ann
+wait_for 60 k get kites --as ann --field-selector metadata.name=red
+check_contains "$(k get --as ann --raw "$path?FIELDSELECTOR=metadata.name=red")" '"fieldSelector=metadata.name%3Dred&'
+check_fails Forbidden k get kites --as ann --field-selector metadata.name=blue
+check_fails Forbidden k get kites --as ann --field-selector metadata.name!=red
+
+# A server that fails its check is asked nothing else.
+register v2 kites.example.com
+wait_equal 60 FailedDiscoveryCheck reason v2.kites.example.com
+refused() { k get --raw "${path/v1/v2}" 2>&1 | grep -c 'ServiceUnavailable.*bad status 500' || true; }
+wait_equal 60 1 refused
+k delete apiservice v2.kites.example.com
 
 # As adapters for autoscalers do.
 register v1beta1 external.metrics.k8s.io

@@ -19,6 +19,7 @@ struct remote {
     struct api_aggregator *aggregator;
     json_t *spec;
     bool wanted;       /* an APIService has this spec */
+    bool said_down;    /* and says that it is not available */
     json_t *condition; /* NULL: it has not answered or failed yet */
     bool told;         /* the condition was held against that of the APIService */
     bool available;
@@ -126,8 +127,11 @@ static void follow(struct api_aggregator *a, const json_t *services)
         r->wanted = false;
     json_array_foreach(services, i, service)
     {
-        if (json_at(service, "spec", "service"))
-            remote_of(a, service)->wanted = true;
+        if (!json_at(service, "spec", "service"))
+            continue;
+        struct remote *r = remote_of(a, service);
+        r->wanted = true;
+        r->said_down = !strcmp(json_str_or_empty(kube_condition(service, "Available"), "status"), "False");
     }
     for (struct remote **at = &a->remotes; *at;) {
         if ((*at)->wanted || (*at)->due_us == WORKER_NEVER)
@@ -152,6 +156,21 @@ json_t *aggregator__known(struct api_server *server)
                                                  r->available, "awaited", !r->condition));
     pthread_mutex_unlock(&a->lock);
     return all;
+}
+
+int aggregator_check(struct api_server *server, const json_t *spec, struct err *err)
+{
+    struct api_aggregator *a = server->aggregator;
+    int rc = 0;
+    pthread_mutex_lock(&a->lock);
+    /* What a Service lacks is seen anew by each request. */
+    for (struct remote *r = a->remotes; r; r = r->next)
+        if (r->said_down && !strcmp(json_str_or_empty(r->condition, "reason"), "FailedDiscoveryCheck") &&
+            json_equal(r->spec, spec))
+            rc = err_set(err, ERR_UNAVAILABLE, "service unavailable: %s",
+                         json_str_or_empty(r->condition, "message"));
+    pthread_mutex_unlock(&a->lock);
+    return rc;
 }
 
 json_t *aggregator_offers(struct api_server *server)

@@ -21,6 +21,9 @@ void aggregator_stop(struct api_server *server); /* once server->outside has; wi
 /* The spec of the APIService that sends a group version elsewhere, the caller's; NULL: there is none. */
 json_t *aggregator_find(struct api_server *server, const char *group, const char *version);
 
+/* ERR_UNAVAILABLE if its server has failed the last check of this node, and the APIService says so, too. */
+int aggregator_check(struct api_server *server, const json_t *spec, struct err *err);
+
 /* How its server is reached now. */
 struct aggregator_target {
     char *address, *server_name;

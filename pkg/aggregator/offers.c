@@ -35,42 +35,73 @@ static json_t *item_with(json_t *list, bool in_metadata, const char *member, con
     return item;
 }
 
-/* The priority of a group in the document: the offers that come before this one are in it. */
-static int64_t priority_of(const char *group, const struct offer *offer)
+static bool is_built_in(const char *group)
+{
+    for (size_t i = 0; i < registry_count(); i++)
+        if (!strcmp(registry_at(i)->group, group))
+            return true;
+    return false;
+}
+
+/* Whether an offer goes before a group, or before a version of its group, that is in the document. The offers
+ * that come before it are in there. */
+typedef bool precedes_fn(const struct offer *offer, const char *name);
+
+static bool precedes_group(const struct offer *offer, const char *group)
 {
     for (const struct offer *other = offer->before; other; other = other->before)
         if (!strcmp(other->group, group))
-            return other->group_priority;
-    for (size_t i = 0; i < registry_count(); i++)
-        if (!strcmp(registry_at(i)->group, group))
-            return API_SERVICE_BUILT_IN_PRIORITY;
-    return API_SERVICE_CUSTOM_PRIORITY;
+            return false;
+    return offer->group_priority >
+           (is_built_in(group) ? API_SERVICE_BUILT_IN_PRIORITY : API_SERVICE_CUSTOM_PRIORITY);
 }
 
-/* The offer's group. Clients take a name that several groups have for that of the first: a new one comes
- * before those of a lower priority. */
+static bool precedes_version(const struct offer *offer, const char *version)
+{
+    for (const struct offer *other = offer->before; other; other = other->before)
+        if (!strcmp(other->group, offer->group) && !strcmp(other->version, version))
+            return false;
+    int64_t own = is_built_in(offer->group) ? API_SERVICE_BUILT_IN_VERSION_PRIORITY
+                                            : API_SERVICE_CUSTOM_VERSION_PRIORITY;
+    return offer->version_priority == own ? schema_version_order(offer->version, version) < 0
+                                          : offer->version_priority > own;
+}
+
+/* As item_with, and moves the item before the first that the offer precedes. */
+static json_t *placed(json_t *list, bool in_metadata, const char *member, const char *text,
+                      const struct offer *offer, precedes_fn *precedes)
+{
+    json_t *item = item_with(list, in_metadata, member, text);
+    size_t to = 0;
+    while (json_array_get(list, to) != item &&
+           !precedes(offer, text_of(json_array_get(list, to), in_metadata, member)))
+        to++;
+    size_t from = to;
+    while (json_array_get(list, from) != item)
+        from++;
+    json_array_insert(list, to, item);
+    json_array_remove(list, from + 1);
+    return item;
+}
+
+/* Clients take a name that several groups have for that of the first, and prefer a group's first version. */
 static json_t *group_in(json_t *list, bool in_metadata, const struct offer *offer)
 {
-    size_t count = json_array_size(list);
-    json_t *group = item_with(list, in_metadata, "name", offer->group);
-    for (size_t i = 0; i < count && json_array_size(list) > count; i++) {
-        const char *name = text_of(json_array_get(list, i), in_metadata, "name");
-        if (priority_of(name, offer) < offer->group_priority) {
-            json_array_insert(list, i, group);
-            json_array_remove(list, count + 1);
-            break;
-        }
-    }
-    return group;
+    return placed(list, in_metadata, "name", offer->group, offer, precedes_group);
+}
+
+static json_t *version_in(json_t *group, const struct offer *offer)
+{
+    return placed(json_array_ensure(group, "versions"), false, "version", offer->version, offer,
+                  precedes_version);
 }
 
 static void add_to_groups(json_t *document, const struct offer *offer)
 {
     json_t *group = group_in(json_array_ensure(document, "groups"), false, offer);
-    json_t *versions = json_array_ensure(group, "versions");
-    json_object_set_new(item_with(versions, false, "version", offer->version), "groupVersion",
+    json_object_set_new(version_in(group, offer), "groupVersion",
                         json_sprintf("%s/%s", offer->group, offer->version));
-    json_object_set(group, "preferredVersion", json_array_get(versions, 0));
+    json_object_set(group, "preferredVersion", json_array_get(json_at(group, "versions"), 0));
 }
 
 /* A subresource may come before its resource, or without one, as those of custom metrics do. */
@@ -101,7 +132,7 @@ static void add_resource(json_t *by_name, const struct offer *offer, const json_
 static void add_to_discovery(json_t *document, const struct offer *offer)
 {
     json_t *group = group_in(json_array_ensure(document, "items"), true, offer);
-    json_t *version = item_with(json_array_ensure(group, "versions"), false, "version", offer->version);
+    json_t *version = version_in(group, offer);
     json_auto_t *by_name = json_object();
     for (size_t i = 0; i < json_array_size(offer->resources); i++)
         add_resource(by_name, offer, json_array_get(offer->resources, i));

@@ -2,8 +2,8 @@
  * What other servers offer, put into the documents of discovery. Pure.
  *
  * An offer is {"spec": of its APIService, "resources": of its APIResourceList}; without resources the server
- * is not available. It takes the place of what the API itself has of that group version. Groups that are
- * new stand where their priority says; new versions come last, by theirs.
+ * is not available. It takes the place of what the API itself has of that group version. Groups and
+ * versions stand where their priorities say.
  */
 #ifndef KATENA_AGGREGATOR_OFFERS_H
 #define KATENA_AGGREGATOR_OFFERS_H

@@ -23,7 +23,9 @@ static json_t *local_services(const struct kind_set *kinds)
                                       MANAGED, built_in ? "onstart" : "true", "spec", "group", kind->group,
                                       "version", kind->version, "groupPriorityMinimum",
                                       built_in ? API_SERVICE_BUILT_IN_PRIORITY : API_SERVICE_CUSTOM_PRIORITY,
-                                      "versionPriority", built_in ? 15 : 100));
+                                      "versionPriority",
+                                      built_in ? API_SERVICE_BUILT_IN_VERSION_PRIORITY
+                                               : API_SERVICE_CUSTOM_VERSION_PRIORITY));
     }
     return all;
 }

@@ -2,10 +2,15 @@
 #include "http/http_aggregate.h"
 
 #include "aggregator/aggregator.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/url.h"
 #include "codec/json.h"
 #include "http/discovery.h"
+#include "http/framing.h"
 #include "http/http_relay.h"
 #include "kind/api_service.h"
+#include "object/selector.h"
 
 #include <ctype.h>
 
@@ -18,6 +23,27 @@ void http_aggregate_find(struct http_request *request)
         request->elsewhere = aggregator_find(request->http->server, route->group, route->version);
 }
 
+/* A list or watch that selects one name is allowed to who may have that name. Sets query.field_selector then.
+ */
+static int authorize_selected(struct http_request *request, const struct api_user *user,
+                              struct rbac_attributes *attributes)
+{
+    static const struct schema_kind any = {0};
+    const char *text = http_argument(request, "fieldSelector");
+    struct selector *fields;
+    struct err err;
+    if (!text || selector_parse_fields(&fields, text, &any, &err))
+        return request->err.code;
+    attributes->name = selector_requires(fields, "metadata.name");
+    if (attributes->name) {
+        request->err = (struct err){0};
+        if (!api_authorize(request->http->server, user, attributes, &request->err))
+            request->query.field_selector = text;
+    }
+    selector_free(fields);
+    return request->err.code;
+}
+
 int http_aggregate_prepare(struct http_request *request)
 {
     struct api_user user = api_identity_user(request->who);
@@ -25,7 +51,35 @@ int http_aggregate_prepare(struct http_request *request)
     if (!route_verb(&request->route, request->method, request->query.watch, &request->verb))
         return err_set(&request->err, ERR_METHOD,
                        "the server does not allow this method on the requested resource");
-    return api_authorize(request->http->server, &user, &attributes, &request->err);
+    int rc = api_authorize(request->http->server, &user, &attributes, &request->err);
+    bool selects = (request->verb == API_LIST || request->verb == API_WATCH) && !*request->route.name;
+    return rc && selects ? authorize_selected(request, &user, &attributes) : rc;
+}
+
+/* A selector that has allowed the request comes first, however the server would read the client's query. */
+static char *target_of(const struct http_request *request)
+{
+    const char *query = request->query.field_selector ? strchr(request->uri, '?') : NULL;
+    if (!query)
+        return mem_strdup(request->uri);
+    struct buf target = BUF_INIT;
+    buf_printf(&target, "%.*s?fieldSelector=", (int)(query - request->uri), request->uri);
+    url_put_encoded(&target, request->query.field_selector);
+    buf_printf(&target, "&%s", query + 1);
+    return buf_steal(&target);
+}
+
+/* When the answer has to have begun; 0 for what Kubernetes takes for long-running. */
+static int64_t deadline_of(struct http_request *request)
+{
+    const char *timeout = http_argument(request, "timeout");
+    struct err err;
+    if (request->verb == API_WATCH ||
+        framing_lists("attach,exec,log,portforward,proxy", request->route.subresource))
+        return 0;
+    if (timeout)
+        query_put(&request->query, "timeout", timeout, &err);
+    return clock_mono_us() + request->query.budget_us;
 }
 
 static void put_extra(struct buf *headers, const char *key, const json_t *values)
@@ -56,19 +110,23 @@ enum MHD_Result http_aggregate_run(struct http_request *request)
     buf_auto struct buf headers = BUF_INIT;
     if (http_check_identity(request->who, &request->err))
         return http_reply_err(request);
-    if (aggregator_target(&target, request->http->server, request->elsewhere, &request->err)) {
+    if (aggregator_check(request->http->server, request->elsewhere, &request->err) ||
+        aggregator_target(&target, request->http->server, request->elsewhere, &request->err)) {
         request->err.code = ERR_UNAVAILABLE; /* a 404 would say that the object is gone */
         return http_reply_err(request);
     }
     put_identity(&headers, request->who);
+    mem_auto char *uri = target_of(request);
     struct http_relay_to to = {.address = target.address,
-                               .target = request->uri,
+                               .target = uri,
                                .tls = true,
                                .ca_pem = target.ca_pem,
                                .server_name = target.server_name,
                                .cert_pem = target.cert_pem,
                                .key_pem = target.key_pem,
-                               .headers = headers.data};
+                               .headers = headers.data,
+                               .until_us = deadline_of(request),
+                               .no_redirects = true /* a client would take its credentials along */};
     return http_relay_run(request, &to);
 }
 

@@ -93,7 +93,7 @@ static void add_retry_after(const struct http_request *request, int status, stru
     if (!seconds && !request->api.submitted && status == MHD_HTTP_SERVICE_UNAVAILABLE &&
         atomic_load(&request->http->leaving_port))
         seconds = 1; /* nothing was written, and the next program answers */
-    if (!seconds)
+    if (!seconds || (request->relay && MHD_get_response_header(response, "Retry-After")))
         return;
     snprintf(text, sizeof(text), "%d", seconds);
     MHD_add_response_header(response, "Retry-After", text);
@@ -106,8 +106,9 @@ enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_
     http_audit_head(request, response);
     http_turn_tell(request, response);
     http_turn_leave(request);
-    MHD_add_response_header(response, "Cache-Control",
-                            request->lasting ? "public, max-age=86400" : "no-cache, private");
+    if (!request->relay || !MHD_get_response_header(response, "Cache-Control"))
+        MHD_add_response_header(response, "Cache-Control",
+                                request->lasting ? "public, max-age=86400" : "no-cache, private");
     add_retry_after(request, status, response);
     if (request->connection->surplus || request->ambiguous || atomic_load(&request->http->leaving_port))
         MHD_add_response_header(response, "Connection", "close");

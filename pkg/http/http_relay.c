@@ -1,6 +1,7 @@
 /* See http_relay.h. */
 #include "http/http_relay.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "http/framing.h"
@@ -31,6 +32,8 @@ struct http_relay {
     struct link_to to;
     struct rewrite rewrite;
     const char *node;
+    int64_t until_us;
+    bool no_redirects;
     bool upgrade;     /* the client asks for one */
     struct buf asked; /* head and body */
     struct link *link;
@@ -201,7 +204,10 @@ static void *ask_main(void *arg)
         rc = read_page(relay, &err);
     else if (!rc && !relay->upgrade)
         rc = err_set(&err, ERR_UNAVAILABLE, "it switches protocols unasked");
-    if (rc)
+    if (rc && relay->until_us && clock_mono_us() >= relay->until_us)
+        err_set(&relay->request->err, ERR_TIMEOUT,
+                "Timeout: request did not complete within the allotted timeout");
+    else if (rc)
         err_set(&relay->request->err, rc == ERR_TOO_MANY ? rc : ERR_UNAVAILABLE,
                 "error trying to reach service: %s", err.message);
     http_meet_done(relay->request); /* from here on the relay may be gone */
@@ -234,9 +240,11 @@ enum MHD_Result http_relay_run(struct http_request *request, const struct http_r
     relay->rewrite = (struct rewrite){keep(relay, to->prefix),
                                       {relay->to.address, http_header(request, "Host") ?: relay->to.address}};
     relay->node = keep(relay, to->node);
+    relay->until_us = to->until_us;
+    relay->no_redirects = to->no_redirects;
     write_request(relay, to);
     http_request_streams(request);
-    http_stream_open(&relay->waiting, request, 0);
+    http_stream_open(&relay->waiting, request, to->until_us);
     atomic_store(&request->meeting, HTTP_RUNNING);
     int rc = pthread_create(&thread, NULL, ask_main, relay);
     if (rc)
@@ -328,12 +336,28 @@ static void pass_headers(struct MHD_Response *response, const struct buf *head, 
     }
 }
 
+static bool is_redirect(const struct http_relay *relay)
+{
+    mem_auto char *location = framing_header(link_head(relay->link), "Location");
+    return relay->status / 100 == 3 && *location;
+}
+
+static enum MHD_Result refuse_redirect(struct http_request *request)
+{
+    struct buf text = BUF_INIT;
+    api_status_text(&text, MHD_HTTP_BAD_GATEWAY,
+                    "the backend attempted to redirect this request, which is not permitted", NULL);
+    return http_reply(request, MHD_HTTP_BAD_GATEWAY, "application/json", &text);
+}
+
 enum MHD_Result http_relay_resume(struct http_request *request)
 {
     struct http_relay *relay = request->relay;
     end_asking(relay);
     if (request->err.code)
         return http_reply_err(request);
+    if (relay->no_redirects && is_redirect(relay))
+        return refuse_redirect(request);
     if (relay->status == MHD_HTTP_SWITCHING_PROTOCOLS)
         return http_upgrade_relay(request, &relay->link);
     struct passing *p = mem_alloc(sizeof(*p));

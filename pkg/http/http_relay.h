@@ -20,6 +20,8 @@ struct http_relay_to {
     const char *ca_pem, *server_name, *cert_pem, *key_pem; /* as in struct link_to */
     const char *headers; /* further ones, each ending with CR LF; may be NULL */
     const char *prefix;  /* the path under which clients see the server (rewrite.h); NULL: its own */
+    int64_t until_us;    /* monotonic: without the head of an answer by then, 504; 0: never */
+    bool no_redirects;   /* they become 502 */
 };
 
 /* On the connection's thread, for a request that is authorized. 503 when the server cannot be reached. */

@@ -9,6 +9,9 @@
 /* groupPriorityMinimum of the groups that the API serves itself. */
 #define API_SERVICE_BUILT_IN_PRIORITY 18000
 #define API_SERVICE_CUSTOM_PRIORITY 1000
+/* Their versionPriority. */
+#define API_SERVICE_BUILT_IN_VERSION_PRIORITY 15
+#define API_SERVICE_CUSTOM_VERSION_PRIORITY 100
 
 /* Whether it is the one built-in group that another server may take over. */
 bool api_service_may_take_over(const char *group);

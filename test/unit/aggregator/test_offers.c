@@ -35,6 +35,21 @@ static void test_place_among_groups(void **state)
         assert_string_equal(json_str(json_array_get(groups, i), "name"), wanted[i]);
 }
 
+static void test_a_group_that_has_definitions_too(void **state)
+{
+    (void)state;
+    static const char *const wanted[] = {"v1alpha1", "v2", "v1", "v1beta1", "v3"};
+    json_auto_t *list = jq("{'groups':[{'name':'custom'},{'name':'both','versions':[{'version':'v1'}]}]}");
+    json_auto_t *offers = jq("[%s},%s},%s},%s}]", OFFER("both", "v3", 1, 50), OFFER("both", "v2", 1, 100),
+                             OFFER("both", "v1beta1", 1, 100), OFFER("both", "v1alpha1", 2000, 200));
+    offers_add(list, OFFERS_GROUP_LIST, offers);
+    const json_t *group = json_array_get(json_at(list, "groups"), 0), *versions = json_at(group, "versions");
+    assert_int_equal(json_array_size(versions), sizeof(wanted) / sizeof(*wanted));
+    for (size_t i = 0; i < json_array_size(versions); i++)
+        assert_string_equal(json_str(json_array_get(versions, i), "version"), wanted[i]);
+    assert_string_equal(json_str(group, "preferredVersion", "version"), "v1alpha1");
+}
+
 static void test_an_offer_takes_the_place_of_what_is_there(void **state)
 {
     (void)state;
@@ -56,6 +71,7 @@ static void test_an_offer_takes_the_place_of_what_is_there(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_priorities),
     cmocka_unit_test(test_place_among_groups),
+    cmocka_unit_test(test_a_group_that_has_definitions_too),
     cmocka_unit_test(test_an_offer_takes_the_place_of_what_is_there),
 };
 UNIT_MAIN(tests)
