@@ -60,6 +60,10 @@ class Handler(BaseHTTPRequestHandler):
         folder = Path(sys.argv[2], namespace, resource)
         return [folder / unquote(name[0])] if name else sorted(folder.glob("*"))
 
+    def do_HEAD(self) -> None:
+        self.send_response(int(self.path[-3:]))
+        self.end_headers()
+
     def do_DELETE(self) -> None:
         if urlsplit(self.path).path.endswith("/ropes"):
             self.reply(405, {})
@@ -86,6 +90,8 @@ class Handler(BaseHTTPRequestHandler):
             self.reply(307, {}, ("Location", "red"))
         elif self.path.endswith("/busy"):
             self.reply(429, {}, ("Retry-After", "7"), ("Cache-Control", "max-age=3"))
+        elif "/bare/" in self.path:
+            self.do_HEAD()
         elif "/silent" in self.path:
             self.close_connection = False
         elif self.path.count("/") == 3:

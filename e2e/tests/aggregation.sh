@@ -50,6 +50,13 @@ k config view --raw -o 'jsonpath={.users[0].user.client-key-data}' | base64 -d >
 server=$(k config view -o 'jsonpath={.clusters[0].cluster.server}')
 check_equal "$(curl -ksi --cert admin.crt --key admin.key "$server$path/busy" | grep -i '^retry\|^cache' | tr -d '\r' | xargs)" \
     "Retry-After: 7 Cache-Control: max-age=3"
+# Nothing follows an answer that has no body, as when kubectl's copy of OpenAPI is still good.
+for ask in "GET $path/bare/204" "GET $path/bare/304" "HEAD $path/bare/200"; do
+    printf '%s HTTP/1.1\r\nHost: a\r\n\r\nGET /version HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n' "$ask" |
+        openssl s_client -quiet -connect "${server#https://}" -cert admin.crt -key admin.key >answers 2>/dev/null || true
+    check_contains "$(head -1 answers)" "${ask: -3}"
+    check_equal "$ask: $(grep -c $'^0\r$' answers || true)" "$ask: 0"
+done
 
 # Who may have one name may select it, and the server is told so first.
 k create role red --verb list --resource kites --resource-name red

@@ -366,9 +366,15 @@ enum MHD_Result http_relay_resume(struct http_request *request)
     relay->link = NULL;
     relay->page = (struct buf)BUF_INIT;
     http_stream_open(&p->stream, request, 0);
+    /* libmicrohttpd sends the last chunk of a body of unknown size even where no body may be, and the client
+     * takes that for its next answer. */
+    if (relay->length < 0 && relay->status == MHD_HTTP_NOT_MODIFIED)
+        relay->length = 0;
     struct MHD_Response *response =
         MHD_create_response_from_callback(relay->length < 0 ? MHD_SIZE_UNKNOWN : (uint64_t)relay->length,
                                           HTTP_BLOCK_SIZE, pass_body, p, passing_free);
+    if (relay->length < 0 && !strcmp(request->method, "HEAD"))
+        MHD_set_response_options(response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
     pass_headers(response, link_head(p->link), &relay->rewrite);
     return http_queue(request, relay->status, response);
 }
