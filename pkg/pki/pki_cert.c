@@ -8,12 +8,15 @@
 #include "base/rand.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <gnutls/crypto.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* Certificates begin a little in the past, for clients whose clock is behind. */
 #define BACKDATE_S 3600
 #define SERIAL_SIZE 16
+#define NUMBER_SIZE 32 /* of P-256 */
 
 int pki_gnutls_error(struct err *err, const char *what, int code)
 {
@@ -43,10 +46,38 @@ static char *datum_steal_text(gnutls_datum_t *datum)
     return text;
 }
 
+/* Takes the number. */
+static void put_number(uint8_t out[NUMBER_SIZE], gnutls_datum_t number)
+{
+    unsigned len = MIN(number.size, NUMBER_SIZE); /* what is more is a zero, for the sign */
+    memcpy(out + NUMBER_SIZE - len, number.data + number.size - len, len);
+    gnutls_memset(number.data, 0, number.size);
+    gnutls_free(number.data);
+}
+
+/* PKCS #8, whose shape is fixed for one curve. GnuTLS 3.7 would write the secret as a signed number, in 33
+ * bytes for every other key, which RFC 5915 forbids and strict readers refuse. */
 int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err)
 {
-    gnutls_datum_t datum = {NULL, 0};
-    int rc = gnutls_x509_privkey_export2_pkcs8(key, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN, &datum);
+    struct {
+        uint8_t head[36], secret[NUMBER_SIZE], point[6], x[NUMBER_SIZE], y[NUMBER_SIZE];
+    } der = {
+        .head = {0x30, 0x81, 0x87, 2,    1,    0,    0x30, 0x13,                /* version 0 */
+                 6,    7,    0x2a, 0x86, 0x48, 0xce, 0x3d, 2,    1,             /* id-ecPublicKey */
+                 6,    8,    0x2a, 0x86, 0x48, 0xce, 0x3d, 3,    1,          7, /* prime256v1 */
+                 4,    0x6d, 0x30, 0x6b, 2,    1,    1,    4,    NUMBER_SIZE},  /* ECPrivateKey, version 1 */
+        .point = {0xa1, 0x44, 3, 0x42, 0, 4}}; /* its public key, not compressed */
+    gnutls_datum_t datum, x, y, secret;
+    gnutls_ecc_curve_t curve;
+    int rc = gnutls_x509_privkey_export_ecc_raw(key, &curve, &x, &y, &secret);
+    if (rc < 0)
+        return pki_gnutls_error(err, "export a key", rc);
+    assert(curve == GNUTLS_ECC_CURVE_SECP256R1);
+    put_number(der.secret, secret);
+    put_number(der.x, x);
+    put_number(der.y, y);
+    rc = gnutls_pem_base64_encode2("PRIVATE KEY", &(gnutls_datum_t){(uint8_t *)&der, sizeof(der)}, &datum);
+    gnutls_memset(&der, 0, sizeof(der));
     if (rc < 0)
         return pki_gnutls_error(err, "export a key", rc);
     *pem = datum_steal_text(&datum);

@@ -62,7 +62,7 @@ struct pki_subject {
 };
 
 int pki_key_make(gnutls_x509_privkey_t *out, struct err *err);
-int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err);
+int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err); /* of pki_key_make */
 int pki_key_import(gnutls_x509_privkey_t *out, const struct buf *pem, struct err *err);
 
 struct pki_period {

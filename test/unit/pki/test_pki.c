@@ -479,7 +479,33 @@ static void test_peer_certificate_serves_and_connects(void **state)
     directory_remove(dir);
 }
 
+/* Every other key has its first bit set, and one in 85 a number that begins with a zero. */
+static void test_keys_are_written_with_numbers_of_one_length(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 500; i++) {
+        gnutls_x509_privkey_t key, again;
+        gnutls_datum_t der;
+        unsigned char ids[2][20];
+        mem_auto char *pem = NULL;
+        assert_int_equal(pki_key_make(&key, NULL), 0);
+        assert_int_equal(pki_key_export(key, &pem, NULL), 0);
+        gnutls_datum_t text = {(unsigned char *)pem, (unsigned)strlen(pem)};
+        assert_int_equal(gnutls_pem_base64_decode2("PRIVATE KEY", &text, &der), 0);
+        assert_memory_equal(der.data + 31, "\2\1\1\4\40", 5); /* version 1, and 32 bytes */
+        assert_int_equal(pki_key_import(&again, &(struct buf){pem, text.size, 0}, NULL), 0);
+        assert_int_equal(gnutls_x509_privkey_verify_params(again), 0); /* its halves fit */
+        assert_int_equal(gnutls_x509_privkey_get_key_id(key, 0, ids[0], &(size_t){sizeof(*ids)}), 0);
+        assert_int_equal(gnutls_x509_privkey_get_key_id(again, 0, ids[1], &(size_t){sizeof(*ids)}), 0);
+        assert_memory_equal(ids[0], ids[1], sizeof(*ids));
+        gnutls_free(der.data);
+        gnutls_x509_privkey_deinit(key);
+        gnutls_x509_privkey_deinit(again);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_keys_are_written_with_numbers_of_one_length),
     cmocka_unit_test(test_first_start_makes_everything_private),
     cmocka_unit_test(test_second_start_keeps_everything),
     cmocka_unit_test(test_serving_certificate_names),
