@@ -270,6 +270,13 @@ static bool read_name(struct name *out, const struct certificate *cert, unsigned
     return true;
 }
 
+static bool read_common_name(struct name *out, const struct certificate *cert)
+{
+    *out = (struct name){.type = GNUTLS_SAN_DNSNAME, .len = NAME_MAX_BYTES};
+    return gnutls_x509_crt_get_dn_by_oid(cert->x509, GNUTLS_OID_X520_COMMON_NAME, 0, 0, out->bytes,
+                                         &out->len) >= 0;
+}
+
 static void read_host(struct name *out, const char *host)
 {
     mem_auto char *bare = *host == '[' ? mem_strndup(host + 1, strcspn(host + 1, "]")) : mem_strdup(host);
@@ -326,12 +333,8 @@ int certificate_check_host(const struct certificate *cert, const char *host, str
     if (wanted.type == GNUTLS_SAN_IPADDRESS)
         return err_set(err, ERR_UNAVAILABLE,
                        "cannot validate certificate for %s because it doesn't contain any IP SANs", host);
-    char common[NAME_MAX_BYTES];
-    if (gnutls_x509_crt_get_dn_by_oid(cert->x509, GNUTLS_OID_X520_COMMON_NAME, 0, 0, common,
-                                      &(size_t){sizeof(common)}) >= 0 &&
-        !strcasecmp(common, wanted.bytes))
-        return err_set(err, ERR_UNAVAILABLE,
-                       "certificate relies on legacy Common Name field, use SANs instead");
+    if (read_common_name(&name, cert) && covers(&name, &wanted))
+        return 0;
     return err_set(err, ERR_UNAVAILABLE, "certificate is not valid for any names, but wanted to match %s",
                    host);
 }

@@ -35,7 +35,8 @@ bool certificate_names_issuer(const struct certificate *cert, const struct certi
 bool certificate_is_twin(const struct certificate *a, const struct certificate *b);
 bool certificate_is_signed_by(const struct certificate *cert, const struct certificate *issuer);
 
-/* By its alternative names alone; ERR_UNAVAILABLE tells them. */
+/* By its alternative names, which ERR_UNAVAILABLE tells. Unlike in Go, the common name counts where no host
+ * is among them: clusters have webhooks with such certificates. */
 int certificate_check_host(const struct certificate *cert, const char *host, struct err *err);
 /* Whether the name constraints of an issuer allow the names of one below it, and the host. */
 bool certificate_permits(const struct certificate *issuer, const struct certificate *below, const char *host);

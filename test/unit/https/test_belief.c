@@ -182,7 +182,9 @@ static void test_names(void **state)
     BELIEVED(root, NAMED("*.Default.svc", root));
     for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
         REFUSED("certificate is valid for", root, NAMED(others[i], root));
-    REFUSED("legacy Common Name", root, NAMED(NULL, root));
+    BELIEVED(root, NAMED(NULL, root));
+    REFUSED("not authorized", outer, NAMED(NULL, outer));
+    judged("not valid for any names", "other.default.svc", PEM(root), SHOWN(NAMED(NULL, root)));
     judged(NULL, "[::1]", PEM(root), SHOWN(NAMED("::1", root)));
     judged(NULL, "10.0.0.1", PEM(root), SHOWN(NAMED("::ffff:10.0.0.1", root)));
     judged("any IP SANs", "10.0.0.1", PEM(root), SHOWN(NAMED("10.0.0.1", root)));
