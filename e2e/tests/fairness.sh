@@ -23,6 +23,7 @@ spec:
       nonResourceRules: [{verbs: [get], nonResourceURLs: [/api]}]
 EOF
 mk 1 wait --for=condition=Dangling flowschema/greedy --timeout=60s
+check_contains "$(mk 1 get flowschema greedy -o 'jsonpath={.status.conditions[0].message}')" '"jail" but there is no such object'
 mk 1 create -f - <<EOF
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration

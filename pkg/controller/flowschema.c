@@ -30,11 +30,12 @@ static json_t *make_patch(const json_t *schema, const json_t *present, int64_t n
     if (!strcmp(kube_condition_status(schema, "Dangling"), found ? "False" : "True"))
         return NULL;
     timefmt_seconds(now, now_us / 1000000);
+    mem_auto char *message =
+        mem_printf("This FlowSchema references the PriorityLevelConfiguration object named \"%s\" %s", level,
+                   found ? "and it exists" : "but there is no such object");
     return json_pack("{s{s[{ss ss ss ss ss}]}}", "status", "conditions", "type", "Dangling", "status",
                      found ? "False" : "True", "lastTransitionTime", now, "reason",
-                     found ? "Found" : "NotFound", "message",
-                     found ? "Its priority level exists."
-                           : "Its priority level does not exist, so it matches nothing.");
+                     found ? "Found" : "NotFound", "message", message);
 }
 
 static int flowschema_sync(struct controller *self, const struct sync_in *in, int64_t *again_us,
