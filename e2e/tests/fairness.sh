@@ -32,6 +32,9 @@ spec: {type: Limited, limited: {nominalConcurrencyShares: 0, borrowingLimitPerce
 EOF
 wait_equal 60 "429 1" ask -o /dev/null -w '%{http_code} %header{retry-after}'
 mk 1 get --raw /api --as modest
+mk 1 patch flowschema greedy --type json -p '[{"op": "add", "path": "/spec/rules/0/resourceRules",
+    "value": [{"verbs": ["get"], "apiGroups": [""], "resources": ["namespaces"], "namespaces": ["default"]}]}]'
+wait_equal 60 429 curl -sk -H "$bearer" -o /dev/null -w '%{http_code}' "https://127.0.0.1:$MEMBER_PORT/api/v1/namespaces/default"
 
 limit() { mk 1 patch prioritylevelconfiguration jail -p "{\"spec\":{\"limited\":$1}}"; }
 limit '{"limitResponse":{"type":"Queue","queuing":{}}}'

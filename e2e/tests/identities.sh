@@ -31,6 +31,8 @@ kind: Policy
 omitStages: [RequestReceived]
 rules:
   - {level: RequestResponse, resources: [{resources: [configmaps]}]}
+  - {level: None, namespaces: [kube-public]}
+  - {level: Request, resources: [{resources: [services], resourceNames: [sought]}, {resources: [pods/eviction]}]}
   - {level: Metadata}
 EOF
 options=(--kube-apiserver-arg={token-auth-file=tokens,audit-policy-file=policy,audit-log-path=audit.log}
@@ -89,6 +91,19 @@ check_fails "is invalid" by opensesame create -f - <<<'{"apiVersion": "v1", "kin
 by opensesame get endpoints kubernetes
 by opensesame create serviceaccount robot
 by opensesame create token robot >/dev/null
+by opensesame get namespace kube-public kube-system
+by opensesame get services --field-selector metadata.name=sought
+check_fails "cannot impersonate" by "$good" get --raw /version?in=disguise --as ali
+by opensesame create configmap brief
+by opensesame get configmap brief -o json | by opensesame replace -f -
+# send METHOD PATH BYTES: in protobuf, as client-go does.
+send() {
+    printf 'k8s\0%b' "$3" | curl -skf -X "$1" -H 'Authorization: Bearer opensesame' --data-binary @- \
+        -H 'Content-Type: application/vnd.kubernetes.protobuf' "https://127.0.0.1:$MEMBER_PORT/api/v1/namespaces/default/$2"
+}
+send DELETE configmaps/brief '\n\x13\n\x02v1\x12\x0dDeleteOptions\x12\x02\x08\x07'
+by opensesame run leaving --image=x
+send POST pods/leaving/eviction '\n\x15\n\x09policy/v1\x12\x08Eviction\x12\x0b\n\x09\n\x07leaving'
 
 # The provider is out of reach at the next start.
 kill $provider
@@ -114,5 +129,16 @@ assert about["robot"]["annotations"]["authentication.kubernetes.io/issued-creden
 patch = "patch.webhook.admission.k8s.io/round_0_index_0"
 assert "ali" in shown["annotations"][patch] and patch not in hidden["annotations"], (shown, hidden)
 assert '"mutated":true' in hidden["annotations"]["mutation.webhook.admission.k8s.io/round_0_index_0"], hidden
+assert "kube-public" not in about and about["kube-system"]["objectRef"]["namespace"] == "kube-system"
+assert (about["sought"]["verb"], about["sought"]["level"]) == ("list", "Request")
+assert about["sought"]["annotations"]["authorization.k8s.io/reason"] == ""
+(disguised,) = (event for event in events if "in=disguise" in event["requestURI"])
+assert "authorization.k8s.io/decision" not in disguised.get("annotations", {}), disguised
+brief = {event["verb"]: event for event in events if event.get("objectRef", {}).get("name") == "brief"}
+uid = brief["create"]["responseObject"]["metadata"]["uid"]
+assert brief["create"]["requestObject"]["kind"] == "ConfigMap" and brief["update"]["objectRef"]["uid"] == uid, brief
+assert brief["delete"]["requestObject"]["gracePeriodSeconds"] == 7, brief
+assert brief["delete"]["responseStatus"]["details"]["uid"] == uid and "kind" not in refused["responseStatus"], brief
+assert about["leaving"]["requestObject"]["kind"] == "Eviction", about["leaving"]
 assert any(event.get("responseStatus", {}).get("code") == 401 for event in events)
 EOF

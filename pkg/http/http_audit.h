@@ -7,8 +7,8 @@
 
 /* Who asks is known, or that nobody is; impersonation comes later. */
 void http_audit_begin(struct http_request *request);
-/* It goes on as request->who. */
-void http_audit_impersonated(struct http_request *request);
+/* If it is granted, the request goes on as request->who. */
+void http_audit_impersonation(struct http_request *request, bool granted);
 /* For admission to add to; borrowed. NULL: nothing is recorded. */
 json_t *http_audit_annotations(struct http_request *request);
 /* request->answer is about to take the client's form. On the thread that has the request. */

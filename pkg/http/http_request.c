@@ -226,8 +226,7 @@ static int impersonate(struct http_request *request)
             identity_copy(&request->own, request->who); /* the connection's own identity stays as it is */
         request->who = &request->own;
         code = authn_impersonate(request->http->server, &request->own, &as, &request->err);
-        if (!code)
-            http_audit_impersonated(request);
+        http_audit_impersonation(request, !code);
     }
     free(as.groups);
     json_decref(as.extra);
@@ -263,7 +262,8 @@ struct rbac_attributes http_attributes(struct http_request *request)
     a.group = route->group;
     a.resource = route->resource;
     a.subresource = route->subresource;
-    a.namespace = route->namespace;
+    /* A Namespace lies in itself. */
+    a.namespace = !*route->group && !strcmp(route->resource, "namespaces") ? route->name : route->namespace;
     a.name = route->name;
     a.path = NULL;
     return a;
