@@ -99,7 +99,7 @@ static int negotiate_answer(struct http_request *request)
     unsigned media = request->verb == API_WATCH ? NEGOTIATE_JSON | NEGOTIATE_PROTOBUF
                                                 : NEGOTIATE_JSON | NEGOTIATE_YAML | NEGOTIATE_PROTOBUF;
     if (!schema_in_protobuf(request->kind->message))
-        media &= ~NEGOTIATE_PROTOBUF;
+        media = (media & ~NEGOTIATE_PROTOBUF) | NEGOTIATE_PARTIAL_PROTOBUF;
     request->represent.kind =
         strcmp(request->route.subresource, "scale") == 0 ? &table_scale_kind : request->kind;
     request->represent.kinds = request->kinds;

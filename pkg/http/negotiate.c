@@ -117,6 +117,15 @@ static enum negotiate_media clause_media(const struct clause *clause, unsigned o
     return 0;
 }
 
+/* Those of the offered media that a form can be written in. */
+static unsigned media_for(enum negotiate_as as, unsigned offered)
+{
+    if (as == NEGOTIATE_TABLE)
+        return offered & ~NEGOTIATE_PROTOBUF;
+    bool partial = as == NEGOTIATE_PARTIAL || as == NEGOTIATE_PARTIAL_LIST;
+    return partial && (offered & NEGOTIATE_PARTIAL_PROTOBUF) ? offered | NEGOTIATE_PROTOBUF : offered;
+}
+
 bool negotiate(const char *accept, unsigned media, unsigned as, struct negotiate_result *out)
 {
     int best = 0;
@@ -131,11 +140,11 @@ bool negotiate(const char *accept, unsigned media, unsigned as, struct negotiate
             memcpy(text, p, n);
             text[n] = '\0';
             clause_parse(&clause, text);
-            enum negotiate_media m = clause_media(&clause, media);
             enum negotiate_as a = clause_as(&clause, &v1beta1);
-            bool table_as_protobuf = a == NEGOTIATE_TABLE && m == NEGOTIATE_PROTOBUF; /* has no such form */
-            if (m && (a & as) && !table_as_protobuf && clause.quality > best) {
-                best = clause.quality;
+            enum negotiate_media m = clause_media(&clause, media_for(a, media));
+            int rank = 2 * clause.quality - (strchr(clause.type, '*') != NULL);
+            if (m && (a & as) && rank > best) {
+                best = rank;
                 *out = (struct negotiate_result){m, a, v1beta1};
             }
         }

@@ -12,7 +12,8 @@ enum negotiate_media {
     NEGOTIATE_JSON = 1,
     NEGOTIATE_YAML = 2,
     NEGOTIATE_PROTOBUF = 4,
-    NEGOTIATE_OPENAPI_PROTOBUF = 8, /* of /openapi/v2 */
+    NEGOTIATE_OPENAPI_PROTOBUF = 8,  /* of /openapi/v2 */
+    NEGOTIATE_PARTIAL_PROTOBUF = 16, /* an offer, never a result: protobuf for metadata alone */
 };
 
 enum negotiate_as {
@@ -30,8 +31,9 @@ struct negotiate_result {
     bool v1beta1; /* meta.k8s.io/v1beta1 was asked for */
 };
 
-/* The best of what an Accept header (NULL or "": anything) and the server agree on; ties go to the earlier
- * clause, and a wildcard to JSON. media and as are the sets on offer. False: nothing (406). */
+/* The best of what an Accept header (NULL or "": anything) and the server agree on; ties go to a type before
+ * a wildcard, then to the earlier clause. A wildcard gets JSON. media and as are the sets on offer. False:
+ * nothing (406). */
 bool negotiate(const char *accept, unsigned media, unsigned as, struct negotiate_result *out);
 
 /* The media types on offer, "application/json, application/yaml, …", for the message of a 406. */

@@ -275,7 +275,8 @@ static void item_protobuf(struct buf *out, const struct represent_list *list, co
     const struct represent *represent = list->represent;
     bool whole = represent->form.as == NEGOTIATE_OBJECT;
     const struct schema_message *message =
-        whole ? represent->kind->message : message_of(represent, "meta.k8s.io/v1", "PartialObjectMetadata");
+        whole ? represent->kind->message
+              : registry_message("io.k8s.apimachinery.pkg.apis.meta.v1.PartialObjectMetadata");
     size_t mark = protobuf_wire_open(out, 2);
     if (whole && !is_as_stored(represent)) {
         json_auto_t *item = form_of_text(represent, json, len, false);

@@ -5,6 +5,8 @@
 #include "client/client.h"
 #include "crates.h"
 #include "http_fixture.h"
+#include "object/decode.h"
+#include "object/registry.h"
 
 #include <pthread.h>
 
@@ -107,6 +109,42 @@ static void test_answers_without_protobuf(void **state)
     json_decref(http_json(&f, 200, "GET", CRATES,
                           "Accept: application/vnd.kubernetes.protobuf,application/json\r\n", NULL));
     json_decref(http_json(&f, 406, "GET", CRATES, "Accept: application/vnd.kubernetes.protobuf\r\n", NULL));
+    serve_built_in();
+}
+
+/* The metadata of the answer's object, or of its first item. */
+static json_t *metadata_in_protobuf(const char *path, const char *as)
+{
+    struct http_client c;
+    struct err err;
+    char version[64], kind[64];
+    const uint8_t *raw;
+    size_t len;
+    json_auto_t *object = NULL;
+    mem_auto char *accept = mem_printf("Accept: " PROTOBUF_MEDIA_TYPE ";g=meta.k8s.io;v=v1;as=%s\r\n", as);
+    http_connect(&c, &f, f.admin);
+    http_ask(&c, "GET", path, accept, NULL);
+    assert_int_equal(c.status, 200);
+    assert_int_equal(protobuf_open((const uint8_t *)c.body.data, c.body.len, version, sizeof(version), kind,
+                                   sizeof(kind), &raw, &len, &err),
+                     0);
+    assert_string_equal(kind, as);
+    mem_auto char *name = mem_printf("io.k8s.apimachinery.pkg.apis.meta.v1.%s", kind);
+    assert_int_equal(protobuf_decode(registry_message(name), raw, len, &object, &err), 0);
+    http_disconnect(&c);
+    return json_incref(json_at(json_array_get(json_at(object, "items"), 0) ?: object, "metadata"));
+}
+
+static void test_metadata_has_a_form_in_protobuf(void **state)
+{
+    (void)state;
+    serve_crates();
+    json_auto_t *made = http_json(&f, 201, "POST", CRATES_V2, NULL, CRATE("bare"));
+    json_auto_t *one = metadata_in_protobuf(CRATES_V2 "/bare", "PartialObjectMetadata");
+    json_auto_t *item = metadata_in_protobuf(CRATES_V2, "PartialObjectMetadataList");
+    assert_true(json_equal(one, json_at(made, "metadata")));
+    assert_true(json_equal(item, one));
+    json_decref(http_json(&f, 200, "DELETE", CRATES "/bare", NULL, NULL));
     serve_built_in();
 }
 
@@ -252,9 +290,14 @@ static void test_publishing_under_load(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_kinds_come_and_go),        cmocka_unit_test(test_versions_show_the_same_objects),
-    cmocka_unit_test(test_answers_without_protobuf), cmocka_unit_test(test_a_watch_outlives_its_set),
-    cmocka_unit_test(test_a_list_outlives_its_set),  cmocka_unit_test(test_publishing_under_load),
+    cmocka_unit_test(test_kinds_come_and_go),
+    cmocka_unit_test(test_versions_show_the_same_objects),
+    cmocka_unit_test(test_answers_without_protobuf),
+    cmocka_unit_test(test_a_watch_outlives_its_set),
+    cmocka_unit_test(test_metadata_has_a_form_in_protobuf),
+    cmocka_unit_test(test_a_watch_outlives_its_set),
+    cmocka_unit_test(test_a_list_outlives_its_set),
+    cmocka_unit_test(test_publishing_under_load),
 };
 
 int main(int argc, char **argv)

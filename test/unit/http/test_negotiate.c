@@ -37,8 +37,12 @@ static void test_quality(void **state)
     check("application/yaml;q=0.123,application/json;q=0.12", NEGOTIATE_YAML, NEGOTIATE_OBJECT);
     check("text/html, application/yaml;q=0.1", NEGOTIATE_YAML, NEGOTIATE_OBJECT);
     check("application/json;q=0, application/yaml", NEGOTIATE_YAML, NEGOTIATE_OBJECT);
+    check("*/*, application/yaml", NEGOTIATE_YAML, NEGOTIATE_OBJECT);
+    check("application/*, application/vnd.kubernetes.protobuf", NEGOTIATE_PROTOBUF, NEGOTIATE_OBJECT);
+    check("*/*, application/yaml;q=0.999", NEGOTIATE_JSON, NEGOTIATE_OBJECT);
     struct negotiate_result result;
     assert_false(negotiate("application/json;q=0", OBJECTS, FORMS, &result));
+    assert_false(negotiate("*/*;q=0", OBJECTS, FORMS, &result));
     assert_false(negotiate("application/json;q=0.0", OBJECTS, FORMS, &result));
 }
 
