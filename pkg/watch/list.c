@@ -473,7 +473,8 @@ bool api_list_paused(const struct api_list *list)
 
 bool api_list_mark(struct api_list *list)
 {
-    list->marked = !list->indexed; /* whose order is another one */
+    /* An index has another order, and a refill is not in the store. */
+    list->marked = !list->indexed && !list->refill;
     list->mark_returned = list->returned;
     rest_start(list, &list->mark);
     return list->marked;

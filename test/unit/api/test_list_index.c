@@ -220,11 +220,29 @@ static void test_over_a_switch(void **state)
     cluster_free(cluster);
 }
 
+/* What a webhook has converted is not in the store, so it cannot be read from there again. */
+static void test_a_refilled_list_cannot_go_back(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    buf_auto struct buf text = BUF_INIT;
+    api_fixture_open(&f);
+    put(&f, "configmaps", 1, 1);
+    struct api_response *response = api_ask(&f, API_LIST, "configmaps", "default", "", NULL);
+    struct buf *items = mem_zalloc(sizeof(*items));
+    assert_true(api_list_next(response->list, items));
+    while (api_list_next(response->list, &text))
+        ;
+    list_refill(response->list, items, 1);
+    assert_false(api_list_mark(response->list));
+    api_response_free(response);
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_a_second_search_looks_at_few),
-    cmocka_unit_test(test_among_changes),
-    cmocka_unit_test(test_the_keys_hold_in_later_snapshots),
-    cmocka_unit_test(test_over_a_switch),
+    cmocka_unit_test(test_a_second_search_looks_at_few),     cmocka_unit_test(test_among_changes),
+    cmocka_unit_test(test_the_keys_hold_in_later_snapshots), cmocka_unit_test(test_over_a_switch),
+    cmocka_unit_test(test_a_refilled_list_cannot_go_back),
 };
 
 UNIT_MAIN(tests)
