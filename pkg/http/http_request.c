@@ -235,6 +235,16 @@ static int impersonate(struct http_request *request)
 
 /* ---- what is asked ---- */
 
+/* A Namespace lies in itself. */
+static const char *namespace_of(const struct http_request *request)
+{
+    const struct route *route = &request->route;
+    const struct schema_kind *kind =
+        request->kind
+            ?: kind_set_by_resource(kind_set_built_in(), route->group, route->version, route->resource);
+    return kind && kind->opens_namespace ? route->name : route->namespace;
+}
+
 struct rbac_attributes http_attributes(struct http_request *request)
 {
     const struct route *route = &request->route;
@@ -262,8 +272,7 @@ struct rbac_attributes http_attributes(struct http_request *request)
     a.group = route->group;
     a.resource = route->resource;
     a.subresource = route->subresource;
-    /* A Namespace lies in itself. */
-    a.namespace = !*route->group && !strcmp(route->resource, "namespaces") ? route->name : route->namespace;
+    a.namespace = namespace_of(request);
     a.name = route->name;
     a.path = NULL;
     return a;
