@@ -88,21 +88,39 @@ static void reason_put(struct buf *reason, const struct rbac_grant *grant)
     buf_putc(reason, '"');
 }
 
-static bool grants_allow(const struct rbac_policy *policy, uint32_t first, const struct rbac_attributes *a,
-                         struct buf *reason)
+static bool grant_allows(const struct rbac_grant *grant, const struct rbac_attributes *a)
 {
-    for (uint32_t g = first; g != BYTEMAP_NONE; g = policy->grants[g].next) {
-        const struct rbac_grant *grant = &policy->grants[g];
-        if (!grant->role || !binding_applies(grant->binding, a))
-            continue;
-        for (size_t r = 0; r < grant->role->rule_count; r++) {
-            if (!rule_allows(&grant->role->rules[r], a))
-                continue;
-            if (reason)
-                reason_put(reason, grant);
+    if (!grant->role || !binding_applies(grant->binding, a))
+        return false;
+    for (size_t r = 0; r < grant->role->rule_count; r++)
+        if (rule_allows(&grant->role->rules[r], a))
             return true;
+    return false;
+}
+
+/* The first one that allows it, and counts (NULL: all do): of the user, then of each group. */
+static const struct rbac_grant *find_grant(const struct rbac_policy *policy, const struct rbac_attributes *a,
+                                           rbac_counts_fn counts, void *arg)
+{
+    for (size_t i = 0; i <= a->group_count; i++) {
+        uint32_t g =
+            i ? rbac__grants_of(policy, 'g', a->groups[i - 1]) : rbac__grants_of(policy, 'u', a->user);
+        for (; g != BYTEMAP_NONE; g = policy->grants[g].next) {
+            const struct rbac_grant *grant = &policy->grants[g];
+            if (grant_allows(grant, a) &&
+                (!counts || (counts(arg, grant->binding->key, grant->binding->key_len) &&
+                             counts(arg, grant->role->key, grant->role->key_len))))
+                return grant;
         }
     }
+    return NULL;
+}
+
+static bool is_master(const struct rbac_attributes *a)
+{
+    for (size_t i = 0; i < a->group_count; i++)
+        if (strcmp(a->groups[i], "system:masters") == 0)
+            return true;
     return false;
 }
 
@@ -110,15 +128,18 @@ bool rbac_allows(const struct rbac_policy *policy, const struct rbac_attributes 
 {
     if (reason)
         buf_clear(reason);
-    for (size_t i = 0; i < a->group_count; i++)
-        if (strcmp(a->groups[i], "system:masters") == 0)
-            return true;
-    if (grants_allow(policy, rbac__grants_of(policy, 'u', a->user), a, reason))
+    if (is_master(a))
         return true;
-    for (size_t i = 0; i < a->group_count; i++)
-        if (grants_allow(policy, rbac__grants_of(policy, 'g', a->groups[i]), a, reason))
-            return true;
-    return false;
+    const struct rbac_grant *grant = find_grant(policy, a, NULL, NULL);
+    if (grant && reason)
+        reason_put(reason, grant);
+    return grant != NULL;
+}
+
+bool rbac_allows_by(const struct rbac_policy *policy, const struct rbac_attributes *a, rbac_counts_fn counts,
+                    void *arg)
+{
+    return is_master(a) || find_grant(policy, a, counts, arg);
 }
 
 static void strings_json(json_t *object, const char *name, const struct rbac_strings *strings)

@@ -32,6 +32,12 @@ struct rbac_attributes {
 bool rbac_allows(const struct rbac_policy *policy, const struct rbac_attributes *attributes,
                  struct buf *reason);
 
+/* The same by those bindings and roles alone that count. Only such are asked about, by their key bytes, that
+ * grant it. */
+typedef bool (*rbac_counts_fn)(void *arg, const void *key, size_t key_len);
+bool rbac_allows_by(const struct rbac_policy *policy, const struct rbac_attributes *attributes,
+                    rbac_counts_fn counts, void *arg);
+
 /* The rules that apply to a user in a namespace, as the `status` of a SelfSubjectRulesReview: calls fn per
  * rule with the rule's JSON text. */
 typedef void (*rbac_rule_fn)(void *arg, const char *rule_json);
