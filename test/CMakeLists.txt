@@ -57,7 +57,7 @@ target_link_libraries(integration_switch_reads PRIVATE katena_manifest)
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node)_|unit_cri_grpc|integration_(webhooks|switch_reads))")
+  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node)_|unit_cri_grpc|integration_(webhooks|switch_))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
 

@@ -1,6 +1,7 @@
 /* Priority: what the class of a pod says becomes part of the pod; and there is one default class at most. */
 #include "admission/admission.h"
 
+#include "call/guards.h"
 #include "object/registry.h"
 
 static const struct schema_kind *class_kind(void)
@@ -18,6 +19,7 @@ static json_t *default_class(struct api_call *call)
     struct state_iter *iter = ops->iter_begin(call_snapshot(call), bytes.data, bytes.len, NULL, 0);
     struct state_object state;
     json_t *found = NULL;
+    guards_note(call, &prefix);
     while (ops->iter_next(iter, &state)) {
         /* Most pods name no class, so only one that can be the answer is parsed. */
         static const char mark[] = "\"globalDefault\"";

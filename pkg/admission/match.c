@@ -2,6 +2,7 @@
 #include "admission/match.h"
 
 #include "admission/attributes.h"
+#include "call/guards.h"
 #include "codec/json_texts.h"
 #include "kind/kind.h"
 
@@ -27,7 +28,8 @@ bool match_is_nobody(struct api_call *call)
     struct state_object any;
     call->unguarded = !ops->iter_next(iter, &any);
     ops->iter_end(iter);
-    return call->unguarded;
+    guards_note(call, &(struct resource_key){.group = ADMISSION_GROUP});
+    return call->unguarded || call->guards.displaced.len;
 }
 
 /* ---- rules ---- */

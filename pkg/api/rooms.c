@@ -38,6 +38,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
     server->awaits = awaits_new(server->ledger);
     server->quotas = quotas_new();
     server->events = api_events_start(server->ledger);
+    api_events_add(server, awaits_on_event, server->awaits);
     server->allocator = allocator_new(server->service_cidr, err);
     int rc = server->allocator ? hub_start(server, err) : err->code;
     if (!rc) {
@@ -80,6 +81,7 @@ void api_verbs_stop(struct api_server *server)
     hub_stop(server);
     renewals_free(server);
     custom_kinds_stop(server);
+    api_events_remove(server, awaits_on_event, server->awaits);
     api_events_stop(server->events);
     server->events = NULL;
     awaits_free(server->awaits);

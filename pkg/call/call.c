@@ -6,6 +6,7 @@
 #include "base/timefmt.h"
 #include "call/ask.h"
 #include "call/custom.h"
+#include "call/guards.h"
 #include "call/renewed.h"
 #include "client/kube.h"
 #include "object/quote.h"
@@ -34,11 +35,21 @@ void call_snapshot_end(struct api_call *call)
     call->parent = NULL;
 }
 
+static bool is_own(const struct api_call *call, const struct schema_kind *kind, const char *namespace,
+                   const char *name)
+{
+    return kind == call->kind && !strcmp(name, call->name ? call->name : call->request->name) &&
+           (!kind->namespaced || !strcmp(namespace, call->request->namespace));
+}
+
 int call_find(struct api_call *call, const struct schema_kind *kind, const char *namespace, const char *name,
               struct state_object *out)
 {
     struct resource_key key = {kind->group, kind->plural, kind->namespaced ? namespace : "", name};
-    return ledger_store_ops(call->server->ledger)->get(call_snapshot(call), &key, out, &call->err);
+    int rc = ledger_store_ops(call->server->ledger)->get(call_snapshot(call), &key, out, &call->err);
+    if (call->guards.count && !is_own(call, kind, namespace, name))
+        guards_note(call, &key);
+    return rc;
 }
 
 int call_find_all(struct api_call *call, const struct schema_kind *kind, json_t **out)
@@ -56,6 +67,7 @@ int call_find_all_in(struct api_call *call, const struct schema_kind *kind, cons
     struct state_iter *iter = ops->iter_begin(call_snapshot(call), bytes.data, bytes.len, NULL, 0);
     struct state_object state;
     int rc = 0;
+    guards_note(call, &prefix);
     while (!rc && ops->iter_next(iter, &state)) {
         json_t *object = object_parse(call->server, &state, &call->err);
         if (!object) {
@@ -77,6 +89,7 @@ int call_find_parent(struct api_call *call)
         return 0;
     int rc = ledger_store_ops(call->server->ledger)
                  ->get(call_snapshot(call), &key, &call->parent_state, &call->err);
+    guards_note(call, &key);
     call->parent = rc ? NULL : &call->parent_state;
     return rc;
 }
@@ -107,7 +120,7 @@ int call_check_left(struct api_call *call)
         return err_set(&call->err, ERR_TIMEOUT,
                        "Timeout: request did not complete within the allotted timeout");
     if (!left || !atomic_load(left))
-        return 0;
+        return call->guards.displaced.len ? call_merging(call) : 0;
     return err_set(&call->err, ERR_UNAVAILABLE,
                    "the request was given up: its client has left, or the server is shutting down");
 }
@@ -245,6 +258,12 @@ int call_version_ahead(struct api_call *call, uint64_t wanted, uint64_t head)
                    (unsigned long long)wanted, (unsigned long long)head);
 }
 
+int call_merging(struct api_call *call)
+{
+    call->retry_after_s = 1;
+    return err_set(&call->err, ERR_TOO_MANY, CALL_MERGING_TEXT);
+}
+
 json_t *call_success(int code)
 {
     return json_pack("{s:s, s:s, s:{}, s:s, s:i}", "kind", "Status", "apiVersion", "v1", "metadata", "status",
@@ -315,6 +334,7 @@ void call_free(struct api_call *call)
     free(call->subject.name);
     free(call->message);
     buf_free(&call->text);
+    buf_free(&call->guards.displaced);
     free(call->name);
     free(call);
 }
@@ -393,7 +413,7 @@ void call_reply_error(struct api_call *call)
 
 void call_reply_retry(struct api_call *call)
 {
-    call->request->tries += !call->more;
+    call->request->tries += !call->more && !call->guards.displaced.len;
     if (call->more)
         api_request_advanced(call->request);
     struct api_response *response = mem_zalloc(sizeof(*response));

@@ -111,6 +111,11 @@ struct api_call {
         bool opens;      /* the version that is written may be renewed without a write */
         int64_t time_us; /* of a renewal for which that is tried; 0: it is none */
     } renewal;
+    struct {
+        bool count;           /* it is an outside client's, and no mere read (guards.h) */
+        uint64_t since;       /* ledger_placings when it began */
+        struct buf displaced; /* key bytes of what it has to wait for; empty: nothing */
+    } guards;
 };
 
 static inline const struct schema_kind *call_form(const struct api_call *call)
@@ -137,8 +142,8 @@ int call_live(struct api_call *call);
 /* The same for a deletion, which takes away what cannot be read, too. */
 int call_live_to_delete(struct api_call *call);
 
-/* An error once nobody waits for the answer, or its time is over: asked before each part that may take long.
- */
+/* An error once nobody waits for the answer, its time is over, or it has met a displaced guard: asked before
+ * each part that may take long. */
 int call_check_left(struct api_call *call);
 
 /* 404, 409 and 422 with Kubernetes' texts; they return the code. */
@@ -165,6 +170,10 @@ int call_refuse(struct api_call *call, json_t *status);
 
 /* 504: a client names a version that this node does not have yet. */
 int call_version_ahead(struct api_call *call, uint64_t wanted, uint64_t head);
+
+/* 429, for the time of a switch of branches. */
+#define CALL_MERGING_TEXT "this node is merging histories, please try again later"
+int call_merging(struct api_call *call);
 
 void call_add_cause(struct api_call *call, const char *reason, const char *message, const char *field);
 void call_warn(struct api_call *call, const char *format, ...) __attribute__((format(printf, 2, 3)));

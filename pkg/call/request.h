@@ -87,10 +87,11 @@ struct api_request {
     json_t *annotations;    /* of its event in the audit log, to add to; NULL: it has none */
     const char *user_agent; /* the default field manager is its part before "/" */
 
-    bool may_block;      /* the calling thread has nothing else to do: it may make the block itself, which
-                            saves two hand-offs between threads; done is then called before api_handle returns */
-    int tries;           /* kept by the verbs across retries; 0 at first */
-    bool awaited;        /* likewise: it has waited for the version that it names */
+    bool may_block;          /* the calling thread has nothing else to do: it may make the block itself, which
+                                saves two hand-offs between threads; done is then called before api_handle returns */
+    int tries;               /* kept by the verbs across retries; 0 at first */
+    bool awaited;            /* likewise: it has waited for the version that it names */
+    int64_t guards_until_us; /* likewise, monotonic: it waits so long for its guards; 0: it has not had to */
     int64_t deleted;     /* likewise: how many objects of a collection its rounds have deleted or marked */
     const char *lacking; /* likewise: what the node that a new pod names has not enough of; NULL: nothing */
     char let_go[64];     /* likewise: the uid of the pod for which a disruption budget was asked; "": none */

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
+#include "call/guards.h"
 #include "cel/ration.h"
 #include "codec/json.h"
 #include "kind/table.h"
@@ -57,6 +58,8 @@ static int unknown_resource(struct http_request *request)
     };
     if (api_authorize(request->http->server, &user, &attributes, &request->err))
         return request->err.code;
+    if (!request->kind && guards_kind_is_displaced(request->http->server, route->group, route->resource))
+        return err_set(&request->err, ERR_TOO_MANY, CALL_MERGING_TEXT);
     return err_set(&request->err, ERR_NOT_FOUND, NOT_FOUND_TEXT);
 }
 

@@ -277,14 +277,15 @@ int ledger_lose_validator(struct ledger *ledger, const char *name, struct err *e
 bool ledger_is_byzantine(const struct ledger *ledger);
 
 /* Called, on the thread that has the core, when the set of live validators or of validators has changed, when
- * there are new orphans, when blocks became final, when this node needs a snapshot, and when versions would
- * run back (ledger_backward): it should only wake somebody. */
+ * there are new orphans, when blocks became final, when this node needs a snapshot, when versions would
+ * run back (ledger_backward), and when ledger_placings grows: it should only wake somebody. */
 enum ledger_event {
     LEDGER_EVENT_MEMBERS,
     LEDGER_EVENT_ORPHANS,
     LEDGER_EVENT_FINAL,
     LEDGER_EVENT_NEEDS_SNAPSHOT,
-    LEDGER_EVENT_BACKWARD
+    LEDGER_EVENT_BACKWARD,
+    LEDGER_EVENT_PLACING
 };
 typedef void (*ledger_event_fn)(void *arg, enum ledger_event event);
 /* fn NULL ends all of them. */

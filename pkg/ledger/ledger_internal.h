@@ -184,7 +184,10 @@ struct ledger {
     _Atomic bool keeps_versions, versions_later;
     struct marks marks;
     _Atomic bool has_marks;
-    _Atomic int64_t marks_until_us; /* monotonic: reads wait for them no longer, unless they get on */
+    _Atomic int64_t marks_until_us;   /* monotonic: reads wait for them no longer, unless they get on */
+    _Atomic uint64_t placings;        /* that were announced */
+    _Atomic uint64_t newest_placing;  /* of any mark: that number, or the next */
+    _Atomic uint64_t cleared_placing; /* the same, when the marks were last forgotten */
     _Atomic uint64_t unordered_branch, early_branch;
     _Atomic uint64_t shown_rv;
     _Atomic int64_t shown_until_us; /* monotonic */
@@ -284,6 +287,8 @@ void ledger_orphan_settled(struct ledger *ledger, const uint8_t id[TX_ID_SIZE]);
 bool ledger_hold_has_orphan(const struct ledger *ledger, const uint8_t id[TX_ID_SIZE]);
 /* Brings their standing up to date, and forgets them when all are in place. */
 void ledger_review_marks(struct ledger *ledger);
+/* At the end of a round, when the policy is that of the head: tells of marks whose changes have come back. */
+void ledger_announce_placing(struct ledger *ledger);
 /* Whether there is something to be written again now, and somebody who does. */
 bool ledger_any_backward(const struct ledger *ledger);
 

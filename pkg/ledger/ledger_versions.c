@@ -172,8 +172,11 @@ static void review(struct ledger *ledger, struct state_snapshot *snapshot, struc
         return;
     bool there = counts && !ops->get(snapshot, &key, &now, NULL);
     enum mark_standing standing = there ? standing_of(ledger, mark, &now) : MARK_PLACED;
-    if (mark->standing == MARK_RETURNING)
+    if (mark->standing == MARK_RETURNING) {
         mark->least_rv = there ? now.rv : counts ? ops->snapshot_rv(snapshot) : 0;
+        mark->placing = ledger_placings(ledger) + 1;
+        atomic_store(&ledger->newest_placing, mark->placing);
+    }
     if (mark->standing == MARK_BACKWARD && standing != MARK_BACKWARD) {
         ledger->hold.moved = true;
         prolong(ledger);
@@ -203,12 +206,23 @@ void ledger_review_marks(struct ledger *ledger)
         ops->snapshot_end(snapshot);
     }
     bool done = marks_are_done(ledger);
-    if (done)
+    if (done) {
         marks_clear(&ledger->marks);
+        atomic_store(&ledger->cleared_placing, atomic_load(&ledger->newest_placing));
+    }
     atomic_store(&ledger->has_marks, !done);
     pthread_mutex_unlock(&ledger->told_lock);
     if (done)
         ledger_shown_drop_marks(ledger);
+}
+
+void ledger_announce_placing(struct ledger *ledger)
+{
+    uint64_t newest = atomic_load(&ledger->newest_placing);
+    if (newest == ledger_placings(ledger))
+        return;
+    atomic_store(&ledger->placings, newest);
+    ledger_emit(ledger, LEDGER_EVENT_PLACING);
 }
 
 /* A hold lets its orphans come first: they may be built on what would be written again. */
@@ -291,6 +305,43 @@ bool ledger_withholds(struct ledger *ledger, const struct resource_key *key, boo
                                : any_withheld(ledger, key, told);
     pthread_mutex_unlock(&ledger->told_lock);
     return withheld;
+}
+
+uint64_t ledger_placings(const struct ledger *ledger)
+{
+    return atomic_load(&ledger->placings);
+}
+
+bool ledger_may_displace(const struct ledger *ledger, uint64_t since)
+{
+    return atomic_load(&ledger->has_marks) || atomic_load(&ledger->cleared_placing) > since;
+}
+
+static bool was_displaced(const struct mark *mark, uint64_t since)
+{
+    return mark && !mark->overdue && (mark->standing == MARK_RETURNING || mark->placing > since);
+}
+
+static bool any_displaced(const struct marks *marks, const char *key, size_t key_len, uint64_t since)
+{
+    if (key[key_len - 1])
+        return was_displaced(marks_find_bytes(marks, key, key_len), since);
+    for (const struct mark *mark = marks->first; mark; mark = mark->next)
+        if (was_displaced(mark, since) && mark->key_len >= key_len && !memcmp(mark->key, key, key_len))
+            return true;
+    return false;
+}
+
+/* Of marks that were forgotten meanwhile it is not known whose they were. */
+bool ledger_displaces(struct ledger *ledger, const void *key, size_t key_len, uint64_t since)
+{
+    if (!ledger_may_displace(ledger, since) || clock_mono_us() >= atomic_load(&ledger->marks_until_us))
+        return false;
+    pthread_mutex_lock(&ledger->told_lock);
+    bool displaced =
+        atomic_load(&ledger->cleared_placing) > since || any_displaced(&ledger->marks, key, key_len, since);
+    pthread_mutex_unlock(&ledger->told_lock);
+    return displaced;
 }
 
 uint64_t ledger_whole_rv(struct ledger *ledger, const struct resource_key *key)

@@ -166,6 +166,7 @@ static bool is_due(struct ledger *ledger, int64_t now_us)
 static void check_backward(struct ledger *ledger)
 {
     ledger_review_marks(ledger);
+    ledger_announce_placing(ledger);
     bool backward = ledger_any_backward(ledger);
     if (backward && !ledger->backward_said)
         ledger_emit(ledger, LEDGER_EVENT_BACKWARD);

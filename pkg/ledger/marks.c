@@ -43,6 +43,11 @@ struct mark *marks_find(const struct marks *marks, const struct resource_key *ke
     return index_find(&marks->by_key, bytes.data, bytes.len);
 }
 
+struct mark *marks_find_bytes(const struct marks *marks, const void *key, size_t key_len)
+{
+    return index_find(&marks->by_key, key, key_len);
+}
+
 struct marked_orphan *marks_orphan(const struct marks *marks, const uint8_t id[TX_ID_SIZE])
 {
     return index_find(&marks->by_orphan, id, TX_ID_SIZE);

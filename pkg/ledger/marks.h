@@ -30,6 +30,7 @@ struct mark {
     size_t orphans;    /* that change it and are not settled */
     bool written;      /* by a client of this node, who was shown it thereby, whatever is still to come */
     uint64_t least_rv; /* older versions lack some of what has come back */
+    uint64_t placing;  /* the number of the one in which its changes were back (ledger_placings) */
     uint64_t hold;     /* the number of the one that knows how it was seen; 0: none does */
     int64_t asked_us;  /* monotonic: since when it is being written again; 0: it is not */
     bool overdue;      /* reads wait for it no longer */
@@ -65,6 +66,7 @@ void marks_clear(struct marks *marks);
 
 /* NULL: there is none. */
 struct mark *marks_find(const struct marks *marks, const struct resource_key *key);
+struct mark *marks_find_bytes(const struct marks *marks, const void *key, size_t key_len);
 struct marked_orphan *marks_orphan(const struct marks *marks, const uint8_t id[TX_ID_SIZE]);
 
 static inline bool mark_is_open(const struct mark *mark)

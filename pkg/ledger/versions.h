@@ -12,6 +12,15 @@
  * holds for snapshots that begin afterwards, as long as ledger_branch is the same. */
 bool ledger_withholds(struct ledger *ledger, const struct resource_key *key, bool told);
 
+/* An object is displaced while changes of it that were undone are on their way back, unless a client of this
+ * node has written it since. Who must not go by such an object takes ledger_placings, a number that grows
+ * when some cease to be displaced, then reads a snapshot or the policy, and then asks whether the object has
+ * been displaced since. Key bytes that end before the name stand for all that begin so. */
+uint64_t ledger_placings(const struct ledger *ledger);
+bool ledger_displaces(struct ledger *ledger, const void *key, size_t key_len, uint64_t since);
+/* False: none has been. Takes no lock. */
+bool ledger_may_displace(const struct ledger *ledger, uint64_t since);
+
 /* For an object that ledger_told names: older versions lack changes that are on their way back. */
 uint64_t ledger_whole_rv(struct ledger *ledger, const struct resource_key *key);
 

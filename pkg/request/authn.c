@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "ledger/versions.h"
 
 #include <string.h>
 
@@ -72,17 +73,42 @@ void api_identity_add_token_id(struct api_identity *identity, const json_t *clai
         api_identity_add_extra(identity, "authentication.kubernetes.io/credential-id", credential);
 }
 
-/* Whether an object lives with this UID. */
+struct life {
+    const char *uid;
+    struct buf key;
+    bool lives;
+};
+
+static void note_life(void *arg, const void *key, size_t key_len, const struct state_object *object)
+{
+    struct life *life = arg;
+    (void)key;
+    if (key_len == life->key.len)
+        life->lives = object && object->uid && strcmp(object->uid, life->uid) == 0;
+}
+
+/* Whether an object lives with this UID. One that a switch of branches has displaced counts as it was seen.
+ */
 static bool object_lives(struct api_server *server, const char *resource, const char *namespace,
                          const char *name, const char *uid)
 {
-    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    struct ledger *ledger = server->ledger;
+    const struct state_store_ops *ops = ledger_store_ops(ledger);
     struct resource_key key = {.group = "", .resource = resource, .namespace = namespace, .name = name};
+    struct life life = {.uid = uid};
     struct state_object object;
-    bool lives = ops->get(snapshot, &key, &object, NULL) == 0 && object.uid && strcmp(object.uid, uid) == 0;
+    struct ledger_told told;
+    uint64_t since = ledger_placings(ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
+    note_life(&life, NULL, 0, ops->get(snapshot, &key, &object, NULL) ? NULL : &object);
     ops->snapshot_end(snapshot);
-    return lives;
+    if (!ledger_may_displace(ledger, since))
+        return life.lives;
+    key_encode(&life.key, &key);
+    if (ledger_displaces(ledger, life.key.data, life.key.len, since))
+        ledger_told(ledger, life.key.data, life.key.len, &told, note_life, &life);
+    buf_free(&life.key);
+    return life.lives;
 }
 
 /* Which of the audiences the token names: a new array, or NULL when there is none. */

@@ -4,6 +4,7 @@
 #include "admission/admission.h"
 #include "base/mem.h"
 #include "call/ask.h"
+#include "call/guards.h"
 #include "object/selector.h"
 #include "watch/await.h"
 #include "admission/kubelets.h"
@@ -25,7 +26,9 @@ static void selected_name(const struct api_request *request, char *out, size_t s
     selector_free(fields);
 }
 
-int api_authorize_request(struct api_server *server, const struct api_request *request, struct err *err)
+/* call may be NULL. */
+static int authorize(struct api_server *server, const struct api_request *request, struct api_call *call,
+                     struct err *err)
 {
     char selected[256];
     struct rbac_attributes attributes = {
@@ -44,9 +47,16 @@ int api_authorize_request(struct api_server *server, const struct api_request *r
     if (request->kind->opens_namespace)
         attributes.namespace = request->name;
     int rc = api_authorize(server, &request->user, &attributes, err);
+    if (!rc && call)
+        rc = guards_check_right(call, &attributes);
     return rc || request->in_process
                ? rc
                : kubelet_authorize(server, &request->user, &attributes, request->field_selector, err);
+}
+
+int api_authorize_request(struct api_server *server, const struct api_request *request, struct err *err)
+{
+    return authorize(server, request, NULL, err);
 }
 
 typedef int (*verb_fn)(struct api_call *call);
@@ -102,7 +112,9 @@ static int dispatch(struct api_call *call)
     };
     int rc = call_check_left(call);
     if (!rc)
-        rc = api_authorize_request(call->server, call->request, &call->err);
+        rc = authorize(call->server, call->request, call, &call->err);
+    if (!rc)
+        rc = guards_check_definition(call);
     if (!rc && !call->request->connect)
         rc = options_check(call);
     if (rc)
@@ -153,11 +165,13 @@ void api_handle(struct api_server *server, struct api_request *request, api_done
                               .dry_run = request->dry_run,
                               .now_us = api_request_now(request)};
     choose_manager(call);
+    guards_begin(call);
     int rc = dispatch(call);
     if (rc == ERR_WAITS)
         rc = call_wait(call);
     if (rc) {
         assert(rc < 0);
+        rc = guards_explain(call, rc);
         if (awaits_add(server->awaits, call))
             return;
         if (!call->err.code)

@@ -1,7 +1,7 @@
 /*
  * A read that names a version which this node does not have yet waits for it, for as long as kube-apiserver's
  * cache does, and is then handled again. Refused at once, a client would ask again without a version, and go
- * back in time.
+ * back in time. A request waits as long for its guards, for all of them together.
  *
  * One thread ends all waits. It begins with the first of them, so a node that never lags has none.
  */
@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "ledger/versions.h"
 #include "watch/await.h"
 
 #define AWAIT_US (3 * 1000 * 1000)
@@ -26,8 +27,8 @@ struct api_awaits {
     pthread_cond_t changed;
     pthread_t thread;
     bool running, stopping;
-    bool news;                      /* a block or a wait has come since the head was read */
-    struct awaiting *first, **last; /* the oldest first, which is also the first to give up */
+    bool news;                      /* a block, a placing or a wait has come since the last look */
+    struct awaiting *first, **last; /* the oldest first */
 };
 
 struct api_awaits *awaits_new(struct ledger *ledger)
@@ -59,6 +60,14 @@ static uint64_t head_rv(struct ledger *ledger)
     return rv;
 }
 
+static bool has_to_wait(const struct api_awaits *awaits, const struct api_call *call, uint64_t head)
+{
+    const struct buf *guard = &call->guards.displaced;
+    return guard->len
+               ? ledger_displaces(awaits->ledger, guard->data, guard->len, ledger_placings(awaits->ledger))
+               : call->version_ahead > head;
+}
+
 /* Takes out those whose wait is over; the lock is held. */
 static struct awaiting *take_due(struct api_awaits *awaits, uint64_t head)
 {
@@ -66,7 +75,7 @@ static struct awaiting *take_due(struct api_awaits *awaits, uint64_t head)
     struct awaiting *due = NULL, **end = &due, **at = &awaits->first;
     while (*at) {
         struct awaiting *one = *at;
-        if (!awaits->stopping && one->call->version_ahead > head && one->until_us > now) {
+        if (!awaits->stopping && one->until_us > now && has_to_wait(awaits, one->call, head)) {
             at = &one->next;
             continue;
         }
@@ -95,7 +104,9 @@ static void await_news(struct api_awaits *awaits)
     if (awaits->news)
         return;
     if (awaits->first) {
-        int64_t until_us = awaits->first->until_us;
+        int64_t until_us = INT64_MAX;
+        for (const struct awaiting *one = awaits->first; one; one = one->next)
+            until_us = one->until_us < until_us ? one->until_us : until_us;
         struct timespec until = {until_us / 1000000, until_us % 1000000 * 1000};
         pthread_cond_timedwait(&awaits->changed, &awaits->lock, &until);
     } else {
@@ -128,9 +139,26 @@ static void *run(void *arg)
     return NULL;
 }
 
+/* Until when it may wait; 0: not at all. */
+static int64_t allow_wait(const struct api_awaits *awaits, struct api_call *call)
+{
+    struct api_request *request = call->request;
+    int64_t now_us = clock_mono_us(), until_us = now_us + awaits->patience_us;
+    if (!call->guards.displaced.len) {
+        bool first = call->version_ahead && !request->awaited;
+        request->awaited |= first;
+        return first ? until_us : 0;
+    }
+    if (!request->guards_until_us)
+        request->guards_until_us =
+            request->until_us && request->until_us < until_us ? request->until_us : until_us;
+    return now_us < request->guards_until_us ? request->guards_until_us : 0;
+}
+
 bool awaits_add(struct api_awaits *awaits, struct api_call *call)
 {
-    if (!call->version_ahead || call->request->awaited)
+    int64_t until_us = allow_wait(awaits, call);
+    if (!until_us)
         return false;
     pthread_mutex_lock(&awaits->lock);
     if (!awaits->running)
@@ -138,9 +166,8 @@ bool awaits_add(struct api_awaits *awaits, struct api_call *call)
     bool waits = awaits->running && !awaits->stopping;
     if (waits) {
         struct awaiting *one = mem_alloc(sizeof(*one));
-        *one = (struct awaiting){.call = call, .until_us = clock_mono_us() + awaits->patience_us};
+        *one = (struct awaiting){.call = call, .until_us = until_us};
         call_snapshot_end(call);
-        call->request->awaited = true;
         *awaits->last = one;
         awaits->last = &one->next;
         awaits->news = true;
@@ -158,6 +185,12 @@ void awaits_on_block(struct api_awaits *awaits)
         pthread_cond_signal(&awaits->changed);
     }
     pthread_mutex_unlock(&awaits->lock);
+}
+
+void awaits_on_event(void *awaits, enum ledger_event event)
+{
+    if (event == LEDGER_EVENT_PLACING)
+        awaits_on_block(awaits);
 }
 
 void awaits_stop(struct api_awaits *awaits)

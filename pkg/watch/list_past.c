@@ -142,12 +142,6 @@ uint64_t call_least_position(const struct api_call *call)
                                                                      : ledger_shown_rv(call->server->ledger);
 }
 
-int call_merging(struct api_call *call)
-{
-    call->retry_after_s = 1;
-    return err_set(&call->err, ERR_TOO_MANY, "this node is merging histories, please try again later");
-}
-
 static bool is_withheld(const struct api_call *call, bool told)
 {
     const struct api_request *request = call->request;

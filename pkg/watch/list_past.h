@@ -39,9 +39,6 @@ int call_told(struct api_call *call, const struct resource_key *key, struct list
 /* The same for what can only show the chain as it is: 429 where that may be older. */
 int call_check_placed(struct api_call *call);
 
-/* Answers 429, for the time of a switch. */
-int call_merging(struct api_call *call);
-
 /* The position that a list for this request has to have at least, if its snapshot begins after this. */
 uint64_t call_least_position(const struct api_call *call);
 
