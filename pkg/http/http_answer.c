@@ -276,7 +276,11 @@ enum MHD_Result http_reply_err(struct http_request *request)
 {
     struct buf text = BUF_INIT;
     struct api_failure failure = {.err = &request->err};
-    if (request->kind) {
+    if (request->refusal.name) {
+        failure.group = request->refusal.group;
+        failure.kind = request->refusal.resource;
+        failure.name = request->refusal.name;
+    } else if (request->kind) {
         failure.group = request->kind->group;
         failure.kind = request->kind->plural;
         failure.name = request->route.name;

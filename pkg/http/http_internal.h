@@ -109,6 +109,7 @@ struct http_request {
     struct represent represent;
     const struct api_identity *who; /* the connection's or &own */
     struct api_identity own;
+    struct authn_refusal refusal; /* of an impersonation */
     struct buf body;
     size_t body_seen;    /* also what was not kept */
     size_t body_counted; /* in http->bodies */

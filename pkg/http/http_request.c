@@ -225,7 +225,7 @@ static int impersonate(struct http_request *request)
         if (request->who != &request->own)
             identity_copy(&request->own, request->who); /* the connection's own identity stays as it is */
         request->who = &request->own;
-        code = authn_impersonate(request->http->server, &request->own, &as, &request->err);
+        code = authn_impersonate(request->http->server, &request->own, &as, &request->refusal, &request->err);
         http_audit_impersonation(request, !code);
     }
     free(as.groups);
@@ -446,6 +446,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     http_body_free(request);
     buf_free(&request->answer.body);
     free(request->selector);
+    free(request->refusal.name);
     kind_set_release(request->kinds);
     crd_release(request->crd);
     free(request);

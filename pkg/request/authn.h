@@ -57,9 +57,14 @@ struct authn_impersonation {
     json_t *extra;  /* object of string arrays; may be NULL */
     bool malformed; /* some header has a control character */
 };
+/* The part of an identity that somebody may not take. */
+struct authn_refusal {
+    const char *group, *resource; /* static */
+    char *name;                   /* the caller frees it */
+};
 /* Replaces identity by the one asked for, when its owner may impersonate it: ERR_FORBIDDEN as Kubernetes
- * words it, ERR_BAD_REQUEST for groups or extras without a user. Nothing asked for: 0. */
+ * words it, with *refusal set; ERR_BAD_REQUEST for groups or extras without a user. Nothing asked for: 0. */
 int authn_impersonate(struct api_server *server, struct api_identity *identity,
-                      const struct authn_impersonation *as, struct err *err);
+                      const struct authn_impersonation *as, struct authn_refusal *refusal, struct err *err);
 
 #endif

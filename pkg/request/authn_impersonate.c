@@ -8,9 +8,14 @@
 
 #include <string.h>
 
-static int authorize_part(struct api_server *server, const struct api_user *user, const char *group,
-                          const char *resource, const char *subresource, const char *namespace,
-                          const char *name, struct err *err)
+struct asking {
+    struct api_server *server;
+    struct api_user user;
+    struct authn_refusal *refusal;
+};
+
+static int authorize_part(const struct asking *a, const char *group, const char *resource,
+                          const char *subresource, const char *namespace, const char *name, struct err *err)
 {
     struct rbac_attributes attributes = {
         .verb = "impersonate",
@@ -20,7 +25,10 @@ static int authorize_part(struct api_server *server, const struct api_user *user
         .namespace = namespace,
         .name = name,
     };
-    return api_authorize(server, user, &attributes, err);
+    int code = api_authorize(a->server, &a->user, &attributes, err);
+    if (code)
+        *a->refusal = (struct authn_refusal){group, resource, mem_strdup(name ?: "")};
+    return code;
 }
 
 /* "system:serviceaccount:NS:NAME" into its parts; false for any other user name. */
@@ -38,18 +46,16 @@ static bool service_account_split(const char *user, char **namespace, const char
     return true;
 }
 
-static int authorize_user(struct api_server *server, const struct api_user *user, const char *wanted,
-                          struct err *err)
+static int authorize_user(const struct asking *a, const char *wanted, struct err *err)
 {
     mem_auto char *namespace = NULL;
     const char *name;
     if (service_account_split(wanted, &namespace, &name))
-        return authorize_part(server, user, "", "serviceaccounts", "", namespace, name, err);
-    return authorize_part(server, user, "", "users", "", "", wanted, err);
+        return authorize_part(a, "", "serviceaccounts", "", namespace, name, err);
+    return authorize_part(a, "", "users", "", "", wanted, err);
 }
 
-static int authorize_extra(struct api_server *server, const struct api_user *user, json_t *extra,
-                           struct err *err)
+static int authorize_extra(const struct asking *a, json_t *extra, struct err *err)
 {
     const char *key;
     json_t *values;
@@ -59,7 +65,7 @@ static int authorize_extra(struct api_server *server, const struct api_user *use
         json_t *value;
         json_array_foreach(values, i, value)
         {
-            int code = authorize_part(server, user, "authentication.k8s.io", "userextras", key, "",
+            int code = authorize_part(a, "authentication.k8s.io", "userextras", key, "",
                                       json_string_value(value), err);
             if (code)
                 return code;
@@ -84,7 +90,7 @@ static void add_implied_groups(struct api_identity *identity, bool any_asked)
 }
 
 int authn_impersonate(struct api_server *server, struct api_identity *identity,
-                      const struct authn_impersonation *as, struct err *err)
+                      const struct authn_impersonation *as, struct authn_refusal *refusal, struct err *err)
 {
     if (!as->user && (as->uid || as->group_count || as->extra))
         return err_set(
@@ -92,14 +98,14 @@ int authn_impersonate(struct api_server *server, struct api_identity *identity,
             "requested [groups, uid or extra] without impersonating a user: Impersonate-User is missing");
     if (!as->user)
         return 0;
-    struct api_user user = api_identity_user(identity);
-    int code = authorize_user(server, &user, as->user, err);
+    const struct asking a = {server, api_identity_user(identity), refusal};
+    int code = authorize_user(&a, as->user, err);
     for (size_t i = 0; !code && i < as->group_count; i++)
-        code = authorize_part(server, &user, "", "groups", "", "", as->groups[i], err);
+        code = authorize_part(&a, "", "groups", "", "", as->groups[i], err);
     if (!code && as->uid)
-        code = authorize_part(server, &user, "authentication.k8s.io", "uids", "", "", as->uid, err);
+        code = authorize_part(&a, "authentication.k8s.io", "uids", "", "", as->uid, err);
     if (!code && as->extra)
-        code = authorize_extra(server, &user, as->extra, err);
+        code = authorize_extra(&a, as->extra, err);
     if (code)
         return code;
     api_identity_free(identity);

@@ -157,6 +157,11 @@ static void test_impersonation(void **state)
     assert_non_null(strstr(c.body.data,
                            "users \\\"bob\\\" is forbidden: User \\\"stranger\\\" cannot impersonate "
                            "resource \\\"users\\\" in API group \\\"\\\" at the cluster scope"));
+    assert_non_null(strstr(c.body.data, "\"details\":{\"name\":\"bob\",\"kind\":\"users\"}"));
+    http_ask(&c, "GET", "/api", "Impersonate-User: system:serviceaccount:a:b\r\n", NULL);
+    assert_non_null(strstr(c.body.data, "\"details\":{\"name\":\"b\",\"kind\":\"serviceaccounts\"}"));
+    http_ask(&c, "GET", "/api", "Impersonate-User: b\xff\r\n", NULL);
+    assert_int_equal(c.status, 403);
     http_ask(&c, "GET", "/api", NULL, NULL); /* the connection's own user is as before */
     assert_int_equal(c.status, 200);
     http_disconnect(&c);
