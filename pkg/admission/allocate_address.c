@@ -11,6 +11,7 @@
 #include "object/registry.h"
 
 #define SINGLE "SingleStack"
+#define PREFER "PreferDualStack"
 #define BOTH "RequireDualStack"
 #define NEEDS_DUAL "must be 'RequireDualStack' or 'PreferDualStack' when multiple "
 
@@ -43,9 +44,10 @@ static int refuse(const struct wish *w, const char *field, const json_t *value, 
 /* ---- families ---- */
 
 /* Without an address and without a selector, its families are whatever its endpoints have. */
-static bool is_only_a_name(const struct wish *w)
+static bool is_only_a_name(const json_t *spec)
 {
-    return !strcmp(item(w->ips, 0), "None") && !json_object_size(json_at(w->spec, "selector"));
+    return !strcmp(item(json_at(spec, "clusterIPs"), 0), "None") &&
+           !json_object_size(json_at(spec, "selector"));
 }
 
 /* Who goes back to one family need not take the second out of the lists. */
@@ -63,9 +65,9 @@ static int settle_policy(const struct wish *w)
     const char *before = json_str(w->live, "ipFamilyPolicy");
     bool dual = w->cluster->count == IP_FAMILIES;
     if (policy_is(w->spec, ""))
-        json_set_str(w->spec, "ipFamilyPolicy", before ? before : dual && is_only_a_name(w) ? BOTH : SINGLE);
+        json_set_str(w->spec, "ipFamilyPolicy", before ? before : is_only_a_name(w->spec) ? BOTH : SINGLE);
     const json_t *policy = json_at(w->spec, "ipFamilyPolicy");
-    if (!dual && policy_is(w->spec, BOTH) && !policy_is(w->live, BOTH) && !is_only_a_name(w))
+    if (!dual && policy_is(w->spec, BOTH) && !policy_is(w->live, BOTH) && !is_only_a_name(w->spec))
         return refuse(w, "spec.ipFamilyPolicy", policy,
                       "this cluster is not configured for dual-stack services");
     if (!policy_is(w->spec, SINGLE) && json_array_size(w->ips) == 1 &&
@@ -86,9 +88,14 @@ static int settle_families(const struct wish *w)
         json_array_append_new(w->families, json_string(ip_family_name(w->cluster->items[0].family)));
     families[0] = strcmp(item(w->families, 0), "IPv6") ? IP_V4 : IP_V6;
     families[1] = families[0] == IP_V4 ? IP_V6 : IP_V4;
-    if (json_array_size(w->families) < w->cluster->count && !policy_is(w->spec, SINGLE))
+    bool still_prefers = policy_is(w->spec, PREFER) && policy_is(w->live, PREFER) && !is_only_a_name(w->live);
+    size_t most = is_only_a_name(w->spec) && !still_prefers ? IP_FAMILIES : w->cluster->count;
+    /* A name that gets a selector loses the second family that it had for being a name. */
+    if (is_only_a_name(w->live) && json_equal(w->families, json_at(w->live, "ipFamilies")))
+        json_array_remove(w->families, most);
+    if (json_array_size(w->families) < most && !policy_is(w->spec, SINGLE))
         json_array_append_new(w->families, json_string(ip_family_name(families[1])));
-    for (size_t i = 0; i < IP_FAMILIES && !is_only_a_name(w); i++)
+    for (size_t i = 0; i < IP_FAMILIES && !is_only_a_name(w->spec); i++)
         if (!strcmp(item(w->families, i), ip_family_name(families[i])) &&
             !ip_pair_find(w->cluster, families[i]))
             return refuse(w, i ? "spec.ipFamilies[1]" : "spec.ipFamilies[0]", json_array_get(w->families, i),
