@@ -67,12 +67,12 @@ static struct field_set *without_unowned(struct field_arena *arena, const struct
 static struct field_set *reset_fields(struct field_arena *arena, const struct schema_kind *kind,
                                       const char *subresource)
 {
-    bool status = !strcmp(subresource, "status");
-    if (!schema_subresource_find(kind, "status") ||
-        (*subresource && !status && strcmp(subresource, "finalize") != 0))
+    static const char *const of_spec[] = {"", "finalize", NULL};
+    bool status = !strcmp(subresource, "status"), of_status = status || !strcmp(subresource, "approval");
+    if (!schema_subresource_find(kind, "status") || (!of_status && !schema_has_text(of_spec, subresource)))
         return NULL;
     struct field_set *reset = field_set_new(arena);
-    struct field_path top = element_path(NULL, status ? "f:spec" : "f:status");
+    struct field_path top = element_path(NULL, of_status ? "f:spec" : "f:status");
     field_set_insert(arena, reset, &top);
     struct field_path metadata = element_path(NULL, "f:metadata");
     for (const char *const *name = kind->status_keeps; status && name && *name; name++) {

@@ -139,11 +139,9 @@ int verbs_components(struct api_call *call);
  */
 int verbs_patch_apply(struct api_call *call, const struct call_shape *shape, const json_t *object,
                       const json_t *patch, json_t **out);
-/* Server-side apply, in two steps: the configuration of the request, which has to be of shape, and call->live
- * (may be NULL) with a configuration of its kind applied. */
+/* Whether the request is a server-side apply, and its configuration, which has to be of shape. */
 bool verbs_patch_is_apply(const struct api_call *call);
 int verbs_apply_read(struct api_call *call, const struct call_shape *shape, json_t **out);
-int verbs_apply_config(struct api_call *call, const json_t *config, json_t **out);
 
 /* How a delete is to be done. */
 struct delete_options {

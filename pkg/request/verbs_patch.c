@@ -163,7 +163,7 @@ int verbs_apply_read(struct api_call *call, const struct call_shape *shape, json
     return 0;
 }
 
-int verbs_apply_config(struct api_call *call, const json_t *config, json_t **out)
+static int apply_config(struct api_call *call, const json_t *config, json_t **out)
 {
     char api_version[256], now[TIMEFMT_MAX];
     registry_api_version(api_version, sizeof(api_version), call->kind);
@@ -182,7 +182,7 @@ static int apply_to(struct api_call *call, const json_t *config, const struct ca
 {
     struct call_write write = *plan;
     json_auto_t *object = NULL;
-    int rc = verbs_apply_config(call, config, &object);
+    int rc = apply_config(call, config, &object);
     const char *uid = json_str_or_empty(object, "metadata", "uid");
     if (!rc && !call->live && *uid) {
         char why[256];

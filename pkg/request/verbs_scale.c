@@ -3,7 +3,10 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "base/timefmt.h"
 #include "codec/json_clone.h"
+#include "object/apply.h"
+#include "object/apply_scale.h"
 #include "object/crd.h"
 #include "object/jsonpath.h"
 #include "object/registry.h"
@@ -95,6 +98,59 @@ static int scale_to(struct api_call *call, json_t *object, struct call_write *wr
     return call_update_to(call, object, write);
 }
 
+/* ---- Owners (object/apply_scale.h) ---- */
+
+static struct schema_kind scale_kind(void)
+{
+    return (struct schema_kind){
+        .group = "autoscaling", .version = "v1", .kind = "Scale", .message = registry_message(SCALE_MESSAGE)};
+}
+
+static struct apply_manager manager_of(const struct api_call *call, char now[TIMEFMT_MAX])
+{
+    timefmt_seconds(now, call->now_us / 1000000);
+    return (struct apply_manager){
+        .name = call->manager, .api_version = SCALE_API_VERSION, .subresource = "scale", .time = now};
+}
+
+static bool is_tracked(const json_t *object)
+{
+    return json_array_size(json_at(object, "metadata", "managedFields")) > 0;
+}
+
+/* The replicas of call->live and their owners, as a Scale. */
+static json_t *owned_scale(const struct api_call *call)
+{
+    json_t *scale = scale_of(call->kind, call->live);
+    json_object_del(scale, "status");
+    apply_scale_lend(call->kind, call->live, scale);
+    return scale;
+}
+
+/* A copy of call->live whose replicas belong to those who own them in scale. */
+static json_t *with_owners_of(struct api_call *call, const json_t *scale)
+{
+    json_t *object = json_clone(call->live);
+    apply_scale_return(call->kind, object, scale);
+    call->applied = true;
+    return object;
+}
+
+/* A copy of call->live with the owners that it has after an update to wanted. */
+static json_t *track_update(struct api_call *call, const json_t *wanted)
+{
+    struct schema_kind kind = scale_kind();
+    char now[TIMEFMT_MAX];
+    struct apply_manager manager = manager_of(call, now);
+    json_auto_t *live = owned_scale(call), *scale = json_clone(live);
+    if (json_int_or(0, wanted, "spec", "replicas"))
+        set_replicas(&kind, scale, wanted);
+    else
+        json_object_del(json_object_get(scale, "spec"), "replicas");
+    apply_track_update(&kind, live, scale, &manager);
+    return with_owners_of(call, scale);
+}
+
 /* ---- Updates and patches ---- */
 
 static int wanted_scale(struct api_call *call, json_t **out)
@@ -121,40 +177,59 @@ static int write_scale(struct api_call *call)
     if (rc)
         return rc;
     write.strict = write.strict && !patched;
-    json_auto_t *object = json_clone(call->live);
+    json_auto_t *object = track_update(call, scale);
     set_replicas(call->kind, object, scale);
     return scale_to(call, object, &write);
 }
 
 /* ---- Server-side apply ---- */
 
-/* The part of the scaled object that an applied Scale stands for. */
-static json_t *config_of(const struct api_call *call, const json_t *scale)
+/* An object of the kind with nothing but the replicas of an applied Scale. */
+static json_t *config_of(const struct api_call *call, const struct schema_kind *kind, const json_t *scale)
 {
     char api_version[256];
-    registry_api_version(api_version, sizeof(api_version), call->kind);
-    json_t *config = json_pack("{s:s, s:s, s:{s:s}}", "apiVersion", api_version, "kind", call->kind->kind,
+    registry_api_version(api_version, sizeof(api_version), kind);
+    json_t *config = json_pack("{s:s, s:s, s:{s:s}}", "apiVersion", api_version, "kind", kind->kind,
                                "metadata", "name", call->request->name);
     json_t *replicas = json_at(scale, "spec", "replicas");
     if (replicas)
-        jsonpath_set(config, replicas_path(call->kind), json_incref(replicas));
+        jsonpath_set(config, replicas_path(kind), json_incref(replicas));
     return config;
+}
+
+/* *out is the Scale of call->live with the replicas of sent applied. */
+static int apply_replicas(struct api_call *call, const json_t *sent, json_t **out)
+{
+    struct schema_kind kind = scale_kind();
+    char now[TIMEFMT_MAX];
+    struct apply_manager manager = manager_of(call, now);
+    json_auto_t *live = owned_scale(call), *config = config_of(call, &kind, sent);
+    /* Where owners are tracked and none has the replicas, there is nobody to conflict with. */
+    bool unowned = is_tracked(call->live) && !is_tracked(live);
+    int rc = apply_server_side(&kind, live, config, &manager, call->request->force || unowned, out,
+                               &call->causes, &call->err);
+    if (rc == ERR_CONFLICT)
+        call_about(call, "", "", "");
+    return rc;
 }
 
 static int apply_scale(struct api_call *call)
 {
     struct call_shape shape = scale_shape();
     struct call_write write = {.verb = "apply", .subresource = "scale", .status = 200};
-    json_auto_t *scale = NULL, *object = NULL;
-    int rc = verbs_apply_read(call, &shape, &scale);
+    json_auto_t *sent = NULL, *scale = NULL;
+    int rc = verbs_apply_read(call, &shape, &sent);
     if (!rc)
-        rc = check_scale(call, scale, &write.strict);
+        rc = check_scale(call, sent, &write.strict);
+    if (!rc)
+        rc = apply_replicas(call, sent, &scale);
     if (rc)
         return rc;
-    json_auto_t *config = config_of(call, scale);
-    rc = verbs_apply_config(call, config, &object);
-    if (rc)
-        return rc;
+    json_auto_t *config = config_of(call, call->kind, sent), *object = with_owners_of(call, scale);
+    /* As in Kubernetes: an empty spec leaves the number, and none takes it back with its last owner. */
+    bool taken_back = !json_at(sent, "spec") && jsonpath_get(object, replicas_path(call->kind));
+    if (taken_back || json_is_number(json_at(sent, "spec", "replicas")))
+        set_replicas(call->kind, object, scale);
     write.patch = config;
     return scale_to(call, object, &write);
 }

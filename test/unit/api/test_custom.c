@@ -130,6 +130,23 @@ static void test_requests(void **state)
     ask(403, "POST", V1, NULL, jq("{'metadata':{'name':'b'}}"));
 }
 
+static void test_replicas_have_one_owner_in_all_versions(void **state)
+{
+    (void)state;
+    redefine(200, "/spec/versions/1/schema/openAPIV3Schema/properties/spec/properties/count",
+             "{'type':'integer'}");
+    redefine(200, "/spec/versions/1/subresources/scale/specReplicasPath", "'.spec.count'");
+    ask(201, "PATCH", V1 "/b?fieldManager=app", APPLY,
+        jq("{'apiVersion':'test.katena.io/"
+           "v1','kind':'Crate','metadata':{'name':'b'},'spec':{'size':1,'color':'red'}}"));
+    ask(200, "PATCH", V2 "/b/scale?fieldManager=hpa", MERGE, jq("{'spec':{'replicas':4}}"));
+    get(200, V2 "/b");
+    expect(".metadata.managedFields[0].fieldsV1", "{'f:spec':{'f:color':{}}}");
+    expect(".metadata.managedFields[1]",
+           "{'manager':'hpa','operation':'Update','apiVersion':'test.katena.io/v2','subresource':'scale',"
+           "'fieldsType':'FieldsV1','fieldsV1':{'f:spec':{'f:count':{}}}}");
+}
+
 static void test_stored_objects_follow_the_schema(void **state)
 {
     (void)state;
@@ -513,6 +530,7 @@ static void test_names_of_built_in_kinds_bring_no_exemption(void **state)
 static const struct CMUnitTest tests[] = {
     CRATES_TEST(test_requests),
     CRATES_TEST(test_owners_follow_a_field_into_another_version),
+    CRATES_TEST(test_replicas_have_one_owner_in_all_versions),
     CRATES_TEST(test_owners_follow_what_becomes_atomic),
     CRATES_TEST(test_a_definition_comes_back_with_its_scope),
     CRATES_TEST(test_names_of_built_in_kinds_bring_no_exemption),

@@ -124,6 +124,75 @@ static void test_scale_is_applied(void **state)
     api_fixture_close(&f);
 }
 
+/* Each entry of the object as "manager", with "/subresource", and with "@" if it has a time. */
+static void assert_owners(struct api_fixture *f, const char *resource, const char *name, const char *wanted)
+{
+    json_auto_t *object = api_ok(f, 200, API_GET, resource, "default", name, NULL);
+    buf_auto struct buf text = BUF_INIT;
+    size_t i;
+    json_t *entry;
+    json_array_foreach(json_at(object, "metadata", "managedFields"), i, entry)
+        buf_printf(&text, "%s%s%s%s%s", i ? " " : "", json_str(entry, "manager"),
+                   json_at(entry, "subresource") ? "/" : "", json_str_or_empty(entry, "subresource"),
+                   json_at(entry, "time") ? "@" : "");
+    assert_string_equal(buf_str(&text), wanted);
+}
+
+static void patch_as(struct api_fixture *f, const char *manager, int status, const char *resource,
+                     const char *body)
+{
+    f->extra.content_type =
+        strstr(body, "apiVersion") ? "application/apply-patch+yaml" : "application/merge-patch+json";
+    f->extra.field_manager = manager;
+    api_do(f, status, API_PATCH, resource, "default", "r", body);
+}
+
+#define SET_WITH(replicas)                                                                                \
+    "{apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: r}, spec: {" replicas                       \
+    "selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: " \
+    "c, image: i}]}}}}"
+
+static void test_replicas_are_handed_over(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    patch_as(&f, "app", 201, "replicasets", SET_WITH("replicas: 1, "));
+    patch_as(&f, "same", 200, "replicasets/scale", "{\"spec\":{\"replicas\":1}}");
+    assert_owners(&f, "replicasets", "r", "app@");
+    patch_as(&f, "hpa", 200, "replicasets/scale", "{\"spec\":{\"replicas\":2}}");
+    assert_owners(&f, "replicasets", "r", "app@ hpa/scale");
+    patch_as(&f, "app", 409, "replicasets", SET_WITH("replicas: 1, "));
+    f.extra.content_type = "application/apply-patch+yaml";
+    f.extra.field_manager = "other";
+    api_fails(&f, 409,
+              "Apply failed with 1 conflict: conflict with \"hpa\" with subresource \"scale\" using "
+              "autoscaling/v1: .spec.replicas",
+              API_PATCH, "replicasets/scale", "default", "r",
+              "{apiVersion: autoscaling/v1, kind: Scale, metadata: {name: r}, spec: {replicas: 3}}");
+    patch_as(&f, "app", 200, "replicasets", SET_WITH(""));
+    assert_owners(&f, "replicasets", "r", "app@ hpa/scale");
+
+    /* A Scale of 0 lacks the field, and one without owners is not tracked. */
+    patch_as(&f, "hpa", 200, "replicasets/scale", "{\"spec\":{\"replicas\":0}}");
+    patch_as(&f, "hpa", 200, "replicasets/scale", "{\"spec\":{\"replicas\":4}}");
+    assert_owners(&f, "replicasets", "r", "app@");
+    json_decref(apply_scale(&f, 200, 5, false));
+    assert_owners(&f, "replicasets", "r", "scaler/scale app@");
+    patch_as(&f, "scaler", 200, "replicasets/scale",
+             "{apiVersion: autoscaling/v1, kind: Scale, metadata: {name: r}, spec: {}}");
+    assert_owners(&f, "replicasets", "r", "app@");
+    json_auto_t *set = api_ok(&f, 200, API_GET, "replicasets", "default", "r", NULL);
+    assert_int_equal(json_int_or(0, set, "spec", "replicas"), 5);
+
+    json_decref(apply_scale(&f, 200, 6, false));
+    patch_as(&f, "scaler", 200, "replicasets/scale",
+             "{apiVersion: autoscaling/v1, kind: Scale, metadata: {name: r}}");
+    json_auto_t *emptied = api_ok(&f, 200, API_GET, "replicasets", "default", "r", NULL);
+    assert_int_equal(json_int_or(-1, emptied, "spec", "replicas"), 0);
+    api_fixture_close(&f);
+}
+
 static json_t *patch_service(struct api_fixture *f, const char *patch)
 {
     f->extra.content_type = "application/merge-patch+json";
@@ -161,12 +230,41 @@ static void test_service_changes_its_type(void **state)
     api_fixture_close(&f);
 }
 
+static void assert_families(json_t *service, const char *policy, size_t count)
+{
+    assert_string_equal(json_str(service, "spec", "ipFamilyPolicy"), policy);
+    assert_int_equal(json_array_size(json_at(service, "spec", "ipFamilies")), count);
+    json_decref(service);
+}
+
+/* The cluster has one family. */
+static void test_a_mere_name_has_both_families(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    assert_families(api_ok(&f, 201, API_CREATE, "services", "default", "",
+                           "{\"metadata\":{\"name\":\"s\"},\"spec\":{\"clusterIP\":\"None\"}}"),
+                    "RequireDualStack", 2);
+    assert_families(patch_service(&f, "{\"spec\":{\"selector\":{\"a\":\"b\"}}}"), "RequireDualStack", 1);
+    assert_families(patch_service(&f, "{\"spec\":{\"selector\":null}}"), "RequireDualStack", 2);
+    assert_families(patch_service(&f, "{\"spec\":{\"ipFamilyPolicy\":\"SingleStack\"}}"), "SingleStack", 1);
+    assert_families(patch_service(&f, "{\"spec\":{\"ipFamilyPolicy\":null}}"), "SingleStack", 1);
+    assert_families(
+        patch_service(&f, "{\"spec\":{\"ipFamilyPolicy\":\"PreferDualStack\",\"selector\":{\"a\":\"b\"}}}"),
+        "PreferDualStack", 1);
+    assert_families(patch_service(&f, "{\"spec\":{\"selector\":null}}"), "PreferDualStack", 1);
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_ownership_is_of_what_was_sent),
     cmocka_unit_test(test_ownership_of_allocated_fields),
     cmocka_unit_test(test_ownership_is_given_up),
     cmocka_unit_test(test_scale_is_applied),
+    cmocka_unit_test(test_replicas_are_handed_over),
     cmocka_unit_test(test_service_changes_its_type),
+    cmocka_unit_test(test_a_mere_name_has_both_families),
 };
 
 UNIT_MAIN(tests)

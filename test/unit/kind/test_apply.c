@@ -697,6 +697,22 @@ static void test_keys_in_any_form(void **state)
     }
 }
 
+static void test_an_approval_owns_no_spec(void **state)
+{
+    (void)state;
+    const struct schema_kind *kind =
+        registry_by_kind("certificates.k8s.io", "v1", "CertificateSigningRequest");
+    struct apply_manager manager = {"approver", "certificates.k8s.io/v1", "approval", NOW, NULL, NULL};
+    json_auto_t *live = parsed("{'metadata':{'name':'x'},'spec':{'signerName':'a.io/b'}}");
+    json_auto_t *config =
+        parsed("{'spec':{'signerName':'a.io/c'},'status':{'conditions':[{'type':'Denied'}]}}");
+    json_auto_t *object = NULL;
+    struct err err = {0};
+    assert_int_equal(apply_server_side(kind, live, config, &manager, false, &object, NULL, &err), 0);
+    expect_entries(object, 1);
+    assert_null(json_at(json_array_get(entries_of(object), 0), "fieldsV1", "f:spec"));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_keys_in_any_form),
     cmocka_unit_test(test_track_create_of_a_deployment),
@@ -716,6 +732,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_apply_conflicts_of_several_managers),
     cmocka_unit_test(test_apply_adopts_objects_without_owners),
     cmocka_unit_test(test_apply_after_client_side_apply),
+    cmocka_unit_test(test_an_approval_owns_no_spec),
     cmocka_unit_test(test_apply_orders_lists),
     cmocka_unit_test(test_apply_refuses_what_does_not_fit),
     cmocka_unit_test(test_apply_takes_an_element_without_its_key),
