@@ -123,7 +123,7 @@ kubernetes_writes() {
 list_row() {
     local side times=()
     for side in katena_load kube_load; do
-        times+=("$(ratio "$(BENCH_ACCEPT=application/${3:-json} median_of 2 "$side" katena-list "/api/v1/namespaces/bench/pods$2" 3)" 1000)")
+        times+=("$(ratio "$(BENCH_ACCEPT=application/${3:-json} median_of 2 "$side" katena-list "/api/v1/namespaces/bench/pods$2" 9)" 1000)")
     done
     pair "$1" "${times[@]}"
 }
