@@ -26,11 +26,14 @@ bool orphans_note(struct orphans *o, enum client_event event, const json_t *obje
     json_t *labels = json_at(object, "metadata", "labels");
     bool orphan = event != CLIENT_DELETED && !kube_controller(object) && !kube_deleting(object) && labels;
     bool news = false;
+    buf_auto struct buf text = BUF_INIT;
+    if (orphan)
+        json_dump_buf(&text, labels);
     pthread_mutex_lock(&o->lock);
     if (!orphan) {
         json_object_del(o->labels, key);
-    } else if (!json_equal(json_object_get(o->labels, key), labels)) {
-        json_object_set_new(o->labels, key, json_deep_copy(labels));
+    } else if (strcmp(json_str_or_empty(o->labels, key), text.data) != 0) {
+        json_object_set_new(o->labels, key, json_stringn_nocheck(text.data, text.len));
         news = true;
     }
     pthread_mutex_unlock(&o->lock);
@@ -45,11 +48,14 @@ json_t *orphans_matching(struct orphans *o, const char *namespace, const json_t 
         return names;
     size_t len = strlen(namespace);
     const char *key;
-    json_t *labels;
+    json_t *text;
     pthread_mutex_lock(&o->lock);
-    json_object_foreach(o->labels, key, labels)
+    json_object_foreach(o->labels, key, text)
     {
-        if (!strncmp(key, namespace, len) && key[len] == '/' && selector_matches_labels(selector, labels))
+        if (strncmp(key, namespace, len) != 0 || key[len] != '/')
+            continue;
+        json_auto_t *labels = json_parse_stored(json_string_value(text), json_string_length(text), NULL);
+        if (selector_matches_labels(selector, labels))
             json_array_append_new(names, json_string(key + len + 1));
     }
     pthread_mutex_unlock(&o->lock);

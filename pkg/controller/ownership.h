@@ -11,7 +11,8 @@
 #include <pthread.h>
 #include <stdbool.h>
 
-/* Objects without a controller: "namespace/name" to labels. Any thread. */
+/* Objects without a controller: "namespace/name" to the text of its labels, which takes a fraction of their
+ * memory. Any thread. */
 struct orphans {
     pthread_mutex_t lock;
     json_t *labels;
