@@ -51,7 +51,8 @@ for bad in opensesam "${other%.*}.${good##*.}" "$(id_token "${claims/katena/othe
     "$(id_token "$claims"',"email_verified":false')" "$(id_token "$claims" none)"; do
     check_fails "logged in" by "$bad" get --raw /api
 done
-for more in "\"nbf\":$(($(date +%s) + 290))" '"nbf":"4000000000"' '"iat":"today"' '"sub":1'; do
+check_equal "$(who "$(id_token "$claims,\"nbf\":$(($(date +%s) + 290))")")" "eve@example.com oidc:dev system:authenticated"
+for more in "\"nbf\":$(($(date +%s) + 900))" '"nbf":"4000000000"' '"iat":"today"' '"sub":1'; do
     check_fails "logged in" by "$(id_token "$claims,$more")" get --raw /api
 done
 check_fails "logged in" by "$(id_token "${claims/\"dev\"/7}")" get --raw /api

@@ -13,7 +13,7 @@
 #define ANSWER_MAX (1u << 20)
 #define PAUSE_US 10000000LL /* between two fetches: anybody can make up a token that asks for one */
 #define KEYS_GOOD_US 3600000000LL
-#define SKEW_S 60
+#define SKEW_S 300
 
 struct oidc {
     struct oidc_options options; /* with defaults */
