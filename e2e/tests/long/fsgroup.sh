@@ -7,7 +7,7 @@ start() {
     k create -f - <<Y
 {apiVersion: v1, kind: Pod, metadata: {name: $1}, spec: {restartPolicy: Never, securityContext: {fsGroup: $2, fsGroupChangePolicy: $3},
   volumes: [{name: v, persistentVolumeClaim: {claimName: data}}], containers: [{name: c, image: "katena.local/busybox:1",
-    command: [sh, -c, 'stat -c %g:%a /v /v/*; true'], volumeMounts: [{name: v, mountPath: /v}]}]}}
+    command: [sh, -c, 'stat -c %g:%a /v /v/* 2>/dev/null; true'], volumeMounts: [{name: v, mountPath: /v}]}]}}
 Y
 }
 seen() {
