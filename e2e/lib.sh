@@ -263,7 +263,8 @@ wait_for() {
     local deadline=$((SECONDS + $1)) tries=0
     shift
     until "$@" >/dev/null 2>&1; do
-        [ $SECONDS -lt $deadline ] || fail "this did not come true in time: $*"
+        [ $SECONDS -lt $deadline ] || fail "this did not come true in time: $*
+once more: $("$@" 2>&1 | tail -n 5)"
         pause_after $((++tries))
     done
 }
