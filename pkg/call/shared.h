@@ -49,6 +49,8 @@ struct api_server {
     struct api_renewed *renewed;     /* call/renewed.h */
     struct api_renewals *renewals;   /* request/renewals.h */
     struct api_orphans *orphans;     /* merge/orphans.h */
+    struct api_merges *merges;       /* merge/report.h */
+    struct api_partition *partition; /* call/partition.h */
     struct api_advertise *advertise; /* cluster/advertise.h */
     struct api_bearers *bearers;     /* request/authn.h */
     struct audit *audit;             /* audit/audit.h; NULL: there is no log */

@@ -208,12 +208,13 @@ struct client_ops {
                                                  const struct client_resource *resource, bool ties,
                                                  client_watch_fn fn, void *arg);
     void (*watch_stop)(struct client_watch *watch);
-    /* NULL, all five: there are no other nodes. */
+    /* NULL, all of these: there are no other nodes. */
     bool (*owns)(struct client *client, const struct client_resource *kind, const void *work, size_t len);
     bool (*overlooks)(struct client *client, const struct client_resource *kind);
     enum client_liveness (*liveness)(struct client *client, const char *node);
     void (*on_members)(struct client *client, client_members_fn fn, void *arg);
     bool (*settled)(struct client *client);
+    const struct client_partition_ops *partition; /* client/partition.h */
 };
 
 /* The first member of every implementation's client; a watch begins with its client pointer. */

@@ -458,6 +458,7 @@ static const struct client_ops local_ops = {
     .liveness = local_liveness,
     .on_members = local_on_members,
     .settled = local_settled,
+    .partition = &local_partition_ops,
 };
 
 struct client *api_local_client(struct api_server *server, const char *user, const char *const *groups,

@@ -1,7 +1,8 @@
-/* The in-process client: local_client.c (requests) and local_watch.c (watches). */
+/* The in-process client: local_client.c (requests), local_watch.c (watches) and local_partition.c. */
 #ifndef KATENA_REQUEST_LOCAL_INTERNAL_H
 #define KATENA_REQUEST_LOCAL_INTERNAL_H
 
+#include "client/partition.h"
 #include "request/local.h"
 #include "request/verbs.h"
 
@@ -28,6 +29,8 @@ struct local_client {
 
     _Atomic int64_t unsettled_us; /* since when histories are being merged, monotonic; 0: they are not */
 };
+
+extern const struct client_partition_ops local_partition_ops;
 
 /* Opens a watch with the initial state; the caller frees the answer, which has retry_after_s during a chain
  * switch. NULL: no such resource. */

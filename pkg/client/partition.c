@@ -1,0 +1,41 @@
+/* See partition.h. */
+#include "client/partition.h"
+
+#include "codec/json.h"
+
+#include <string.h>
+
+void client_partition(struct client *client, const char *namespace, struct partition_view *out)
+{
+    if (client->ops->partition)
+        client->ops->partition->view(client, namespace, out);
+    else
+        *out = (struct partition_view){.members = 1, .reachable = 1, .quorum = true, .majority = true};
+}
+
+bool client_created_on_this_side(struct client *client, const json_t *object)
+{
+    return client->ops->partition && client->ops->partition->created_on_this_side(client, object);
+}
+
+bool client_is_final(struct client *client, const json_t *object)
+{
+    return !client->ops->partition || client->ops->partition->is_final(client, object);
+}
+
+bool node_is_autonomous(const json_t *node)
+{
+    return !strcmp(json_str_or_empty(node, "metadata", "annotations", PARTITION_AUTONOMOUS), "true");
+}
+
+bool node_is_out_of_service(const json_t *node)
+{
+    size_t i;
+    json_t *taint;
+    json_array_foreach(json_at(node, "spec", "taints"), i, taint)
+    {
+        if (!strcmp(json_str_or_empty(taint, "key"), PARTITION_OUT_OF_SERVICE))
+            return true;
+    }
+    return false;
+}

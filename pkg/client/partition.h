@@ -1,0 +1,56 @@
+/*
+ * The side of a network partition that this node is on, and the policy that says what a side may do
+ * (docs/partitions.md). A client without other nodes is the whole cluster.
+ *
+ * Threads: any thread; no call blocks. The function given to client_on_members is called after each change of
+ * a partition_view.
+ */
+#ifndef KATENA_CLIENT_PARTITION_H
+#define KATENA_CLIENT_PARTITION_H
+
+#include "client/client.h"
+
+enum partition_policy { PARTITION_AVAILABLE, PARTITION_SAFE, PARTITION_STRICT };
+
+#define PARTITION_POLICY_LABEL "katena.io/partition-policy" /* of a Namespace */
+#define PARTITION_AUTONOMOUS "katena.io/autonomous"         /* annotation of a Node */
+#define PARTITION_OUT_OF_SERVICE "node.kubernetes.io/out-of-service"
+
+struct partition_view {
+    enum partition_policy policy; /* in force for the namespace that was asked for */
+    uint32_t members, reachable;  /* voting members; this node is among both */
+    bool quorum;                  /* enough are reachable to make blocks final */
+    /* This side is the majority as the policy counts: without unreachable nodes that are out of service, and,
+     * except under Strict, also with exactly half of the members and the witness. */
+    bool majority;
+    bool by_witness;           /* the majority rests on the witness */
+    int64_t minority_since_us; /* clock_mono_us of the last contact with a majority; 0 while it is one */
+};
+
+/* namespace NULL: with the cluster's policy. */
+void client_partition(struct client *client, const char *namespace, struct partition_view *out);
+
+/* Whether this side may do what must not happen on two sides: replace the pods of StatefulSets and Jobs, fail
+ * volumes over, fire CronJobs, renew Leases. */
+static inline bool partition_may_take_over(const struct partition_view *view)
+{
+    return view->policy == PARTITION_AVAILABLE || view->majority;
+}
+
+/* Whether an object was created on this side since the fork, so that no unreachable member has it. */
+bool client_created_on_this_side(struct client *client, const json_t *object);
+
+/* Whether this version of an object is in a final block. */
+bool client_is_final(struct client *client, const json_t *object);
+
+bool node_is_autonomous(const json_t *node);
+bool node_is_out_of_service(const json_t *node);
+
+/* What an implementation provides for the calls above. */
+struct client_partition_ops {
+    void (*view)(struct client *client, const char *namespace, struct partition_view *out);
+    bool (*created_on_this_side)(struct client *client, const json_t *object);
+    bool (*is_final)(struct client *client, const json_t *object);
+};
+
+#endif
