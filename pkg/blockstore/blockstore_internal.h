@@ -156,6 +156,7 @@ struct blockstore {
     uint64_t pin_height;
     pthread_mutex_t checkpoint_lock; /* one checkpoint at a time */
     _Atomic int64_t prune_at_us;     /* block time from which the oldest segment may go */
+    bool prune_again;                /* after the next checkpoint; the keeper's own */
     struct forgetting forgetting;    /* the keeper's own */
 };
 

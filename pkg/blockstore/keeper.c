@@ -352,6 +352,7 @@ static int64_t tend_log(struct blockstore *store)
     if (store->head_time_us >= store->prune_at_us) {
         prune(store);
         lmdb_forget_plan(store);
+        store->prune_again = true;
     }
     return failed ? clock_mono_us() + RETRY_US : 0;
 }
@@ -359,10 +360,17 @@ static int64_t tend_log(struct blockstore *store)
 static int64_t tend_checkpoint(struct blockstore *store)
 {
     struct err err = {0};
-    if (!blockstore_checkpoint(store, &err))
-        return 0;
-    log_warn("blockstore", "no checkpoint: %s", err.message);
-    return clock_mono_us() + RETRY_US;
+    if (blockstore_checkpoint(store, &err)) {
+        log_warn("blockstore", "no checkpoint: %s", err.message);
+        return clock_mono_us() + RETRY_US;
+    }
+    /* The checkpoint before may have kept segments that were due, as after catching up on old blocks. */
+    if (store->prune_again) {
+        store->prune_again = false;
+        prune(store);
+        lmdb_forget_plan(store);
+    }
+    return 0;
 }
 
 static int64_t tend_indexes(struct blockstore *store)

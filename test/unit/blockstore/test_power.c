@@ -324,11 +324,43 @@ static void test_pruning_leaves_what_is_needed(void **state)
     tx_fixture_end(&f);
 }
 
+/* As in a node that has caught up on old blocks: they are due before a checkpoint is past them. */
+static void test_pruning_follows_the_checkpoint(void **state)
+{
+    (void)state;
+    static char value[3000];
+    struct scratch dir;
+    struct tx_fixture f;
+    struct err err;
+    struct blockstore_stats stats = {0};
+    struct blockstore *store;
+    memset(value, 'v', sizeof(value) - 1);
+    tx_fixture_begin(&f);
+    scratch_make_in_memory(&dir);
+    struct blockstore_options options = {
+        .dir = dir.path, .first_segment = 8192, .retention_us = 60000000, .checkpoint_us = 1000000};
+    assert_int_equal(blockstore_open(&store, &options, &err), 0);
+    assert_int_equal(store_fixture_genesis(&f, store, &err), 0);
+    for (int i = 0; i < 20; i++)
+        put(&f, store, "busy", value, false);
+    f.now_us += 10 * (int64_t)options.retention_us;
+    put(&f, store, "busy", "1", false);
+    for (int i = 0; i < 3000 && !stats.oldest_body; i++) {
+        usleep(10000);
+        assert_int_equal(blockstore_stats(store, &stats, &err), 0);
+    }
+    assert_true(stats.oldest_body > 0);
+    blockstore_close(store);
+    scratch_remove(&dir);
+    tx_fixture_end(&f);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_power_failures),
     cmocka_unit_test(test_full_disk),
     cmocka_unit_test(test_start_on_a_full_disk),
     cmocka_unit_test(test_pruning_leaves_what_is_needed),
+    cmocka_unit_test(test_pruning_follows_the_checkpoint),
 };
 
 UNIT_MAIN(tests)
