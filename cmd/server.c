@@ -118,7 +118,7 @@ static const char usage[] =
     "  --alerts URL|ADDRESS                who is told of troubles, by POST or by mail; may be repeated\n"
     "  --alerts-smtp URL                   smtp[s]://[USER:PASSWORD@]HOST[:PORT] (default smtp://localhost)\n"
     "  --alerts-from ADDRESS               the sender of those mails (default: the login, or the receiver)\n"
-    "  --alerts-ignore REASON,...          troubles that are not alerted, such as JobFailed\n"
+    "  --alerts-ignore REASON,...          send no alerts for these reasons, such as JobFailed\n"
     "  --alerts-after DURATION             how long a trouble lasts before it is told (default 1m)\n"
     "  --log-format FORMAT                 text (the default) or json\n"
     "  --debug                             log more\n";
