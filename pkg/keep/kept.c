@@ -73,6 +73,7 @@ static int look(struct kept_pass *p, struct err *err)
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
     v->state = kept_state(v->volume);
+    client_partition(k->watcher, json_str(v->volume, "spec", "claimRef", "namespace"), &v->partition);
     rc = local_volume_keeping(v->volume, &p->keeping, err);
     rc = rc ?: keep_pods_of(k, v->volume, NULL, &v->pods, err);
     rc = rc ?: client_list(k->client, &kube_nodes, NULL, NULL, NULL, &nodes, err);

@@ -30,8 +30,7 @@ static int end_lost_pods(struct kept_pass *p, struct err *err)
     json_t *pod;
     json_array_foreach(p->view.pods, i, pod)
     {
-        if (!rc && kube_deleting(pod) &&
-            kept_node_lost(&p->view, json_str(pod, "spec", "nodeName") ?: p->keep->node))
+        if (!rc && kept_pod_is_stranded(&p->view, pod))
             rc = kept_delete_pod(p->keep, pod, true, err);
     }
     return rc;

@@ -44,8 +44,8 @@ json_t *kept_ids(const json_t *state)
 bool kept_node_lost(const struct kept_view *v, const char *node)
 {
     const json_t *object = json_object_get(v->nodes, node);
-    return !json_object_get(v->live, node) &&
-           (!object || strcmp(kube_condition_status(object, "Ready"), "True") != 0);
+    return !json_object_get(v->live, node) && (!object || node_is_out_of_service(object) ||
+                                               strcmp(kube_condition_status(object, "Ready"), "True") != 0);
 }
 
 /* The values of an object in the order of its names. */
@@ -124,6 +124,31 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
 
 /* ---- going on elsewhere ---- */
 
+/* Who deletes its Node, or takes it out of service, says that it does not run. */
+int64_t kept_failover_delay(const struct kept_view *v, int64_t failover_us)
+{
+    const char *holder = local_volume_node(v->volume);
+    const json_t *node = json_object_get(v->nodes, holder);
+    if (json_object_get(v->live, holder) || !partition_may_take_over(&v->partition))
+        return KEPT_NEVER;
+    if (!node || node_is_out_of_service(node))
+        return 0;
+    return kept_node_lost(v, holder) && !node_is_autonomous(node) ? failover_us : KEPT_NEVER;
+}
+
+/* Under Strict a pod may run for as long as its object exists. */
+static bool is_written_off(const struct kept_view *v, const json_t *pod)
+{
+    const char *node = json_str(pod, "spec", "nodeName");
+    return node && kube_deleting(pod) && kept_node_lost(v, node) && v->partition.policy != PARTITION_STRICT;
+}
+
+bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod)
+{
+    return is_written_off(v, pod) && partition_may_take_over(&v->partition) &&
+           !says(json_at(pod, "spec"), "nodeName", local_volume_node(v->volume));
+}
+
 bool kept_wanted_elsewhere(const struct kept_view *v)
 {
     const char *holder = local_volume_node(v->volume);
@@ -131,8 +156,7 @@ bool kept_wanted_elsewhere(const struct kept_view *v)
     json_t *pod;
     json_array_foreach(v->pods, i, pod)
     {
-        if (says(json_at(pod, "spec"), "nodeName", holder) &&
-            !(kube_deleting(pod) && kept_node_lost(v, holder)))
+        if (says(json_at(pod, "spec"), "nodeName", holder) && !is_written_off(v, pod))
             return false;
     }
     return json_array_size(v->pods) > 0;

@@ -16,6 +16,7 @@
 #ifndef KATENA_KEEP_KEPT_PLAN_H
 #define KATENA_KEEP_KEPT_PLAN_H
 
+#include "client/partition.h"
 #include "kubelet/kept_lineage.h"
 
 #include <jansson.h>
@@ -24,9 +25,10 @@
 struct kept_view {
     json_t *volume; /* NULL: there is none */
     json_t *state;
-    json_t *pods;  /* of its claim, that have not ended */
-    json_t *nodes; /* by their names */
-    json_t *live;  /* a member for each node that can be reached, with a Node or without */
+    json_t *pods;                    /* of its claim, that have not ended */
+    json_t *nodes;                   /* by their names */
+    json_t *live;                    /* a member for each node that can be reached, with a Node or without */
+    struct partition_view partition; /* with the policy of the claim's namespace */
 };
 
 bool kept_lists(const json_t *texts, const char *text);
@@ -41,6 +43,11 @@ json_t *kept_newest_copy(const struct kept_view *v);
 /* Notes that these nodes have a copy. Older ones elsewhere count for as long as there are too few. */
 void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted);
 
+#define KEPT_NEVER INT64_C(-1)
+/* How long the holder has to be lost before this side fails the volume over, or KEPT_NEVER. */
+int64_t kept_failover_delay(const struct kept_view *v, int64_t failover_us);
+/* Whether a pod has to be removed by force: it is being deleted on a lost node that the volume has left. */
+bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod);
 /* Whether some pod wants it, and none that is to stay is on its holder. */
 bool kept_wanted_elsewhere(const struct kept_view *v);
 /* The node to which a pod has moved that the volume is to follow; NULL: none has. */

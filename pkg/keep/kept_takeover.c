@@ -84,6 +84,17 @@ static char *loss_text(const struct kept_pass *p, const json_t *copy)
         holder, lost ? "is lost" : "has lost the volume's directory", p->keep->node, made, missing);
 }
 
+/* Restoring takes time. */
+static int check_still_lost(const struct kept_pass *p, struct err *err)
+{
+    const char *holder = local_volume_node(p->view.volume);
+    struct partition_view now;
+    client_partition(p->keep->watcher, json_str(p->view.volume, "spec", "claimRef", "namespace"), &now);
+    if (client_liveness(p->keep->watcher, holder) == CLIENT_LIVE)
+        return err_set(err, ERR_CONFLICT, "node %s is back", holder);
+    return partition_may_take_over(&now) ? 0 : err_set(err, ERR_CONFLICT, "this side has lost the majority");
+}
+
 static int go_on(struct kept_pass *p, struct err *err)
 {
     struct kept_view *v = &p->view;
@@ -96,8 +107,8 @@ static int go_on(struct kept_pass *p, struct err *err)
             return err->code;
     }
     const char *holder = local_volume_node(v->volume);
-    if (kept_node_lost(v, holder) && client_liveness(p->keep->watcher, holder) == CLIENT_LIVE)
-        return err_set(err, ERR_CONFLICT, "node %s is back", holder);
+    if (kept_node_lost(v, holder) && check_still_lost(p, err))
+        return err->code;
     bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
     mem_auto char *text = whole
                               ? mem_printf("The volume has moved from node %s to node %s, with all its data",
@@ -113,20 +124,22 @@ static int go_on(struct kept_pass *p, struct err *err)
 }
 
 /* The time counts from when this process saw it so: after a night without power, the holder may be just a
- * little slower to start. Who deletes its Node says that it will not be back. */
+ * little slower to start. */
 int kept_take_over(struct kept_pass *p, struct err *err)
 {
     struct kept *kept = p->kept;
     const struct kept_view *v = &p->view;
     const char *holder = local_volume_node(v->volume);
-    bool own = !strcmp(holder, p->keep->node), given = json_object_get(v->state, "last") && kept_drained(v);
-    bool open = own || given || kept_node_lost(v, holder);
-    if (!open || strcmp(kept->lost_node, holder) != 0)
+    bool own = !strcmp(holder, p->keep->node);
+    bool given = json_object_get(v->state, "last") && kept_drained(v);
+    int64_t delay_us = given ? 0
+                       : own ? p->keeping.failover_us
+                             : kept_failover_delay(v, p->keeping.failover_us);
+    if (delay_us == KEPT_NEVER || strcmp(kept->lost_node, holder) != 0)
         kept->lost_since_us = 0;
     snprintf(kept->lost_node, sizeof(kept->lost_node), "%s", holder);
     int rank = own ? 0 : kept_rank(v, p->keep->node);
-    bool certain = given || !json_object_get(v->nodes, holder);
-    if (!open || !kept_waited(p, &kept->lost_since_us, certain ? 0 : p->keeping.failover_us) || rank < 0 ||
+    if (delay_us == KEPT_NEVER || !kept_waited(p, &kept->lost_since_us, delay_us) || rank < 0 ||
         !(own || kept_wanted_elsewhere(v))) {
         kept->wanted_since_us = 0;
         return 0;

@@ -67,6 +67,7 @@ static int begin(void **state)
     v.nodes = jq("{'a':{},'d':{},'b':{'status':{'declaredFeatures':['VolumeCopies']}},"
                  "'c':{'metadata':{'labels':{'gpu':'yes'}},'status':{'declaredFeatures':['VolumeCopies']}}}");
     v.live = jq("{'b':true,'c':true,'d':true}");
+    v.partition = (struct partition_view){0};
     return 0;
 }
 
@@ -103,6 +104,44 @@ static void it_follows_an_evicted_pod_to_where_that_may_run(void **state)
     assert_int_equal(kept_rank(&v, "c"), -1);
     local_volume_place(v.volume, "a", "/a/v_0x");
     assert_false(kept_drained(&v));
+}
+
+static void the_policy_says_which_side_fails_over(void **state)
+{
+    (void)state;
+    json_t *holder = json_at(v.nodes, "a");
+    assert_int_equal(kept_failover_delay(&v, 7), 7);
+    for (v.partition.policy = PARTITION_SAFE; v.partition.policy <= PARTITION_STRICT; v.partition.policy++) {
+        v.partition.majority = false;
+        assert_int_equal(kept_failover_delay(&v, 7), KEPT_NEVER);
+        v.partition.majority = true;
+        assert_int_equal(kept_failover_delay(&v, 7), 7);
+    }
+    v.partition.policy = PARTITION_SAFE;
+    json_object_set_new(holder, "metadata", jq("{'annotations':{'" PARTITION_AUTONOMOUS "':'true'}}"));
+    assert_int_equal(kept_failover_delay(&v, 7), KEPT_NEVER);
+    json_object_set_new(holder, "spec", jq("{'taints':[{'key':'" PARTITION_OUT_OF_SERVICE "'}]}"));
+    assert_int_equal(kept_failover_delay(&v, 7), 0);
+    json_object_set_new(v.live, "a", json_true());
+    assert_int_equal(kept_failover_delay(&v, 7), KEPT_NEVER);
+}
+
+static void under_strict_a_pod_counts_until_it_is_gone(void **state)
+{
+    (void)state;
+    json_t *pod = json_array_get(v.pods, 0);
+    json_set_str(json_at(pod, "metadata"), "deletionTimestamp", "2026-01-01T00:00:00Z");
+    v.partition = (struct partition_view){.policy = PARTITION_STRICT, .majority = true};
+    assert_false(kept_wanted_elsewhere(&v));
+    local_volume_place(v.volume, "b", "/b/v_x");
+    assert_false(kept_pod_is_stranded(&v, pod));
+    v.partition.policy = PARTITION_SAFE;
+    assert_true(kept_pod_is_stranded(&v, pod));
+
+    v.partition.policy = PARTITION_STRICT;
+    local_volume_place(v.volume, "a", "/a/v_0");
+    json_array_set_new(v.pods, 0, jq("{'metadata':{},'spec':{}}"));
+    assert_true(kept_wanted_elsewhere(&v));
 }
 
 static void an_own_directory_counts_unless_a_copy_is_newer(void **state)
@@ -163,6 +202,8 @@ static void bad_parameters_are_refused(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_second_copy_adds_what_has_changed),
     TEST(it_follows_an_evicted_pod_to_where_that_may_run),
+    TEST(the_policy_says_which_side_fails_over),
+    TEST(under_strict_a_pod_counts_until_it_is_gone),
     TEST(an_own_directory_counts_unless_a_copy_is_newer),
     TEST(only_what_the_volume_has_had_is_spare),
     TEST(an_older_copy_counts_until_there_are_enough),
