@@ -24,28 +24,6 @@ static bool is_other(const json_t *a, const json_t *b)
     return *uid_of(a) && *uid_of(b) && strcmp(uid_of(a), uid_of(b)) != 0;
 }
 
-/* An object without what the server keeps beside its content. */
-static json_t *content_of(const json_t *object)
-{
-    static const char *const kept_by_server[] = {"resourceVersion", "managedFields", "selfLink"};
-    json_t *content = json_copy((json_t *)object);
-    json_t *metadata = json_copy(json_object_get(object, "metadata"));
-    for (size_t i = 0; metadata && i < sizeof(kept_by_server) / sizeof(*kept_by_server); i++)
-        json_object_del(metadata, kept_by_server[i]);
-    if (metadata)
-        json_object_set_new(content, "metadata", metadata);
-    return content;
-}
-
-static bool same_content(const json_t *a, const json_t *b)
-{
-    if (!a || !b)
-        return false;
-    json_auto_t *x = content_of(a);
-    json_auto_t *y = content_of(b);
-    return json_equal(x, y);
-}
-
 static json_t *merge_root(struct replay_walk *walk, struct replay_three v)
 {
     struct replay_place root = {.at = {.shape = FIELD_LEAF}, .plain = !walk->kind};
@@ -107,7 +85,7 @@ static void decide_change(struct replay_decision *out, const struct replay_case 
         replay_lose(out, c, lost_deleted);
     else if (is_other(known, c->current))
         replay_lose(out, c, lost_replaced);
-    else if (c->strict && !same_content(c->base, c->current))
+    else if (c->strict && replay_has_rival(c))
         replay_lose(out, c, lost_strict);
     else
         merge(out, c, c->base, false);
@@ -132,7 +110,7 @@ static void decide_delete(struct replay_decision *out, const struct replay_case 
         return;
     if (!known || !*uid_of(known))
         replay_lose(out, c, lost_unknown);
-    else if (c->strict && !same_content(c->base, c->current))
+    else if (c->strict && replay_has_rival(c))
         replay_lose(out, c, lost_strict);
     else if (c->orphan)
         merge(out, c, c->base, false);

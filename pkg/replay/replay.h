@@ -10,7 +10,8 @@
  *      (but of two values of one writer the later one stays, without a conflict)
  *   5. a create of what exists becomes an apply; a change of what was deleted is a conflict and never
  * resurrects
- *   6. with an explicit resourceVersion it is strict: a conflict
+ *   6. with an explicit resourceVersion it is strict: a conflict, unless only the status or what else
+ * controllers maintain has changed
  *
  * Pure: objects in, a decision out. Secrets come opened. Deterministic: two nodes decide alike.
  */

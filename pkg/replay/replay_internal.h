@@ -48,6 +48,9 @@ struct replay_three {
 /* The pattern of the walk is that of the field asked about. */
 enum replay_rule replay_rule_of(const struct replay_walk *walk);
 
+/* Whether current differs from base in more than what the server and controllers maintain. */
+bool replay_has_rival(const struct replay_case *c);
+
 /* The merged value, a new reference; NULL: absent. */
 json_t *replay_merge(struct replay_walk *walk, struct replay_place place, struct replay_three v);
 

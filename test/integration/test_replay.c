@@ -216,6 +216,44 @@ static void test_an_explicit_version_stays_strict(void **state)
     end();
 }
 
+static void make_replicas(struct api_fixture *f)
+{
+    create(f, "replicasets",
+           "{'metadata':{'name':'r'},'spec':{'selector':{'matchLabels':{'a':'b'}},'template':{'metadata':"
+           "{'labels':{'a':'b'}},'spec':{'containers':[{'name':'c','image':'i'}]}}}}");
+}
+
+/* Reads, sets a number in spec, and writes back with the resourceVersion that was read. */
+static void update_number(const char *resource, const char *field, int value)
+{
+    json_auto_t *object = api_ok(&s.loser, 200, API_GET, resource, "default", "r", NULL);
+    json_set_int(json_object_get(object, "spec"), field, value);
+    mem_auto char *body = json_dumps(object, 0);
+    api_do(&s.loser, 200, API_UPDATE, resource, "default", "r", body);
+}
+
+static void test_explicit_versions_survive_another_status(void **state)
+{
+    (void)state;
+    cut(make_replicas);
+    update_number("replicasets", "minReadySeconds", 5);
+    patch(&s.loser, "replicasets/status", "r", "{'status':{'replicas':1}}");
+    update_number("replicasets/scale", "replicas", 3);
+    json_auto_t *seen = api_ok(&s.loser, 200, API_GET, "replicasets", "default", "r", NULL);
+    mem_auto char *label = mem_printf("{'metadata':{'resourceVersion':'%s','labels':{'c':'d'}}}",
+                                      json_str(seen, "metadata", "resourceVersion"));
+    patch(&s.loser, "replicasets", "r", label);
+    patch(&s.winner, "replicasets/status", "r", "{'status':{'replicas':7}}");
+    heal();
+    json_auto_t *after = get("replicasets", "r");
+    assert_int_equal(json_int_or(0, after, "spec", "minReadySeconds"), 5);
+    assert_int_equal(json_int_or(0, after, "spec", "replicas"), 3);
+    assert_string_equal(json_str_or_empty(after, "metadata", "labels", "c"), "d");
+    assert_int_equal(json_int_or(0, after, "status", "replicas"), 7);
+    assert_conflicts(0);
+    end();
+}
+
 static void test_a_namespace_that_is_gone(void **state)
 {
     (void)state;
@@ -638,6 +676,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_deletion_waits_for_new_finalizers),
     cmocka_unit_test(test_a_replayed_deletion_counts_as_a_generation),
     cmocka_unit_test(test_an_explicit_version_stays_strict),
+    cmocka_unit_test(test_explicit_versions_survive_another_status),
     cmocka_unit_test(test_a_namespace_that_is_gone),
     cmocka_unit_test(test_a_conflict_whose_namespace_is_gone),
     cmocka_unit_test(test_rights_that_were_taken),

@@ -399,6 +399,52 @@ static void test_strict(void **state)
     CHECK(rows);
 }
 
+#define REVISION(n) ",'generation':" #n ",'annotations':{'deployment.kubernetes.io/revision':'" #n "'}"
+#define DELETED ",'deletionTimestamp':'2026-01-01T00:00:00Z'"
+#define EVICTED "'status':{'conditions':[{'type':'katena.io/EvictedAsUnreachable','status':'True'}]}"
+#define UNREACHABLE "{'key':'node.kubernetes.io/unreachable','effect':'NoExecute'}"
+
+static void test_strict_without_a_rival(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        {"the status moved on", DEPLOY, REPLAY_CHANGE, true,
+         "{" META() ",'spec':{'replicas':1},'status':{'readyReplicas':1}}",
+         "{" META() ",'spec':{'replicas':2},'status':{'readyReplicas':1}}",
+         "{" META() ",'spec':{'replicas':1},'status':{'unavailableReplicas':1}}", REPLAY_PUT,
+         "{" META() ",'spec':{'replicas':2},'status':{'unavailableReplicas':1}}", NULL},
+        {"the second of two, after its side's controller", DEPLOY, REPLAY_CHANGE, true,
+         "{" META(REVISION(2)) ",'spec':{'replicas':2}}", "{" META(REVISION(2)) ",'spec':{'replicas':3}}",
+         "{" META() ",'spec':{'replicas':2}}", REPLAY_PUT, "{" META() ",'spec':{'replicas':3}}", NULL},
+        {"a rival beside the status", DEPLOY, REPLAY_CHANGE, true, "{" META() ",'spec':{'replicas':1}}",
+         "{" META() ",'spec':{'replicas':2}}",
+         "{" META(",'annotations':{'a':'1'}") ",'spec':{'replicas':1},'status':{'replicas':1}}", REPLAY_LOST,
+         NULL, ".spec.replicas: 1 < 2\n"},
+        {"a node was unreachable", "/nodes", REPLAY_CHANGE, true, "{" META() ",'spec':{}}",
+         "{" META() ",'spec':{'unschedulable':true}}", "{" META() ",'spec':{'taints':[" UNREACHABLE "]}}",
+         REPLAY_PUT, "{" META() ",'spec':{'taints':[" UNREACHABLE "],'unschedulable':true}}", NULL},
+        {"a user's taint", "/nodes", REPLAY_CHANGE, true, "{" META() ",'spec':{}}",
+         "{" META() ",'spec':{'unschedulable':true}}", "{" META() ",'spec':{'taints':[{'key':'a'}]}}",
+         REPLAY_LOST, NULL, ".spec.unschedulable: - < true\n"},
+        {"a pod was bound", POD, REPLAY_CHANGE, true, "{" META() ",'spec':{}}",
+         "{" META(",'labels':{'a':'1'}") ",'spec':{}}", "{" META() ",'spec':{'nodeName':'n'}}", REPLAY_PUT,
+         "{" META(",'labels':{'a':'1'}") ",'spec':{'nodeName':'n'}}", NULL},
+        {"a pod was evicted as unreachable", POD, REPLAY_CHANGE, true, "{" META() "}",
+         "{" META(",'labels':{'a':'1'}") "}", "{" META(DELETED) "," EVICTED "}", REPLAY_PUT,
+         "{" META(DELETED ",'labels':{'a':'1'}") "," EVICTED "}", NULL},
+        {"a pod was deleted", POD, REPLAY_CHANGE, true, "{" META() "}", "{" META(",'labels':{'a':'1'}") "}",
+         "{" META(DELETED) "}", REPLAY_LOST, NULL, ".metadata.labels.a: - < '1'\n"},
+        {"a deletion", DEPLOY, REPLAY_DELETE, true, "{" META() ",'status':{'replicas':1}}", NULL,
+         "{" META(REVISION(1)) ",'status':{'replicas':2}}", REPLAY_REMOVE, NULL, NULL},
+        {"spec and status in one write", NULL, REPLAY_CHANGE, true, "{" META() ",'size':1,'status':{'a':1}}",
+         "{" META() ",'size':2,'status':{'a':2}}", "{" META(",'generation':2") ",'size':1,'status':{'a':3}}",
+         REPLAY_PUT, "{" META(",'generation':2") ",'size':2,'status':{'a':3}}", NULL},
+        {"status against status", NULL, REPLAY_CHANGE, true, "{" META() ",'status':{'a':1}}",
+         "{" META() ",'status':{'a':2}}", "{" META() ",'status':{'a':3}}", REPLAY_LOST, NULL, NULL},
+    };
+    CHECK(rows);
+}
+
 /* ---- what no schema knows ---- */
 
 static void test_unknown(void **state)
@@ -525,6 +571,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_create),
     cmocka_unit_test(test_deleted),
     cmocka_unit_test(test_strict),
+    cmocka_unit_test(test_strict_without_a_rival),
     cmocka_unit_test(test_unknown),
     cmocka_unit_test(test_managers),
     cmocka_unit_test(test_base_of_an_intent),
