@@ -7,6 +7,7 @@
 #include "blockstore/blockstore.h"
 #include "call/node_events.h"
 #include "validator/registry.h"
+#include "merge/orphans_batch.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -252,6 +253,7 @@ static void sort_out(struct api_orphans *o, struct trial *trial)
     for (size_t i = 0; i < trial->tx->output_count; i++) {
         struct orphan_part part;
         orphan_part_open(o->server, &part, trial->tx, i);
+        trial->skip_as_is |= orphan_batch_sort(o->server, &o->aliases, &part, trial->fork_rv);
         trial->joins |= registry_is_key(&part.output->key) && !strcmp(trial->tx->verb, "create");
         drop &= part.policy == ORPHAN_DROP;
         trial->tells |= part.policy == ORPHAN_MERGE;

@@ -30,5 +30,6 @@ void orphan_aliases_clear(struct orphan_aliases *aliases)
         free(aliases->items[i].to);
     }
     free(aliases->items);
+    json_decref(aliases->batch);
     *aliases = (struct orphan_aliases){0};
 }

@@ -39,6 +39,7 @@ struct orphan_conflicts; /* orphans_conflict.c */
 struct orphan_aliases {
     struct orphan_alias *items;
     size_t count;
+    json_t *batch; /* what orphans_batch.c keeps for as long; NULL: nothing */
 };
 
 /* ---- orphans_part.c ---- */

@@ -7,6 +7,7 @@
 #include "merge/orphans_internal.h"
 
 #include "validator/registry.h"
+#include "merge/orphans_batch.h"
 
 #include <string.h>
 
@@ -45,9 +46,12 @@ static bool is_one_sided(const struct orphan_part *part)
            (rules->one_sided && rules->one_sided(&change));
 }
 
-/* What does not hold as it is may do so without its quotas: they were other ones on the other side. */
+/* What does not hold as it is may do so without its quotas: they were other ones on the other side. Which
+ * work is done nobody could find again. */
 static enum orphan_policy as_is(const struct orphan_part *part)
 {
+    if (orphan_is_batch_status(part) || orphan_ends_tracking(part))
+        return ORPHAN_QUIET;
     return orphan_takes_quota(part->tx) && !changes(part) ? ORPHAN_QUIET : ORPHAN_AS_IS;
 }
 

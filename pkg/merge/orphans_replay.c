@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kind/custom.h"
+#include "merge/orphans_batch.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -216,6 +217,11 @@ static void decide(struct attempt *a, struct outcome *o)
 {
     if (o->part.policy == ORPHAN_BIND) {
         decide_binding(o);
+        return;
+    }
+    if (orphan_is_batch_status(&o->part)) {
+        orphan_batch_decide(&o->decision, a->server, a->aliases, &o->part, o->current,
+                            a->call.live_state.tx_id, a->fork_rv);
         return;
     }
     /* Taking away the last finalizer of what is gone by now. */

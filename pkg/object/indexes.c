@@ -84,6 +84,21 @@ int64_t indexes_common(const struct indexes *a, const struct indexes *b)
     return count;
 }
 
+void indexes_unite(struct indexes *set, const struct indexes *other)
+{
+    struct indexes both = {0};
+    for (size_t i = 0, j = 0; i < set->count || j < other->count;) {
+        bool own = j == other->count || (i < set->count && set->items[i].first < other->items[j].first);
+        struct index_range range = own ? set->items[i++] : other->items[j++];
+        if (!both.count || both.items[both.count - 1].last < range.first - 1)
+            insert(&both, both.count, range);
+        else if (both.items[both.count - 1].last < range.last)
+            both.items[both.count - 1].last = range.last;
+    }
+    indexes_free(set);
+    *set = both;
+}
+
 void indexes_subtract(struct indexes *set, const struct indexes *other)
 {
     struct indexes left = {0};

@@ -23,6 +23,8 @@ bool indexes_has(const struct indexes *set, int64_t index);
 int64_t indexes_size(const struct indexes *set);
 /* How many are in both. Like the next one it costs by ranges, not by numbers. */
 int64_t indexes_common(const struct indexes *a, const struct indexes *b);
+/* Adds to set what is in other. */
+void indexes_unite(struct indexes *set, const struct indexes *other);
 /* Takes from set what is in other. */
 void indexes_subtract(struct indexes *set, const struct indexes *other);
 

@@ -8,6 +8,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* On a Job: the time for which its CronJob created it. */
+#define SCHEDULE_ANNOTATION "batch.kubernetes.io/cronjob-scheduled-timestamp"
+
 struct schedule {
     uint64_t minutes, hours, days, months, weekdays; /* bits */
     bool any_day, any_weekday; /* with both restricted, a day that is in one of them is meant */

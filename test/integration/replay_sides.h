@@ -75,11 +75,7 @@ static inline void cut(void (*prepare)(struct api_fixture *f))
 static inline void end(void)
 {
     orphan_conflicts_free(s.conflicts);
-    for (size_t i = 0; i < s.aliases.count; i++) {
-        free(s.aliases.items[i].from);
-        free(s.aliases.items[i].to);
-    }
-    free(s.aliases.items);
+    orphan_aliases_clear(&s.aliases);
     api_fixture_close(&s.winner);
     api_fixture_close(&s.loser);
     nftw(s.origin, api_fixture_unlink, 16, FTW_DEPTH | FTW_PHYS);

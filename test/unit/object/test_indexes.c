@@ -85,10 +85,21 @@ static void test_what_is_no_set_is_told(void **state)
     }
 }
 
+static void test_sets_are_united(void **state)
+{
+    (void)state;
+    indexes_auto struct indexes set = {0}, other = {0};
+    buf_auto struct buf text = BUF_INIT;
+    assert_int_equal(indexes_parse(&set, "1-5,9,14", 20, NULL), 0);
+    assert_int_equal(indexes_parse(&other, "0,2-3,7-8,12", 20, NULL), 0);
+    indexes_unite(&set, &other);
+    indexes_put(&text, &set);
+    assert_string_equal(buf_str(&text), "0-5,7-9,12,14");
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_ranges_grow_together),
-    cmocka_unit_test(test_sets_are_compared_by_ranges),
-    cmocka_unit_test(test_texts_are_read),
-    cmocka_unit_test(test_what_is_no_set_is_told),
+    cmocka_unit_test(test_ranges_grow_together), cmocka_unit_test(test_sets_are_compared_by_ranges),
+    cmocka_unit_test(test_texts_are_read),       cmocka_unit_test(test_what_is_no_set_is_told),
+    cmocka_unit_test(test_sets_are_united),
 };
 UNIT_MAIN(tests)
