@@ -66,6 +66,16 @@ static void record_scaled(struct controller *self, const json_t *deployment, con
                           kube_name(rs), (long long)from, (long long)to);
 }
 
+/* Of a Deployment of the same name that was deleted: the garbage collector is about to remove it. */
+static bool is_left_over(const json_t *rs, const json_t *deployment)
+{
+    const json_t *owner = kube_controller(rs);
+    return !kube_deleting(rs) && json_array_size(json_at(rs, "metadata", "ownerReferences")) == 1 &&
+           !strcmp(json_str_or_empty(owner, "kind"), "Deployment") &&
+           !strcmp(json_str_or_empty(owner, "name"), kube_name(deployment)) &&
+           !kube_controlled_by(rs, kube_uid(deployment));
+}
+
 /* The name is taken: by a set of another template or owner, else this was a race that the next try sees. */
 static int resolve_collision(struct controller *self, json_t *deployment, const json_t *wanted,
                              struct err *err)
@@ -74,7 +84,8 @@ static int resolve_collision(struct controller *self, json_t *deployment, const 
     struct err found = {0};
     int rc =
         client_get(self->client, &kube_replicasets, kube_namespace(wanted), kube_name(wanted), &rs, &found);
-    if (rc || (kube_controlled_by(rs, kube_uid(deployment)) && deployment_template_equal(deployment, rs)))
+    if (rc || is_left_over(rs, deployment) ||
+        (kube_controlled_by(rs, kube_uid(deployment)) && deployment_template_equal(deployment, rs)))
         return ERR_EXISTS;
     json_t *status = json_object_ensure(deployment, "status");
     json_set_int(status, "collisionCount", json_int_or(0, status, "collisionCount") + 1);
