@@ -6,13 +6,10 @@
 
 #include <string.h>
 
-int away_find(struct client *client, json_t **names, bool *doubtful, struct err *err)
+json_t *away_among(struct client *client, const json_t *nodes, bool *doubtful)
 {
-    json_auto_t *nodes = NULL;
-    int rc = client_list(client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
+    json_t *names = json_object(), *node;
     size_t i;
-    json_t *node;
-    *names = json_object();
     *doubtful = false;
     json_array_foreach(nodes, i, node)
     {
@@ -20,9 +17,17 @@ int away_find(struct client *client, json_t **names, bool *doubtful, struct err 
         bool lost = !strcmp(kube_condition_status(node, "Ready"), "Unknown");
         if (liveness == CLIENT_LIVE || (liveness == CLIENT_LIVENESS_UNKNOWN && !lost))
             continue;
-        json_object_set_new(*names, kube_name(node), json_true());
+        json_object_set_new(names, kube_name(node), json_true());
         *doubtful |= !lost;
     }
+    return names;
+}
+
+int away_find(struct client *client, json_t **names, bool *doubtful, struct err *err)
+{
+    json_auto_t *nodes = NULL;
+    int rc = client_list(client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
+    *names = away_among(client, nodes, doubtful);
     return rc;
 }
 

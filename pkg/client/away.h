@@ -10,6 +10,8 @@
 /* *names: an object with a member for each, the caller's, also after a failure. *doubtful: one of them has
  * not been found lost yet. It may be back in a moment, with what was done there meanwhile. */
 int away_find(struct client *client, json_t **names, bool *doubtful, struct err *err);
+/* The same of Nodes that have been read. */
+json_t *away_among(struct client *client, const json_t *nodes, bool *doubtful);
 
 /* Whether a pod must not run twice: it is a StatefulSet's. */
 bool away_matters(const json_t *pod);

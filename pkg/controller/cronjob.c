@@ -1,7 +1,7 @@
 /* The CronJob controller. A Job's name has the minute for which it is, so whoever makes it makes the same
  * one. */
 #include "controller/cronjob_plan.h"
-#include "controller/manager_internal.h"
+#include "controller/pod_control.h"
 
 #include "codec/json.h"
 
@@ -10,6 +10,21 @@
 
 static const struct client_resource cronjobs = {"batch", "v1", "cronjobs"};
 static const struct client_resource jobs = {"batch", "v1", "jobs"};
+
+struct cronjob_controller {
+    struct controller base;
+    struct start_gate gate;
+};
+
+static void cronjob_start(struct controller *self)
+{
+    start_gate_init(&((struct cronjob_controller *)self)->gate);
+}
+
+static void cronjob_stop(struct controller *self)
+{
+    start_gate_free(&((struct cronjob_controller *)self)->gate);
+}
 
 static void cronjob_event(struct controller *self, const struct watched *kind, enum client_event event,
                           const json_t *object)
@@ -87,6 +102,28 @@ static int carry_out(struct controller *self, json_t *cronjob, struct cronjob_pl
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* Plans without the Job that is due where this side of a partition must not start it. */
+static int plan_here(struct controller *self, struct cronjob_plan *plan, const json_t *cronjob,
+                     const json_t *owned, const struct timezone_info *zone, int64_t now_us, int64_t *again_us,
+                     struct err *err)
+{
+    start_check_auto struct start_check check = {0};
+    bool starts = false;
+    cronjob_plan(plan, cronjob, owned, zone, now_us);
+    if (plan->due_us)
+        *again_us = plan->due_us - now_us;
+    if (!plan->create)
+        return 0;
+    int rc = start_check_begin(&check, &((struct cronjob_controller *)self)->gate, self->client, cronjob, err)
+                 ?: start_check_pod(&check, json_at(plan->create, "spec", "template"), &starts, err);
+    if (rc || starts)
+        return rc;
+    pods_wait(self, &check, again_us);
+    cronjob_plan_free(plan);
+    cronjob_plan_waiting(plan, cronjob, owned, now_us);
+    return 0;
+}
+
 static int sync_cronjob(struct controller *self, json_t *cronjob, int64_t now_us, int64_t *again_us,
                         struct err *err)
 {
@@ -101,10 +138,8 @@ static int sync_cronjob(struct controller *self, json_t *cronjob, int64_t now_us
     int rc = kube_list_owned(self->client, &jobs, kube_namespace(cronjob), kube_uid(cronjob), &owned, err);
     if (!rc) {
         struct cronjob_plan plan;
-        cronjob_plan(&plan, cronjob, owned, zone, now_us);
-        if (plan.due_us)
-            *again_us = plan.due_us - now_us;
-        rc = carry_out(self, cronjob, &plan, err);
+        rc = plan_here(self, &plan, cronjob, owned, zone, now_us, again_us, err)
+                 ?: carry_out(self, cronjob, &plan, err);
         cronjob_plan_free(&plan);
     }
     timezone_free(zone);
@@ -128,8 +163,10 @@ const struct controller_type cronjob_controller = {
     .name = "cronjob",
     .component = "cronjob-controller",
     .account = "cronjob-controller",
-    .size = sizeof(struct controller),
+    .size = sizeof(struct cronjob_controller),
     .kind = &cronjobs,
+    .start = cronjob_start,
+    .stop = cronjob_stop,
     .event = cronjob_event,
     .sync = cronjob_sync,
 };

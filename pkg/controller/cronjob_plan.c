@@ -15,7 +15,6 @@
 #define SECOND 1000000LL
 #define MISSED_MANY 100
 #define AHEAD_S 60 /* more than the clocks of nodes that reach each other are apart */
-#define SCHEDULED "batch.kubernetes.io/cronjob-scheduled-timestamp"
 
 static void tell(struct cronjob_plan *out, const char *type, const char *reason, const char *format,
                  const char *what)
@@ -94,7 +93,7 @@ static void note_jobs(struct cronjob_plan *out, const json_t *jobs, int64_t now_
         json_t *ref = listed(before, kube_uid(job));
         const char *end = end_of(job);
         mem_auto char *text = mem_printf("%s, condition: %s", kube_name(job), end ? end : "");
-        if (!end && (ref || kube_annotation(job, SCHEDULED)))
+        if (!end && (ref || kube_annotation(job, SCHEDULE_ANNOTATION)))
             json_array_append_new(active, ref ? json_incref(ref) : reference(job));
         else if (end && ref)
             tell(out, EVENT_NORMAL, "SawCompletedJob", "Saw completed job: ", text);
@@ -155,7 +154,7 @@ static json_t *new_job(const json_t *cronjob, const struct timezone_info *zone, 
         if (json_at(template, "metadata", copied[i]))
             json_object_set_new(metadata, copied[i],
                                 json_deep_copy(json_at(template, "metadata", copied[i])));
-    json_set_str(json_object_ensure(metadata, "annotations"), SCHEDULED, time);
+    json_set_str(json_object_ensure(metadata, "annotations"), SCHEDULE_ANNOTATION, time);
     return json_pack("{ss ss so so}", "apiVersion", "batch/v1", "kind", "Job", "metadata", metadata, "spec",
                      json_deep_copy(json_object_get(template, "spec")));
 }
@@ -252,8 +251,7 @@ static void follow_schedule(struct cronjob_plan *out, const json_t *cronjob, con
         start(out, cronjob, jobs, zone, at_s);
 }
 
-void cronjob_plan(struct cronjob_plan *out, const json_t *cronjob, const json_t *jobs,
-                  const struct timezone_info *zone, int64_t now_us)
+void cronjob_plan_waiting(struct cronjob_plan *out, const json_t *cronjob, const json_t *jobs, int64_t now_us)
 {
     *out = (struct cronjob_plan){
         .status = json_deep_copy(json_at(cronjob, "status")), .remove = json_array(), .events = json_array()};
@@ -263,8 +261,14 @@ void cronjob_plan(struct cronjob_plan *out, const json_t *cronjob, const json_t 
     note_jobs(out, jobs, now_s);
     forget_old(out, jobs, "Complete", json_int_or(3, cronjob, "spec", "successfulJobsHistoryLimit"), now_s);
     forget_old(out, jobs, "Failed", json_int_or(1, cronjob, "spec", "failedJobsHistoryLimit"), now_s);
+}
+
+void cronjob_plan(struct cronjob_plan *out, const json_t *cronjob, const json_t *jobs,
+                  const struct timezone_info *zone, int64_t now_us)
+{
+    cronjob_plan_waiting(out, cronjob, jobs, now_us);
     if (!kube_deleting(cronjob) && !json_bool_at(cronjob, "spec", "suspend"))
-        follow_schedule(out, cronjob, jobs, zone, now_s);
+        follow_schedule(out, cronjob, jobs, zone, now_us / SECOND);
 }
 
 void cronjob_note_created(struct cronjob_plan *plan, const json_t *job)

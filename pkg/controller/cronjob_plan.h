@@ -18,6 +18,9 @@ struct cronjob_plan {
 /* zone is that of the schedule; NULL is UTC. */
 void cronjob_plan(struct cronjob_plan *out, const json_t *cronjob, const json_t *jobs,
                   const struct timezone_info *zone, int64_t now_us);
+/* The same where no Job may be started: the time that is due stays so, and nothing is replaced. */
+void cronjob_plan_waiting(struct cronjob_plan *out, const json_t *cronjob, const json_t *jobs,
+                          int64_t now_us);
 void cronjob_plan_free(struct cronjob_plan *plan);
 
 /* Puts a Job that was made for the plan, or was there already, into its status. */

@@ -10,9 +10,31 @@
 #include "codec/json.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const struct client_resource jobs = {"batch", "v1", "jobs"};
+
+/* A CronJob's Job waits so long at most to become final, and is looked at so often meanwhile. */
+#define FINAL_WAIT_US 10000000
+#define FINAL_LOOK_US 200000
+
+struct job_controller {
+    struct adopter adopter;
+    struct start_gate gate;
+};
+
+static void job_start(struct controller *self)
+{
+    adopter_start(self);
+    start_gate_init(&((struct job_controller *)self)->gate);
+}
+
+static void job_stop(struct controller *self)
+{
+    start_gate_free(&((struct job_controller *)self)->gate);
+    adopter_stop(self);
+}
 
 /* ---- What changes ---- */
 
@@ -147,6 +169,50 @@ static bool has_ended(const json_t *job)
            !strcmp(kube_condition_status(job, "Failed"), "True");
 }
 
+/* In the seconds before a partition is noticed, each side may create a CronJob's Job. Only one becomes final.
+ */
+static bool awaits_finality(struct controller *self, const json_t *job, int64_t now_us)
+{
+    struct partition_view view;
+    if (!start_is_scheduled(job) || json_at(job, "status", "startTime") ||
+        llabs(now_us - kube_created(job)) >= FINAL_WAIT_US)
+        return false;
+    client_partition(self->client, kube_namespace(job), &view);
+    return view.members > 1 && view.quorum && !client_is_final(self->client, job);
+}
+
+/* Takes new pods out of the plan that this side of a partition must not start. */
+static int check_side(struct controller *self, const json_t *job, struct job_plan *plan, int64_t now_us,
+                      int64_t *again_us, struct err *err)
+{
+    start_check_auto struct start_check check = {0};
+    bool starts = false;
+    if (awaits_finality(self, job, now_us)) {
+        *again_us = FINAL_LOOK_US;
+    } else {
+        int rc = start_check_begin(&check, &((struct job_controller *)self)->gate, self->client, job, err)
+                     ?: start_check_pod(&check, json_array_get(plan->create, 0), &starts, err);
+        if (rc)
+            return rc;
+        pods_wait(self, &check, again_us);
+    }
+    if (!starts)
+        job_plan_hold(plan, job);
+    return 0;
+}
+
+/* A Job that has ended adopts nothing. */
+static int read_pods(struct adopter *self, const json_t *job, json_t **pods, struct err *err)
+{
+    if (!has_ended(job))
+        return adopter_claim(self, &kube_pods, job, pods, err);
+    int rc = kube_list_owned(self->base.client, &kube_pods, kube_namespace(job), kube_uid(job), pods, err);
+    for (size_t i = json_array_size(*pods); i-- > 0;)
+        if (!kube_controlled_by(json_array_get(*pods, i), kube_uid(job)))
+            json_array_remove(*pods, i);
+    return rc;
+}
+
 static int sync_job(struct adopter *self, const char *namespace, const char *name, int64_t now_us,
                     int64_t *again_us, struct err *err)
 {
@@ -156,15 +222,18 @@ static int sync_job(struct adopter *self, const char *namespace, const char *nam
     int rc = client_get(base->client, &jobs, namespace, name, &job, err);
     if (rc)
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    if (!has_ended(job) && job_is_managed(job))
-        rc = adopter_claim(self, &kube_pods, job, &pods, err);
+    if (job_is_managed(job))
+        rc = read_pods(self, job, &pods, err);
     if (rc)
         return rc;
     struct job_plan plan;
     job_plan(&plan, job, pods, now_us);
     if (plan.due_us)
         *again_us = plan.due_us - now_us;
-    rc = plan.expired ? expire(base, job, err) : carry_out(base, job, &plan, err);
+    if (json_array_size(plan.create))
+        rc = check_side(base, job, &plan, now_us, again_us, err);
+    if (!rc)
+        rc = plan.expired ? expire(base, job, err) : carry_out(base, job, &plan, err);
     job_plan_free(&plan);
     return rc;
 }
@@ -217,10 +286,10 @@ const struct controller_type job_controller = {
     .component = "job-controller",
     .account = "job-controller",
     .needs = NEEDS(KIND_POD),
-    .size = sizeof(struct adopter),
+    .size = sizeof(struct job_controller),
     .kind = &jobs,
-    .start = adopter_start,
-    .stop = adopter_stop,
+    .start = job_start,
+    .stop = job_stop,
     .event = job_event,
     .again = job_again,
     .shared = adopter_key_is_orphan,

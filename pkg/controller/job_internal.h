@@ -21,6 +21,7 @@ struct job_view {
 /* What all pods together come to. */
 struct job_tally {
     int64_t active, ready, terminating;
+    int64_t evicted; /* of the terminating ones: see job_pod_evicted */
     int64_t tracked; /* pods that have ended, or are being deleted, and have their finalizer */
     int64_t succeeded, failed;
     int64_t restarts;                          /* of containers in active pods */
@@ -42,6 +43,9 @@ bool job_pod_tracked(const json_t *pod);
 bool job_pod_succeeded(const json_t *pod);
 /* Being deleted, with containers that may still run. */
 bool job_pod_terminating(const json_t *pod);
+/* Evicted from an unreachable node, where it may still run or have succeeded. That is no failure, whoever
+ * deletes it afterwards. */
+bool job_pod_evicted(const json_t *pod);
 bool job_pod_failed(const struct job_view *view, const json_t *pod);
 int64_t job_pod_index(const json_t *pod); /* -1: it has none */
 /* How often its index had failed before it, with or without failures that were ignored. */

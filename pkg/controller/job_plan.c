@@ -171,6 +171,28 @@ static json_t *active_pods(const json_t *pods)
     return active;
 }
 
+/* A merge can end a Job whose pods still run, or add to its counts afterwards. */
+static void plan_ended(struct job_plan *out, const json_t *pods)
+{
+    static const char *const outcomes[] = {"succeeded", "failed"}, *const gauges[] = {"ready", "terminating"};
+    size_t i;
+    json_t *pod, *uncounted = json_object_get(out->status, "uncountedTerminatedPods");
+    json_array_foreach(pods, i, pod)
+    {
+        if (kube_pod_active(pod) || job_pod_tracked(pod))
+            json_array_append(kube_pod_active(pod) ? out->spare : out->release, pod);
+    }
+    for (i = 0; i < 2; i++) {
+        int64_t more = (int64_t)json_array_size(json_object_get(uncounted, outcomes[i]));
+        if (more)
+            json_set_int(out->status, outcomes[i], json_int_or(0, out->status, outcomes[i]) + more);
+        json_object_del(uncounted, outcomes[i]);
+        if (json_object_get(out->status, gauges[i]))
+            json_set_int(out->status, gauges[i], 0);
+    }
+    json_object_del(out->status, "active");
+}
+
 /* ---- All together ---- */
 
 static bool has_successor(const struct job_view *view, const json_t *pod)
@@ -194,7 +216,7 @@ static void keep_last_failures(struct job_plan *out, const struct job_view *view
         const json_t *pod = json_array_get(out->release, i);
         int64_t index = job_pod_index(pod);
         bool open = !indexes_has(&tally->completed, index) && !indexes_has(&tally->failed_indexes, index);
-        if (open && kube_deleting(pod) && !job_pod_succeeded(pod) && !has_successor(view, pod))
+        if (open && kube_deleting(pod) && job_pod_failed(view, pod) && !has_successor(view, pod))
             json_array_remove(out->release, i);
     }
 }
@@ -234,6 +256,8 @@ void job_plan(struct job_plan *out, const json_t *job, const json_t *pods, int64
         out->status = json_object();
     if (last)
         age(out, job, last, now_us);
+    if (last && job_is_managed(job) && !kube_deleting(job))
+        plan_ended(out, pods);
     if (last || !job_is_managed(job))
         return;
     struct job_view view = look(job, pods, now_us);
@@ -243,6 +267,18 @@ void job_plan(struct job_plan *out, const json_t *job, const json_t *pods, int64
         put_time(out->status, "startTime", now_us);
     plan_running(out, &view, &tally);
     job_tally_free(&tally);
+}
+
+void job_plan_hold(struct job_plan *plan, const json_t *job)
+{
+    int64_t active = json_int_or(0, plan->status, "active") - (int64_t)json_array_size(plan->create);
+    json_array_clear(plan->create);
+    plan->held_back = false;
+    json_set_int(plan->status, "active", active);
+    if (active || json_array_size(plan->release) || json_at(job, "status", "startTime"))
+        return;
+    json_object_clear(plan->status);
+    json_object_update(plan->status, json_at(job, "status"));
 }
 
 void job_plan_free(struct job_plan *plan)

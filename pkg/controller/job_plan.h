@@ -32,6 +32,8 @@ struct job_plan {
 bool job_is_managed(const json_t *job);
 
 void job_plan(struct job_plan *out, const json_t *job, const json_t *pods, int64_t now_us);
+/* The plan's new pods have to wait. A Job that has not started does not do so, nor does its deadline. */
+void job_plan_hold(struct job_plan *plan, const json_t *job);
 void job_plan_free(struct job_plan *plan);
 
 #endif

@@ -5,7 +5,6 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/pod_allowance.h"
-#include "controller/replicaset_plan.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +32,23 @@ static int64_t backoff_us(int64_t failures)
 static bool has_place(const struct job_view *view, const json_t *pod)
 {
     return kube_pod_active(pod) || (view->only_ended && job_pod_terminating(pod));
+}
+
+/* 0 without a node, 1 before it runs, else 2. */
+static int progress(const json_t *pod)
+{
+    return (*json_str_or_empty(pod, "spec", "nodeName") != '\0') +
+           (strcmp(json_str_or_empty(pod, "status", "phase"), "Running") == 0);
+}
+
+/* Those with the most work done come first: so an original stays, and its replacement goes. Readiness does
+ * not count, since a pod loses that while its node is unreachable. */
+static int compare_work(const json_t *a, const json_t *b)
+{
+    int64_t created = kube_created(a), other = kube_created(b);
+    return progress(a) != progress(b) ? progress(b) - progress(a)
+           : created != other         ? (created > other) - (created < other)
+                                      : strcmp(kube_name(a), kube_name(b));
 }
 
 /* When failures since the last success allow a further pod. */
@@ -73,7 +89,9 @@ struct slots {
 static int compare_slots(const void *x, const void *y)
 {
     const struct slot *a = x, *b = y;
-    return (a->index > b->index) - (a->index < b->index);
+    if (a->index != b->index)
+        return (a->index > b->index) - (a->index < b->index);
+    return a->holder && b->holder ? compare_work(a->holder, b->holder) : !a->holder - !b->holder;
 }
 
 /* One slot for each pod in this order, before those of one index become one. */
@@ -133,15 +151,26 @@ static int64_t wanted(const struct job_view *view, const struct job_tally *tally
     return left < view->parallelism ? (left > 0 ? left : 0) : view->parallelism;
 }
 
-/* Chooses as many of the pods as there are too many, as a ReplicaSet would. */
-static void add_surplus(json_t *spare, const json_t *pods, int64_t keep, int64_t now_us)
+static int compare_pods(const void *x, const void *y)
 {
-    json_auto_t *set = json_pack("{s{sI}}", "spec", "replicas", (json_int_t)keep);
-    struct replicaset_plan plan;
-    replicaset_plan(&plan, set, pods, now_us);
-    if (plan.remove)
-        json_array_extend(spare, plan.remove);
-    json_decref(plan.remove);
+    return compare_work(*(json_t *const *)x, *(json_t *const *)y);
+}
+
+/* Chooses as many of the active pods as there are too many. */
+static void add_surplus(json_t *spare, const json_t *pods, int64_t keep)
+{
+    mem_auto json_t **active = mem_calloc(json_array_size(pods) + 1, sizeof(*active));
+    size_t count = 0, i;
+    json_t *pod;
+    json_array_foreach(pods, i, pod)
+    {
+        if (kube_pod_active(pod))
+            active[count++] = pod;
+    }
+    if ((int64_t)count > keep)
+        qsort(active, count, sizeof(*active), compare_pods);
+    for (; (int64_t)count > keep && json_array_size(spare) < JOB_BURST; count--)
+        json_array_append(spare, active[count - 1]);
 }
 
 static bool is_done(const struct job_tally *tally, int64_t index)
@@ -197,7 +226,7 @@ static void arrange_indexed(struct job_plan *out, const struct job_view *view, c
         if (holder && kube_pod_active(holder))
             json_array_append(done ? out->spare : kept, holder);
     }
-    add_surplus(out->spare, kept, want, view->now_us);
+    add_surplus(out->spare, kept, want);
     if (may_create)
         fill(out, view, tally, &slots, want - held);
     free(slots.items);
@@ -209,7 +238,7 @@ static void arrange_plain(struct job_plan *out, const struct job_view *view, int
     size_t i;
     json_t *pod;
     json_array_foreach(view->pods, i, pod) held += has_place(view, pod);
-    add_surplus(out->spare, view->pods, want, view->now_us);
+    add_surplus(out->spare, view->pods, want);
     size_t allowed = pod_allowance(view->job, view->pods, view->now_us);
     for (; may_create && held < want && has_room(out, allowed); held++)
         json_array_append_new(out->create, job_new_pod(view));

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "client/eviction.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -27,8 +28,17 @@ bool job_pod_terminating(const json_t *pod)
            json_int_or(0, pod, "metadata", "deletionGracePeriodSeconds") > 0;
 }
 
+bool job_pod_evicted(const json_t *pod)
+{
+    const json_t *mark = kube_condition(pod, EVICTION_CONDITION);
+    return kube_deleting(pod) && mark && strcmp(json_str_or_empty(mark, "reason"), "NodeReturned") != 0 &&
+           !job_pod_succeeded(pod);
+}
+
 bool job_pod_failed(const struct job_view *view, const json_t *pod)
 {
+    if (job_pod_evicted(pod))
+        return false;
     bool going = kube_deleting(pod) && !kube_pod_terminal(pod);
     return !strcmp(json_str_or_empty(pod, "status", "phase"), "Failed") ||
            (going && !(view->only_ended && job_pod_terminating(pod)));
@@ -161,8 +171,12 @@ static void tally_pod(struct job_tally *tally, const struct job_view *view, json
         tally->restarts += restarts_of(pod);
     }
     tally->terminating += job_pod_terminating(pod);
+    if (job_pod_evicted(pod) && job_pod_terminating(pod)) {
+        tally->evicted++; /* it keeps its finalizer, since its node may return with a result */
+        return;
+    }
     tally->tracked += job_pod_tracked(pod) && (ended || kube_deleting(pod));
-    if (job_pod_tracked(pod) && ended)
+    if (job_pod_tracked(pod) && (ended || job_pod_evicted(pod)))
         json_array_append(tally->release, pod);
 }
 
@@ -237,10 +251,13 @@ void job_tally_stop(struct job_tally *tally, const struct job_view *view, bool s
     {
         if (!job_pod_tracked(pod) || job_pod_succeeded(pod) || job_pod_failed(view, pod))
             continue;
-        json_array_append(tally->release, pod);
-        if (!succeeds && job_judge(view, pod, NULL) != JOB_IGNORE)
+        bool evicted = job_pod_evicted(pod);
+        if (!evicted || job_pod_terminating(pod))
+            json_array_append(tally->release, pod);
+        if (!succeeds && !evicted && job_judge(view, pod, NULL) != JOB_IGNORE)
             list_pod(tally, tally->new_failed, pod);
     }
+    tally->terminating -= tally->evicted; /* their nodes may never return */
 }
 
 void job_tally_free(struct job_tally *tally)

@@ -86,6 +86,17 @@ int pods_held_back(struct controller *self, const json_t *owner, struct err *err
     return err->code;
 }
 
+void pods_wait(struct controller *self, const struct start_check *check, int64_t *again_us)
+{
+    int64_t wait_us = start_check_again_us(check);
+    const char *reason = start_reason(check->verdict);
+    if (reason && check->news)
+        controller_record(self, check->owner, EVENT_WARNING, "WaitingForNodes", "Not starting pods: %s",
+                          reason);
+    if (wait_us && (!*again_us || wait_us < *again_us))
+        *again_us = wait_us;
+}
+
 bool pods_limit(json_t *list, const json_t *owner, const json_t *pods, int64_t now_us)
 {
     size_t wanted = json_array_size(list), allowed = wanted ? pod_allowance(owner, pods, now_us) : 0;

@@ -5,6 +5,7 @@
 #ifndef KATENA_CONTROLLER_POD_CONTROL_H
 #define KATENA_CONTROLLER_POD_CONTROL_H
 
+#include "client/start_gate.h"
 #include "controller/manager_internal.h"
 
 /* Makes the wanted pods, and appends those that are there to pods. Batches grow from one pod, so that an
@@ -13,6 +14,9 @@ int pods_create(struct controller *self, const json_t *owner, const json_t *want
                 struct err *err);
 /* Reports that the owner wants more pods than pod_allowance gives it: with an event, and as the error. */
 int pods_held_back(struct controller *self, const json_t *owner, struct err *err);
+/* Where the check has found pods that wait: records why, once, and lowers *again_us (0: never) to when it has
+ * to be repeated. */
+void pods_wait(struct controller *self, const struct start_check *check, int64_t *again_us);
 /* Shortens a list of what pods are to be made for to the owner's allowance; true if it was longer. */
 bool pods_limit(json_t *list, const json_t *owner, const json_t *pods, int64_t now_us);
 /* How many to make after a batch of this size that went well: 1, 2, 4, … */

@@ -5,21 +5,21 @@
 #include "controller/adopter.h"
 
 #include "base/mem.h"
-#include "client/away.h"
 #include "codec/json.h"
 #include "controller/history.h"
 #include "controller/pod_control.h"
+#include "controller/statefulset_side.h"
 #include "controller/statefulset_storage.h"
+#include "client/eviction.h"
 
 #include <string.h>
-
-#define DOUBT_US 1000000 /* until a node that is away is looked at again */
 
 static const struct client_resource statefulsets = {"apps", "v1", "statefulsets"};
 
 struct statefulset_controller {
     struct adopter adopter; /* of pods */
     struct orphans revisions;
+    struct start_gate gate;
 };
 
 static bool fits(const json_t *set, const json_t *pod)
@@ -32,12 +32,14 @@ static void statefulset_start(struct controller *self)
     struct statefulset_controller *c = (struct statefulset_controller *)self;
     adopter_start(self);
     orphans_init(&c->revisions);
+    start_gate_init(&c->gate);
     c->adopter.fits = fits;
 }
 
 static void statefulset_stop(struct controller *self)
 {
     orphans_free(&((struct statefulset_controller *)self)->revisions);
+    start_gate_free(&((struct statefulset_controller *)self)->gate);
     adopter_stop(self);
 }
 
@@ -107,35 +109,13 @@ static int label_pods(struct controller *self, const json_t *set, const json_t *
     return 0;
 }
 
-/* A step is thought over when nodes are away: what runs there is none of this side's business. While one of
- * them may be back in a moment, with pods that it has made meanwhile, none is made here. */
-static int plan_pods(struct controller *self, struct statefulset_view view, struct statefulset_plan *plan,
-                     int64_t *again_us, struct err *err)
-{
-    json_auto_t *away = NULL;
-    bool doubtful;
-    statefulset_plan(plan, &view);
-    if (!json_array_size(plan->create) && !json_array_size(plan->remove))
-        return 0;
-    int rc = away_find(self->client, &away, &doubtful, err);
-    if (rc || !json_object_size(away))
-        return rc;
-    statefulset_plan_free(plan);
-    view.away = away;
-    statefulset_plan(plan, &view);
-    if (doubtful && json_array_size(plan->create)) {
-        json_array_clear(plan->create);
-        *again_us = DOUBT_US;
-    }
-    return 0;
-}
-
 /* Pods that are made are added to pods, so that the status counts them. */
 static int sync_pods(struct controller *self, const struct statefulset_view *view, json_t *pods,
                      int64_t *again_us, struct err *err)
 {
     struct statefulset_plan plan;
-    int rc = plan_pods(self, *view, &plan, again_us, err);
+    int rc = statefulset_plan_here(&plan, self, &((struct statefulset_controller *)self)->gate, view,
+                                   again_us, err);
     bool held_back = pods_limit(plan.create, view->set, pods, view->now_us);
     if (!rc)
         rc = statefulset_store(self, view, &plan, err);
@@ -145,6 +125,8 @@ static int sync_pods(struct controller *self, const struct statefulset_view *vie
         rc = create_pods(self, view, plan.create, pods, err);
     if (!rc)
         rc = pods_remove(self, view->set, plan.remove, err);
+    for (size_t i = 0; !rc && i < json_array_size(plan.evicted); i++)
+        rc = eviction_remove(self->client, json_array_get(plan.evicted, i), err);
     statefulset_plan_free(&plan);
     return rc || !held_back ? rc : pods_held_back(self, view->set, err);
 }

@@ -6,6 +6,8 @@
 #include "codec/json.h"
 #include "controller/pod_template.h"
 #include "controller/statefulset_claims.h"
+#include "client/eviction.h"
+#include "object/storage.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,6 +96,25 @@ json_t *statefulset_pod(const struct statefulset_view *view, int64_t number, jso
     return pod;
 }
 
+static bool is_shared(const json_t *volume)
+{
+    const json_t *modes = json_at(volume, "spec", "accessModes");
+    for (size_t i = 0; i < json_array_size(modes); i++)
+        if (strstr(json_or_empty_(json_array_get(modes, i)), "Many"))
+            return !storage_is_kept(volume);
+    return false;
+}
+
+bool statefulset_can_have_twin(const json_t *pod, const json_t *volumes)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(volumes, i, volume) if (!is_shared(volume)) return false;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i,
+                       volume) if (json_at(volume, "ephemeral")) return false;
+    return !json_array_size(json_at(pod, "spec", "resourceClaims"));
+}
+
 /* ---- what there is ---- */
 
 struct member {
@@ -134,6 +155,14 @@ static struct members members_load(const struct statefulset_view *view)
 static bool is_away(const struct statefulset_view *view, const json_t *pod)
 {
     return json_object_get(view->away, json_str_or_empty(pod, "spec", "nodeName"));
+}
+
+/* The node controller has made it not ready, and its kubelet has not reported since. */
+static bool is_unconfirmed(const json_t *pod)
+{
+    const json_t *ready = kube_condition(pod, "Ready");
+    return !strcmp(kube_condition_status(pod, "ContainersReady"), "True") &&
+           !strcmp(json_str_or_empty(ready, "status"), "False") && !*json_str_or_empty(ready, "reason");
 }
 
 static bool is_available(const struct statefulset_view *view, const json_t *pod)
@@ -219,7 +248,7 @@ static void roll(const struct statefulset_view *view, struct statefulset_plan *p
     for (size_t i = m->to; i-- > m->from && m->items[i].number >= first_updated(view->set);) {
         json_t *pod = m->items[i].pod;
         const char *hash = kube_label(pod, REVISION_HASH_LABEL);
-        if (!kube_pod_active(pod) || is_away(view, pod) ||
+        if (!kube_pod_active(pod) || is_away(view, pod) || is_unconfirmed(pod) ||
             (hash && !strcmp(hash, revision_hash(view->update))))
             continue;
         if (!is_available(view, pod) || room-- > 0)
@@ -231,7 +260,10 @@ void statefulset_plan(struct statefulset_plan *out, const struct statefulset_vie
 {
     bool ordered = strcmp(json_str_or_empty(view->set, "spec", "podManagementPolicy"), "Parallel") != 0;
     struct members m = members_load(view);
-    *out = (struct statefulset_plan){json_array(), json_array(), json_array()};
+    *out = (struct statefulset_plan){json_array(), json_array(), json_array(), json_array()};
+    for (size_t i = m.from; i < m.to; i++)
+        if (pod_evicted_as_unreachable(m.items[i].pod))
+            json_array_append(out->evicted, m.items[i].pod);
     if (fill(view, out, &m, ordered) && shrink(view, out, &m, ordered) && rolls(view->set))
         roll(view, out, &m);
     free(m.items);
@@ -242,6 +274,7 @@ void statefulset_plan_free(struct statefulset_plan *plan)
     json_decref(plan->create);
     json_decref(plan->remove);
     json_decref(plan->label);
+    json_decref(plan->evicted);
 }
 
 /* ---- revisions ---- */

@@ -25,9 +25,10 @@ struct statefulset_view {
 };
 
 struct statefulset_plan {
-    json_t *create; /* numbers; owned, as are the next two */
-    json_t *remove; /* pods */
-    json_t *label;  /* pods whose labels do not tell who they are */
+    json_t *create;  /* numbers; owned, as are the others */
+    json_t *remove;  /* pods */
+    json_t *label;   /* pods whose labels do not tell who they are */
+    json_t *evicted; /* pods of unreachable nodes that ask for a replacement, and still have its name */
 };
 
 /* First come pods that are missing, then those that are too many, then those of older templates. Where the
@@ -39,6 +40,10 @@ void statefulset_plan_free(struct statefulset_plan *plan);
 int64_t statefulset_number(const json_t *set, const json_t *pod);
 /* Whether a pod is none too many. */
 bool statefulset_wants(const json_t *set, const json_t *pod);
+/* Whether a second pod of this name can run while the first may still do so. Not with a volume that one node
+ * has alone (a kept one fails over by itself), nor with claims that would go with the first. volumes: the
+ * PersistentVolumes of its claims. */
+bool statefulset_can_have_twin(const json_t *pod, const json_t *volumes);
 /* The pod of a number. Takes reference over, as pod_from_template does. */
 json_t *statefulset_pod(const struct statefulset_view *view, int64_t number, json_t *reference);
 /* The labels by which a pod is found. */

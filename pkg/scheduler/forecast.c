@@ -253,6 +253,18 @@ bool forecast_stays(const json_t *pod)
     return false;
 }
 
+static bool has_claims(const json_t *pod)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume)
+    {
+        if (json_at(volume, "persistentVolumeClaim") || json_at(volume, "ephemeral"))
+            return true;
+    }
+    return json_array_size(json_at(pod, "spec", "resourceClaims")) > 0;
+}
+
 /* No kubelet confirms the end of an evicted pod, so it keeps what it has. */
 static void lose_pod(struct trial *t, const json_t *pod)
 {
@@ -264,8 +276,8 @@ static void lose_pod(struct trial *t, const json_t *pod)
         add_outcome(t, pod, "it tolerates an unreachable node for ever", NULL);
     } else if (forced || away_matters(pod)) {
         remove_pod(t, pod);
-        replace(t, pod,
-                forced ?: "once the node is removed or tainted out-of-service, or the pod deleted by force");
+        const char *waits = "once the node is removed or tainted out-of-service, or the pod deleted by force";
+        replace(t, pod, forced ?: has_claims(pod) ? waits : NULL);
     } else {
         char key[KUBE_KEY_MAX];
         kube_key(key, pod);

@@ -20,6 +20,7 @@
 #include "codec/json.h"
 #include "scheduler/decide.h"
 #include "scheduler/queue.h"
+#include "client/start_gate.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -67,6 +68,7 @@ struct scheduler {
     struct client_watch *device_watches[DEVICE_KINDS]; /* from the first pod on that claims devices */
     atomic_bool watches_devices;
     struct crew *crew;
+    struct start_gate gate;
     pthread_mutex_t lock; /* everything below */
     pthread_cond_t wake;
     struct sched_model model;
@@ -529,6 +531,26 @@ static int check_doubt(struct scheduler *s, const json_t *pod, struct err *err)
     return rc || !doubtful ? rc : err_set(err, ERR_UNAVAILABLE, "a node may be back in a moment");
 }
 
+/* Whether this side of a partition leaves the pod without a node; then it is parked. */
+static bool waits_for_side(struct scheduler *s, const char *key, const json_t *pod)
+{
+    json_auto_t *owner = NULL;
+    start_check_auto struct start_check check = {0};
+    struct err err = {0};
+    int rc = start_check_binding(&check, &s->gate, s->client, pod, &owner, &err);
+    if (!rc && check.verdict == START_NOW)
+        return false;
+    const char *reason = start_reason(check.verdict);
+    if (reason && strcmp(json_str_or_empty(kube_condition(pod, "PodScheduled"), "message"), reason) != 0) {
+        report_unschedulable(s, key, pod, reason, NULL, false);
+        return true;
+    }
+    pthread_mutex_lock(&s->lock);
+    queue_park(&s->pending, key, !reason, clock_mono_us());
+    pthread_mutex_unlock(&s->lock);
+    return true;
+}
+
 static int read_devices(struct scheduler *s, const json_t *pod, struct sched_devices **out, struct err *err)
 {
     if (dra_entries(pod) && !atomic_exchange(&s->watches_devices, true))
@@ -570,6 +592,8 @@ static void schedule(struct scheduler *s, const char *key)
         forget(s, key);
         return;
     }
+    if (!rc && waits_for_side(s, key, pod))
+        return;
     if (!rc)
         rc = check_doubt(s, pod, &err);
     if (!rc)
@@ -672,6 +696,7 @@ static void scheduler_free(struct scheduler *s)
     event_recorder_free(s->events);
     sched_model_free(&s->model);
     queue_free(&s->pending);
+    start_gate_free(&s->gate);
     pthread_cond_destroy(&s->wake);
     pthread_mutex_destroy(&s->lock);
     free(s);
@@ -683,6 +708,7 @@ int scheduler_start(struct scheduler **out, struct client *client, struct err *e
     s->client = client;
     s->events = event_recorder_new(client, SCHEDULER_NAME, NULL);
     sched_model_init(&s->model);
+    start_gate_init(&s->gate);
     pthread_mutex_init(&s->lock, NULL);
     pthread_condattr_t attr;
     pthread_condattr_init(&attr);

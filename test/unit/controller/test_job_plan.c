@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/job_plan.h"
+#include "client/eviction.h"
 
 #include <string.h>
 
@@ -514,6 +515,115 @@ static void test_an_index_that_was_suspended_is_not_done(void **state)
     job_plan_free(&out);
 }
 
+static void evict(json_t *pod)
+{
+    json_object_update_new(
+        json_object_get(pod, "metadata"),
+        jq("{'deletionTimestamp':'1970-01-12T13:46:00Z','deletionGracePeriodSeconds':30}"));
+    json_object_set_new(json_object_get(pod, "status"), "conditions",
+                        jq("[{'type':'" EVICTION_CONDITION "','status':'True'}]"));
+}
+
+static size_t uncounted_failures(const json_t *job)
+{
+    return json_array_size(json_at(job, "status", "uncountedTerminatedPods", "failed"));
+}
+
+static void test_an_evicted_pod_is_replaced_and_no_failure(void **state)
+{
+    (void)state;
+    static const char *const specs[] = {
+        "'backoffLimit':0", "'completionMode':'Indexed','backoffLimitPerIndex':0",
+        "'backoffLimit':0,'podFailurePolicy':{'rules':[{'action':'FailJob','onPodConditions':[{'type':"
+        "'" EVICTION_CONDITION "','status':'True'}]}]}"};
+    for (size_t i = 0; i < 3; i++) {
+        json_auto_t *job = job_of(jq("{'completions':1,%s}", specs[i])), *pods = json_array();
+        json_t *pod = add_indexed(pods, "a", "Running", "0", 0);
+        struct job_plan out;
+        evict(pod);
+        plan(&out, job, pods, NOW);
+        assert_int_equal(json_array_size(out.create), i < 2); /* a failure policy waits for its end */
+        assert_int_equal(json_array_size(out.release), 0);
+        assert_int_equal(status_of(job, "terminating"), 1);
+        job_plan_free(&out);
+
+        /* Its node is out of service. */
+        json_set_str(json_object_get(pod, "status"), "phase", "Failed");
+        plan(&out, job, pods, NOW);
+        assert_int_equal(json_array_size(out.create), 1);
+        assert_int_equal(json_array_size(out.release), 1);
+        assert_int_equal(status_of(job, "failed") + (int64_t)uncounted_failures(job), 0);
+        assert_null(kube_condition(job, "FailureTarget"));
+        job_plan_free(&out);
+    }
+}
+
+static void test_a_node_that_never_returns_does_not_hold_a_job(void **state)
+{
+    (void)state;
+    json_auto_t *job = job_of(jq("{'completions':1}")), *pods = json_array();
+    struct job_plan out;
+    evict(add_pod(pods, "a", "Running", true));
+    add_pod(pods, "b", "Succeeded", false);
+    plan(&out, job, pods, NOW);
+    assert_string_equal(reason(job, "Complete"), "CompletionsReached");
+    assert_int_equal(status_of(job, "terminating"), 0);
+    assert_string_equal(kube_name(json_array_get(out.release, 0)), "a");
+    job_plan_free(&out);
+}
+
+static void test_the_replacement_goes_when_the_original_is_back(void **state)
+{
+    (void)state;
+    static const char *const modes[] = {"NonIndexed", "Indexed"};
+    for (size_t i = 0; i < 2; i++) {
+        json_auto_t *job = job_of(jq("{'completions':1,'completionMode':'%s'}", modes[i])),
+                    *pods = json_array();
+        json_t *replacement = add_indexed(pods, "a", "Running", "0", 0);
+        json_t *original = add_indexed(pods, "b", "Running", "0", 0);
+        struct job_plan out;
+        json_set_str(json_object_get(original, "metadata"), "creationTimestamp", "1970-01-12T13:00:00Z");
+        json_set_str(json_object_get(replacement, "metadata"), "creationTimestamp", "1970-01-12T13:05:00Z");
+        json_object_set_new(json_object_get(replacement, "status"), "conditions",
+                            jq("[{'type':'Ready','status':'True'}]"));
+        plan(&out, job, pods, NOW);
+        assert_int_equal(json_array_size(out.spare), 1);
+        assert_ptr_equal(json_array_get(out.spare, 0), replacement);
+        assert_int_equal(uncounted_failures(job), 0);
+        job_plan_free(&out);
+    }
+}
+
+static void test_a_job_that_a_merge_has_ended_stops_its_pods(void **state)
+{
+    (void)state;
+    json_auto_t *job = job_of(jq("{'completions':1}")), *pods = json_array();
+    json_object_update_new(json_object_get(job, "status"),
+                           jq("{'active':1,'ready':1,'uncountedTerminatedPods':{'succeeded':['a']},"
+                              "'conditions':[{'type':'Complete','status':'True'}]}"));
+    json_t *done = add_pod(pods, "a", "Succeeded", true), *running = add_pod(pods, "b", "Running", true);
+    struct job_plan out;
+    plan(&out, job, pods, NOW);
+    assert_ptr_equal(json_array_get(out.release, 0), done);
+    assert_ptr_equal(json_array_get(out.spare, 0), running);
+    assert_int_equal(status_of(job, "succeeded"), 1);
+    assert_int_equal(status_of(job, "active") + status_of(job, "ready"), 0);
+    job_plan_free(&out);
+}
+
+static void test_a_job_that_waits_has_not_started(void **state)
+{
+    (void)state;
+    json_auto_t *job = job_of(jq("{'completions':1}"));
+    struct job_plan out;
+    json_object_clear(json_object_get(job, "status"));
+    job_plan(&out, job, NULL, NOW);
+    job_plan_hold(&out, job);
+    assert_int_equal(json_array_size(out.create), 0);
+    assert_true(kube_equal(out.status, json_object_get(job, "status")));
+    job_plan_free(&out);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_pod_is_counted_once),
     cmocka_unit_test(test_what_another_history_counted_is_not_forgotten),
@@ -536,5 +646,10 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_pods_that_outlast_a_success_have_not_failed),
     cmocka_unit_test(test_pods_that_a_failure_ends_count_and_their_indexes_do_not),
     cmocka_unit_test(test_an_index_that_was_suspended_is_not_done),
+    cmocka_unit_test(test_an_evicted_pod_is_replaced_and_no_failure),
+    cmocka_unit_test(test_a_node_that_never_returns_does_not_hold_a_job),
+    cmocka_unit_test(test_the_replacement_goes_when_the_original_is_back),
+    cmocka_unit_test(test_a_job_that_a_merge_has_ended_stops_its_pods),
+    cmocka_unit_test(test_a_job_that_waits_has_not_started),
 };
 UNIT_MAIN(tests)

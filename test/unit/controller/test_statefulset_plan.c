@@ -7,6 +7,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/statefulset_plan.h"
+#include "client/eviction.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -274,6 +275,49 @@ static void test_revisions_in_use_are_no_history(void **state)
     check_surplus(-1, "");
 }
 
+static struct statefulset_plan plan_with_conditions(struct world *w, json_t *conditions)
+{
+    struct statefulset_plan plan;
+    json_object_set_new(json_at(json_array_get(w->pods, 0), "status"), "conditions", conditions);
+    statefulset_plan(&plan, &(struct statefulset_view){w->set, w->pods, w->current, w->update, w->away, NOW});
+    return plan;
+}
+
+static void test_a_pod_whose_node_has_just_returned_waits_for_its_turn(void **state)
+{
+    (void)state;
+    struct world w = world_begin(2, PARALLEL ROLLING(""), "0=old 1=old");
+    struct statefulset_plan plan = plan_with_conditions(
+        &w, jq("[{'type':'Ready','status':'False'},{'type':'ContainersReady','status':'True'}]"));
+    assert_int_equal(json_array_size(plan.remove), 0);
+    statefulset_plan_free(&plan);
+    world_end(&w);
+}
+
+static void test_an_evicted_pod_asks_for_a_replacement(void **state)
+{
+    (void)state;
+    struct world w = world_begin(2, ROLLING(""), "0=new- 1=new-");
+    struct statefulset_plan plan =
+        plan_with_conditions(&w, jq("[{'type':'" EVICTION_CONDITION "','status':'True'}]"));
+    assert_int_equal(json_array_size(plan.evicted), 1);
+    assert_string_equal(kube_name(json_array_get(plan.evicted, 0)), "web-0");
+    statefulset_plan_free(&plan);
+    world_end(&w);
+}
+
+static void test_which_pods_can_have_a_twin(void **state)
+{
+    (void)state;
+    json_auto_t *plain = jq("{}"), *ephemeral = jq("{'spec':{'volumes':[{'ephemeral':{}}]}}");
+    json_auto_t *shared = jq("[{'spec':{'accessModes':['ReadWriteMany']}}]");
+    json_auto_t *exclusive = jq("[{'spec':{'accessModes':['ReadWriteOnce']}}]");
+    assert_true(statefulset_can_have_twin(plain, NULL));
+    assert_true(statefulset_can_have_twin(plain, shared));
+    assert_false(statefulset_can_have_twin(plain, exclusive));
+    assert_false(statefulset_can_have_twin(ephemeral, NULL));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_pods_come_one_after_the_other),
     cmocka_unit_test(test_pods_come_at_once),
@@ -287,5 +331,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_whose_a_pod_is),
     cmocka_unit_test(test_status),
     cmocka_unit_test(test_revisions_in_use_are_no_history),
+    cmocka_unit_test(test_a_pod_whose_node_has_just_returned_waits_for_its_turn),
+    cmocka_unit_test(test_an_evicted_pod_asks_for_a_replacement),
+    cmocka_unit_test(test_which_pods_can_have_a_twin),
 };
 UNIT_MAIN(tests)
