@@ -56,11 +56,25 @@ static void check_node_update(struct field_errors *errors, const json_t *node, c
                         "node updates may not change providerID except from \"\" to valid");
 }
 
+/* A value that is stored already stays acceptable. */
+static void check_autonomous(struct field_errors *errors, const struct where *metadata, const json_t *node,
+                             const json_t *old)
+{
+    static const char key[] = "katena.io/autonomous";
+    const json_t *value = json_at(node, "metadata", "annotations", key);
+    const char *text = json_or_empty_(value);
+    const struct where *annotations = AT(metadata, "annotations");
+    if (value && strcmp(text, "true") != 0 && strcmp(text, "false") != 0 &&
+        !json_equal(value, json_at(old, "metadata", "annotations", key)))
+        error_invalid_text(errors, AT_KEY(annotations, key), text, "must be \"true\" or \"false\"");
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     const struct where *metadata = AT(NULL, "metadata"); /* where Kubernetes reports taints */
     if (old)
         check_node_update(errors, object, old);
+    check_autonomous(errors, metadata, object, old);
     check_taints(errors, AT(metadata, "taints"), json_at(object, "spec", "taints"));
     const struct where *spec = AT(NULL, "spec");
     const struct where *cidrs = AT(spec, "podCIDRs");

@@ -6,6 +6,7 @@
  */
 #include "merge/orphans_internal.h"
 
+#include "merge/orphans_eviction.h"
 #include "validator/registry.h"
 #include "merge/orphans_batch.h"
 
@@ -58,6 +59,8 @@ static enum orphan_policy as_is(const struct orphan_part *part)
 enum orphan_policy orphan_policy_of(const struct orphan_part *part)
 {
     const struct tx *tx = part->tx;
+    if (orphan_follows_from_eviction(part))
+        return ORPHAN_DROP;
     /* The controller counts anew. */
     if (orphan_is_quota(tx, part->output))
         return ORPHAN_DROP;

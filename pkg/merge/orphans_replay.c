@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "kind/custom.h"
 #include "merge/orphans_batch.h"
+#include "merge/orphans_eviction.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -226,6 +227,8 @@ static void decide(struct attempt *a, struct outcome *o)
     }
     /* Taking away the last finalizer of what is gone by now. */
     if (!o->current && o->part.output->op == TX_OUTPUT_DELETE)
+        return;
+    if (orphan_decide_evicted(&o->decision, &o->part, o->current, a->call.now_us))
         return;
     if (is_of_other_version(o)) {
         lose(o, "the other side has stored the object in another version");

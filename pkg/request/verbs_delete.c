@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "call/rv.h"
+#include "request/verbs_unreachable.h"
 
 #include <stdio.h>
 
@@ -78,9 +79,11 @@ int delete_decide(struct api_call *call, const struct delete_options *options, e
         rc = call_forbidden(call, json_str_or_empty(call->live, "metadata", "name"), "%s", why);
     /* Time to end is not used up by waiting for a webhook. */
     int64_t now_us = rules->grace_s ? clock_wall_us() : call->now_us;
-    if (!rc)
-        *outcome = deletion_decide(call->kind, call->live, &options->wish, now_us, object);
-    return rc;
+    if (rc)
+        return rc;
+    *outcome = deletion_decide(call->kind, call->live, &options->wish, now_us, object);
+    unreachable_confirm(call, outcome, *object);
+    return 0;
 }
 
 static json_t *deleted_status(const struct api_call *call)

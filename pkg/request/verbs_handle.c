@@ -8,6 +8,7 @@
 #include "object/selector.h"
 #include "watch/await.h"
 #include "admission/kubelets.h"
+#include "request/verbs_unreachable.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -121,6 +122,8 @@ static int dispatch(struct api_call *call)
         return rc;
     if (call_form(call)->deprecated)
         call_warn(call, "%s", call_form(call)->deprecated);
+    if (unreachable_is_request(call))
+        return verbs_unreachable(call);
     verb_fn fn = call->request->connect ? admit_connection : find_action(call);
     if (fn)
         return fn(call);

@@ -4,6 +4,7 @@
 #include "admission/admission.h"
 #include "call/rv.h"
 #include "ledger/versions.h"
+#include "request/verbs_unreachable.h"
 
 static int check_valid(struct api_call *call, const json_t *object, const char *subresource)
 {
@@ -69,7 +70,7 @@ int call_update_to(struct api_call *call, json_t *object, const struct call_writ
     }
     if (!rc) {
         meta_update_generation(call->kind, part, object, call->live);
-        rc = check_valid(call, object, part);
+        rc = check_valid(call, object, part) ?: unreachable_guard_update(call, object);
     }
     if (!rc)
         rc = admission_run(call, ADMISSION_VALIDATE, object);

@@ -1,0 +1,15 @@
+/* What replay does about evictions from unreachable nodes (client/eviction.h). */
+#ifndef KATENA_MERGE_ORPHANS_EVICTION_H
+#define KATENA_MERGE_ORPHANS_EVICTION_H
+
+#include "merge/orphans_internal.h"
+
+/* Whether a part is such an eviction or its revocation, or only follows from one. It is not replayed. */
+bool orphan_follows_from_eviction(const struct orphan_part *part);
+
+/* Decides the deletion of a pod that either side had evicted: it applies as if neither had. False: the part
+ * is something else, and *out is untouched. */
+bool orphan_decide_evicted(struct replay_decision *out, const struct orphan_part *part, const json_t *current,
+                           int64_t now_us);
+
+#endif
