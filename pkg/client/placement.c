@@ -1,6 +1,7 @@
 /* See placement.h. */
 #include "client/placement.h"
 
+#include "client/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
 
@@ -142,7 +143,7 @@ bool placement_tolerates(const json_t *pod, const json_t *taints, bool running)
     {
         const char *effect = json_str_or_empty(taint, "effect");
         bool keeps_away = !strcmp(effect, "NoExecute") || (!running && !strcmp(effect, "NoSchedule"));
-        if (keeps_away && !tolerates(pod, taint))
+        if (keeps_away && !(running && taint_is_suspicion(taint)) && !tolerates(pod, taint))
             return false;
     }
     return true;

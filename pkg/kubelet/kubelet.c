@@ -3,6 +3,7 @@
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "cri/grpc_server.h"
@@ -77,6 +78,11 @@ struct kubelet_pod *kubelet_pod_add(struct kubelet *k, const char *uid, const ch
     return pod;
 }
 
+bool kubelet_pod_is_namesake(const struct kubelet_pod *a, const struct kubelet_pod *b)
+{
+    return a != b && !strcmp(a->name, b->name) && !strcmp(a->namespace, b->namespace);
+}
+
 void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod)
 {
     pthread_mutex_lock(&k->lock);
@@ -121,15 +127,30 @@ static bool metadata_changed(const json_t *before, const json_t *after)
 }
 
 /* Under pod->lock. A pod that ends as pods do has a deletionTimestamp. One that vanishes without may have
- * been deleted by force, or be about to come back from the other side of a cut. */
-static int64_t note_gone(struct kubelet_pod *pod)
+ * been deleted by force, or be about to come back from the other side of a cut. One that was evicted as
+ * unreachable may have a record. */
+static void note_gone(struct kubelet_pod *pod)
 {
-    if (pod->gone || (pod->object && kube_deleting(pod->object))) {
+    if (pod->gone || deletion_is_irrevocable(pod->object) || (pod->removed && kube_deleting(pod->object)))
         pod->gone = true;
-        return 0;
+    else
+        pod->vanish_due_us = clock_mono_us() + VANISH_US;
+}
+
+/* Under k->lock. A restored pod takes the place of its twin in one change, which shows no deletion. */
+static void displace_namesakes(struct kubelet *k, const struct kubelet_pod *pod)
+{
+    for (struct kubelet_pod *other = k->pods; other; other = other->next) {
+        if (!kubelet_pod_is_namesake(pod, other))
+            continue;
+        pthread_mutex_lock(&other->lock);
+        bool displaced = other->object && !other->gone && !other->vanish_due_us;
+        if (displaced)
+            note_gone(other);
+        pthread_mutex_unlock(&other->lock);
+        if (displaced)
+            pool_schedule(k->pool, &other->task, 0);
     }
-    pod->vanish_due_us = clock_mono_us() + VANISH_US;
-    return pod->vanish_due_us;
 }
 
 /* Under k->lock. */
@@ -143,15 +164,18 @@ static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
     pthread_mutex_lock(&pod->lock);
     bool room = pod_resize_leaves_room(pod->object, object);
     pod->volumes_dirty = pod->volumes_dirty || metadata_changed(pod->object, object);
+    bool appears = !deleted && (!pod->object || pod->vanish_due_us);
     json_decref(pod->object);
     pod->object = json_incref((json_t *)(uintptr_t)object);
-    int64_t due_us = pod->vanish_due_us = 0;
+    pod->vanish_due_us = 0;
     if (deleted)
-        due_us = note_gone(pod);
+        note_gone(pod);
     else
         pod->gone = false;
     pthread_mutex_unlock(&pod->lock);
-    pool_schedule(k->pool, &pod->task, due_us);
+    if (appears)
+        displace_namesakes(k, pod);
+    pool_schedule(k->pool, &pod->task, 0);
     if (room)
         pod_resize_room_changed(k);
 }
@@ -163,10 +187,11 @@ static void all_known(struct kubelet *k)
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
         pthread_mutex_lock(&pod->lock);
         bool orphan = !pod->object;
-        int64_t due_us = orphan ? note_gone(pod) : 0;
+        if (orphan)
+            note_gone(pod);
         pthread_mutex_unlock(&pod->lock);
         if (orphan)
-            pool_schedule(k->pool, &pod->task, due_us);
+            pool_schedule(k->pool, &pod->task, 0);
     }
 }
 

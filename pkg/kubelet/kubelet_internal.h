@@ -105,6 +105,16 @@ struct kubelet_container {
     struct kubelet_probe probes[PROBE_KINDS];
 };
 
+/* See pod_suspicion.h. */
+struct pod_suspicion {
+    bool created_apart;     /* its object was created during a partition, on this side */
+    bool twin;              /* that has lost its name to a pod of the other side */
+    int64_t absent_us;      /* since when it runs on without an object; monotonic, 0: it has one */
+    bool deleted;           /* when it was last seen without an eviction, it was being deleted */
+    bool given_up;          /* the eviction takes its course */
+    bool revoked, reported; /* that was recorded in an Event; a failure to do so was logged */
+};
+
 struct kubelet_pod {
     struct task task;
     struct kubelet *kubelet;
@@ -153,6 +163,7 @@ struct kubelet_pod {
     int64_t status_until_us; /* … which the watch will have shown by then; monotonic */
     int write_failures;
     struct pod_resize resize;
+    struct pod_suspicion suspicion;
     struct pod_move *move;           /* NULL: it has never moved */
     struct kubelet_adopted *adopted; /* runs found in the runtime, until the object says what they are */
     size_t adopted_count;
@@ -241,6 +252,7 @@ struct kubelet {
 struct kubelet_pod *kubelet_pod_find(struct kubelet *k, const char *uid); /* under k->lock */
 struct kubelet_pod *kubelet_pod_add(struct kubelet *k, const char *uid, const char *namespace,
                                     const char *name);
+bool kubelet_pod_is_namesake(const struct kubelet_pod *a, const struct kubelet_pod *b); /* not the same */
 void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod);
 void kubelet_wake_pods(struct kubelet *k); /* all: what they wait for may have come */
 void kubelet_watch_configs(struct kubelet *k);

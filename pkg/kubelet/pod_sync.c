@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/partition.h"
 #include "client/quarantine.h"
 #include "codec/json.h"
 #include "kubelet/devices.h"
@@ -13,6 +14,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
 #include "kubelet/pod_config.h"
+#include "kubelet/pod_suspicion.h"
 #include "kubelet/pod_turn.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/volume.h"
@@ -124,7 +126,9 @@ static void first_turn(struct turn *turn)
     pod_containers_add(pod, turn->object);
     kubelet_adopt_states(pod, turn->object);
     pod_resize_begin(pod, turn->object);
-    pod->ended = kube_pod_terminal(turn->object);
+    /* A removed pod is only presumed to have failed. */
+    pod->ended = kube_pod_terminal(turn->object) && !pod_evicted_as_unreachable(turn->object);
+    pod->suspicion.created_apart = client_created_on_this_side(pod->kubelet->client, turn->object);
     pod->told = pod->ended && !any_running(pod);
     pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
     if (pod->sandbox == POD_SANDBOX_READY)
@@ -624,7 +628,8 @@ static void run_rounds(struct turn *turn)
     struct pod_plan plan;
     if (turn_deleting(turn))
         hurry_kills(turn);
-    else if (is_done(turn, pod_admit(pod, turn->object)))
+    else if (is_done(turn,
+                     suspicion_blocks(pod) ? clock_wall_us() + SECOND / 4 : pod_admit(pod, turn->object)))
         turn_wake(turn, dra_check(pod, turn->object));
     else
         return;
@@ -643,18 +648,33 @@ static void run_rounds(struct turn *turn)
     turn_wake(turn, clock_wall_us());
 }
 
+/* 0: *object is the pod's. ERR_EXISTS: it has none, but may be restored. ERR_NOT_FOUND: it is gone. */
+static int find_object(struct kubelet_pod *pod, json_t **object)
+{
+    client_await_settled(pod->kubelet->client, &pod->kubelet->stopping);
+    int rc = client_get(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, object, NULL);
+    if (rc ? rc != ERR_NOT_FOUND : !strcmp(kube_uid(*object), pod->uid))
+        return rc;
+    return suspicion_find_absent(pod, *object) ?: ERR_EXISTS;
+}
+
 /* Finds out whether a pod whose object vanished is gone. *again_us: when to look (again); 0: no need to. */
 static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *again_us)
 {
     *again_us = due_us;
-    if (!due_us || clock_mono_us() < due_us)
+    if (!due_us) {
+        pod->suspicion.absent_us = 0;
         return;
-    json_t *object = NULL;
-    struct err err;
-    client_await_settled(pod->kubelet->client, &pod->kubelet->stopping);
-    int rc = client_get(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, &object, &err);
-    bool there = rc == 0 && strcmp(kube_uid(object), pod->uid) == 0;
-    bool gone = !there && (rc == 0 || rc == ERR_NOT_FOUND);
+    }
+    if (clock_mono_us() < due_us) {
+        suspicion_find_absent(pod, NULL); /* with a record, before another pod takes its room */
+        return;
+    }
+    json_auto_t *object = NULL;
+    int rc = find_object(pod, &object);
+    bool there = rc == 0, gone = rc == ERR_NOT_FOUND;
+    if (there)
+        pod->suspicion.absent_us = 0;
     pthread_mutex_lock(&pod->lock);
     *again_us = gone || there ? 0 : clock_mono_us() + VANISH_US;
     if (pod->vanish_due_us == due_us) { /* else the watch knows better */
@@ -666,7 +686,6 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
         }
     }
     pthread_mutex_unlock(&pod->lock);
-    json_decref(object);
 }
 
 /* A pod that only the runtime knows: its object was deleted while no kubelet watched. */
@@ -718,6 +737,7 @@ int64_t pod_sync(struct task *task)
         first_turn(&turn);
     else
         pod_containers_add(pod, turn.object);
+    suspicion_resolve(&turn);
     enum move_verdict verdict = move_advance(pod, turn.object, turn_deleting(&turn), &turn.wake_us);
     if (verdict == MOVE_RUN) {
         run_rounds(&turn);

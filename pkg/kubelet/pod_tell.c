@@ -89,7 +89,7 @@ bool turn_tell(struct turn *turn, const struct pod_plan *plan)
     struct kubelet_pod *pod = turn->pod;
     struct err err;
     uint8_t hash[32];
-    if (turn->gone || (pod->told && kube_pod_terminal(turn->object)))
+    if (turn->gone || turn->held || (pod->told && kube_pod_terminal(turn->object)))
         return false;
     int64_t later_us = telling_us(turn);
     if (later_us) {

@@ -2,6 +2,7 @@
 #ifndef KATENA_KUBELET_POD_TURN_H
 #define KATENA_KUBELET_POD_TURN_H
 
+#include "client/eviction.h"
 #include "client/kube.h"
 #include "kubelet/kubelet_internal.h"
 
@@ -9,6 +10,7 @@ struct turn {
     struct kubelet_pod *pod;
     json_t *object; /* a reference of its own; a write puts its answer here */
     bool gone;
+    bool held;       /* the API has the pod evicted, or not at all: see pod_suspicion.h */
     int64_t wake_us; /* wall clock */
 };
 
@@ -18,9 +20,11 @@ static inline void turn_wake(struct turn *turn, int64_t at_us)
         turn->wake_us = at_us;
 }
 
+/* An eviction as unreachable, which the answer to any write may show, counts once the pod is given up. */
 static inline bool turn_deleting(const struct turn *turn)
 {
-    return turn->gone || kube_deleting(turn->object);
+    return turn->gone || (turn->pod->suspicion.given_up ? kube_deleting(turn->object)
+                                                        : deletion_is_irrevocable(turn->object));
 }
 
 /* Writes the status if it says something new. Returns whether the API has it now. */

@@ -1,0 +1,166 @@
+/* See pod_suspicion.h. */
+#include "kubelet/pod_suspicion.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "client/eviction.h"
+#include "codec/json.h"
+#include "kubelet/restart_policy.h"
+#include "kubelet/suspicion_plan.h"
+
+#include <string.h>
+
+#define LOOK_AGAIN_US INT64_C(1000000)
+
+/* A twin that was created on the branch that lost has no record. It matters if its volume's replica stays. */
+static int find_lost_twin(struct kubelet_pod *pod, const json_t *other)
+{
+    json_auto_t *object = kubelet_pod_object(pod), *kept = json_array();
+    if (pod->suspicion.twin)
+        return 0;
+    if (!pod->suspicion.created_apart || deletion_is_irrevocable(object) || !suspicion_is_twin(object, other))
+        return ERR_NOT_FOUND;
+    int rc = pod_kept_volumes(pod->kubelet->client, object, kept, NULL);
+    pod->suspicion.twin = !rc && json_array_size(kept) > 0;
+    return rc ?: pod->suspicion.twin ? 0 : ERR_NOT_FOUND;
+}
+
+int suspicion_find_absent(struct kubelet_pod *pod, const json_t *other)
+{
+    json_auto_t *removed = NULL;
+    if (pod->suspicion.given_up)
+        return ERR_NOT_FOUND;
+    int rc = eviction_find_removed(pod->kubelet->client, pod->namespace, pod->uid, &removed, NULL);
+    if (rc == ERR_NOT_FOUND)
+        rc = find_lost_twin(pod, other);
+    if (rc == ERR_NOT_FOUND)
+        pod->suspicion.absent_us = 0;
+    if (rc)
+        return rc;
+    pthread_mutex_lock(&pod->lock);
+    if (!pod->object)
+        pod->object = json_incref(removed);
+    pthread_mutex_unlock(&pod->lock);
+    if (!pod->suspicion.absent_us)
+        pod->suspicion.absent_us = clock_mono_us();
+    return 0;
+}
+
+/* A claim that is gone was deleted, and with it what the pod would return to. */
+static enum replica_verdict verdict_on(const struct turn *turn)
+{
+    struct kubelet *k = turn->pod->kubelet;
+    json_auto_t *kept = json_array();
+    int rc = pod_kept_volumes(k->client, turn->object, kept, NULL);
+    enum replica_verdict verdict = !rc                   ? REPLICA_STAYS
+                                   : rc == ERR_NOT_FOUND ? REPLICA_SET_ASIDE
+                                                         : REPLICA_UNDECIDED;
+    for (size_t i = 0; i < json_array_size(kept); i++) {
+        enum replica_verdict one = replica_verdict(json_array_get(kept, i), k->node_name);
+        verdict = one > verdict ? one : verdict;
+    }
+    return verdict;
+}
+
+static struct suspicion_view view_of(const struct turn *turn)
+{
+    const struct kubelet_pod *pod = turn->pod;
+    int64_t absent_us = pod->suspicion.absent_us;
+    struct suspicion_view view = {.absent = absent_us != 0,
+                                  .succeeded = restart_policy_of(turn->object) != POD_RESTART_ALWAYS,
+                                  .verdict = verdict_on(turn),
+                                  .held_us = absent_us ? clock_mono_us() - absent_us : 0};
+    for (size_t i = 0; i < pod->container_count; i++) {
+        const struct kubelet_container *c = pod->containers[i];
+        view.running |= c->now.state == POD_STATE_RUNNING;
+        if (c->kind == POD_CONTAINER_APP)
+            view.succeeded &= c->now.state == POD_STATE_EXITED && c->now.exit_code == 0;
+    }
+    view.waiting = !view.running && pod->sandbox == POD_SANDBOX_READY;
+    view.stopping = pod->suspicion.given_up || pod->suspicion.deleted || pod->end_reason || pod->removed ||
+                    (pod->ended && !view.succeeded);
+    return view;
+}
+
+static void hold(struct turn *turn)
+{
+    turn->held = true;
+    turn_wake(turn, clock_wall_us() + LOOK_AGAIN_US);
+}
+
+static void give_up(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    pod->suspicion.given_up = true;
+    if (!pod->suspicion.absent_us)
+        return;
+    pthread_mutex_lock(&pod->lock);
+    turn->gone = pod->gone = pod->gone || pod->vanish_due_us; /* else the watch has just brought it back */
+    pod->vanish_due_us = 0;
+    pthread_mutex_unlock(&pod->lock);
+}
+
+static void take_back(struct turn *turn, bool restores)
+{
+    struct kubelet_pod *pod = turn->pod;
+    json_t *answer = NULL;
+    struct err err;
+    int rc =
+        (restores ? eviction_restore : eviction_revoke)(pod->kubelet->client, turn->object, &answer, &err);
+    if (rc && rc != ERR_NOT_FOUND && !pod->suspicion.reported)
+        log_warn("kubelet", "cannot revoke the eviction of %s/%s: %s", pod->namespace, pod->name,
+                 err.message);
+    if (rc == ERR_GONE) {
+        give_up(turn);
+    } else if (rc) {
+        pod->suspicion.reported = rc != ERR_NOT_FOUND;
+        hold(turn);
+    } else {
+        json_decref(turn->object);
+        turn->object = answer;
+        pod->suspicion.absent_us = 0;
+        pod->suspicion.twin = false;
+        if (!kube_deleting(answer) && !pod->suspicion.revoked)
+            event_record(pod->kubelet->events, answer, EVENT_NORMAL, "EvictionRevoked",
+                         "Node %s is reachable again and still has the pod", pod->kubelet->node_name);
+        pod->suspicion.revoked = true;
+    }
+}
+
+void suspicion_resolve(struct turn *turn)
+{
+    struct pod_suspicion *s = &turn->pod->suspicion;
+    bool suspected = !turn->gone && (s->absent_us || pod_evicted_as_unreachable(turn->object));
+    if (suspected) {
+        const struct suspicion_view view = view_of(turn);
+        enum suspicion_step step = suspicion_decide(&view);
+        if (step == SUSPICION_STOP)
+            give_up(turn);
+        else if (step == SUSPICION_HOLD)
+            hold(turn);
+        else
+            take_back(turn, step == SUSPICION_RESTORE);
+    } else {
+        *s = (struct pod_suspicion){.created_apart = s->created_apart,
+                                    .given_up = turn->gone && s->given_up,
+                                    .deleted = turn_deleting(turn)};
+    }
+}
+
+bool suspicion_blocks(struct kubelet_pod *pod)
+{
+    struct kubelet *k = pod->kubelet;
+    bool blocked = false;
+    if (pod->sandbox_id)
+        return false;
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *other = k->pods; other && !blocked; other = other->next) {
+        if (!kubelet_pod_is_namesake(pod, other) || other->sandbox != POD_SANDBOX_READY)
+            continue;
+        pthread_mutex_lock(&other->lock);
+        blocked = !other->gone && (other->vanish_due_us || !other->object);
+        pthread_mutex_unlock(&other->lock);
+    }
+    pthread_mutex_unlock(&k->lock);
+    return blocked;
+}

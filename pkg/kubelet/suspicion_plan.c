@@ -1,0 +1,27 @@
+/* See suspicion_plan.h. */
+#include "kubelet/suspicion_plan.h"
+
+#include "client/eviction.h"
+#include "client/kube.h"
+#include "codec/json.h"
+
+enum suspicion_step suspicion_decide(const struct suspicion_view *view)
+{
+    /* One that would have to be started does not take the place of its replacement. */
+    bool alive = view->running || view->succeeded || (view->waiting && !view->absent);
+    if (!alive || view->stopping || view->verdict == REPLICA_SET_ASIDE)
+        return SUSPICION_STOP;
+    if (view->absent && view->held_us >= EVICTION_HOLD_US)
+        return SUSPICION_STOP;
+    if (view->verdict == REPLICA_UNDECIDED)
+        return SUSPICION_HOLD;
+    return view->absent ? SUSPICION_RESTORE : SUSPICION_REVOKE;
+}
+
+bool suspicion_is_twin(const json_t *pod, const json_t *other)
+{
+    const char *owner = json_str(kube_controller(pod), "uid");
+    const json_t *node = json_at(other, "spec", "nodeName");
+    return owner && kube_controlled_by(other, owner) && node &&
+           !json_equal(node, json_at(pod, "spec", "nodeName"));
+}

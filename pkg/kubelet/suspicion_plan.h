@@ -1,0 +1,36 @@
+/*
+ * What a node does with a pod that was given up only because the node was unreachable (client/eviction.h).
+ * Pure.
+ */
+#ifndef KATENA_KUBELET_SUSPICION_PLAN_H
+#define KATENA_KUBELET_SUSPICION_PLAN_H
+
+#include "kubelet/replica_verdict.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct suspicion_view {
+    bool absent;    /* the object is gone: removed with a record, or lost to a twin; else it is evicted */
+    bool running;   /* a container runs */
+    bool waiting;   /* none does, but the sandbox is up and one is to be started */
+    bool succeeded; /* it has run to its end */
+    bool stopping;  /* it has failed, or is being stopped for another reason */
+    enum replica_verdict verdict; /* on its kept volumes; without any: REPLICA_STAYS */
+    int64_t held_us;              /* how long it has been absent */
+};
+
+enum suspicion_step {
+    SUSPICION_STOP,    /* the deletion takes its course */
+    SUSPICION_HOLD,    /* it runs on, and is looked at again */
+    SUSPICION_REVOKE,  /* see eviction_revoke */
+    SUSPICION_RESTORE, /* see eviction_restore */
+};
+
+enum suspicion_step suspicion_decide(const struct suspicion_view *view);
+
+/* Whether other, which has the name of a pod whose object has vanished, is the same ordinal of the same
+ * owner on another node. other may be NULL. */
+bool suspicion_is_twin(const json_t *pod, const json_t *other);
+
+#endif

@@ -1,0 +1,53 @@
+/* What a returning node does with a pod that was evicted or removed in its absence. */
+#include "json_text.h"
+
+#include "client/eviction.h"
+#include "codec/json.h"
+#include "kubelet/suspicion_plan.h"
+
+static void test_only_what_still_runs_comes_back(void **state)
+{
+    (void)state;
+    static const struct {
+        struct suspicion_view view;
+        enum suspicion_step step;
+    } cases[] = {
+        {{.running = true}, SUSPICION_REVOKE},
+        {{.waiting = true}, SUSPICION_REVOKE},
+        {{.succeeded = true}, SUSPICION_REVOKE},
+        {{0}, SUSPICION_STOP},
+        {{.running = true, .stopping = true}, SUSPICION_STOP},
+        {{.absent = true, .running = true}, SUSPICION_RESTORE},
+        {{.absent = true, .waiting = true}, SUSPICION_STOP},
+        {{.running = true, .verdict = REPLICA_UNDECIDED}, SUSPICION_HOLD},
+        {{.running = true, .verdict = REPLICA_SET_ASIDE}, SUSPICION_STOP},
+        {{.absent = true, .running = true, .verdict = REPLICA_UNDECIDED}, SUSPICION_HOLD},
+        {{.absent = true, .running = true, .verdict = REPLICA_UNDECIDED, .held_us = EVICTION_HOLD_US},
+         SUSPICION_STOP},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
+        if (suspicion_decide(&cases[i].view) != cases[i].step)
+            fail_msg("case %zu", i);
+}
+
+static json_t *pod_on(const char *node, const char *owner)
+{
+    return jq("{'metadata':{'ownerReferences':[{'uid':'%s','controller':true}]},'spec':{'nodeName':'%s'}}",
+              owner, node);
+}
+
+static void test_a_twin_has_the_same_owner_and_another_node(void **state)
+{
+    (void)state;
+    json_auto_t *pod = pod_on("a", "set"), *twin = pod_on("b", "set"), *stranger = pod_on("b", "other");
+    assert_true(suspicion_is_twin(pod, twin));
+    assert_false(suspicion_is_twin(pod, pod));
+    assert_false(suspicion_is_twin(pod, stranger));
+    assert_false(suspicion_is_twin(pod, NULL));
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_only_what_still_runs_comes_back),
+    cmocka_unit_test(test_a_twin_has_the_same_owner_and_another_node),
+};
+UNIT_MAIN(tests)
