@@ -121,6 +121,8 @@ static const char *node_refuses(const struct sched_node *node, const struct sche
         return "node(s) were unschedulable";
     if (node->taints && !sched_tolerates(node, pod))
         return "node(s) had untolerated taint(s)";
+    if (node->unreachable)
+        return "node(s) were unreachable";
     if (!sched_choice_takes(&a->choice, node))
         return "node(s) didn't match Pod's node affinity/selector";
     const struct need *need = a->needs ? needs_unmet(a->needs, pod, node->told) : NULL;

@@ -50,6 +50,7 @@ struct sched_node {
     json_t *allocatable_json;
     json_t *told; /* what it can, for needs_unmet; owned */
     bool unschedulable;
+    bool unreachable; /* from this node; the model's owner keeps it up to date */
     struct sched_resources allocatable;
     int64_t allocatable_pods;
     struct sched_resources requested;

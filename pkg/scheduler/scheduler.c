@@ -76,6 +76,7 @@ struct scheduler {
     struct batch placed;
     size_t binding; /* pods whose bindings are under way */
     bool pods_synced, nodes_synced, namespaces_synced, budgets_synced;
+    bool liveness_stale; /* a node's may be other than the model says */
     atomic_bool stopping;
 };
 
@@ -95,6 +96,7 @@ static void node_event(void *arg, enum client_event event, const json_t *node)
         sched_model_remove_node(&s->model, kube_name(node));
     else
         helps = sched_model_set_node(&s->model, node);
+    s->liveness_stale |= event == CLIENT_ADDED;
     if (helps) {
         queue_wake(&s->pending, clock_mono_us());
         wake(s);
@@ -232,14 +234,35 @@ static void pod_event(void *arg, enum client_event event, const json_t *pod)
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Pods that were another node's may be ours now. */
+/* Pods that were another node's may be ours now, and a node may be reachable again. */
 static void members_changed(void *arg)
 {
     struct scheduler *s = arg;
     pthread_mutex_lock(&s->lock);
+    s->liveness_stale = true;
     queue_wake(&s->pending, clock_mono_us());
     wake(s);
     pthread_mutex_unlock(&s->lock);
+}
+
+/* A node that is down gets no pod, even before it is tainted, and whatever the pod tolerates. The lock is
+ * held, and is released while the client is asked. */
+static void refresh_liveness(struct scheduler *s)
+{
+    while (s->liveness_stale) {
+        json_auto_t *down = json_object();
+        const char *name;
+        json_t *value;
+        s->liveness_stale = false;
+        for (size_t i = 0; i < s->model.node_count; i++)
+            json_object_set_new(down, s->model.nodes[i]->name, json_false());
+        pthread_mutex_unlock(&s->lock);
+        json_object_foreach(down, name, value)
+            json_object_set_new(down, name, json_boolean(client_liveness(s->client, name) == CLIENT_DOWN));
+        pthread_mutex_lock(&s->lock);
+        for (size_t i = 0; i < s->model.node_count; i++)
+            s->model.nodes[i]->unreachable = json_bool_at(down, s->model.nodes[i]->name);
+    }
 }
 
 /* The pods of one controller are one node's to place: two that place them at the same time do not see each
@@ -604,6 +627,7 @@ static void schedule(struct scheduler *s, const char *key)
         rc = read_devices(s, pod, &devices, &err);
     struct outcome outcome = {0};
     pthread_mutex_lock(&s->lock);
+    refresh_liveness(s);
     if (rc)
         queue_park(&s->pending, key, true, clock_mono_us());
     else
