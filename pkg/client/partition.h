@@ -16,6 +16,10 @@ enum partition_policy { PARTITION_AVAILABLE, PARTITION_SAFE, PARTITION_STRICT };
 #define PARTITION_AUTONOMOUS "katena.io/autonomous"         /* annotation of a Node */
 #define PARTITION_OUT_OF_SERVICE "node.kubernetes.io/out-of-service"
 
+/* Under Strict: how much longer than toleration and grace period the majority waits for a node to stop a pod.
+ */
+#define PARTITION_FENCING_MARGIN_US INT64_C(30000000)
+
 struct partition_view {
     enum partition_policy policy; /* in force for the namespace that was asked for */
     uint32_t members, reachable;  /* voting members; this node is among both */

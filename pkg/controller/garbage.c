@@ -13,6 +13,7 @@
 
 #include "base/fnv.h"
 #include "base/mem.h"
+#include "client/eviction.h"
 #include "codec/json.h"
 #include "controller/ownership.h"
 #include "controller/removals.h"
@@ -485,14 +486,14 @@ static int delete_blocking(struct garbage_controller *c, const struct source *so
 {
     struct waiting_for *w = arg;
     bool left = false;
-    int rc = kube_deleting(object) ? 0 : leave_to_others(c, source, object, w->owner, &left, err);
+    int rc = deletion_is_irrevocable(object) ? 0 : leave_to_others(c, source, object, w->owner, &left, err);
     if (rc || left)
         return rc;
     rc = holding_reference(object, w->owner) ? open_circle(c, source, object, w->owner, err) : 0;
     if (rc)
         return rc;
     w->blocked |= holding_reference(object, w->owner) != NULL;
-    if (kube_deleting(object))
+    if (deletion_is_irrevocable(object))
         return 0;
     return remove_object(&w->removals, source, object,
                          is_owner(c, kube_uid(object)) ? "Foreground" : "Background", err);
@@ -615,7 +616,7 @@ static int collect_dependent(struct garbage_controller *c, const struct source *
                              void *arg, struct err *err)
 {
     struct collection *collection = arg;
-    if (kube_deleting(object))
+    if (deletion_is_irrevocable(object))
         return 0;
     if (collection->foreign)
         report_foreign_owner(c, source, object, collection->foreign);

@@ -12,6 +12,7 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
+#include "client/eviction.h"
 #include "codec/json.h"
 #include "controller/namespace_plan.h"
 
@@ -304,7 +305,7 @@ static int delete_left_over(struct controller *self, const struct watched *kind,
     json_array_foreach(items, i, item)
     {
         json_auto_t *options = json_pack("{s:{s:s}}", "preconditions", "uid", kube_uid(item));
-        rc = kube_deleting(item)
+        rc = deletion_is_irrevocable(item)
                  ? 0
                  : client_delete(self->client, &kind->resource, namespace, kube_name(item), options, err);
         if (rc && rc != ERR_NOT_FOUND && rc != ERR_CONFLICT)

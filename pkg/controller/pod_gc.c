@@ -1,12 +1,15 @@
 /*
  * Collection of pods that nobody else ends: those bound to a node that is gone, those deleted before they
- * were bound or on a node that is out of service, and the oldest of too many that have ended. Keys:
- * "node/name", "off/name", "pod/ns/name", "ended".
+ * were bound or on a node that is out of service, and the oldest of too many that have ended; and the records
+ * of removed pods that their nodes did not restore (client/eviction.h). Keys: "node/name", "off/name",
+ * "pod/ns/name", "ended", "record/name".
  */
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
 #include "client/csi.h"
+#include "client/eviction.h"
+#include "client/partition.h"
 #include "codec/json.h"
 #include "controller/pod_control.h"
 
@@ -15,6 +18,7 @@
 
 #define ENDED_MAX 12500
 #define NODE_BACK_GRACES 4
+#define RECORD_KEPT_US (2 * EVICTION_HOLD_US) /* after the return of its node */
 
 struct pod_gc_controller {
     struct controller base;
@@ -106,6 +110,16 @@ static void pod_event(struct pod_gc_controller *c, enum client_event event, cons
         add_unbound_key(&c->base, pod);
 }
 
+static void add_if_record(struct controller *self, const struct watched *kind, const json_t *object)
+{
+    if (kind->id != KIND_OTHER || strcmp(kind->resource.resource, eviction_records.resource) != 0 ||
+        strcmp(kube_namespace(object), EVICTION_RECORD_NAMESPACE) != 0 ||
+        !kube_label(object, EVICTION_RECORD_LABEL))
+        return;
+    mem_auto char *key = mem_printf("record/%s", kube_name(object));
+    controller_add(self, key);
+}
+
 static void pod_gc_event(struct controller *self, const struct watched *kind, enum client_event event,
                          const json_t *object)
 {
@@ -114,11 +128,14 @@ static void pod_gc_event(struct controller *self, const struct watched *kind, en
         node_event(c, event, object);
     else if (kind->id == KIND_POD)
         pod_event(c, event, object);
+    else if (event != CLIENT_DELETED)
+        add_if_record(self, kind, object);
 }
 
 static void pod_gc_again(struct controller *self, const struct watched *kind, const json_t *object)
 {
     struct pod_gc_controller *c = (struct pod_gc_controller *)self;
+    add_if_record(self, kind, object);
     if (kind->id != KIND_POD)
         return;
     const char *node = json_str_or_empty(object, "spec", "nodeName");
@@ -189,15 +206,39 @@ static int sync_off(struct controller *self, const char *name, struct err *err)
     mem_auto char *selector = mem_printf("spec.nodeName=%s", name);
     json_auto_t *node = NULL, *pods = NULL;
     int rc = client_get(self->client, &kube_nodes, NULL, name, &node, err);
-    if (rc || !is_out_of_service(node))
+    if (rc || !is_out_of_service(node) || client_liveness(self->client, name) == CLIENT_LIVE)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     rc = client_list(self->client, &kube_pods, NULL, NULL, selector, &pods, err);
     for (size_t i = 0; !rc && i < json_array_size(pods); i++) {
         const json_t *pod = json_array_get(pods, i);
-        if (kube_deleting(pod))
-            rc = fail_pod(self, pod, err) ?: delete_pod(self, pod, err);
+        struct partition_view side;
+        client_partition(self->client, kube_namespace(pod), &side);
+        if (kube_deleting(pod) && (side.majority || side.policy != PARTITION_STRICT))
+            rc = eviction_remove(self->client, pod, err);
     }
     return rc;
+}
+
+/* The record of a node that is gone goes with its owner. */
+static int sync_record(struct controller *self, const char *name, int64_t now_us, int64_t *again_us,
+                       struct err *err)
+{
+    json_auto_t *record = NULL, *node = NULL;
+    int rc = client_get_lean(self->client, &eviction_records, EVICTION_RECORD_NAMESPACE, name, &record, err);
+    const char *node_name = json_str_or_empty(record, "data", "spec", "nodeName");
+    if (!rc && *node_name)
+        rc = client_get_lean(self->client, &kube_nodes, NULL, node_name, &node, err);
+    if (!node)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    int64_t back_us = kube_time(json_str(kube_condition(node, "Ready"), "lastTransitionTime"));
+    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0 || now_us < back_us + RECORD_KEPT_US ||
+        now_us < kube_created(record) + RECORD_KEPT_US) {
+        *again_us = RECORD_KEPT_US;
+        return 0;
+    }
+    rc = client_delete(client_as(self->client, garbage_controller.account), &eviction_records,
+                       EVICTION_RECORD_NAMESPACE, name, NULL, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 static int sync_unbound(struct controller *self, char *key, struct err *err)
@@ -243,8 +284,9 @@ static int sync_ended(struct controller *self, struct err *err)
 
 static int pod_gc_sync(struct controller *self, const struct sync_in *in, int64_t *again_us, struct err *err)
 {
-    (void)again_us;
     mem_auto char *key = mem_strdup(in->key);
+    if (!strncmp(key, "record/", 7))
+        return sync_record(self, key + 7, in->now_us, again_us, err);
     if (!strncmp(key, "node/", 5))
         return sync_node(self, key + 5, in->now_us, err);
     if (!strncmp(key, "off/", 4))

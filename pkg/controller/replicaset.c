@@ -1,6 +1,8 @@
 /* See replicaset.h. */
 #include "controller/replicaset.h"
 
+#include "client/eviction.h"
+#include "client/partition.h"
 #include "codec/json.h"
 #include "controller/pod_allowance.h"
 #include "controller/pod_control.h"
@@ -36,6 +38,26 @@ static void complete_sample(struct controller *self, json_t *pods)
         json_object_set(json_array_get(pods, index), "spec", json_object_get(pod, "spec"));
 }
 
+/* By this annotation they are the ones to go if the evicted pods return. */
+static void mark_replacements(struct controller *self, const json_t *rs, const json_t *pods, json_t *wanted)
+{
+    struct partition_view side;
+    json_auto_t *records = NULL;
+    client_partition(self->client, NULL, &side);
+    if (side.reachable < side.members) {
+        mem_auto char *selector = mem_printf(EVICTION_RECORD_LABEL "=%s", kube_uid(rs));
+        client_list(self->client, &eviction_records, EVICTION_RECORD_NAMESPACE, selector, NULL, &records,
+                    NULL);
+    }
+    json_auto_t *uids = replicaset_unreplaced(pods, records);
+    for (size_t i = 0; i < json_array_size(uids) && i < json_array_size(wanted); i++) {
+        json_t *pod = json_deep_copy(json_array_get(wanted, i));
+        json_object_set(json_object_ensure(json_object_get(pod, "metadata"), "annotations"),
+                        EVICTION_REPLACES, json_array_get(uids, i));
+        json_array_set_new(wanted, i, pod);
+    }
+}
+
 static int create_pods(struct controller *self, const json_t *rs, int count, json_t *pods, int64_t now_us,
                        struct err *err)
 {
@@ -45,8 +67,22 @@ static int create_pods(struct controller *self, const json_t *rs, int count, jso
         json_array_append(wanted, pod);
     complete_sample(self, pods);
     bool held_back = pods_limit(wanted, rs, pods, now_us);
+    mark_replacements(self, rs, pods, wanted);
     int rc = pods_create(self, rs, wanted, pods, err);
     return rc || !held_back ? rc : pods_held_back(self, rs, err);
+}
+
+/* Pods that run with one kept volume on several nodes use different replicas of it. The one on the replica
+ * that is set aside is deleted by its node, which brings the set back here. */
+static bool awaits_volume_verdict(struct controller *self, const json_t *rs, const json_t *pods)
+{
+    if (json_int_or(1, rs, "spec", "replicas") == 0 || !replicaset_runs_on_several_nodes(pods))
+        return false;
+    json_auto_t *kept = json_array();
+    json_auto_t *pod = json_pack("{sO sO*}", "metadata", json_at(rs, "metadata"), "spec",
+                                 json_at(rs, "spec", "template", "spec"));
+    pod_kept_volumes(self->client, pod, kept, NULL);
+    return json_array_size(kept) > 0;
 }
 
 static int write_status(struct controller *self, json_t *rs, json_t *status, struct err *err)
@@ -76,7 +112,8 @@ static int sync_set(struct adopter *self, const char *namespace, const char *nam
     int manage_rc = 0;
     if (plan.create && (manage_rc = create_pods(base, rs, plan.create, pods, now_us, err)))
         failure = kube_namespace_terminating(err) ? NULL : "FailedCreate";
-    else if (remove && (manage_rc = pods_remove(base, rs, remove, err)))
+    else if (remove && !awaits_volume_verdict(base, rs, pods) &&
+             (manage_rc = pods_remove(base, rs, remove, err)))
         failure = "FailedDelete";
     mem_auto char *message = mem_strdup(err->message);
 

@@ -1,18 +1,29 @@
 /* See replicaset_plan.h. The order of removal is that of k8s.io/kubernetes/pkg/controller/controller_utils.go
- * (ActivePodsWithRanks), with ages compared on a logarithmic scale. */
+ * (ActivePodsWithRanks), with ages compared on a logarithmic scale. Replacements of evicted pods that
+ * are still there go before other running pods. */
 #include "controller/replicaset_plan.h"
 
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "client/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
 
 #include <string.h>
 
+/* Whether a pod was created in the place of one that was evicted from an unreachable node. */
+enum standing {
+    STANDING_SURPLUS,     /* and that one is active */
+    STANDING_REPLACEMENT, /* and that one may return, or has another replacement */
+    STANDING_ORDINARY,
+    STANDING_RETURNED, /* it has just returned itself; earlier releases do not mark replacements */
+};
+
 struct ranked {
     json_t *pod;
     int phase; /* Pending < Unknown < Running */
     bool assigned, ready;
+    enum standing standing;
     int64_t cost;     /* controller.kubernetes.io/pod-deletion-cost */
     int neighbours;   /* active pods of the set on the same node */
     int ready_scale;  /* log2 of the time since it became ready */
@@ -63,6 +74,49 @@ static int count_neighbours(const json_t *pods, const char *node)
     return count;
 }
 
+static bool replaces(const json_t *pod, const char *uid)
+{
+    return kube_pod_active(pod) && !strcmp(kube_annotation(pod, EVICTION_REPLACES) ?: "", uid);
+}
+
+static enum standing standing_of(const json_t *pod, const json_t *pods, int64_t now_us)
+{
+    const char *original = kube_annotation(pod, EVICTION_REPLACES);
+    int64_t revoked_us = pod_eviction_revoked(pod);
+    enum standing standing =
+        revoked_us && now_us - revoked_us < EVICTION_HOLD_US ? STANDING_RETURNED : STANDING_ORDINARY;
+    for (size_t i = 0; original && i < json_array_size(pods); i++) {
+        const json_t *other = json_array_get(pods, i);
+        bool is_original = !strcmp(kube_uid(other), original);
+        if (is_original && kube_pod_active(other))
+            return STANDING_SURPLUS;
+        if (is_original ? pod_evicted_as_unreachable(other) : other != pod && replaces(other, original))
+            standing = STANDING_REPLACEMENT;
+    }
+    return standing;
+}
+
+static void add_if_unreplaced(json_t *uids, const json_t *evicted, const json_t *pods)
+{
+    for (size_t i = 0; i < json_array_size(pods); i++)
+        if (replaces(json_array_get(pods, i), kube_uid(evicted)))
+            return;
+    json_array_append_new(uids, json_string(kube_uid(evicted)));
+}
+
+json_t *replicaset_unreplaced(const json_t *pods, const json_t *records)
+{
+    json_t *uids = json_array(), *item;
+    size_t i;
+    json_array_foreach(pods, i, item)
+    {
+        if (pod_evicted_as_unreachable(item) && !kube_pod_terminal(item)) /* else it has a record */
+            add_if_unreplaced(uids, item, pods);
+    }
+    json_array_foreach(records, i, item) add_if_unreplaced(uids, json_object_get(item, "data"), pods);
+    return uids;
+}
+
 static struct ranked rank_pod(json_t *pod, const json_t *pods, int64_t now_us)
 {
     const char *node = json_str_or_empty(pod, "spec", "nodeName");
@@ -73,6 +127,7 @@ static struct ranked rank_pod(json_t *pod, const json_t *pods, int64_t now_us)
         .pod = pod,
         .phase = phase_rank(pod),
         .assigned = *node,
+        .standing = standing_of(pod, pods, now_us),
         .ready = ready,
         .cost = cost ? strtoll(cost, NULL, 10) : 0,
         .neighbours = count_neighbours(pods, node),
@@ -95,6 +150,7 @@ static int compare_ranked(const void *x, const void *y)
     const struct ranked *a = x, *b = y;
     PREFER_LESS(assigned);
     PREFER_LESS(phase);
+    PREFER_LESS(standing);
     PREFER_LESS(ready);
     PREFER_LESS(cost);
     PREFER_MORE(neighbours);
@@ -141,6 +197,22 @@ void replicaset_plan(struct replicaset_plan *out, const json_t *rs, const json_t
         out->create = (int)diff;
     else if (diff < 0)
         out->remove = choose_removals(pods, (int)-diff, now_us);
+}
+
+bool replicaset_runs_on_several_nodes(const json_t *pods)
+{
+    const json_t *first = NULL;
+    size_t i;
+    json_t *pod;
+    json_array_foreach(pods, i, pod)
+    {
+        if (!kube_pod_active(pod) || strcmp(json_str_or_empty(pod, "status", "phase"), "Running") != 0)
+            continue;
+        if (first && !json_equal(first, json_at(pod, "spec", "nodeName")))
+            return true;
+        first = json_at(pod, "spec", "nodeName");
+    }
+    return false;
 }
 
 struct counts {

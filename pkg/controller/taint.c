@@ -1,11 +1,13 @@
-/* Eviction by taints: pods leave a node whose NoExecute taints they do not tolerate, or no longer do. Keys:
- * nodes. */
+/* Eviction by taints: pods leave a node whose NoExecute taints they do not tolerate, or no longer do;
+ * eviction_plan.h decides. Keys: nodes. */
 #include "controller/manager_internal.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "client/eviction.h"
 #include "codec/json.h"
+#include "controller/eviction_plan.h"
 #include "controller/node_plan.h"
 #include "controller/pod_control.h"
 
@@ -17,8 +19,11 @@
 struct taint_controller {
     struct controller base;
     pthread_mutex_t lock;
-    json_t *tainted; /* nodes that evict, by name: their taints as dated at the last look */
-    json_t *seen;    /* the same nodes: since when they are known to, on the monotonic clock */
+    json_t *tainted;     /* nodes that evict, by name: their taints as dated at the last look */
+    json_t *seen;        /* the same nodes: since when they are known to, on the monotonic clock */
+    json_t *outvoted;    /* those of them that are down: since when a majority is known to be without them */
+    bool minority;       /* at the last look */
+    int64_t majority_us; /* when that ended, on the monotonic clock; 0: never */
 };
 
 static void taint_start(struct controller *self)
@@ -27,6 +32,7 @@ static void taint_start(struct controller *self)
     pthread_mutex_init(&c->lock, NULL);
     c->tainted = json_object();
     c->seen = json_object();
+    c->outvoted = json_object();
 }
 
 static void taint_stop(struct controller *self)
@@ -34,6 +40,7 @@ static void taint_stop(struct controller *self)
     struct taint_controller *c = (struct taint_controller *)self;
     json_decref(c->tainted);
     json_decref(c->seen);
+    json_decref(c->outvoted);
     pthread_mutex_destroy(&c->lock);
 }
 
@@ -64,14 +71,16 @@ static void taint_event(struct controller *self, const struct watched *kind, enu
     else if (kind->id == KIND_NODE)
         json_array_ensure(c->tainted, node);
     evicts = json_object_get(c->tainted, node);
-    if (!evicts)
+    if (!evicts) {
         json_object_del(c->seen, node);
-    else if (!json_object_get(c->seen, node))
+        json_object_del(c->outvoted, node);
+    } else if (!json_object_get(c->seen, node)) {
         json_set_int(c->seen, node, clock_mono_us());
+    }
     pthread_mutex_unlock(&c->lock);
     if (evicts && kind->id == KIND_NODE)
         controller_add(self, node);
-    else if (evicts && event != CLIENT_DELETED && !kube_deleting(object))
+    else if (evicts && event != CLIENT_DELETED && !kube_pod_terminal(object))
         controller_add_after(self, node, POD_DELAY_US);
 }
 
@@ -81,16 +90,25 @@ static void taint_again(struct controller *self, const struct watched *kind, con
         controller_add_object(self, object);
 }
 
-static int evict(struct controller *self, const json_t *pod, int64_t now_us, struct err *err)
+static int delete_pod(struct controller *self, const json_t *pod, int64_t now_us, struct err *err)
 {
-    event_record_kind(self->events, "v1", "Pod", pod, EVENT_NORMAL, "TaintManagerEviction",
-                      "Marking for deletion Pod %s/%s", kube_namespace(pod), kube_name(pod));
     int rc = pod_mark_disrupted(self, pod, "DeletionByTaintManager",
                                 "Taint manager: deleting due to NoExecute taint", now_us, err);
     json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));
     if (!rc)
         rc = client_delete(self->client, &kube_pods, kube_namespace(pod), kube_name(pod), options, err);
     return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
+}
+
+static int evict(struct controller *self, const json_t *pod, enum eviction_step step, int64_t now_us,
+                 struct err *err)
+{
+    if (!kube_deleting(pod))
+        event_record_kind(self->events, "v1", "Pod", pod, EVENT_NORMAL, "TaintManagerEviction",
+                          "Marking for deletion Pod %s/%s", kube_namespace(pod), kube_name(pod));
+    if (step == EVICTION_DELETE)
+        return delete_pod(self, pod, now_us, err);
+    return (step == EVICTION_REMOVE ? eviction_remove : eviction_request)(self->client, pod, err);
 }
 
 /* A taint that seems far older than it is known may be of a clock that was behind, and would evict at once.
@@ -122,31 +140,70 @@ static json_t *date_taints(struct taint_controller *c, const json_t *node, int64
     return taints;
 }
 
+/* Follows this side's majority, and fills in what the view says of it and of the node's liveness. */
+static void observe(struct taint_controller *c, const char *node, struct eviction_view *view)
+{
+    struct partition_view side;
+    client_partition(c->base.client, NULL, &side);
+    view->liveness = client_liveness(c->base.client, node);
+    int64_t mono_us = clock_mono_us(), to_wall_us = view->now_us - mono_us;
+    pthread_mutex_lock(&c->lock);
+    if (c->minority && side.majority)
+        c->majority_us = mono_us;
+    c->minority = !side.majority;
+    if (!side.majority || side.by_witness || view->liveness != CLIENT_DOWN)
+        json_object_del(c->outvoted, node);
+    else if (!json_object_get(c->outvoted, node))
+        json_set_int(c->outvoted, node, mono_us);
+    view->outvoted_since_us = json_int_or(mono_us, c->outvoted, node) + to_wall_us;
+    if (c->majority_us)
+        view->regrouping_until_us = c->majority_us + to_wall_us + c->base.options->node_grace_us;
+    pthread_mutex_unlock(&c->lock);
+}
+
+/* The key may become this node's at any time. */
+static void taint_left_out(struct controller *self, const char *key)
+{
+    observe((struct taint_controller *)self, key, &(struct eviction_view){0});
+}
+
+/* *next_us becomes the time when the pod is due, if that is earlier. */
+static int sync_pod(struct controller *self, const json_t *pod, struct eviction_view *view, int64_t *next_us,
+                    struct err *err)
+{
+    json_auto_t *kept = json_array();
+    int rc = pod_kept_volumes(self->client, pod, kept, err);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    view->kept_volume = json_array_size(kept) > 0;
+    view->created_here =
+        !json_at(pod, "status", "startTime") && client_created_on_this_side(self->client, pod);
+    client_partition(self->client, kube_namespace(pod), &view->partition);
+    struct eviction_plan plan = eviction_plan(pod, view);
+    if (plan.due_us < *next_us)
+        *next_us = plan.due_us;
+    return plan.step == EVICTION_STAY ? 0 : evict(self, pod, plan.step, view->now_us, err);
+}
+
 static int taint_sync(struct controller *self, const struct sync_in *in, int64_t *again_us, struct err *err)
 {
-    json_auto_t *node = NULL;
+    struct taint_controller *c = (struct taint_controller *)self;
+    struct eviction_view view = {.now_us = in->now_us};
+    json_auto_t *node = NULL, *pods = NULL;
     int rc = client_get(self->client, &kube_nodes, NULL, in->key, &node, err);
+    observe(c, in->key, &view);
     if (rc || !node_evicts(node))
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    json_auto_t *taints = date_taints((struct taint_controller *)self, node, in->now_us);
+    json_auto_t *taints = date_taints(c, node, in->now_us);
+    view.node = node;
+    view.taints = taints;
     mem_auto char *selector = mem_printf("spec.nodeName=%s", in->key);
-    json_auto_t *pods = NULL;
     rc = client_list(self->client, &kube_pods, NULL, NULL, selector, &pods, err);
-    int64_t next = INT64_MAX;
-    size_t i;
-    json_t *pod;
-    json_array_foreach(pods, i, pod)
-    {
-        if (!kube_pod_active(pod))
-            continue;
-        int64_t due = taint_eviction_us(taints, pod, in->now_us);
-        if (due > in->now_us)
-            next = due < next ? due : next;
-        else if (!rc)
-            rc = evict(self, pod, in->now_us, err);
-    }
-    if (next != INT64_MAX)
-        *again_us = next - in->now_us;
+    int64_t next_us = INT64_MAX;
+    for (size_t i = 0; !rc && i < json_array_size(pods); i++)
+        rc = sync_pod(self, json_array_get(pods, i), &view, &next_us, err);
+    if (next_us != INT64_MAX)
+        *again_us = next_us - in->now_us;
     return rc;
 }
 
@@ -161,5 +218,6 @@ const struct controller_type taint_controller = {
     .stop = taint_stop,
     .event = taint_event,
     .again = taint_again,
+    .left_out = taint_left_out,
     .sync = taint_sync,
 };

@@ -1,6 +1,7 @@
 /* What a ReplicaSet needs. */
 #include "json_text.h"
 
+#include "client/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/pod_template.h"
@@ -129,10 +130,42 @@ static void test_pod_from_template(void **state)
     assert_true(kube_controlled_by(pod, "u1"));
 }
 
+static json_t *last_metadata(const json_t *pods)
+{
+    return json_at(json_array_get(pods, json_array_size(pods) - 1), "metadata");
+}
+
+static void test_a_replacement_goes_before_the_pod_that_returns(void **state)
+{
+    (void)state;
+    json_auto_t *rs = set_of(1), *pods = json_array();
+    add_pod(pods, "original", "n1", "Running", NULL);
+    json_t *original = json_array_get(pods, 0);
+    json_set_str(last_metadata(pods), "uid", "o");
+    json_set_str(last_metadata(pods), "deletionTimestamp", "1970-01-12T13:00:00Z");
+    eviction_mark(original, 0);
+    json_auto_t *records = jq("[{'data':{'metadata':{'uid':'removed'}}}]"), *both = jq("['o','removed']");
+    json_auto_t *unreplaced = replicaset_unreplaced(pods, records);
+    assert_true(json_equal(unreplaced, both));
+
+    add_pod(pods, "replacement", "n2", "Running", "1970-01-12T13:00:00Z");
+    json_object_set_new(last_metadata(pods), "annotations", jq("{'" EVICTION_REPLACES "':'o'}"));
+    json_auto_t *none = replicaset_unreplaced(pods, NULL);
+    assert_int_equal(json_array_size(none), 0);
+
+    eviction_unmark(original, 0);
+    struct replicaset_plan plan;
+    replicaset_plan(&plan, rs, pods, NOW);
+    json_auto_t *removed = plan.remove;
+    assert_int_equal(json_array_size(removed), 1);
+    assert_string_equal(kube_name(json_array_get(removed, 0)), "replacement");
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_counts_what_is_missing),
     cmocka_unit_test(test_removes_the_least_useful_first),
     cmocka_unit_test(test_deletion_cost_comes_before_age),
+    cmocka_unit_test(test_a_replacement_goes_before_the_pod_that_returns),
     cmocka_unit_test(test_status_counts),
     cmocka_unit_test(test_failure_condition_comes_and_goes),
     cmocka_unit_test(test_pod_from_template),
