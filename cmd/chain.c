@@ -36,7 +36,10 @@ static const char usage[] =
     "  katena chain verify --proof FILE             check a proof, without any chain\n"
     "  katena chain prove ID                        prove that a transaction is in the chain\n"
     "  katena chain conflicts                       changes that lost against others when histories "
-    "merged\n\n"
+    "merged\n"
+    "  katena chain merges [NAME]                   a report of each partition that has healed: what merged, "
+    "what\n"
+    "                                               did not, what ran twice, what needs a decision\n\n"
     "Resources are named as for kubectl: deploy/web, deployments.apps web, pods.\n\n"
     "Options:\n"
     "  --data-dir DIR         read a node's data here; else a node is asked by\n"
@@ -48,7 +51,7 @@ static const char usage[] =
     "  -n, --limit NUMBER     log: only so many (-n with digits alone is taken as this)\n"
     "  --oneline              log: a line for each\n"
     "  --user NAME            log: only this user's\n"
-    "  -o json                conflicts: as JSON\n"
+    "  -o json                conflicts, merges: as JSON\n"
     "  -o, --output FILE      prove: write it there rather than to standard output\n"
     "  --without-content      prove: leave the objects' contents out\n"
     "  --to-head              prove: add the block headers up to the newest\n"
@@ -309,7 +312,13 @@ static const struct {
     {"verify", chain_verify_command},
     {"prove", chain_prove},
     {"conflicts", chain_conflicts},
+    {"merges", chain_merges},
 };
+
+bool chain_has_json(const char *subcommand)
+{
+    return !strcmp(subcommand, "conflicts") || !strcmp(subcommand, "merges");
+}
 
 /* In the data at a->data_dir. */
 static int run_here(size_t command, const struct chain_arguments *a)
@@ -336,6 +345,10 @@ static int run(size_t command, struct chain_arguments *a)
 {
     const struct remote_options asked = {.data_dir = a->data_dir, .kubeconfig = a->kubeconfig};
     const bool status = !strcmp(subcommands[command].name, "status") && !served;
+    if (chain_has_json(subcommands[command].name) && a->output && strcmp(a->output, "json") != 0) {
+        fprintf(stderr, "katena: chain %s -o takes json\n", subcommands[command].name);
+        return 2;
+    }
     if (status && a->word_count)
         return chain_status_of(&asked, a);
     mem_auto char *paths = a->data_dir ? NULL : remote_kubeconfig(a->kubeconfig);

@@ -7,6 +7,7 @@
 #include "blockstore/blockstore.h"
 #include "chain/block.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stdio.h>
 
@@ -38,6 +39,15 @@ int chain_verify_command(struct blockstore *store, const struct chain_arguments 
 int chain_verify_proof(const struct chain_arguments *a);
 int chain_prove(struct blockstore *store, const struct chain_arguments *a);
 int chain_conflicts(struct blockstore *store, const struct chain_arguments *a);
+int chain_merges(struct blockstore *store, const struct chain_arguments *a);
+
+/* The objects of a resource of katena.io (namespace NULL: all), newest first by their member time; the
+ * caller's. */
+json_t *chain_records(struct blockstore *store, const char *resource, const char *namespace,
+                      const char *time);
+void chain_print_records(const char *list_kind, const json_t *items);
+/* Whether a subcommand takes -o json. */
+bool chain_has_json(const char *subcommand);
 
 /* Lets the node of the kubeconfig run a subcommand. */
 int chain_remote(const char *subcommand, const struct chain_arguments *a);

@@ -16,12 +16,12 @@
 static void make_url(struct buf *url, const char *subcommand, const struct chain_arguments *a)
 {
     bool log = !strcmp(subcommand, "log"), prove = !strcmp(subcommand, "prove");
-    bool conflicts = !strcmp(subcommand, "conflicts");
+    bool records = chain_has_json(subcommand);
     char number[32];
     buf_printf(url, "/katena/v1/chain/%s", subcommand);
-    if (a->namespace && (log || conflicts || !strcmp(subcommand, "blame")))
+    if (a->namespace && (log || records || !strcmp(subcommand, "blame")))
         https_url_add(url, "namespace", a->namespace);
-    if (conflicts && (a->json || a->output))
+    if (records && (a->json || a->output))
         https_url_add(url, "json", "true");
     if (log && a->limit > 0) {
         snprintf(number, sizeof(number), "%ld", a->limit < LIMIT_MAX ? a->limit : LIMIT_MAX);
@@ -84,10 +84,6 @@ int chain_remote(const char *subcommand, const struct chain_arguments *a)
 {
     struct remote remote;
     struct err err;
-    if (!strcmp(subcommand, "conflicts") && a->output && strcmp(a->output, "json") != 0) {
-        fputs("katena: chain conflicts -o takes json\n", stderr);
-        return 2;
-    }
     struct chain_arguments asked = *a;
     int code = remote_open_options(&remote, &(struct remote_options){.kubeconfig = a->kubeconfig}, &err);
     if (!code && !strcmp(subcommand, "blame"))

@@ -10,8 +10,8 @@
 #define WORDS_MAX 2
 #define DIGITS_MAX 9
 
-const char *const chain_args_subcommands[] = {"status", "log",   "show",      "blame",
-                                              "verify", "prove", "conflicts", NULL};
+const char *const chain_args_subcommands[] = {"status", "log",       "show",   "blame", "verify",
+                                              "prove",  "conflicts", "merges", NULL};
 
 enum value_kind { VALUE_TEXT, VALUE_NUMBER, VALUE_FLAG };
 
@@ -24,7 +24,7 @@ static const struct {
     {"namespace", VALUE_TEXT, {"log", "blame", "conflicts"}},
     {"limit", VALUE_NUMBER, {"log"}},
     {"oneline", VALUE_FLAG, {"log"}},
-    {"json", VALUE_FLAG, {"conflicts"}},
+    {"json", VALUE_FLAG, {"conflicts", "merges"}},
     {"user", VALUE_TEXT, {"log"}},
     {"without-content", VALUE_FLAG, {"prove"}},
     {"to-head", VALUE_FLAG, {"prove"}},
