@@ -31,6 +31,11 @@ FOR_THEIR_KINDS = [
     "http/http_usage.c",  # serves metrics.k8s.io
     "merge/orphans_account.c",  # what a token is revoked by
     "merge/orphans_conflict.c",  # writes Conflicts
+    "merge/release_drop.c",  # what holds a Helm release's data
+    "merge/release_units.c",  # Helm's records
+    "merge/release_verdict.c",  # the Events that claim a Helm release
+    "merge/report_steps.c",  # keeps the MergeReports of an abandoned branch
+    "merge/report_twice.c",  # pods, Jobs and Leases that ran twice
 ]
 
 

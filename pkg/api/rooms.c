@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "cluster/bootstrap.h"
 #include "watch/await.h"
+#include "merge/report.h"
 
 #include <sodium.h>
 
@@ -46,8 +47,10 @@ int api_verbs_start(struct api_server *server, struct err *err)
         renewals_start(server);
         rc = bootstrap_run(server, err);
     }
-    if (!rc)
+    if (!rc) {
+        merges_start(server);
         rc = orphans_start(server, err);
+    }
     if (!rc)
         rc = advertise_start(server, err);
     if (rc)
@@ -74,6 +77,7 @@ void api_verbs_stop(struct api_server *server)
     aggregator_stop(server);
     advertise_stop(server);
     orphans_stop(server);
+    merges_stop(server);
     pthread_mutex_lock(&verbs->lock);
     while (verbs->calls > 0)
         pthread_cond_wait(&verbs->idle, &verbs->lock);

@@ -105,6 +105,32 @@ bool helm_record_migrate(struct buf *out, const char *record, helm_served_fn *se
     return pack(out, &changed);
 }
 
+static json_t *parse_member(struct json_cursor object, const char *name)
+{
+    struct json_cursor member = json_cursor_member(object, name);
+    const struct json_text text = json_cursor_pass(&member);
+    return text.len ? json_parse_stored(text.bytes, text.len, NULL) : NULL;
+}
+
+json_t *helm_record_summary(const char *record)
+{
+    buf_auto struct buf json = BUF_INIT;
+    if (!unpack(&json, record))
+        return NULL;
+    const struct json_cursor root = json_cursor_of(json.data, json.len);
+    json_auto_t *chart = parse_member(json_cursor_member(root, "chart"), "metadata");
+    json_auto_t *hooks = parse_member(root, "hooks");
+    json_t *names = json_object();
+    for (size_t i = 0; i < json_array_size(hooks); i++) {
+        const json_t *hook = json_array_get(hooks, i);
+        mem_auto char *name =
+            mem_printf("%s/%s", json_str_or_empty(hook, "kind"), json_str_or_empty(hook, "name"));
+        json_object_set_new(names, name, json_true());
+    }
+    return json_pack("{ss ss so}", "chart", json_str_or_empty(chart, "name"), "version",
+                     json_str_or_empty(chart, "version"), "hooks", names);
+}
+
 /* ---- those that are stored ---- */
 
 /* Its kinds are another server's, and not known here. */

@@ -16,7 +16,11 @@ typedef char *helm_served_fn(void *arg, const char *api_version, const char *kin
  * those that have none. False: there is nothing to change, or it cannot be read. Pure. */
 bool helm_record_migrate(struct buf *out, const char *record, helm_served_fn *served, void *arg);
 
-/* Does that to the stored records of a HelmChart's release. Blocks. Failures are logged: Helm reports what
+/* What a record (as above) says of its "chart" and that one's "version", and its "hooks" as a set of
+ * "Kind/name"; the caller's. NULL: it cannot be read. Pure. */
+json_t *helm_record_summary(const char *record);
+
+/* Migrates the stored records of a HelmChart's release. Blocks. Failures are logged: Helm reports what
  * follows. */
 void helm_records_migrate(struct client *client, const json_t *chart);
 

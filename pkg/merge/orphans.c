@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "call/node_events.h"
+#include "merge/survey.h"
 #include "validator/registry.h"
 #include "merge/orphans_batch.h"
 
@@ -75,6 +76,7 @@ struct api_orphans {
 
     /* The thread's own. */
     uint64_t newest;   /* the newest number that was looked at */
+    uint64_t surveyed; /* see orphans_survey */
     uint64_t switches; /* ledger_switches before that */
     struct waiting *waiting;
     size_t waiting_count;
@@ -555,6 +557,11 @@ static bool next_new(struct api_orphans *o, struct trial *trial)
     o->unreadable = rc && rc != ERR_NOT_FOUND;
     if (o->unreadable)
         log_error("replay", "an orphan cannot be read: %s", err.message);
+    if (!rc && trial->number > o->surveyed) { /* of a further switch, which wakes this thread again */
+        tx_free(trial->tx);
+        *trial = (struct trial){0};
+        return false;
+    }
     if (!rc)
         o->newest = trial->number;
     return !rc;
@@ -565,7 +572,6 @@ static void take_new(struct api_orphans *o)
 {
     struct trial *trials = mem_calloc(BATCH_MAX, sizeof(*trials));
     size_t count;
-    o->switches = ledger_switches(o->server->ledger);
     do {
         keep_versions(o);
         count = 0;
@@ -697,6 +703,14 @@ static int64_t look(struct api_orphans *o)
     if (!may_sign(o))
         return LOOK_LATE_US;
     tell_if_whole(o); /* what could not be written before */
+    struct err err = {0};
+    o->switches = ledger_switches(o->server->ledger);
+    if (orphans_survey(o->server, &o->aliases, &o->surveyed, &err)) {
+        log_warn("replay", "orphans are tried again later: %s", err.message);
+        bool switched = has_switched(o);
+        o->switches = 0; /* they were not looked at */
+        return switched ? LOOK_US : LOOK_LATE_US;
+    }
     take_new(o);
     if (o->waiting_count)
         look_again(o);
