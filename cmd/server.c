@@ -22,6 +22,7 @@
 #include "pki/own_cert.h"
 #include "update/programs.h"
 #include "update/release.h"
+#include "client/partition_rule.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -91,6 +92,11 @@ static const char usage[] =
     "  --node-monitor-grace-period DURATION  how long a node may be out of reach before it counts as lost\n"
     "                                      (default 10s)\n"
     "  --shutdown-grace-period DURATION    how long pods get when the host goes down (default 75s)\n"
+    "  --partition-policy POLICY           first start only: what a side of a network partition may do.\n"
+    "                                      Available: every side takes over all work. Safe (default): only\n"
+    "                                      the majority takes over StatefulSets, Jobs, volumes and Leases;\n"
+    "                                      this does not mean at most once, since the old pod runs on.\n"
+    "                                      Strict: a minority refuses writes and stops such pods first\n"
     "  --byzantine                         first start only: nodes may lie, so finality takes more than two\n"
     "                                      thirds of them instead of more than half\n"
     "  --aggregate-votes                   first start only: where more than 32 nodes vote, one signature\n"
@@ -162,6 +168,7 @@ enum {
     OPT_BACKUP,
     OPT_GRACE,
     OPT_SHUTDOWN_GRACE,
+    OPT_PARTITION_POLICY,
     OPT_BYZANTINE,
     OPT_AGGREGATE_VOTES,
     OPT_CLUSTER_RESET,
@@ -215,6 +222,7 @@ static const struct option long_options[] = {
     {"retention", required_argument, NULL, OPT_RETENTION},
     {"node-monitor-grace-period", required_argument, NULL, OPT_GRACE},
     {"shutdown-grace-period", required_argument, NULL, OPT_SHUTDOWN_GRACE},
+    {"partition-policy", required_argument, NULL, OPT_PARTITION_POLICY},
     {"byzantine", no_argument, NULL, OPT_BYZANTINE},
     {"aggregate-votes", no_argument, NULL, OPT_AGGREGATE_VOTES},
     {"cluster-reset", no_argument, NULL, OPT_CLUSTER_RESET},
@@ -255,6 +263,16 @@ static int parse_port(int *out, const char *name, const char *text)
     }
     *out = (int)port;
     return -1;
+}
+
+static int parse_partition_policy(struct node_options *node, const char *text)
+{
+    enum partition_policy policy;
+    node->partition_policy = text;
+    if (partition_policy_parse(&policy, text))
+        return -1;
+    fprintf(stderr, "katena: --partition-policy takes Available, Safe or Strict, not \"%s\"\n", text);
+    return 2;
 }
 
 /* Adds to a list of options that may be repeated. */
@@ -419,6 +437,8 @@ static int parse_network_option(struct arguments *arguments, int option)
     case OPT_TLS_KEY:
         node->tls_key_file = optarg;
         return -1;
+    case OPT_PARTITION_POLICY:
+        return parse_partition_policy(node, optarg);
     case OPT_BYZANTINE:
         node->byzantine = true;
         return -1;

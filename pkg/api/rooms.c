@@ -3,6 +3,7 @@
 #include "aggregator/aggregator.h"
 #include "call/compiled.h"
 #include "call/custom_kinds.h"
+#include "call/partition_state.h"
 #include "cluster/advertise.h"
 #include "https/pool.h"
 #include "merge/orphans.h"
@@ -40,6 +41,8 @@ int api_verbs_start(struct api_server *server, struct err *err)
     server->quotas = quotas_new();
     server->events = api_events_start(server->ledger);
     api_events_add(server, awaits_on_event, server->awaits);
+    if (!rc)
+        rc = api_partition_start(server, err);
     server->allocator = allocator_new(server->service_cidr, err);
     if (!rc)
         rc = server->allocator ? hub_start(server, err) : err->code;
@@ -82,6 +85,7 @@ void api_verbs_stop(struct api_server *server)
     while (verbs->calls > 0)
         pthread_cond_wait(&verbs->idle, &verbs->lock);
     pthread_mutex_unlock(&verbs->lock);
+    api_partition_stop(server);
     renewals_stop(server);
     hub_stop(server);
     renewals_free(server);
@@ -89,6 +93,7 @@ void api_verbs_stop(struct api_server *server)
     api_events_remove(server, awaits_on_event, server->awaits);
     api_events_stop(server->events);
     server->events = NULL;
+    api_partition_free(server);
     awaits_free(server->awaits);
     https_pool_free(server->own_outside);
     https_pool_free(server->outside);

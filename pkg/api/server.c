@@ -4,6 +4,7 @@
 #include "aggregator/aggregator.h"
 #include "api/rooms.h"
 #include "base/mem.h"
+#include "call/partition_state.h"
 #include "cluster/replay_request.h"
 #include "cluster/sealing.h"
 #include "http/http.h"
@@ -153,6 +154,18 @@ static int64_t pause_us(void *peers)
     return peers_pause_us(peers);
 }
 
+/* What a process reads after it has stood still may have been sent before. */
+static int64_t heard_us(void *peers, const uint8_t key[PEER_KEY_SIZE])
+{
+    int64_t at_us = peers_heard_us(peers, key) - peers_pause_us(peers);
+    return at_us > 0 ? at_us : 0;
+}
+
+static bool runs_first_release(void *peers, const uint8_t key[PEER_KEY_SIZE])
+{
+    return peers_runs_first_release(peers, key);
+}
+
 static void on_note(void *server, const uint8_t key[PEER_KEY_SIZE], const void *bytes, size_t len)
 {
     renewals_hear(server, key, bytes, len);
@@ -163,6 +176,8 @@ void api_server_set_peers(struct api_server *server, struct peers *peers)
     if (server->peers)
         peers_on_note(server->peers, NULL, NULL);
     renewals_attach(server, peers ? &(struct renewals_link){peers, reaches, send_note, pause_us} : NULL);
+    api_partition_attach(server,
+                         peers ? &(struct partition_link){peers, heard_us, runs_first_release} : NULL);
     if (peers)
         peers_on_note(peers, on_note, server);
     pthread_rwlock_wrlock(&server->peers_lock);

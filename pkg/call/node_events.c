@@ -47,6 +47,11 @@ void api_events_stop(struct api_events *events)
     free(events);
 }
 
+void api_events_emit(struct api_server *server, enum ledger_event event)
+{
+    on_event(server->events, event);
+}
+
 void api_events_add(struct api_server *server, ledger_event_fn fn, void *arg)
 {
     struct api_events *events = server->events;

@@ -19,4 +19,7 @@ void api_events_stop(struct api_events *events);
 void api_events_add(struct api_server *server, ledger_event_fn fn, void *arg);
 void api_events_remove(struct api_server *server, ledger_event_fn fn, void *arg);
 
+/* Passes on an event that does not come from the ledger, on the calling thread. Not from a listener. */
+void api_events_emit(struct api_server *server, enum ledger_event event);
+
 #endif

@@ -22,13 +22,15 @@ enum partition_policy { PARTITION_AVAILABLE, PARTITION_SAFE, PARTITION_STRICT };
 
 struct partition_view {
     enum partition_policy policy; /* in force for the namespace that was asked for */
-    uint32_t members, reachable;  /* voting members; this node is among both */
+    uint32_t members, reachable;  /* voting members; this node is among both once it votes */
     bool quorum;                  /* enough are reachable to make blocks final */
     /* This side is the majority as the policy counts: without unreachable nodes that are out of service, and,
      * except under Strict, also with exactly half of the members and the witness. */
     bool majority;
-    bool by_witness;           /* the majority rests on the witness */
-    int64_t minority_since_us; /* clock_mono_us of the last contact with a majority; 0 while it is one */
+    bool by_witness; /* the majority rests on the witness */
+    /* clock_mono_us of the last contact with a majority, negative if that was before the boot. The first is 0
+     * while this side is the majority. The second is set then, too, and stops if the peers' thread hangs. */
+    int64_t minority_since_us, heard_us;
 };
 
 /* namespace NULL: with the cluster's policy. */
@@ -41,7 +43,8 @@ static inline bool partition_may_take_over(const struct partition_view *view)
     return view->policy == PARTITION_AVAILABLE || view->majority;
 }
 
-/* Whether an object was created on this side since the fork, so that no unreachable member has it. */
+/* Whether an object was created on this side since the fork: its creation is not final, and no unreachable
+ * member is known to have it. */
 bool client_created_on_this_side(struct client *client, const json_t *object);
 
 /* Whether this version of an object is in a final block. */

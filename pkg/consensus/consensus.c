@@ -401,6 +401,14 @@ size_t consensus_validators(const struct consensus *c, struct consensus_validato
     return set->count;
 }
 
+uint64_t consensus_common_height(const struct consensus *c, const uint8_t key[TX_KEY_SIZE])
+{
+    for (uint32_t i = 0; i < c->node_count; i++)
+        if (!memcmp(c->nodes[i].key, key, TX_KEY_SIZE))
+            return c->nodes[i].common_height < c->head.height ? c->nodes[i].common_height : c->head.height;
+    return 0;
+}
+
 struct rbac_policy *consensus_policy(struct consensus *c)
 {
     return c->policy;

@@ -221,6 +221,9 @@ struct consensus_validator {
 };
 size_t consensus_validators(const struct consensus *c, struct consensus_validator *out, size_t max);
 
+/* The newest block that a validator has acknowledged and that was on this node's branch then; 0: none. */
+uint64_t consensus_common_height(const struct consensus *c, const uint8_t key[TX_KEY_SIZE]);
+
 /* Proves that the change of the validators that is under way is final; NULL: there is none, or no proof yet.
  * Valid until the next step. */
 const struct buf *consensus_certificate(const struct consensus *c);

@@ -5,9 +5,23 @@
 
 #include <string.h>
 
+#define POLICY_LABEL "katena.io/partition-policy"
+
+/* A value that an earlier release has stored may stay, and counts as no label. */
+static void check_policy(struct field_errors *errors, const json_t *object, const json_t *old)
+{
+    static const char *const policies[] = {"Available", "Safe", "Strict", NULL};
+    const json_t *label = json_at(object, "metadata", "labels", POLICY_LABEL);
+    const struct where *metadata = AT(NULL, "metadata");
+    const struct where *labels = AT(metadata, "labels");
+    if (label && !is_one_of(json_or_empty_(label), policies) &&
+        !json_equal(label, json_at(old, "metadata", "labels", POLICY_LABEL)))
+        error_not_supported(errors, AT_KEY(labels, POLICY_LABEL), json_or_empty_(label), policies);
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
-    (void)old;
+    check_policy(errors, object, old);
     const struct where *spec = AT(NULL, "spec");
     const struct where *at = AT(spec, "finalizers");
     size_t i;

@@ -73,6 +73,9 @@ struct node_options {
     bool byzantine;       /* a new chain only: finality takes more than two thirds */
     bool aggregates;      /* a new chain only: votes of many are added up */
 
+    /* A new cluster only. NULL: Safe, and the default gateway. */
+    const char *partition_policy, *partition_witness;
+
     /* The node cannot go on as it is: it is to be stopped, and node_outcome tells what then. On some thread
      * of the node, which must not stop it itself. */
     void (*ended)(void *arg);

@@ -186,4 +186,7 @@ void node_reserve_dns_service(struct node *node);
 /* node_signer.c */
 struct certificate_signer node_signer(struct node *node);
 
+/* node_partition.c. Stores the policy and the witness of a new cluster; else warns of options that differ. */
+int node_apply_partition_options(struct node *node, struct err *err);
+
 #endif

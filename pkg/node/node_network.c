@@ -384,7 +384,7 @@ static int connect_chain(struct node *node, bool fresh, struct err *err)
     if (!rc)
         rc = node_check_refusal(node, err) ?: node_await_check(node, err);
     if (!rc)
-        rc = check_level(node, err);
+        rc = check_level(node, err) ?: node_apply_partition_options(node, err);
     return rc ? rc : register_self(node, err);
 }
 

@@ -232,6 +232,8 @@ void conn_received(struct conn *conn, const uint8_t *bytes, size_t len)
     if (!conn->contact)
         return;
     peers_lock(peers);
+    if (conn->state == CONN_UP)
+        conn->contact->last_in_us = conn->last_in_us;
     conn->contact->bytes_in += total;
     conn->contact->frames_in += frames;
     peers_unlock(peers);

@@ -152,6 +152,11 @@ size_t peers_list(struct peers *peers, struct peer_info *out, size_t max);
 
 /* Whether a node is connected whose program says in the chain what it can. The first release does not. */
 bool peers_say_program(struct peers *peers, const uint8_t key[PEER_KEY_SIZE]);
+/* Whether one is connected whose program does not. */
+bool peers_runs_first_release(struct peers *peers, const uint8_t key[PEER_KEY_SIZE]);
+
+/* The clock_mono_us at which the last byte came from a peer; 0: none has. */
+int64_t peers_heard_us(struct peers *peers, const uint8_t key[PEER_KEY_SIZE]);
 
 /* Prometheus text, with names katena_peer_*. */
 void peers_metrics(struct peers *peers, struct buf *out);

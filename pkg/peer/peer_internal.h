@@ -77,6 +77,7 @@ struct contact {
     struct conn *conn;              /* the one that is up */
     bool says_program;              /* its process; see instance.h */
     int64_t since_us;               /* wall clock */
+    int64_t last_in_us;             /* monotonic: of the last byte on a connection that was up */
     struct score score;
     int64_t clock_offset_us, round_trip_us;
     uint64_t bytes_in, bytes_out, frames_in, frames_out;

@@ -60,6 +60,24 @@ bool peers_say_program(struct peers *peers, const uint8_t key[PEER_KEY_SIZE])
     return says;
 }
 
+bool peers_runs_first_release(struct peers *peers, const uint8_t key[PEER_KEY_SIZE])
+{
+    peers_lock(peers);
+    const struct contact *contact = contact_find(peers, key);
+    bool runs = contact && contact->conn && !contact->says_program;
+    peers_unlock(peers);
+    return runs;
+}
+
+int64_t peers_heard_us(struct peers *peers, const uint8_t key[PEER_KEY_SIZE])
+{
+    peers_lock(peers);
+    const struct contact *contact = contact_find(peers, key);
+    int64_t heard_us = contact ? contact->last_in_us : 0;
+    peers_unlock(peers);
+    return heard_us;
+}
+
 size_t peers_list(struct peers *peers, struct peer_info *out, size_t max)
 {
     int64_t to_wall = clock_wall_us() - clock_mono_us();

@@ -115,7 +115,7 @@ bool registry_is_ruled(const struct resource_key *key)
            (strcmp(key->resource, REGISTRY_VALIDATORS) == 0 || strcmp(key->resource, REGISTRY_SEEDS) == 0);
 }
 
-static void content_dump(struct buf *out, const struct registry_validator *v)
+static json_t *content_of(const struct registry_validator *v)
 {
     char key[2 * TX_KEY_SIZE + 1], bls[2 * sizeof(v->bls) + 1];
     hex_encode(key, v->key, TX_KEY_SIZE);
@@ -123,7 +123,7 @@ static void content_dump(struct buf *out, const struct registry_validator *v)
     json_auto_t *addresses = json_array();
     for (size_t i = 0; i < v->address_count; i++)
         json_array_append_new(addresses, json_string(v->addresses[i]));
-    json_auto_t *object = json_object();
+    json_t *object = json_object();
     json_object_set(object, "addresses", addresses);
     if (v->has_bls)
         json_set_str(object, "bls", bls);
@@ -132,7 +132,7 @@ static void content_dump(struct buf *out, const struct registry_validator *v)
     json_t *program = program_dump(&v->program);
     if (program)
         json_object_set_new(object, "program", program);
-    json_dump_buf(out, object);
+    return object;
 }
 
 static struct tx *begin(const char *verb, const struct resource_key *key, const uint8_t *before)
@@ -149,21 +149,27 @@ static struct tx *begin(const char *verb, const struct resource_key *key, const 
     return tx;
 }
 
-struct tx *registry_put_tx(const struct registry_validator *validator,
-                           const struct registry_validator *before)
+struct tx *registry_object_tx(const struct resource_key *key, const json_t *value, const uint8_t *before)
 {
-    struct resource_key key = {REGISTRY_GROUP, REGISTRY_VALIDATORS, "", validator->name};
-    struct tx *tx = begin(before ? "update" : "create", &key, before ? before->tx_id : NULL);
+    struct tx *tx = begin(before ? "update" : "create", key, before);
     buf_auto struct buf content = BUF_INIT;
-    content_dump(&content, validator);
+    json_dump_buf(&content, value);
     struct tx_output output = {.op = TX_OUTPUT_PUT,
-                               .key = key,
+                               .key = *key,
                                .uid = "",
                                .encoding = TX_CONTENT_PLAIN,
                                .content = (const uint8_t *)content.data,
                                .content_len = content.len};
     tx_add_output(tx, &output);
     return tx;
+}
+
+struct tx *registry_put_tx(const struct registry_validator *validator,
+                           const struct registry_validator *before)
+{
+    struct resource_key key = {REGISTRY_GROUP, REGISTRY_VALIDATORS, "", validator->name};
+    json_auto_t *content = content_of(validator);
+    return registry_object_tx(&key, content, before ? before->tx_id : NULL);
 }
 
 struct tx *registry_delete_tx(const struct registry_validator *before)

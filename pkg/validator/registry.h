@@ -89,6 +89,8 @@ bool registry_is_ruled(const struct resource_key *key);
 struct tx *registry_put_tx(const struct registry_validator *validator,
                            const struct registry_validator *before);
 struct tx *registry_delete_tx(const struct registry_validator *before);
+/* The same for any object that nodes keep for themselves; before is the transaction that made it, or NULL. */
+struct tx *registry_object_tx(const struct resource_key *key, const json_t *value, const uint8_t *before);
 
 /* Puts a certificate into such a transaction's intent. */
 void registry_add_certificate(struct tx *tx, const void *certificate, size_t len);

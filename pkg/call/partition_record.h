@@ -1,0 +1,25 @@
+/*
+ * What a node has to know of a partition after a restart, in <data-dir>/partition.json
+ * (docs/consensus.md, "Sides of a partition"). Any thread.
+ */
+#ifndef KATENA_CALL_PARTITION_RECORD_H
+#define KATENA_CALL_PARTITION_RECORD_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct partition_record {
+    /* clock_mono_us of the last contact with a majority, without and with the witness. Before this boot it
+     * is negative. */
+    int64_t contact_us, witnessed_us;
+    json_t *acknowledged; /* a member's name -> the position of the chain that it had when it was lost */
+};
+
+/* False: there is none that can be read. out->acknowledged is the caller's in any case. */
+bool partition_record_load(struct partition_record *out, const char *data_dir);
+int partition_record_save(const struct partition_record *record, const char *data_dir, struct err *err);
+
+#endif

@@ -1,0 +1,36 @@
+/* The members and finality, for callbacks of the ledger, which must not wait for the core. */
+#ifndef KATENA_LEDGER_ROSTER_H
+#define KATENA_LEDGER_ROSTER_H
+
+#include "ledger/ledger.h"
+#include "validator/registry.h"
+
+struct roster_member {
+    char name[REGISTRY_NAME_MAX]; /* "": the first node, before it has registered */
+    uint8_t key[TX_KEY_SIZE];
+    bool self, acting, live;
+    uint32_t level;         /* of its binary; 0: it has not reported one */
+    uint64_t common_height; /* the newest block of this node's branch that it has acknowledged */
+};
+
+struct roster {
+    struct roster_member *members; /* registered at the head; the caller frees them */
+    size_t count;
+    uint32_t quorum;
+    bool given_up; /* this node has asked the others to count it as down, for its disk */
+};
+
+/* Only in a callback of the ledger, or of ledger_with_core. */
+struct roster ledger_roster(struct ledger *ledger);
+
+/* Runs fn like a callback of the ledger, and waits for it. Not from such a callback. */
+void ledger_with_core(struct ledger *ledger, void (*fn)(void *arg), void *arg);
+
+/* The newest final block. Unlike ledger_state it includes the block whose callbacks are running. Any thread.
+ */
+uint64_t ledger_final_height(struct ledger *ledger);
+
+/* Whether a resourceVersion is a position in a final block, or older than all blocks here. Any thread. */
+bool ledger_is_final(struct ledger *ledger, uint64_t rv);
+
+#endif
