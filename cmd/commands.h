@@ -24,6 +24,7 @@ int cmd_wait(int argc, char **argv);
 int cmd_support_bundle(int argc, char **argv);
 int cmd_version(int argc, char **argv);
 int cmd_leader_guard(int argc, char **argv);
+int cmd_fencing_watchdog(int argc, char **argv);
 int cmd_takes_port(int argc, char **argv);  /* for the program before: see server_replace.c */
 int cmd_libraries(int argc, char **argv);   /* for hack/package */
 int cmd_oci_runtime(int argc, char **argv); /* for containerd */

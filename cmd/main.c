@@ -31,6 +31,7 @@ static const struct command {
     {"version", cmd_version, "print the version"},
     {"oci-runtime", cmd_oci_runtime, NULL}, /* for containerd, not for users */
     {"leader-guard", cmd_leader_guard, NULL},
+    {"fencing-watchdog", cmd_fencing_watchdog, NULL},
     {"backup-folder", cmd_backup_folder, NULL},
     {"takes-port", cmd_takes_port, NULL},
     {"libraries", cmd_libraries, NULL},

@@ -66,6 +66,14 @@ int64_t pod_eviction_revoked(const json_t *pod)
     return has_reason(pod, EVICTION_CONDITION, REASON_RETURNED) ? transition_us(pod, EVICTION_CONDITION) : 0;
 }
 
+bool pod_has_stateful_owner(const json_t *pod)
+{
+    const json_t *owner = kube_controller(pod);
+    const char *version = json_str_or_empty(owner, "apiVersion"), *kind = json_str_or_empty(owner, "kind");
+    return (!strcmp(version, "apps/v1") && !strcmp(kind, "StatefulSet")) ||
+           (!strcmp(version, "batch/v1") && !strcmp(kind, "Job"));
+}
+
 bool taint_is_suspicion(const json_t *taint)
 {
     const char *key = json_str_or_empty(taint, "key");

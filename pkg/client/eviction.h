@@ -34,6 +34,8 @@
 #define EVICTION_MANAGER_REVOKE EVICTION_MANAGER_PREFIX "revoke"
 #define EVICTION_MANAGER_RESTORE EVICTION_MANAGER_PREFIX "restore"
 
+#define POD_REASON_FENCED "Fenced" /* status.reason of a pod that its node has ended under Strict */
+
 extern const struct client_resource eviction_records;
 
 /* ---- pods and taints ---- */
@@ -44,6 +46,9 @@ bool pod_evicted_as_unreachable(const json_t *pod);
 bool deletion_is_irrevocable(const json_t *object);
 /* When its eviction was revoked; 0: it was not. */
 int64_t pod_eviction_revoked(const json_t *pod);
+/* Whether a pod is a StatefulSet's or a Job's. With those that have a kept volume, they must not run twice.
+ */
+bool pod_has_stateful_owner(const json_t *pod);
 /* Whether a taint says no more than that its node cannot be reached: unreachable, or out of service. */
 bool taint_is_suspicion(const json_t *taint);
 

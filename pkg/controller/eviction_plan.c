@@ -70,7 +70,7 @@ static bool is_irreplaceable(const json_t *pod)
 
 static enum workload workload_of(const json_t *pod, const struct eviction_view *view)
 {
-    if (view->kept_volume || owner_is(pod, "apps/v1", "StatefulSet") || owner_is(pod, "batch/v1", "Job"))
+    if (view->kept_volume || pod_has_stateful_owner(pod))
         return WORKLOAD_STATEFUL;
     if (owner_is(pod, "apps/v1", "ReplicaSet") || owner_is(pod, "v1", "ReplicationController"))
         return WORKLOAD_REPLICA;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "client/eviction.h"
 
 #include <string.h>
 
@@ -77,6 +78,9 @@ enum job_verdict job_judge(const struct job_view *view, const json_t *pod, char 
 {
     size_t i;
     json_t *rule;
+    /* Like an eviction from an unreachable node, fencing is no failure of the pod. */
+    if (!strcmp(json_str_or_empty(pod, "status", "reason"), POD_REASON_FENCED))
+        return JOB_IGNORE;
     json_array_foreach(json_at(view->spec, "podFailurePolicy", "rules"), i, rule)
     {
         const json_t *codes = json_object_get(rule, "onExitCodes");

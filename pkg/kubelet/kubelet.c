@@ -13,6 +13,7 @@
 #include "kubelet/devices.h"
 #include "kubelet/disk_policy.h"
 #include "kubelet/dra.h"
+#include "kubelet/fence.h"
 #include "kubelet/huge_pages.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
@@ -311,6 +312,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->volume_records = volume_records_new(k);
     k->csi = csi_new(k);
     k->dra = dra_new(k);
+    k->fence = fence_new(k);
     k->static_pods = static_pods_new(k);
     return k;
 }
@@ -359,6 +361,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     static_pods_start(k->static_pods);
     k->watch = client_watch_start(k->client, &kube_pods, NULL, node_selector, on_pod, k);
     kubelet_watch_node(k);
+    client_on_members(k->client, fence_view_changed, k->fence);
     pool_schedule(k->pool, &k->rotate_task, 0);
     deadline_set(k->disk_deadline, clock_mono_us() + DISK_CHECK_LIMIT_US);
     pool_schedule(k->pool, &k->disk_task, 0);
@@ -370,6 +373,7 @@ void kubelet_retire(struct kubelet *k)
 {
     if (!k || atomic_exchange(&k->stopping, true))
         return;
+    client_on_members(k->client, NULL, NULL);
     client_watch_stop(k->watch);
     client_watch_stop(k->configmap_watch);
     client_watch_stop(k->secret_watch);
@@ -403,6 +407,7 @@ void kubelet_stop(struct kubelet *k)
     volume_records_free(k->volume_records);
     devices_free(k->devices);
     dra_free(k->dra);
+    fence_free(k->fence);
     static_pods_free(k->static_pods);
     plugin_calls_free(k->plugin_calls);
     while (k->pods) {

@@ -115,6 +115,13 @@ struct pod_suspicion {
     bool revoked, reported; /* that was recorded in an Event; a failure to do so was logged */
 };
 
+/* See fence.h. */
+struct pod_fence {
+    bool enlisted; /* it is fenced when the node loses the majority */
+    bool held;     /* it must not run now */
+    bool ended;    /* by that */
+};
+
 struct kubelet_pod {
     struct task task;
     struct kubelet *kubelet;
@@ -164,6 +171,7 @@ struct kubelet_pod {
     int write_failures;
     struct pod_resize resize;
     struct pod_suspicion suspicion;
+    struct pod_fence fence;
     struct pod_move *move;           /* NULL: it has never moved */
     struct kubelet_adopted *adopted; /* runs found in the runtime, until the object says what they are */
     size_t adopted_count;
@@ -189,6 +197,7 @@ struct kubelet {
     struct csi *csi;
     struct devices *devices;
     struct dra *dra;
+    struct fence *fence;
     struct static_pods *static_pods;
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
@@ -293,6 +302,7 @@ bool pleg_clock_moved(int64_t *offset_us, int64_t wall_us, int64_t mono_us);
 /* pod_sync.c */
 int64_t pod_sync(struct task *task);
 void pod_release(struct task *task);
+bool pod_any_running(const struct kubelet_pod *pod);
 bool pod_prepare(struct kubelet_pod *pod, const json_t *object); /* volumes and sandbox; false: not now */
 void pod_containers_add(struct kubelet_pod *pod,
                         const json_t *object);                /* those of the object that are missing */

@@ -15,6 +15,7 @@
 #include "kubelet/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/volume_records.h"
+#include "kubelet/fence.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -359,6 +360,7 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
     if (!there || strcmp(kube_name(node), k->node_name) != 0)
         return;
     volume_records_check_node(k->volume_records, node);
+    fence_note_node(k->fence, node);
     const json_t *has = json_at(node, "status", "capacity"), *gives = json_at(node, "status", "allocatable");
     if (strcmp(kube_condition_status(node, "Ready"), "True") != 0 || lacks_extended(gives, has) ||
         lacks_extended(has, gives))

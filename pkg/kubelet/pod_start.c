@@ -11,6 +11,7 @@
 #include "kubelet/dra.h"
 #include "kubelet/huge_pages.h"
 #include "kubelet/image_volume.h"
+#include "kubelet/fence.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
 #include "kubelet/pod_cgroup.h"
@@ -595,7 +596,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     container_event(c, object, EVENT_NORMAL, "Created", "Container created");
     tell_unapplied(c, object, spec);
     pod->kubelet->starting++;
-    rc = move_start_container(c, &err);
+    rc = fence_admit_container(pod, object, &err) ?: move_start_container(c, &err);
     pod->kubelet->starting--;
     container_set_wait(c, NULL, NULL);
     c->start_failures = 0;
@@ -625,7 +626,7 @@ bool pod_finish_start(struct kubelet_container *c, const json_t *object)
 {
     const json_t *spec = pod_container_spec(object, c);
     struct err err;
-    if (!c->pod->ips || !pod_ask_guard(c->pod, object, &err))
+    if (!c->pod->fence.held && (!c->pod->ips || !pod_ask_guard(c->pod, object, &err)))
         move_start_container(c, &err); /* refused while the earlier start goes on */
     instance_refresh(c);
     if (c->now.state == POD_STATE_RUNNING) {

@@ -359,7 +359,7 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
     else
         add_condition(conditions, context, "Ready", ready, reason, message);
     add_condition(conditions, context, "ContainersReady", ready, reason, message);
-    if (pod->evicted) /* tells controllers that the pod did not fail by itself */
+    if (pod->evicted || pod->fence.ended) /* tells controllers that the pod did not fail by itself */
         add_reasoned(conditions, context, "DisruptionTarget", "TerminationByKubelet", pod->end_message);
     add_resize(conditions, pod, context);
     add_scheduled(conditions, context);

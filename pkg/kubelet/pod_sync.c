@@ -11,6 +11,7 @@
 #include "codec/json.h"
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
+#include "kubelet/fence.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
 #include "kubelet/pod_config.h"
@@ -109,7 +110,7 @@ static void tell_unmet(const struct turn *turn)
         container_set_wait(pod->containers[i], pod->unmet->reason, message);
 }
 
-static bool any_running(const struct kubelet_pod *pod)
+bool pod_any_running(const struct kubelet_pod *pod)
 {
     for (size_t i = 0; i < pod->container_count; i++)
         if (pod->containers[i]->now.state == POD_STATE_RUNNING)
@@ -129,7 +130,7 @@ static void first_turn(struct turn *turn)
     /* A removed pod is only presumed to have failed. */
     pod->ended = kube_pod_terminal(turn->object) && !pod_evicted_as_unreachable(turn->object);
     pod->suspicion.created_apart = client_created_on_this_side(pod->kubelet->client, turn->object);
-    pod->told = pod->ended && !any_running(pod);
+    pod->told = pod->ended && !pod_any_running(pod);
     pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
     if (pod->sandbox == POD_SANDBOX_READY)
         pod->sandbox_dirty = true; /* for its addresses */
@@ -303,7 +304,7 @@ static bool take_halt(struct turn *turn)
     struct kubelet_pod *pod = turn->pod;
     if (!shutdown_deadline_us(pod->kubelet, turn->object))
         return false;
-    if (!pod->ended && !turn_deleting(turn) && any_running(pod) &&
+    if (!pod->ended && !turn_deleting(turn) && pod_any_running(pod) &&
         restart_policy_of(turn->object) != POD_RESTART_ALWAYS) {
         pod->ended = true;
         end_pod(turn, EVENT_WARNING, "Terminated",
@@ -326,6 +327,7 @@ static void decide(struct turn *turn, struct pod_plan *plan)
     int64_t deadline_s = json_int_or(0, turn->object, "spec", "activeDeadlineSeconds");
     bool clear = take_orders(turn);
     bool halting = take_halt(turn);
+    halting |= fence_holds(turn);
     struct pod_plan_view view = {.restart = restart_policy_of(turn->object),
                                  .deleting = turn_deleting(turn),
                                  .ended = pod->ended,
@@ -554,7 +556,7 @@ static void release_volumes(struct turn *turn)
     struct kubelet_pod *pod = turn->pod;
     struct err err;
     bool halting = shutdown_deadline_us(pod->kubelet, turn->object) != 0;
-    if (!(pod->ended || halting) || pod->sandbox == POD_SANDBOX_READY || any_running(pod))
+    if (!(pod->ended || halting) || pod->sandbox == POD_SANDBOX_READY || pod_any_running(pod))
         return;
     char *dir mem_auto = kubelet_pod_dir(pod);
     if (!volume_records_release(pod->kubelet->volume_records, pod->uid, dir, &err)) {
@@ -637,7 +639,7 @@ static void run_rounds(struct turn *turn)
         refresh(turn);
         turn_wake(turn, pod_resize_apply(pod, turn->object));
         decide(turn, &plan);
-        if (plan.over && !any_running(pod)) /* before the status lets the scheduler give them away */
+        if (plan.over && !pod_any_running(pod)) /* before the status lets the scheduler give them away */
             release_devices(turn);
         if (!plan.over && grant_resize(turn, &plan))
             continue;

@@ -19,6 +19,7 @@
 #include "image/images.h"
 #include "ingress/ingress.h"
 #include "keep/keep.h"
+#include "kubelet/fence_watchdog.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/local_volumes.h"
 #include "kubelet/pod_freeze.h"
@@ -608,5 +609,7 @@ int node_cleanup(const char *data_dir, struct err *err)
     ingress_cleanup(path);
     pod_thaw_left(path);
     int rc = containerd_stop_all(path, err);
+    if (!rc)
+        fence_file_remove(path);
     return rc ? rc : proxy_cleanup(path, err);
 }
