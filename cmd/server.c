@@ -67,7 +67,7 @@ static const char usage[] =
     "                                      loadbalancer, storage, metrics, network, policy, helm,\n"
     "                                      image-sharing, multicast, tunnel\n"
     "  --ingress-exclusive-hosts           a host belongs to the namespace whose Ingress named it first\n"
-    "  --kube-apiserver-arg NAME=VALUE     token-auth-file, oidc-*, audit-*; may be repeated\n"
+    "  --kube-apiserver-arg NAME=VALUE     token-auth-file, oidc-*, audit-*, default-*; may be repeated\n"
     "  --join https://HOST:PORT            become a node of the cluster that HOST is of; several with "
     "commas\n"
     "  --token TOKEN                       for --join: what `katena token create` prints last there;\n"
@@ -91,6 +91,9 @@ static const char usage[] =
     "  --backup-s3-ca FILE                 who vouches for it (default: the host's CAs)\n"
     "  --node-monitor-grace-period DURATION  how long a node may be out of reach before it counts as lost\n"
     "                                      (default 10s)\n"
+    "  --default-not-ready-toleration-seconds SECONDS  how long pods stay on a node that is not ready\n"
+    "                                      (default 300)\n"
+    "  --default-unreachable-toleration-seconds SECONDS  the same for a node that is lost (default 300)\n"
     "  --shutdown-grace-period DURATION    how long pods get when the host goes down (default 75s)\n"
     "  --partition-policy POLICY           first start only: what a side of a network partition may do.\n"
     "                                      Available: every side takes over all work. Safe (default): only\n"
@@ -167,6 +170,8 @@ enum {
     OPT_RELEASE_KEY,
     OPT_BACKUP,
     OPT_GRACE,
+    OPT_NOT_READY_TOLERATION,
+    OPT_UNREACHABLE_TOLERATION,
     OPT_SHUTDOWN_GRACE,
     OPT_PARTITION_POLICY,
     OPT_BYZANTINE,
@@ -221,6 +226,8 @@ static const struct option long_options[] = {
     {"release-key", required_argument, NULL, OPT_RELEASE_KEY},
     {"retention", required_argument, NULL, OPT_RETENTION},
     {"node-monitor-grace-period", required_argument, NULL, OPT_GRACE},
+    {NOT_READY_TOLERATION, required_argument, NULL, OPT_NOT_READY_TOLERATION},
+    {UNREACHABLE_TOLERATION, required_argument, NULL, OPT_UNREACHABLE_TOLERATION},
     {"shutdown-grace-period", required_argument, NULL, OPT_SHUTDOWN_GRACE},
     {"partition-policy", required_argument, NULL, OPT_PARTITION_POLICY},
     {"byzantine", no_argument, NULL, OPT_BYZANTINE},
@@ -429,6 +436,10 @@ static int parse_network_option(struct arguments *arguments, int option)
         return parse_retention(node, optarg);
     case OPT_GRACE:
         return parse_grace(&node->node_monitor_grace_us, "--node-monitor-grace-period", optarg);
+    case OPT_NOT_READY_TOLERATION:
+        return server_take_toleration(&node->tolerations.not_ready, NOT_READY_TOLERATION, optarg);
+    case OPT_UNREACHABLE_TOLERATION:
+        return server_take_toleration(&node->tolerations.unreachable, UNREACHABLE_TOLERATION, optarg);
     case OPT_SHUTDOWN_GRACE:
         return parse_grace(&node->shutdown_grace_us, "--shutdown-grace-period", optarg);
     case OPT_TLS_CERT:

@@ -46,6 +46,12 @@ int server_take_backup(struct backup_options *out, const json_t *settings, struc
 /* --cluster-reset: returns the exit status. */
 int server_cluster_reset(const char *data_dir);
 
+/* These are options, and names for --kube-apiserver-arg. */
+#define NOT_READY_TOLERATION "default-not-ready-toleration-seconds"
+#define UNREACHABLE_TOLERATION "default-unreachable-toleration-seconds"
+/* The value of one, which is borrowed. -1, or the exit status when it is refused. */
+int server_take_toleration(const char **option, const char *name, const char *text);
+
 /* One --kube-apiserver-arg, which is borrowed. -1, or the exit status when it is refused. */
 int server_take_api_arg(struct node_options *node, const char *text);
 

@@ -7,6 +7,16 @@
 #include <stdio.h>
 #include <string.h>
 
+int server_take_toleration(const char **option, const char *name, const char *text)
+{
+    if (toleration_seconds(text) < 0) {
+        fprintf(stderr, "katena: %s takes a number of seconds, such as 60, not \"%s\"\n", name, text);
+        return 2;
+    }
+    *option = text;
+    return -1;
+}
+
 int server_take_api_arg(struct node_options *node, const char *text)
 {
     struct oidc_options *oidc = &node->authn.oidc;
@@ -18,6 +28,8 @@ int server_take_api_arg(struct node_options *node, const char *text)
         {"audit-log-maxsize", &node->audit.max_size},
         {"audit-log-path", &node->audit.path},
         {"audit-policy-file", &node->audit.policy_file},
+        {NOT_READY_TOLERATION, &node->tolerations.not_ready},
+        {UNREACHABLE_TOLERATION, &node->tolerations.unreachable},
         {"oidc-ca-file", &oidc->ca_file},
         {"oidc-client-id", &oidc->client_id},
         {"oidc-groups-claim", &oidc->groups_claim},
@@ -34,6 +46,9 @@ int server_take_api_arg(struct node_options *node, const char *text)
     for (size_t i = 0; name[len] && i < count; i++) {
         if (strlen(known[i].name) != len || strncmp(known[i].name, name, len) != 0)
             continue;
+        if (known[i].value == &node->tolerations.not_ready ||
+            known[i].value == &node->tolerations.unreachable)
+            return server_take_toleration(known[i].value, known[i].name, name + len + 1);
         if (*known[i].value &&
             (known[i].value == &oidc->required_claims || known[i].value == &oidc->signing_algs)) {
             static char *lists[sizeof(known) / sizeof(*known)]; /* for as long as the process lives */

@@ -2,10 +2,19 @@
 #include "admission/admission.h"
 
 #include "admission/counters.h"
+#include "admission/tolerations.h"
 #include "base/mem.h"
 #include "client/needs.h"
 
 #define TOLERATION_SECONDS 300
+
+int64_t toleration_seconds(const char *text)
+{
+    if (!text)
+        return TOLERATION_SECONDS;
+    size_t digits = strspn(text, "0123456789");
+    return digits && digits <= 9 && !text[digits] ? strtoll(text, NULL, 10) : -1;
+}
 
 static bool tolerates(const json_t *spec, const char *taint)
 {
@@ -21,14 +30,15 @@ static bool tolerates(const json_t *spec, const char *taint)
     return false;
 }
 
-static void add_tolerations(json_t *spec)
+static void add_tolerations(const struct api_server *server, json_t *spec)
 {
     static const char *const taints[] = {"node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"};
+    const json_int_t seconds[] = {server->not_ready_toleration_s, server->unreachable_toleration_s};
     for (size_t i = 0; i < sizeof(taints) / sizeof(*taints); i++)
         if (!tolerates(spec, taints[i]))
             json_array_append_new(json_array_ensure(spec, "tolerations"),
-                                  json_pack("{s:s, s:s, s:s, s:i}", "key", taints[i], "operator", "Exists",
-                                            "effect", "NoExecute", "tolerationSeconds", TOLERATION_SECONDS));
+                                  json_pack("{s:s, s:s, s:s, s:I}", "key", taints[i], "operator", "Exists",
+                                            "effect", "NoExecute", "tolerationSeconds", seconds[i]));
 }
 
 /* The keys become part of a selector with the values that the pod has, so that who places it need not know
@@ -112,7 +122,7 @@ int admission_pod(struct api_call *call, json_t *pod)
     int rc = admission_runtime_class(call, pod);
     if (rc)
         return rc;
-    add_tolerations(spec);
+    add_tolerations(call->server, spec);
     admission_topology(call, pod);
     return admission_priority(call, pod);
 }
@@ -164,7 +174,7 @@ int admission_pod_update(struct api_call *call, json_t *pod)
 {
     static const char *const kept[] = {"priority", "preemptionPolicy"};
     json_t *spec = json_object_ensure(pod, "spec");
-    add_tolerations(spec);
+    add_tolerations(call->server, spec);
     bool same_class = !strcmp(json_str_or_empty(spec, "priorityClassName"),
                               json_str_or_empty(call->live, "spec", "priorityClassName"));
     for (size_t i = 0; same_class && i < sizeof(kept) / sizeof(*kept); i++) {

@@ -54,6 +54,8 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->advertise_address = mem_strdup(options->advertise_address);
     server->neighbours = neighbours_new(server->node_name, http_neighbours_dial, server);
     server->has_release_key = options->has_release_key;
+    server->not_ready_toleration_s = toleration_seconds(options->tolerations.not_ready);
+    server->unreachable_toleration_s = toleration_seconds(options->tolerations.unreachable);
     server->port = options->port;
     server->listen_fd = options->listen_fd;
     server->watch_lost = options->watch_lost;

@@ -4,6 +4,7 @@
 #ifndef KATENA_API_SERVER_H
 #define KATENA_API_SERVER_H
 
+#include "admission/tolerations.h"
 #include "request/handle.h"
 #include "request/local.h"
 #include "audit/audit.h"
@@ -23,6 +24,7 @@ struct api_options {
     int listen_fd; /* what api_server_hand_over gave, which becomes the server's; 0: none */
     struct authn_options authn;
     struct audit_options audit;
+    struct toleration_options tolerations; /* valid ones */
     /* An in-process watch has begun anew, and its user may never hear of some deletions: whatever has come
      * from such watches is to be dropped. Any thread; it must only wake somebody. May be NULL. */
     void (*watch_lost)(void *arg);

@@ -30,6 +30,7 @@ struct api_server {
     char *dns_address; /* NULL: the cluster needs no Service for it */
     char *advertise_address;
     bool has_release_key;
+    int64_t not_ready_toleration_s, unreachable_toleration_s; /* of pods that name none */
     int port;
     int listen_fd; /* that the server before has handed over, until it is taken; 0: none */
 

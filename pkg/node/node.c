@@ -73,6 +73,7 @@ static int start_api(struct node *node, struct err *err)
     struct api_options api = {.ledger = node->ledger,
                               .authn = node->options.authn,
                               .audit = node->options.audit,
+                              .tolerations = node->options.tolerations,
                               .pki = node->pki,
                               .data_dir = node->data_dir,
                               .node_name = node->name,

@@ -10,6 +10,7 @@
 #define KATENA_NODE_NODE_H
 
 #include "backup/options.h"
+#include "admission/tolerations.h"
 #include "alert/alerts.h"
 #include "base/err.h"
 #include "audit/audit.h"
@@ -84,6 +85,7 @@ struct node_options {
     struct backup_options backup; /* its texts outlive the node */
     struct authn_options authn;
     struct audit_options audit;
+    struct toleration_options tolerations;
     struct alert_options alerts;
 };
 
