@@ -14,6 +14,7 @@
 #include "kubelet/fence.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/move.h"
+#include "kubelet/pod_commit.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_suspicion.h"
 #include "kubelet/pod_turn.h"
@@ -447,8 +448,8 @@ static bool act(struct turn *turn, const struct pod_action *action)
     struct err err;
     switch (action->type) {
     case POD_ACTION_CREATE_SANDBOX:
-        return !pod->unmet && prepare_volumes(turn) && is_done(turn, dra_prepare(pod, turn->object)) &&
-               pod_create_sandbox(pod, turn->object) == 0;
+        return !pod->unmet && is_done(turn, pod_commit_wait(pod, turn->object)) && prepare_volumes(turn) &&
+               is_done(turn, dra_prepare(pod, turn->object)) && pod_create_sandbox(pod, turn->object) == 0;
     case POD_ACTION_START:
         if (!pod->volumes_ready && !prepare_volumes(turn))
             return false;

@@ -3,6 +3,7 @@
 
 #include "api/server.h"
 #include "base/clock.h"
+#include "client/partition.h"
 #include "containerd_fixture.h"
 #include "fake_client.h"
 #include "kubelet/kubelet.h"
@@ -419,6 +420,73 @@ static void test_a_runtime_that_restarts_fails_no_probe(void **state)
     wait_for_sandboxes("steady", 0);
 }
 
+static atomic_bool all_is_final;
+
+static bool is_final(struct client *client, const json_t *object)
+{
+    (void)client, (void)object;
+    return all_is_final;
+}
+
+static bool is_created_here(struct client *client, const json_t *object)
+{
+    return !is_final(client, object);
+}
+
+static void view_partition(struct client *client, const char *namespace, struct partition_view *out)
+{
+    (void)client, (void)namespace;
+    *out = (struct partition_view){.members = 3, .reachable = 1};
+}
+
+static const char *restarted(const json_t *pod)
+{
+    return json_int_or(0, first_status(pod), "restartCount") ? "yes" : "no";
+}
+
+static void restart_with(const struct client_ops *ops)
+{
+    kubelet_stop(kubelet);
+    api->base.ops = ops;
+    start_kubelet();
+}
+
+static void test_an_irreversible_pod_waits_for_finality_once(void **state)
+{
+    (void)state;
+    static const struct client_partition_ops minority = {view_partition, is_created_here, is_final};
+    static struct client_ops ops;
+    struct err err;
+    ops = fake_ops;
+    ops.partition = &minority;
+    restart_with(&ops);
+    json_auto_t *pod =
+        json_pack("{ss ss s{ss ss s{ss}} s{ss sb ss s[{ss ss s[ss]}]}}", "apiVersion", "v1", "kind", "Pod",
+                  "metadata", "name", "once", "namespace", "default", "annotations", "katena.io/commit",
+                  "irreversible", "spec", "nodeName", "node-1", "hostNetwork", true, "restartPolicy",
+                  "Always", "containers", "name", "c", "image", FIXTURE_IMAGE, "command", "sleep", "600");
+    assert_int_equal(client_create(&api->base, &kube_pods, "default", pod, NULL, &err), 0);
+    wait_for("once", 60, "WaitingForFinality", waiting_reason);
+    assert_int_equal(sandboxes_of("once"), 0);
+    all_is_final = true;
+    wait_for("once", 60, "Running", phase);
+
+    /* As after a reboot, in a partition. */
+    all_is_final = false;
+    kubelet_stop(kubelet);
+    Cri__ListPodSandboxResponse *list = NULL;
+    assert_int_equal(fixture.rt->ops->list_sandboxes(fixture.rt, &list, &err), 0);
+    for (size_t i = 0; i < list->n_items; i++)
+        if (!strcmp(list->items[i]->metadata->name, "once"))
+            assert_int_equal(fixture.rt->ops->stop_sandbox(fixture.rt, list->items[i]->id, &err), 0);
+    cri_free(list);
+    start_kubelet();
+    wait_for("once", 60, "yes", restarted);
+    delete_pod("once", 1);
+    wait_for("once", 60, NULL, phase);
+    restart_with(&fake_ops);
+}
+
 static void test_adoption(void **state)
 {
     (void)state;
@@ -610,6 +678,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_probes),
         cmocka_unit_test(test_a_sandbox_that_takes_long_is_told_of),
         cmocka_unit_test(test_a_probe_that_is_led_away),
+        cmocka_unit_test(test_an_irreversible_pod_waits_for_finality_once),
         cmocka_unit_test(test_adoption),
         cmocka_unit_test(test_a_log_that_a_stop_cuts_short_fails),
         cmocka_unit_test(test_an_ended_pod_stays_as_it_was_told),

@@ -1,0 +1,11 @@
+/* A pod with the annotation katena.io/commit: irreversible starts only when no merge can undo its binding. */
+#ifndef KATENA_KUBELET_POD_COMMIT_H
+#define KATENA_KUBELET_POD_COMMIT_H
+
+#include "kubelet/kubelet_internal.h"
+
+/* Before a sandbox is made, on the pod's task: 0 if it may be, else when to ask again (wall clock). The
+ * containers then wait with a reason, and an Event says so once. */
+int64_t pod_commit_wait(struct kubelet_pod *pod, const json_t *object);
+
+#endif
