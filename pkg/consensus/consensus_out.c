@@ -2,6 +2,7 @@
 #include "consensus/consensus_internal.h"
 
 #include "base/mem.h"
+#include "consensus/holders.h"
 
 #include <assert.h>
 #include <string.h>
@@ -159,6 +160,15 @@ uint64_t answers_safe_height(const struct consensus *c)
             safe = c->nodes[node].common_height;
     }
     return others ? safe : c->head.height;
+}
+
+bool consensus_holds(const struct consensus *c, const uint8_t key[TX_KEY_SIZE], uint64_t height)
+{
+    uint32_t node = node_find(c, key);
+    if (node == NO_NODE)
+        return false;
+    const struct node *n = &c->nodes[node];
+    return node == c->self || (n->up && n->have_known && n->common_height >= height);
 }
 
 void answer_included(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE], uint64_t height,

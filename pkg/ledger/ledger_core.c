@@ -233,6 +233,8 @@ static int64_t next_deadline(struct ledger *ledger)
 {
     int64_t now = clock_mono_us();
     int64_t deadline = ledger_hold_check(ledger, now, false);
+    int64_t confirm_us = ledger_confirmations_check(ledger);
+    deadline = confirm_us < deadline ? confirm_us : deadline;
     if (atomic_load(&ledger->final_count) && atomic_load(&ledger->final_deadline_us) <= now)
         ledger_finals_check(ledger, now);
     if (ledger->core_wake_us != INT64_MAX) {
@@ -525,6 +527,7 @@ void ledger_core_stop(struct ledger *ledger)
     while (ledger->unanswered)
         ledger_answer_stopping(ledger, ledger->unanswered);
     ledger_finals_end(ledger);
+    ledger_confirmations_end(ledger);
     if (!ledger->core)
         return;
     ledger_leave_behind(ledger);

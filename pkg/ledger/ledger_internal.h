@@ -11,6 +11,7 @@
  *   ledger_shown.c    the position that lists must not fall behind, and the files of both
  *   ledger_status.c   how far transactions and the chain are
  *   ledger_members.c  validators: who is there, whose work is whose
+ *   ledger_quorum.c   whether a quorum is reachable, and has a transaction
  *   ledger_registry.c the validators' objects
  *   ledger_history.c  watch history
  *   ledger_behind.c   whether this node can still come up with others
@@ -26,6 +27,7 @@
 #include "ledger/ledger.h"
 #include "ledger/marks.h"
 #include "ledger/node_key.h"
+#include "ledger/quorum.h"
 #include "ledger/tx_memory.h"
 #include "ledger/vdf_worker.h"
 #include "ledger/versions.h"
@@ -162,8 +164,9 @@ struct ledger {
     int64_t core_wake_us; /* by ledger_clock_us */
     bool hands_over;      /* whoever has the core does not write what messages go with */
     bool has_handed;
-    struct consensus_update handed; /* its messages are sent, the rest is to be done */
-    struct work *unanswered;        /* the newest */
+    struct consensus_update handed;     /* its messages are sent, the rest is to be done */
+    struct work *unanswered;            /* the newest */
+    struct confirmation *confirmations; /* that wait: ledger_quorum.c */
     struct hold hold;
     uint64_t holds;            /* ever */
     uint64_t undone_rv;        /* the head before the rewind at hand */
@@ -221,6 +224,7 @@ struct ledger {
     _Atomic int64_t final_deadline_us; /* the earliest; may be earlier than that */
 
     pthread_rwlock_t members_lock;
+    struct ledger_reach reach;
     struct member *members; /* live ones, this node included */
     _Atomic size_t member_count;
     size_t kinds_most;               /* the most kinds that any of them serves */
@@ -334,6 +338,11 @@ bool ledger_counts_as_live(const struct ledger *ledger, const struct consensus_v
 /* ledger_members.c; the caller has the core. */
 void ledger_members_refresh(struct ledger *ledger);
 void ledger_members_free(struct ledger *ledger);
+
+/* ledger_quorum.c; the caller has the core. check returns when to look again (monotonic). */
+void ledger_reach_refresh(struct ledger *ledger);
+int64_t ledger_confirmations_check(struct ledger *ledger);
+void ledger_confirmations_end(struct ledger *ledger);
 
 /* ledger_registry.c; the caller has the core. Says in the chain what this node's program can, unless self,
  * its object, says so. */

@@ -120,6 +120,7 @@ void ledger_members_refresh(struct ledger *ledger)
     atomic_store(&ledger->member_count, count);
     pthread_rwlock_unlock(&ledger->members_lock);
     members_free(old, old_count);
+    ledger_reach_refresh(ledger);
 }
 
 /* SipHash with half of a node's key as its key: the same on every node. */

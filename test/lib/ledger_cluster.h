@@ -199,6 +199,20 @@ static inline void cluster_link(struct cluster *cluster, size_t a, size_t b, boo
     pthread_mutex_unlock(&cluster->links_lock);
 }
 
+/* The link carries nothing any more, and neither end knows until the second call. */
+static inline void cluster_silence(struct cluster *cluster, size_t a, size_t b)
+{
+    pthread_mutex_lock(&cluster->links_lock);
+    cluster->linked[a][b] = cluster->linked[b][a] = false;
+    pthread_mutex_unlock(&cluster->links_lock);
+}
+
+static inline void cluster_notice_silence(struct cluster *cluster, size_t a, size_t b)
+{
+    cluster_post(&cluster->nodes[a], PARCEL_DOWN, cluster->nodes[b].key, NULL, 0);
+    cluster_post(&cluster->nodes[b], PARCEL_DOWN, cluster->nodes[a].key, NULL, 0);
+}
+
 static inline void cluster_link_all(struct cluster *cluster, size_t a, bool up)
 {
     for (size_t i = 0; i < cluster->count; i++)

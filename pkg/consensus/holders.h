@@ -1,0 +1,11 @@
+/* Who has the blocks of this node's chain. Pure, like consensus.h. */
+#ifndef KATENA_CONSENSUS_HOLDERS_H
+#define KATENA_CONSENSUS_HOLDERS_H
+
+#include "consensus/consensus.h"
+
+/* Whether the validator with this key is this node, or is connected and has said that it has the current
+ * chain's block at that height. */
+bool consensus_holds(const struct consensus *c, const uint8_t key[TX_KEY_SIZE], uint64_t height);
+
+#endif

@@ -1,0 +1,134 @@
+/* See quorum.h. */
+#include "ledger/ledger_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "consensus/holders.h"
+
+#include <string.h>
+
+#define CONFIRM_US (15 * 1000 * 1000LL) /* longer than a slow link may be silent */
+
+struct confirmation {
+    struct confirmation *next;
+    uint8_t id[TX_ID_SIZE];
+    uint32_t holders;
+    int64_t deadline_us;
+    ledger_confirmed_fn fn;
+    void *arg;
+};
+
+/* The voting members that are reachable. */
+struct voters {
+    struct consensus_validator list[REGISTRY_MAX];
+    uint32_t count, members;
+    bool has_self;
+};
+
+static void read_voters(struct ledger *ledger, struct voters *out)
+{
+    size_t found = consensus_validators(ledger->core, out->list, REGISTRY_MAX);
+    out->count = out->members = 0;
+    out->has_self = false;
+    for (size_t i = 0; i < found && i < REGISTRY_MAX; i++) {
+        const struct consensus_validator voter = out->list[i];
+        bool self = !memcmp(voter.key, ledger_node_public(ledger), TX_KEY_SIZE);
+        out->members += voter.acting;
+        out->has_self |= voter.acting && self;
+        if (voter.acting && (self || ledger_counts_as_live(ledger, &voter)))
+            out->list[out->count++] = voter;
+    }
+}
+
+/* ---- who is reachable ---- */
+
+void ledger_reach_refresh(struct ledger *ledger)
+{
+    struct voters voters;
+    read_voters(ledger, &voters);
+    bool quorum = voters.count == voters.members || voters.count >= consensus_quorum(ledger->core);
+    pthread_rwlock_wrlock(&ledger->members_lock);
+    struct ledger_reach *reach = &ledger->reach;
+    if (quorum && !reach->quorum && reach->members && voters.has_self)
+        reach->regained_us = clock_mono_us();
+    if (voters.members - voters.count < reach->members - reach->reachable)
+        reach->returned_us = clock_mono_us();
+    reach->members = voters.members;
+    reach->reachable = voters.count;
+    reach->quorum = quorum;
+    pthread_rwlock_unlock(&ledger->members_lock);
+}
+
+struct ledger_reach ledger_reach(struct ledger *ledger)
+{
+    pthread_rwlock_rdlock(&ledger->members_lock);
+    struct ledger_reach reach = ledger->reach;
+    pthread_rwlock_unlock(&ledger->members_lock);
+    return reach;
+}
+
+/* ---- who has a transaction ---- */
+
+enum standing { UNDECIDED, CONFIRMED, UNCONFIRMED };
+
+static enum standing standing_of(struct ledger *ledger, const struct voters *voters,
+                                 const struct confirmation *c)
+{
+    uint32_t needed = c->holders ?: consensus_quorum(ledger->core), holders = 0, index;
+    uint64_t height;
+    bool included = !ledger_place_of_tx(ledger->store, c->id, &height, &index, NULL);
+    for (uint32_t i = 0; included && i < voters->count; i++)
+        holders += consensus_holds(ledger->core, voters->list[i].key, height);
+    if (included && (holders >= needed || height <= atomic_load(&ledger->final_height)))
+        return CONFIRMED;
+    bool lost = !included && !blockstore_orphan_number(ledger->store, c->id);
+    bool over = atomic_load(&ledger->leaving) || clock_mono_us() >= c->deadline_us;
+    return lost || over || voters->count < needed ? UNCONFIRMED : UNDECIDED;
+}
+
+void ledger_confirm(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], uint32_t holders,
+                    ledger_confirmed_fn fn, void *arg)
+{
+    struct confirmation c = {.next = ledger->confirmations,
+                             .holders = holders,
+                             .deadline_us = clock_mono_us() + CONFIRM_US,
+                             .fn = fn,
+                             .arg = arg};
+    struct voters voters;
+    memcpy(c.id, id, TX_ID_SIZE);
+    read_voters(ledger, &voters);
+    enum standing standing = standing_of(ledger, &voters, &c);
+    if (standing == UNDECIDED)
+        ledger->confirmations = mem_dup(&c, sizeof(c));
+    else
+        fn(arg, standing == CONFIRMED);
+}
+
+int64_t ledger_confirmations_check(struct ledger *ledger)
+{
+    int64_t deadline_us = INT64_MAX;
+    struct voters voters;
+    if (ledger->confirmations)
+        read_voters(ledger, &voters);
+    for (struct confirmation **at = &ledger->confirmations, *c; (c = *at);) {
+        enum standing standing = standing_of(ledger, &voters, c);
+        if (standing == UNDECIDED) {
+            deadline_us = c->deadline_us < deadline_us ? c->deadline_us : deadline_us;
+            at = &c->next;
+            continue;
+        }
+        *at = c->next;
+        c->fn(c->arg, standing == CONFIRMED);
+        free(c);
+    }
+    return deadline_us;
+}
+
+void ledger_confirmations_end(struct ledger *ledger)
+{
+    for (struct confirmation *c; (c = ledger->confirmations);) {
+        ledger->confirmations = c->next;
+        c->fn(c->arg, false);
+        free(c);
+    }
+}

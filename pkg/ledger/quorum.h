@@ -1,0 +1,25 @@
+/* Whether this node reaches a quorum, and whether a quorum has a transaction. */
+#ifndef KATENA_LEDGER_QUORUM_H
+#define KATENA_LEDGER_QUORUM_H
+
+#include "ledger/ledger.h"
+
+struct ledger_reach {
+    uint32_t members, reachable; /* voting members; this node is reachable */
+    bool quorum;
+    /* Monotonic; 0: never. When this node last regained a quorum, a start included, and when a member last
+     * became reachable. */
+    int64_t regained_us, returned_us;
+};
+/* Current when a submission is answered. Cheap; any thread. */
+struct ledger_reach ledger_reach(struct ledger *ledger);
+
+/* Only from a ledger_done_fn whose transaction was included. Calls fn once, perhaps before it returns: with
+ * true as soon as so many voting members have the transaction (holders 0: a quorum); with false when fewer
+ * are reachable, when the transaction is lost in a switch of branches, or after 15 s. Peers acknowledge a
+ * block to the signers of its transactions anyway, so this sends nothing and does not wait for finality. */
+typedef void (*ledger_confirmed_fn)(void *arg, bool confirmed);
+void ledger_confirm(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], uint32_t holders,
+                    ledger_confirmed_fn fn, void *arg);
+
+#endif
