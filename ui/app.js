@@ -77,7 +77,7 @@ class App extends Component {
     addEventListener('hashchange', () => this.navigate());
     addEventListener('signedout', () => this.setState({self: null, outside: true}));
     addEventListener('reach', ({detail}) => detail === this.state.reached || this.setState({reached: detail}));
-    setInterval(() => document.hidden || this.setState({}), AGES_MS);
+    setInterval(() => document.hidden || this.setState({}, () => this.askPartition()), AGES_MS);
     this.navigate();
   }
 
@@ -100,10 +100,17 @@ class App extends Component {
       let {namespace, route} = this.state;
       if (!self.namespaces.includes(namespace)) namespace = self.everywhere ? '' : self.namespaces[0] ?? '';
       await Promise.all([...new Set([namespace, route.namespace])].filter(Boolean).map(learnRights));
-      this.setState({self, namespace, error: null});
+      this.setState({self, namespace, error: null}, () => this.askPartition());
     } catch (error) {
       if (error.code !== 401) this.setState({error, outside: true});
     }
+  }
+
+  // A lost connection has a notice of its own.
+  async askPartition() {
+    const {self, namespace} = this.state;
+    const answer = self && (await ask(`${VIEWS}/partition`, {params: {namespace}}).catch(() => null));
+    if (answer) this.setState({partition: answer.message});
   }
 
   navigate() {
@@ -125,7 +132,7 @@ class App extends Component {
     this.setState({namespace}, () => this.learn());
   }
 
-  render(_, {self, outside, error, route, namespace, menuOpen, reached}) {
+  render(_, {self, outside, error, route, namespace, menuOpen, reached, partition}) {
     if (!self) return outside ? h(SignIn, {error, enter: secret => this.enter(secret)}) : null;
     const namespaces = self.everywhere || !namespace ? ['', ...self.namespaces] : self.namespaces;
     const toggle = () => this.setState({menuOpen: !menuOpen});
@@ -139,6 +146,7 @@ class App extends Component {
       h(Menu, {self, route, namespace, open: menuOpen, close: () => this.setState({menuOpen: false})}),
       h('main', {tabIndex: -1, key: self.user},
         !reached && problem({message: 'The connection is lost, so this may be out of date. Trying again…'}),
+        partition && h('p.problem.partition', {role: 'status'}, `${partition}.`),
         screenOf(route, namespace)));
   }
 }

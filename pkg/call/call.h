@@ -112,6 +112,14 @@ struct api_call {
         int64_t time_us; /* of a renewal for which that is tried; 0: it is none */
     } renewal;
     struct {
+        bool warned;                 /* that this node has no quorum */
+        bool confirms;               /* success takes a confirmation, … */
+        uint32_t holders;            /* … by so many members; 0: by a quorum */
+        bool pins;                   /* the write says through which autonomous node a Lease is held: … */
+        char pin[TX_TERM_VALUE_MAX]; /* … this one; "": none */
+        char pinned_since[24];
+    } partition; /* request/verbs_partition.h */
+    struct {
         bool count;           /* it is an outside client's, and no mere read (guards.h) */
         uint64_t since;       /* ledger_placings when it began */
         struct buf displaced; /* key bytes of what it has to wait for; empty: nothing */

@@ -9,6 +9,7 @@
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "peer/peer.h"
+#include "request/quorum.h"
 #include "validator/registry.h"
 
 #include <stdlib.h>
@@ -303,6 +304,7 @@ void nodes_metrics(struct api_server *server, struct buf *out)
               (uint64_t)json_int_or(0, status, "validators"));
     put_gauge(out, "katena_validators_live", "Of these, nodes that can be reached from here, and this one.",
               (uint64_t)json_int_or(0, status, "live"));
+    quorum_metrics(server, out);
     pthread_rwlock_rdlock(&server->peers_lock);
     if (server->peers)
         peers_metrics(server->peers, out);

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/crew.h"
+#include "client/minority.h"
 #include "client/quarantine.h"
 #include "controller/watched.h"
 #include "controller/workqueue.h"
@@ -435,6 +436,19 @@ static int sync_key(struct controller *c, const char *key, int64_t *again_us, st
     return 0;
 }
 
+/* On a minority under Strict only the endpoints follow what happens. Keys without a namespace may lead to
+ * several, so they are tried. All keys come again when the view of the partition changes. */
+static bool is_read_only(const struct controller *c, const char *key)
+{
+    const struct controller_type *type = c->type;
+    const char *slash = strchr(key, '/');
+    if (!slash || !(type->keys ?: type->kind) || !strcmp(type->name, "endpoints") ||
+        (type->shared && type->shared(key)))
+        return false;
+    mem_auto char *namespace = mem_printf("%.*s", (int)(slash - key), key);
+    return minority_is_read_only(c->client, namespace);
+}
+
 static void sync_item(struct manager *m, struct work_item *item)
 {
     struct controller *c = m->controllers[item->owner];
@@ -442,9 +456,9 @@ static void sync_item(struct manager *m, struct work_item *item)
     int64_t again_us = 0;
     int rc = 0;
     client_await_settled(m->options.client, &m->stopping);
-    if (manager_owns(c, item->key)) {
+    if (manager_owns(c, item->key) && !is_read_only(c, item->key)) {
         rc = sync_key(c, item->key, &again_us, &err);
-        if (rc && kube_namespace_terminating(&err))
+        if (rc && (kube_namespace_terminating(&err) || minority_has_refused(&err)))
             rc = 0;
     } else if (c->type->left_out) {
         c->type->left_out(c, item->key);

@@ -12,6 +12,7 @@
 #include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
+#include "client/minority.h"
 #include "client/quarantine.h"
 #include "codec/json.h"
 #include "helm/record.h"
@@ -269,6 +270,14 @@ static bool may_stand_in(struct helm *h, const json_t *chart)
             client_liveness(h->client, json_str_or_empty(chart, "status", "node")) != CLIENT_LIVE);
 }
 
+/* Helm would fail, and use up the chart's attempts. */
+static bool is_read_only(struct helm *h, const json_t *chart)
+{
+    const char *target = json_str_or_empty(chart, "spec", "targetNamespace");
+    return minority_is_read_only(h->client, kube_namespace(chart)) ||
+           (*target && minority_is_read_only(h->client, target));
+}
+
 static int64_t run_pass(void *arg)
 {
     struct helm *h = arg;
@@ -287,7 +296,7 @@ static int64_t run_pass(void *arg)
         bool stands_by = !is_for_this_node(h, chart);
         quarantine_auto struct quarantine_mark mark =
             quarantine_begin(&(struct quarantine_work){"Helm controller", &charts, .object = chart});
-        if (mark.refused || (stands_by && !may_stand_in(h, chart)))
+        if (mark.refused || is_read_only(h, chart) || (stands_by && !may_stand_in(h, chart)))
             continue;
         json_t *delay = json_incref(json_at(before, kube_uid(chart))) ?: json_object();
         int64_t again_us = take_turn(h, chart, delay, stands_by);

@@ -4,6 +4,9 @@
  */
 #include "http/http_health.h"
 
+#include "base/mem.h"
+#include "request/quorum.h"
+
 #include <string.h>
 
 #define TEXT_PLAIN "text/plain; charset=utf-8"
@@ -98,6 +101,9 @@ static enum MHD_Result reply_all(struct http_request *request, enum probe probe)
 {
     struct buf body = BUF_INIT;
     bool passed = run_checks(request, probe, &body);
+    mem_auto char *partition = probe == READYZ ? quorum_report(request->http->server, NULL) : NULL;
+    if (partition) /* it is no check: the node serves its side */
+        buf_printf(&body, "warn: %s\n", partition);
     buf_printf(&body, "%s check %s\n", probes[probe], passed ? "passed" : "failed");
     if (passed &&
         !MHD_lookup_connection_value_n(request->mhd, MHD_GET_ARGUMENT_KIND, "verbose", 7, NULL, NULL)) {

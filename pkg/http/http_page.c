@@ -6,6 +6,7 @@
 #include "page/files.h"
 #include "page/cuts.h"
 #include "page/views.h"
+#include "request/quorum.h"
 
 #include <assert.h>
 #define ZLIB_CONST
@@ -94,6 +95,13 @@ static json_t *troubles(struct http_request *request, const struct sight *sight)
     return view_troubles(sight, argument(request, "namespace"));
 }
 
+static json_t *partition(struct http_request *request)
+{
+    const char *namespace = argument(request, "namespace");
+    mem_auto char *report = quorum_report(request->http->server, *namespace ? namespace : NULL);
+    return json_pack("{ss*}", "message", report);
+}
+
 static json_t *search(struct http_request *request, const struct sight *sight)
 {
     return view_search(sight, http_kinds(request), argument(request, "text"));
@@ -123,6 +131,7 @@ static const struct question {
     {"POST", "session", http_session_begin, NULL},
     {"DELETE", "session", http_session_end, NULL},
     {"GET", "self", NULL, self},
+    {"GET", "partition", partition, NULL},
     {"GET", "troubles", NULL, troubles},
     {"GET", "search", NULL, search},
     {"GET", "history", NULL, history},

@@ -4,6 +4,7 @@
 #include "admission/quotas.h"
 #include "blockstore/blockstore.h"
 #include "call/custom_kinds.h"
+#include "merge/orphans_lease.h"
 
 #include <string.h>
 
@@ -123,7 +124,7 @@ void orphan_part_open(struct api_server *server, struct orphan_part *part, const
         json_decref(part->orphan);
         part->orphan = NULL;
     }
-    part->policy = orphan_policy_of(part);
+    part->policy = orphan_lease_counts(server, part) ? ORPHAN_QUIET : orphan_policy_of(part);
 }
 
 void orphan_part_close(struct orphan_part *part)

@@ -11,6 +11,7 @@
 #include "kind/custom.h"
 #include "merge/orphans_batch.h"
 #include "merge/orphans_eviction.h"
+#include "merge/orphans_lease.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -223,6 +224,10 @@ static void decide(struct attempt *a, struct outcome *o)
     if (orphan_is_batch_status(&o->part)) {
         orphan_batch_decide(&o->decision, a->server, a->aliases, &o->part, o->current,
                             a->call.live_state.tx_id, a->fork_rv);
+        return;
+    }
+    if (kind_rules(o->part.kind)->renewal && o->part.verb == REPLAY_CHANGE) {
+        orphan_lease_decide(&o->part, o->current, &o->decision);
         return;
     }
     /* Taking away the last finalizer of what is gone by now. */

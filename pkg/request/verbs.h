@@ -14,6 +14,8 @@ struct api_verbs {
     pthread_mutex_t lock; /* guards calls */
     pthread_cond_t idle;  /* calls became 0 */
     unsigned calls;       /* writes in the ledger's hands */
+
+    _Atomic int64_t election_refused_us; /* monotonic: when one was last, for lack of a majority */
 };
 
 /* ---- verbs_decode.c ---- */

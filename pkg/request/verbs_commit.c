@@ -13,8 +13,10 @@
 #include "base/mem.h"
 #include "call/tenant.h"
 #include "codec/json_plain.h"
+#include "ledger/quorum.h"
 #include "object/quote.h"
 #include "request/renewals.h"
+#include "request/verbs_partition.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -155,6 +157,8 @@ static int add_terms(struct api_call *call, const struct tx *tx, const json_t *o
     kind_terms_collect(terms, call->kind, object);
     if (call->renewal.opens)
         kind_terms_add(terms, RENEWED_TERM, RENEWED_TERM_VALUE);
+    if (renewed_kind(call->kind))
+        election_add_terms(call, terms);
     int rc = counters_claim(call, object, !sodium_is_zero(tx->original, TX_ID_SIZE), terms, texts);
     output->terms = terms->items;
     output->term_count = terms->count;
@@ -176,7 +180,8 @@ bool commit_wants_final(const json_t *object)
 int commit_add(struct api_call *call, const struct call_write *write, struct tx *tx)
 {
     const json_t *object = write->object;
-    if (call->has_live && renewed_kind(call->kind) && commit_renewal(call, write))
+    if (partition_check_write(call, write) ||
+        (call->has_live && renewed_kind(call->kind) && commit_renewal(call, write)))
         return call->err.code;
     if (object) {
         buf_clear(&call->text);
@@ -302,29 +307,62 @@ void commit_answer(struct api_call *call, uint64_t rv)
     call_reply_text(call, call->status, &text);
 }
 
+static void leave_ledger(struct api_verbs *verbs)
+{
+    pthread_mutex_lock(&verbs->lock);
+    if (--verbs->calls == 0)
+        pthread_cond_broadcast(&verbs->idle);
+    pthread_mutex_unlock(&verbs->lock);
+}
+
+/* The write is in a block, at call->rv. */
+static void on_confirmed(void *arg, bool confirmed)
+{
+    struct api_call *call = arg;
+    struct api_verbs *verbs = call->server->verbs;
+    partition_warn(call);
+    if (!confirmed) {
+        call->rv = 0;
+        partition_unconfirmed(call);
+        call_reply_error(call);
+    } else if (call->more) {
+        call_reply_retry(call);
+    } else {
+        commit_answer(call, call->rv);
+    }
+    leave_ledger(verbs);
+}
+
+static void on_accepted(struct api_call *call, const struct ledger_result *result)
+{
+    if (result->height || !call->renewal.time_us) {
+        call->has_tx = true;
+        call->height = result->height;
+        memcpy(call->tx_id, result->tx_id, TX_ID_SIZE);
+    }
+    call->request->deleted += (int64_t)call->deleting;
+    call->rv = result->rv;
+    if (call->partition.confirms && call->has_tx) /* all members have a renewal that is not written */
+        ledger_confirm(call->server->ledger, call->tx_id, call->partition.holders, on_confirmed, call);
+    else
+        on_confirmed(call, true);
+}
+
 static void on_done(void *arg, const struct ledger_result *result)
 {
     struct api_call *call = arg;
     struct api_verbs *verbs = call->server->verbs;
     if (call->quota.line)
         quotas_done(call, result);
-    if (!result->code && (result->height || !call->renewal.time_us)) {
-        call->has_tx = true;
-        call->height = result->height;
-        memcpy(call->tx_id, result->tx_id, TX_ID_SIZE);
+    if (!result->code) {
+        on_accepted(call, result);
+        return;
     }
-    if (!result->code)
-        call->request->deleted += (int64_t)call->deleting;
-    if (result->code ? may_retry(call, result) : call->more)
+    if (may_retry(call, result))
         call_reply_retry(call);
-    else if (!result->code)
-        commit_answer(call, result->rv);
     else
         answer_rejected(call, result);
-    pthread_mutex_lock(&verbs->lock);
-    if (--verbs->calls == 0)
-        pthread_cond_broadcast(&verbs->idle);
-    pthread_mutex_unlock(&verbs->lock);
+    leave_ledger(verbs);
 }
 
 /* A dry run answers with what would have been written: at the live version, or at none. */

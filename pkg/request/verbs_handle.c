@@ -6,6 +6,7 @@
 #include "call/ask.h"
 #include "call/guards.h"
 #include "object/selector.h"
+#include "request/verbs_partition.h"
 #include "watch/await.h"
 #include "admission/kubelets.h"
 #include "request/verbs_unreachable.h"
@@ -103,6 +104,14 @@ static int method_not_supported(struct api_call *call)
                    api_verb_name(call->request->verb), resource);
 }
 
+/* Reviews, tokens and connections are asked for with a POST, too. */
+static bool writes(const struct api_call *call, verb_fn action)
+{
+    enum api_verb verb = call->request->verb;
+    return verb != API_GET && verb != API_LIST && verb != API_WATCH && action != admit_connection &&
+           action != verbs_review && action != verbs_token;
+}
+
 static int dispatch(struct api_call *call)
 {
     static const verb_fn verbs[] = {
@@ -125,6 +134,8 @@ static int dispatch(struct api_call *call)
     if (unreachable_is_request(call))
         return verbs_unreachable(call);
     verb_fn fn = call->request->connect ? admit_connection : find_action(call);
+    if (writes(call, fn) && partition_check_request(call))
+        return call->err.code;
     if (fn)
         return fn(call);
     const char *subresource = call->request->subresource;

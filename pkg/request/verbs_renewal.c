@@ -3,6 +3,7 @@
 
 #include "codec/json_clone.h"
 #include "request/renewals.h"
+#include "request/verbs_partition.h"
 
 #define SECOND_US (1000 * 1000LL)
 /* A node that is unsure takes its own clock for the holder's, and so delays a take-over by one duration. Both
@@ -90,7 +91,7 @@ int commit_renewal(struct api_call *call, const struct call_write *write)
         bring_along(call, write->object);
         return 0;
     }
-    if (!call->renewal.opens)
+    if (!call->renewal.opens || election_repins(call))
         return close_version(call, time_us || (write->remove && !write->strict));
     /* The answer has to be what readers get: the stored object with another time. */
     json_t *managers = json_at(call->live, "metadata", "managedFields");

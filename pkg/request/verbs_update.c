@@ -4,6 +4,7 @@
 #include "admission/admission.h"
 #include "call/rv.h"
 #include "ledger/versions.h"
+#include "request/verbs_partition.h"
 #include "request/verbs_unreachable.h"
 
 static int check_valid(struct api_call *call, const json_t *object, const char *subresource)
@@ -33,6 +34,10 @@ static bool may_be_older(const struct api_call *call)
 
 static int answer_unchanged(struct api_call *call, const struct call_write *write)
 {
+    if (!call->request->in_process && partition_check_write(call, write)) {
+        json_decref(write->reply);
+        return call->err.code;
+    }
     call->has_tx = true;
     call->wait_final = commit_wants_final(call->live);
     memcpy(call->tx_id, call->live_state.tx_id, TX_ID_SIZE);

@@ -16,6 +16,7 @@
 #include "client/crew.h"
 #include "client/event.h"
 #include "client/kube.h"
+#include "client/minority.h"
 #include "client/quarantine.h"
 #include "codec/json.h"
 #include "scheduler/decide.h"
@@ -684,7 +685,8 @@ static void try_key(struct scheduler *s, const char *key)
     queue_hold(&s->pending, key, true);
     pthread_mutex_unlock(&s->lock);
     client_await_settled(s->client, &s->stopping);
-    bool ours = is_ours(s, group, claims);
+    mem_auto char *namespace = mem_printf("%.*s", (int)strcspn(key, "/"), key);
+    bool ours = is_ours(s, group, claims) && !minority_is_read_only(s->client, namespace);
     if (ours)
         schedule_unless_quarantined(s, key, group);
     pthread_mutex_lock(&s->lock);
