@@ -2,7 +2,7 @@
  * Collection of pods that nobody else ends: those bound to a node that is gone, those deleted before they
  * were bound or on a node that is out of service, and the oldest of too many that have ended; and the records
  * of removed pods that their nodes did not restore (client/eviction.h). Keys: "node/name", "off/name",
- * "pod/ns/name", "ended", "record/name".
+ * "pod/ns/name", "ended", "record/name", "void/name".
  */
 #include "controller/manager_internal.h"
 
@@ -85,6 +85,15 @@ static void node_event(struct pod_gc_controller *c, enum client_event event, con
         add_off_key(&c->base, kube_name(node));
 }
 
+/* A removed pod that finalizers hold was deleted after all, and must not be restored once they let it go. */
+static void add_if_void(struct controller *self, const json_t *pod)
+{
+    if (!kube_pod_terminal(pod) || !deletion_is_irrevocable(pod) || !kube_condition(pod, EVICTION_CONDITION))
+        return;
+    mem_auto char *key = mem_printf("void/" EVICTION_RECORD_PREFIX "%s", kube_uid(pod));
+    controller_add(self, key);
+}
+
 static void pod_event(struct pod_gc_controller *c, enum client_event event, const json_t *pod)
 {
     char key[KUBE_KEY_MAX];
@@ -108,6 +117,7 @@ static void pod_event(struct pod_gc_controller *c, enum client_event event, cons
         controller_add_after(&c->base, "ended", 1000000);
     if (!deleted && !*node && kube_deleting(pod))
         add_unbound_key(&c->base, pod);
+    add_if_void(&c->base, pod);
 }
 
 static void add_if_record(struct controller *self, const struct watched *kind, const json_t *object)
@@ -219,6 +229,13 @@ static int sync_off(struct controller *self, const char *name, struct err *err)
     return rc;
 }
 
+static int delete_record(struct controller *self, const char *name, struct err *err)
+{
+    int rc = client_delete(client_as(self->client, garbage_controller.account), &eviction_records,
+                           EVICTION_RECORD_NAMESPACE, name, NULL, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 /* The record of a node that is gone goes with its owner. */
 static int sync_record(struct controller *self, const char *name, int64_t now_us, int64_t *again_us,
                        struct err *err)
@@ -236,9 +253,7 @@ static int sync_record(struct controller *self, const char *name, int64_t now_us
         *again_us = RECORD_KEPT_US;
         return 0;
     }
-    rc = client_delete(client_as(self->client, garbage_controller.account), &eviction_records,
-                       EVICTION_RECORD_NAMESPACE, name, NULL, err);
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return delete_record(self, name, err);
 }
 
 static int sync_unbound(struct controller *self, char *key, struct err *err)
@@ -287,6 +302,8 @@ static int pod_gc_sync(struct controller *self, const struct sync_in *in, int64_
     mem_auto char *key = mem_strdup(in->key);
     if (!strncmp(key, "record/", 7))
         return sync_record(self, key + 7, in->now_us, again_us, err);
+    if (!strncmp(key, "void/", 5))
+        return delete_record(self, key + 5, err);
     if (!strncmp(key, "node/", 5))
         return sync_node(self, key + 5, in->now_us, err);
     if (!strncmp(key, "off/", 4))

@@ -1,6 +1,8 @@
 /* Pods that have to leave a node, or have lost it. */
 #include "controllers_fixture.h"
 
+#include "client/eviction.h"
+
 static void test_a_toleration_of_a_taint_without_a_time_runs_out(void **state)
 {
     (void)state;
@@ -34,8 +36,22 @@ static void test_a_pod_whose_node_is_gone_was_disrupted(void **state)
                         "DeletionByPodGC");
 }
 
+static void test_a_removed_pod_that_is_deleted_loses_its_record(void **state)
+{
+    (void)state;
+    create(&kube_pods, "default",
+           jq("{'metadata':{'name':'held','finalizers':['example.com/count']},'spec':{'nodeName':'node',"
+              "'containers':[{'name':'c','image':'i'}]}}"));
+    json_auto_t *pod = get(&kube_pods, "default", "held");
+    assert_int_equal(eviction_remove(c.client, pod, NULL), 0);
+    assert_int_equal(count(&eviction_records, EVICTION_RECORD_NAMESPACE), 1);
+    delete (&kube_pods, "default", "held", NULL);
+    eventually(count(&eviction_records, EVICTION_RECORD_NAMESPACE) == 0);
+}
+
 static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_a_toleration_of_a_taint_without_a_time_runs_out),
     CLUSTER_TEST(test_a_pod_whose_node_is_gone_was_disrupted),
+    CLUSTER_TEST(test_a_removed_pod_that_is_deleted_loses_its_record),
 };
 UNIT_MAIN(tests)
