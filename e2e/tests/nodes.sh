@@ -219,12 +219,8 @@ k2 rollout status deployment/by-two --timeout 30s >/dev/null
 made() {
     "$1" get pods -l "app=by-$2" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.containerStatuses[0].containerID} {.status.containerStatuses[0].restartCount}{"\n"}{end}' | sort
 }
-# Each evicts the pod of the other, and puts none in its place.
-leaving() {
-    own_pods "$1" deletionTimestamp | awk 'NF == 3 {print $2}'
-}
-wait_equal 20 two leaving k1
-wait_equal 20 one leaving k2
+# Neither half is the majority, so neither evicts or replaces the pod of the other.
+check_equal "$(k1 get pods -l app=own -o 'jsonpath={..deletionTimestamp}')$(k2 get pods -l app=own -o 'jsonpath={..deletionTimestamp}')" ""
 for client in k1 k2; do check_equal "$(own_pods $client uid)" "$own"; done
 # What users ask for on both sides runs on both, until they meet.
 twins() { pgrep -xfc "sleep 7654321"; }
@@ -267,6 +263,7 @@ own_ready() {
     k1 get statefulset own -o 'jsonpath={.status.readyReplicas}'
 }
 wait_equal 40 2 own_ready
+check_equal "$(own_pods k1 uid)" "$own"
 wait_equal 40 1 twins
 check_equal "$(k1 get pod twin-0 -o 'jsonpath={.metadata.uid} {.status.phase}')" "$(k2 get pod twin-0 -o 'jsonpath={.metadata.uid} Running')"
 
