@@ -7,6 +7,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/job_internal.h"
+#include "client/eviction.h"
 
 #include <string.h>
 
@@ -193,6 +194,42 @@ static void plan_ended(struct job_plan *out, const json_t *pods)
     json_object_del(out->status, "active");
 }
 
+static bool any_returned_with_success(const json_t *pods)
+{
+    size_t i;
+    json_t *pod;
+    json_array_foreach(pods, i, pod)
+    {
+        if (job_pod_succeeded(pod) && kube_condition(pod, EVICTION_CONDITION))
+            return true;
+    }
+    return false;
+}
+
+/* A pod may have done the last of the work on a node that could not report it, while the Job failed here.
+ * Then the result is a copy of the Job that succeeds instead; otherwise NULL. */
+static json_t *overrule_failure(const json_t *job, const json_t *pods, int64_t now_us)
+{
+    if (strcmp(kube_condition_status(job, "FailureTarget"), "True") != 0 || !any_returned_with_success(pods))
+        return NULL;
+    struct job_view view = look(job, pods, now_us);
+    struct job_tally tally;
+    job_tally(&tally, &view);
+    bool done = tally.succeeded >= (view.completions < 0 ? 1 : view.completions);
+    job_tally_free(&tally);
+    if (!done)
+        return NULL;
+    json_t *copy = json_deep_copy(job), *conditions = json_at(copy, "status", "conditions");
+    for (size_t i = json_array_size(conditions); i-- > 0;) {
+        const char *type = json_str_or_empty(json_array_get(conditions, i), "type");
+        if (!strcmp(type, "FailureTarget") || !strcmp(type, "Failed"))
+            json_array_remove(conditions, i);
+    }
+    put_condition(json_at(copy, "status"), "SuccessCriteriaMet", "True", "CompletionsReached",
+                  "Reached expected number of succeeded pods", now_us);
+    return copy;
+}
+
 /* ---- All together ---- */
 
 static bool has_successor(const struct job_view *view, const json_t *pod)
@@ -245,6 +282,9 @@ static void plan_running(struct job_plan *out, const struct job_view *view, stru
 
 void job_plan(struct job_plan *out, const json_t *job, const json_t *pods, int64_t now_us)
 {
+    json_auto_t *overruled = overrule_failure(job, pods, now_us);
+    if (overruled)
+        job = overruled;
     const json_t *last = last_condition(job);
     *out = (struct job_plan){.status = json_deep_copy(json_at(job, "status")),
                              .create = json_array(),

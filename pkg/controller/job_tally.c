@@ -30,8 +30,7 @@ bool job_pod_terminating(const json_t *pod)
 
 bool job_pod_evicted(const json_t *pod)
 {
-    const json_t *mark = kube_condition(pod, EVICTION_CONDITION);
-    return kube_deleting(pod) && mark && strcmp(json_str_or_empty(mark, "reason"), "NodeReturned") != 0 &&
+    return kube_deleting(pod) && kube_condition(pod, EVICTION_CONDITION) && !pod_eviction_revoked(pod) &&
            !job_pod_succeeded(pod);
 }
 

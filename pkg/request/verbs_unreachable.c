@@ -261,7 +261,10 @@ static int revoke_or_restore(struct api_call *call, bool may_restore)
                                                       : answer_live(call);
     if (!may_restore)
         return call_not_found(call, call->kind, request->name);
-    const json_t *pod = json_object_get(stored, "data") ?: sent;
+    /* One that has succeeded on its own side was counted there: the record's finalizer would count it again.
+     */
+    bool succeeded = !strcmp(json_str_or_empty(sent, "status", "phase"), "Succeeded");
+    const json_t *pod = stored && !succeeded ? json_object_get(stored, "data") : sent;
     return check_place(call, pod) ?: reinstate(call, pod, &record);
 }
 

@@ -611,6 +611,28 @@ static void test_a_job_that_a_merge_has_ended_stops_its_pods(void **state)
     job_plan_free(&out);
 }
 
+static void test_a_success_that_returns_overrules_failure(void **state)
+{
+    (void)state;
+    for (int completions = 1; completions <= 2; completions++) {
+        json_auto_t *job = job_of(jq("{'completions':%d,'backoffLimit':0}", completions)),
+                    *pods = json_array();
+        json_t *original = add_pod(pods, "a", "Running", false);
+        struct job_plan out;
+        evict(original);
+        add_pod(pods, "b", "Failed", false);
+        plan(&out, job, pods, NOW);
+        assert_string_equal(reason(job, "Failed"), "BackoffLimitExceeded");
+        job_plan_free(&out);
+        json_object_del(json_object_get(original, "metadata"), "deletionTimestamp");
+        json_set_str(json_object_get(original, "status"), "phase", "Succeeded");
+        plan(&out, job, pods, NOW);
+        assert_int_equal(kube_condition(job, "Complete") != NULL, completions == 1);
+        assert_int_equal(kube_condition(job, "Failed") != NULL, completions == 2);
+        job_plan_free(&out);
+    }
+}
+
 static void test_a_job_that_waits_has_not_started(void **state)
 {
     (void)state;
@@ -650,6 +672,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_node_that_never_returns_does_not_hold_a_job),
     cmocka_unit_test(test_the_replacement_goes_when_the_original_is_back),
     cmocka_unit_test(test_a_job_that_a_merge_has_ended_stops_its_pods),
+    cmocka_unit_test(test_a_success_that_returns_overrules_failure),
     cmocka_unit_test(test_a_job_that_waits_has_not_started),
 };
 UNIT_MAIN(tests)
