@@ -1,5 +1,6 @@
 /* katena check: what this host lacks for the node that it is configured for. It changes nothing: what the
  * kernel can is tried in network namespaces that go away at once. */
+#include "check_partition.h"
 #include "check_room.h"
 #include "commands.h"
 #include "server.h"
@@ -200,6 +201,16 @@ static void check_disk(struct check *c)
          "%lld MiB are free", room);
 }
 
+static void check_policy(struct check *c)
+{
+    json_auto_t *findings = check_partition(c->node);
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *finding = json_array_get(findings, i);
+        const char *remedy = json_str(finding, "remedy");
+        tell(c, !remedy, WANTED, remedy, "%s", json_str(finding, "message"));
+    }
+}
+
 static int check_host(const struct node_options *node)
 {
     struct check c = {.node = node};
@@ -225,6 +236,7 @@ static int check_host(const struct node_options *node)
     tell(&c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
          "nodes refuse a clock that is 10 s off: apt install systemd-timesyncd",
          "a clock that is kept right");
+    check_policy(&c);
     if (access(dir, R_OK) == 0)
         check_room(dir, node->retention_us);
     return c.failures ? 1 : 0;

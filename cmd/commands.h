@@ -13,6 +13,7 @@ int cmd_chain(int argc, char **argv);
 int cmd_manifest(int argc, char **argv);
 int cmd_token(int argc, char **argv);
 int cmd_node(int argc, char **argv);
+int cmd_partition(int argc, char **argv);
 int cmd_upgrade(int argc, char **argv);
 int cmd_release(int argc, char **argv);
 int cmd_backup(int argc, char **argv);

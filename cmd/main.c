@@ -17,6 +17,7 @@ static const struct command {
     {"demo", cmd_demo, "deploy a sample application, and fetch a page from it"},
     {"token", cmd_token, "make tokens with which nodes join the cluster"},
     {"node", cmd_node, "list and remove nodes, renew their keys"},
+    {"partition", cmd_partition, "see and change the partition policy and the witness"},
     {"upgrade", cmd_upgrade, "update the programs of the nodes, and see how far that is"},
     {"release", cmd_release, "sign programs that nodes are to be updated to"},
     {"backup", cmd_backup, "see and check what the backup has, and bring it up to date"},

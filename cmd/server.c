@@ -23,6 +23,7 @@
 #include "update/programs.h"
 #include "update/release.h"
 #include "client/partition_rule.h"
+#include "cluster/witness_probe.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -100,6 +101,8 @@ static const char usage[] =
     "                                      the majority takes over StatefulSets, Jobs, volumes and Leases;\n"
     "                                      this does not mean at most once, since the old pod runs on.\n"
     "                                      Strict: a minority refuses writes and stops such pods first\n"
+    "  --partition-witness IP[:PORT]       first start only: under Safe, half of the nodes are the majority\n"
+    "                                      while they reach it; or none (default: gateway, the shared one)\n"
     "  --byzantine                         first start only: nodes may lie, so finality takes more than two\n"
     "                                      thirds of them instead of more than half\n"
     "  --aggregate-votes                   first start only: where more than 32 nodes vote, one signature\n"
@@ -174,6 +177,7 @@ enum {
     OPT_UNREACHABLE_TOLERATION,
     OPT_SHUTDOWN_GRACE,
     OPT_PARTITION_POLICY,
+    OPT_PARTITION_WITNESS,
     OPT_BYZANTINE,
     OPT_AGGREGATE_VOTES,
     OPT_CLUSTER_RESET,
@@ -230,6 +234,7 @@ static const struct option long_options[] = {
     {UNREACHABLE_TOLERATION, required_argument, NULL, OPT_UNREACHABLE_TOLERATION},
     {"shutdown-grace-period", required_argument, NULL, OPT_SHUTDOWN_GRACE},
     {"partition-policy", required_argument, NULL, OPT_PARTITION_POLICY},
+    {"partition-witness", required_argument, NULL, OPT_PARTITION_WITNESS},
     {"byzantine", no_argument, NULL, OPT_BYZANTINE},
     {"aggregate-votes", no_argument, NULL, OPT_AGGREGATE_VOTES},
     {"cluster-reset", no_argument, NULL, OPT_CLUSTER_RESET},
@@ -279,6 +284,16 @@ static int parse_partition_policy(struct node_options *node, const char *text)
     if (partition_policy_parse(&policy, text))
         return -1;
     fprintf(stderr, "katena: --partition-policy takes Available, Safe or Strict, not \"%s\"\n", text);
+    return 2;
+}
+
+static int parse_partition_witness(struct node_options *node, const char *text)
+{
+    struct err err;
+    node->partition_witness = text;
+    if (!witness_check(text, &err))
+        return -1;
+    fprintf(stderr, "katena: --partition-witness: %s\n", err.message);
     return 2;
 }
 
@@ -450,6 +465,8 @@ static int parse_network_option(struct arguments *arguments, int option)
         return -1;
     case OPT_PARTITION_POLICY:
         return parse_partition_policy(node, optarg);
+    case OPT_PARTITION_WITNESS:
+        return parse_partition_witness(node, optarg);
     case OPT_BYZANTINE:
         node->byzantine = true;
         return -1;

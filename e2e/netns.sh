@@ -3,6 +3,7 @@
 #   net_begin COUNT          makes the switch and the namespaces
 #   net_node_start I [OPTION...]   starts node I; the first makes the cluster, others join it by a token
 #   net_cut "1" "2 3"        only nodes of one group reach each other; one way: net_cut_from 1 2
+#   net_switch_off           no node reaches another, or its gateway 10.99.0.254, which is the default witness
 #   net_heal
 #   net_end I SIGNAL; net_finish   (with KEEP_LOGS=DIR what the nodes said is copied there)
 #
@@ -23,6 +24,7 @@ net_begin() {
     ip link set $NET_SWITCH up
     nft add table bridge $NET_SWITCH
     nft "add chain bridge $NET_SWITCH cut { type filter hook forward priority 0; }"
+    nft "add chain bridge $NET_SWITCH gateway { type filter hook input priority 0; }"
     local i
     for i in $(seq "$NET_COUNT"); do
         ip netns add "$NET_SWITCH-$i"
@@ -206,8 +208,28 @@ net_cut_from() {
     nft add rule bridge $NET_SWITCH cut iifname "ke2e$1" oifname "ke2e$2" drop
 }
 
+# net_lose_gateway I: its probes of the gateway get no answer. Its answers to the test's own requests pass.
+net_lose_gateway() {
+    local rule="add rule bridge $NET_SWITCH gateway iifname ke2e$1" gateway
+    gateway=$(ip -j link show $NET_SWITCH | jq -r '.[0].address')
+    ip -n "$NET_SWITCH-$1" neigh replace 10.99.0.254 dev eth0 lladdr "$gateway"
+    nft -f - <<<"$rule arp operation request drop; $rule icmp type echo-request drop; $rule tcp flags == syn drop"
+}
+
+net_switch_off() {
+    local i
+    for i in $(seq "$NET_COUNT"); do net_lose_gateway "$i"; done
+    net_cut
+}
+
+# net_side I: whether node I is in the "majority", the majority by the "witness", or a "minority".
+net_side() {
+    "$KATENA" partition status --data-dir "$(net_dir "$1")" -o json |
+        jq -r 'if .byWitness then "witness" elif .majority then "majority" else "minority" end'
+}
+
 net_heal() {
-    nft flush chain bridge $NET_SWITCH cut
+    nft -f - <<<"flush chain bridge $NET_SWITCH cut; flush chain bridge $NET_SWITCH gateway"
 }
 
 # net_end I SIGNAL: ends a node and waits for it.

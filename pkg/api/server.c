@@ -5,6 +5,7 @@
 #include "api/rooms.h"
 #include "base/mem.h"
 #include "call/partition_state.h"
+#include "cluster/partition_agent.h"
 #include "cluster/replay_request.h"
 #include "cluster/sealing.h"
 #include "http/http.h"
@@ -170,7 +171,10 @@ static bool runs_first_release(void *peers, const uint8_t key[PEER_KEY_SIZE])
 
 static void on_note(void *server, const uint8_t key[PEER_KEY_SIZE], const void *bytes, size_t len)
 {
-    renewals_hear(server, key, bytes, len);
+    if (len == 1 && *(const uint8_t *)bytes == PARTITION_WITNESS_NOTE)
+        api_partition_peer_has_witness(server);
+    else
+        renewals_hear(server, key, bytes, len);
 }
 
 void api_server_set_peers(struct api_server *server, struct peers *peers)

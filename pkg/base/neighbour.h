@@ -2,10 +2,21 @@
 #ifndef KATENA_BASE_NEIGHBOUR_H
 #define KATENA_BASE_NEIGHBOUR_H
 
+#include "base/ip.h"
+
 #include <stdbool.h>
 
 /* Whether it is this host's, or in a network that the host is part of: no router is between. False for NULL,
  * and for what is no address. */
 bool neighbour_at(const char *address);
+
+struct ip_route {
+    unsigned interface; /* its index */
+    struct ip source;
+    bool has_gateway;
+    struct ip gateway; /* zeros if it is of the other family */
+};
+/* The way that a packet to this address would take. False: there is none. */
+bool neighbour_route(struct ip_route *out, const struct ip *to);
 
 #endif

@@ -36,20 +36,26 @@ struct api_partition {
     struct partition_member *members;
     size_t count;
     uint32_t quorum;
-    bool withdrawn;
+    bool withdrawn, catching_up;
     bool suspended; /* by an outdated member */
     bool half, witness;
-    int64_t witness_us;
+    int64_t witness_us, shared_us;
     struct partition_view strict, lenient; /* without and with the witness */
     int64_t decided_us;
     json_t *acknowledged; /* see partition_record.h */
     bool unsaved;
     struct partition_link link; /* zeros: none */
+    int64_t detached_us;        /* the last contact that was known when the link went */
     void (*on_change)(void *arg);
     void *on_change_arg;
 };
 
 /* ---- deciding; the lock is held ---- */
+
+static int64_t heard_us(const struct api_partition *p, const struct partition_member *peer, int64_t now_us)
+{
+    return p->link.arg ? p->link.heard_us(p->link.arg, peer->key) : p->detached_us ?: now_us;
+}
 
 /* voters has room for REGISTRY_MAX. */
 static struct partition_facts gather_facts(const struct api_partition *p, struct partition_voter *voters)
@@ -58,13 +64,13 @@ static struct partition_facts gather_facts(const struct api_partition *p, struct
     struct partition_facts facts = {.voters = voters,
                                     .quorum = p->quorum,
                                     .withdrawn = p->withdrawn,
+                                    .catching_up = p->catching_up,
                                     .witness = p->witness,
                                     .witness_us = p->witness_us};
     for (const struct partition_member *m = p->members; m < p->members + p->count; m++)
         if (m->voting)
-            voters[facts.count++] = (struct partition_voter){
-                m->reachable, m->out_of_service,
-                p->link.arg && !m->self ? p->link.heard_us(p->link.arg, m->key) : now_us};
+            voters[facts.count++] = (struct partition_voter){m->reachable, m->out_of_service,
+                                                             m->self ? now_us : heard_us(p, m, now_us)};
     return facts;
 }
 
@@ -151,6 +157,7 @@ static void refresh(struct api_partition *p)
 {
     struct partition_member *members = mem_calloc(p->roster.count, sizeof(*members));
     const struct partition_member *outdated = NULL;
+    uint32_t reachable = 0;
     for (size_t i = 0; i < p->roster.count; i++) {
         const struct roster_member *from = &p->roster.members[i];
         members[i] = (struct partition_member){
@@ -161,6 +168,7 @@ static void refresh(struct api_partition *p)
             .outdated = is_outdated(p, from)};
         memcpy(members[i].name, from->name, sizeof(members[i].name));
         memcpy(members[i].key, from->key, TX_KEY_SIZE);
+        reachable += from->acting && from->live;
         outdated = members[i].outdated ? &members[i] : outdated;
     }
     log_suspension(p, outdated);
@@ -171,6 +179,7 @@ static void refresh(struct api_partition *p)
     p->quorum = p->roster.quorum;
     p->withdrawn = p->roster.given_up;
     p->suspended = outdated != NULL;
+    p->catching_up |= p->on_change && !p->strict.majority && reachable > p->strict.reachable;
     decide(p);
     call_on_change(p);
     pthread_mutex_unlock(&p->lock);
@@ -385,6 +394,8 @@ static void attach(void *arg)
     const struct attachment *attachment = arg;
     struct api_partition *p = attachment->partition;
     pthread_mutex_lock(&p->lock);
+    decide(p);
+    p->detached_us = p->link.arg ? p->strict.heard_us : 0;
     p->link = attachment->link;
     pthread_mutex_unlock(&p->lock);
     if (p->link.arg)
@@ -411,8 +422,12 @@ struct partition_state api_partition_state(struct api_server *server)
 {
     struct api_partition *p = server->partition;
     pthread_mutex_lock(&p->lock);
-    struct partition_state state = {
-        .members = mem_dup(p->members, p->count * sizeof(*p->members)), .count = p->count, .half = p->half};
+    struct partition_state state = {.members = mem_dup(p->members, p->count * sizeof(*p->members)),
+                                    .count = p->count,
+                                    .view = p->strict,
+                                    .catching_up = p->catching_up,
+                                    .shared_us = p->shared_us,
+                                    .half = p->half};
     snprintf(state.witness, sizeof(state.witness), "%s", partition_config_witness(&p->config) ?: "");
     pthread_mutex_unlock(&p->lock);
     return state;
@@ -424,6 +439,25 @@ void api_partition_set_witness(struct api_server *server, bool reached, int64_t 
     pthread_mutex_lock(&p->lock);
     p->witness = reached;
     p->witness_us = last_us;
+    bool changed = decide(p);
+    pthread_mutex_unlock(&p->lock);
+    if (changed)
+        api_events_emit(server, LEDGER_EVENT_MEMBERS);
+}
+
+void api_partition_peer_has_witness(struct api_server *server)
+{
+    struct api_partition *p = server->partition;
+    pthread_mutex_lock(&p->lock);
+    p->shared_us = clock_mono_us();
+    pthread_mutex_unlock(&p->lock);
+}
+
+void api_partition_caught_up(struct api_server *server)
+{
+    struct api_partition *p = server->partition;
+    pthread_mutex_lock(&p->lock);
+    p->catching_up = false;
     bool changed = decide(p);
     pthread_mutex_unlock(&p->lock);
     if (changed)

@@ -149,9 +149,9 @@ static json_t *read_current(struct ledger *ledger, const struct resource_key *ke
     return value;
 }
 
-static int try_update(struct ledger *ledger, const struct resource_key *key, json_t *members,
-                      uint8_t tx_id[TX_ID_SIZE], struct err *err)
+static int try_update(struct ledger *ledger, const struct resource_key *key, json_t *members, struct err *err)
 {
+    uint8_t tx_id[TX_ID_SIZE];
     json_auto_t *before = read_current(ledger, key, tx_id);
     json_auto_t *after = before ? json_copy(before) : json_object();
     const char *name;
@@ -171,21 +171,17 @@ static int try_update(struct ledger *ledger, const struct resource_key *key, jso
         tx_free(tx);
         return rc;
     }
-    memcpy(tx_id, tx->id, TX_ID_SIZE);
     return ledger_submit_wait(ledger, tx, NULL, err);
 }
 
 int partition_config_update(struct ledger *ledger, const char *resource, const char *name, json_t *members,
-                            uint8_t *tx_id, struct err *err)
+                            struct err *err)
 {
     const struct resource_key key = {REGISTRY_GROUP, resource, "", name};
-    uint8_t id[TX_ID_SIZE] = {0};
     int rc = ERR_STALE;
     for (int tries = 0; (rc == ERR_STALE || rc == ERR_EXISTS) && tries < UPDATE_TRIES; tries++) {
         err_clear(err);
-        rc = try_update(ledger, &key, members, id, err);
+        rc = try_update(ledger, &key, members, err);
     }
-    if (tx_id)
-        memcpy(tx_id, id, TX_ID_SIZE);
     return rc;
 }

@@ -46,9 +46,8 @@ bool partition_config_uses(const struct partition_config *config, enum partition
 const char *partition_config_witness(const struct partition_config *config);
 
 /* Sets members of an object of one of the resources above, removes those that are null, and waits until that
- * is included. Writes nothing if nothing changes. tx_id, which may be NULL, gets the transaction that made
- * the object what it is. Not from a callback of the ledger. */
+ * is included. Writes nothing if nothing changes. Not from a callback of the ledger. */
 int partition_config_update(struct ledger *ledger, const char *resource, const char *name, json_t *members,
-                            uint8_t *tx_id, struct err *err);
+                            struct err *err);
 
 #endif

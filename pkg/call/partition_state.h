@@ -38,6 +38,9 @@ struct partition_member {
 struct partition_state {
     struct partition_member *members; /* the caller frees them */
     size_t count;
+    struct partition_view view;          /* as under Strict: without the witness */
+    bool catching_up;                    /* until api_partition_caught_up; never without an on_change */
+    int64_t shared_us;                   /* clock_mono_us of the last api_partition_peer_has_witness */
     bool half;                           /* exactly half are reachable, and some namespace is under Safe */
     char witness[PARTITION_WITNESS_MAX]; /* the address; "": there is none */
 };
@@ -45,6 +48,12 @@ struct partition_state api_partition_state(struct api_server *server);
 
 /* Whether this half reaches the witness, and when it last did. Ignored unless the side is a half. */
 void api_partition_set_witness(struct api_server *server, bool reached, int64_t last_us);
+
+/* A peer says that it has just reached the witness. */
+void api_partition_peer_has_witness(struct api_server *server);
+
+/* This node has the chain of the others that it has reached again, so it may be the majority with them. */
+void api_partition_caught_up(struct api_server *server);
 
 /* Writes the node's record (partition_record.h) if it has changed. Waits for the disk. One thread. */
 int api_partition_save(struct api_server *server, struct err *err);

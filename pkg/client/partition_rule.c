@@ -67,7 +67,8 @@ struct partition_view partition_decide(const struct partition_facts *facts, enum
                                   .quorum = tally.reachable >= facts->quorum,
                                   .by_witness = policy != PARTITION_STRICT && facts->witness &&
                                                 partition_is_half(facts)};
-    view.majority = view.by_witness || (!facts->withdrawn && 2 * tally.reachable > tally.counted);
+    bool most = !facts->withdrawn && 2 * tally.reachable > tally.counted;
+    view.majority = view.by_witness || (most && !(facts->catching_up && since_us));
     view.heard_us = !view.majority && since_us ? since_us : last_contact_us(facts, policy) ?: -1;
     view.minority_since_us = view.majority ? 0 : view.heard_us;
     return view;

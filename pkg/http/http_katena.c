@@ -12,6 +12,7 @@
 #include "cluster/join_admit.h"
 #include "cluster/lost.h"
 #include "cluster/nodes.h"
+#include "cluster/partition_settings.h"
 #include "cluster/replay_request.h"
 #include "cluster/sealing.h"
 #include "cluster/upgrade.h"
@@ -26,7 +27,7 @@ bool http_katena_handles(const struct http_request *request)
 {
     enum route_what what = request->route.what;
     return what == ROUTE_CA || what == ROUTE_JOIN || what == ROUTE_STATUS || what == ROUTE_NODES ||
-           what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE;
+           what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION;
 }
 
 bool http_katena_public(const struct http_request *request)
@@ -140,6 +141,27 @@ static int finish_upgrade(struct http_work *work)
 {
     struct http_request *request = work->request;
     int code = upgrade_finish(request->http->server, &request->err);
+    if (!code)
+        put_success(&work->body);
+    return code;
+}
+
+/* ---- the partition policy ---- */
+
+static int get_partition(struct http_work *work)
+{
+    json_auto_t *status = NULL;
+    int code = partition_settings_status(work->request->http->server, &status, &work->request->err);
+    if (!code)
+        json_dump_buf(&work->body, status);
+    return code;
+}
+
+static int change_partition(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    json_auto_t *change = json_parse_without_nul(buf_str(&request->body), request->body.len, NULL);
+    int code = partition_settings_change(request->http->server, change, &request->err);
     if (!code)
         put_success(&work->body);
     return code;
@@ -308,6 +330,8 @@ static enum MHD_Result run_get(struct http_request *request)
     case ROUTE_UPGRADE:
         value = upgrade_status(request->http->server);
         return reply_value(request, value);
+    case ROUTE_PARTITION:
+        return http_work_run(request, get_partition);
     case ROUTE_USAGE:
         return http_work_run(request, http_usage_own);
     case ROUTE_STATUS:
@@ -339,6 +363,8 @@ enum MHD_Result http_katena_run(struct http_request *request)
     if (route->what == ROUTE_UPGRADE && method_is(request, "POST") &&
         !strcmp(argument_or_empty(request, "action"), "finish"))
         return http_work_run(request, finish_upgrade);
+    if (route->what == ROUTE_PARTITION && method_is(request, "POST"))
+        return http_work_run(request, change_partition);
     err_set(&request->err, ERR_METHOD, "the server does not allow this method on the requested resource");
     return http_reply_err(request);
 }

@@ -204,6 +204,7 @@ static enum MHD_Result reply_index(struct http_request *request)
                                         "/healthz",
                                         HTTP_CHAIN_PATH,
                                         "/katena/v1/nodes",
+                                        "/katena/v1/partition",
                                         "/katena/v1/status",
                                         "/katena/v1/tx",
                                         "/katena/v1/upgrade",

@@ -11,6 +11,7 @@
 #include "client/move.h"
 #include "client/client.h"
 #include "client/network.h"
+#include "cluster/partition_agent.h"
 #include "controller/manager.h"
 #include "cri/containerd.h"
 #include "cri/external.h"
@@ -100,6 +101,7 @@ static int start_api(struct node *node, struct err *err)
     node->blobs = blobs_new(node->data_dir, node->neighbours);
     api_server_set_peers(node->api, node_peers_handle(node->peers));
     api_server_on_rotate(node->api, node_rotate_key, node);
+    node->partition_agent = partition_agent_start(node->api);
     return 0;
 }
 
@@ -563,6 +565,7 @@ static void stop(struct node *node, struct node_options *next)
     free_client(node->move_client);
     free_client(node->storage_client);
     blobs_free(node->blobs);
+    partition_agent_stop(node->partition_agent);
     if (node->api) {
         api_server_set_peers(node->api, NULL);
         api_server_on_rotate(node->api, NULL, NULL);

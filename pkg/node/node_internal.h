@@ -46,6 +46,7 @@ struct node {
     bool has_others;           /* there were other nodes when this one was started */
     bool found_chain;          /* it is one that an earlier start left */
     struct api_server *api;
+    struct partition_agent *partition_agent;
     struct neighbours *neighbours; /* the API's */
     struct blobs *blobs;
     struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client, *storage_client;

@@ -34,7 +34,7 @@ int node_apply_partition_options(struct node *node, struct err *err)
         json_auto_t *settings = json_pack(
             "{s:s, s:s?}", "policy", policy ?: partition_policy_name(PARTITION_SAFE), "witness", witness);
         return partition_config_update(node->ledger, PARTITION_SETTINGS, PARTITION_SETTINGS_NAME, settings,
-                                       NULL, err);
+                                       err);
     }
     if (!policy && !witness)
         return 0;

@@ -13,6 +13,7 @@
 #include "base/space.h"
 #include "trouble/ingresses.h"
 #include "trouble/late.h"
+#include "call/partition_state.h"
 
 #include <glob.h>
 
@@ -151,6 +152,38 @@ static void look_for_clone(const struct api_server *server, const json_t *node, 
                  "node", server->node_name);
 }
 
+static bool is_out_of_service(struct api_server *server, const char *name)
+{
+    struct partition_state state = api_partition_state(server);
+    bool tainted = false;
+    for (size_t i = 0; i < state.count; i++)
+        tainted |= state.members[i].out_of_service && !strcmp(state.members[i].name, name);
+    free(state.members);
+    return tainted;
+}
+
+static char *describe_absence(struct api_server *server, const char *name)
+{
+    struct buf text = BUF_INIT;
+    struct partition_view view;
+    api_partition_view(server, NULL, &view);
+    buf_printf(&text, "%s cannot reach it. If it runs, its changes are merged when it is back.",
+               server->node_name);
+    if (!partition_may_take_over(&view))
+        buf_printf(&text, " This side is not the majority, so it %s.",
+                   view.policy == PARTITION_STRICT ? "refuses writes and stops its stateful pods"
+                                                   : "takes over no StatefulSets, Jobs, volumes or Leases");
+    if (is_out_of_service(server, name))
+        buf_puts(&text, " It is tainted as out of service.");
+    else
+        buf_printf(
+            &text,
+            " If it is switched off, carry on without it: kubectl taint node %s " PARTITION_OUT_OF_SERVICE
+            "=nodeshutdown:NoExecute",
+            name);
+    return buf_steal(&text);
+}
+
 static void look_at_members(struct api_server *server, json_t *troubles)
 {
     json_auto_t *list = nodes_list(server);
@@ -162,10 +195,10 @@ static void look_at_members(struct api_server *server, json_t *troubles)
         look_for_clone(server, node, troubles);
         if (json_bool_at(node, "live") || strcmp(json_str_or_empty(node, "phase"), "Acting") != 0)
             continue;
-        mem_auto char *detail = mem_printf(
-            "%s cannot reach it. If it runs, its changes are merged when it is back.", server->node_name);
-        json_set_int(trouble_add(troubles, TROUBLE_NODE_AWAY, name, detail, "Node %s is away", name), "count",
-                     1);
+        mem_auto char *detail = describe_absence(server, name);
+        json_t *trouble = trouble_add(troubles, TROUBLE_NODE_AWAY, name, "", "Node %s is away", name);
+        json_set_str(trouble, "detail", detail); /* also where its Node has shown it */
+        json_set_int(trouble, "count", 1);
     }
 }
 

@@ -91,9 +91,9 @@ static void test_a_change_counts_once_it_is_final(void **state)
     put_namespace(LONE, API_CREATE, "new", LABEL("\"Available\""));
     put_namespace(LONE, API_UPDATE, "default", LABEL("\"Available\""));
     put_namespace(LONE, API_UPDATE, "loose", "\"labels\":{}");
-    assert_int_equal(partition_config_update(api[LONE].ledger, PARTITION_SETTINGS, PARTITION_SETTINGS_NAME,
-                                             strict, NULL, &err),
-                     0);
+    assert_int_equal(
+        partition_config_update(api[LONE].ledger, PARTITION_SETTINGS, PARTITION_SETTINGS_NAME, strict, &err),
+        0);
     check_the_final_policies();
     restart(LONE);
     check_the_final_policies();

@@ -43,8 +43,7 @@ static inline void api_cluster_set_policy(struct cluster *cluster, struct api_fi
     json_auto_t *settings = json_pack("{s:s}", "policy", partition_policy_name(policy));
     for (size_t i = 0; i < cluster->count; i++)
         cluster_report_level(&cluster->nodes[i], PROGRAM_LEVEL);
-    if (partition_config_update(api->ledger, PARTITION_SETTINGS, PARTITION_SETTINGS_NAME, settings, NULL,
-                                &err))
+    if (partition_config_update(api->ledger, PARTITION_SETTINGS, PARTITION_SETTINGS_NAME, settings, &err))
         fail_msg("%s", err.message);
     assert_true(cluster_wait(api_cluster_has_policy, cluster, &(struct expected_policy){api, NULL, policy}));
 }

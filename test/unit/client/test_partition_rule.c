@@ -68,6 +68,16 @@ static void test_a_node_that_has_withdrawn_is_no_majority(void **state)
     }
 }
 
+static void test_a_minority_stays_one_until_it_has_caught_up(void **state)
+{
+    struct partition_voter voters[VOTERS_MAX];
+    struct partition_facts facts = facts_of(voters, "rrr");
+    (void)state;
+    facts.catching_up = true;
+    assert_int_equal(partition_decide(&facts, PARTITION_STRICT, 7).minority_since_us, 7);
+    assert_true(partition_decide(&facts, PARTITION_SAFE, 0).majority); /* it was one by the witness */
+}
+
 static void test_the_minority_begins_with_the_last_contact(void **state)
 {
     static const struct {
@@ -99,6 +109,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_who_is_the_majority),
     cmocka_unit_test(test_a_larger_quorum_leaves_the_majority),
     cmocka_unit_test(test_a_node_that_has_withdrawn_is_no_majority),
+    cmocka_unit_test(test_a_minority_stays_one_until_it_has_caught_up),
     cmocka_unit_test(test_the_minority_begins_with_the_last_contact),
 };
 UNIT_MAIN(tests)

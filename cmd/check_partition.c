@@ -1,0 +1,83 @@
+/* See check_partition.h. */
+#include "check_partition.h"
+
+#include "base/mem.h"
+#include "client/partition_rule.h"
+#include "cluster/partition_settings.h"
+#include "cluster/witness_probe.h"
+
+#include <string.h>
+
+/* Takes message and remedy, which is NULL if all is well. */
+static void add(json_t *findings, json_t *message, json_t *remedy)
+{
+    json_array_append_new(findings, json_pack("{s:o, s:o*}", "message", message, "remedy", remedy));
+}
+
+static void check_witness(json_t *findings, const char *witness)
+{
+    struct err err;
+    if (!witness_probe(witness, -1, &err))
+        add(findings, json_sprintf("the witness %s answers", witness), NULL);
+    else
+        add(findings, json_sprintf("the witness %s: %s", witness, err.message),
+            json_string(
+                "without it, half of the nodes take nothing over. Name another: katena partition witness "
+                "IP[:PORT]"));
+}
+
+static void check_option(json_t *findings, const char *setting, const char *given, const char *stored)
+{
+    if (given && strcmp(given, stored) != 0)
+        add(findings,
+            json_sprintf("--partition-%s %s has no effect: the cluster has %s", setting, given, stored),
+            json_sprintf("remove the option, or: katena partition %s %s", setting, given));
+}
+
+static void check_cluster(json_t *findings, const struct node_options *node,
+                          const struct partition_config *config)
+{
+    const char *policy = partition_policy_name(config->policy), *witness = partition_config_witness(config);
+    if (config->chosen)
+        add(findings, json_sprintf("partition policy %s", policy), NULL);
+    json_auto_t *warnings = partition_settings_warnings(config, NULL);
+    json_array_extend(findings, warnings);
+    check_option(findings, "policy", node->partition_policy, policy);
+    check_option(findings, "witness", node->partition_witness, config->witness);
+    if (witness && partition_config_uses(config, PARTITION_SAFE))
+        check_witness(findings, witness);
+}
+
+static void check_new_cluster(json_t *findings, const struct node_options *node)
+{
+    const char *witness = node->partition_witness ?: PARTITION_WITNESS_GATEWAY;
+    add(findings,
+        json_sprintf("partition policy %s for a new cluster",
+                     node->partition_policy ?: partition_policy_name(PARTITION_SAFE)),
+        NULL);
+    if (strcmp(witness, PARTITION_WITNESS_GATEWAY) != 0 && strcmp(witness, PARTITION_WITNESS_NONE) != 0)
+        check_witness(findings, witness);
+}
+
+json_t *check_partition(const struct node_options *node)
+{
+    json_t *findings = json_array();
+    mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
+    struct partition_config config = {0};
+    struct blockstore *store = NULL;
+    struct err err;
+    if (!blockstore_exists(dir)) {
+        if (!node->join)
+            check_new_cluster(findings, node);
+        return findings;
+    }
+    if (blockstore_open(&store, &(struct blockstore_options){.dir = dir, .read_only = true}, &err) ||
+        partition_config_load(&config, store, BLOCKSTORE_AT_HEAD, &err))
+        add(findings, json_sprintf("the partition policy cannot be read: %s", err.message),
+            json_string("ask a node that runs: katena partition status"));
+    else
+        check_cluster(findings, node, &config);
+    partition_config_free(&config);
+    blockstore_close(store);
+    return findings;
+}
