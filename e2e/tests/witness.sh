@@ -4,7 +4,7 @@ trap net_finish EXIT
 net_begin 2
 partition() { "$KATENA" partition "${@:2}" --data-dir "$(net_dir "$1")"; }
 status() { partition "$1" status -o json | jq -r "$2"; }
-check() { in_net 1 "$KATENA" check --control-plane-only --data-dir "$(net_dir 1)" "$@" || true; }
+check() { in_net 1 "$KATENA" check --control-plane-only --data-dir "$(net_dir 1)" || true; }
 taints() { nk "$1" get nodes -o 'jsonpath={.items[*].spec.taints[*].key}' | grep -c out-of-service || true; }
 
 echo "a new cluster is Safe, and its witness is the gateway"

@@ -177,9 +177,10 @@ static void refresh(struct api_partition *p)
     p->members = members;
     p->count = p->roster.count;
     p->quorum = p->roster.quorum;
-    p->withdrawn = p->roster.given_up;
     p->suspended = outdated != NULL;
-    p->catching_up |= p->on_change && !p->strict.majority && reachable > p->strict.reachable;
+    bool returns = reachable > p->strict.reachable || (p->withdrawn && !p->roster.given_up);
+    p->catching_up |= returns && p->on_change && !p->strict.majority;
+    p->withdrawn = p->roster.given_up;
     decide(p);
     call_on_change(p);
     pthread_mutex_unlock(&p->lock);

@@ -132,6 +132,25 @@ const char *partition_config_witness(const struct partition_config *config)
     return strcmp(config->witness, PARTITION_WITNESS_NONE) != 0 ? config->witness : NULL;
 }
 
+json_t *partition_config_witness_users(struct ledger *ledger, int64_t after_us)
+{
+    const struct state_store_ops *ops = ledger_store_ops(ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
+    buf_auto struct buf prefix = BUF_INIT;
+    struct state_object object;
+    json_t *names = json_array();
+    key_encode(&prefix, &(struct resource_key){REGISTRY_GROUP, PARTITION_WITNESS_USES, NULL, NULL});
+    struct state_iter *iter = ops->iter_begin(snapshot, prefix.data, prefix.len, NULL, 0);
+    while (ops->iter_next(iter, &object)) {
+        json_auto_t *use = json_parse_without_nul(object.content, object.content_len, NULL);
+        if (json_int_or(0, use, "time") > after_us)
+            json_array_append_new(names, json_string(object.key.name));
+    }
+    ops->iter_end(iter);
+    ops->snapshot_end(snapshot);
+    return names;
+}
+
 /* ---- writing ---- */
 
 /* The caller's; NULL: there is none. */

@@ -6,7 +6,7 @@ earlier=$(release_build d33d55142bdb68108c80e1ac567652008dc24311)
 net_begin 4
 partition() { "$KATENA" partition "${@:2}" --data-dir "$(net_dir "$1")"; }
 status() { partition "$1" status -o json | jq -r "$2"; }
-check() { in_net 1 "$KATENA" check --control-plane-only --data-dir "$(net_dir 1)" "$@" || true; }
+check() { in_net 1 "$KATENA" check --control-plane-only --data-dir "$(net_dir 1)" || true; }
 sides() { for i in 1 2 3 4; do net_side "$i"; done | xargs; }
 restart() { # NODE PROGRAM
     net_end "$1" TERM
