@@ -45,7 +45,8 @@ bool partition_config_uses(const struct partition_config *config, enum partition
 /* The configured address, or the gateway that all voting members share; NULL: there is none. Borrowed. */
 const char *partition_config_witness(const struct partition_config *config);
 
-/* The names of the nodes whose half was the majority by the witness after this time of the chain: a new array. */
+/* The names of the nodes whose half was the majority by the witness after this time of the chain: a new
+ * array. */
 json_t *partition_config_witness_users(struct ledger *ledger, int64_t after_us);
 
 /* Sets members of an object of one of the resources above, removes those that are null, and waits until that

@@ -10,6 +10,7 @@
 #include "blockstore/blockstore.h"
 #include "call/node_events.h"
 #include "call/partition.h"
+#include "call/partition_config.h"
 #include "validator/registry.h"
 #include "merge/survey.h"
 
@@ -174,8 +175,12 @@ static int write_report(struct api_merges *m, const struct task *task, struct er
     json_t *earlier;
     if (!report)
         return err_set(err, ERR_UNAVAILABLE, "the node is stopping");
+    /* The chain also knows of nodes that have restarted since. */
+    json_t *witnessed =
+        partition_config_witness_users(m->server->ledger, json_int_or(0, task->journal, "fork"));
     if (json_bool_at(task->journal, "byWitness"))
-        json_object_set_new(report, "reachedWitness", json_pack("[s]", task->self));
+        json_array_append_new(witnessed, json_string(task->self));
+    json_object_set_new(report, "reachedWitness", witnessed);
     int rc = 0;
     /* The other side may have given their names to reports of its own. */
     json_object_foreach(json_at(task->journal, "reports"), name, earlier) rc =

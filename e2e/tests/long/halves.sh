@@ -58,8 +58,12 @@ net_cut "1 2" "3 4"
 wait_equal 60 "witness witness witness witness" sides
 wait_contains 60 "node1 node2" uses 1
 wait_contains 60 "node3 node4" uses 3
+for i in 1 2 3 4; do net_end "$i" KILL; done
 net_heal
+for i in 1 2 3 4; do net_spawn "$i"; done
+for i in 1 2 3 4; do net_wait_ready "$i"; done
 for i in 1 3; do wait_equal 60 "node1 node2 node3 node4" uses "$i"; done
+wait_contains 120 "Both sides reached the witness" "$KATENA" chain merges --data-dir "$(net_dir 1)"
 partition 1 policy Strict
 for i in 1 2 3 4; do wait_equal 60 Strict status "$i" .inForce; done
 net_cut "1 2" "3 4"
