@@ -51,7 +51,7 @@ katena_component(helm DEPS cel client pki LIBS PkgConfig::ZLIB)
 # The rooms of the API
 katena_component(call DEPS client https kind ledger pki renewal)
 katena_component(watch DEPS call)
-katena_component(admission DEPS call)
+katena_component(admission DEPS call helm)
 katena_component(request DEPS admission https watch)
 katena_component(merge DEPS helm request replay)
 katena_component(cluster DEPS request blob peer)

@@ -81,6 +81,8 @@ static const struct step {
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaims", admission_device_requests},
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaimtemplates", admission_device_requests},
     {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},
+    {VALIDATE, UPDATE, "", "secrets", admission_helm_record},
+    {VALIDATE, UPDATE, "", "configmaps", admission_helm_record},
     {VALIDATE, CREATE, "katena.io", "moves", admission_move},
     {VALIDATE, CREATE | UPDATE, "katena.io", "movepolicies", admission_move_policy},
     {VALIDATE, CREATE | UPDATE, "", "namespaces", admission_security_namespace},

@@ -112,14 +112,17 @@ static json_t *parse_member(struct json_cursor object, const char *name)
     return text.len ? json_parse_stored(text.bytes, text.len, NULL) : NULL;
 }
 
-json_t *helm_record_summary(const char *record)
+json_t *helm_record_summary(const char *resource, const json_t *holder)
 {
-    buf_auto struct buf json = BUF_INIT;
-    if (!unpack(&json, record))
+    buf_auto struct buf decoded = BUF_INIT, json = BUF_INIT;
+    const bool secret = !strcmp(resource, kube_secrets.resource);
+    const char *text = json_str_or_empty(holder, "data", "release");
+    if ((secret && !base64_decode(&decoded, text)) || !unpack(&json, secret ? buf_str(&decoded) : text))
         return NULL;
     const struct json_cursor root = json_cursor_of(json.data, json.len);
     json_auto_t *chart = parse_member(json_cursor_member(root, "chart"), "metadata");
     json_auto_t *hooks = parse_member(root, "hooks");
+    json_auto_t *deployed = parse_member(json_cursor_member(root, "info"), "last_deployed");
     json_t *names = json_object();
     for (size_t i = 0; i < json_array_size(hooks); i++) {
         const json_t *hook = json_array_get(hooks, i);
@@ -127,8 +130,9 @@ json_t *helm_record_summary(const char *record)
             mem_printf("%s/%s", json_str_or_empty(hook, "kind"), json_str_or_empty(hook, "name"));
         json_object_set_new(names, name, json_true());
     }
-    return json_pack("{ss ss so}", "chart", json_str_or_empty(chart, "name"), "version",
-                     json_str_or_empty(chart, "version"), "hooks", names);
+    return json_pack("{ss ss sI so}", "chart", json_str_or_empty(chart, "name"), "version",
+                     json_str_or_empty(chart, "version"), "deployed",
+                     (json_int_t)kube_time(json_or_empty_(deployed)), "hooks", names);
 }
 
 /* ---- those that are stored ---- */

@@ -9,6 +9,8 @@
 #include "base/buf.h"
 #include "client/client.h"
 
+#define HELM_RECORD_PREFIX "sh.helm.release.v1." /* of their names, which go on with "RELEASE.vREVISION" */
+
 /* The apiVersion in which such objects are served, which the caller frees; NULL: in none. */
 typedef char *helm_served_fn(void *arg, const char *api_version, const char *kind);
 
@@ -16,9 +18,10 @@ typedef char *helm_served_fn(void *arg, const char *api_version, const char *kin
  * those that have none. False: there is nothing to change, or it cannot be read. Pure. */
 bool helm_record_migrate(struct buf *out, const char *record, helm_served_fn *served, void *arg);
 
-/* What a record (as above) says of its "chart" and that one's "version", and its "hooks" as a set of
- * "Kind/name"; the caller's. NULL: it cannot be read. Pure. */
-json_t *helm_record_summary(const char *record);
+/* What the record in an object of "secrets" or "configmaps" says of its "chart" and that one's "version",
+ * when it was "deployed", and its "hooks" as a set of "Kind/name"; the caller's. NULL: it cannot be read.
+ * Pure. */
+json_t *helm_record_summary(const char *resource, const json_t *holder);
 
 /* Migrates the stored records of a HelmChart's release. Blocks. Failures are logged: Helm reports what
  * follows. */

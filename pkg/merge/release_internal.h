@@ -10,9 +10,9 @@
 #ifndef KATENA_MERGE_RELEASE_INTERNAL_H
 #define KATENA_MERGE_RELEASE_INTERNAL_H
 
+#include "helm/record.h"
 #include "merge/orphans_internal.h"
 
-#define RELEASE_RECORD_PREFIX "sh.helm.release.v1."
 #define RELEASE_NAME_MAX 253
 
 /* A Secret or ConfigMap in which Helm keeps one revision. */

@@ -10,9 +10,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
-#include "codec/base64.h"
 #include "helm/helm.h"
-#include "helm/record.h"
 #include "merge/survey.h"
 
 #include <stdio.h>
@@ -25,10 +23,10 @@
 
 bool release_record_of(struct release_record *out, const struct resource_key *key)
 {
-    if (strncmp(key->name, RELEASE_RECORD_PREFIX, strlen(RELEASE_RECORD_PREFIX)) != 0 || *key->group ||
+    if (strncmp(key->name, HELM_RECORD_PREFIX, strlen(HELM_RECORD_PREFIX)) != 0 || *key->group ||
         (strcmp(key->resource, "secrets") != 0 && strcmp(key->resource, "configmaps") != 0))
         return false;
-    const char *name = key->name + strlen(RELEASE_RECORD_PREFIX), *dot = strrchr(name, '.');
+    const char *name = key->name + strlen(HELM_RECORD_PREFIX), *dot = strrchr(name, '.');
     if (!dot || dot == name || dot[1] != 'v')
         return false;
     size_t digits = strspn(dot + 2, "0123456789");
@@ -47,16 +45,6 @@ json_t *release_record_data(const json_t *record)
         return NULL;
     fingerprint(digest, data, strlen(data));
     return json_string(digest);
-}
-
-/* A Secret has the record in base64 once more. */
-static json_t *summary_of(const struct resource_key *key, const json_t *record)
-{
-    buf_auto struct buf decoded = BUF_INIT;
-    const char *data = json_str_or_empty(record, "data", "release");
-    if (strcmp(key->resource, "secrets") != 0)
-        return helm_record_summary(data);
-    return base64_decode(&decoded, data) ? helm_record_summary(buf_str(&decoded)) : NULL;
 }
 
 /* Whoever wrote a record chose its texts, and they end up in a command that users copy. NULL: unsafe. */
@@ -88,7 +76,7 @@ static char *describe(int64_t revision, const json_t *record, const json_t *summ
 char *release_describe(const struct resource_key *key, const json_t *record, const struct tx *tx)
 {
     struct release_record name = {0};
-    json_auto_t *summary = summary_of(key, record);
+    json_auto_t *summary = helm_record_summary(key->resource, record);
     release_record_of(&name, key);
     return describe(name.revision, record, summary, tx);
 }
@@ -207,7 +195,7 @@ static void note_versions(struct release_unit *unit, const struct orphan_part *p
 static void note_content(struct release_unit *unit, const struct orphan_part *part, int64_t revision)
 {
     const char *status = kube_label(part->orphan, "status") ?: "";
-    json_auto_t *summary = summary_of(&part->output->key, part->orphan);
+    json_auto_t *summary = helm_record_summary(part->output->key.resource, part->orphan);
     json_object_update(unit->hooks, json_at(summary, "hooks"));
     if (!strcmp(status, "superseded"))
         return;

@@ -135,7 +135,7 @@ static bool records_are_gone(const struct inquiry *q)
 /* What stays if the records are not as the unit found them, the caller's; else NULL. */
 static char *rival_in_records(struct inquiry *q)
 {
-    mem_auto char *prefix = mem_printf(RELEASE_RECORD_PREFIX "%s.v", q->unit->release);
+    mem_auto char *prefix = mem_printf(HELM_RECORD_PREFIX "%s.v", q->unit->release);
     visit(q, (struct resource_key){"", "secrets", q->unit->namespace, prefix}, visit_record);
     visit(q, (struct resource_key){"", "configmaps", q->unit->namespace, prefix}, visit_record);
     if (q->changed || records_are_gone(q))

@@ -64,8 +64,7 @@ static bool is_routine(const struct tx *tx)
     for (size_t i = 0; i < sizeof(prefixes) / sizeof(*prefixes); i++)
         if (!strncmp(tx->user, prefixes[i], strlen(prefixes[i])))
             return true;
-    return orphan_is_by_controller(tx) || !strcmp(tx->user, REGISTRY_USER) ||
-           !strcmp(tx->subresource, "status");
+    return orphan_is_by_controller(tx) || !strcmp(tx->subresource, "status");
 }
 
 static json_t *step_of(const struct tx *tx, const struct tx_output *output, const char *kind)
@@ -107,9 +106,10 @@ static void note_output(struct api_server *server, json_t *journal, const struct
         output->op == TX_OUTPUT_PUT)
         json_object_set_new(json_object_ensure(journal, "reports"), key->name,
                             orphan_content(server, output));
-    /* Renewals and Events would crowd out the rest. */
-    if (orphan_is_quota(tx, output) || (kind && (kind->after_partition == SCHEMA_AFTER_HEARTBEAT ||
-                                                 kind->after_partition == SCHEMA_AFTER_RECORD)))
+    /* Renewals and Events would crowd out the rest; the chain's own objects are no part of the API. */
+    if (orphan_is_quota(tx, output) || !strcmp(tx->user, REGISTRY_USER) ||
+        (kind &&
+         (kind->after_partition == SCHEMA_AFTER_HEARTBEAT || kind->after_partition == SCHEMA_AFTER_RECORD)))
         return;
     if (json_object_size(steps) >= (is_routine(tx) ? ROUTINE_STEPS_MAX : STEPS_MAX)) {
         json_object_set_new(journal, "incomplete", json_true());

@@ -149,9 +149,10 @@ static json_t *owned_pod(const char *name, const char *kind, const json_t *owner
 static json_t *record(size_t node, int revision, const char *status)
 {
     json_auto_t *release =
-        jq("{'chart':{'metadata':{'name':'app','version':'%zu.0.0'}},'info':{'status':'%s'},"
+        jq("{'chart':{'metadata':{'name':'app','version':'%zu.0.0'}},'info':{'status':'%s',"
+           "'last_deployed':'2026-01-01T00:00:0%zuZ'},"
            "'hooks':[{'kind':'Job','name':'migrate'}]}",
-           node, status);
+           node, status, node);
     mem_auto char *text = json_dumps(release, 0);
     buf_auto struct buf once = BUF_INIT, twice = BUF_INIT;
     uint8_t packed[512];
@@ -293,6 +294,19 @@ static void test_edits_follow_a_release_that_both_sides_installed(void **state)
     assert_one_conflict("helm upgrade --install app CHART --version 2.0.0 -n default");
 }
 
+static void test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays(void **state)
+{
+    (void)state;
+    upgrade(WINNER, 1);
+    await_rest();
+    isolate(LOSER);
+    upgrade(WINNER, 2);
+    run_begin(LOSER, 2);
+    heal();
+    json_decref(send_object(LOSER, 409, API_UPDATE, "secrets", record(LOSER, 2, "deployed")));
+    upgrade(WINNER, 3);
+}
+
 static json_t *await_report(size_t sides)
 {
     for (int i = 0; i < 6000; i++) {
@@ -423,6 +437,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_lost_release_takes_no_volume_and_leaves_no_hook),
     TEST(test_a_pending_upgrade_loses_to_an_uninstall_after_a_restart),
     TEST(test_edits_follow_a_release_that_both_sides_installed),
+    TEST(test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays),
     TEST(test_of_two_sides_that_lost_one_release_stays),
     TEST(test_a_report_tells_what_was_lost_and_what_ran_twice),
     TEST(test_a_report_survives_a_restart_after_the_replay),

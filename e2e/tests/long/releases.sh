@@ -17,7 +17,7 @@ installed() { nk "$1" -n "$2" get configmap app -o 'jsonpath={.data.version}'; }
 chart_ready() { nk "$1" get helmchart charted -o json | jq -e '.metadata.generation as $g | .status.conditions[0] | .status == "True" and .observedGeneration == $g'; }
 
 for name in upgrade-uninstall uninstall-upgrade uninstall-failed upgrade-rollback upgrade-reinstall history-upgrade \
-    lone-reinstall lone-uninstall client-side; do
+    lone-reinstall lone-uninstall client-side running; do
     release_put 1 "$name" 1
 done
 release_put 1 upgrade-rollback 2
@@ -44,13 +44,21 @@ release_put 1 client-side 2 --server-side=false && release_put 3 client-side 3 -
 HELM_DRIVER=configmap release_put 1 configmaps 2 && HELM_DRIVER=configmap release_put 3 configmaps 3
 helm_at 3 uninstall lone-reinstall && release_put 3 lone-reinstall 3
 helm_at 3 uninstall lone-uninstall
+release_put 1 running 2
+"$HELM" --kubeconfig "$(net_config 3)" -n running upgrade running chart --set version=3 --wait --timeout 20m &
+running=$!
+wait_for 120 nk 3 -n running get configmap only-3
+wait_equal 120 web:3 nk 3 -n running get deployment web -o 'jsonpath={.spec.template.spec.containers[0].image}'
 release_put 1 charted 2 && chart_set 3 3
 wait_for 120 chart_ready 3
 net_heal
 wait_equal 120 1 reports '.items | length'
 wait_for 60 net_merged
 
-for name in install-install upgrade-uninstall upgrade-reinstall client-side; do
+# Interrupted, Helm marks its revision as failed.
+kill "$running" 2>/dev/null || true
+wait "$running" && fail "the upgrade that lost has succeeded"
+for name in install-install upgrade-uninstall upgrade-reinstall client-side running; do
     release_check 3 "$name" 2
     one_conflict "$name"
 done
