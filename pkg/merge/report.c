@@ -65,12 +65,22 @@ static void save(struct api_merges *m)
         log_warn("replay", "the merge report will not survive a restart: %s", err.message);
 }
 
-static json_t *load(const char *path)
+static json_t *chain_of(const struct api_merges *m)
 {
+    char id[2 * TX_ID_SIZE + 1];
+    hex_encode(id, ledger_chain_id(m->server->ledger), TX_ID_SIZE);
+    return json_string(id);
+}
+
+/* NULL: there is none, or it is from before a restore. */
+static json_t *load(const struct api_merges *m)
+{
+    json_auto_t *chain = chain_of(m);
     struct err err;
     buf_auto struct buf text = BUF_INIT;
-    json_auto_t *journal = file_read(&text, path, &err) ? NULL : json_parse(buf_str(&text), text.len, &err);
-    return json_is_object(json_at(journal, "side")) ? json_incref(journal) : NULL;
+    json_auto_t *journal =
+        file_read(&text, m->path, &err) ? NULL : json_parse(buf_str(&text), text.len, &err);
+    return json_equal(json_at(journal, "chain"), chain) ? json_incref(journal) : NULL;
 }
 
 static void lower(json_t *journal, const char *name, int64_t value)
@@ -91,7 +101,7 @@ static void note_partition(struct api_merges *m, const struct merge_orphans *orp
         m->journal = NULL;
     }
     if (!m->journal) {
-        m->journal = json_object();
+        m->journal = json_pack("{so}", "chain", chain_of(m));
         contact_sides(&m->contact, orphans->earliest_us, now_us, json_object_ensure(m->journal, "side"),
                       json_object_ensure(m->journal, "others"));
     }
@@ -267,7 +277,7 @@ void merges_start(struct api_server *server)
     struct api_merges *m = mem_zalloc(sizeof(*m));
     m->server = server;
     m->path = mem_printf("%s/" JOURNAL_FILE, server->data_dir);
-    m->journal = load(m->path);
+    m->journal = load(m);
     m->changes = m->journal != NULL;
     pthread_mutex_init(&m->lock, NULL);
     contact_init(&m->contact, ledger_clock_us(server->ledger));
