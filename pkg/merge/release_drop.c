@@ -1,7 +1,7 @@
 /*
- * Removes the orphans of Helm releases that lost: Helm's own writes, and what controllers did because Helm
- * had created or deleted something (the pod of a hook's Job, the deletion of a claim's volume). Claims that
- * Helm created are replayed all the same, since their volumes may hold data.
+ * Removes the orphans of Helm releases that lost: Helm's own writes, and what controllers did because of them
+ * (the pod of a hook's Job, a rollout, the deletion of a claim's volume). Claims that Helm created are
+ * replayed all the same, since their volumes may hold data.
  */
 #include "merge/release_internal.h"
 
@@ -25,6 +25,7 @@ struct dropping {
     /* Sets: the uids of objects whose creation or deletion is dropped; of the latter alone, with the names of
      * such namespaces. */
     json_t *undone, *undeleted;
+    json_t *rolling; /* the uids of workloads whose rollout is dropped, and of their ReplicaSets */
     struct dropped *list;
     size_t count;
 };
@@ -63,11 +64,11 @@ static bool is_kept(const struct dropping *d, struct release_unit *unit, const s
     return kept;
 }
 
-static bool has_undone_owner(const struct dropping *d, const json_t *object)
+static bool has_owner_in(const json_t *uids, const json_t *object)
 {
     const json_t *owners = json_at(object, "metadata", "ownerReferences");
     for (size_t i = 0; i < json_array_size(owners); i++)
-        if (json_at(d->undone, json_str_or_empty(json_array_get(owners, i), "uid")))
+        if (json_at(uids, json_str_or_empty(json_array_get(owners, i), "uid")))
             return true;
     return false;
 }
@@ -77,12 +78,21 @@ static bool follows_dropped(const struct dropping *d, const struct orphan_part *
 {
     if (part->verb == REPLAY_CREATE && holds_data(d, part))
         return false;
-    if (part->verb != REPLAY_CHANGE && has_undone_owner(d, object))
+    if ((part->verb != REPLAY_CHANGE && has_owner_in(d->undone, object)) ||
+        (orphan_is_by_controller(part->tx) && has_owner_in(d->rolling, object)))
         return true;
     return part->policy != ORPHAN_MERGE &&
            (json_at(d->undone, part->output->uid) ||
             json_at(d->undeleted, json_str_or_empty(object, "spec", "claimRef", "uid")) ||
             (part->verb == REPLAY_DELETE && json_at(d->undeleted, part->output->key.namespace)));
+}
+
+/* Whether a write of Helm began a rollout to pods that the chain's workload does not ask for. */
+static bool starts_rollout(const struct orphan_part *part, const json_t *current)
+{
+    const json_t *template = json_at(part->orphan, "spec", "template");
+    return template && !json_equal(template, json_at(part->base, "spec", "template")) &&
+           !json_equal(template, json_at(current, "spec", "template"));
 }
 
 static void note_undone(struct dropping *d, const struct orphan_part *part)
@@ -107,6 +117,9 @@ static bool is_dropped(struct dropping *d, const struct orphan_part *part, bool 
     if (unit ? !unit->rival || is_kept(d, unit, part, current) : !follows_dropped(d, part, object))
         return false;
     note_undone(d, part);
+    if (part->verb == REPLAY_CHANGE &&
+        (unit ? starts_rollout(part, current) : has_owner_in(d->rolling, object)))
+        json_object_set_new(d->rolling, part->output->uid, json_true());
     if (unit && part->verb == REPLAY_CREATE) /* users' edits go to the object that stays */
         orphan_alias_add(d->aliases, &part->output->key, part->output->uid, kube_uid(current));
     return true;
@@ -253,12 +266,16 @@ static int settle(struct dropping *d, uint64_t until, struct err *err)
 int releases_settle(struct api_server *server, struct orphan_aliases *aliases, uint64_t until,
                     struct err *err)
 {
-    struct dropping d = {
-        .units = {.server = server}, .aliases = aliases, .undone = json_object(), .undeleted = json_object()};
+    struct dropping d = {.units = {.server = server},
+                         .aliases = aliases,
+                         .undone = json_object(),
+                         .undeleted = json_object(),
+                         .rolling = json_object()};
     int rc = settle(&d, until, err);
     release_units_free(&d.units);
     json_decref(d.undone);
     json_decref(d.undeleted);
+    json_decref(d.rolling);
     free(d.list);
     return rc;
 }
