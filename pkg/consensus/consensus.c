@@ -122,6 +122,7 @@ void consensus_free(struct consensus *c)
         return;
     flight_free(c, c->flight);
     flight_free(c, c->finished);
+    answer_block_drop(c);
     tree_free(c);
     for (uint32_t i = 0; i < c->node_count; i++) {
         free(c->nodes[i].proposals);
@@ -323,6 +324,8 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
         pending_refuse(c);
     }
     int departed = depart(c, event->type == CONSENSUS_TICK, err);
+    if (!event->more && !pending_count(c->pending))
+        answer_block_drop(c);
     out->wake_us = wake_at(c);
     out->answers = c->answers;
     out->answer_count = c->answer_count;

@@ -86,15 +86,13 @@ void flight_depart_record(struct consensus *c)
 /* Who has not been answered yet waits on: the transaction is pending again. */
 static void waiting_reclaim(struct consensus *c, const struct waiting *w)
 {
-    struct block *block = NULL;
     struct tx *tx = NULL;
     struct err err = {0};
-    if (c->chain_ops->block_at(c->store, w->height, &block, &err) == 0)
-        for (uint32_t i = 0; i < block->header.tx_count; i++)
-            if (memcmp(block->txs[i]->id, w->tx_id, TX_ID_SIZE) == 0 &&
-                tx_decode(&tx, block->txs[i]->encoded, block->txs[i]->encoded_len, &err) == 0)
-                break;
-    block_free(block);
+    const struct block *block = answer_block(c, w->height, &err);
+    for (uint32_t i = 0; block && i < block->header.tx_count; i++)
+        if (memcmp(block->txs[i]->id, w->tx_id, TX_ID_SIZE) == 0 &&
+            tx_decode(&tx, block->txs[i]->encoded, block->txs[i]->encoded_len, &err) == 0)
+            break;
     if (!tx) {
         answer_rejected(c, w->token, w->tx_id, ERR_UNAVAILABLE, err.message);
         return;

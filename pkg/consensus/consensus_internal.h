@@ -298,6 +298,7 @@ struct consensus {
 
     struct waiting *waiting;
     size_t waiting_count, waiting_cap;
+    struct block *answered_block; /* see answer_block; NULL: none */
     struct alias *aliases;
     size_t alias_count, alias_cap;
     struct held *held;
@@ -346,6 +347,10 @@ void answer_included(struct consensus *c, void *token, const uint8_t tx_id[TX_ID
                      uint64_t rv);
 /* The same for what may be in the chain already; false: it is not. */
 bool answer_if_in_chain(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE]);
+/* The chain's block at a height, borrowed until the next call or the end of the step; NULL: it cannot be
+ * read. It is kept while transactions are pending, since a merge submits hundreds that are in one block. */
+const struct block *answer_block(struct consensus *c, uint64_t height, struct err *err);
+void answer_block_drop(struct consensus *c);
 void answer_alias(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE]);
 /* Answers what has become safe. */
 /* Up to where the chain is on the disk of this node and, while another validator is there, of another one. */

@@ -193,23 +193,42 @@ static bool is_being_left(const struct consensus *c, uint64_t height)
     return flight_is_rewind(c) && height > c->flight->persist.height;
 }
 
+void answer_block_drop(struct consensus *c)
+{
+    block_free(c->answered_block);
+    c->answered_block = NULL;
+}
+
+const struct block *answer_block(struct consensus *c, uint64_t height, struct err *err)
+{
+    const struct block *kept = c->answered_block;
+    struct block_header header;
+    struct block *block;
+    if (kept && kept->header.height == height && !c->chain_ops->header_at(c->store, height, &header, NULL) &&
+        !memcmp(header.hash, kept->header.hash, HASH_SIZE))
+        return kept;
+    answer_block_drop(c);
+    if (!c->chain_ops->block_at(c->store, height, &block, err))
+        c->answered_block = block;
+    return c->answered_block;
+}
+
 bool answer_if_in_chain(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE])
 {
     uint64_t height;
     uint32_t index, outputs = 0;
     if (c->chain_ops->place_of_tx(c->store, tx_id, &height, &index, NULL) != 0 || is_being_left(c, height))
         return false;
-    struct block *block = NULL;
+    const struct block *block = answer_block(c, height, NULL);
     struct block_header header;
     uint64_t rv = 0;
-    if (c->chain_ops->block_at(c->store, height, &block, NULL) == 0) {
+    if (block) {
         for (uint32_t i = 0; i < index && i < block->header.tx_count; i++)
             outputs += (uint32_t)block->txs[i]->output_count;
         rv = block_rv(block->header.time_us, outputs);
     } else if (c->chain_ops->header_at(c->store, height, &header, NULL) == 0) {
         rv = block_head_rv(&header); /* the body was pruned */
     }
-    block_free(block);
     answer_included(c, token, tx_id, height, rv);
     answers_release(c);
     return true;
