@@ -50,6 +50,12 @@ bool client_created_on_this_side(struct client *client, const json_t *object);
 /* Whether this version of an object is in a final block. */
 bool client_is_final(struct client *client, const json_t *object);
 
+/* Whether a merge, on this node or another one, has nothing more to change in a scope: a namespace, or the
+ * name of an object that has none. Until then what is there may be an intermediate state, and work on it is
+ * put off for PARTITION_SETTLE_POLL_US. It is true at most 10 s after a merge has last made progress. */
+#define PARTITION_SETTLE_POLL_US 200000
+bool client_settled_in(struct client *client, const char *scope);
+
 bool node_is_autonomous(const json_t *node);
 bool node_is_out_of_service(const json_t *node);
 
@@ -58,6 +64,7 @@ struct client_partition_ops {
     void (*view)(struct client *client, const char *namespace, struct partition_view *out);
     bool (*created_on_this_side)(struct client *client, const json_t *object);
     bool (*is_final)(struct client *client, const json_t *object);
+    bool (*settled_in)(struct client *client, const char *scope); /* NULL: client_settled does */
 };
 
 #endif

@@ -772,6 +772,13 @@ static void garbage_left_out(struct controller *self, const char *key)
     free(owner.text);
 }
 
+static const char *garbage_scope(const char *key)
+{
+    for (int i = 0; i < 2 && strchr(key, '|'); i++)
+        key = strchr(key, '|') + 1;
+    return key + (*key == '|');
+}
+
 const struct controller_type garbage_controller = {
     .name = "garbage",
     .component = "garbage-collector-controller",
@@ -781,6 +788,7 @@ const struct controller_type garbage_controller = {
     .stop = garbage_stop,
     .event = garbage_event,
     .again = garbage_again,
+    .scope = garbage_scope,
     .left_out = garbage_left_out,
     .sync = garbage_sync,
 };

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "client/crew.h"
 #include "client/minority.h"
+#include "client/partition.h"
 #include "client/quarantine.h"
 #include "controller/watched.h"
 #include "controller/workqueue.h"
@@ -449,14 +450,23 @@ static bool is_read_only(const struct controller *c, const char *key)
     return minority_is_read_only(c->client, namespace);
 }
 
+static bool is_being_merged(const struct manager *m, const struct controller *c, const char *key)
+{
+    const char *at = c->type->scope ? c->type->scope(key) : key + strspn(key, "?!");
+    mem_auto char *scope = mem_strndup(at, strcspn(at, "/|"));
+    return !client_settled_in(m->options.client, scope);
+}
+
 static void sync_item(struct manager *m, struct work_item *item)
 {
     struct controller *c = m->controllers[item->owner];
     struct err err = {0};
     int64_t again_us = 0;
     int rc = 0;
-    client_await_settled(m->options.client, &m->stopping);
-    if (manager_owns(c, item->key) && !is_read_only(c, item->key)) {
+    bool owns = manager_owns(c, item->key) && !is_read_only(c, item->key);
+    if (owns && is_being_merged(m, c, item->key)) {
+        again_us = PARTITION_SETTLE_POLL_US;
+    } else if (owns) {
         rc = sync_key(c, item->key, &again_us, &err);
         if (rc && (kube_namespace_terminating(&err) || minority_has_refused(&err)))
             rc = 0;

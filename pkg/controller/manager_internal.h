@@ -101,6 +101,8 @@ struct controller_type {
     void (*again)(struct controller *self, const struct watched *kind, const json_t *object);
     /* Whether every node works on this key, since it leads to nothing but other keys. NULL: none is such. */
     bool (*shared)(const char *key);
+    /* Where a key has its namespace, or else its name, up to a '/' or '|'. NULL: at its beginning. */
+    const char *(*scope)(const char *key);
     /* Records an event about it, where its words are not those of most controllers (pod_control.h). */
     void (*tell)(struct controller *self, const json_t *owner, const struct pod_change *change);
     /* A key that is another node's was left out, on a worker's thread; NULL: nothing to do. */

@@ -313,6 +313,11 @@ static int pod_gc_sync(struct controller *self, const struct sync_in *in, int64_
     return sync_ended(self, err);
 }
 
+static const char *pod_gc_scope(const char *key)
+{
+    return strchr(key, '/') ? strchr(key, '/') + 1 : key;
+}
+
 const struct controller_type pod_gc_controller = {
     .name = "pod-gc",
     .account = "pod-garbage-collector",
@@ -323,5 +328,6 @@ const struct controller_type pod_gc_controller = {
     .stop = pod_gc_stop,
     .event = pod_gc_event,
     .again = pod_gc_again,
+    .scope = pod_gc_scope,
     .sync = pod_gc_sync,
 };

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "client/partition.h"
+#include "client/partition.h"
 #include "client/quarantine.h"
 #include "codec/json.h"
 #include "kubelet/devices.h"
@@ -19,6 +20,7 @@
 #include "kubelet/pod_suspicion.h"
 #include "kubelet/pod_turn.h"
 #include "kubelet/restart_policy.h"
+#include "kubelet/static_pod_plan.h"
 #include "kubelet/volume.h"
 #include "kubelet/volume_records.h"
 #include "kubelet/wakeups.h"
@@ -513,7 +515,8 @@ static bool read_anew(struct turn *turn)
     struct client *client = pod->kubelet->client;
     json_auto_t *object = NULL;
     struct err err;
-    if (!client_settled(client) || client_get(client, &kube_pods, pod->namespace, pod->name, &object, &err) ||
+    if (!client_settled_in(client, pod->namespace) ||
+        client_get(client, &kube_pods, pod->namespace, pod->name, &object, &err) ||
         strcmp(kube_uid(object), pod->uid) != 0) {
         turn_wake(turn, clock_wall_us() + SECOND);
         return false;
@@ -654,7 +657,6 @@ static void run_rounds(struct turn *turn)
 /* 0: *object is the pod's. ERR_EXISTS: it has none, but may be restored. ERR_NOT_FOUND: it is gone. */
 static int find_object(struct kubelet_pod *pod, json_t **object)
 {
-    client_await_settled(pod->kubelet->client, &pod->kubelet->stopping);
     int rc = client_get(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, object, NULL);
     if (rc ? rc != ERR_NOT_FOUND : !strcmp(kube_uid(*object), pod->uid))
         return rc;
@@ -671,6 +673,10 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
     }
     if (clock_mono_us() < due_us) {
         suspicion_find_absent(pod, NULL); /* with a record, before another pod takes its room */
+        return;
+    }
+    if (!client_settled_in(pod->kubelet->client, pod->namespace)) {
+        *again_us = clock_mono_us() + PARTITION_SETTLE_POLL_US;
         return;
     }
     json_auto_t *object = NULL;
@@ -712,6 +718,14 @@ static struct quarantine_mark mark_turn(const struct turn *turn)
         "kubelet", &kube_pods, turn->object, .family = owner && !turn_deleting(turn) ? family : NULL});
 }
 
+/* A pod that is new here may be one whose end is still to be merged. */
+static bool awaits_merge(const struct turn *turn)
+{
+    const struct kubelet_pod *pod = turn->pod;
+    return !pod->containers && !static_pod_file(turn->object) &&
+           !client_settled_in(pod->kubelet->client, pod->namespace);
+}
+
 int64_t pod_sync(struct task *task)
 {
     struct kubelet_pod *pod = (struct kubelet_pod *)((char *)task - offsetof(struct kubelet_pod, task));
@@ -729,6 +743,10 @@ int64_t pod_sync(struct task *task)
     pthread_mutex_unlock(&pod->lock);
     if (!turn.object)
         return turn.gone ? remove_orphan(pod) : look_us ? look_us : POOL_NEVER;
+    if (awaits_merge(&turn)) {
+        json_decref(turn.object);
+        return clock_mono_us() + PARTITION_SETTLE_POLL_US;
+    }
     quarantine_auto struct quarantine_mark mark = mark_turn(&turn);
     if (mark.refused) {
         json_decref(turn.object);

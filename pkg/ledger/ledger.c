@@ -85,6 +85,7 @@ static struct ledger *ledger_new(void)
     ledger->known_batches = known_signed_new(sizeof(struct tx_batch));
     ledger->known_votes = known_signed_new(VOTE_SIZE);
     ledger->sync_server = sync_server_new(ledger);
+    ledger->merging = ledger_merging_new();
     return ledger;
 }
 
@@ -139,6 +140,7 @@ void ledger_close(struct ledger *ledger)
     known_signed_free(ledger->known_batches);
     known_signed_free(ledger->known_votes);
     ledger_members_free(ledger);
+    ledger_merging_free(ledger->merging);
     pthread_mutex_destroy(&ledger->lock);
     pthread_cond_destroy(&ledger->wake);
     pthread_cond_destroy(&ledger->switched);

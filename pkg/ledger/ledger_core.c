@@ -191,6 +191,9 @@ static void do_work(struct ledger *ledger, struct work *work)
         ledger_stuck_note(ledger, work->peer, work->type == WORK_PEER_STUCK);
         publish(ledger);
         break;
+    case WORK_PEER_MERGING:
+        ledger->any_busy = true; /* the end of the round finds out */
+        break;
     case WORK_DISTANCE:
         event.type = CONSENSUS_DISTANCE;
         event.round_trip_us = work->round_trip_us;
@@ -235,6 +238,8 @@ static int64_t next_deadline(struct ledger *ledger)
     int64_t deadline = ledger_hold_check(ledger, now, false);
     int64_t confirm_us = ledger_confirmations_check(ledger);
     deadline = confirm_us < deadline ? confirm_us : deadline;
+    int64_t busy_until = ledger->any_busy ? ledger_members_check_busy(ledger) : INT64_MAX;
+    deadline = busy_until < deadline ? busy_until : deadline;
     if (atomic_load(&ledger->final_count) && atomic_load(&ledger->final_deadline_us) <= now)
         ledger_finals_check(ledger, now);
     if (ledger->core_wake_us != INT64_MAX) {

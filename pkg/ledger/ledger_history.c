@@ -5,6 +5,8 @@
 #include "ledger/ledger_internal.h"
 
 #include "base/mem.h"
+#include "chain/bytemap.h"
+#include "ledger/merging.h"
 #include "state/entry.h"
 #include "state/record.h"
 
@@ -17,6 +19,7 @@ struct history {
     struct ledger *ledger;
     struct block *kept[BLOCKS_KEPT];
     unsigned turn;
+    bool folds;      /* see ledger_history_folded */
     struct buf undo; /* the record that the change at hand replaced, when the log may not have it */
 };
 
@@ -130,6 +133,83 @@ static int change_of_output(struct history *history, const struct tx *tx, size_t
     return 0;
 }
 
+/* An output of a block. */
+struct link {
+    uint32_t first;               /* the place of the block's first change of the same object */
+    const struct tx_input *input; /* its direct one; NULL: it creates */
+    bool replaced;                /* by a later one of the block */
+};
+
+/* One for each place. */
+static struct link *link_outputs(const struct block *block)
+{
+    struct link *links = mem_calloc(first_output(block, block->header.tx_count) + 1, sizeof(*links));
+    mem_auto uint32_t *places = mem_calloc(block->header.tx_count + 1, sizeof(*places));
+    struct bytemap ids = BYTEMAP_INIT;
+    uint32_t place = 0;
+    for (uint32_t t = 0; t < block->header.tx_count; t++) {
+        const struct tx *tx = block->txs[t];
+        places[t] = place;
+        for (size_t i = 0; i < tx->output_count; i++, place++) {
+            const struct tx_input *input = direct_input(tx, &tx->outputs[i].key);
+            uint32_t maker = input ? bytemap_get(&ids, input->tx_id, TX_ID_SIZE) : BYTEMAP_NONE;
+            links[place] = (struct link){.first = place, .input = input};
+            for (size_t k = 0; maker != BYTEMAP_NONE && k < block->txs[maker]->output_count; k++) {
+                if (key_compare(&block->txs[maker]->outputs[k].key, &input->key) != 0)
+                    continue;
+                links[places[maker] + k].replaced = true;
+                links[place].first = links[places[maker] + k].first;
+            }
+        }
+        bytemap_set(&ids, tx->id, TX_ID_SIZE, t);
+    }
+    bytemap_free(&ids);
+    return links;
+}
+
+/* Makes the last change of an object in a block replace what its first one did. */
+static int fold_change(struct history *history, const struct link *first, uint64_t first_rv,
+                       struct state_change *change, struct buf *kept, struct err *err)
+{
+    if (!first->input) {
+        *change = (struct state_change){.type = STATE_ADDED, .object = change->object};
+        return 0;
+    }
+    /* A deletion borrows from the version before it, which the next look-up may push out. */
+    buf_clear(kept);
+    state_record_encode(kept, &change->object);
+    if (!state_record_decode(&change->object, kept->data, kept->len))
+        return err_set(err, ERR_CORRUPT, "a version of %s cannot be read", first->input->key.name);
+    return replaced_by(history, first->input, first_rv, &change->old, err);
+}
+
+static int deliver(struct history *history, const struct block *block, const struct link *links,
+                   uint64_t since, uint64_t until, ledger_change_fn fn, void *arg, bool *more,
+                   struct err *err)
+{
+    buf_auto struct buf kept = BUF_INIT;
+    uint32_t place = 0;
+    int rc = 0;
+    for (uint32_t t = 0; !rc && *more && t < block->header.tx_count; t++)
+        for (size_t i = 0; !rc && *more && i < block->txs[t]->output_count; i++, place++) {
+            uint64_t rv = block_rv(block->header.time_us, place);
+            uint32_t first = links ? links[place].first : place;
+            bool removes = block->txs[t]->outputs[i].op == TX_OUTPUT_DELETE;
+            struct state_change change;
+            *more = rv <= until;
+            if (rv <= since || !*more ||
+                (links && (links[place].replaced || (removes && !links[first].input))))
+                continue;
+            rc = change_of_output(history, block->txs[t], i, rv, &change, err);
+            if (!rc && first != place)
+                rc = fold_change(history, &links[first], block_rv(block->header.time_us, first), &change,
+                                 &kept, err);
+            if (!rc)
+                *more = fn(arg, &change);
+        }
+    return rc;
+}
+
 /* Delivers the changes of one block in (since, until]; *more says whether to go on. */
 static int replay_block(struct history *history, uint64_t height, uint64_t since, uint64_t until,
                         ledger_change_fn fn, void *arg, bool *more, struct err *err)
@@ -141,18 +221,8 @@ static int replay_block(struct history *history, uint64_t height, uint64_t since
         return err_set(err, ERR_EXPIRED, "the history behind this resourceVersion was pruned");
     if (rc < 0)
         return rc;
-    uint32_t place = 0;
-    for (uint32_t t = 0; !rc && *more && t < block->header.tx_count; t++)
-        for (size_t i = 0; !rc && *more && i < block->txs[t]->output_count; i++) {
-            uint64_t rv = block_rv(block->header.time_us, place++);
-            struct state_change change;
-            *more = rv <= until;
-            if (rv <= since || !*more)
-                continue;
-            rc = change_of_output(history, block->txs[t], i, rv, &change, err);
-            if (!rc)
-                *more = fn(arg, &change);
-        }
+    mem_auto struct link *links = history->folds && block->header.tx_count > 1 ? link_outputs(block) : NULL;
+    rc = deliver(history, block, links, since, until, fn, arg, more, err);
     block_free(block);
     return rc;
 }
@@ -189,8 +259,8 @@ static bool same_chain(uint64_t before, uint64_t after)
     return before == after || (before % 2 == 1 && after == before + 1);
 }
 
-int ledger_history(struct ledger *ledger, uint64_t since, uint64_t until, ledger_change_fn fn, void *arg,
-                   struct err *err)
+static int read_history(struct ledger *ledger, bool folds, uint64_t since, uint64_t until,
+                        ledger_change_fn fn, void *arg, struct err *err)
 {
     struct blockstore_head head;
     uint64_t height;
@@ -198,7 +268,7 @@ int ledger_history(struct ledger *ledger, uint64_t since, uint64_t until, ledger
     int rc = blockstore_head(ledger->store, &head, err);
     if (!rc)
         rc = find_position(ledger, since, &head.header, &height, err);
-    struct history history = {.ledger = ledger};
+    struct history history = {.ledger = ledger, .folds = folds};
     bool more = true;
     for (; !rc && more && height <= head.header.height; height++)
         rc = replay_block(&history, height, since, until, fn, arg, &more, err);
@@ -207,6 +277,18 @@ int ledger_history(struct ledger *ledger, uint64_t since, uint64_t until, ledger
     if (!same_chain(branch, ledger_branch(ledger)))
         return err_set(err, ERR_EXPIRED, "the chain was exchanged for another branch");
     return rc;
+}
+
+int ledger_history(struct ledger *ledger, uint64_t since, uint64_t until, ledger_change_fn fn, void *arg,
+                   struct err *err)
+{
+    return read_history(ledger, false, since, until, fn, arg, err);
+}
+
+int ledger_history_folded(struct ledger *ledger, uint64_t since, uint64_t until, ledger_change_fn fn,
+                          void *arg, struct err *err)
+{
+    return read_history(ledger, true, since, until, fn, arg, err);
 }
 
 /* ---- positions ---- */

@@ -15,6 +15,7 @@
  *   ledger_registry.c the validators' objects
  *   ledger_history.c  watch history
  *   ledger_behind.c   whether this node can still come up with others
+ *   ledger_merging.c  what merges are about to change, here and on peers
  *   sync_*.c          snapshots for and from other nodes
  */
 #ifndef KATENA_LEDGER_INTERNAL_H
@@ -43,6 +44,7 @@ enum work_type {
     WORK_PEER_DOWN,
     WORK_PEER_STUCK,
     WORK_PEER_FOLLOWS,
+    WORK_PEER_MERGING,
     WORK_DISTANCE,
     WORK_MESSAGE,
     WORK_EVALUATED,
@@ -117,6 +119,7 @@ struct member {
     char *name;  /* NULL: it is not registered */
     char *kinds; /* that its program serves beside those of the first release (validator/program.h) */
     size_t kind_count;
+    bool busy; /* with a long merge: others do its work */
 };
 
 /* resourceVersions of blocks that were abandoned lately. */
@@ -129,6 +132,7 @@ struct abandoned {
     uint64_t orphan; /* the number of the newest one that came of it */
 };
 
+struct ledger_merging;
 struct sync_server;
 
 struct ledger {
@@ -141,6 +145,7 @@ struct ledger {
     struct known_signed *known_batches, *known_votes;
     atomic_bool has_peers;
     struct sync_server *sync_server;
+    struct ledger_merging *merging;
     struct vdf_worker *vdf;
 
     /* Guards what follows; held for moments only, never during a step or a callback. */
@@ -181,6 +186,7 @@ struct ledger {
     uint64_t orphan_newest; /* number */
     bool stuck_said;        /* to the peers */
     struct buf stuck_peers; /* the keys of those who have said so */
+    bool any_busy;          /* among the members */
 
     /* Held by the core's thread while the marks or what the hold knows change, and by others who read it. */
     pthread_mutex_t told_lock;
@@ -328,6 +334,20 @@ void ledger_leave_behind(struct ledger *ledger);
 
 /* ledger_peers.c */
 void ledger_peer_stuck(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck);
+void ledger_peer_merging(struct ledger *ledger);
+
+/* ledger_merging.c */
+struct ledger_merging *ledger_merging_new(void);
+void ledger_merging_free(struct ledger_merging *merging);
+/* The caller has the core. Before a rewind; when a switch has made progress, or there are new orphans. */
+void ledger_merging_rewind(struct ledger *ledger);
+void ledger_merging_expect(struct ledger *ledger);
+/* Whether ledger_merge_progress was called since this was last asked. */
+bool ledger_merging_progressed(struct ledger *ledger);
+void ledger_merging_receive(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const uint8_t *bytes,
+                            size_t len);
+/* If the peer is, *until_us (monotonic) is lowered to when that expires. */
+bool ledger_merging_is_busy(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], int64_t *until_us);
 
 /* ledger_stuck.c; the caller has the core. */
 void ledger_stuck_say(struct ledger *ledger, bool stuck);
@@ -337,6 +357,8 @@ bool ledger_counts_as_live(const struct ledger *ledger, const struct consensus_v
 
 /* ledger_members.c; the caller has the core. */
 void ledger_members_refresh(struct ledger *ledger);
+/* Notes which members are busy. Returns when to ask again, on the monotonic clock. */
+int64_t ledger_members_check_busy(struct ledger *ledger);
 void ledger_members_free(struct ledger *ledger);
 
 /* ledger_quorum.c; the caller has the core. check returns when to look again (monotonic). */

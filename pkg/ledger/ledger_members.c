@@ -110,8 +110,12 @@ void ledger_members_refresh(struct ledger *ledger)
     struct member *members = mem_calloc(REGISTRY_MAX + 1, sizeof(*members));
     size_t count = live_members(ledger, members), most = 0;
     atomic_store(&ledger->has_first_release, read_programs(ledger, members, count));
-    for (size_t i = 0; i < count; i++)
+    int64_t until_us = INT64_MAX;
+    for (size_t i = 0; i < count; i++) {
         most = members[i].kind_count > most ? members[i].kind_count : most;
+        members[i].busy = ledger_merging_is_busy(ledger, members[i].key, &until_us);
+        ledger->any_busy |= members[i].busy;
+    }
     pthread_rwlock_wrlock(&ledger->members_lock);
     struct member *old = ledger->members;
     size_t old_count = ledger->member_count;
@@ -121,6 +125,21 @@ void ledger_members_refresh(struct ledger *ledger)
     pthread_rwlock_unlock(&ledger->members_lock);
     members_free(old, old_count);
     ledger_reach_refresh(ledger);
+}
+
+int64_t ledger_members_check_busy(struct ledger *ledger)
+{
+    int64_t until_us = INT64_MAX;
+    bool changed = false;
+    for (size_t i = 0; i < ledger->member_count; i++)
+        changed |=
+            ledger_merging_is_busy(ledger, ledger->members[i].key, &until_us) != ledger->members[i].busy;
+    ledger->any_busy = until_us != INT64_MAX;
+    if (changed) {
+        ledger_members_refresh(ledger);
+        ledger_emit(ledger, LEDGER_EVENT_MEMBERS);
+    }
+    return until_us;
 }
 
 /* SipHash with half of a node's key as its key: the same on every node. */
@@ -150,7 +169,7 @@ bool ledger_owns(struct ledger *ledger, const struct ledger_kind *kind, const vo
     uint64_t most = 0;
     pthread_rwlock_rdlock(&ledger->members_lock);
     for (size_t i = 0; i < ledger->member_count; i++) {
-        if (!can_do(ledger, &ledger->members[i], kind))
+        if (ledger->members[i].busy || !can_do(ledger, &ledger->members[i], kind))
             continue;
         uint64_t weight = weigh(&ledger->members[i], work, len);
         if (!heaviest || weight > most) {

@@ -41,6 +41,11 @@ void ledger_peer_stuck(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bo
     ledger_give(ledger, peer_work(stuck ? WORK_PEER_STUCK : WORK_PEER_FOLLOWS, key));
 }
 
+void ledger_peer_merging(struct ledger *ledger)
+{
+    ledger_give(ledger, peer_work(WORK_PEER_MERGING, ledger_node_public(ledger)));
+}
+
 void ledger_peer_distance(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], int64_t round_trip_us)
 {
     struct work *work = peer_work(WORK_DISTANCE, key);

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "ledger/merging.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -296,11 +297,12 @@ bool ledger_orphan_lost(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], con
 /* Others may still replay what this node did not sign. */
 static void orphan_settled(struct ledger *ledger, const struct tx *tx)
 {
-    struct ledger_tx_status status = {0};
+    uint64_t height;
+    uint32_t index;
     tx_memory_drop_orphan(ledger->memory, tx->id);
     ledger_orphan_settled(ledger, tx->id);
     if (!memcmp(tx->node_key, ledger_node_public(ledger), TX_KEY_SIZE) &&
-        find_included(ledger, tx->id, &status) == ERR_NOT_FOUND)
+        ledger_place_of_tx(ledger->store, tx->id, &height, &index, NULL) == ERR_NOT_FOUND)
         ledger_finals_reject(ledger, tx->id, ERR_CONFLICT,
                              "when histories were merged there was nothing left of it to be done");
 }
@@ -314,7 +316,20 @@ static void on_orphan_done(struct ledger *ledger, void *arg)
     free(work);
 }
 
-int ledger_orphan_done(struct ledger *ledger, uint64_t number, struct err *err)
+static void on_orphan_superseded(struct ledger *ledger, void *arg)
+{
+    const struct work *work = arg;
+    struct loss loss = {work->tx->id, "superseded: its object was deleted before histories were merged",
+                        false};
+    uint64_t height;
+    uint32_t index;
+    if (ledger_place_of_tx(ledger->store, loss.id, &height, &index, NULL) == ERR_NOT_FOUND)
+        tell_loss(ledger, &loss);
+    on_orphan_done(ledger, arg);
+}
+
+static int put_away(struct ledger *ledger, uint64_t number, void (*then)(struct ledger *ledger, void *arg),
+                    struct err *err)
 {
     struct tx *tx = NULL;
     uint64_t found = 0;
@@ -329,7 +344,17 @@ int ledger_orphan_done(struct ledger *ledger, uint64_t number, struct err *err)
     }
     /* A busy core is not waited for: that would be a block's time for each of thousands. */
     struct work *work = mem_zalloc(sizeof(*work));
-    *work = (struct work){.type = WORK_CALL, .tx = tx, .call = on_orphan_done, .arg = work};
+    *work = (struct work){.type = WORK_CALL, .tx = tx, .call = then, .arg = work};
     ledger_give(ledger, work);
     return 0;
+}
+
+int ledger_orphan_done(struct ledger *ledger, uint64_t number, struct err *err)
+{
+    return put_away(ledger, number, on_orphan_done, err);
+}
+
+int ledger_orphan_superseded(struct ledger *ledger, uint64_t number, struct err *err)
+{
+    return put_away(ledger, number, on_orphan_superseded, err);
 }

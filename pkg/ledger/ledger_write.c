@@ -186,6 +186,7 @@ int64_t ledger_hold_check(struct ledger *ledger, int64_t now_us, bool always)
         return INT64_MAX;
     if (!switching && !hold->switched)
         hold->switched = hold->moved = true;
+    hold->moved |= ledger_merging_progressed(ledger);
     if (hold->moved || atomic_load(&ledger->versions_later))
         hold_prolong(hold, now_us);
     if (always || is_due(ledger, now_us)) {
@@ -384,6 +385,8 @@ static int write_block(struct ledger *ledger, const struct consensus_persist *pe
     if (persist->final)
         ledger->finalized_height = persist->state.height;
     note_included(ledger, persist->block);
+    if (atomic_load_explicit(&ledger->switching, memory_order_relaxed))
+        ledger_merging_expect(ledger);
     ledger_note_height(ledger, persist->state.height);
     for (size_t i = 0; i < persist->state.change_count; i++)
         ledger->members_changed |= is_about_members(&persist->state.changes[i]);
@@ -417,6 +420,7 @@ void ledger_note_orphans(struct ledger *ledger)
         assert(number > ledger->orphan_newest);
         ledger->orphan_newest = number;
         ledger->orphans_new = true;
+        ledger_merging_expect(ledger);
         tx_memory_put(ledger->memory, tx->id, TX_MEMORY_ORPHAN, NULL);
         ledger_mark_orphan(ledger, tx);
         note_awaited(ledger, tx->id, number);
@@ -434,6 +438,7 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
     if (rc < 0)
         return rc;
     ledger_shown_note(ledger);
+    ledger_merging_rewind(ledger);
     atomic_store(&ledger->switching, true);
     /* Whoever reads history from here on reads another chain than subscribers know. */
     hold_begin(ledger, block_head_rv(&fork));

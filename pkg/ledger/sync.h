@@ -11,6 +11,8 @@
  *   u8 4 CHUNK      id 32 | u32 index | the chunk
  *   u8 5 LACK       id 32 (zeros: no manifest): the snapshot is no longer kept; ask for a manifest again
  *   u8 6 STUCK, u8 7 FOLLOWS: the sender's disk takes no blocks, or does again (ledger_stuck.c)
+ *   u8 8 MERGING    u8 flags (1: all scopes, 2: busy) | u64 height | u64 for each scope: what the sender has
+ *                   yet to merge when its head is at that height (merging.h)
  *
  * The serving side is ledger_peer_sync. This is the asking side, which runs while there is no ledger: it asks
  * every peer for its manifest, takes the highest, and asks those that have this same one for chunks, a few at

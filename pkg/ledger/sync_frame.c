@@ -11,15 +11,19 @@ static bool has_id(enum sync_frame_type type)
     return type >= SYNC_MANIFEST && type <= SYNC_LACK;
 }
 
+static bool has_bytes(enum sync_frame_type type)
+{
+    return type == SYNC_MANIFEST || type == SYNC_CHUNK || type == SYNC_MERGING;
+}
+
 void sync_frame_encode(struct buf *out, const struct sync_frame *frame)
 {
     wire_put_u8(out, (uint8_t)frame->type);
-    if (!has_id(frame->type))
-        return;
-    buf_append(out, frame->id, HASH_SIZE);
+    if (has_id(frame->type))
+        buf_append(out, frame->id, HASH_SIZE);
     if (frame->type == SYNC_GET_CHUNK || frame->type == SYNC_CHUNK)
         wire_put_u32(out, frame->index);
-    if (frame->type == SYNC_MANIFEST || frame->type == SYNC_CHUNK)
+    if (has_bytes(frame->type))
         buf_append(out, frame->bytes, frame->len);
 }
 
@@ -27,13 +31,13 @@ bool sync_frame_decode(struct sync_frame *out, const void *bytes, size_t len)
 {
     struct wire_reader in = wire_reader(bytes, len);
     *out = (struct sync_frame){.type = wire_get_u8(&in)};
-    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_FOLLOWS)
+    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_MERGING)
         return false;
     if (has_id(out->type))
         wire_get_copy(&in, out->id, HASH_SIZE);
     if (out->type == SYNC_GET_CHUNK || out->type == SYNC_CHUNK)
         out->index = wire_get_u32(&in);
-    if (out->type == SYNC_MANIFEST || out->type == SYNC_CHUNK) {
+    if (has_bytes(out->type)) {
         out->len = wire_left(&in);
         out->bytes = wire_get_raw(&in, out->len);
     }

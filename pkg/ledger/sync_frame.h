@@ -17,13 +17,14 @@ enum sync_frame_type {
     SYNC_LACK = 5,
     SYNC_STUCK = 6,
     SYNC_FOLLOWS = 7,
+    SYNC_MERGING = 8,
 };
 
 struct sync_frame {
     enum sync_frame_type type;
     uint8_t id[HASH_SIZE]; /* of the snapshot */
     uint32_t index;
-    const uint8_t *bytes; /* of a manifest or a chunk; borrowed */
+    const uint8_t *bytes; /* of a manifest, a chunk or an announcement; borrowed */
     size_t len;
 };
 

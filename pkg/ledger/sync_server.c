@@ -236,6 +236,8 @@ void ledger_peer_sync(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], con
         return;
     if (request.frame.type == SYNC_STUCK || request.frame.type == SYNC_FOLLOWS)
         ledger_peer_stuck(ledger, key, request.frame.type == SYNC_STUCK);
+    if (request.frame.type == SYNC_MERGING)
+        ledger_merging_receive(ledger, key, request.frame.bytes, request.frame.len);
     if (request.frame.type != SYNC_GET_MANIFEST && request.frame.type != SYNC_GET_CHUNK)
         return;
     memcpy(request.key, key, TX_KEY_SIZE);

@@ -2,12 +2,12 @@
  * Orphans: what becomes of transactions whose blocks were abandoned in a switch of chains (docs/consensus.md,
  * "Replay"). One thread, which sleeps while there are none:
  *
- *   1. Each orphan is submitted again as it is, by every node that has it: it is the same transaction with
- *      the same id, so it comes in once, and a chain of changes by several nodes comes in at once.
- *   2. What does not hold any more is replayed by the node that signed it: three-way merge of its fields
- *      (replay/replay.h), signed anew, naming the original. At most one rebased form comes in.
- *   3. Where that node is away, another one does it after two seconds, chosen by rendezvous, or after four
- *      whoever has it.
+ *   1. New orphans are planned (merge_plan.h) and brought back in batches, a block for each, by every node
+ * that has them: as they are where they hold, else rebased by a three-way merge of their fields
+ *      (replay/replay.h), signed anew, naming the original. The chain takes one form of each.
+ *   2. What the branch created and deleted again is never seen.
+ *   3. What a batch could not decide is put off, and replayed by the node that signed it. Where that node is
+ *      away, another one does it after two seconds, chosen by rendezvous, or after four whoever has it.
  *   4. What is lost becomes a Conflict (api/katena) and an Event on the object.
  *
  * An orphan is done when it, or its rebased form, is in the chain, or when there is nothing to be done; and

@@ -11,19 +11,20 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "call/tenant.h"
+#include "merge/orphans_draft.h"
 
 struct search {
-    struct blockstore *store;
+    struct api_server *server;
     json_t *deleted; /* their uids, and the user names of the accounts */
 };
 
 /* A deletion that came back from an abandoned branch follows the writes that the account made there. */
-static bool was_abandoned(struct blockstore *store, const uint8_t id[TX_ID_SIZE])
+static bool was_abandoned(struct api_server *server, const uint8_t id[TX_ID_SIZE])
 {
     struct tx *tx;
-    if (blockstore_tx(store, id, &tx, NULL))
+    if (orphan_tx_read(server, id, &tx))
         return false;
-    bool abandoned = blockstore_was_abandoned(store, id) || blockstore_was_abandoned(store, tx->original);
+    bool abandoned = orphan_came_back(server, tx);
     tx_free(tx);
     return abandoned;
 }
@@ -35,7 +36,7 @@ static bool note_deletion(void *arg, const struct state_change *change)
     bool is_account = !strcmp(key->resource, "serviceaccounts");
     if (change->type != STATE_DELETED || *key->group ||
         (!is_account && strcmp(key->resource, "secrets") != 0) ||
-        was_abandoned(search->store, change->object.tx_id))
+        was_abandoned(search->server, change->object.tx_id))
         return true;
     mem_auto char *user = mem_printf(TENANT_ACCOUNT_PREFIX "%s:%s", key->namespace, key->name);
     if (is_account)
@@ -46,13 +47,15 @@ static bool note_deletion(void *arg, const struct state_change *change)
 
 /* The accounts and Secrets that were deleted in (fork_rv, head_rv]; borrowed from cache, which spares further
  * orphans from reading the same blocks. */
-static const json_t *deleted_since(struct ledger *ledger, json_t *cache, uint64_t fork_rv, uint64_t head_rv)
+static const json_t *deleted_since(struct api_server *server, json_t *cache, uint64_t fork_rv,
+                                   uint64_t head_rv)
 {
+    struct ledger *ledger = server->ledger;
     mem_auto char *name = mem_printf("accounts deleted since %llu on %llu", (unsigned long long)fork_rv,
                                      (unsigned long long)ledger_switches(ledger));
     json_t *known = json_object_ensure(cache, name);
     uint64_t read_rv = (uint64_t)json_int_or((int64_t)fork_rv, known, "until");
-    struct search search = {ledger_store(ledger), json_object_ensure(known, "users")};
+    struct search search = {server, json_object_ensure(known, "users")};
     struct err err;
     if (read_rv < head_rv && !ledger_history(ledger, read_rv, head_rv, note_deletion, &search, &err))
         json_set_int(known, "until", (int64_t)head_rv);
@@ -60,6 +63,7 @@ static const json_t *deleted_since(struct ledger *ledger, json_t *cache, uint64_
 }
 
 struct suspect {
+    struct api_server *server;
     struct ledger *ledger;
     struct orphan_conflicts *conflicts;
     const struct tx *tx;
@@ -84,7 +88,7 @@ static bool was_deleted(const struct suspect *s, const struct resource_key *key,
     if (uid)
         fork_rv = ledger_orphan_fork(s->ledger, blockstore_orphan_number(store, s->tx->id), 0) ?: fork_rv;
     json_t *cache = orphan_conflicts_steps(s->conflicts);
-    return json_at(deleted_since(s->ledger, cache, fork_rv, head_rv), uid ?: s->tx->user);
+    return json_at(deleted_since(s->server, cache, fork_rv, head_rv), uid ?: s->tx->user);
 }
 
 static bool is_by_account(const struct tx *tx)
@@ -118,7 +122,7 @@ bool orphan_is_revocable(const struct tx *tx, const json_t *intent)
 const char *orphan_revoked(struct api_server *server, struct orphan_conflicts *conflicts, const struct tx *tx,
                            const json_t *intent, uint64_t fork_rv)
 {
-    const struct suspect s = {server->ledger, conflicts, tx, fork_rv};
+    const struct suspect s = {server, server->ledger, conflicts, tx, fork_rv};
     const json_t *token = json_at(intent, "token");
     if (!fork_rv)
         return NULL;

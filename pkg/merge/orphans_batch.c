@@ -12,6 +12,7 @@
 #include "client/kube.h"
 #include "client/start_plan.h"
 #include "kind/batch_merge.h"
+#include "merge/orphans_draft.h"
 #include "object/schedule.h"
 #include "base/timefmt.h"
 
@@ -63,15 +64,22 @@ static void note_version(struct api_server *server, json_t *record, const struct
         json_object_set_new(json_object_ensure(record, "scheduled"), time, json_true());
 }
 
+static bool precedes_fork(struct blockstore *store, const uint8_t id[TX_ID_SIZE], uint64_t fork_rv)
+{
+    struct block_header header;
+    uint64_t height;
+    uint32_t index;
+    return !blockstore_height_of_tx(store, id, &height, &index, NULL) &&
+           !blockstore_header_at(store, height, &header, NULL) && block_head_rv(&header) <= fork_rv;
+}
+
 /* Notes the version that a transaction made, and sets id to the one before. False: there is no more to read.
  */
 static bool read_version(struct api_server *server, json_t *record, const struct resource_key *key,
                          uint64_t fork_rv, uint8_t id[TX_ID_SIZE])
 {
-    struct ledger_tx_status place;
     struct tx *tx;
-    ledger_tx_status(server->ledger, id, &place);
-    if ((place.rv && place.rv <= fork_rv) || blockstore_tx(ledger_store(server->ledger), id, &tx, NULL))
+    if (precedes_fork(ledger_store(server->ledger), id, fork_rv) || orphan_tx_read(server, id, &tx))
         return false;
     const struct tx_input *input = tx->pruned ? NULL : orphan_direct_input(tx, key);
     for (size_t i = 0; i < tx->output_count && !tx->pruned; i++) {
@@ -110,6 +118,11 @@ static const json_t *versions_since(struct api_server *server, struct orphan_ali
     hex_encode(text, newest, TX_ID_SIZE);
     json_set_str(record, "newest", text);
     return record;
+}
+
+void orphan_batch_forget_versions(struct orphan_aliases *known)
+{
+    json_object_del(known->batch, "versions");
 }
 
 /* ---- before it is tried as it is ---- */

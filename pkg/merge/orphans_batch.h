@@ -14,6 +14,9 @@ bool orphan_ends_tracking(const struct orphan_part *part);
 bool orphan_batch_sort(struct api_server *server, struct orphan_aliases *known, struct orphan_part *part,
                        uint64_t fork_rv);
 
+/* After a draft, whose versions may not have come into the chain. */
+void orphan_batch_forget_versions(struct orphan_aliases *known);
+
 /* replay_decide for such a status. newest: the transaction that made current, which may be NULL. */
 void orphan_batch_decide(struct replay_decision *out, struct api_server *server, struct orphan_aliases *known,
                          const struct orphan_part *part, const json_t *current,

@@ -13,7 +13,10 @@
 #include "chain/block.h"
 #include "call/custom_kinds.h"
 #include "client/kube.h"
+#include "merge/orphans_draft.h"
 #include "object/registry.h"
+
+#define VERSIONS_MAX 64 /* of a namespace on an abandoned branch that are read back */
 
 static const char lost_namespace[] = "its namespace was deleted";
 static const char lost_owner[] = "what it belongs to was deleted";
@@ -24,16 +27,6 @@ static bool is_namespace(const struct resource_key *key)
     return kind && kind->opens_namespace;
 }
 
-static json_t *read_object(struct api_server *server, const struct resource_key *key)
-{
-    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
-    struct state_object state;
-    json_t *object = ops->get(snapshot, key, &state, NULL) ? NULL : object_parse(server, &state, NULL);
-    ops->snapshot_end(snapshot);
-    return object;
-}
-
 /* ---- owners ---- */
 
 static bool stays_as(struct api_server *server, const struct schema_kind *kind, const json_t *reference,
@@ -41,7 +34,7 @@ static bool stays_as(struct api_server *server, const struct schema_kind *kind, 
 {
     struct resource_key key = {kind->group, kind->plural, kind->namespaced ? namespace : "",
                                json_str_or_empty(reference, "name")};
-    json_auto_t *owner = read_object(server, &key);
+    json_auto_t *owner = orphan_read_object(server, &key);
     return !strcmp(kube_uid(owner), json_str_or_empty(reference, "uid")) &&
            !(kube_deleting(owner) && kube_has_finalizer(owner, "foregroundDeletion"));
 }
@@ -56,6 +49,8 @@ static bool owner_goes(struct api_server *server, const json_t *reference, const
     if (!kind || stays_as(server, schema_stored(kind), reference, namespace))
         return false;
     /* On its side of the cut, another definition may have had the kind's name. */
+    if (kind->custom && orphan_uid_is_drafted(json_str_or_empty(reference, "uid")))
+        return false;
     for (size_t i = 0; kind->custom && i < kind_set_count(kinds); i++) {
         const struct schema_kind *other = kind_set_at(kinds, i);
         if (other->custom && schema_is_storage(other) && !strcmp(other->group, kind->group) &&
@@ -79,7 +74,69 @@ static bool owners_go(struct api_server *server, const json_t *object)
     return json_array_size(owners) > 0;
 }
 
+bool orphan_loses_owners(struct api_server *server, const struct tx_output *output)
+{
+    json_auto_t *object = orphan_content(server, output);
+    return owners_go(server, object);
+}
+
 /* ---- the write is the orphan ---- */
+
+/* Whether a namespace was in this chain. One that only the abandoned branch had is merged with the namespace
+ * of its name. Takes tx, which made a version of it. */
+static bool was_in_chain(struct api_server *server, struct tx *tx, const struct resource_key *key)
+{
+    uint64_t height;
+    uint32_t index;
+    for (int i = 0; i < VERSIONS_MAX; i++) {
+        const struct tx_input *input = orphan_direct_input(tx, key);
+        struct tx *before;
+        bool included = !blockstore_height_of_tx(ledger_store(server->ledger), tx->id, &height, &index, NULL);
+        bool ends = included || !input || orphan_tx_read(server, input->tx_id, &before);
+        tx_free(tx);
+        if (ends)
+            return included || input;
+        tx = before;
+    }
+    tx_free(tx);
+    return false;
+}
+
+/* By uid. Where the version that the write saw is pruned, the namespace is another one if it is younger than
+ * the fork. */
+static bool is_other_namespace(struct api_server *server, const struct tx_input *input,
+                               const struct state_object *now, uint64_t fork_rv)
+{
+    struct tx *tx;
+    if (!memcmp(input->tx_id, now->tx_id, TX_ID_SIZE))
+        return false;
+    if (orphan_tx_read(server, input->tx_id, &tx)) {
+        json_auto_t *namespace = object_parse(server, now, NULL);
+        return fork_rv && kube_created(namespace) > block_time_of_rv(fork_rv);
+    }
+    bool other = !key_compare(&tx->outputs[0].key, &input->key) && strcmp(tx->outputs[0].uid, now->uid) != 0;
+    if (other)
+        return was_in_chain(server, tx, &input->key);
+    tx_free(tx);
+    return false;
+}
+
+const char *orphan_lost_namespace(struct api_server *server, const struct orphan_part *part, uint64_t fork_rv)
+{
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct resource_key parent;
+    struct state_object now;
+    bool other = false;
+    if (!key_parent(&parent, &part->output->key) || orphan_direct_input(part->tx, &part->output->key))
+        return NULL;
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    for (const struct tx_input *input = part->tx->inputs; input < part->tx->inputs + part->tx->input_count;
+         input++)
+        if (!key_compare(&input->key, &parent) && orphan_state(server, snapshot, &parent, &now))
+            other = is_other_namespace(server, input, &now, fork_rv);
+    ops->snapshot_end(snapshot);
+    return other ? lost_namespace : NULL;
+}
 
 /* Whoever changes something in a namespace after it was deleted knows of that, unless that was on the other
  * side. Nobody creates anything there. */
@@ -88,7 +145,7 @@ static bool namespace_goes(struct api_server *server, const struct orphan_part *
     struct resource_key parent;
     if (!key_parent(&parent, &part->output->key))
         return false;
-    json_auto_t *namespace = read_object(server, &parent);
+    json_auto_t *namespace = orphan_read_object(server, &parent);
     int64_t deleted_us = kube_time(json_str_or_empty(namespace, "metadata", "deletionTimestamp"));
     return deleted_us && (part->verb == REPLAY_CREATE || deleted_us + 1000000 > block_time_of_rv(fork_rv));
 }
@@ -182,40 +239,33 @@ static bool note_change(void *arg, const struct state_change *change)
     return true;
 }
 
-/* It came from the side that deleted. */
-static bool is_known(struct api_server *server, const struct tx *tx)
-{
-    struct blockstore *store = ledger_store(server->ledger);
-    return blockstore_was_abandoned(store, tx->id) || blockstore_was_abandoned(store, tx->original);
-}
-
 static void tell_part(struct api_server *server, struct orphan_conflicts *conflicts,
-                      const struct orphan_part *part)
+                      const struct orphan_part *part, const char *reason)
 {
     const struct replay_case lost = {
         .kind = part->kind, .verb = part->verb, .base = part->base, .orphan = part->orphan};
-    bool by_namespace = !owners_go(server, part->orphan);
     struct replay_decision decision;
+    if (!reason)
+        reason = owners_go(server, part->orphan) ? lost_owner : lost_namespace;
     replay_lose(&decision, &lost, NULL);
-    orphan_conflict_tell(conflicts, part, &decision, NULL, by_namespace ? lost_namespace : lost_owner, NULL);
+    orphan_conflict_tell(conflicts, part, &decision, NULL, reason, NULL);
     replay_decision_free(&decision);
 }
 
-static void tell_change(struct api_server *server, struct orphan_conflicts *conflicts,
-                        const struct change *change)
+void orphan_tell_lost(struct api_server *server, struct orphan_conflicts *conflicts,
+                      const uint8_t id[TX_ID_SIZE], const struct resource_key *key, const char *reason)
 {
     struct tx *tx;
-    struct resource_key key;
-    if (blockstore_tx(ledger_store(server->ledger), change->tx_id, &tx, NULL))
+    if (orphan_tx_read(server, id, &tx))
         return;
-    bool ok = key_decode(&key, change->key.data, change->key.len);
-    for (size_t i = 0; ok && i < tx->output_count && !is_known(server, tx); i++) {
+    bool known = orphan_came_back(server, tx); /* to the side that deleted */
+    for (size_t i = 0; !known && i < tx->output_count; i++) {
         struct orphan_part part;
-        if (key_compare(&tx->outputs[i].key, &key) != 0)
+        if (key_compare(&tx->outputs[i].key, key) != 0)
             continue;
         orphan_part_open(server, &part, tx, i);
         if (part.policy == ORPHAN_MERGE && part.orphan)
-            tell_part(server, conflicts, &part);
+            tell_part(server, conflicts, &part, reason);
         orphan_part_close(&part);
     }
     tx_free(tx);
@@ -231,8 +281,10 @@ int orphan_tell_cascade(struct api_server *server, struct orphan_conflicts *conf
         return 0; /* there was nothing left to delete */
     int rc = ledger_history(server->ledger, fork_rv, place.rv, note_change, &cascade, err);
     for (size_t i = 0; i < cascade.count; i++) {
-        if (!rc)
-            tell_change(server, conflicts, &cascade.changes[i]);
+        const struct change *change = &cascade.changes[i];
+        struct resource_key key;
+        if (!rc && key_decode(&key, change->key.data, change->key.len))
+            orphan_tell_lost(server, conflicts, change->tx_id, &key, NULL);
         buf_free(&cascade.changes[i].key);
     }
     free(cascade.changes);

@@ -188,12 +188,6 @@ static json_t *conflict_object(const struct orphan_part *part, const struct repl
     return out;
 }
 
-/* It may be possible a little later. */
-static bool is_temporary(int code)
-{
-    return code == ERR_UNAVAILABLE || code == ERR_TIMEOUT || code == ERR_TOO_MANY;
-}
-
 /* A switch may be waiting for this thread. */
 static int write_now(struct orphan_conflicts *conflicts, struct client_request request, struct err *err)
 {
@@ -210,7 +204,7 @@ static int put(struct orphan_conflicts *conflicts, const struct client_resource 
     struct client_request request = {
         .verb = CLIENT_CREATE, .resource = *resource, .namespace = namespace, .body = object};
     int rc = write_now(conflicts, request, &err);
-    if (rc && rc != ERR_EXISTS && !is_temporary(rc) && strcmp(namespace, FALLBACK_NAMESPACE) != 0) {
+    if (rc && rc != ERR_EXISTS && !orphan_is_temporary(rc) && strcmp(namespace, FALLBACK_NAMESPACE) != 0) {
         json_set_str(json_object_get(object, "metadata"), "namespace", FALLBACK_NAMESPACE);
         request.namespace = FALLBACK_NAMESPACE;
         rc = write_now(conflicts, request, &err);
@@ -398,8 +392,8 @@ static void *write_some(void *arg)
         const struct untold *it = &w->conflicts->untold[i];
         if (it->replaced)
             continue;
-        if ((it->event && is_temporary(put(w->conflicts, &kube_events, it->event))) ||
-            is_temporary(put(w->conflicts, &conflicts_resource, it->conflict)))
+        if ((it->event && orphan_is_temporary(put(w->conflicts, &kube_events, it->event))) ||
+            orphan_is_temporary(put(w->conflicts, &conflicts_resource, it->conflict)))
             w->failed = true;
     }
     return NULL;

@@ -6,7 +6,10 @@
 #include "replay/replay.h"
 #include "request/verbs.h"
 
+#define ORPHAN_API_SERVER "system:apiserver"
+
 struct client;
+struct draft;
 
 /* What is to become of an output of an orphan (orphans_policy.c). */
 enum orphan_policy {
@@ -34,6 +37,7 @@ struct orphan_alias {
     char *from, *to; /* UIDs */
 };
 
+struct orphan_attempt;   /* orphans_replay.c */
 struct orphan_conflicts; /* orphans_conflict.c */
 
 struct orphan_aliases {
@@ -61,6 +65,45 @@ json_t *orphan_intent(const struct tx *tx);
 const struct tx_input *orphan_direct_input(const struct tx *tx, const struct resource_key *key);
 /* ERR_STALE or ERR_EXISTS where this node can tell that a transaction does not hold as it is; else 0. */
 int orphan_check_inputs(struct api_server *server, const struct tx *tx);
+
+bool orphan_is_pod(const struct resource_key *key);
+/* Whether a write that failed so may succeed a little later. */
+bool orphan_is_temporary(int code);
+
+/* ---- orphans_form.c ---- */
+
+/* Its own id, or that of what it is a rebased form of: the chain takes one transaction for each. */
+const uint8_t *orphan_root(const struct tx *tx);
+/* Whether a transaction of the chain is, or stands for, one that this node had as an orphan. */
+bool orphan_came_back(struct api_server *server, const struct tx *tx);
+
+/* These two make transactions that are not encoded yet, on what stands there now (orphan_state). copy: a
+ * rebased form with the same outputs, but for quotas. removal: on behalf of the user of by; NULL: of the API
+ * server. */
+bool orphan_can_be_copied(const struct tx *tx);
+struct tx *orphan_copy(struct api_server *server, const struct tx *from);
+struct tx *orphan_removal(struct api_server *server, const struct resource_key *key, const char *uid,
+                          const struct tx *by);
+
+/* Facts in the intent. in_order: the earlier orphans of its object were decided before it. transient: it
+ * removes what its own branch had created. cause: of what is no rebased form, the orphan for which it was
+ * made. */
+void orphan_set_in_order(struct tx *form);
+bool orphan_is_in_order(const struct tx *tx);
+void orphan_set_transient(struct tx *form);
+bool orphan_ends_transient(const struct tx *tx);
+void orphan_set_cause(struct tx *tx, const uint8_t id[TX_ID_SIZE]);
+
+/* ---- orphans_replace.c ---- */
+
+/* Whether it creates an object whose name another one has, which is being deleted. */
+bool orphan_name_is_held(struct api_server *server, const struct tx *tx);
+/* Adds the removal of the object that has the name of the one that a transaction creates. */
+void orphan_draft_removal(struct api_server *server, struct draft *draft, const struct tx *creation);
+/* Removes it now, through an empty draft; a namespace or a definition after all that is in it.
+ * ERR_UNAVAILABLE: try again later. ERR_CONFLICT: it cannot be removed. */
+int orphan_free_name(struct api_server *server, struct orphan_conflicts *conflicts, struct draft *draft,
+                     const struct tx *creation, uint64_t fork_rv);
 
 /* ---- orphans_writer.c ---- */
 
@@ -93,6 +136,8 @@ enum replay_author orphan_history_author(void *arg, const char *path);
 /* The rest of part is filled. */
 enum orphan_policy orphan_policy_of(const struct orphan_part *part);
 bool orphan_is_by_controller(const struct tx *tx);
+/* Whether its user has only the rights that somebody has given him: no administrator, and no component. */
+bool orphan_is_restricted(const struct tx *tx);
 
 /* ---- orphans_account.c ---- */
 
@@ -108,9 +153,8 @@ const char *orphan_revoked(struct api_server *server, struct orphan_conflicts *c
 
 /* In what form an orphan is in the chain. */
 struct orphan_past {
-    bool as_is;          /* as it is, or as what it is a rebased form of: nothing of it was lost */
-    const struct tx *tx; /* the rebased form; NULL when its body is pruned */
-    struct block *block; /* what tx belongs to */
+    bool as_is;    /* as it is, or as what it is a rebased form of: nothing of it was lost */
+    struct tx *tx; /* the rebased form; NULL when its body is pruned */
 };
 
 /* ERR_NOT_FOUND: in none. */
@@ -136,6 +180,19 @@ void orphan_aliases_clear(struct orphan_aliases *aliases);
 int orphan_replay(struct api_server *server, struct orphan_aliases *aliases,
                   struct orphan_conflicts *conflicts, const struct tx *tx, uint64_t fork_rv, struct err *err);
 
+/* Whether the chain refused a rebased form because the state had changed under it. */
+bool orphan_is_race(int code);
+
+/* The same in parts, for a draft. decide gives the rebased form, which is the caller's and not encoded yet,
+ * or NULL; where rebased is NULL, only the losses are found. refuse: the chain did not take that form. tx has
+ * to outlive the attempt. */
+struct orphan_attempt *orphan_attempt_decide(struct api_server *server, struct orphan_aliases *aliases,
+                                             struct orphan_conflicts *conflicts, const struct tx *tx,
+                                             uint64_t fork_rv, struct tx **rebased);
+void orphan_attempt_refuse(struct orphan_attempt *attempt, const char *why);
+void orphan_attempt_tell(struct orphan_attempt *attempt, struct orphan_conflicts *conflicts);
+void orphan_attempt_free(struct orphan_attempt *attempt); /* takes NULL */
+
 /* Tells what was lost with one whose rebased form is in the chain: the same as orphan_replay told when it put
  * it there, or would have if the node had not crashed. Where the body of that is pruned, what the orphan made
  * is compared with what stands there now. */
@@ -148,6 +205,17 @@ void orphan_tell_past(struct api_server *server, struct orphan_aliases *aliases,
 /* fork_rv: see ledger_orphan_fork. Why a write of a user would be deleted as soon as it came in; NULL: it
  * would not, as far as its maker did not know. */
 const char *orphan_goes_along(struct api_server *server, const struct orphan_part *part, uint64_t fork_rv);
+
+/* Not NULL, and the reason, if it creates something in a namespace that was deleted, and another one has its
+ * name. */
+const char *orphan_lost_namespace(struct api_server *server, const struct orphan_part *part,
+                                  uint64_t fork_rv);
+/* Whether the object has owners, and none of them stays. */
+bool orphan_loses_owners(struct api_server *server, const struct tx_output *output);
+/* Records the loss of a user's change that the prevailing branch has. reason NULL: its namespace or its
+ * owners. */
+void orphan_tell_lost(struct api_server *server, struct orphan_conflicts *conflicts,
+                      const uint8_t id[TX_ID_SIZE], const struct resource_key *key, const char *reason);
 
 /* Whether it is a deletion with which others go. */
 bool orphan_takes_along(struct api_server *server, const struct orphan_part *part);
@@ -165,6 +233,8 @@ bool orphans_write_again(struct api_server *server);
 
 /* Whether another object has what only one may have, such as a Service's address. */
 bool orphan_terms_taken(struct api_server *server, const struct schema_kind *kind, const json_t *object);
+/* Whether such an object has it in the chain, and the open draft changes that object. */
+bool orphan_terms_leaving(struct api_server *server, const struct schema_kind *kind, const json_t *object);
 /* Gives call->live's new version something else instead, and tells that as losses. */
 int orphan_terms_renew(struct api_call *call, json_t *object, struct replay_decision *decision);
 /* Adds what differs of it in two versions to what is lost. */

@@ -2,8 +2,9 @@
 #include "merge/orphans_internal.h"
 
 #include "admission/quotas.h"
-#include "blockstore/blockstore.h"
 #include "call/custom_kinds.h"
+#include "merge/merge_plan.h"
+#include "merge/orphans_draft.h"
 #include "merge/orphans_lease.h"
 
 #include <string.h>
@@ -16,6 +17,16 @@ bool orphan_is_quota(const struct tx *tx, const struct tx_output *output)
 bool orphan_takes_quota(const struct tx *tx)
 {
     return tx->output_count > 1 && orphan_is_quota(tx, &tx->outputs[1]);
+}
+
+bool orphan_is_pod(const struct resource_key *key)
+{
+    return merge_class_of(key) == MERGE_POD;
+}
+
+bool orphan_is_temporary(int code)
+{
+    return code == ERR_UNAVAILABLE || code == ERR_TIMEOUT || code == ERR_TOO_MANY;
 }
 
 const char *orphan_subresource(const struct tx *tx)
@@ -65,7 +76,7 @@ static json_t *find_base(struct api_server *server, const struct tx_input *input
 {
     struct tx *tx;
     json_t *base = NULL;
-    if (blockstore_tx(ledger_store(server->ledger), input->tx_id, &tx, NULL))
+    if (orphan_tx_read(server, input->tx_id, &tx))
         return NULL;
     for (size_t i = 0; i < tx->output_count && !tx->pruned; i++)
         if (key_compare(&tx->outputs[i].key, &input->key) == 0)

@@ -3,6 +3,7 @@
 #include "merge/orphans_internal.h"
 
 #include "blockstore/blockstore.h"
+#include "merge/orphans_draft.h"
 
 #include <string.h>
 
@@ -14,24 +15,22 @@ static bool in_chain(struct blockstore *store, const uint8_t id[TX_ID_SIZE])
 }
 
 /* The transaction that names this one as its original. */
-static int read_rebased(struct blockstore *store, const uint8_t id[TX_ID_SIZE], struct orphan_past *out,
+static int read_rebased(struct api_server *server, const uint8_t id[TX_ID_SIZE], struct orphan_past *out,
                         struct err *err)
 {
     uint64_t height;
     uint32_t index;
-    int rc = blockstore_height_of_rebased(store, id, &height, &index, err);
+    int rc = blockstore_height_of_rebased(ledger_store(server->ledger), id, &height, &index, err);
     if (rc)
         return rc;
-    rc = blockstore_block_at(store, height, &out->block, err);
+    rc = orphan_tx_at(server, height, index, &out->tx, err);
     if (rc == ERR_GONE ||
         rc == ERR_NOT_FOUND) /* pruned, or older than the snapshot that the store began with */
         return 0;
     if (rc)
         return rc;
-    if (index < out->block->header.tx_count && !memcmp(out->block->txs[index]->original, id, TX_ID_SIZE)) {
-        out->tx = out->block->txs[index];
+    if (!memcmp(out->tx->original, id, TX_ID_SIZE))
         return 0;
-    }
     orphan_past_close(out);
     return err_set(err, ERR_UNAVAILABLE, "the chain was switched meanwhile");
 }
@@ -43,12 +42,12 @@ int orphan_past_find(struct api_server *server, const struct tx *tx, struct orph
     bool rebased = memcmp(tx->original, none, TX_ID_SIZE) != 0;
     *out =
         (struct orphan_past){.as_is = in_chain(store, tx->id) || (rebased && in_chain(store, tx->original))};
-    return out->as_is ? 0 : read_rebased(store, rebased ? tx->original : tx->id, out, err);
+    return out->as_is ? 0 : read_rebased(server, rebased ? tx->original : tx->id, out, err);
 }
 
 void orphan_past_close(struct orphan_past *past)
 {
-    block_free(past->block);
+    tx_free(past->tx);
     *past = (struct orphan_past){0};
 }
 

@@ -15,7 +15,6 @@
 #define CONTROLLERS "system:kube-controller-manager"
 #define SCHEDULER "system:kube-scheduler"
 #define NODE_PREFIX "system:node:"
-#define API_SERVER "system:apiserver"
 
 static bool user_is(const struct orphan_part *part, const char *user)
 {
@@ -28,6 +27,15 @@ bool orphan_is_by_controller(const struct tx *tx)
         if (!strcmp(tx->groups[i], CLIENT_CONTROLLERS))
             return true;
     return !strcmp(tx->user, CONTROLLERS);
+}
+
+bool orphan_is_restricted(const struct tx *tx)
+{
+    for (size_t i = 0; i < tx->group_count; i++)
+        if (!strcmp(tx->groups[i], "system:masters"))
+            return false;
+    return !orphan_is_by_controller(tx) && strcmp(tx->user, SCHEDULER) != 0 &&
+           strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) != 0;
 }
 
 static bool changes(const struct orphan_part *part)
@@ -80,7 +88,7 @@ enum orphan_policy orphan_policy_of(const struct orphan_part *part)
         return is_one_sided(part) ? ORPHAN_DROP : as_is(part);
     /* A node knows best how it and its pods are. */
     if (!strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) || !strcmp(tx->subresource, "status") ||
-        user_is(part, API_SERVER))
+        user_is(part, ORPHAN_API_SERVER))
         return ORPHAN_QUIET;
     if (user_is(part, REGISTRY_USER) || !strncmp(tx->user, "system:kube-", strlen("system:kube-")))
         return ORPHAN_AS_IS;

@@ -11,6 +11,7 @@
 #include "kind/custom.h"
 #include "merge/orphans_batch.h"
 #include "merge/orphans_eviction.h"
+#include "merge/orphans_draft.h"
 #include "merge/orphans_lease.h"
 
 #include <assert.h>
@@ -32,7 +33,7 @@ struct outcome {
     char *reason;     /* why nothing was kept; NULL: something was, or there was nothing to do */
 };
 
-struct attempt {
+struct orphan_attempt {
     struct api_server *server;
     const struct kind_set *kinds; /* a reference */
     struct orphan_aliases *aliases;
@@ -45,6 +46,7 @@ struct attempt {
     struct tx *tx;       /* what takes its place; NULL until there is something to put in */
     struct api_call call;
     struct api_request request;
+    bool dry;                 /* nothing is to be written */
     const char *note;         /* for what is told; NULL: none */
     struct outcome *outcomes; /* one for each output of the original */
     size_t count;
@@ -67,7 +69,7 @@ static void outcome_clear(struct outcome *o)
 
 /* ---- who the change is made for ---- */
 
-static void attempt_begin(struct attempt *a, struct orphan_conflicts *conflicts)
+static void attempt_begin(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
 {
     const struct tx *tx = a->original;
     a->intent = orphan_intent(tx);
@@ -97,7 +99,7 @@ static void attempt_begin(struct attempt *a, struct orphan_conflicts *conflicts)
     a->count = tx->output_count;
 }
 
-static void attempt_end(struct attempt *a)
+static void attempt_end(struct orphan_attempt *a)
 {
     tx_free(a->tx);
     json_decref(a->intent);
@@ -114,7 +116,7 @@ static void attempt_end(struct attempt *a)
 
 /* ---- an object that was made twice ---- */
 
-static void follow_alias(const struct attempt *a, struct orphan_part *part)
+static void follow_alias(const struct orphan_attempt *a, struct orphan_part *part)
 {
     const char *to = orphan_alias_of(a->aliases, part->output->uid);
     if (!to || part->verb != REPLAY_CHANGE)
@@ -126,7 +128,7 @@ static void follow_alias(const struct attempt *a, struct orphan_part *part)
 
 /* ---- deciding ---- */
 
-static void read_current(struct attempt *a, struct outcome *o)
+static void read_current(struct orphan_attempt *a, struct outcome *o)
 {
     struct api_call *call = &a->call;
     call->kind = o->part.kind;
@@ -134,7 +136,7 @@ static void read_current(struct attempt *a, struct outcome *o)
     call->live = NULL;
     call->has_live = false;
     const struct resource_key *key = &o->part.output->key;
-    if (call_find(call, call->kind, key->namespace, key->name, &call->live_state))
+    if (!orphan_state(a->server, call_snapshot(call), key, &call->live_state))
         return;
     call->live = object_parse(a->server, &call->live_state, &call->err);
     call->has_live = call->live != NULL;
@@ -184,7 +186,7 @@ static struct replay_case case_of(const struct outcome *o)
 }
 
 /* newest: the transaction that made o->current. */
-static void decide_against(struct attempt *a, struct outcome *o, const uint8_t newest[TX_ID_SIZE],
+static void decide_against(struct orphan_attempt *a, struct outcome *o, const uint8_t newest[TX_ID_SIZE],
                            bool strict)
 {
     struct orphan_history history = {
@@ -215,7 +217,7 @@ static bool is_of_other_version(const struct outcome *o)
                        json_object_get(o->current, "apiVersion"));
 }
 
-static void decide(struct attempt *a, struct outcome *o)
+static void decide(struct orphan_attempt *a, struct outcome *o)
 {
     if (o->part.policy == ORPHAN_BIND) {
         decide_binding(o);
@@ -249,7 +251,7 @@ static void decide(struct attempt *a, struct outcome *o)
 
 /* ---- the API's own rules ---- */
 
-static bool is_valid(struct attempt *a, struct outcome *o, const json_t *object)
+static bool is_valid(struct orphan_attempt *a, struct outcome *o, const json_t *object)
 {
     const char *subresource = a->request.subresource;
     struct field_errors errors = {0};
@@ -273,14 +275,14 @@ static bool is_valid(struct attempt *a, struct outcome *o, const json_t *object)
 }
 
 /* The verb must permit what is done: a create that finds its object becomes an apply. */
-static const char *verb_of(const struct attempt *a, const struct outcome *o)
+static const char *verb_of(const struct orphan_attempt *a, const struct outcome *o)
 {
     bool creates = !strcmp(a->original->verb, "create") && !*a->request.subresource;
     return creates && o->current ? "apply" : a->original->verb;
 }
 
 /* At most one form of an original comes into the chain, however often it was rebased. */
-static struct tx *rebased_begin(struct attempt *a, const struct call_write *write)
+static struct tx *rebased_begin(struct orphan_attempt *a, const struct call_write *write)
 {
     static const uint8_t none[TX_ID_SIZE];
     const struct tx *from = a->original;
@@ -290,12 +292,29 @@ static struct tx *rebased_begin(struct attempt *a, const struct call_write *writ
     return tx;
 }
 
-static void add_write(struct attempt *a, struct outcome *o, json_t *object, bool remove)
+/* The namespace of a new object may be in the draft only. */
+static int add_output(struct orphan_attempt *a, const struct outcome *o, const struct call_write *write,
+                      struct tx *tx)
+{
+    struct resource_key key;
+    struct api_call *call = &a->call;
+    if (!call->has_live && key_parent(&key, &o->part.output->key) &&
+        orphan_state(a->server, call_snapshot(call), &key, &call->parent_state)) {
+        call->parent = &call->parent_state;
+        a->request.namespace = key.name;
+    }
+    int rc = commit_add(call, write, tx);
+    call->parent = NULL;
+    a->request.namespace = "";
+    return rc;
+}
+
+static void add_write(struct orphan_attempt *a, struct outcome *o, json_t *object, bool remove)
 {
     struct call_write write = {
         .verb = verb_of(a, o), .subresource = a->request.subresource, .remove = remove, .object = object};
     struct tx *tx = a->tx ? a->tx : rebased_begin(a, &write);
-    if (commit_add(&a->call, &write, tx)) {
+    if (add_output(a, o, &write, tx)) {
         lose(o, a->call.err.message);
         if (!a->tx)
             tx_free(tx);
@@ -304,7 +323,7 @@ static void add_write(struct attempt *a, struct outcome *o, json_t *object, bool
     a->tx = tx;
 }
 
-static void put(struct attempt *a, struct outcome *o)
+static void put(struct orphan_attempt *a, struct outcome *o)
 {
     const struct schema_kind *kind = o->part.kind;
     json_auto_t *object = json_incref(o->decision.merged);
@@ -319,7 +338,7 @@ static void put(struct attempt *a, struct outcome *o)
 }
 
 /* On the other side it was gone: whatever time it had is over. */
-static void remove_current(struct attempt *a, struct outcome *o)
+static void remove_current(struct orphan_attempt *a, struct outcome *o)
 {
     static const struct deletion_wish now = {.grace_s = 0, .policy = ""};
     json_auto_t *marked = NULL;
@@ -328,7 +347,7 @@ static void remove_current(struct attempt *a, struct outcome *o)
         add_write(a, o, outcome == DELETION_MARK ? marked : NULL, outcome == DELETION_NOW);
 }
 
-static void replay_part(struct attempt *a, size_t index)
+static void replay_part(struct orphan_attempt *a, size_t index)
 {
     struct outcome *o = &a->outcomes[index];
     orphan_part_open(a->server, &o->part, a->original, index);
@@ -340,6 +359,9 @@ static void replay_part(struct attempt *a, size_t index)
         return;
     }
     follow_alias(a, &o->part);
+    o->goes = orphan_lost_namespace(a->server, &o->part, a->fork_rv);
+    if (o->goes)
+        return;
     read_current(a, o);
     if (a->revoked) {
         lose(o, a->revoked);
@@ -353,6 +375,8 @@ static void replay_part(struct attempt *a, size_t index)
         return;
     }
     decide(a, o);
+    if (a->dry)
+        return;
     if (o->decision.outcome == REPLAY_PUT)
         put(a, o);
     else if (o->decision.outcome == REPLAY_REMOVE)
@@ -361,23 +385,9 @@ static void replay_part(struct attempt *a, size_t index)
 
 /* ---- what came of it ---- */
 
-static int submit(struct attempt *a, struct err *err)
-{
-    call_snapshot_end(&a->call);
-    struct tx *tx = a->tx;
-    a->tx = NULL;
-    orphan_writer_pass_on(&a->writer, tx);
-    int rc = ledger_encode(a->server->ledger, tx, err);
-    if (rc) {
-        tx_free(tx);
-        return rc;
-    }
-    return ledger_submit_wait(a->server->ledger, tx, NULL, err);
-}
-
 /* Nothing of it was kept. Whoever waits for it to be irreversible is answered with the reason, and needs no
  * Conflict. */
-static bool submitter_hears(const struct attempt *a, const struct outcome *o)
+static bool submitter_hears(const struct orphan_attempt *a, const struct outcome *o)
 {
     const char *why = o->reason;
     if (!why && o->decision.outcome == REPLAY_NOTHING && o->decision.loss_count > 0)
@@ -386,7 +396,7 @@ static bool submitter_hears(const struct attempt *a, const struct outcome *o)
            ledger_orphan_lost(a->server->ledger, a->original->id, why);
 }
 
-static void tell(struct attempt *a, struct orphan_conflicts *conflicts)
+static void tell(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
 {
     for (size_t i = 0; i < a->count; i++) {
         struct outcome *o = &a->outcomes[i];
@@ -408,47 +418,84 @@ static void tell(struct attempt *a, struct orphan_conflicts *conflicts)
     }
 }
 
-static bool is_race(int code)
+bool orphan_is_race(int code)
 {
     return code == ERR_STALE || code == ERR_EXISTS || code == ERR_NOT_FOUND;
 }
 
-/* One try; *again: the state changed under it. */
-static int try_once(struct attempt *a, struct orphan_conflicts *conflicts, bool *again, struct err *err)
+struct orphan_attempt *orphan_attempt_decide(struct api_server *server, struct orphan_aliases *aliases,
+                                             struct orphan_conflicts *conflicts, const struct tx *tx,
+                                             uint64_t fork_rv, struct tx **rebased)
 {
-    for (size_t i = 0; i < a->original->output_count; i++)
+    struct orphan_attempt *a = mem_alloc(sizeof(*a));
+    *a = (struct orphan_attempt){
+        .server = server, .aliases = aliases, .original = tx, .fork_rv = fork_rv, .dry = !rebased};
+    attempt_begin(a, conflicts);
+    for (size_t i = 0; i < tx->output_count; i++)
         replay_part(a, i);
-    int rc = a->tx ? submit(a, err) : 0;
-    *again = is_race(rc);
-    if (*again || rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT || rc == ERR_INCLUDED)
-        return rc;
-    for (size_t i = 0; rc && i < a->count; i++)
+    call_snapshot_end(&a->call);
+    buf_free(&a->call.text);
+    if (a->tx)
+        orphan_writer_pass_on(&a->writer, a->tx);
+    if (rebased)
+        *rebased = a->tx;
+    a->tx = NULL;
+    return a;
+}
+
+void orphan_attempt_refuse(struct orphan_attempt *a, const char *why)
+{
+    for (size_t i = 0; i < a->count; i++)
         if (a->outcomes[i].decision.outcome == REPLAY_PUT || a->outcomes[i].decision.outcome == REPLAY_REMOVE)
-            lose(&a->outcomes[i], err->message);
+            lose(&a->outcomes[i], why);
+}
+
+void orphan_attempt_tell(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
+{
     tell(a, conflicts);
-    return 0;
+}
+
+void orphan_attempt_free(struct orphan_attempt *a)
+{
+    if (a)
+        attempt_end(a);
+    free(a);
+}
+
+/* Takes tx. */
+static int submit(struct api_server *server, struct tx *tx, struct err *err)
+{
+    int rc = ledger_encode(server->ledger, tx, err);
+    if (!rc)
+        return ledger_submit_wait(server->ledger, tx, NULL, err);
+    tx_free(tx);
+    return rc;
 }
 
 int orphan_replay(struct api_server *server, struct orphan_aliases *aliases,
                   struct orphan_conflicts *conflicts, const struct tx *tx, uint64_t fork_rv, struct err *err)
 {
-    int rc = 0;
-    bool again = true;
-    for (int i = 0; again && i < TRIES_MAX; i++) {
-        struct attempt a = {.server = server, .aliases = aliases, .original = tx, .fork_rv = fork_rv};
-        attempt_begin(&a, conflicts);
-        rc = try_once(&a, conflicts, &again, err);
-        attempt_end(&a);
-        if (again) /* whoever makes the blocks may be ahead of this node */
-            usleep((useconds_t)(i + 1) * PAUSE_US);
+    for (int i = 0; i < TRIES_MAX; i++) {
+        struct tx *rebased;
+        struct orphan_attempt *a = orphan_attempt_decide(server, aliases, conflicts, tx, fork_rv, &rebased);
+        int rc = rebased ? submit(server, rebased, err) : 0;
+        bool decided = !orphan_is_race(rc) && !orphan_is_temporary(rc) && rc != ERR_INCLUDED;
+        if (decided && rc)
+            orphan_attempt_refuse(a, err->message);
+        if (decided)
+            tell(a, conflicts);
+        orphan_attempt_free(a);
+        if (!orphan_is_race(rc))
+            return decided ? 0 : rc;
+        usleep((useconds_t)(i + 1) * PAUSE_US); /* whoever makes the blocks may be ahead of this node */
     }
-    return again ? err_set(err, ERR_UNAVAILABLE, "the object changes all the time") : rc;
+    return err_set(err, ERR_UNAVAILABLE, "the object changes all the time");
 }
 
 /* ---- what is in the chain already ---- */
 
 /* What a deletion took along is in the version that it removed. */
-static void look_back_at_deleted(struct attempt *a, struct outcome *o, const struct tx *rebased,
+static void look_back_at_deleted(struct orphan_attempt *a, struct outcome *o, const struct tx *rebased,
                                  const struct tx_output *made)
 {
     struct orphan_part removal;
@@ -464,7 +511,7 @@ static void look_back_at_deleted(struct attempt *a, struct outcome *o, const str
 
 /* What the rebased form has is the winner's wherever the orphan lost, and the orphan's everywhere else; so
  * deciding against it finds again what was lost when it was made. */
-static void look_back_at(struct attempt *a, struct outcome *o, const struct tx *rebased,
+static void look_back_at(struct orphan_attempt *a, struct outcome *o, const struct tx *rebased,
                          const struct tx_output *made)
 {
     if (o->part.verb == REPLAY_DELETE) {
@@ -483,7 +530,7 @@ static void look_back_at(struct attempt *a, struct outcome *o, const struct tx *
 }
 
 /* There is nothing to look back at but what stands there now. */
-static void look_at_now(struct attempt *a, struct outcome *o, const struct orphan_past *past)
+static void look_at_now(struct orphan_attempt *a, struct outcome *o, const struct orphan_past *past)
 {
     read_current(a, o);
     decide(a, o);
@@ -501,7 +548,7 @@ static void look_at_now(struct attempt *a, struct outcome *o, const struct orpha
 void orphan_tell_past(struct api_server *server, struct orphan_aliases *aliases,
                       struct orphan_conflicts *conflicts, const struct tx *tx, const struct orphan_past *past)
 {
-    struct attempt a = {.server = server, .aliases = aliases, .original = tx};
+    struct orphan_attempt a = {.server = server, .aliases = aliases, .original = tx};
     attempt_begin(&a, conflicts);
     if (!past->tx)
         a.note =

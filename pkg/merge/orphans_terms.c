@@ -3,29 +3,56 @@
  * of them; the chain does not know, so it is looked for here, and the object that comes later gets another
  * one.
  */
-#include "admission/allocate.h"
 #include "merge/orphans_internal.h"
 
 #include "admission/admission.h"
 #include "base/mem.h"
+#include "merge/orphans_draft.h"
 
 static bool is_exclusive(const struct schema_kind *kind, const struct tx_index_term *term)
 {
     return schema_has_text(kind_rules(kind)->exclusive, term->name);
 }
 
-bool orphan_terms_taken(struct api_server *server, const struct schema_kind *kind, const json_t *object)
+enum holder { HOLDER_STAYS = 1, HOLDER_LEAVES = 2 };
+
+/* Other objects that have the term. Where the open draft changes one, what it has there counts. */
+static unsigned holders_of(struct api_server *server, const struct tx_index_term *term, const char *uid)
+{
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    struct state_iter *iter = ops->iter_index(snapshot, term->name, term->value);
+    struct state_object state;
+    unsigned holders = orphan_term_is_drafted(term, uid) ? HOLDER_STAYS : 0;
+    while (ops->iter_next(iter, &state))
+        if (strcmp(state.uid, uid) != 0)
+            holders |= orphan_is_drafted(&state.key) ? HOLDER_LEAVES : HOLDER_STAYS;
+    ops->iter_end(iter);
+    ops->snapshot_end(snapshot);
+    return holders;
+}
+
+static unsigned holders(struct api_server *server, const struct schema_kind *kind, const json_t *object)
 {
     struct kind_terms terms;
-    bool found = false;
+    unsigned found = 0;
     if (!kind_rules(kind)->exclusive)
-        return false;
+        return 0;
     kind_terms_collect(&terms, kind, object);
-    for (size_t i = 0; i < terms.count && !found; i++)
-        found = is_exclusive(kind, &terms.items[i]) &&
-                allocate_taken(server, terms.items[i].name, terms.items[i].value,
-                               json_str_or_empty(object, "metadata", "uid"));
+    for (size_t i = 0; i < terms.count; i++)
+        if (is_exclusive(kind, &terms.items[i]))
+            found |= holders_of(server, &terms.items[i], json_str_or_empty(object, "metadata", "uid"));
     return found;
+}
+
+bool orphan_terms_taken(struct api_server *server, const struct schema_kind *kind, const json_t *object)
+{
+    return holders(server, kind, object) & HOLDER_STAYS;
+}
+
+bool orphan_terms_leaving(struct api_server *server, const struct schema_kind *kind, const json_t *object)
+{
+    return holders(server, kind, object) & HOLDER_LEAVES;
 }
 
 static void add_loss(struct replay_decision *decision, char *path, const json_t *winner, const json_t *loser)
@@ -68,8 +95,7 @@ int orphan_terms_renew(struct api_call *call, json_t *object, struct replay_deci
     kind_terms_collect(&terms, call->kind, before);
     for (size_t i = 0; i < terms.count; i++)
         if (is_exclusive(call->kind, &terms.items[i]) &&
-            allocate_taken(call->server, terms.items[i].name, terms.items[i].value,
-                           json_str_or_empty(object, "metadata", "uid")))
+            holders_of(call->server, &terms.items[i], json_str_or_empty(object, "metadata", "uid")))
             kind_rules(call->kind)->release(object, &terms.items[i]);
     call->admission =
         (struct call_admission){.operation = ADMISSION_UPDATE, .subresource = "", .inner = true};

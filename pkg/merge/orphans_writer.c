@@ -7,7 +7,7 @@
 
 #include "base/hex.h"
 #include "base/mem.h"
-#include "blockstore/blockstore.h"
+#include "merge/orphans_draft.h"
 
 #include <sodium.h>
 
@@ -86,8 +86,7 @@ static json_t *step_read(const struct orphan_history *history, const char *id_te
     uint8_t id[TX_ID_SIZE];
     struct tx *tx;
     json_t *step = NULL;
-    if (!hex_decode(id, TX_ID_SIZE, id_text) ||
-        blockstore_tx(ledger_store(history->server->ledger), id, &tx, NULL))
+    if (!hex_decode(id, TX_ID_SIZE, id_text) || orphan_tx_read(history->server, id, &tx))
         return NULL;
     for (size_t i = 0; i < tx->output_count && !tx->pruned && !step; i++) {
         struct orphan_part part;

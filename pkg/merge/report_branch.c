@@ -62,15 +62,17 @@ static enum outcome outcome_of(const struct reading *r, const json_t *step, cons
     const char *uid = json_str_or_empty(step, "uid");
     *reason = json_str_or_empty(conflict, "reason");
     bool included = is_in_chain(r, id) || is_in_chain(r, json_str_or_empty(step, "original"));
+    /* The chain has the creation and the removal of such an object, but it was never there. */
+    bool transient = json_at(r->created, uid) && json_at(r->removed, uid);
     if (conflict)
         return included && strcmp(json_str_or_empty(conflict, "outcome"), "Lost") != 0 ? PARTLY_LOST : LOST;
-    if (included)
+    if (included && !transient)
         return MERGED;
     if (json_at(step, "releaseLost")) {
         *reason = "its Helm release was changed on two sides";
         return LOST;
     }
-    if (json_at(r->created, uid) && json_at(r->removed, uid)) {
+    if (transient) {
         *reason = "its side created the object and deleted it again";
         return SUPERSEDED;
     }

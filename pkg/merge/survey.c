@@ -1,6 +1,7 @@
 /* See survey.h. */
 #include "merge/survey.h"
 
+#include "ledger/merging.h"
 #include "merge/release_internal.h"
 #include "merge/report.h"
 
@@ -9,6 +10,7 @@ int orphans_each(struct api_server *server, uint64_t after, uint64_t until, orph
 {
     while (after < until) {
         struct tx *tx;
+        ledger_merge_progress(server->ledger);
         int rc = ledger_orphan_next(server->ledger, after, &after, &tx, err);
         if (rc == ERR_NOT_FOUND) {
             err_clear(err);

@@ -14,14 +14,13 @@
 #include "call/node_events.h"
 #include "client/crew.h"
 #include "codec/json_lean.h"
+#include "ledger/merging.h"
 #include "object/registry.h"
 #include "state/contents.h"
 #include "validator/registry.h"
 
 #include <stdio.h>
 
-/* An undone change whose node is away may take long to come back: others do not wait for it. */
-#define SETTLE_US 10000000LL
 #define RELIEF_US 1000000LL /* most switches are over before another thread is worth it */
 
 /* Requests under way, and who waits for them. */
@@ -385,17 +384,7 @@ static enum client_liveness local_liveness(struct client *base, const char *node
 
 static bool local_settled(struct client *base)
 {
-    struct local_client *client = (struct local_client *)base;
-    struct ledger_state state;
-    ledger_state(ledger_of(base), &state);
-    if (!state.switching && !state.orphans) {
-        atomic_store(&client->unsettled_us, 0);
-        return true;
-    }
-    int64_t now = clock_mono_us(), since = atomic_load(&client->unsettled_us);
-    if (!since)
-        atomic_store(&client->unsettled_us, since = now);
-    return now - since >= SETTLE_US;
+    return !ledger_is_merging(ledger_of(base));
 }
 
 static void on_node_event(void *arg, enum ledger_event event)

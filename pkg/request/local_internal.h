@@ -26,8 +26,6 @@ struct local_client {
     /* Who is told when other nodes come and go; NULL: nobody. */
     client_members_fn members_fn;
     void *members_arg;
-
-    _Atomic int64_t unsettled_us; /* since when histories are being merged, monotonic; 0: they are not */
 };
 
 extern const struct client_partition_ops local_partition_ops;

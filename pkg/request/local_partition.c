@@ -2,6 +2,7 @@
 #include "request/local_internal.h"
 
 #include "call/partition.h"
+#include "ledger/merging.h"
 
 static struct api_server *server_of(struct client *client)
 {
@@ -23,5 +24,12 @@ static bool is_final(struct client *client, const json_t *object)
     return api_is_final(server_of(client), object);
 }
 
-const struct client_partition_ops local_partition_ops = {
-    .view = view, .created_on_this_side = created_on_this_side, .is_final = is_final};
+static bool settled_in(struct client *client, const char *scope)
+{
+    return !ledger_merge_touches(server_of(client)->ledger, scope);
+}
+
+const struct client_partition_ops local_partition_ops = {.view = view,
+                                                         .created_on_this_side = created_on_this_side,
+                                                         .is_final = is_final,
+                                                         .settled_in = settled_in};

@@ -265,6 +265,15 @@ void queue_leave(struct queue *q, const char *key)
     p->attempts = 0;
 }
 
+void queue_postpone(struct queue *q, const char *key, int64_t due_us)
+{
+    struct queue_pod *p = find(q, key);
+    if (!p)
+        return;
+    p->attempts -= p->attempts > 0;
+    set_due(q, p, due_us);
+}
+
 void queue_wake(struct queue *q, int64_t now_us)
 {
     while (q->parked.count) {

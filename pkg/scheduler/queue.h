@@ -83,6 +83,9 @@ void queue_park(struct queue *q, const char *key, bool again, int64_t now_us);
  * queue_wake. */
 void queue_leave(struct queue *q, const char *key);
 
+/* The pod that was taken was not tried after all: it comes again at due_us. */
+void queue_postpone(struct queue *q, const char *key, int64_t due_us);
+
 /* Something changed that may help: parked pods come again, each not before its back-off. */
 void queue_wake(struct queue *q, int64_t now_us);
 

@@ -17,6 +17,7 @@
 #include "client/event.h"
 #include "client/kube.h"
 #include "client/minority.h"
+#include "client/partition.h"
 #include "client/quarantine.h"
 #include "codec/json.h"
 #include "scheduler/decide.h"
@@ -684,16 +685,18 @@ static void try_key(struct scheduler *s, const char *key)
     bool claims = queue_has_claims(&s->pending, key);
     queue_hold(&s->pending, key, true);
     pthread_mutex_unlock(&s->lock);
-    client_await_settled(s->client, &s->stopping);
-    mem_auto char *namespace = mem_printf("%.*s", (int)strcspn(key, "/"), key);
+    mem_auto char *namespace = mem_strndup(key, strcspn(key, "/"));
     bool ours = is_ours(s, group, claims) && !minority_is_read_only(s->client, namespace);
-    if (ours)
+    bool settled = client_settled_in(s->client, namespace);
+    if (ours && settled)
         schedule_unless_quarantined(s, key, group);
     pthread_mutex_lock(&s->lock);
     queue_hold(&s->pending, key,
                s->placed.count && !strcmp(s->placed.bindings[s->placed.count - 1].key, key));
     if (!ours)
         queue_leave(&s->pending, key);
+    else if (!settled)
+        queue_postpone(&s->pending, key, clock_mono_us() + PARTITION_SETTLE_POLL_US);
 }
 
 static void work(void *arg)

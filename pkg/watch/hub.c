@@ -176,6 +176,8 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
         revokes = may_revoke(&changes[i]);
     if (revokes && hub->on_revocation)
         hub->on_revocation(hub->on_revocation_arg);
+    mem_auto struct state_change *folded = switched ? NULL : hub_fold_block(changes, &count);
+    changes = folded ?: changes;
     for (size_t i = 0; i < count; i++) {
         struct hub_position on_branch = {branch, changes[i].object.rv}, between = {branch - 1, i + 1};
         publish_change(hub, &changes[i], i && !switched ? &changes[i - 1] : NULL,

@@ -204,4 +204,8 @@ uint64_t hub_attach(struct api_hub *hub, struct api_watch *watch);
 /* After this the watch is not woken any more. */
 void hub_watch_detach(struct api_watch *watch);
 
+/* hub_fold.c. The changes of one block with each object once, and none that it created and deleted; the
+ * caller frees them, and they borrow from the others. NULL: no object changes twice. */
+struct state_change *hub_fold_block(const struct state_change *changes, size_t *count);
+
 #endif

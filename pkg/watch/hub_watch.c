@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "ledger/merging.h"
 #include "codec/json_lean.h"
 #include "call/custom.h"
 #include "call/renewed.h"
@@ -194,7 +195,8 @@ static int read_past(struct api_watch *watch, struct hub_position until, struct 
 {
     struct past_reading r = {.watch = watch, .reached = watch->position.rv};
     drop_past(watch);
-    int rc = ledger_history(watch->hub->server->ledger, watch->position.rv, until.rv, on_past, &r, err);
+    int rc =
+        ledger_history_folded(watch->hub->server->ledger, watch->position.rv, until.rv, on_past, &r, err);
     /* It may be another chain by now. Then nothing was read, and the window says when to try again. */
     if (ledger_branch(watch->hub->server->ledger) != until.branch) {
         drop_past(watch);

@@ -6,6 +6,7 @@
 #include "api_fixture.h"
 
 #include "base/clock.h"
+#include "client/partition.h"
 #include "client/kube.h"
 #include "controller/manager.h"
 #include "scheduler/scheduler.h"
@@ -21,6 +22,7 @@
 struct member {
     struct client *client;
     struct client_ops ops;
+    struct client_partition_ops partition;
     const struct client_ops *real;
     client_members_fn fn;
     void *arg;
@@ -119,9 +121,10 @@ static void member_on_members(struct client *client, client_members_fn fn, void 
     m->arg = arg;
 }
 
-static bool member_settled(struct client *client)
+static bool member_settled_in(struct client *client, const char *scope)
 {
     (void)client;
+    (void)scope;
     return !n.merging;
 }
 
@@ -137,7 +140,9 @@ static void member_open(struct member *m, int index, const char *user)
     m->ops.owns = member_owns;
     m->ops.liveness = member_liveness;
     m->ops.on_members = member_on_members;
-    m->ops.settled = member_settled;
+    m->partition = *m->real->partition;
+    m->partition.settled_in = member_settled_in;
+    m->ops.partition = &m->partition;
     m->client->ops = &m->ops;
 }
 
