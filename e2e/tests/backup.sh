@@ -14,7 +14,7 @@ export KATENA_CONFIG=$TEST_DIR/config.yaml
 printf 'backup: %s\nbackup-key: "%s"\n' "$disk" "$("$KATENA" backup key)" >"$KATENA_CONFIG"
 
 echo "the disk is not there yet"
-member_start 1
+member_start 1 --partition-policy Available --partition-witness none
 mk 1 create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "member-1"}}'
 wait_equal 60 True late
 check_fails "mount its disk" mkatena 1 backup now
@@ -60,6 +60,7 @@ check_equal "$(cat "$(member_dir 1)"/manifests*/own)" precious
 check_equal "$(cat "$(member_dir 1)/image-pulls.json")" "$pulls"
 member_start 1
 check_equal "$(price) $(identities)" "2 $before"
+check_equal "$(mkatena 1 partition status -o json | jq -r '.policy + " " + .witness')" "Available none"
 check_fails NotFound "$KUBECTL" --kubeconfig old-kubeconfig get configmap mistake
 mkatena 1 chain verify --state
 set_price 3

@@ -194,6 +194,7 @@ static void session_up(struct conn *conn)
     contact->conn = conn;
     contact->says_program = instance_says_program(conn->instance, contact->key);
     contact->connected++;
+    contact->last_in_us = conn->last_in_us;
     contact->since_us = clock_wall_us();
     contact->last_error[0] = '\0';
     memcpy(contact->address, conn->remote, sizeof(contact->address));

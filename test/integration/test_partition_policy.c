@@ -1,7 +1,7 @@
 /* The partition policy on three real ledgers: what counts on which side, and from when. */
 #include "api_partition.h"
 
-#include "client/kube.h"
+#include "kind/kind.h"
 
 #define LABEL(policy) "\"labels\":{\"" PARTITION_POLICY_LABEL "\":" policy "}"
 #define TAINTED(name)                                                                                  \
@@ -128,6 +128,12 @@ static void test_an_invalid_label_is_refused(void **state)
               "Namespace \"a\" is invalid: metadata.labels[katena.io/partition-policy]: Unsupported value: "
               "\"safe\": supported values: \"Available\", \"Safe\", \"Strict\"",
               API_CREATE, "namespaces", "", "", "{\"metadata\":{\"name\":\"a\"," LABEL("\"safe\"") "}}");
+
+    /* One that an earlier release has stored may stay. */
+    json_auto_t *stored = json_loads("{\"metadata\":{\"name\":\"a\"," LABEL("\"safe\"") "}}", 0, NULL);
+    struct field_errors errors = {0};
+    kind_rules(api_kind("namespaces"))->validate(&errors, stored, stored);
+    assert_int_equal(errors.count, 0);
 }
 
 static void test_an_earlier_release_suspends_the_policy(void **state)
@@ -205,6 +211,41 @@ static bool is_final(struct cluster *unused, void *object)
     return api_is_final(api[0].server, object);
 }
 
+static bool has_grown(struct cluster *unused, void *height)
+{
+    struct ledger_state state;
+    (void)unused;
+    ledger_state(api[LONE].ledger, &state);
+    return state.head_height > *(uint64_t *)height;
+}
+
+static void *notice_after_a_block(void *height)
+{
+    cluster_wait(has_grown, cluster, height);
+    for (size_t i = 0; i < LONE; i++) {
+        cluster_post(&cluster->nodes[i], PARCEL_DOWN, cluster->nodes[LONE].key, NULL, 0);
+        cluster_post(&cluster->nodes[LONE], PARCEL_DOWN, cluster->nodes[i].key, NULL, 0);
+    }
+    return NULL;
+}
+
+static void test_an_object_created_before_the_silence_is_noticed(void **state)
+{
+    struct ledger_state before;
+    pthread_t thread;
+    (void)state;
+    ledger_state(api[LONE].ledger, &before);
+    pthread_mutex_lock(&cluster->links_lock);
+    for (size_t i = 0; i < LONE; i++)
+        cluster->linked[i][LONE] = cluster->linked[LONE][i] = false;
+    pthread_mutex_unlock(&cluster->links_lock);
+    pthread_create(&thread, NULL, notice_after_a_block, &before.head_height);
+    json_auto_t *early = create_config(LONE, "early");
+    pthread_join(thread, NULL);
+    assert_true(cluster_wait(reaches, cluster, &(uint32_t){1}));
+    assert_true(api_created_on_this_side(api[LONE].server, early));
+}
+
 static void test_what_was_created_on_this_side(void **state)
 {
     (void)state;
@@ -237,9 +278,13 @@ static void test_what_was_created_on_this_side(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
-    TEST(test_a_change_counts_once_it_is_final),    TEST(test_a_recreated_namespace_keeps_its_final_policy),
-    TEST(test_an_invalid_label_is_refused),         TEST(test_an_earlier_release_suspends_the_policy),
-    TEST(test_the_last_contact_outlives_a_restart), TEST(test_the_last_survivor_is_the_majority),
+    TEST(test_a_change_counts_once_it_is_final),
+    TEST(test_a_recreated_namespace_keeps_its_final_policy),
+    TEST(test_an_invalid_label_is_refused),
+    TEST(test_an_earlier_release_suspends_the_policy),
+    TEST(test_the_last_contact_outlives_a_restart),
+    TEST(test_the_last_survivor_is_the_majority),
+    TEST(test_an_object_created_before_the_silence_is_noticed),
     TEST(test_what_was_created_on_this_side),
 };
 UNIT_MAIN(tests)
