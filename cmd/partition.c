@@ -63,7 +63,7 @@ static void print_settings(const json_t *status)
     json_object_foreach(json_at(status, "namespaces"), name, label)
         printf("           %s in namespace %s\n", json_or_empty_(label), name);
     printf("Witness:   %s%s\n", address ?: "none",
-           address && strcmp(address, witness) ? " (the default gateway)" : "");
+           address && strcmp(address, witness) != 0 ? " (the default gateway)" : "");
     if (json_at(status, "pending"))
         puts("           A change of the policy, a label or the witness is not final yet.");
 }
