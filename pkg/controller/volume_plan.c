@@ -208,3 +208,20 @@ void volume_decide(struct volume_plan *out, const json_t *volume, const json_t *
     else if (*has)
         part(out, volume, claim);
 }
+
+void volume_hold_back(struct volume_plan *plan, const json_t *volume, bool node_reachable)
+{
+    if (!plan->phase || strcmp(plan->phase, "Released") != 0 || plan->step == VOLUME_SAVE ||
+        strcmp(json_str_or_empty(volume, "spec", "persistentVolumeReclaimPolicy"), "Delete") != 0)
+        return;
+    free(plan->news.message);
+    *plan = (struct volume_plan){0};
+    if (node_reachable)
+        return;
+    plan->phase = "Released";
+    plan->step = VOLUME_SAVE;
+    tell(&plan->news, EVENT_WARNING, "VolumeKept",
+         mem_printf("Node %s, which is unreachable, has used the volume during a partition, so its data is "
+                    "kept. Set the reclaim policy to Delete again to remove it",
+                    kube_annotation(volume, STORAGE_MOUNTED_APART)));
+}

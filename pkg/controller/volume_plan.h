@@ -38,5 +38,7 @@ struct volume_plan {
 
 /* claim: the one of the name in claimRef; NULL: there is none. */
 void volume_decide(struct volume_plan *out, const json_t *volume, const json_t *claim);
+/* Changes the plan for a volume with STORAGE_MOUNTED_APART, so that no provisioner deletes it. */
+void volume_hold_back(struct volume_plan *plan, const json_t *volume, bool node_reachable);
 
 #endif

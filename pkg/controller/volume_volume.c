@@ -68,6 +68,14 @@ static int carry_out(struct volume_binder *b, json_t **volume, const struct volu
     return rc;
 }
 
+/* A node that has mounted it during a partition says whether the deletion knew of that. */
+static void await_node(struct volume_binder *b, const json_t *volume, struct volume_plan *plan)
+{
+    const char *node = kube_annotation(volume, STORAGE_MOUNTED_APART);
+    if (node)
+        volume_hold_back(plan, volume, client_liveness(b->base.client, node) == CLIENT_LIVE);
+}
+
 int volume_sync_volume(struct volume_binder *b, json_t *object, struct err *err)
 {
     json_auto_t *volume = json_incref(object), *claim = NULL;
@@ -76,6 +84,7 @@ int volume_sync_volume(struct volume_binder *b, json_t *object, struct err *err)
     if (rc)
         return rc;
     volume_decide(&plan, volume, claim);
+    await_node(b, volume, &plan);
     bool bound = plan.phase && !strcmp(plan.phase, "Bound");
     if (kube_deleting(volume) && !bound && kube_has_finalizer(volume, STORAGE_VOLUME_FINALIZER))
         rc = volume_let_go(&b->base, &kube_volumes, volume, STORAGE_VOLUME_FINALIZER, err);

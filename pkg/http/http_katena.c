@@ -17,6 +17,7 @@
 #include "cluster/sealing.h"
 #include "cluster/upgrade.h"
 #include "codec/json.h"
+#include "http/http_volumes.h"
 
 #include <string.h>
 
@@ -27,7 +28,8 @@ bool http_katena_handles(const struct http_request *request)
 {
     enum route_what what = request->route.what;
     return what == ROUTE_CA || what == ROUTE_JOIN || what == ROUTE_STATUS || what == ROUTE_NODES ||
-           what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION;
+           what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION ||
+           what == ROUTE_VOLUMES;
 }
 
 bool http_katena_public(const struct http_request *request)
@@ -332,6 +334,8 @@ static enum MHD_Result run_get(struct http_request *request)
         return reply_value(request, value);
     case ROUTE_PARTITION:
         return http_work_run(request, get_partition);
+    case ROUTE_VOLUMES:
+        return http_work_run(request, http_volumes_diff);
     case ROUTE_USAGE:
         return http_work_run(request, http_usage_own);
     case ROUTE_STATUS:

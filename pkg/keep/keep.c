@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "keep/retained_plan.h"
 #include "kubelet/pod_freeze.h"
 #include "kubelet/size_limit.h"
 
@@ -106,20 +107,33 @@ static int on_deadline(void *arg)
 }
 
 /* A node that was out of reach for some seconds has been Ready all the while. */
-static void on_members(void *arg)
+static void wake_all(struct keep *k)
 {
-    struct keep *k = arg;
     pthread_mutex_lock(&k->lock);
     for (struct kept *kept = k->volumes; kept; kept = kept->next)
         wake_locked(kept);
     pthread_mutex_unlock(&k->lock);
 }
 
+static void on_members(void *arg)
+{
+    struct keep *k = arg;
+    mount_guard_wake(k->guard);
+    wake_all(k);
+}
+
+/* The watcher's callback is that of the controllers. */
+void keep_follow_members(struct keep *k)
+{
+    if (!atomic_exchange(&k->follows_members, true))
+        client_on_members(k->client, on_members, k);
+}
+
 static void on_node(void *arg, enum client_event event, const json_t *node)
 {
     (void)event;
     (void)node;
-    on_members(arg);
+    wake_all(arg);
 }
 
 static void on_pod(void *arg, enum client_event event, const json_t *pod)
@@ -142,12 +156,23 @@ static struct kept **place_of(struct keep *k, const char *name)
     return place;
 }
 
+void keep_copy_soon(struct keep *k, const char *volume)
+{
+    pthread_mutex_lock(&k->lock);
+    struct kept *kept = *place_of(k, volume);
+    if (kept) {
+        kept->replaced = true;
+        wake_locked(kept);
+    }
+    pthread_mutex_unlock(&k->lock);
+}
+
 static int64_t run(struct task *task)
 {
     struct kept *kept = (struct kept *)task;
     struct keep *k = kept->keep;
     if (!atomic_exchange(&k->watches_kept, true)) {
-        client_on_members(k->client, on_members, k); /* the watcher has the controllers' */
+        keep_follow_members(k);
         k->node_watch = client_watch_start(k->watcher, &kube_nodes, NULL, NULL, on_node, k);
         k->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, NULL, on_pod, k);
     }
@@ -170,6 +195,7 @@ static void release(struct task *task)
 {
     struct kept *kept = (struct kept *)task;
     deadline_free(kept->deadline);
+    retained_unlock(kept);
     copy_forget(&kept->memory);
     free(kept->name);
     free(kept->shelf);
@@ -180,7 +206,7 @@ static void release(struct task *task)
 static int64_t check_limit_of(const struct keep *k, const json_t *volume)
 {
     struct local_keeping keeping;
-    if (!local_volume_is_here(volume, k->node))
+    if (!storage_is_kept(volume) || !local_volume_is_here(volume, k->node))
         return 0;
     return kept_check_limit_us(local_volume_keeping(volume, &keeping, NULL) ? 0 : keeping.every_us);
 }
@@ -225,27 +251,58 @@ static void wake_for_disk(struct keep *k)
     json_object_foreach(notes, path, note) wake(k, json_str_or_empty(note, "volume"), NULL);
 }
 
+static bool has_task(struct keep *k, const char *name)
+{
+    pthread_mutex_lock(&k->lock);
+    bool has = *place_of(k, name);
+    pthread_mutex_unlock(&k->lock);
+    return has;
+}
+
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
     struct keep *k = arg;
     if (event == CLIENT_SYNCED)
         wake_for_disk(k);
-    if (storage_is_kept(volume))
+    else
+        mount_guard_wake(k->guard);
+    if (storage_is_kept(volume) || retained_is(volume) || has_task(k, kube_name(volume)))
         wake(k, kube_name(volume), volume);
     if (local_volume_is_here(volume, k->node))
         pool_schedule(k->pool, &k->snapshots, 0);
 }
 
+static bool holds(void *arg, const char *volume)
+{
+    const struct keep *k = arg;
+    return mount_guard_holds(k->guard, volume);
+}
+
 struct local_volumes_copies keep_hooks(struct keep *k)
 {
-    return (struct local_volumes_copies){on_volume, snapshots_fill, k};
+    return (struct local_volumes_copies){on_volume, snapshots_fill, holds, k};
 }
+
+static const struct {
+    const char *name;
+    neighbours_service_fn fn;
+} services[] = {
+    {KEPT_SERVICE, kept_serve},
+    {KEEP_REPLICAS_SERVICE, contest_serve_replicas},
+    {KEEP_CHANGES_SERVICE, contest_serve_changes},
+    {KEEP_BASELINE_SERVICE, contest_serve_baseline},
+    {KEEP_PACK_SERVICE, retained_serve_pack},
+    {STORAGE_DIFF_SERVICE, retained_serve_diff},
+    {KEEP_LISTING_SERVICE, retained_serve_listing},
+};
 
 struct keep *keep_start(const struct keep_options *options)
 {
     struct keep *k = mem_alloc(sizeof(*k));
     *k = (struct keep){.watcher = options->client,
                        .client = client_as(options->client, KEEP_ACCOUNT),
+                       .retention = client_as(options->client, KEEP_RETENTION_ACCOUNT),
+                       .cluster = options->cluster,
                        .neighbours = options->neighbours,
                        .blobs = options->blobs,
                        .data_dir = mem_strdup(options->data_dir),
@@ -257,7 +314,10 @@ struct keep *keep_start(const struct keep_options *options)
     pthread_mutex_init(&k->lock, NULL);
     pthread_mutex_init(&k->copying, NULL);
     task_init(&k->snapshots, snapshots_run, NULL);
-    neighbours_serve(k->neighbours, KEPT_SERVICE, kept_serve, k);
+    k->guard = mount_guard_new(k);
+    mount_guard_start(k->guard);
+    for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
+        neighbours_serve(k->neighbours, services[i].name, services[i].fn, k);
     return k;
 }
 
@@ -271,9 +331,11 @@ void keep_stop(struct keep *k)
 {
     if (!k)
         return;
-    neighbours_withdraw(k->neighbours, KEPT_SERVICE);
+    for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
+        neighbours_withdraw(k->neighbours, services[i].name);
     pool_stop(k->pool);
     client_on_members(k->client, NULL, NULL);
+    mount_guard_free(k->guard);
     client_watch_stop(k->pod_watch);
     client_watch_stop(k->node_watch);
     client_watch_stop(k->snapshot_watch);

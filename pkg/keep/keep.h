@@ -1,6 +1,7 @@
 /*
  * Copies of local volumes: on other nodes, from which a volume of the class `kept` goes on when its node is
- * lost (docs/kept-volumes.md), and as snapshots (docs/snapshots.md).
+ * lost (docs/kept-volumes.md), and as snapshots (docs/snapshots.md). It also retains the data of volumes that
+ * a merge would delete or replace (docs/partitions.md).
  *
  * It hears of volumes from their provisioner, and watches and runs nothing before there is one.
  */
@@ -11,8 +12,23 @@
 #include "kubelet/local_volumes.h"
 
 #define KEEP_ACCOUNT "volume-copies"
+#define KEEP_RETENTION_ACCOUNT "volume-retention"
 
 struct keep;
+
+struct keep_members {
+    size_t others, unreachable;
+    int64_t
+        last_return_us; /* monotonic: when one has last become reachable, before any of its changes came */
+};
+
+/* Any thread. All NULL: this node is the whole cluster. */
+struct keep_cluster {
+    void (*members)(void *arg, struct keep_members *out);
+    /* Whether this node has all changes that the reachable members have accepted. It asks them. */
+    bool (*is_merged)(void *arg);
+    void *arg;
+};
 
 /* Texts are copied; the rest outlives it. */
 struct keep_options {
@@ -21,6 +37,7 @@ struct keep_options {
     struct neighbours *neighbours;
     struct blobs *blobs;
     const char *data_dir, *node_name;
+    struct keep_cluster cluster;
 };
 
 /* Marks the directories of kept volumes that were emptied or restored while the node was not running. Call it

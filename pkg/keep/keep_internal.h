@@ -9,6 +9,10 @@
  *     kept_takeover.c  … and one of them goes on
  *     kept_stale.c     a directory that is older than the copies
  *     kept_stray.c     a directory that is the volume's no longer
+ *     contest*.c       which replica stays after a partition, by baseline.c
+ *     mount_guard*.c   keeps a merge from deleting a volume that this node has mounted
+ *     retained*.c      volumes that wait for a decision, and `katena volume`; diff.c
+ *     keep_lookup.c    objects, members and pods, as all of these need them
  *     snapshots.c
  */
 #ifndef KATENA_KEEP_INTERNAL_H
@@ -21,6 +25,7 @@
 #include "keep/copy.h"
 #include "keep/keep.h"
 #include "keep/kept_plan.h"
+#include "kubelet/claim_volume.h"
 #include "kubelet/local_volume_plan.h"
 #include "kubelet/pool.h"
 #include "object/storage.h"
@@ -29,6 +34,13 @@
 
 #define KEEP_SECOND INT64_C(1000000)
 #define KEPT_SERVICE "volume-copy"
+#define KEEP_REPLICAS_SERVICE "volume-replicas"
+#define KEEP_BASELINE_SERVICE "volume-baseline"
+#define KEEP_CHANGES_SERVICE "volume-changes"
+#define KEEP_PACK_SERVICE "volume-pack"
+#define KEEP_LISTING_SERVICE "volume-listing"
+#define KEEP_MERGE_MAX_US (120 * KEEP_SECOND) /* nothing waits longer for the end of a merge */
+#define KEPT_LOCKS 2
 #define KEPT_SHELF "volume-"
 #define SNAPSHOT_SHELF "snapshots-"
 /* A failure of keep_copy that has cost the pods their time, and would again. */
@@ -39,7 +51,9 @@
 extern const struct client_resource keep_volumes, keep_claims, keep_snapshots;
 
 struct keep {
-    struct client *watcher, *client;
+    struct client *watcher, *client, *retention;
+    struct keep_cluster cluster;
+    struct mount_guard *guard;
     struct neighbours *neighbours;
     struct blobs *blobs;
     struct event_recorder *events;
@@ -50,7 +64,7 @@ struct keep {
     pthread_mutex_t lock;
     struct kept *volumes; /* under lock */
     json_t *busy;         /* under lock: shelves that somebody writes to */
-    atomic_bool watches_kept;
+    atomic_bool watches_kept, follows_members;
     struct client_watch *pod_watch, *node_watch;
 
     atomic_bool snapshots_littered; /* their shelves may have what no snapshot needs */
@@ -61,7 +75,7 @@ struct keep {
     json_t *snapshots_wanted; /* by shelf, the ids that were wanted at some time since the last sweep */
 };
 
-/* A kept volume, as each node knows it. Times are monotonic; 0: not so. */
+/* A kept or retained volume, as each node knows it. Times are monotonic; 0: not so. */
 struct kept {
     struct task task;
     struct keep *keep;
@@ -72,6 +86,8 @@ struct kept {
     char claim[KUBE_KEY_MAX];
     bool woken;
     atomic_bool over; /* kept_is_over, as the watch has told last: a pass may come when the volume is gone */
+    atomic_bool replaced; /* its directory has other contents, which are to be copied now */
+    struct claim_volume_lock locks[KEPT_LOCKS]; /* during a swap */
     struct copy_memory memory;
     int64_t copied_us, copy_retry_us;
     char trouble[512]; /* of the last copy */
@@ -104,6 +120,25 @@ int keep_pods_of(struct keep *k, const json_t *volume, const char *node, json_t 
 int keep_copy(struct keep *k, const struct copy_place *at, const json_t *volume, struct copy_memory *memory,
               const json_t *known, struct blob *index, struct err *err);
 
+void keep_copy_soon(struct keep *k, const char *volume);
+void keep_follow_members(struct keep *k);
+
+/* ---- keep_lookup.c ---- */
+
+/* As client_get; where there is no such object, *out stays NULL. */
+int keep_get(struct keep *k, const struct client_resource *resource, const char *namespace, const char *name,
+             json_t **out, struct err *err);
+/* Likewise the volume that a claim is bound to. */
+int keep_volume_of(struct keep *k, const char *namespace, const char *claim, json_t **volume,
+                   struct err *err);
+/* The pods of this node, in the volume's namespace, that have the directory and have not ended; the caller's.
+ */
+int keep_pods_at(struct keep *k, const json_t *volume, const char *path, json_t **pods, struct err *err);
+/* Whether there is such a pod, or a container that has outlived its pod. True when it cannot tell. */
+bool keep_in_use(struct keep *k, const json_t *volume, const char *path);
+struct keep_members keep_members(struct keep *k);
+bool keep_is_merged(struct keep *k);
+
 /* ---- kept.c ---- */
 
 /* When the next is due; POOL_RELEASE: nothing is left of the volume. */
@@ -112,10 +147,11 @@ int64_t kept_pass(struct kept *kept);
 bool kept_is_over(const json_t *volume);
 /* Whether so much time has passed since *since_us, which is now at first; else sees to a pass then. */
 bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us);
-/* Writes the volume with the state of the view, unless somebody has changed it. */
+/* Write the volume of the view, unless somebody has changed it: as it is, or with the state of the view. */
+int keep_write(struct kept_pass *p, struct err *err);
 int kept_write(struct kept_pass *p, struct err *err);
 void kept_tell(struct kept_pass *p, const char *type, const char *reason, const char *message);
-int kept_delete_pod(struct keep *k, const json_t *pod, bool force, struct err *err);
+int kept_delete_pod(struct keep *k, const json_t *pod, struct err *err);
 void keep_plain(char *message); /* makes it fit for an object */
 
 int kept_hold(struct kept_pass *p, struct err *err);
@@ -124,6 +160,9 @@ int kept_serve(void *keep, const json_t *question, struct sink answer, struct er
 int kept_take_over(struct kept_pass *p, struct err *err);
 /* For a further directory of the volume on this node; the caller's. */
 char *kept_new_path(const struct kept_pass *p);
+char *kept_unfinished_path(const struct kept_pass *p); /* for one that is not whole */
+int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *path, const json_t *note,
+                      struct err *err);
 /* Makes that directory, with its note, from the first of these nodes that has its copy. *copy is borrowed. */
 int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
                  struct err *err);
@@ -147,8 +186,43 @@ int kept_show_overdue(struct keep *k, const char *name); /* touches nothing that
 /* The notes beside this node's directories of a volume (NULL: of all), by their paths; the caller's. */
 json_t *kept_notes(const char *root, const char *volume);
 int kept_note_write(const char *path, const json_t *note, struct err *err);
+char *kept_id_of(struct kept_pass *p,
+                 const char *path); /* as a copy; the caller's. NULL: it cannot be read */
 int kept_end_pods_here(struct kept_pass *p, struct err *err);
 int kept_mind_strays(struct kept_pass *p, struct err *err);
+
+/* ---- contest.c ---- */
+
+/* Writes the baseline of a directory that no pod has had yet. */
+void contest_prepare(struct keep *k, const char *path);
+/* Afterwards the view is outdated. */
+int contest_decide(struct kept_pass *p, struct err *err);
+int contest_serve_replicas(void *keep, const json_t *question, struct sink answer, struct err *err);
+int contest_serve_baseline(void *keep, const json_t *question, struct sink answer, struct err *err);
+int contest_serve_changes(void *keep, const json_t *question, struct sink answer, struct err *err);
+
+/* ---- mount_guard.c, mount_guard_cascade.c ---- */
+
+struct mount_guard *mount_guard_new(struct keep *k);
+void mount_guard_start(struct mount_guard *g);
+void mount_guard_free(struct mount_guard *g); /* after the pool has stopped */
+void mount_guard_wake(struct mount_guard *g);
+/* Whether the volume's data has to stay, at least until a merge has ended. Any thread. */
+bool mount_guard_holds(struct mount_guard *g, const char *volume);
+int mount_guard_cascades(struct keep *k, const json_t *claim, bool *goes, struct err *err);
+
+/* ---- retained*.c ---- */
+
+json_t *retained_record_new(const struct keep *k, const char *reason); /* the caller's */
+void retained_announce(struct keep *k, const json_t *volume);
+int retained_mind(struct kept_pass *p, struct err *err);
+int retained_follow_pods(struct kept_pass *p, struct err *err);
+int retained_fetch(struct kept_pass *p, struct err *err);
+int retained_swap(struct kept_pass *p, struct err *err);
+void retained_unlock(struct kept *kept);
+int retained_serve_pack(void *keep, const json_t *question, struct sink answer, struct err *err);
+int retained_serve_listing(void *keep, const json_t *question, struct sink answer, struct err *err);
+int retained_serve_diff(void *keep, const json_t *question, struct sink answer, struct err *err);
 
 /* ---- snapshots.c ---- */
 

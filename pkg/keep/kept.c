@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "client/eviction.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -21,18 +22,23 @@ bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us)
     return now >= *since_us + us;
 }
 
-int kept_write(struct kept_pass *p, struct err *err)
+int keep_write(struct kept_pass *p, struct err *err)
 {
-    buf_auto struct buf text = BUF_INIT;
     json_t *written = NULL;
-    json_dump_buf(&text, p->view.state);
-    json_set_str(json_at(p->view.volume, "metadata", "annotations"), STORAGE_COPIES, buf_str(&text));
     int rc = client_update(p->keep->client, &keep_volumes, NULL, p->view.volume, &written, err);
     if (!rc) {
         json_decref(p->view.volume);
         p->view.volume = written;
     }
     return rc;
+}
+
+int kept_write(struct kept_pass *p, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, p->view.state);
+    json_set_str(json_at(p->view.volume, "metadata", "annotations"), STORAGE_COPIES, buf_str(&text));
+    return keep_write(p, err);
 }
 
 /* At the claim, where its user looks. */
@@ -46,11 +52,11 @@ void kept_tell(struct kept_pass *p, const char *type, const char *reason, const 
         event_record_kind(p->keep->events, "v1", "PersistentVolumeClaim", claim, type, reason, "%s", message);
 }
 
-int kept_delete_pod(struct keep *k, const json_t *pod, bool force, struct err *err)
+int kept_delete_pod(struct keep *k, const json_t *pod, struct err *err)
 {
+    if (kube_deleting(pod) && !pod_evicted_as_unreachable(pod)) /* an eviction would be revoked */
+        return 0;
     json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));
-    if (force)
-        json_set_int(options, "gracePeriodSeconds", 0);
     int rc = client_delete(k->client, &kube_pods, kube_namespace(pod), kube_name(pod), options, err);
     return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
 }
@@ -97,6 +103,8 @@ static int play_part(struct kept_pass *p, struct err *err)
     const json_t *volume = p->view.volume;
     bool over = volume ? kept_is_over(volume) : kept->over;
     bool goes_on = storage_is_kept(volume) && local_volume_has_own_directory(volume) && !over;
+    if (atomic_exchange(&kept->replaced, false))
+        kept->copied_us = kept->copy_retry_us = 0;
     if (goes_on && local_volume_is_here(volume, p->keep->node) &&
         (access(local_volume_path(volume), F_OK) == 0 || errno != ENOENT)) {
         kept->lost_since_us = kept->spare_since_us = 0;
@@ -108,7 +116,8 @@ static int play_part(struct kept_pass *p, struct err *err)
     deadline_set(kept->deadline, DEADLINE_NONE);
     if (!over)
         return kept_mind_copy(p, err) ?: goes_on ? kept_take_over(p, err) : 0;
-    copy_keep_only(&p->place, NULL);
+    if (!volume) /* until then its holder may retain it */
+        copy_keep_only(&p->place, NULL);
     return 0;
 }
 
@@ -148,6 +157,7 @@ int64_t kept_pass(struct kept *kept)
     struct err err = {0};
     int rc = look(&p, &err) ?: play_part(&p, &err);
     keep_leave_shelf(k, kept->shelf);
+    rc = rc ?: retained_mind(&p, &err);
     note_outcome(&p, rc ?: kept_mind_strays(&p, &err), &err);
     bool gone = !p.view.volume && p.due_us == POOL_NEVER;
     json_decref(p.view.volume);

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "base/worker.h"
-#include "kubelet/claim_volume.h"
+#include "client/eviction.h"
 
 #define PATIENCE_S 120
 #define RETRY_MIN_US KEEP_SECOND
@@ -17,6 +17,8 @@ static int note_held(struct kept_pass *p, struct err *err)
     const char *path = local_volume_path(p->view.volume);
     json_auto_t *before = kept_note_read(path);
     json_auto_t *note = kept_note(p->view.volume, json_str(before, "base"), true);
+    if (json_at(before, "origin"))
+        json_object_set(note, "origin", json_object_get(before, "origin"));
     if (json_at(before, "lineage"))
         json_object_set(note, "lineage", json_object_get(before, "lineage"));
     return json_equal(note, before) ? 0 : kept_note_write(path, note, err);
@@ -31,7 +33,7 @@ static int end_lost_pods(struct kept_pass *p, struct err *err)
     json_array_foreach(p->view.pods, i, pod)
     {
         if (!rc && kept_pod_is_stranded(&p->view, pod))
-            rc = kept_delete_pod(p->keep, pod, true, err);
+            rc = eviction_remove(p->keep->client, pod, err);
     }
     return rc;
 }

@@ -30,19 +30,37 @@ static int take_copy(struct keep *k, const struct copy_place *at, const json_t *
 }
 
 /* A node that comes back may believe for a moment that the volume is still its own. */
+static int read_volume(struct keep *k, const json_t *question, json_t **volume, struct err *err)
+{
+    int rc = client_get(k->client, &keep_volumes, NULL, json_str_or_empty(question, "volume"), volume, err);
+    if (rc ||
+        (storage_is_kept(*volume) && local_volume_is_here(*volume, json_str_or_empty(question, "holder"))))
+        return rc;
+    return err_set(err, ERR_CONFLICT, "it knows the volume to be on node %s", local_volume_node(*volume));
+}
+
+/* After a partition two holders may ask each other, each with its own shelf taken. */
+static int await_shelf(struct keep *k, const char *shelf, const json_t *question, struct sink answer,
+                       struct err *err)
+{
+    for (int looks = 0; !keep_take_shelf(k, shelf); looks++) {
+        json_auto_t *volume = NULL;
+        if (read_volume(k, question, &volume, err))
+            return err->code;
+        if (looks == BUSY_LOOKS || neighbours_linger(answer, BUSY_MS, NULL))
+            return err_set(err, ERR_TOO_MANY, "it is busy with the volume");
+    }
+    return 0;
+}
+
 int kept_serve(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
     struct keep *k = arg;
-    const char *name = json_str_or_empty(question, "volume");
-    mem_auto char *shelf = mem_printf(KEPT_SHELF "%s", name);
+    mem_auto char *shelf = mem_printf(KEPT_SHELF "%s", json_str_or_empty(question, "volume"));
     json_auto_t *volume = NULL;
-    for (int looks = 0; !keep_take_shelf(k, shelf); looks++)
-        if (looks == BUSY_LOOKS || neighbours_linger(answer, BUSY_MS, NULL))
-            return err_set(err, ERR_TOO_MANY, "it is busy with the volume");
-    int rc = client_get(k->client, &keep_volumes, NULL, name, &volume, err);
-    if (!rc &&
-        !(storage_is_kept(volume) && local_volume_is_here(volume, json_str_or_empty(question, "holder"))))
-        rc = err_set(err, ERR_CONFLICT, "it knows the volume to be on node %s", local_volume_node(volume));
+    if (await_shelf(k, shelf, question, answer, err))
+        return err->code;
+    int rc = read_volume(k, question, &volume, err);
     json_auto_t *state = kept_state(volume);
     const json_t *note = json_at(question, "note"); /* its sender may not have caught up with the chain */
     if (!rc && note && kept_lineage_is_stale(note, local_volume_path(volume), state))

@@ -11,7 +11,6 @@
 #include "object/storage.h"
 #include "client/move.h"
 
-#define LEFT_BY "katena.io/left-by" /* a label: the volume whose data it was */
 #define HAD_MAX 8
 
 static bool says(const json_t *object, const char *member, const char *text)
@@ -101,6 +100,11 @@ json_t *kept_newest_copy(const struct kept_view *v)
     return json_at(v->state, "on", json_or_empty_(json_array_get(order, 0)));
 }
 
+int64_t kept_last_number(const struct kept_view *v)
+{
+    return json_int_or(json_int_or(0, v->state, "number"), kept_newest_copy(v), "number") & (INT64_MAX >> 1);
+}
+
 /* Copies are numbered, since clocks jump. One that is known keeps its time. */
 void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted)
 {
@@ -110,7 +114,7 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
     bool known = says(newest, "id", json_str_or_empty(copy, "id"));
     json_auto_t *made = json_deep_copy(known ? newest : copy);
     json_t *on = json_object();
-    json_set_int(made, "number", (json_int_or(0, newest, "number") & (INT64_MAX >> 1)) + !known);
+    json_set_int(made, "number", kept_last_number(v) + !known);
     for (size_t i = 0; i < json_array_size(nodes); i++)
         json_object_set(on, json_or_empty_(json_array_get(nodes, i)), made);
     for (size_t i = 0; i < json_array_size(order) && json_object_size(on) < wanted; i++) {
@@ -250,9 +254,12 @@ bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *no
     return says(copy, "of", path) || says(copy, "id", json_str_or_empty(note, "base"));
 }
 
-bool kept_is_spare(const struct kept_view *v, const json_t *note, const char *id)
+bool kept_is_spare(const struct kept_view *v, const char *path, const json_t *note, const char *id)
 {
+    const json_t *verdict = json_at(v->state, "displaced", path);
     json_auto_t *ids = kept_ids(v->state);
+    if (json_at(verdict, "common")) /* the copies may be of this replica, and about to be replaced */
+        return says(verdict, "common", id);
     return says(json_object_get(v->state, "from"), "id", id) || kept_lists(ids, id) ||
            kept_lists(json_at(v->state, "had"), id) ||
            (!json_bool_at(note, "held") && says(note, "base", id));
@@ -261,43 +268,10 @@ bool kept_is_spare(const struct kept_view *v, const json_t *note, const char *id
 json_t *kept_note(const json_t *volume, const char *base, bool held)
 {
     const json_t *spec = json_object_get(volume, "spec");
-    return json_pack("{ss s{sO* sO* sO*} ss* sb}", "volume", kube_name(volume), "spec", "accessModes",
+    return json_pack("{ss s{sO* sO* sO* sO*} ss* sb}", "volume", kube_name(volume), "spec", "accessModes",
                      json_at(spec, "accessModes"), "capacity", json_at(spec, "capacity"), "claimRef",
-                     json_at(spec, "claimRef"), "base", base, "held", held);
-}
-
-/* The names follow from the directory, so that it can be done again after a crash. */
-json_t *kept_aside_volume(const char *path, const json_t *note, const char *node)
-{
-    const json_t *claim = json_at(note, "spec", "claimRef");
-    mem_auto char *both = mem_printf("%s %s", node, path);
-    struct blob hash = blob_of(both, strlen(both));
-    mem_auto char *name = mem_printf("left-%.32s", hash.digest);
-    mem_auto char *moved = mem_printf("%.*s/%s_0", (int)(strrchr(path, '/') - path), path, name);
-    json_t *spec = json_pack("{sO* sO* ss}", "accessModes", json_at(note, "spec", "accessModes"), "capacity",
-                             json_at(note, "spec", "capacity"), "persistentVolumeReclaimPolicy", "Delete");
-    if (claim)
-        json_object_set_new(
-            spec, "claimRef",
-            json_pack("{ss so}", "namespace", json_str_or_empty(claim, "namespace"), "name",
-                      json_sprintf("%.230s-left-%.6s", json_str_or_empty(claim, "name"), hash.digest)));
-    json_t *volume =
-        json_pack("{s{ss s{so} s{ss} s[s]} so}", "metadata", "name", name, "labels", LEFT_BY,
-                  json_sprintf("%.63s", json_str_or_empty(note, "volume")), "annotations", STORAGE_MADE_BY,
-                  STORAGE_LOCAL, "finalizers", STORAGE_DATA_FINALIZER, "spec", spec);
-    local_volume_place(volume, node, moved);
-    return volume;
-}
-
-json_t *kept_aside_claim(const json_t *aside)
-{
-    const json_t *spec = json_object_get(aside, "spec"), *ref = json_object_get(spec, "claimRef");
-    if (!ref)
-        return NULL;
-    return json_pack("{s{sO sO sO} s{sO* s{sO*} ss ss}}", "metadata", "name", json_at(ref, "name"),
-                     "namespace", json_at(ref, "namespace"), "labels", json_at(aside, "metadata", "labels"),
-                     "spec", "accessModes", json_at(spec, "accessModes"), "resources", "requests",
-                     json_at(spec, "capacity"), "storageClassName", "", "volumeName", kube_name(aside));
+                     json_at(spec, "claimRef"), "storageClassName", json_at(spec, "storageClassName"), "base",
+                     base, "held", held);
 }
 
 json_t *kept_condition(const struct kept_view *v, const char *trouble)

@@ -9,9 +9,13 @@
  *     "from"  {"node", "path", "id", "lost"}: who held it before, and with which copy it went on
  *     "had"   the ids of the copies with which it went on the last times before that
  *     "stale" {"node", "time", "path": until that is replaced}: the last directory that was found stale
+ *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
+ * lost a comparison (contest_plan.h), until their nodes have set them aside "number" of the last copy before
+ * a comparison emptied "on"
  *
  * Beside each directory lies a note: {"volume", "spec", "base": the id that it was restored from, "held": the
- * volume has named it}. kubelet/kept_lineage.h describes further members of copies and notes.
+ * volume has named it, "stale": it was replaced for that}. kubelet/kept_lineage.h and contest_plan.h describe
+ * further members of copies and notes.
  */
 #ifndef KATENA_KEEP_KEPT_PLAN_H
 #define KATENA_KEEP_KEPT_PLAN_H
@@ -40,6 +44,7 @@ bool kept_node_lost(const struct kept_view *v, const char *node);
 json_t *kept_keepers(const struct kept_view *v);
 /* Borrowed; NULL: there is none. */
 json_t *kept_newest_copy(const struct kept_view *v);
+int64_t kept_last_number(const struct kept_view *v); /* of a copy; 0: there has been none */
 /* Notes that these nodes have a copy. Older ones elsewhere count for as long as there are too few. */
 void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted);
 
@@ -64,13 +69,10 @@ void kept_note_leaving(struct kept_view *v, const char *id);
 /* Whether a directory has all that the newest copy in reach has, or what became of that. */
 bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note);
 /* Whether a directory whose contents have this id holds nothing that the volume has not had. */
-bool kept_is_spare(const struct kept_view *v, const json_t *note, const char *id);
+bool kept_is_spare(const struct kept_view *v, const char *path, const json_t *note, const char *id);
 
 /* The note for a directory of the volume. base may be NULL. */
 json_t *kept_note(const json_t *volume, const char *base, bool held);
-/* The local volume that a stray directory becomes, and its claim (NULL: it had none). */
-json_t *kept_aside_volume(const char *path, const json_t *note, const char *node);
-json_t *kept_aside_claim(const json_t *aside);
 
 /* The claim's condition, without a time. trouble may be NULL. */
 json_t *kept_condition(const struct kept_view *v, const char *trouble);

@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
-#include "kubelet/claim_volume.h"
 
 #include <unistd.h>
 
@@ -122,6 +121,7 @@ static int make_stray(const struct kept_pass *p, const char *path, struct err *e
     json_auto_t *note = kept_note(p->view.volume, NULL, true);
     if (rmdir(path) == 0)
         return 0;
+    json_object_set_new(note, "stale", json_true());
     if (kept_note_write(aside, note, err))
         return err->code;
     return rename(path, aside) == 0 ? 0 : err_set_errno(err, "rename %s", path);

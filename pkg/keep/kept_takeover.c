@@ -15,21 +15,36 @@
 
 #define RANK_US (300 * KEEP_SECOND) /* for each node that comes first, and may be unable to */
 
+char *kept_unfinished_path(const struct kept_pass *p)
+{
+    return mem_printf("%s/%s.restoring", p->keep->root, p->kept->name);
+}
+
+int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *path, const json_t *note,
+                      struct err *err)
+{
+    if (kept_note_write(path, note, err))
+        return err->code;
+    return rename(unfinished, path) == 0 && flow_sync(p->keep->root)
+               ? 0
+               : err_set_errno(err, "rename %s", unfinished);
+}
+
 /* Damage is found while a copy is read; what it has hit is fetched from the next node that has the same. */
 static int restore_from(struct kept_pass *p, const char *node, const char *path, struct err *err)
 {
     const char *id = json_str(p->view.state, "on", node, "id");
     json_auto_t *note = kept_note(p->view.volume, id, false);
-    mem_auto char *unfinished = mem_printf("%s/%s.restoring", p->keep->root, p->kept->name);
+    mem_auto char *unfinished = kept_unfinished_path(p);
     struct blob index;
     if (!copy_named(&index, id))
         return err_set(err, ERR_CORRUPT, "the annotation " STORAGE_COPIES " is damaged");
+    json_object_set_new(note, "origin", json_deep_copy(json_at(p->view.state, "on", node)));
+    json_set_int(json_object_get(note, "origin"), "restored", clock_wall_us());
     tree_remove(unfinished);
     int rc = copy_fetch(&p->place, node, &index, NULL, err) ?: volume_make_dirs(unfinished, 0755, err);
     rc = rc ?: copy_restore(&p->place, &index, unfinished, err);
-    rc = rc ?: kept_note_write(path, note, err);
-    if (!rc && (rename(unfinished, path) != 0 || !flow_sync(p->keep->root)))
-        rc = err_set_errno(err, "rename %s", unfinished);
+    rc = rc ?: kept_put_in_place(p, unfinished, path, note, err);
     tree_remove(unfinished);
     return rc;
 }
@@ -80,7 +95,8 @@ static char *loss_text(const struct kept_pass *p, const json_t *copy)
     timefmt_age(missing, missing_s < 0 ? 0 : missing_s);
     return mem_printf(
         "Node %s %s. The volume goes on at node %s from the copy of %s: what was written in at most %s is "
-        "missing. Should the old directory come back, it becomes a claim of its own",
+        "missing. Should the old directory come back, the replica with more changes stays, and the other is "
+        "retained",
         holder, lost ? "is lost" : "has lost the volume's directory", p->keep->node, made, missing);
 }
 
@@ -107,6 +123,8 @@ static int go_on(struct kept_pass *p, struct err *err)
             return err->code;
     }
     const char *holder = local_volume_node(v->volume);
+    if (kept_node_lost(v, holder))
+        contest_prepare(p->keep, path);
     if (kept_node_lost(v, holder) && check_still_lost(p, err))
         return err->code;
     bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
@@ -116,6 +134,7 @@ static int go_on(struct kept_pass *p, struct err *err)
                               : loss_text(p, copy);
     kept_note_leaving(v, json_str_or_empty(copy, "id"));
     json_object_del(json_object_get(v->state, "stale"), "path");
+    json_object_del(json_object_get(v->state, "displaced"), path);
     local_volume_place(v->volume, p->keep->node, path);
     int rc = kept_write(p, err);
     if (!rc)

@@ -60,11 +60,15 @@ static void check_update(struct field_errors *errors, const json_t *spec, const 
                         "field is immutable, except for updating from beta label to GA");
 }
 
-/* A kept volume goes on in another directory of another node. */
+/* A kept volume goes on in another directory of another node, and so may a retained one. */
 static json_t *spec_before(const json_t *old, const json_t *spec)
 {
     json_t *before = json_copy(json_object_get(old, "spec"));
-    if (storage_is_kept(old)) {
+    bool retained = storage_awaits_decision(old) && json_object_get(spec, "local") &&
+                    storage_is_built_in(json_str(old, "metadata", "annotations", STORAGE_MADE_BY));
+    if (retained)
+        json_object_del(before, "hostPath");
+    if (retained || storage_is_kept(old)) {
         json_object_set(before, "local", json_object_get(spec, "local"));
         json_object_set(before, "nodeAffinity", json_object_get(spec, "nodeAffinity"));
     }

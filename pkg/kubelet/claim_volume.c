@@ -23,6 +23,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -224,6 +225,46 @@ bool claim_volume_relabels(const char *pod_dir, const char *name)
     return says && !strcmp(says, "yes");
 }
 
+/* ---- the lock ---- */
+
+int claim_volume_lock(struct claim_volume_lock *lock, const char *path, struct err *err)
+{
+    mem_auto char *file = mem_printf("%s" LOCAL_LOCK, path);
+    if (lock->file && !strcmp(lock->file, file))
+        return 0;
+    claim_volume_unlock(lock);
+    int fd = open(file, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return err_set_errno(err, "create %s", file);
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        close(fd);
+        return err_set(err, ERR_CONFLICT, "%s is locked", path);
+    }
+    *lock = (struct claim_volume_lock){mem_strdup(file), fd};
+    return 0;
+}
+
+void claim_volume_unlock(struct claim_volume_lock *lock)
+{
+    if (!lock->file)
+        return;
+    unlink(lock->file);
+    close(lock->fd);
+    free(lock->file);
+    lock->file = NULL;
+}
+
+static int check_unlocked(const json_t *volume, struct err *err)
+{
+    mem_auto char *file = mem_printf("%s" LOCAL_LOCK, local_volume_path(volume));
+    int fd = local_volume_has_own_directory(volume) ? open(file, O_RDONLY | O_CLOEXEC) : -1;
+    if (fd < 0)
+        return 0;
+    bool locked = flock(fd, LOCK_SH | LOCK_NB) != 0;
+    close(fd);
+    return locked ? err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is being swapped", kube_name(volume)) : 0;
+}
+
 /* ---- the link ---- */
 
 /* What is mounted for one pod has its uid in the path. That such a path is there says nothing. */
@@ -266,7 +307,7 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
         return 0;
     }
     if (!rc)
-        rc = check_node(context, found, err);
+        rc = check_node(context, found, err) ?: check_unlocked(found, err);
     const struct volume_origin source = {volume, claim, found};
     if (!rc)
         rc = setup_source(context, &source, &path, err);
@@ -298,15 +339,19 @@ static bool links_to(const char *dir, const char *path)
     return found;
 }
 
+bool claim_volume_used_by(const char *data_dir, const char *pod_uid, const char *path)
+{
+    mem_auto char *dir = mem_printf("%s/pods/%s/volumes/" CLAIM_VOLUME_DIR, data_dir, pod_uid);
+    return links_to(dir, path);
+}
+
 bool claim_volume_used(const char *data_dir, const char *path)
 {
     mem_auto char *pods = mem_printf("%s/pods", data_dir);
     DIR *d = opendir(pods);
     bool used = false;
-    for (struct dirent *entry; d && !used && (entry = readdir(d));) {
-        mem_auto char *dir = mem_printf("%s/%s/volumes/" CLAIM_VOLUME_DIR, pods, entry->d_name);
-        used = links_to(dir, path);
-    }
+    for (struct dirent *entry; d && !used && (entry = readdir(d));)
+        used = claim_volume_used_by(data_dir, entry->d_name, path);
     if (d)
         closedir(d);
     return used;

@@ -33,5 +33,15 @@ int claim_volume_set_group(const json_t *pod, const char *path, struct err *err)
 
 /* Whether a pod that has a directory on the node has a link to path. */
 bool claim_volume_used(const char *data_dir, const char *path);
+bool claim_volume_used_by(const char *data_dir, const char *pod_uid, const char *path);
+
+/* While a directory is locked, no further pod gets a link to it. The lock ends with the process. It begins as
+ * zeros; locking the same path again does nothing. */
+struct claim_volume_lock {
+    char *file;
+    int fd;
+};
+int claim_volume_lock(struct claim_volume_lock *lock, const char *path, struct err *err);
+void claim_volume_unlock(struct claim_volume_lock *lock);
 
 #endif

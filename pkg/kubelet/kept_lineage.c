@@ -11,6 +11,7 @@
 #include <fts.h>
 #include <glob.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define RUNS_MAX 64 /* a merge may bring back a state that names the copy of an earlier run */
 
@@ -100,6 +101,16 @@ json_t *kept_note_read(const char *path)
     buf_auto struct buf text = BUF_INIT;
     json_auto_t *note = file_read(&text, file, NULL) ? NULL : json_parse(buf_str(&text), text.len, NULL);
     return json_str(note, "volume") ? json_incref(note) : NULL;
+}
+
+/* The note comes last, since it leads to the others. */
+void kept_note_remove(const char *path)
+{
+    static const char *const endings[] = {LOCAL_BASELINE, LOCAL_SWAP_JOURNAL, LOCAL_LOCK, LOCAL_KEPT_NOTE};
+    for (size_t i = 0; i < sizeof(endings) / sizeof(*endings); i++) {
+        mem_auto char *file = mem_printf("%s%s", path, endings[i]);
+        unlink(file);
+    }
 }
 
 bool kept_volume_is_stale(const json_t *volume)

@@ -37,6 +37,8 @@ void kept_lineage_adopt(json_t *note, const json_t *state);
 
 /* The note beside a directory; NULL: there is none that can be read. */
 json_t *kept_note_read(const char *path);
+/* Removes the note, and the other files beside a directory. */
+void kept_note_remove(const char *path);
 /* Whether a kept volume's directory on this host is stale. */
 bool kept_volume_is_stale(const json_t *volume);
 

@@ -23,6 +23,10 @@ int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct
 void local_volume_set_keeping(json_t *volume, const json_t *class);
 /* Behind the path of a kept volume's directory, that of its note (keep/kept_plan.h). */
 #define LOCAL_KEPT_NOTE ".kept"
+/* Likewise: keep/baseline.h, keep/retained_swap.c, claim_volume_lock. */
+#define LOCAL_BASELINE ".baseline"
+#define LOCAL_SWAP_JOURNAL ".swap"
+#define LOCAL_LOCK ".lock"
 
 /* Whether the claim wants a volume that is this node's to make. */
 bool local_volume_wanted(const json_t *claim, const char *node);

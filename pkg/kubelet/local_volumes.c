@@ -10,6 +10,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
+#include "kubelet/kept_lineage.h"
 #include "kubelet/local_volume_plan.h"
 #include "kubelet/pool.h"
 #include "kubelet/size_limit.h"
@@ -209,12 +210,23 @@ static int remove_data(struct local_volumes *l, const json_t *volume, struct err
     return 0;
 }
 
+/* The volume may have been retained since it was read, after which nothing holds it. */
+static int check_removable(struct local_volumes *l, const json_t *volume, struct err *err)
+{
+    json_auto_t *now = NULL;
+    if (!l->copies.holds)
+        return 0;
+    if (l->copies.holds(l->copies.arg, kube_name(volume)))
+        return err_set(err, ERR_CONFLICT, "its deletion may come from another side of a partition");
+    int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &now, err);
+    return rc || json_equal(now, volume) ? rc : err_set(err, ERR_CONFLICT, "the volume has changed");
+}
+
 static int let_go(struct local_volumes *l, json_t *volume, struct err *err)
 {
     json_t *finalizers = json_at(volume, "metadata", "finalizers");
-    mem_auto char *kept_note = mem_printf("%s" LOCAL_KEPT_NOTE, local_volume_path(volume));
-    if (storage_is_kept(volume) && local_volume_has_own_directory(volume))
-        unlink(kept_note); /* or data that is to stay would become a volume again */
+    if (local_volume_has_own_directory(volume))
+        kept_note_remove(local_volume_path(volume)); /* or data that is to stay would become a volume again */
     for (size_t i = json_array_size(finalizers); i-- > 0;)
         if (!strcmp(json_or_empty_(json_array_get(finalizers, i)), STORAGE_DATA_FINALIZER))
             json_array_remove(finalizers, i);
@@ -240,7 +252,7 @@ static int end(struct local_volumes *l, const char *name, struct err *err)
         rc = find_claim(l, volume, &claim, err);
     enum local_volume_end due = rc ? LOCAL_VOLUME_STAYS : local_volume_end(volume, claim, l->node);
     if (!rc && due == LOCAL_VOLUME_REMOVE)
-        rc = remove_data(l, volume, err);
+        rc = check_removable(l, volume, err) ?: remove_data(l, volume, err);
     if (rc && due == LOCAL_VOLUME_REMOVE && rc != ERR_CONFLICT)
         event_record_kind(l->events, "v1", "PersistentVolume", volume, EVENT_WARNING, "VolumeFailedDelete",
                           "%s", err->message);

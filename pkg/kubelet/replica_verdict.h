@@ -8,6 +8,7 @@
 enum replica_verdict { REPLICA_STAYS, REPLICA_UNDECIDED, REPLICA_SET_ASIDE };
 
 /* What becomes of the replica that a running pod has mounted on this node. volume is a kept PersistentVolume.
+ * The node that it names may yet lose the comparison (keep/contest_plan.h), and then deletes its pods.
  */
 enum replica_verdict replica_verdict(const json_t *volume, const char *node);
 

@@ -233,6 +233,7 @@ struct ledger {
     struct ledger_reach reach;
     struct member *members; /* live ones, this node included */
     _Atomic size_t member_count;
+    _Atomic int64_t last_return_us;  /* returns.h */
     size_t kinds_most;               /* the most kinds that any of them serves */
     atomic_bool controllers_unknown; /* to some node: see ledger_controllers_known */
     atomic_bool has_first_release;   /* there, or away */

@@ -5,7 +5,9 @@
  */
 #include "ledger/ledger_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "ledger/returns.h"
 #include "validator/registry.h"
 #include "validator/upgrade.h"
 
@@ -119,6 +121,9 @@ void ledger_members_refresh(struct ledger *ledger)
     pthread_rwlock_wrlock(&ledger->members_lock);
     struct member *old = ledger->members;
     size_t old_count = ledger->member_count;
+    for (size_t i = 0; i < count; i++)
+        if (!member_find(old, old_count, members[i].key))
+            atomic_store(&ledger->last_return_us, clock_mono_us());
     ledger->members = members;
     ledger->kinds_most = most;
     atomic_store(&ledger->member_count, count);
@@ -140,6 +145,11 @@ int64_t ledger_members_check_busy(struct ledger *ledger)
         ledger_emit(ledger, LEDGER_EVENT_MEMBERS);
     }
     return until_us;
+}
+
+int64_t ledger_last_return_us(const struct ledger *ledger)
+{
+    return atomic_load(&ledger->last_return_us);
 }
 
 /* SipHash with half of a node's key as its key: the same on every node. */

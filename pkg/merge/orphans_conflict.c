@@ -17,6 +17,7 @@
 #include "chain/block.h"
 #include "client/kube.h"
 #include "object/registry.h"
+#include "object/storage.h"
 #include "request/local.h"
 
 #include <stdatomic.h>
@@ -337,6 +338,8 @@ static size_t read_old(struct ledger *ledger, struct old_conflict **out)
     struct state_object state;
     size_t count = 0;
     while (ops->iter_next(iter, &state)) {
+        if (!strncmp(state.key.name, STORAGE_CONFLICT_PREFIX, strlen(STORAGE_CONFLICT_PREFIX)))
+            continue; /* it lasts until somebody decides */
         *out = mem_reallocarray(*out, count + 1, sizeof(**out));
         (*out)[count++] =
             (struct old_conflict){state.rv, mem_strdup(state.key.namespace), mem_strdup(state.key.name)};

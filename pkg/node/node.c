@@ -23,6 +23,7 @@
 #include "kubelet/fence_watchdog.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/local_volumes.h"
+#include "node/node_merges.h"
 #include "kubelet/pod_freeze.h"
 #include "kubelet/pod_network.h"
 #include "ledger/ledger.h"
@@ -304,7 +305,7 @@ static int start_containers(struct node *node, struct err *err)
         return 0;
     node->storage_client = make_client(node, "system:kube-local-volumes");
     node->keep = keep_start(&(struct keep_options){node->controller_client, node->neighbours, node->blobs,
-                                                   node->data_dir, node->name});
+                                                   node->data_dir, node->name, node_merges_view(node)});
     struct local_volumes_options storage = {.copies = keep_hooks(node->keep),
                                             .client = node->storage_client,
                                             .data_dir = node->data_dir,
@@ -421,6 +422,7 @@ static int start_all(struct node *node, struct err *err)
         node_report_quarantine(node);
     if (!rc)
         node_start_deadlines(node);
+    node_merges_start(node);
     if (!rc)
         rc = start_control_loops(node, err);
     if (!rc)
@@ -537,6 +539,7 @@ static void stop(struct node *node, struct node_options *next)
     keep_interrupt(node->keep);
     local_volumes_stop(node->local_volumes);
     keep_stop(node->keep);
+    node_merges_stop(node);
     if (next)
         next->listen_fd = hand_port_over(node);
     kubelet_retire(node->kubelet);

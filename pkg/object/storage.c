@@ -53,6 +53,13 @@ bool storage_is_built_in(const char *provisioner)
     return provisioner && (!strcmp(provisioner, STORAGE_LOCAL) || !strcmp(provisioner, STORAGE_KEPT));
 }
 
+bool storage_awaits_decision(const json_t *volume)
+{
+    bool discarded = json_at(volume, "metadata", "deletionTimestamp") &&
+                     !strcmp(json_str_or_empty(volume, "spec", "persistentVolumeReclaimPolicy"), "Delete");
+    return json_at(volume, "metadata", "labels", STORAGE_RETAINED) && !discarded;
+}
+
 bool storage_is_kept(const json_t *volume)
 {
     return !strcmp(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY), STORAGE_KEPT);

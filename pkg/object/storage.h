@@ -25,6 +25,14 @@
 /* On a local volume: what keeps it to its size. Without it, nothing does. */
 #define STORAGE_LIMITED_BY "katena.io/size-limit"
 
+/* A label of a volume that waits for a decision (keep/retained_plan.h): the volume whose data it was. The
+ * name of its Conflict, which does not expire, begins with the prefix. */
+#define STORAGE_RETAINED "katena.io/left-by"
+#define STORAGE_CONFLICT_PREFIX "retained-volume."
+#define STORAGE_DIFF_SERVICE "volume-diff" /* of its node, for the API */
+/* On a driver's volume: a node that has mounted it while a member was unreachable. */
+#define STORAGE_MOUNTED_APART "katena.io/mounted-in-partition"
+
 /* The provisioner that every node has, and the name of its class. */
 #define STORAGE_LOCAL "rancher.io/local-path"
 #define STORAGE_LOCAL_CLASS "local-path"
@@ -51,6 +59,8 @@ bool storage_names_class(const json_t *claim);
 /* Whether a provisioner, which may be NULL, is one of the two that nodes have. */
 bool storage_is_built_in(const char *provisioner);
 bool storage_is_kept(const json_t *volume);
+/* Whether a volume is retained, and not being discarded. */
+bool storage_awaits_decision(const json_t *volume);
 /* The ClaimSnapshot of its namespace that a claim is to begin with; NULL: none. */
 const char *storage_snapshot_of(const json_t *claim);
 

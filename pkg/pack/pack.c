@@ -43,13 +43,17 @@ static int put_piece(void *arg, uint64_t offset, const char *data, size_t len, s
     return flush(p, FLUSH_AT, err);
 }
 
+int pack__open(int place)
+{
+    struct fd_path path = pack__path(place);
+    int fd = open(path.text, O_RDONLY | O_NOATIME | O_CLOEXEC);
+    return fd < 0 && errno == EPERM ? open(path.text, O_RDONLY | O_CLOEXEC) : fd;
+}
+
 static int put_file(struct packing *p, struct entry *e, int place, const struct stat *st, struct err *err)
 {
     const struct pack_elsewhere *elsewhere = p->options.elsewhere;
-    struct fd_path path = pack__path(place);
-    flow_auto_fd int fd = open(path.text, O_RDONLY | O_NOATIME | O_CLOEXEC);
-    if (fd < 0 && errno == EPERM)
-        fd = open(path.text, O_RDONLY | O_CLOEXEC);
+    flow_auto_fd int fd = pack__open(place);
     if (fd < 0)
         return err_set_errno(err, "open");
     if (!elsewhere || e->size < elsewhere->from_size) {
@@ -129,7 +133,7 @@ static int put_named(struct packing *p, int dir, const char *name, int depth, st
     return rc;
 }
 
-static int by_name(const struct dirent **a, const struct dirent **b)
+int pack__by_name(const struct dirent **a, const struct dirent **b)
 {
     return strcmp((*a)->d_name, (*b)->d_name);
 }
@@ -139,7 +143,7 @@ static int put_directory(struct packing *p, int dir, int depth, struct err *err)
     if (depth > PACK_DEPTH_MAX)
         return err_set(err, ERR_TOO_LARGE, "more than %d directories in each other", PACK_DEPTH_MAX);
     struct dirent **names = NULL;
-    int count = scandirat(dir, ".", &names, NULL, by_name);
+    int count = scandirat(dir, ".", &names, NULL, pack__by_name);
     int rc = count < 0 && errno != ENOENT ? err_set_errno(err, "list") : 0;
     for (int i = 0; i < count; i++) {
         if (!rc && pack__is_step(names[i]->d_name))

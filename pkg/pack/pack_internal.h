@@ -15,6 +15,8 @@
 
 #include "pack/pack.h"
 
+#include <dirent.h>
+
 #define PACK_MAGIC "katpack1"
 #define PACK_ATTRIBUTES_MAX ((size_t)256 * 1024)
 #define PACK_NOTE_MAX ((size_t)256 * 1024 * 1024)
@@ -57,5 +59,8 @@ struct fd_path {
     char text[32];
 };
 struct fd_path pack__path(int fd);
+/* Opens the regular file at a descriptor of O_PATH for reading; -1 with errno. */
+int pack__open(int place);
+int pack__by_name(const struct dirent **a, const struct dirent **b);
 
 #endif

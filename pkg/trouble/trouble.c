@@ -36,6 +36,7 @@ static const char *const reason_names[TROUBLE_REASONS] = {
     [TROUBLE_QUARANTINED] = "Quarantined",
     [TROUBLE_UPDATE_FAILED] = "UpdateFailed",
     [TROUBLE_VOLUME_STALE] = "VolumeStale",
+    [TROUBLE_VOLUME_RETAINED] = "VolumeRetained",
     [TROUBLE_CERTIFICATE_ENDS] = "CertificateEnds",
     [TROUBLE_POD_FAILING] = "PodFailing",
     [TROUBLE_INGRESS_UNAVAILABLE] = "IngressUnavailable",
@@ -265,6 +266,16 @@ static bool judge_volume(json_t *troubles, const json_t *volume, int64_t now_us)
     const char *text = kube_annotation(volume, STORAGE_COPIES) ?: "";
     json_auto_t *state = json_parse(text, strlen(text), NULL);
     const json_t *stale = json_at(state, "stale"), *claim = json_at(volume, "spec", "claimRef");
+    if (storage_awaits_decision(volume)) {
+        refer(trouble_add(
+                  troubles, TROUBLE_VOLUME_RETAINED, kube_name(volume),
+                  "It holds data that a merge would have deleted or replaced. See `katena volume list`, "
+                  "then `diff`, `swap` or `discard`.",
+                  "The retained volume of %s/%s waits for a decision", json_str_or_empty(claim, "namespace"),
+                  json_str_or_empty(claim, "name")),
+              volume);
+        return false;
+    }
     if (!stale ||
         (!json_at(stale, "path") && now_us - kube_time(json_str_or_empty(stale, "time")) > STALE_US))
         return true;
@@ -280,6 +291,8 @@ static bool judge_volume(json_t *troubles, const json_t *volume, int64_t now_us)
 static bool judge_conflict(json_t *troubles, const json_t *conflict, int64_t now_us)
 {
     (void)now_us;
+    if (!strncmp(kube_name(conflict), STORAGE_CONFLICT_PREFIX, strlen(STORAGE_CONFLICT_PREFIX)))
+        return false; /* its volume is the trouble */
     refer(trouble_add(troubles, TROUBLE_CONFLICT, kube_namespace(conflict),
                       "Nodes that were cut off from each other changed the same thing.",
                       "A change of %s %s lost in a merge", json_str_or_empty(conflict, "object", "kind"),

@@ -158,16 +158,16 @@ static void only_what_the_volume_has_had_is_spare(void **state)
 {
     (void)state;
     json_auto_t *held = jq("{'held':true,'base':'other'}"), *unused = jq("{'base':'other'}");
-    assert_true(kept_is_spare(&v, held, "new"));
-    assert_false(kept_is_spare(&v, held, "other"));
-    assert_true(kept_is_spare(&v, unused, "other"));
-    assert_false(kept_is_spare(&v, unused, "written"));
+    assert_true(kept_is_spare(&v, "/c/v_x", held, "new"));
+    assert_false(kept_is_spare(&v, "/c/v_x", held, "other"));
+    assert_true(kept_is_spare(&v, "/c/v_x", unused, "other"));
+    assert_false(kept_is_spare(&v, "/c/v_x", unused, "written"));
 
     /* It may move on before the node that it has left has looked. */
     for (char id[] = "a"; *id <= 'j'; ++*id)
         kept_note_leaving(&v, id);
-    assert_false(kept_is_spare(&v, held, "a"));
-    assert_true(kept_is_spare(&v, held, "b") && kept_is_spare(&v, held, "j"));
+    assert_false(kept_is_spare(&v, "/c/v_x", held, "a"));
+    assert_true(kept_is_spare(&v, "/c/v_x", held, "b") && kept_is_spare(&v, "/c/v_x", held, "j"));
 }
 
 static void an_older_copy_counts_until_there_are_enough(void **state)

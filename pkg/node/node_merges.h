@@ -1,0 +1,13 @@
+/* What pkg/keep has to know of merges, and this node's answers to the other members about its own. */
+#ifndef KATENA_NODE_MERGES_H
+#define KATENA_NODE_MERGES_H
+
+#include "keep/keep.h"
+#include "node/node_internal.h"
+
+/* After the API has started, and before it stops. */
+void node_merges_start(struct node *node);
+void node_merges_stop(struct node *node);
+struct keep_cluster node_merges_view(struct node *node);
+
+#endif
