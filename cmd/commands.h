@@ -21,6 +21,7 @@ int cmd_backup_folder(int argc, char **argv);
 int cmd_restore(int argc, char **argv);
 int cmd_import(int argc, char **argv);
 int cmd_move(int argc, char **argv);
+int cmd_volume(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
 int cmd_support_bundle(int argc, char **argv);
 int cmd_version(int argc, char **argv);

@@ -24,6 +24,7 @@ static const struct command {
     {"restore", cmd_restore, "bring a node back from its backup"},
     {"import", cmd_import, "take over the objects and volumes of another cluster, such as one of k3s"},
     {"move", cmd_move, "move a running pod to another node"},
+    {"volume", cmd_volume, "list volumes; compare, swap or discard data that was retained after a partition"},
     {"wait", cmd_wait, "wait until a change is irreversible"},
     {"kubeconfig", cmd_kubeconfig, "print the administrator's kubeconfig, or make one for a user"},
     {"manifest", cmd_manifest, "delete what a file of the manifests folder has made"},

@@ -67,3 +67,17 @@ newest_copy() { copies "$1" | jq max; }
 # left I NODE: the directories of the claims into which a node has set data aside.
 left() { nk "$1" get pv -l katena.io/left-by -o json | jq -er ".items[] | select(.status.phase == \"Bound\") | .spec.local.path | select(contains(\"/node$2/\"))"; }
 left_file() { cat "$(left "$1" "$2")/$3"; }
+
+volume() { "$KATENA" volume "${@:2}" --kubeconfig "$(net_config "$1")"; }
+retained_count() { volume "$1" list -o json | jq '[.items[].retained[] | select(.claim)] | length'; }
+retention_conflicts() { nk "$1" get conflicts -A -o json | jq '[.items[] | select(.metadata.name | startswith("retained-volume."))] | length'; }
+db_container() { nk "$1" get pod db-0 -o json | jq -er 'select(.metadata.deletionTimestamp | not) | .status.containerStatuses[0].containerID'; }
+# run_with I NAME SCRIPT CLAIM...: a pod runs the script to its end on node I, with each claim at /CLAIM.
+run_with() {
+    jq -n --arg node "node$1" --arg name "$2" --arg script "$3" '{apiVersion: "v1", kind: "Pod", metadata: {name: $name}, spec: {
+        restartPolicy: "Never", hostNetwork: true, nodeSelector: {"kubernetes.io/hostname": $node},
+        volumes: [$ARGS.positional[] | {name: ., persistentVolumeClaim: {claimName: .}}],
+        containers: [{name: "c", image: "katena.local/busybox:1", command: ["sh", "-c", $script],
+            volumeMounts: [$ARGS.positional[] | {name: ., mountPath: "/\(.)"}]}]}}' --args "${@:4}" | nk "$1" create -f -
+    wait_equal 120 Succeeded nk "$1" get pod "$2" -o 'jsonpath={.status.phase}'
+}

@@ -22,6 +22,7 @@ check_equal "node$(runs_on "$other")" "$foretold"
 check_equal "$(in_db "$other" "ls /data; readlink /data/word; stat -c %u /data/word" | xargs)" "word copied 70"
 wait_for 30 told "$other" "VolumeRestored.*Node node$old is lost.*at most [0-9].* is missing"
 
+in_db "$other" "seq 100 >/data/orders" # more than the lost node has
 net_node_start "$old"
 wait_equal 120 late left_file "$other" "$old" more
 wait_for 30 told "$other" "VolumeSetAside.*claim data-db-0-left-"

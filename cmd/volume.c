@@ -1,0 +1,148 @@
+/* katena volume: its command line, and how a retained volume is named. */
+#include "volume.h"
+
+#include "commands.h"
+
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "keep/retained_plan.h"
+#include "kubelet/local_volume_plan.h"
+
+#include <stdio.h>
+
+static const char usage[] =
+    "List local volumes, and decide on data that was retained after a partition.\n\n"
+    "Usage:\n"
+    "  katena volume list            the volumes, each with what is retained of it\n"
+    "  katena volume diff NAME       the files in which a retained volume differs from its claim's\n"
+    "  katena volume swap NAME       exchange the two, and restart their pods; if the claim is gone,\n"
+    "                                give the retained volume back under its name\n"
+    "  katena volume discard NAME    remove a retained volume with its data\n\n"
+    "NAME is the retained claim (CLAIM-left-...) or its PersistentVolume, with or without NAMESPACE/ in "
+    "front.\n"
+    "diff and swap also take the claim itself if only one volume is retained for it.\n\n"
+    "Options:\n"
+    "  -n, --namespace NS   of the claim (default: the context's, or default; list: all)\n"
+    "  -o, --output json    list, diff: as JSON\n"
+    "  --timeout DURATION   swap: how long to wait for it (default 10m); it continues afterwards\n"
+    "  --data-dir DIR       ask the node of this data directory; else\n"
+    "  --kubeconfig FILE    the one of this kubeconfig, $KUBECONFIG or ~/.kube/config\n";
+
+#define SWAP_TIMEOUT_US INT64_C(600000000)
+
+enum { OPT_TIMEOUT = 256 };
+
+static const struct option own_options[] = {
+    {"namespace", required_argument, NULL, 'n'},
+    {"output", required_argument, NULL, 'o'},
+    {"timeout", required_argument, NULL, OPT_TIMEOUT},
+    {0},
+};
+
+static int take_option(void *arguments, int option)
+{
+    struct volume_arguments *a = arguments;
+    if (option == 'n') {
+        a->namespace = optarg;
+    } else if (option == 'o') {
+        a->json = !strcmp(optarg, "json");
+        if (!a->json) {
+            fprintf(stderr, "katena: --output takes json, not \"%s\"\n", optarg);
+            return 2;
+        }
+    } else if (!timefmt_duration(optarg, &a->timeout_us)) {
+        fprintf(stderr, "katena: --timeout takes a duration, not \"%s\"\n", optarg);
+        return 2;
+    }
+    return -1;
+}
+
+int volume_get(struct remote *remote, const char *path, json_t **out, struct err *err)
+{
+    int rc = remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, out, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int volume_compare(struct remote *remote, const json_t *retained, bool probe, json_t **out, struct err *err)
+{
+    mem_auto char *node = remote_segment(local_volume_node(retained));
+    mem_auto char *path =
+        mem_printf("/katena/v1/volumes/%s?node=%s%s", kube_name(retained), node, probe ? "&probe=true" : "");
+    if (!local_volume_is_here(retained, local_volume_node(retained)))
+        return err_set(err, ERR_INVALID,
+                       "%s is no local volume of katena: mount it in a pod to see its files",
+                       kube_name(retained));
+    return remote_ask(remote, "GET", path, NULL, probe ? VOLUME_ASK_TIMEOUT_S : 0, out, err);
+}
+
+static void add_name(struct buf *names, const json_t *volume)
+{
+    buf_printf(names, "%s%s", names->len ? ", " : "",
+               retained_has_claim(volume) ? json_str_or_empty(volume, "spec", "claimRef", "name")
+                                          : kube_name(volume));
+}
+
+static int choose(const json_t *volumes, const char *namespace, const char *name, bool by_origin,
+                  json_t **out, struct err *err)
+{
+    buf_auto struct buf names = BUF_INIT;
+    json_t *volume, *of_claim = NULL;
+    size_t i, count = 0;
+    json_array_foreach(volumes, i, volume)
+    {
+        if (!retained_is(volume))
+            continue;
+        json_auto_t *record = retained_record(volume);
+        const json_t *ref = json_at(volume, "spec", "claimRef");
+        bool there = !strcmp(json_str_or_empty(ref, "namespace"), namespace);
+        bool origin = there && !strcmp(json_str_or_empty(record, "claim"), name);
+        if (!strcmp(kube_name(volume), name) ||
+            (there && !origin && !strcmp(json_str_or_empty(ref, "name"), name))) {
+            *out = json_incref(volume);
+            return 0;
+        }
+        if (origin) {
+            add_name(&names, volume);
+            of_claim = volume;
+            count++;
+        }
+    }
+    if (!count)
+        return err_set(err, ERR_NOT_FOUND, "\"%s\" is not retained in namespace %s: see `katena volume list`",
+                       name, namespace);
+    if (count > 1 || !by_origin)
+        return err_set(err, ERR_INVALID, "\"%s\" is not a retained volume. Name what is retained of it: %s",
+                       name, buf_str(&names));
+    *out = json_incref(of_claim);
+    return 0;
+}
+
+int volume_find(struct remote *remote, const struct volume_arguments *a, const char *word, bool by_origin,
+                json_t **volume, struct err *err)
+{
+    json_auto_t *all = NULL;
+    if (!word)
+        return err_set(err, ERR_INVALID, "name a retained volume: see `katena volume list`");
+    const char *slash = strchr(word, '/');
+    mem_auto char *before = slash ? mem_strndup(word, (size_t)(slash - word)) : NULL;
+    bool is_kind = before && (!strcmp(before, "pvc") || !strcmp(before, "pv"));
+    const char *namespace = before && !is_kind ? before : remote_namespace(remote, a->namespace);
+    return remote_ask(remote, "GET", "/api/v1/persistentvolumes", NULL, VOLUME_ASK_TIMEOUT_S, &all, err)
+               ?: choose(json_at(all, "items"), namespace, slash ? slash + 1 : word, by_origin, volume, err);
+}
+
+int cmd_volume(int argc, char **argv)
+{
+    static const struct subcommands all = {
+        .options = {"volume", usage, "n:o:", own_options, take_option},
+        .words_max = 1,
+        .list = {{"list", volume_list},
+                 {"diff", volume_diff},
+                 {"swap", volume_swap},
+                 {"discard", volume_discard}},
+    };
+    struct volume_arguments a = {.timeout_us = SWAP_TIMEOUT_US};
+    return subcommand_run(&all, &a.remote, &a, argc, argv);
+}

@@ -1,0 +1,33 @@
+/* What the subcommands of katena volume share. */
+#ifndef KATENA_CMD_VOLUME_H
+#define KATENA_CMD_VOLUME_H
+
+#include "subcommand.h"
+
+#include <stdint.h>
+
+#define VOLUME_ASK_TIMEOUT_S 60L
+
+struct volume_arguments {
+    struct remote_options remote;
+    const char *namespace; /* NULL: not given */
+    bool json;
+    int64_t timeout_us;
+};
+
+/* The retained volume that a word names, the caller's: by the name of the volume or of its claim, or, with
+ * by_origin, of the claim whose data it was. */
+int volume_find(struct remote *remote, const struct volume_arguments *a, const char *word, bool by_origin,
+                json_t **volume, struct err *err);
+/* GET; where there is no such object, *out stays NULL. */
+int volume_get(struct remote *remote, const char *path, json_t **out, struct err *err);
+/* The answer of /katena/v1/volumes (http/http_volumes.h). out may be NULL. */
+int volume_compare(struct remote *remote, const json_t *retained, bool probe, json_t **out, struct err *err);
+
+/* As struct subcommand has them. */
+int volume_list(struct remote *remote, const void *arguments, const char *word, struct err *err);
+int volume_diff(struct remote *remote, const void *arguments, const char *word, struct err *err);
+int volume_swap(struct remote *remote, const void *arguments, const char *word, struct err *err);
+int volume_discard(struct remote *remote, const void *arguments, const char *word, struct err *err);
+
+#endif

@@ -1,0 +1,290 @@
+/* katena volume swap and discard. Each may be run again after an interruption. */
+#include "volume.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/rand.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "keep/retained_plan.h"
+#include "kubelet/local_volume_plan.h"
+#include "object/storage.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define VOLUMES "/api/v1/persistentvolumes/"
+#define LOOK_US 200000
+#define UPDATE_TRIES 10
+#define REQUEST_LEN 16
+
+/* ---- requests ---- */
+
+static const char *namespace_of(const json_t *volume)
+{
+    return json_str_or_empty(volume, "spec", "claimRef", "namespace");
+}
+
+static char *claim_path(const json_t *volume, const char *name)
+{
+    return mem_printf("/api/v1/namespaces/%s/persistentvolumeclaims%s%s", namespace_of(volume),
+                      name ? "/" : "", name ?: "");
+}
+
+static int delete_object(struct remote *remote, const char *path, const char *uid, struct err *err)
+{
+    json_auto_t *options = json_pack("{s{ss*}}", "preconditions", "uid", uid);
+    int rc = remote_ask(remote, "DELETE", path, options, VOLUME_ASK_TIMEOUT_S, NULL, err);
+    return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
+}
+
+static int delete_own_claim(struct remote *remote, const json_t *volume, struct err *err)
+{
+    const json_t *ref = json_at(volume, "spec", "claimRef");
+    mem_auto char *path = claim_path(volume, json_str_or_empty(ref, "name"));
+    return retained_has_claim(volume) ? delete_object(remote, path, json_str(ref, "uid"), err) : 0;
+}
+
+static int delete_conflict(struct remote *remote, const json_t *volume, struct err *err)
+{
+    mem_auto char *name = retained_conflict_name(volume);
+    const char *const places[] = {"kube-system", namespace_of(volume)};
+    for (size_t i = 0; i < sizeof(places) / sizeof(*places) && *places[i]; i++) {
+        mem_auto char *path =
+            mem_printf("/apis/katena.io/v1alpha1/namespaces/%s/conflicts/%s", places[i], name);
+        if (delete_object(remote, path, NULL, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* Changes the newest version of a volume that is still retained. */
+static int update_volume(struct remote *remote, const json_t *known,
+                         void (*change)(json_t *volume, const json_t *with), const json_t *with,
+                         struct err *err)
+{
+    mem_auto char *path = mem_printf(VOLUMES "%s", kube_name(known));
+    int rc = ERR_CONFLICT;
+    for (int tries = 0; rc == ERR_CONFLICT && tries < UPDATE_TRIES; tries++) {
+        json_auto_t *volume = NULL;
+        if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
+            return err->code;
+        if (!retained_is(volume) || strcmp(kube_uid(volume), kube_uid(known)) != 0)
+            return err_set(err, ERR_CONFLICT, "somebody else has decided on %s", kube_name(known));
+        change(volume, with);
+        rc = remote_ask(remote, "PUT", path, volume, VOLUME_ASK_TIMEOUT_S, NULL, err);
+    }
+    return rc;
+}
+
+/* ---- pods ---- */
+
+/* A pod that ran before its claim was lost still has the volume. */
+static bool has_retained(const json_t *pod, const json_t *volume, const json_t *record)
+{
+    const char *reason = json_str_or_empty(record, "reason");
+    if (retained_has_claim(volume) &&
+        storage_pod_uses(pod, json_str_or_empty(volume, "spec", "claimRef", "name")))
+        return true;
+    return (!strcmp(reason, RETAINED_CLAIM_DELETED) || !strcmp(reason, RETAINED_CLAIM_REBOUND)) &&
+           storage_pod_uses(pod, json_str_or_empty(record, "claim")) &&
+           !strcmp(json_str_or_empty(pod, "spec", "nodeName"), json_str_or_empty(record, "node")) &&
+           !strcmp(json_str_or_empty(pod, "status", "phase"), "Running") &&
+           kube_time(json_str(pod, "status", "startTime")) <= kube_time(json_str(record, "time"));
+}
+
+/* With for_swap: that nobody would start again, also of the claim. Else any that have the retained volume. */
+static int check_pods(struct remote *remote, const json_t *volume, bool for_swap, struct err *err)
+{
+    mem_auto char *path = mem_printf("/api/v1/namespaces/%s/pods", namespace_of(volume));
+    json_auto_t *record = retained_record(volume), *pods = NULL;
+    json_t *pod;
+    size_t i;
+    if (*namespace_of(volume) && volume_get(remote, path, &pods, err))
+        return err->code;
+    json_array_foreach(json_at(pods, "items"), i, pod)
+    {
+        bool uses = has_retained(pod, volume, record) ||
+                    (for_swap && storage_pod_uses(pod, json_str_or_empty(record, "claim")));
+        if (!uses || kube_pod_terminal(pod))
+            continue;
+        if (!for_swap)
+            return err_set(err, ERR_CONFLICT,
+                           "the retained volume is in use by the pod %s/%s: stop that first",
+                           kube_namespace(pod), kube_name(pod));
+        if (!kube_controller(pod) && !kube_deleting(pod) && json_str(pod, "spec", "nodeName"))
+            return err_set(err, ERR_CONFLICT,
+                           "the pod %s/%s has to stop for the swap, and has no controller that would "
+                           "start it again: delete it first",
+                           kube_namespace(pod), kube_name(pod));
+    }
+    return 0;
+}
+
+/* ---- discard ---- */
+
+static bool is_local(const json_t *volume)
+{
+    return local_volume_is_here(volume, local_volume_node(volume));
+}
+
+/* A driver's provisioner deletes its volume once that is released. */
+static void set_discarded(json_t *volume, const json_t *with)
+{
+    (void)with;
+    if (!is_local(volume))
+        retained_unmark(volume);
+    json_set_str(json_object_get(volume, "spec"), "persistentVolumeReclaimPolicy", "Delete");
+    if (!is_local(volume))
+        json_set_str(json_object_ensure(json_object_get(volume, "metadata"), "annotations"), STORAGE_GIVEN_UP,
+                     json_str_or_empty(volume, "spec", "claimRef", "uid"));
+}
+
+int volume_discard(struct remote *remote, const void *arguments, const char *word, struct err *err)
+{
+    json_auto_t *volume = NULL;
+    if (volume_find(remote, arguments, word, false, &volume, err) || check_pods(remote, volume, false, err))
+        return err->code;
+    if (kube_annotation(volume, RETAINED_SWAP))
+        return err_set(err, ERR_CONFLICT, "%s is being swapped", kube_name(volume));
+    mem_auto char *path = mem_printf(VOLUMES "%s", kube_name(volume));
+    if (update_volume(remote, volume, set_discarded, NULL, err) ||
+        (is_local(volume) && delete_object(remote, path, kube_uid(volume), err)) ||
+        delete_own_claim(remote, volume, err) || delete_conflict(remote, volume, err))
+        return err->code;
+    printf("%s is discarded; %s%s removes its data\n", kube_name(volume),
+           is_local(volume) ? "node " : "its provisioner", is_local(volume) ? local_volume_node(volume) : "");
+    return 0;
+}
+
+/* ---- giving it back ---- */
+
+/* with: {"claim", "class": that of the kept volume, if it was the replica of one} */
+static void set_given_back(json_t *volume, const json_t *with)
+{
+    json_t *spec = json_object_get(volume, "spec");
+    retained_unmark(volume);
+    json_object_del(json_at(volume, "metadata", "annotations"), STORAGE_GIVEN_UP);
+    json_object_set_new(spec, "claimRef", retained_claim_ref(json_at(with, "claim")));
+    json_set_str(spec, "storageClassName", storage_class(json_at(with, "claim")));
+    if (!json_at(with, "class"))
+        return;
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_MADE_BY, STORAGE_KEPT);
+    local_volume_set_keeping(volume, json_at(with, "class"));
+}
+
+/* existing: a claim of that name that has no other volume; NULL: there is none. */
+static int claim_volume(struct remote *remote, const json_t *volume, const json_t *class, json_t *existing,
+                        json_t **claim, struct err *err)
+{
+    json_auto_t *record = retained_record(volume);
+    json_auto_t *wanted =
+        existing ? json_incref(existing) : retained_claim(volume, json_str_or_empty(record, "claim"));
+    mem_auto char *path = claim_path(volume, existing ? kube_name(existing) : NULL);
+    if (class && !existing)
+        json_set_str(json_object_get(wanted, "spec"), "storageClassName", kube_name(class));
+    json_set_str(json_object_get(wanted, "spec"), "volumeName", kube_name(volume));
+    return remote_ask(remote, existing ? "PUT" : "POST", path, wanted, VOLUME_ASK_TIMEOUT_S, claim, err);
+}
+
+/* The new claim comes first, so that no StatefulSet makes an empty one meanwhile. */
+static int give_back(struct remote *remote, const json_t *volume, json_t *existing, struct err *err)
+{
+    json_auto_t *record = retained_record(volume), *namespace = NULL, *class = NULL, *claim = NULL;
+    mem_auto char *namespace_path = mem_printf("/api/v1/namespaces/%s", namespace_of(volume));
+    mem_auto char *class_path =
+        mem_printf("/apis/storage.k8s.io/v1/storageclasses/%s", json_str_or_empty(record, "keptClass"));
+    if (volume_get(remote, namespace_path, &namespace, err) || check_pods(remote, volume, false, err) ||
+        (*json_str_or_empty(record, "keptClass") && volume_get(remote, class_path, &class, err)))
+        return err->code;
+    if (!namespace || kube_deleting(namespace))
+        return err_set(err, ERR_CONFLICT,
+                       "the namespace %s is %s. Create it again, then repeat this command to get the "
+                       "claim %s back",
+                       namespace_of(volume), namespace ? "being deleted" : "gone",
+                       json_str_or_empty(record, "claim"));
+    if (claim_volume(remote, volume, class, existing, &claim, err))
+        return err->code;
+    json_auto_t *with = json_pack("{sO sO*}", "claim", claim, "class", class);
+    if (update_volume(remote, volume, set_given_back, with, err) || delete_own_claim(remote, volume, err) ||
+        delete_conflict(remote, volume, err))
+        return err->code;
+    printf("the claim %s/%s is back, with the retained data\n", kube_namespace(claim), kube_name(claim));
+    return 0;
+}
+
+/* ---- swap ---- */
+
+static void set_swap(json_t *volume, const json_t *request)
+{
+    json_t *annotations = json_object_ensure(json_object_get(volume, "metadata"), "annotations");
+    json_object_del(annotations, RETAINED_SWAP_ERROR);
+    if (!json_object_get(annotations, RETAINED_SWAP))
+        json_object_set(annotations, RETAINED_SWAP, (json_t *)request);
+}
+
+static int request_swap(struct remote *remote, const json_t *retained, const json_t *claim, struct err *err)
+{
+    mem_auto char *path = mem_printf(VOLUMES "%s", json_str_or_empty(claim, "spec", "volumeName"));
+    json_auto_t *volume = NULL;
+    char text[REQUEST_LEN + 1];
+    if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
+        return err_wrap(err, "the volume of the claim %s", kube_name(claim));
+    if (retained_check_movable(retained, err) || retained_check_movable(volume, err))
+        return err_wrap(err,
+                        "cannot exchange the data. Delete the claim %s, and repeat this command to give the "
+                        "retained volume its name; or copy files in a pod that mounts both",
+                        kube_name(claim));
+    if (check_pods(remote, retained, true, err) || volume_compare(remote, retained, true, NULL, err))
+        return err->code;
+    rand_suffix(text, REQUEST_LEN);
+    json_auto_t *request = json_string(text);
+    return update_volume(remote, retained, set_swap, request, err);
+}
+
+static int await_swap(struct remote *remote, const json_t *retained, int64_t timeout_us, struct err *err)
+{
+    mem_auto char *path = mem_printf(VOLUMES "%s", kube_name(retained));
+    for (int64_t until_us = clock_mono_us() + timeout_us;; usleep(LOOK_US)) {
+        json_auto_t *volume = NULL;
+        if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
+            return err_wrap(err, "the swap continues (see `katena volume list`), but cannot be followed");
+        const char *failure = kube_annotation(volume, RETAINED_SWAP_ERROR);
+        if (!kube_annotation(volume, RETAINED_SWAP))
+            return failure ? err_set(err, ERR_CONFLICT, "nothing was swapped: %s", failure) : 0;
+        if (clock_mono_us() > until_us)
+            return err_set(err, ERR_TIMEOUT,
+                           "the swap continues: see `katena volume list`, and the events of the claims");
+    }
+}
+
+int volume_swap(struct remote *remote, const void *arguments, const char *word, struct err *err)
+{
+    const struct volume_arguments *a = arguments;
+    json_auto_t *volume = NULL, *claim = NULL;
+    if (volume_find(remote, a, word, true, &volume, err))
+        return err->code;
+    json_auto_t *record = retained_record(volume);
+    mem_auto char *path = claim_path(volume, json_str_or_empty(record, "claim"));
+    if (!*json_str_or_empty(record, "claim") || !storage_awaits_decision(volume))
+        return err_set(err, ERR_CONFLICT, "%s is being discarded, or has never had a claim",
+                       kube_name(volume));
+    if (volume_get(remote, path, &claim, err))
+        return err->code;
+    if (kube_deleting(claim) || kube_deleting(volume))
+        return err_set(err, ERR_CONFLICT,
+                       "the claim %s is still being deleted, and waits for its pods. Stop them, then "
+                       "repeat this command",
+                       json_str_or_empty(record, "claim"));
+    const char *bound = json_str_or_empty(claim, "spec", "volumeName");
+    if (!*bound || !strcmp(bound, kube_name(volume)))
+        return give_back(remote, volume, claim, err);
+    if ((!kube_annotation(volume, RETAINED_SWAP) && request_swap(remote, volume, claim, err)) ||
+        await_swap(remote, volume, a->timeout_us, err))
+        return err->code;
+    printf("the claim %s/%s has the retained data; what it had is retained in %s\n", kube_namespace(claim),
+           kube_name(claim),
+           retained_has_claim(volume) ? json_str_or_empty(volume, "spec", "claimRef", "name")
+                                      : kube_name(volume));
+    return 0;
+}

@@ -1,0 +1,213 @@
+/* katena volume list and diff. */
+#include "volume.h"
+
+#include "chain.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "keep/kept_plan.h"
+#include "keep/retained_plan.h"
+#include "kubelet/disk_usage.h"
+#include "kubelet/local_volume_plan.h"
+#include "object/storage.h"
+
+#include <sys/param.h>
+
+#define COLUMNS_MAX 10
+
+static void print_json(const json_t *value)
+{
+    buf_auto struct buf out = BUF_INIT;
+    mem_auto char *text = json_dumps(value, JSON_INDENT(2));
+    for (char *rest = text, *line; (line = strsep(&rest, "\n"));) {
+        chain_print_json(&out, line);
+        buf_puts(&out, "\n");
+    }
+    fputs(buf_str(&out), stdout);
+}
+
+/* rows: arrays of texts. The last column is not padded. */
+static void print_table(const json_t *rows)
+{
+    int widths[COLUMNS_MAX] = {0};
+    const json_t *row, *cell;
+    size_t i, k;
+    json_array_foreach(rows, i, row)
+    {
+        json_array_foreach(row, k, cell) widths[k] = MAX(widths[k], (int)json_string_length(cell));
+    }
+    json_array_foreach(rows, i, row)
+    {
+        json_array_foreach(row, k, cell)
+        {
+            bool last = k + 1 == json_array_size(row);
+            printf("%-*s%s", last ? 0 : widths[k], json_string_value(cell), last ? "\n" : "  ");
+        }
+    }
+}
+
+static json_t *size_cell(const json_t *bytes)
+{
+    char text[32];
+    if (!json_is_integer(bytes))
+        return json_string("-");
+    disk_size_text(text, json_integer_value(bytes));
+    return json_string(text);
+}
+
+static json_t *text_cell(const char *text)
+{
+    buf_auto struct buf out = BUF_INIT;
+    chain_print_name(&out, text && *text ? text : "-");
+    return json_string(buf_str(&out));
+}
+
+/* ---- list ---- */
+
+static json_t *describe_retained(const json_t *volume)
+{
+    json_auto_t *record = retained_record(volume);
+    const char *state = !storage_awaits_decision(volume)         ? "Discarding"
+                        : kube_annotation(volume, RETAINED_SWAP) ? "Swapping"
+                                                                 : "Retained";
+    return json_pack("{ss* ss ss sO* ss ss ss ss sO* sO* sO* sb}", "claim",
+                     retained_has_claim(volume) ? json_str(volume, "spec", "claimRef", "name") : NULL,
+                     "volume", kube_name(volume), "node", local_volume_node(volume), "capacity",
+                     json_at(volume, "spec", "capacity", "storage"), "state", state, "reason",
+                     json_str_or_empty(record, "reason"), "message", retained_explanation(record), "time",
+                     json_str_or_empty(record, "time"), "bytes", json_at(record, "bytes"), "changedBytes",
+                     json_at(record, "changedBytes"), "volumeChangedBytes",
+                     json_at(record, "volumeChangedBytes"), "swapped", json_bool_at(record, "swapped"));
+}
+
+static json_t *describe_current(const json_t *volume)
+{
+    json_auto_t *state = kept_state(volume);
+    return json_pack("{ss ss ss sO* ss sb sO*}", "volume", kube_name(volume), "node",
+                     local_volume_node(volume), "class", storage_class(volume), "capacity",
+                     json_at(volume, "spec", "capacity", "storage"), "state",
+                     json_str_or_empty(volume, "status", "phase"), "kept", storage_is_kept(volume),
+                     "lastCopy", json_at(kept_newest_copy(&(struct kept_view){.state = state}), "time"));
+}
+
+/* One item for each claim name. A volume that its claim has left has one of its own. */
+static void add_volume(json_t *by_key, const json_t *volume)
+{
+    json_auto_t *record = retained_is(volume) ? retained_record(volume) : NULL;
+    const char *namespace = json_str_or_empty(volume, "spec", "claimRef", "namespace");
+    const char *claim =
+        record ? json_str_or_empty(record, "claim") : json_str_or_empty(volume, "spec", "claimRef", "name");
+    bool bound = !strcmp(json_str_or_empty(volume, "status", "phase"), "Bound");
+    mem_auto char *key = mem_printf("%s %s %s", namespace, claim, record || bound ? "" : kube_name(volume));
+    if (!json_object_get(by_key, key))
+        json_object_set_new(by_key, key,
+                            json_pack("{ss ss s[]}", "namespace", namespace, "claim", claim, "retained"));
+    json_t *item = json_object_get(by_key, key);
+    if (record)
+        json_array_append_new(json_object_get(item, "retained"), describe_retained(volume));
+    else
+        json_object_update_new(item, describe_current(volume));
+}
+
+static json_t *gather(const json_t *volumes, const char *namespace)
+{
+    json_auto_t *by_key = json_object();
+    json_t *items = json_array(), *volume;
+    size_t i, count;
+    json_array_foreach(volumes, i, volume)
+    {
+        if ((retained_is(volume) || storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY))) &&
+            (!namespace || !strcmp(namespace, json_str_or_empty(volume, "spec", "claimRef", "namespace"))))
+            add_volume(by_key, volume);
+    }
+    mem_auto const char **keys = json_sorted_keys(by_key, &count);
+    for (i = 0; i < count; i++)
+        json_array_append(items, json_object_get(by_key, keys[i]));
+    return items;
+}
+
+static json_t *list_row(const json_t *item, const json_t *one, json_t *name, const json_t *changed)
+{
+    return json_pack("[o o o o o o o o o o]", text_cell(json_str(item, "namespace")), name,
+                     text_cell(json_str(one, "node")), text_cell(json_str(one, "state") ?: "Gone"),
+                     text_cell(json_str(one, "capacity")), size_cell(json_at(one, "bytes")), size_cell(changed),
+                     json_string(json_str(one, "time") ?: json_str(one, "lastCopy") ?: "-"),
+                     text_cell(json_str(one, "reason")), text_cell(json_str(one, "volume")));
+}
+
+int volume_list(struct remote *remote, const void *arguments, const char *word, struct err *err)
+{
+    const struct volume_arguments *a = arguments;
+    json_auto_t *all = NULL;
+    json_t *item, *retained;
+    size_t i, k;
+    if (word)
+        return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
+    if (remote_ask(remote, "GET", "/api/v1/persistentvolumes", NULL, VOLUME_ASK_TIMEOUT_S, &all, err))
+        return err->code;
+    json_auto_t *result = json_pack("{so}", "items", gather(json_at(all, "items"), a->namespace));
+    json_auto_t *rows = json_pack("[[ssssssssss]]", "NAMESPACE", "CLAIM", "NODE", "STATE", "CAPACITY", "SIZE",
+                                  "CHANGED", "COPIED/RETAINED", "REASON", "VOLUME");
+    json_array_foreach(json_at(result, "items"), i, item)
+    {
+        const json_t *first = json_array_get(json_at(item, "retained"), 0);
+        json_array_append_new(rows, list_row(item, item, text_cell(json_str(item, "claim")),
+                                             json_at(first, "volumeChangedBytes")));
+        json_array_foreach(json_at(item, "retained"), k, retained)
+        {
+            json_t *name = json_sprintf("  %s", json_str(retained, "claim") ?: "(no claim)");
+            json_array_append_new(rows, list_row(item, retained, name, json_at(retained, "changedBytes")));
+        }
+    }
+    if (a->json)
+        print_json(result);
+    else
+        print_table(rows);
+    return 0;
+}
+
+/* ---- diff ---- */
+
+static void add_side(json_t *row, const json_t *side)
+{
+    const char *type = json_str(side, "type") ?: "-";
+    json_array_append_new(row, strcmp(type, "file") != 0
+                                   ? text_cell(type)
+                                   : json_sprintf("%lld", (long long)json_int_or(0, side, "size")));
+    json_array_append_new(row, json_string(json_str(side, "modified") ?: "-"));
+}
+
+int volume_diff(struct remote *remote, const void *arguments, const char *word, struct err *err)
+{
+    const struct volume_arguments *a = arguments;
+    json_auto_t *volume = NULL, *result = NULL;
+    json_t *file;
+    size_t i;
+    if (volume_find(remote, a, word, true, &volume, err) ||
+        volume_compare(remote, volume, false, &result, err))
+        return err->code;
+    if (a->json) {
+        print_json(result);
+        return 0;
+    }
+    json_auto_t *rows =
+        json_pack("[[ssssss]]", "CHANGE", "CURRENT", "MODIFIED", "RETAINED", "MODIFIED", "PATH");
+    json_array_foreach(json_at(result, "files"), i, file)
+    {
+        json_t *row = json_pack("[o]", text_cell(json_str(file, "change")));
+        add_side(row, json_at(file, "current"));
+        add_side(row, json_at(file, "retained"));
+        json_array_append_new(row, text_cell(json_str(file, "path")));
+        json_array_append_new(rows, row);
+    }
+    if (json_array_size(rows) > 1)
+        print_table(rows);
+    printf("%lld added (only retained), %lld removed (only current), %lld changed",
+           (long long)json_int_or(0, result, "added"), (long long)json_int_or(0, result, "removed"),
+           (long long)json_int_or(0, result, "changed"));
+    if (json_bool_at(result, "truncated"))
+        printf("; the first %zu are listed", json_array_size(rows) - 1);
+    putchar('\n');
+    return 0;
+}
