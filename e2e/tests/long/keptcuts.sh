@@ -51,8 +51,8 @@ check_equal "$(left_file 1 "$a" word)" few
 
 echo "three sides, and the node that wins is killed in the heal"
 net_cut
-wait_equal 400 "$a" runs_on "$a"
-wait_equal 400 "$c" runs_on "$c"
+wait_equal 120 "$a" runs_on "$a"
+wait_equal 120 "$c" runs_on "$c"
 in_db "$a" "seq 300 >/data/orders"
 in_db "$b" "seq 210 >/data/orders"
 in_db "$c" "seq 220 >/data/orders"

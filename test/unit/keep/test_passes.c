@@ -57,8 +57,8 @@ static int set_up(void **state)
     t.ops.on_members = on_members;
     t.api->base.ops = &t.ops;
     struct neighbours *neighbours = neighbours_new("a", dial, NULL);
-    t.options =
-        (struct keep_options){&t.api->base, neighbours, blobs_new(t.dir.path, neighbours), t.dir.path, "a"};
+    t.options = (struct keep_options){&t.api->base, neighbours, blobs_new(t.dir.path, neighbours),
+                                      t.dir.path,   "a",        {0}};
     t.keep = keep_start(&t.options);
     return 0;
 }
