@@ -209,6 +209,8 @@ void mount_guard_free(struct mount_guard *g); /* after the pool has stopped */
 void mount_guard_wake(struct mount_guard *g);
 /* Whether the volume's data has to stay, at least until a merge has ended. Any thread. */
 bool mount_guard_holds(struct mount_guard *g, const char *volume);
+/* Of the namespace in which this node has mounted it, the caller's; NULL: not known. Any thread. */
+json_t *mount_guard_namespace_uid(struct mount_guard *g, const char *volume);
 int mount_guard_cascades(struct keep *k, const json_t *claim, bool *goes, struct err *err);
 
 /* ---- retained*.c ---- */

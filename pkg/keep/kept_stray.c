@@ -59,6 +59,9 @@ static int set_aside(struct kept_pass *p, const char *path, const json_t *note, 
         json_pack("{sO* sO* sO*}", "changedBytes", json_at(verdict, "changedBytes"), "volumeChangedBytes",
                   json_at(verdict, "volumeChangedBytes"), "keptClass",
                   storage_is_kept(p->view.volume) ? json_at(note, "spec", "storageClassName") : NULL));
+    json_auto_t *namespace_uid = mount_guard_namespace_uid(k->guard, p->kept->name);
+    if (namespace_uid)
+        json_object_set(record, "namespaceUID", namespace_uid);
     json_auto_t *volume = retained_replica(path, note, record);
     int rc = client_create(k->client, &keep_volumes, NULL, volume, NULL, err);
     if (rc && rc != ERR_EXISTS)

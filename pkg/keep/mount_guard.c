@@ -30,6 +30,7 @@ struct mount_guard {
     pthread_mutex_t lock;
     json_t *records;   /* by volume; the task changes it under the lock, and replaces records as a whole */
     int64_t judged_us; /* under the lock: the return of a member whose merge all records were judged after */
+    json_t *seen; /* under the lock: the claims of the pods that the watch has shown since the last pass */
     struct client_watch *pod_watch, *claim_watch;
     int64_t retry_us;
 };
@@ -106,6 +107,14 @@ bool mount_guard_holds(struct mount_guard *g, const char *volume)
     return holds;
 }
 
+json_t *mount_guard_namespace_uid(struct mount_guard *g, const char *volume)
+{
+    pthread_mutex_lock(&g->lock);
+    json_t *uid = json_deep_copy(json_at(g->records, volume, "namespaceUID"));
+    pthread_mutex_unlock(&g->lock);
+    return uid;
+}
+
 /* ---- what is mounted ---- */
 
 static bool is_local(const json_t *volume)
@@ -134,39 +143,59 @@ static int record_use(struct round *r, const json_t *volume, struct err *err)
     return 0;
 }
 
-static int note_claim(struct round *r, const json_t *pod, const char *name, struct err *err)
+/* Adds the keys of the claims of a pod that has not ended. */
+static void add_claims(json_t *keys, const json_t *pod, bool running)
 {
+    json_t *entry;
+    size_t i;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, entry)
+    {
+        bool own;
+        mem_auto char *claim = kube_pod_terminal(pod) ? NULL : storage_pod_claim(pod, entry, &own);
+        mem_auto char *key = claim ? mem_printf("%s/%s", kube_namespace(pod), claim) : NULL;
+        if (key)
+            json_object_set_new(keys, key, json_boolean(running));
+    }
+}
+
+static int note_claim(struct round *r, const char *key, bool running, struct err *err)
+{
+    mem_auto char *parts = mem_strdup(key);
+    const char *namespace, *name;
+    kube_key_split(parts, &namespace, &name);
     json_auto_t *claim = NULL, *volume = NULL;
-    if (keep_get(r->keep, &keep_claims, kube_namespace(pod), name, &claim, err))
+    if (keep_get(r->keep, &keep_claims, namespace, name, &claim, err))
         return err->code;
     const char *bound = json_str_or_empty(claim, "spec", "volumeName");
     if (*bound && keep_get(r->keep, &keep_volumes, NULL, bound, &volume, err))
         return err->code;
     if (!volume || strcmp(json_str_or_empty(volume, "spec", "claimRef", "uid"), kube_uid(claim)) != 0)
         return 0;
-    json_object_set_new(r->used, bound, json_true());
+    if (running)
+        json_object_set_new(r->used, bound, json_true());
     if (kube_deleting(claim) || (is_local(volume) && !local_volume_is_here(volume, r->keep->node)))
         return 0;
     return record_use(r, volume, err);
 }
 
+/* A pod may have come and gone while a pass waited for another node. */
 static int note_pods(struct round *r, struct err *err)
 {
+    struct mount_guard *g = r->guard;
     mem_auto char *here = mem_printf("spec.nodeName=%s", r->keep->node);
     json_auto_t *pods = NULL;
-    json_t *pod, *entry;
-    size_t i, k;
-    int rc = client_list(r->keep->client, &kube_pods, NULL, NULL, here, &pods, err);
-    json_array_foreach(pods, i, pod)
-    {
-        json_array_foreach(json_at(pod, "spec", "volumes"), k, entry)
-        {
-            bool own;
-            mem_auto char *claim = storage_pod_claim(pod, entry, &own);
-            if (!rc && claim && !kube_pod_terminal(pod))
-                rc = note_claim(r, pod, claim, err);
-        }
-    }
+    json_t *pod, *running;
+    const char *key;
+    size_t i;
+    if (client_list(r->keep->client, &kube_pods, NULL, NULL, here, &pods, err))
+        return err->code;
+    pthread_mutex_lock(&g->lock);
+    json_auto_t *claims = g->seen;
+    g->seen = json_object();
+    pthread_mutex_unlock(&g->lock);
+    json_array_foreach(pods, i, pod) add_claims(claims, pod, true);
+    int rc = 0;
+    json_object_foreach(claims, key, running) rc = note_claim(r, key, json_is_true(running), err) ?: rc;
     return rc;
 }
 
@@ -328,11 +357,24 @@ void mount_guard_wake(struct mount_guard *g)
     pool_schedule(g->keep->pool, &g->task, 0);
 }
 
-static void on_object(void *arg, enum client_event event, const json_t *object)
+static void on_pod(void *arg, enum client_event event, const json_t *pod)
+{
+    struct mount_guard *g = arg;
+    (void)event;
+    if (!needs_volumes(pod))
+        return;
+    pthread_mutex_lock(&g->lock);
+    if (!kube_deleting(pod))
+        add_claims(g->seen, pod, false);
+    pthread_mutex_unlock(&g->lock);
+    mount_guard_wake(g);
+}
+
+static void on_claim(void *arg, enum client_event event, const json_t *claim)
 {
     (void)event;
-    if (!json_at(object, "spec", "containers") || needs_volumes(object))
-        mount_guard_wake(arg);
+    (void)claim;
+    mount_guard_wake(arg);
 }
 
 static int64_t run(struct task *task)
@@ -347,8 +389,8 @@ static int64_t run(struct task *task)
         return POOL_NEVER;
     if (!g->pod_watch) {
         mem_auto char *here = mem_printf("spec.nodeName=%s", k->node);
-        g->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, here, on_object, g);
-        g->claim_watch = client_watch_start(k->watcher, &keep_claims, NULL, NULL, on_object, g);
+        g->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, here, on_pod, g);
+        g->claim_watch = client_watch_start(k->watcher, &keep_claims, NULL, NULL, on_claim, g);
     }
     r.after_merge = g->judged_us != r.members.last_return_us;
     int rc = note_pods(&r, &err) ?: judge_all(&r, &err);
@@ -367,6 +409,7 @@ struct mount_guard *mount_guard_new(struct keep *k)
     *g = (struct mount_guard){.keep = k,
                               .dir = mem_printf("%s/mounted-volumes", k->data_dir),
                               .records = json_object(),
+                              .seen = json_object(),
                               .judged_us = -1};
     pthread_mutex_init(&g->lock, NULL);
     task_init(&g->task, run, NULL);
@@ -386,6 +429,7 @@ void mount_guard_free(struct mount_guard *g)
     client_watch_stop(g->claim_watch);
     pthread_mutex_destroy(&g->lock);
     json_decref(g->records);
+    json_decref(g->seen);
     free(g->dir);
     free(g);
 }

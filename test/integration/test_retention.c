@@ -57,7 +57,8 @@ static int set_up(void **state)
     struct neighbours *neighbours = neighbours_new("node", NULL, NULL);
     t.options = (struct keep_options){c.client,  neighbours, blobs_new(c.api.dir, neighbours),
                                       c.api.dir, "node",     {members, is_merged, NULL}};
-    t.unreachable = t.merging = false;
+    t.unreachable = 0;
+    t.merging = false;
     start_storage();
     return 0;
 }
