@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "client/partition.h"
-#include "client/partition.h"
 #include "client/quarantine.h"
 #include "codec/json.h"
 #include "kubelet/devices.h"
