@@ -185,7 +185,7 @@ bool orphan_batch_sort(struct api_server *server, struct orphan_aliases *known, 
 
 /* ---- merged ---- */
 
-/* Two Jobs that one CronJob created for one minute do the same work. */
+/* Two Jobs that one CronJob created for one minute do the same work. Earlier releases give them two uids. */
 static bool is_same_work(const json_t *a, const json_t *b)
 {
     return !strcmp(kube_uid(a), kube_uid(b)) ||

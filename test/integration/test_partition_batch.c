@@ -25,6 +25,7 @@ enum { MAJORITY = 0, MINORITY = 2 };
 
 static const struct client_resource jobs = {"batch", "v1", "jobs"}, cronjobs = {"batch", "v1", "cronjobs"};
 static const struct client_resource statefulsets = {"apps", "v1", "statefulsets"};
+static const struct client_resource revisions = {"apps", "v1", "controllerrevisions"};
 static const char *const names[API_NODES] = {"node-0", "node-1", "node-2"};
 
 static struct cluster *cluster;
@@ -511,6 +512,104 @@ static void test_under_safe_the_majority_replaces_pods_of_sets(void **state)
     assert_non_null(original);
 }
 
+/* The kubelets of this side confirm the end of pods that are deleted. Returns how many. */
+static size_t confirm_deletions(size_t at, const char *app)
+{
+    json_auto_t *pods = list(at, &kube_pods, app), *now = jq("{'gracePeriodSeconds':0}");
+    size_t confirmed = 0, i;
+    json_t *pod;
+    json_array_foreach(pods, i, pod)
+    {
+        if (kube_deleting(pod))
+            confirmed += !client_delete(nodes[at].kubelet, &kube_pods, namespace, kube_name(pod), now, NULL);
+    }
+    return confirmed;
+}
+
+static void assert_only_pod(const char *app, const json_t *expected)
+{
+    json_auto_t *pods = list(MAJORITY, &kube_pods, app);
+    assert_int_equal(json_array_size(pods), 1);
+    assert_string_equal(kube_uid(json_array_get(pods, 0)), kube_uid(expected));
+    assert_true(kube_pod_active(json_array_get(pods, 0)));
+}
+
+static void test_a_heal_restarts_no_pod_of_a_set(void **state)
+{
+    (void)state;
+    enter("available", "Available");
+    create_set("rolled", PINNED);
+    report(MAJORITY, "rolled", "Running");
+    schedule_only(MAJORITY);
+    create_set("doubled", EVICTED_AT_ONCE);
+    report(MAJORITY, "doubled", "Running");
+    json_auto_t *original = await_pod(MAJORITY, "doubled");
+    schedule_only(-1);
+    partition();
+    report(MINORITY, "doubled", "Running");
+    set_image(MINORITY, "rolled", "v2");
+    eventually(confirm_deletions(MINORITY, "rolled"));
+    report(MINORITY, "rolled", "Running");
+    json_auto_t *updated = await_pod(MINORITY, "rolled");
+    heal();
+    assert_only_pod("doubled", original);
+    assert_only_pod("rolled", updated);
+    json_auto_t *set = get(MAJORITY, &statefulsets, "rolled");
+    assert_int_equal(json_int_or(0, set, "status", "collisionCount"), 0);
+    assert_int_equal(count(MAJORITY, &revisions, "rolled"), 2);
+}
+
+static void test_a_deployment_that_is_created_again_keeps_its_pod(void **state)
+{
+    (void)state;
+    enter("available", "Available");
+    create(MAJORITY, &kube_deployments, workload("web", PINNED));
+    report(MAJORITY, "web", "Running");
+    partition();
+    assert_int_equal(client_delete(nodes[MINORITY].user, &kube_deployments, namespace, "web", NULL, NULL), 0);
+    create(MINORITY, &kube_deployments, workload("web", PINNED));
+    eventually(confirm_deletions(MINORITY, "web"));
+    report(MINORITY, "web", "Running");
+    json_auto_t *pod = await_pod(MINORITY, "web");
+    heal();
+    assert_only_pod("web", pod);
+    json_auto_t *deployment = get(MAJORITY, &kube_deployments, "web");
+    assert_int_equal(json_int_or(0, deployment, "status", "collisionCount"), 0);
+}
+
+/* As a majority does that has not noticed the partition yet. */
+static void fire_on_both_sides(const char *name)
+{
+    make_due(MINORITY, name);
+    report(MINORITY, name, "Running");
+    json_auto_t *fired = list(MINORITY, &jobs, name), *cronjob = get(MINORITY, &cronjobs, name);
+    json_t *job = json_array_get(fired, 0);
+    json_object_del(json_object_get(job, "metadata"), "resourceVersion");
+    json_object_set(job, "spec", json_at(cronjob, "spec", "jobTemplate", "spec"));
+    assert_int_equal(client_create(client_as(nodes[MAJORITY].controllers, "cronjob-controller"), &jobs,
+                                   namespace, job, NULL, NULL),
+                     0);
+}
+
+static void test_the_twin_of_a_pinned_job_does_not_run(void **state)
+{
+    (void)state;
+    enter("safe", "Safe");
+    create_cronjob("running", PINNED);
+    create_cronjob("cleared", PINNED);
+    partition();
+    fire_on_both_sides("running");
+    fire_on_both_sides("cleared");
+    json_auto_t *pod = await_pod(MINORITY, "running");
+    report(MINORITY, "cleared", "Succeeded");
+    eventually(count(MINORITY, &jobs, "cleared") + count(MINORITY, &kube_pods, "cleared") == 0);
+    heal();
+    assert_int_equal(count(MAJORITY, &jobs, "cleared"), 0);
+    assert_only_pod("running", pod);
+    report(MINORITY, "running", "Succeeded");
+    eventually(count(MAJORITY, &jobs, "running") == 0);
+}
+
 #define PARTITION_TEST(name) cmocka_unit_test_setup_teardown(name, open_cluster, close_cluster)
 static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_a_minority_fails_no_job_of_the_majority),
@@ -519,5 +618,8 @@ static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_a_minute_that_is_cleared_away_does_not_run_again),
     PARTITION_TEST(test_under_safe_a_minority_starts_only_its_own),
     PARTITION_TEST(test_under_safe_the_majority_replaces_pods_of_sets),
+    PARTITION_TEST(test_a_heal_restarts_no_pod_of_a_set),
+    PARTITION_TEST(test_a_deployment_that_is_created_again_keeps_its_pod),
+    PARTITION_TEST(test_the_twin_of_a_pinned_job_does_not_run),
 };
 UNIT_MAIN(tests)
