@@ -207,17 +207,17 @@ static json_t *rows_of(const json_t *counts, int64_t *omitted)
 
 static json_t *writes_of(const char *node, const json_t *writes)
 {
-    int64_t merged_omitted = 0, dropped_omitted = 0;
+    int64_t merged_omitted = 0, omitted = 0;
     json_t *steps = json_array(), *merged = rows_of(json_at(writes, "merged"), &merged_omitted);
-    json_t *dropped = rows_of(json_at(writes, "dropped"), &dropped_omitted);
+    json_t *dropped = rows_of(json_at(writes, "dropped"), &omitted);
     for (size_t i = 0; i < OUTCOMES; i++)
         json_array_extend(steps, json_at(writes, "steps", outcome_names[i]));
     while (json_array_size(steps) > REPORT_STEPS_MAX)
         json_array_remove(steps, json_array_size(steps) - 1);
-    int64_t omitted = json_int_or(0, writes, "stepCount") - (int64_t)json_array_size(steps);
+    omitted += json_int_or(0, writes, "stepCount") - (int64_t)json_array_size(steps);
     return json_pack("{ss so sI so sI so}", "node", node, "merged", merged, "mergedOmitted",
                      (json_int_t)merged_omitted, "notReplayed", steps, "notReplayedOmitted",
-                     (json_int_t)(omitted + dropped_omitted), "routineDropped", dropped);
+                     (json_int_t)omitted, "routineDropped", dropped);
 }
 
 /* Members that this node could not place are where their writes are. */
