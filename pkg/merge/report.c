@@ -54,6 +54,13 @@ static int64_t observe(struct api_merges *m)
     return now_us;
 }
 
+void merges_observe(struct api_server *server)
+{
+    pthread_mutex_lock(&server->merges->lock);
+    observe(server->merges);
+    pthread_mutex_unlock(&server->merges->lock);
+}
+
 /* ---- the journal ---- */
 
 static void save(struct api_merges *m)
@@ -284,6 +291,7 @@ void merges_start(struct api_server *server)
     worker_init(&m->worker, run_pass, m);
     server->merges = m;
     api_events_add(server, on_event, m);
+    merges_observe(server);
     worker_start(&m->worker, "api-merges");
 }
 

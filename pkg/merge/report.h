@@ -13,6 +13,9 @@
 void merges_start(struct api_server *server);
 void merges_stop(struct api_server *server); /* takes a server without any */
 
+/* Notes which members are reachable; waits for the core. The thread does that soon after each change. */
+void merges_observe(struct api_server *server);
+
 /* Orphans that came together. */
 struct merge_orphans {
     uint64_t after, until; /* their numbers are in (after, until] */

@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "merge/orphans.h"
+#include "merge/report.h"
 
 #include <zlib.h>
 
@@ -55,6 +56,8 @@ static void isolate(size_t node)
 {
     cluster_link_all(cluster, node, false);
     assert_true(cluster_wait(is_alone, cluster, &node));
+    for (size_t i = 0; i < API_NODES; i++) /* a partition here may be over before a thread has woken */
+        merges_observe(api[i].server);
 }
 
 static bool winner_is_final(struct cluster *c, void *arg)
