@@ -41,11 +41,10 @@ volume "$b" swap files
 run_with "$a" reader "cat /files/letter /$left/orders; wc -l </data-db-0/orders" files "$left" data-db-0
 check_equal "$(nk "$a" logs reader | xargs)" "draft 1 500"
 
-echo "swap, and back"
+echo "swap and discard"
 volume "$b" swap data-db-0
 wait_equal 120 1 in_db "$a" "cat /data/orders"
-volume "$a" swap "$left"
-wait_equal 120 500 in_db "$a" "wc -l </data/orders"
+check_equal "$(wc -l <"$(left "$a" "$a")/orders")" 500
 
 nk "$a" delete pod reader
 check_fails "is not a retained volume" volume "$a" discard data-db-0

@@ -150,7 +150,8 @@ int retained_follow_pods(struct kept_pass *p, struct err *err)
         if (!strcmp(json_str_or_empty(pod, "spec", "nodeName"), holder))
             return 0;
     }
-    if (!first || !strcmp(holder, p->keep->node) || !json_object_get(v->live, holder))
+    if (!first || !retained_has_claim(v->volume) /* the pods are those of its former claim */ ||
+        !strcmp(holder, p->keep->node) || !json_object_get(v->live, holder))
         return 0;
     const char *bound = json_str(first, "spec", "nodeName");
     if (!bound && node_beside(p, first, &beside, err))

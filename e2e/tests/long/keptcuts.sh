@@ -39,6 +39,14 @@ in_db "$a" "seq 100 >/data/orders"
 in_db "$b" "echo 1 >/data/pid"
 stays "$container" 100 1
 
+echo "swapping twice changes nothing"
+volume "$c" swap data-db-0
+wait_equal 120 "10 1" in_db 1 "echo \$(wc -l </data/orders) \$(cat /data/pid)"
+before=$(newest_copy "$a")
+volume "$b" swap data-db-0
+wait_equal 120 "100 orders" in_db 1 "echo \$(wc -l </data/orders) \$(ls /data)"
+wait_for 120 copied "$b" 2 "$before"
+
 echo "Available: a twin that is alone writes more"
 nk 1 label namespace default katena.io/partition-policy=Available
 "$KATENA" wait --data-dir "$(net_dir 1)" namespace/default
@@ -47,7 +55,7 @@ wait_equal 120 "$b" runs_on "$b"
 in_db "$a" "echo few >/data/word"
 in_db "$b" "seq 200 >/data/orders"
 stays "$(db_container "$b")" 200 2
-check_equal "$(left_file 1 "$a" word)" few
+check_equal "$(cat "$(net_dir "$a")"/storage/left-*/word)" few
 
 echo "three sides, and the node that wins is killed in the heal"
 net_cut
