@@ -60,7 +60,7 @@ db_exec() {
 }
 in_db() { db_exec "$1" sh -c "$2"; }
 told() { nk "$1" events --for pvc/data-db-0 | grep "$2"; }
-copies() { nk "$1" get pv -o json | jq -c '.items[].metadata.annotations["katena.io/copies"] // empty | fromjson | [.on[].number]'; }
+copies() { nk "$1" get pv -l '!katena.io/left-by' -o json | jq -c '.items[].metadata.annotations["katena.io/copies"] // empty | fromjson | [.on[].number]'; }
 # copied I COUNT NUMBER: so many nodes have a copy that is newer than that.
 copied() { copies "$1" | jq -es "[.[][] | select(. > $3)] | length == $2"; }
 newest_copy() { copies "$1" | jq max; }
