@@ -34,10 +34,11 @@ static bool has_place(const struct job_view *view, const json_t *pod)
     return kube_pod_active(pod) || (view->only_ended && job_pod_terminating(pod));
 }
 
-/* 0 without a node, 1 before it runs, else 2. */
+/* Of three steps: it has a node, its kubelet has taken it on, it runs. */
 static int progress(const json_t *pod)
 {
     return (*json_str_or_empty(pod, "spec", "nodeName") != '\0') +
+           (json_at(pod, "status", "startTime") != NULL) +
            (strcmp(json_str_or_empty(pod, "status", "phase"), "Running") == 0);
 }
 

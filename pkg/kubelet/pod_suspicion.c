@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/suspicion_plan.h"
+#include "client/partition.h"
 
 #include <string.h>
 
@@ -147,12 +148,23 @@ void suspicion_resolve(struct turn *turn)
     }
 }
 
-bool suspicion_blocks(struct kubelet_pod *pod)
+static bool may_be_surplus(struct kubelet_pod *pod, const json_t *object)
+{
+    struct partition_view view;
+    if (clock_wall_us() >= suspicion_start_us(object, pod->start_us) || clock_wall_us() < pod->start_us)
+        return false;
+    client_partition(pod->kubelet->client, NULL, &view);
+    return view.members > 1;
+}
+
+bool suspicion_blocks(struct kubelet_pod *pod, const json_t *object)
 {
     struct kubelet *k = pod->kubelet;
     bool blocked = false;
     if (pod->sandbox_id)
         return false;
+    if (may_be_surplus(pod, object))
+        return true;
     pthread_mutex_lock(&k->lock);
     for (struct kubelet_pod *other = k->pods; other && !blocked; other = other->next) {
         if (!kubelet_pod_is_namesake(pod, other) || other->sandbox != POD_SANDBOX_READY)

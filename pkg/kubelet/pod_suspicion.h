@@ -14,8 +14,8 @@ int suspicion_find_absent(struct kubelet_pod *pod, const json_t *other);
 /* Revokes or restores if that is due, holds the pod, or gives it up; turn says which. */
 void suspicion_resolve(struct turn *turn);
 
-/* Whether a pod that has not started has to wait for an earlier one of its name, which may yet be restored.
- */
-bool suspicion_blocks(struct kubelet_pod *pod);
+/* Whether a pod that has not started has to wait: for an earlier one of its name, which may yet be restored,
+ * or until suspicion_start_us. */
+bool suspicion_blocks(struct kubelet_pod *pod, const json_t *object);
 
 #endif

@@ -633,8 +633,8 @@ static void run_rounds(struct turn *turn)
     struct pod_plan plan;
     if (turn_deleting(turn))
         hurry_kills(turn);
-    else if (is_done(turn,
-                     suspicion_blocks(pod) ? clock_wall_us() + SECOND / 4 : pod_admit(pod, turn->object)))
+    else if (is_done(turn, suspicion_blocks(pod, turn->object) ? clock_wall_us() + SECOND / 4
+                                                               : pod_admit(pod, turn->object)))
         turn_wake(turn, dra_check(pod, turn->object));
     else
         return;

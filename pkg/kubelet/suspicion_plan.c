@@ -5,6 +5,11 @@
 #include "client/kube.h"
 #include "codec/json.h"
 
+#include <string.h>
+
+#define LATE_US 3000000 /* beyond the whole seconds of a timestamp, and clocks that differ */
+#define LATE_WAIT_US 5000000
+
 enum suspicion_step suspicion_decide(const struct suspicion_view *view)
 {
     /* One that would have to be started does not take the place of its replacement. */
@@ -24,4 +29,12 @@ bool suspicion_is_twin(const json_t *pod, const json_t *other)
     const json_t *node = json_at(other, "spec", "nodeName");
     return owner && kube_controlled_by(other, owner) && node &&
            !json_equal(node, json_at(pod, "spec", "nodeName"));
+}
+
+int64_t suspicion_start_us(const json_t *pod, int64_t seen_us)
+{
+    int64_t bound_us = kube_time(json_str(kube_condition(pod, "PodScheduled"), "lastTransitionTime"));
+    bool late = seen_us - (bound_us ?: kube_created(pod)) > LATE_US;
+    return late && !strcmp(json_str_or_empty(kube_controller(pod), "kind"), "Job") ? seen_us + LATE_WAIT_US
+                                                                                   : 0;
 }

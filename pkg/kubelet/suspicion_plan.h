@@ -33,4 +33,9 @@ enum suspicion_step suspicion_decide(const struct suspicion_view *view);
  * owner on another node. other may be NULL. */
 bool suspicion_is_twin(const json_t *pod, const json_t *other);
 
+/* Before when a pod is not started that this node first saw at seen_us (wall clock); 0: no such time. The pod
+ * of a Job that arrives long after its binding was bound by the other side of a partition, while this side
+ * may have done the same work. Its controller needs a moment to remove it. */
+int64_t suspicion_start_us(const json_t *pod, int64_t seen_us);
+
 #endif

@@ -46,7 +46,22 @@ static void test_a_twin_has_the_same_owner_and_another_node(void **state)
     assert_false(suspicion_is_twin(pod, NULL));
 }
 
+static void test_the_pod_of_a_job_that_arrives_late_waits(void **state)
+{
+    (void)state;
+    static const char *const kinds[] = {"Job", "ReplicaSet"};
+    for (size_t i = 0; i < 2; i++) {
+        json_auto_t *pod =
+            jq("{'metadata':{'ownerReferences':[{'kind':'%s','controller':true}]},'status':{"
+               "'conditions':[{'type':'PodScheduled','lastTransitionTime':'1970-01-01T00:00:10Z'}]}}",
+               kinds[i]);
+        assert_int_equal(suspicion_start_us(pod, 11000000), 0);
+        assert_int_equal(suspicion_start_us(pod, 20000000), i == 0 ? 25000000 : 0);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_the_pod_of_a_job_that_arrives_late_waits),
     cmocka_unit_test(test_only_what_still_runs_comes_back),
     cmocka_unit_test(test_a_twin_has_the_same_owner_and_another_node),
 };
