@@ -40,7 +40,7 @@ struct ledger_merging {
     size_t peer_count;
     _Atomic int64_t until_us; /* no announcement holds for longer */
     _Atomic int64_t rewound_us;
-    atomic_bool progressed;
+    atomic_bool progressed, stalled;
 };
 
 struct ledger_merging *ledger_merging_new(void)
@@ -142,9 +142,10 @@ void ledger_merge_announce(struct ledger *ledger, const uint64_t *scopes, size_t
     pthread_mutex_lock(&m->lock);
     set_scopes(&m->own, copy, count);
     m->unplanned = false;
-    if (count)
+    bool extends = count && !atomic_load(&m->stalled);
+    if (extends)
         extend(m, &m->own);
-    if (count || m->sent_us)
+    if (extends || (!count && m->sent_us))
         send_own(ledger, clock_mono_us());
     pthread_mutex_unlock(&m->lock);
 }
@@ -153,12 +154,19 @@ void ledger_merge_progress(struct ledger *ledger)
 {
     struct ledger_merging *m = ledger->merging;
     int64_t now_us = clock_mono_us();
+    if (atomic_load(&m->stalled))
+        return;
     atomic_store(&m->progressed, true);
     pthread_mutex_lock(&m->lock);
     extend(m, &m->own);
     if (m->sent_us && now_us - m->sent_us >= REPEAT_US)
         send_own(ledger, now_us);
     pthread_mutex_unlock(&m->lock);
+}
+
+void ledger_merge_stall(struct ledger *ledger, bool stalled)
+{
+    atomic_store(&ledger->merging->stalled, stalled);
 }
 
 void ledger_merging_expect(struct ledger *ledger)

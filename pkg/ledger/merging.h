@@ -19,6 +19,8 @@ uint64_t ledger_merge_scope(const char *name);
 void ledger_merge_announce(struct ledger *ledger, const uint64_t *scopes, size_t count);
 /* The merge is making progress: the announcement and the hold of a switch are extended. Cheap. */
 void ledger_merge_progress(struct ledger *ledger);
+/* While the merge is stalled, as by a full disk, both calls above extend nothing. */
+void ledger_merge_stall(struct ledger *ledger, bool stalled);
 
 /* Whether a merge on any node may still change something in the scope. */
 bool ledger_merge_touches(struct ledger *ledger, const char *scope);

@@ -166,6 +166,7 @@ static int64_t look(struct api_orphans *o)
 {
     bool soon = orphans_keep_versions(o);
     if (!o->waiting_count && !o->told_count && !orphan_conflicts_untold(o->conflicts) && !any_orphans(o)) {
+        ledger_merge_stall(o->server->ledger, false);
         ledger_merge_announce(o->server->ledger, NULL,
                               0); /* another node may have finished what was announced */
         return soon ? LOOK_SOON_US : 0;
@@ -176,8 +177,11 @@ static int64_t look(struct api_orphans *o)
     if (!survey(o) || !orphans_take_new(o)) {
         bool switched = orphans_has_switched(o);
         o->switches = 0; /* not all were looked at */
+        if (!switched)
+            ledger_merge_stall(o->server->ledger, true);
         return switched ? LOOK_US : LOOK_LATE_US;
     }
+    ledger_merge_stall(o->server->ledger, false);
     if (o->waiting_count)
         orphans_look_again(o);
     announce_waiting(o);

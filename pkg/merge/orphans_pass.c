@@ -203,6 +203,7 @@ static bool run_batch(struct pass *pass, const struct merge_batch *batch)
     while (has_open_steps(pass, batch))
         if (!may_go_on(pass) || !pass_run_round(pass, batch))
             return false;
+    ledger_merge_stall(o->server->ledger, false);
     if (orphan_conflicts_untold(o->conflicts) > ORPHANS_UNTOLD_MAX)
         orphans_tell(o); /* otherwise the rest comes back first */
     return true;
