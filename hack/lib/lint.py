@@ -29,6 +29,7 @@ FOR_THEIR_KINDS = [
     "admission/kubelets_scope.c",  # what a pod refers to
     "admission/limits.c",  # what a LimitRange says of pods and claims
     "http/http_usage.c",  # serves metrics.k8s.io
+    "merge/merge_plan.c",  # the kinds that decide about a merge's order
     "merge/orphans_account.c",  # what a token is revoked by
     "merge/orphans_conflict.c",  # writes Conflicts
     "merge/release_drop.c",  # what holds a Helm release's data

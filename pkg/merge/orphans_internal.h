@@ -7,6 +7,7 @@
 #include "request/verbs.h"
 
 #define ORPHAN_API_SERVER "system:apiserver"
+#define ORPHAN_LOST_DEFINITION "its definition was deleted"
 
 struct client;
 struct draft;
@@ -222,6 +223,13 @@ bool orphan_takes_along(struct api_server *server, const struct orphan_part *par
 /* Tells what goes with a deletion that is in the chain, and was not known to who deleted. */
 int orphan_tell_cascade(struct api_server *server, struct orphan_conflicts *conflicts, const struct tx *tx,
                         uint64_t fork_rv, struct err *err);
+
+/* ---- orphans_definition.c ---- */
+
+/* As orphan_lost_namespace, for the CustomResourceDefinition of what it creates. */
+const char *orphan_lost_definition(struct api_server *server, const struct orphan_aliases *aliases,
+                                   struct orphan_conflicts *conflicts, const struct orphan_part *part,
+                                   uint64_t fork_rv);
 
 /* ---- orphans_again.c ---- */
 

@@ -87,7 +87,7 @@ static void visit_contents(struct clearing *c,
 static void tell_loss(struct clearing *c, const struct state_object *state)
 {
     if (state->rv > c->fork_rv)
-        orphan_tell_lost(c->server, c->conflicts, state->tx_id, &state->key, "its definition was deleted");
+        orphan_tell_lost(c->server, c->conflicts, state->tx_id, &state->key, ORPHAN_LOST_DEFINITION);
 }
 
 static struct tx *marking(struct api_server *server, const struct kind_set *kinds,

@@ -37,6 +37,7 @@ struct orphan_attempt {
     struct api_server *server;
     const struct kind_set *kinds; /* a reference */
     struct orphan_aliases *aliases;
+    struct orphan_conflicts *conflicts;
     const struct tx *original;
     struct orphan_writer writer;
     json_t *steps;       /* see orphan_history */
@@ -72,6 +73,7 @@ static void outcome_clear(struct outcome *o)
 static void attempt_begin(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
 {
     const struct tx *tx = a->original;
+    a->conflicts = conflicts;
     a->intent = orphan_intent(tx);
     a->revoked = orphan_revoked(a->server, conflicts, tx, a->intent, a->fork_rv);
     a->request = (struct api_request){
@@ -359,7 +361,8 @@ static void replay_part(struct orphan_attempt *a, size_t index)
         return;
     }
     follow_alias(a, &o->part);
-    o->goes = orphan_lost_namespace(a->server, &o->part, a->fork_rv);
+    o->goes = orphan_lost_namespace(a->server, &o->part, a->fork_rv)
+                  ?: orphan_lost_definition(a->server, a->aliases, a->conflicts, &o->part, a->fork_rv);
     if (o->goes)
         return;
     read_current(a, o);

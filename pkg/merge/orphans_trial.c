@@ -41,7 +41,8 @@ void orphans_sort_out(struct api_orphans *o, struct trial *trial)
         trial->deletes |= part.policy == ORPHAN_MERGE && part.verb == REPLAY_DELETE;
         trial->takes |= orphan_takes_along(o->server, &part);
         trial->goes |= orphan_goes_along(o->server, &part, trial->fork_rv) ||
-                       orphan_lost_namespace(o->server, &part, trial->fork_rv);
+                       orphan_lost_namespace(o->server, &part, trial->fork_rv) ||
+                       orphan_lost_definition(o->server, &o->aliases, o->conflicts, &part, trial->fork_rv);
         orphan_misfits_note(&o->customs, &part, trial->fork_rv);
         orphan_part_close(&part);
     }

@@ -10,6 +10,7 @@
 #include "client/partition.h"
 #include "ledger/ledger_internal.h"
 #include "ledger/merging.h"
+#include "ledger/sync_frame.h"
 #include "request/local.h"
 
 enum { WINNER = 0, LOSER = 3, OTHER_LOSER = 4, NODES = 5 };
@@ -397,23 +398,52 @@ static json_t *define_crates(size_t node)
     return api_ok(&api[node], 201, API_CREATE, CRD_RESOURCE, "", "", text);
 }
 
-static void test_the_loser_created_a_definition_again(void **state)
+static json_t *redefine_crates(size_t node)
 {
-    (void)state;
+    delete (node, CRD_RESOURCE, "", "crates.test.katena.io");
+    act_as(node, "controller", controllers, 2);
+    patch(node, CRD_RESOURCE, "", "crates.test.katena.io", "{'metadata':{'finalizers':null}}");
+    act_as_admin(node);
+    return define_crates(node);
+}
+
+static void create_definition_again(size_t node, size_t other)
+{
     json_decref(define_crates(WINNER));
     cut();
-    assert_int_equal(ask_crate(WINNER, CLIENT_CREATE, "old"), 0);
-    delete (LOSER, CRD_RESOURCE, "", "crates.test.katena.io");
-    act_as(LOSER, "controller", controllers, 2);
-    patch(LOSER, CRD_RESOURCE, "", "crates.test.katena.io", "{'metadata':{'finalizers':null}}");
-    act_as_admin(LOSER);
-    json_auto_t *definition = define_crates(LOSER);
-    assert_int_equal(ask_crate(LOSER, CLIENT_CREATE, "new"), 0);
+    assert_int_equal(ask_crate(other, CLIENT_CREATE, "old"), 0);
+    json_auto_t *definition = redefine_crates(node);
+    assert_int_equal(ask_crate(node, CLIENT_CREATE, "new"), 0);
     heal();
     assert_stayed(definition, CRD_RESOURCE);
     assert_int_equal(ask_crate(WINNER, CLIENT_GET, "new"), 0);
     assert_int_equal(ask_crate(WINNER, CLIENT_GET, "old"), ERR_NOT_FOUND);
     assert_conflict("old", "its definition was deleted");
+}
+
+static void test_the_loser_created_a_definition_again(void **state)
+{
+    (void)state;
+    create_definition_again(LOSER, WINNER);
+}
+
+static void test_the_winner_created_a_definition_again(void **state)
+{
+    (void)state;
+    create_definition_again(WINNER, LOSER);
+}
+
+static void test_both_created_a_definition_again(void **state)
+{
+    (void)state;
+    json_decref(define_crates(WINNER));
+    cut();
+    json_decref(redefine_crates(LOSER));
+    assert_int_equal(ask_crate(LOSER, CLIENT_CREATE, "new"), 0);
+    json_decref(redefine_crates(WINNER));
+    heal();
+    assert_int_equal(ask_crate(WINNER, CLIENT_GET, "new"), 0);
+    assert_conflict(NULL, NULL);
 }
 
 #define SERVICE \
@@ -519,6 +549,31 @@ static void test_components_wait_for_what_a_peer_announces(void **state)
     api_local_client_free(client);
 }
 
+static bool owns_all(struct cluster *c, void *arg)
+{
+    (void)arg;
+    for (char work = 0; work < 100; work++)
+        if (!ledger_owns(c->nodes[WINNER].ledger, NULL, &work, 1))
+            return false;
+    return true;
+}
+
+static bool shares_work(struct cluster *c, void *arg)
+{
+    return !owns_all(c, arg);
+}
+
+static void test_others_do_the_work_of_a_busy_node(void **state)
+{
+    (void)state;
+    const uint8_t busy[10] = {SYNC_MERGING, 2};
+    assert_true(shares_work(cluster, NULL));
+    for (size_t i = 1; i < NODES; i++)
+        ledger_peer_sync(cluster->nodes[WINNER].ledger, cluster->nodes[i].key, busy, sizeof(busy));
+    assert_true(cluster_wait(owns_all, cluster, NULL));
+    assert_true(cluster_wait(shares_work, cluster, NULL)); /* none has said it again */
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 static const struct CMUnitTest tests[] = {
@@ -529,10 +584,13 @@ static const struct CMUnitTest tests[] = {
     CASE(test_the_winner_created_a_namespace_again),
     CASE(test_both_created_a_namespace_again),
     CASE(test_the_loser_created_a_definition_again),
+    CASE(test_the_winner_created_a_definition_again),
+    CASE(test_both_created_a_definition_again),
     CASE(test_new_objects_take_the_names_of_old_ones),
     CASE(test_what_a_transient_binding_allowed_stays),
     CASE(test_a_merge_that_exceeds_a_block),
     CASE(test_components_wait_for_what_a_peer_announces),
+    CASE(test_others_do_the_work_of_a_busy_node),
 };
 
 UNIT_MAIN(tests)
