@@ -17,6 +17,7 @@
 
 #define POLL_US 50000
 #define TRIES_MAX 5
+#define INTERRUPTIONS_MAX 1 /* after more, a part of a batch is better than none */
 #define REFUSALS_MAX 2
 #define LOOK_AHEAD_MAX 64 /* steps of an object beyond its batch */
 
@@ -55,6 +56,7 @@ struct round {
     size_t count, trial_count;
     bool needs_self;           /* it has a step that only this node may decide */
     const struct tx *of_other; /* one that only another node may, which is expected to; NULL: none */
+    bool interrupted;          /* by a switch, before all steps were decided */
     bool raced;                /* something was refused for what others wrote meanwhile */
 };
 
@@ -341,6 +343,18 @@ static void note_included(struct round *r, struct move *m)
     orphan_past_close(&past);
 }
 
+/* After a further switch the state may be that of half a branch. The chain checks what a rebased form builds
+ * on, but neither a decision that writes nothing, nor what ruled out that it comes back as it is. */
+static bool decide_unless_switched(struct round *r, struct move *m)
+{
+    r->interrupted = m->trial->skip_as_is && orphans_has_switched(r->o);
+    if (r->interrupted)
+        return false;
+    decide(r, m, true);
+    r->interrupted = !m->writes && orphans_has_switched(r->o);
+    return !r->interrupted;
+}
+
 /* It does not hold with its own content. False: it needs the draft to be in the chain first. */
 static bool draft_stale(struct round *r, struct move *m)
 {
@@ -357,7 +371,7 @@ static bool draft_stale(struct round *r, struct move *m)
     else if (trial->term_in_draft)
         return false;
     else
-        decide(r, m, true);
+        return decide_unless_switched(r, m);
     return true;
 }
 
@@ -565,11 +579,13 @@ static void conclude(struct round *r, struct move *m)
     }
 }
 
-/* False: nothing can be said of it. */
+/* False: nothing can be said of it. A switch does not keep it from being submitted, or frequent short forks
+ * would starve a large merge; the next pass finds what came in. */
 static bool submit(struct round *r)
 {
     struct draft *draft = r->pass->draft;
-    if (orphans_has_switched(r->o))
+    r->o->interruptions = r->interrupted ? r->o->interruptions + 1 : 0;
+    if (r->interrupted && r->o->interruptions <= INTERRUPTIONS_MAX)
         return false;
     if (!r->pass->caught_up)
         draft_probe(r);

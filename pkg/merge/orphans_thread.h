@@ -61,9 +61,10 @@ struct api_orphans {
     bool wake, stopping;
     bool backward; /* versions would run back */
 
-    uint64_t newest;   /* the newest number that was looked at */
-    uint64_t surveyed; /* see orphans_survey */
-    uint64_t switches; /* ledger_switches before that */
+    uint64_t newest;        /* the newest number that was looked at */
+    uint64_t surveyed;      /* see orphans_survey */
+    uint64_t switches;      /* ledger_switches before that */
+    unsigned interruptions; /* rounds in a row that a switch has cut short */
     struct waiting *waiting;
     size_t waiting_count;
     size_t announced_count; /* of those that wait, when their scopes were last announced */
