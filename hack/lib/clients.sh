@@ -54,20 +54,23 @@ python_client_install() {
     { python3 -m venv "$dir" && "$dir/bin/pip" install -q kubernetes==35.0.0; } || die "the Python client could not be had"
 }
 
-# manager_install: build/tools/manager/manager, the operator of test/operator, for a long test. It is compiled as the
+# test_program_install FOLDER NAME: build/tools/NAME/NAME from the Go program in test/FOLDER. It is compiled as the
 # conformance tests are, so that one finds in Go's cache what the other has compiled.
-manager_install() (
-    local dir=$TOOLS/manager
-    [ ! -x "$dir/manager" ] || [ -n "$(find "$ROOT/test/operator" -newer "$dir/manager")" ] || return 0
+test_program_install() (
+    local dir=$TOOLS/$2
+    [ ! -x "$dir/$2" ] || [ -n "$(find "$ROOT/test/$1" -newer "$dir/$2")" ] || return 0
     . "$ROOT/hack/lib/go_programs.sh"
     go_find
-    step "building the operator of test/operator"
+    step "building test/$1"
     rm -rf "$dir"
     mkdir -p "$dir"
-    cp "$ROOT"/test/operator/* "$dir/"
+    cp "$ROOT/test/$1"/* "$dir/"
     CGO_ENABLED=0 GOTOOLCHAIN=auto go -C "$dir" build -mod=mod -trimpath -buildvcs=false \
-        -gcflags='all=-N -l -dwarf=false' -ldflags '-s -w' -o manager . || die "the operator could not be built"
+        -gcflags='all=-N -l -dwarf=false' -ldflags '-s -w' -o "$2" . || die "test/$1 could not be built"
 )
+
+manager_install() { test_program_install operator manager; }
+elector_install() { test_program_install elector elector; }
 
 # For long/k9s; without micromamba, put the program into build/tools/k9s/bin.
 k9s_install() {

@@ -1,0 +1,4 @@
+# Workloads through one partition of three nodes under the default policy, judged by their containers and disks.
+SEED=${SEED:-1} FAULTS=
+. "$ROOT/e2e/workloads/schedule.sh"
+schedule_run 3 Safe 1
