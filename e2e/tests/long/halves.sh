@@ -2,7 +2,7 @@
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT
-earlier=$(release_build d33d55142bdb68108c80e1ac567652008dc24311)
+earlier=$(release_build "$RELEASE_SECOND")
 net_begin 4
 partition() { "$KATENA" partition "${@:2}" --data-dir "$(net_dir "$1")"; }
 status() { partition "$1" status -o json | jq -r "$2"; }
