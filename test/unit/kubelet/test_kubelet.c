@@ -454,7 +454,8 @@ static void restart_with(const struct client_ops *ops)
 static void test_an_irreversible_pod_waits_for_finality_once(void **state)
 {
     (void)state;
-    static const struct client_partition_ops minority = {view_partition, is_created_here, is_final};
+    static const struct client_partition_ops minority = {
+        .view = view_partition, .created_on_this_side = is_created_here, .is_final = is_final};
     static struct client_ops ops;
     struct err err;
     ops = fake_ops;
