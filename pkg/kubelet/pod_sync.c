@@ -441,6 +441,15 @@ static void start_container(const struct turn *turn, struct kubelet_container *c
     pod_start_container(turn->pod, granted, c);
 }
 
+static bool create_sandbox(struct turn *turn)
+{
+    if (!pod_create_sandbox(turn->pod, turn->object))
+        return true;
+    bool planned = turn->pod->sandbox_retry_us > clock_wall_us();
+    turn_wake(turn, planned ? turn->pod->sandbox_retry_us : clock_wall_us() + SECOND);
+    return false;
+}
+
 /* Carries one action out; false: the turn ends here. */
 static bool act(struct turn *turn, const struct pod_action *action)
 {
@@ -450,7 +459,7 @@ static bool act(struct turn *turn, const struct pod_action *action)
     switch (action->type) {
     case POD_ACTION_CREATE_SANDBOX:
         return !pod->unmet && is_done(turn, pod_commit_wait(pod, turn->object)) && prepare_volumes(turn) &&
-               is_done(turn, dra_prepare(pod, turn->object)) && pod_create_sandbox(pod, turn->object) == 0;
+               is_done(turn, dra_prepare(pod, turn->object)) && create_sandbox(turn);
     case POD_ACTION_START:
         if (!pod->volumes_ready && !prepare_volumes(turn))
             return false;
