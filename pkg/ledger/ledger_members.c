@@ -147,6 +147,15 @@ int64_t ledger_members_check_busy(struct ledger *ledger)
     return until_us;
 }
 
+void ledger_note_signers(struct ledger *ledger, const struct block *block)
+{
+    for (size_t i = 0; i < block->header.tx_count; i++)
+        if (!member_find(ledger->members, ledger->member_count, block->txs[i]->node_key)) {
+            atomic_store(&ledger->last_return_us, clock_mono_us());
+            return;
+        }
+}
+
 int64_t ledger_last_return_us(const struct ledger *ledger)
 {
     return atomic_load(&ledger->last_return_us);

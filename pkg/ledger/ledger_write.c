@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "ledger/returns.h"
 #include "validator/registry.h"
 #include "validator/upgrade.h"
 
@@ -377,6 +378,7 @@ static void note_included(struct ledger *ledger, const struct block *block)
 
 static int write_block(struct ledger *ledger, const struct consensus_persist *persist, struct err *err)
 {
+    ledger_note_signers(ledger, persist->block);
     int rc = persist->final
                  ? blockstore_commit(ledger->store, persist->block, &persist->state, err)
                  : blockstore_commit_tentative(ledger->store, persist->block, &persist->state, err);

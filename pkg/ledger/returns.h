@@ -1,4 +1,5 @@
-/* When a member has last become reachable, after which its changes may be merged. */
+/* When a member has last returned, after which its changes may be merged: it has become reachable, or its
+ * transactions have come through another member, which they can before its own link is up. */
 #ifndef KATENA_LEDGER_RETURNS_H
 #define KATENA_LEDGER_RETURNS_H
 
@@ -6,5 +7,9 @@
 
 /* By clock_mono_us; the ledger's start counts. It changes before that member's blocks arrive. Any thread. */
 int64_t ledger_last_return_us(const struct ledger *ledger);
+
+/* For the ledger, on the thread that has the core, before the block can be read. */
+struct block;
+void ledger_note_signers(struct ledger *ledger, const struct block *block);
 
 #endif
