@@ -154,6 +154,11 @@ add_test(NAME clustersim_mutate_early-level
 set_tests_properties(clustersim_mutate_early-level PROPERTIES LABELS sim TIMEOUT 300
   PASS_REGULAR_EXPRESSION "violated: an honest node is blamed.*others have taken")
 
+# The workload simulator: whole nodes on fibers, which sanitizers cannot follow.
+if(NOT KATENA_SANITIZE)
+  add_subdirectory(sim/workloads)
+endif()
+
 # Clusters that add up votes, and what else needs the library for it.
 if(KATENA_BLS)
   add_test(NAME clustersim_aggregates COMMAND clustersim --aggregates --seed 11)
