@@ -22,6 +22,7 @@
 #define RETRY_MIN_US (KEEP_SECOND / 10)
 #define RETRY_MERGE_US KEEP_SECOND
 #define RETRY_MAX_US (30 * KEEP_SECOND)
+#define POLL_US (KEEP_SECOND / 2)
 
 struct mount_guard {
     struct task task;
@@ -33,6 +34,7 @@ struct mount_guard {
     json_t *seen; /* under the lock: the claims of the pods that the watch has shown since the last pass */
     struct client_watch *pod_watch, *claim_watch;
     int64_t retry_us;
+    atomic_bool woken; /* since the last pass began */
 };
 
 /* One pass. */
@@ -354,6 +356,7 @@ static int judge_all(struct round *r, struct err *err)
 
 void mount_guard_wake(struct mount_guard *g)
 {
+    atomic_store(&g->woken, true);
     pool_schedule(g->keep->pool, &g->task, 0);
 }
 
@@ -377,11 +380,19 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
     mount_guard_wake(arg);
 }
 
+/* No event announces that the changes of an unreachable member have come through a third node. */
+static int64_t next_poll(const struct round *r)
+{
+    return r->members.unreachable && json_object_size(r->guard->records) ? clock_mono_us() + POLL_US
+                                                                         : POOL_NEVER;
+}
+
 static int64_t run(struct task *task)
 {
     struct mount_guard *g = (struct mount_guard *)task;
     struct keep *k = g->keep;
     keep_follow_members(k);
+    bool woken = atomic_exchange(&g->woken, false);
     json_auto_t *used = json_object();
     struct round r = {.guard = g, .keep = k, .members = keep_members(k), .used = used};
     struct err err = {0};
@@ -393,6 +404,8 @@ static int64_t run(struct task *task)
         g->claim_watch = client_watch_start(k->watcher, &keep_claims, NULL, NULL, on_claim, g);
     }
     r.after_merge = g->judged_us != r.members.last_return_us;
+    if (!woken && !r.after_merge && !g->retry_us)
+        return next_poll(&r);
     int rc = note_pods(&r, &err) ?: judge_all(&r, &err);
     if (rc && rc != ERR_CONFLICT && g->retry_us > RETRY_MERGE_US && !k->stopping)
         log_warn("storage", "cannot check the mounted volumes: %s", err.message);
@@ -400,7 +413,7 @@ static int64_t run(struct task *task)
     g->retry_us = rc || r.again
                       ? worker_backoff(g->retry_us, RETRY_MIN_US, merging ? 2 * RETRY_MIN_US : RETRY_MAX_US)
                       : 0;
-    return g->retry_us ? clock_mono_us() + g->retry_us : POOL_NEVER;
+    return g->retry_us ? clock_mono_us() + g->retry_us : next_poll(&r);
 }
 
 struct mount_guard *mount_guard_new(struct keep *k)

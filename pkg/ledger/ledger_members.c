@@ -147,18 +147,39 @@ int64_t ledger_members_check_busy(struct ledger *ledger)
     return until_us;
 }
 
-void ledger_note_signers(struct ledger *ledger, const struct block *block)
-{
-    for (size_t i = 0; i < block->header.tx_count; i++)
-        if (!member_find(ledger->members, ledger->member_count, block->txs[i]->node_key)) {
-            atomic_store(&ledger->last_return_us, clock_mono_us());
-            return;
-        }
-}
-
 int64_t ledger_last_return_us(const struct ledger *ledger)
 {
     return atomic_load(&ledger->last_return_us);
+}
+
+/* While all members are reachable, rewinds and rebased transactions come from short forks. */
+static bool any_unreachable(const struct ledger *ledger)
+{
+    return ledger->reach.reachable < ledger->reach.members;
+}
+
+static bool may_be_relayed(const struct ledger *ledger, const struct tx *tx)
+{
+    if (!memcmp(tx->node_key, ledger_node_public(ledger), TX_KEY_SIZE))
+        return false;
+    return !member_find(ledger->members, ledger->member_count, tx->node_key) ||
+           (any_unreachable(ledger) && !sodium_is_zero(tx->original, TX_ID_SIZE));
+}
+
+void ledger_note_signers(struct ledger *ledger, const struct block *block)
+{
+    for (uint32_t i = 0; i < block->header.tx_count; i++) {
+        if (may_be_relayed(ledger, block->txs[i])) {
+            atomic_store(&ledger->last_return_us, clock_mono_us());
+            return;
+        }
+    }
+}
+
+void ledger_note_rewind(struct ledger *ledger)
+{
+    if (any_unreachable(ledger))
+        atomic_store(&ledger->last_return_us, clock_mono_us());
 }
 
 /* SipHash with half of a node's key as its key: the same on every node. */

@@ -441,6 +441,7 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
         return rc;
     ledger_shown_note(ledger);
     ledger_merging_rewind(ledger);
+    ledger_note_rewind(ledger);
     atomic_store(&ledger->switching, true);
     /* Whoever reads history from here on reads another chain than subscribers know. */
     hold_begin(ledger, block_head_rv(&fork));

@@ -1,5 +1,6 @@
 /* When a member has last returned, after which its changes may be merged: it has become reachable, or its
- * transactions have come through another member, which they can before its own link is up. */
+ * transactions have come through another member, which they can before its own link is up. No event
+ * announces the latter. */
 #ifndef KATENA_LEDGER_RETURNS_H
 #define KATENA_LEDGER_RETURNS_H
 
@@ -11,5 +12,7 @@ int64_t ledger_last_return_us(const struct ledger *ledger);
 /* For the ledger, on the thread that has the core, before the block can be read. */
 struct block;
 void ledger_note_signers(struct ledger *ledger, const struct block *block);
+/* Likewise, before a rewind. */
+void ledger_note_rewind(struct ledger *ledger);
 
 #endif
