@@ -11,6 +11,12 @@ static const struct client_resource statefulsets = {"apps", "v1", "statefulsets"
 
 static int any_owner_goes(struct keep *k, const json_t *object, int depth, bool *goes, struct err *err);
 
+static bool is_transient(int rc)
+{
+    return rc == ERR_TIMEOUT || rc == ERR_UNAVAILABLE || rc == ERR_TOO_MANY;
+}
+
+/* A tenant can name any owner. One that cannot be read must not keep the node from judging its volumes. */
 static int owner_goes(struct keep *k, const json_t *reference, const char *namespace, int depth, bool *goes,
                       struct err *err)
 {
@@ -18,12 +24,13 @@ static int owner_goes(struct keep *k, const json_t *reference, const char *names
     const struct schema_kind *kind = kind_set_by_api_version(
         kinds, json_str_or_empty(reference, "apiVersion"), json_str_or_empty(reference, "kind"));
     json_auto_t *owner = NULL;
-    if (!kind)
+    if (!kind || kind->virtual_)
         return 0;
+    kind = schema_stored(kind);
     int rc = keep_get(k, &(struct client_resource){kind->group, kind->version, kind->plural},
                       kind->namespaced ? namespace : NULL, json_str_or_empty(reference, "name"), &owner, err);
     if (rc)
-        return rc;
+        return is_transient(rc) ? rc : 0;
     *goes = strcmp(kube_uid(owner), json_str_or_empty(reference, "uid")) != 0 || kube_deleting(owner);
     return *goes ? 0 : any_owner_goes(k, owner, depth + 1, goes, err);
 }

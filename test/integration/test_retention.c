@@ -384,6 +384,21 @@ static void test_a_deletion_after_a_relayed_merge_frees_the_disk(void **state)
     await_removal();
 }
 
+static void test_odd_owners_do_not_prolong_a_merge(void **state)
+{
+    (void)state;
+    static const char *const owners[][2] = {{"events.k8s.io/v1", "Event"},
+                                            {"authentication.k8s.io/v1", "TokenReview"}};
+    for (size_t i = 0; i < sizeof(owners) / sizeof(*owners); i++) {
+        json_auto_t *claim =
+            json_pack("{s{ss s[{ss ss ss ss}]}}", "metadata", "namespace", "shop", "ownerReferences",
+                      "apiVersion", owners[i][0], "kind", owners[i][1], "name", "o", "uid", "u");
+        bool goes;
+        struct err err;
+        assert_int_equal(mount_guard_cascades(t.keep, claim, &goes, &err), 0);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     TEST(test_the_claim_is_deleted_on_the_other_side),
@@ -399,5 +414,6 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_volume_unused_since_the_fork_is_removed),
     TEST(test_a_block_of_an_unreachable_member_counts_as_its_return),
     TEST(test_a_deletion_after_a_relayed_merge_frees_the_disk),
+    TEST(test_odd_owners_do_not_prolong_a_merge),
 };
 UNIT_MAIN(tests)
