@@ -7,6 +7,7 @@
 #include "client/needs.h"
 #include "client/placement.h"
 #include "codec/json.h"
+#include "keep/retained_plan.h"
 #include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
 #include "client/move.h"
@@ -268,10 +269,13 @@ bool kept_is_spare(const struct kept_view *v, const char *path, const json_t *no
 json_t *kept_note(const json_t *volume, const char *base, bool held)
 {
     const json_t *spec = json_object_get(volume, "spec");
-    return json_pack("{ss s{sO* sO* sO* sO*} ss* sb}", "volume", kube_name(volume), "spec", "accessModes",
-                     json_at(spec, "accessModes"), "capacity", json_at(spec, "capacity"), "claimRef",
-                     json_at(spec, "claimRef"), "storageClassName", json_at(spec, "storageClassName"), "base",
-                     base, "held", held);
+    json_auto_t *record = retained_is(volume) ? retained_record(volume) : NULL;
+    const char *policy = json_str(record, "reclaimPolicy") ?: json_str(spec, "persistentVolumeReclaimPolicy");
+    return json_pack("{ss ss* ss* s{sO* sO* sO* sO*} ss* sb}", "volume", kube_name(volume), "created",
+                     json_str(volume, "metadata", "creationTimestamp"), "reclaimPolicy", policy, "spec",
+                     "accessModes", json_at(spec, "accessModes"), "capacity", json_at(spec, "capacity"),
+                     "claimRef", json_at(spec, "claimRef"), "storageClassName",
+                     json_at(spec, "storageClassName"), "base", base, "held", held);
 }
 
 json_t *kept_condition(const struct kept_view *v, const char *trouble)

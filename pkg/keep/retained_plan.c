@@ -80,14 +80,17 @@ json_t *retained_replica(const char *path, const json_t *note, const json_t *rec
     struct blob hash = blob_of(both, strlen(both));
     mem_auto char *name = mem_printf("left-%.32s", hash.digest);
     mem_auto char *moved = mem_printf("%.*s/%s_0", (int)(strrchr(path, '/') - path), path, name);
-    json_t *spec = json_pack("{sO* sO* sO* ss}", "accessModes", json_at(note, "spec", "accessModes"),
-                             "capacity", json_at(note, "spec", "capacity"), "claimRef",
-                             json_at(note, "spec", "claimRef"), POLICY, "Delete");
+    json_t *spec =
+        json_pack("{sO* sO* sO* ss}", "accessModes", json_at(note, "spec", "accessModes"), "capacity",
+                  json_at(note, "spec", "capacity"), "claimRef", json_at(note, "spec", "claimRef"), POLICY,
+                  json_str(note, "reclaimPolicy") ?: "Delete");
     json_t *volume =
         json_pack("{s{ss s{ss} s[s]} so}", "metadata", "name", name, "annotations", STORAGE_MADE_BY,
                   STORAGE_LOCAL, "finalizers", STORAGE_DATA_FINALIZER, "spec", spec);
     local_volume_place(volume, node, moved);
-    retained_mark(volume, record, json_str_or_empty(note, "volume"));
+    json_auto_t *whole = json_pack("{ss*}", "volumeCreated", json_str(note, "created"));
+    json_object_update(whole, (json_t *)record);
+    retained_mark(volume, whole, json_str_or_empty(note, "volume"));
     return volume;
 }
 
@@ -111,10 +114,10 @@ bool retained_may_claim(const json_t *volume, const json_t *namespace)
 {
     json_auto_t *record = retained_record(volume);
     const char *uid = json_str(record, "namespaceUID");
+    const char *existed = json_str(record, "volumeCreated") ?: json_str(record, "time");
     if (!namespace || kube_deleting(namespace))
         return false;
-    return uid ? !strcmp(uid, kube_uid(namespace))
-               : kube_created(namespace) <= kube_time(json_str(record, "time"));
+    return uid ? !strcmp(uid, kube_uid(namespace)) : kube_created(namespace) <= kube_time(existed);
 }
 
 static json_t *own_claim_name(const json_t *volume)

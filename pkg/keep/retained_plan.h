@@ -9,9 +9,10 @@
  *     "claim", "claimUID", "namespaceUID"   whose data it was
  *     "node", "time"    who retained it, and when
  *     "bytes"           in its files
- *     "changedBytes", "volumeChangedBytes"  since the last common copy: its own, and of the replica that
- * stayed "reclaimPolicy"   that it gets back with the decision "keptClass"       the class of the kept volume
- * whose replica it was
+ *     "changedBytes", "volumeChangedBytes"  since the last common copy: its own, and the other replica's
+ *     "reclaimPolicy"   that it gets back with the decision
+ *     "keptClass"       the class of the kept volume whose replica it was
+ *     "volumeCreated"   when that volume was created: a younger namespace is not its tenant's
  *
  * Releases before 0.4.0 write only the label. Only the volume counts: tenants can write what they like on
  * claims.

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "json_text.h"
 #include "keep/keep_internal.h"
+#include "keep/retained_plan.h"
 #include "scratch.h"
 
 #define sh(command) assert_int_equal(system("set -e; " command), 0)
@@ -198,6 +199,23 @@ static void bad_parameters_are_refused(void **state)
     }
 }
 
+static void a_retained_replica_keeps_its_tenant_and_policy(void **state)
+{
+    (void)state;
+    json_auto_t *volume =
+        json_pack("{s{ss ss} s{ss}}", "metadata", "name", "v", "creationTimestamp", "2026-02-01T00:00:00Z",
+                  "spec", "persistentVolumeReclaimPolicy", "Retain");
+    json_auto_t *note = kept_note(volume, NULL, true);
+    json_auto_t *why = json_pack("{ss ss}", "node", "a", "time", "2026-04-01T00:00:00Z");
+    json_auto_t *replica = retained_replica("/s/v_0", note, why);
+    json_auto_t *own = json_pack("{s{ss}}", "metadata", "creationTimestamp", "2026-01-01T00:00:00Z");
+    json_auto_t *recreated = json_pack("{s{ss}}", "metadata", "creationTimestamp", "2026-03-01T00:00:00Z");
+    assert_true(retained_may_claim(replica, own));
+    assert_false(retained_may_claim(replica, recreated));
+    retained_unmark(replica);
+    assert_string_equal(json_str_or_empty(replica, "spec", "persistentVolumeReclaimPolicy"), "Retain");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_second_copy_adds_what_has_changed),
@@ -208,5 +226,6 @@ static const struct CMUnitTest tests[] = {
     TEST(only_what_the_volume_has_had_is_spare),
     TEST(an_older_copy_counts_until_there_are_enough),
     cmocka_unit_test(bad_parameters_are_refused),
+    cmocka_unit_test(a_retained_replica_keeps_its_tenant_and_policy),
 };
 UNIT_MAIN(tests)
