@@ -15,6 +15,8 @@
 
 #define HOSTNAME "kubernetes.io/hostname"
 #define KEEPING "kept.katena.io/"
+/* Leaves room for the endings of the files beside a directory, and of their temporary files. */
+#define DIRECTORY_NAME_MAX (NAME_MAX - 32)
 
 bool local_volume_wanted(const json_t *claim, const char *node)
 {
@@ -132,12 +134,12 @@ static char *volume_name(const json_t *claim, const char *node)
     return mem_printf("pvc-%s-%02x%02x%02x%02x", kube_uid(claim), digest[0], digest[1], digest[2], digest[3]);
 }
 
-/* As long as a file's name may be; the beginning is what tells it apart. */
+/* The beginning is what tells it apart. */
 static char *directory_of(const json_t *claim, const json_t *class, const char *root, const char *name)
 {
     const char *own = json_str(class, "parameters", "nodePath");
     mem_auto char *last = mem_printf("%s_%s_%s", name, kube_namespace(claim), kube_name(claim));
-    return mem_printf("%s/%.*s", own ? own : root, NAME_MAX, last);
+    return mem_printf("%s/%.*s", own ? own : root, DIRECTORY_NAME_MAX, last);
 }
 
 /* The claim may say it, or its class. A hostPath that is not there would be made, without its limit. */
