@@ -11,6 +11,7 @@
 #include "kubelet/nfs_volume.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -40,6 +41,11 @@ static void test_a_new_volume(void **state)
              &err);
     assert_memory_equal(json_str_or_empty(other, "spec", "local", "path"), "/mnt/pvc-u-",
                         strlen("/mnt/pvc-u-"));
+    json_auto_t *claim = jq("%s", CLAIM("")), *class = json_object();
+    json_object_set_new(json_object_get(claim, "metadata"), "name", json_sprintf("%0253d", 0));
+    json_auto_t *longest = local_volume_new(claim, class, "", "node", &err);
+    assert_true(local_volume_has_own_directory(longest));
+    assert_true(strlen(local_volume_path(longest)) + strlen(LOCAL_BASELINE ".new") <= NAME_MAX);
 }
 
 static void test_only_its_own_directory(void **state)
