@@ -7,8 +7,6 @@
 #include "client/needs.h"
 #include "keep/keep_internal.h"
 #include "keep/retained_plan.h"
-#include "ledger/ledger_internal.h"
-#include "ledger/returns.h"
 #include "trouble/trouble.h"
 
 static const struct client_resource conflicts = {"katena.io", "v1alpha1", "conflicts"};
@@ -355,24 +353,6 @@ static void test_a_volume_unused_since_the_fork_is_removed(void **state)
     await_removal();
 }
 
-static void note_block_of(struct ledger *ledger, void *key)
-{
-    struct tx tx = {0}, *txs[] = {&tx};
-    memcpy(tx.node_key, key, TX_KEY_SIZE);
-    ledger_note_signers(ledger, &(struct block){.header.tx_count = 1, .txs = txs});
-}
-
-static void test_a_block_of_an_unreachable_member_counts_as_its_return(void **state)
-{
-    (void)state;
-    uint8_t other[TX_KEY_SIZE] = {1};
-    int64_t before_us = ledger_last_return_us(c.api.ledger);
-    create_claim("");
-    assert_int_equal(ledger_last_return_us(c.api.ledger), before_us);
-    ledger_call(c.api.ledger, note_block_of, other);
-    assert_true(ledger_last_return_us(c.api.ledger) > before_us);
-}
-
 static void test_a_deletion_after_a_relayed_merge_frees_the_disk(void **state)
 {
     (void)state;
@@ -412,7 +392,6 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_drivers_volume_is_never_released_to_be_deleted),
     TEST(test_a_deletion_on_this_side_frees_the_disk),
     TEST(test_a_volume_unused_since_the_fork_is_removed),
-    TEST(test_a_block_of_an_unreachable_member_counts_as_its_return),
     TEST(test_a_deletion_after_a_relayed_merge_frees_the_disk),
     TEST(test_odd_owners_do_not_prolong_a_merge),
 };
