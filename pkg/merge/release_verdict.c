@@ -98,8 +98,10 @@ static bool is_changed(const struct inquiry *q, const struct state_object *state
     const json_t *written = json_at(q->unit->records, state->key.name);
     if (is_own(q, author->tx, &state->key))
         return false;
+    /* A run that began before the fork has created nothing since, and the latest record is its own. */
     if (!written)
-        return revision > q->unit->highest || (state->rv > q->unit->fork_rv && !author->rewritten);
+        return (q->unit->lowest_created && revision > q->unit->highest) ||
+               (state->rv > q->unit->fork_rv && !author->rewritten);
     json_auto_t *data = release_record_data(record);
     return !author->found && !json_equal(data, json_at(written, "data"));
 }

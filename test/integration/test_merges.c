@@ -310,6 +310,22 @@ static void test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays(v
     upgrade(WINNER, 3);
 }
 
+static void test_a_fork_in_the_middle_of_a_run_loses_nothing(void **state)
+{
+    (void)state;
+    upgrade(WINNER, 1);
+    await_rest();
+    run_begin(LOSER, 2);
+    await_rest();
+    isolate(LOSER);
+    create(WINNER, "configmaps", jq("{'metadata':{'name':'unrelated'}}"));
+    api[LOSER].extra.field_manager = "helm";
+    patch(LOSER, "configmaps", jq("{'metadata':{'name':'app'},'data':{'2':'2'}}"));
+    json_decref(send_object(LOSER, 200, API_UPDATE, "secrets", record(LOSER, 1, "superseded")));
+    heal();
+    assert_installed("{'0':'1','2':'2'}");
+}
+
 static json_t *await_report(size_t sides)
 {
     for (int i = 0; i < 6000; i++) {
@@ -441,6 +457,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_pending_upgrade_loses_to_an_uninstall_after_a_restart),
     TEST(test_edits_follow_a_release_that_both_sides_installed),
     TEST(test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays),
+    TEST(test_a_fork_in_the_middle_of_a_run_loses_nothing),
     TEST(test_of_two_sides_that_lost_one_release_stays),
     TEST(test_a_report_tells_what_was_lost_and_what_ran_twice),
     TEST(test_a_report_survives_a_restart_after_the_replay),
