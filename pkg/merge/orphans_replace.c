@@ -73,6 +73,11 @@ static void visit_contents(struct clearing *c,
     const struct resource_key *key = &c->creation->outputs[0].key;
     c->visit = visit;
     c->snapshot = ops->snapshot_begin(ledger_store(c->server->ledger));
+    /* Once another node has replaced it, what is under its name belongs to the new one. */
+    if (!orphan_name_is_held(c->server, c->creation)) {
+        ops->snapshot_end(c->snapshot);
+        return;
+    }
     if (merge_class_of(key) == MERGE_NAMESPACE) {
         state_contents(ops, c->snapshot, key->name, visit_resource, c);
     } else {
@@ -170,6 +175,9 @@ int orphan_free_name(struct api_server *server, struct orphan_conflicts *conflic
 {
     struct clearing c = {server, conflicts, draft, creation, fork_rv, NULL, NULL};
     enum merge_class class = merge_class_of(&creation->outputs[0].key);
+    json_auto_t *intent = orphan_intent(creation);
+    if (orphan_revoked(server, conflicts, creation, intent, fork_rv))
+        return ERR_CONFLICT;
     /* What goes with a namespace was noted with its deletion. Nobody could find it after a crash. */
     if (class == MERGE_DEFINITION)
         visit_contents(&c, tell_loss);

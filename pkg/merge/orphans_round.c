@@ -243,6 +243,12 @@ static void draft_transient(struct round *r, struct move *m)
 
 /* ---- objects that take the place of others ---- */
 
+static bool is_revoked(struct round *r, const struct trial *trial)
+{
+    json_auto_t *intent = orphan_intent(trial->tx);
+    return orphan_revoked(r->server, r->o->conflicts, trial->tx, intent, trial->fork_rv) != NULL;
+}
+
 /* Whether the branch had removed what stands in its way. A pod that was evicted or removed for being
  * unreachable may run well, and a controller's deletion counts only while its reason does. */
 static bool takes_name(struct round *r, const struct move *m)
@@ -398,7 +404,7 @@ static bool draft_step(struct round *r, struct move *m)
         if (reports)
             decide(r, m, false);
     } else {
-        if (takes_name(r, m)) {
+        if (takes_name(r, m) && !is_revoked(r, trial)) {
             orphan_draft_removal(r->server, r->pass->draft, trial->tx);
             orphans_sort_out(r->o, trial); /* the old one may have had its address */
         }
