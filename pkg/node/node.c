@@ -422,7 +422,8 @@ static int start_all(struct node *node, struct err *err)
         node_report_quarantine(node);
     if (!rc)
         node_start_deadlines(node);
-    node_merges_start(node);
+    if (!rc)
+        node_merges_start(node);
     if (!rc)
         rc = start_control_loops(node, err);
     if (!rc)
