@@ -221,6 +221,17 @@ static int upgrade(struct sim_node *node, struct workload *w)
     return version;
 }
 
+/* One that serves on another side; else the node itself. */
+static struct sim_node *node_across(struct sim_node *node)
+{
+    each_node(other)
+    {
+        if (other->started && side_of(other) != side_of(node))
+            return other;
+    }
+    return node;
+}
+
 /* The side of `node`, and perhaps another one, change a workload. */
 static void change_on_sides(struct sim_node *node, struct workload *w,
                             int (*change)(struct sim_node *, struct workload *))
@@ -229,6 +240,7 @@ static void change_on_sides(struct sim_node *node, struct workload *w,
     if (!version)
         return;
     struct sim_node *other = draw_node();
+    other = w == world.release ? node_across(node) : other;
     w->version = version;
     w->rival_version = side_of(other) != side_of(node) && draw(0, 3) ? change(other, w) : 0;
 }
@@ -256,6 +268,7 @@ static bool write_config(struct sim_node *node, const struct space *space, enum 
 static void write_series(struct sim_node *node)
 {
     static bool written;
+    node = has_quorum(node) ? node_across(node) : node; /* so that it has to be replayed */
     const struct space *space = draw_space();
     if (written || !write_config(node, space, API_CREATE, SERIES_SCRATCH, 1))
         return;

@@ -109,11 +109,13 @@ static void check_job(const struct workload *w)
         check(CONVERGES, running == !failed, "%d pods of the Job %s run", running, w->name);
 }
 
+/* Nobody can know of a success whose node is lost before it has reported it. */
 static void check_no_rerun(const struct container *success)
 {
     const struct episode *e = world.episode;
     const struct container *again = NULL;
-    if (success->ended_us < e->fork_us || success->ended_us > e->heal_us || heal_meets_tolerations())
+    if (success->ended_us < e->fork_us || success->ended_us > e->heal_us || heal_meets_tolerations() ||
+        has_lost_power(success->node))
         return;
     each_container(c)
     {
