@@ -128,9 +128,19 @@ static void take_back(struct turn *turn, bool restores)
     }
 }
 
+/* With a quorum, a creation that is not final yet is about to be. */
+static bool is_created_apart(const struct turn *turn)
+{
+    struct client *client = turn->pod->kubelet->client;
+    struct partition_view view;
+    client_partition(client, NULL, &view);
+    return !view.quorum && client_created_on_this_side(client, turn->object);
+}
+
 void suspicion_resolve(struct turn *turn)
 {
     struct pod_suspicion *s = &turn->pod->suspicion;
+    s->created_apart = s->created_apart || is_created_apart(turn);
     bool suspected = !turn->gone && (s->absent_us || pod_evicted_as_unreachable(turn->object));
     if (suspected) {
         const struct suspicion_view view = view_of(turn);

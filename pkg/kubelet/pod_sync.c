@@ -131,7 +131,6 @@ static void first_turn(struct turn *turn)
     pod_resize_begin(pod, turn->object);
     /* A removed pod is only presumed to have failed. */
     pod->ended = kube_pod_terminal(turn->object) && !pod_evicted_as_unreachable(turn->object);
-    pod->suspicion.created_apart = client_created_on_this_side(pod->kubelet->client, turn->object);
     pod->told = pod->ended && !pod_any_running(pod);
     pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
     if (pod->sandbox == POD_SANDBOX_READY)
