@@ -4,6 +4,7 @@
  */
 #include "admission/admission.h"
 #include "admission/allocate.h"
+#include "admission/jobs.h"
 #include "admission/match.h"
 #include "client/kube.h"
 #include "object/crd.h"
@@ -55,6 +56,7 @@ static const struct step {
 
     {MUTATE, ALL, "", "*/*", admission_webhooks_mutate},
     {MUTATE, CREATE, "", "pods", admission_pod_final},
+    {MUTATE, CREATE, "batch", "jobs", admission_job_uid},
     {MUTATE, UPDATE, "", "persistentvolumeclaims", admission_claim_size},
     {MUTATE, CREATE | UPDATE, "scheduling.k8s.io", "priorityclasses", admission_priority_class},
     {MUTATE, CREATE | UPDATE, RBAC, "roles", admission_role},

@@ -7,9 +7,6 @@
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "object/indexes.h"
-#include "base/hex.h"
-#include "chain/hash.h"
-#include "object/schedule.h"
 
 #include <string.h>
 
@@ -76,30 +73,10 @@ static void select_own_pods(json_t *job)
         json_set_str(chosen, PREFIX "controller-uid", text_at(metadata, "uid"));
 }
 
-/* Both sides of a partition may create a CronJob's Job for one minute. With one uid, a UUID of version 8,
- * they are one Job after the merge, which has the pods of both. */
-static void derive_uid(json_t *metadata)
-{
-    const json_t *owner = json_array_get(json_object_get(metadata, "ownerReferences"), 0);
-    if (!json_at(metadata, "annotations", SCHEDULE_ANNOTATION) ||
-        strcmp(text_at(owner, "kind"), "CronJob") != 0)
-        return;
-    mem_auto char *identity = mem_printf("%s/%s/%s", text_at(owner, "uid"), text_at(metadata, "namespace"),
-                                         text_at(metadata, "name"));
-    uint8_t hash[HASH_SIZE];
-    char hex[2 * HASH_SIZE + 1];
-    hash_content(hash, identity, strlen(identity));
-    hex_encode(hex, hash, HASH_SIZE);
-    mem_auto char *uid =
-        mem_printf("%.8s-%.4s-8%.3s-8%.3s-%.12s", hex, hex + 8, hex + 12, hex + 15, hex + 18);
-    json_set_str(metadata, "uid", uid);
-}
-
 /* A Job without labels of its own has those of its pods. */
 static void create(json_t *job, int64_t now_us)
 {
     (void)now_us;
-    derive_uid(json_object_get(job, "metadata"));
     if (!json_bool_at(job, "spec", "manualSelector"))
         select_own_pods(job);
     json_t *metadata = json_object_get(job, "metadata"), *own = json_object_get(metadata, "labels");

@@ -43,6 +43,17 @@ static void test_a_job_is_made_when_it_is_due(void **state)
     eventually(manager_settle(c.manager, 20000) && active() == 1);
     assert_int_equal(count(&jobs, "default"), 1);
 
+    /* A user's copy of it, as kubectl replace --force creates it, is another Job. */
+    json_auto_t *copy = json_deep_copy(json_array_get(made, 0)), *cronjob = get(&cronjobs, "default", "tidy");
+    json_object_del(json_object_get(copy, "metadata"), "resourceVersion");
+    json_object_set(copy, "spec", json_at(cronjob, "spec", "jobTemplate", "spec"));
+    delete (&jobs, "default", kube_name(copy), "Background");
+    struct client *user = api_local_client(c.api.server, "admin", api_masters, 2);
+    assert_int_equal(client_create(user, &jobs, "default", copy, NULL, NULL), 0);
+    api_local_client_free(user);
+    json_auto_t *again = get(&jobs, "default", kube_name(copy));
+    assert_string_not_equal(kube_uid(again), kube_uid(json_array_get(made, 0)));
+
     delete (&cronjobs, "default", "tidy", "Background");
     eventually(count(&jobs, "default") == 0 && count(&kube_pods, "default") == 0);
 }
