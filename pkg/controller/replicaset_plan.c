@@ -23,6 +23,7 @@ struct ranked {
     json_t *pod;
     int phase; /* Pending < Unknown < Running */
     bool assigned, ready;
+    bool containers_unready; /* by its kubelet; unlike Ready, it says nothing of the node */
     enum standing standing;
     int64_t cost;     /* controller.kubernetes.io/pod-deletion-cost */
     int neighbours;   /* active pods of the set on the same node */
@@ -127,6 +128,7 @@ static struct ranked rank_pod(json_t *pod, const json_t *pods, int64_t now_us)
         .pod = pod,
         .phase = phase_rank(pod),
         .assigned = *node,
+        .containers_unready = !strcmp(kube_condition_status(pod, "ContainersReady"), "False"),
         .standing = standing_of(pod, pods, now_us),
         .ready = ready,
         .cost = cost ? strtoll(cost, NULL, 10) : 0,
@@ -150,6 +152,7 @@ static int compare_ranked(const void *x, const void *y)
     const struct ranked *a = x, *b = y;
     PREFER_LESS(assigned);
     PREFER_LESS(phase);
+    PREFER_MORE(containers_unready);
     PREFER_LESS(standing);
     PREFER_LESS(ready);
     PREFER_LESS(cost);

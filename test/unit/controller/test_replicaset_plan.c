@@ -159,6 +159,12 @@ static void test_a_replacement_goes_before_the_pod_that_returns(void **state)
     json_auto_t *removed = plan.remove;
     assert_int_equal(json_array_size(removed), 1);
     assert_string_equal(kube_name(json_array_get(removed, 0)), "replacement");
+
+    json_array_append_new(json_at(original, "status", "conditions"),
+                          jq("{'type':'ContainersReady','status':'False'}"));
+    replicaset_plan(&plan, rs, pods, NOW);
+    json_auto_t *crashing = plan.remove;
+    assert_string_equal(kube_name(json_array_get(crashing, 0)), "original");
 }
 
 static const struct CMUnitTest tests[] = {
