@@ -158,6 +158,14 @@ static int evict(struct api_call *call)
     return commit(call, &(struct call_write){.verb = "delete", .object = pod}, &(struct record){0}, NULL);
 }
 
+/* Such a pod has nothing to restore, and an owner whose template names the node creates one after another. */
+static bool never_reached(const json_t *pod, const json_t *node)
+{
+    int64_t lost_us = kube_time(json_str(kube_condition(node, "Ready"), "lastTransitionTime"));
+    return !json_at(pod, "status", "startTime") && !strcmp(kube_condition_status(node, "Ready"), "Unknown") &&
+           lost_us && kube_created(pod) > lost_us;
+}
+
 static int remove_pod(struct api_call *call)
 {
     static const struct deletion_wish at_once = {.grace_s = 0, .policy = ""};
@@ -175,7 +183,8 @@ static int remove_pod(struct api_call *call)
         rc = find_core(call, "nodes", json_str_or_empty(pod, "spec", "nodeName"), &node);
     if (rc)
         return rc;
-    json_auto_t *content = node ? stored ? json_clone(stored) : record_new(call, evicted, node) : NULL;
+    bool recorded = node && !never_reached(pod, node);
+    json_auto_t *content = recorded ? stored ? json_clone(stored) : record_new(call, evicted, node) : NULL;
     struct call_write write = {
         .verb = "delete", .remove = goes, .object = goes ? NULL : pod, .reply = call_success(200)};
     return commit(call, &write, &record, content);

@@ -203,6 +203,25 @@ static void test_a_removed_pod_takes_the_place_of_its_twin(void **state)
     end();
 }
 
+static void test_a_pod_that_never_reached_its_node_leaves_no_record(void **state)
+{
+    (void)state;
+    cut(make_pod);
+    s.winner.extra.content_type = "application/merge-patch+json";
+    api_do(&s.winner, 200, API_PATCH, "nodes/status", "", "n1",
+           "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"Unknown\","
+           "\"lastTransitionTime\":\"2020-01-01T00:00:00Z\"}]}}");
+    patch(&s.winner, "pods/status", "p", "{'status':{'startTime':'2020-01-01T00:00:00Z'}}");
+    json_auto_t *started = pod_at(&s.winner);
+    as_controller(&s.winner, eviction_remove);
+    assert_true(has_record("system:node:n1", started));
+    create_pod(&s.winner, "n1", "set");
+    json_auto_t *late = pod_at(&s.winner);
+    as_controller(&s.winner, eviction_remove);
+    assert_false(has_record("system:node:n1", late));
+    end();
+}
+
 static void test_a_removed_pod_that_a_finalizer_holds(void **state)
 {
     (void)state;
@@ -308,6 +327,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_any_other_deletion_applies),
     cmocka_unit_test(test_users_cannot_set_the_marker),
     cmocka_unit_test(test_a_removed_pod_takes_the_place_of_its_twin),
+    cmocka_unit_test(test_a_pod_that_never_reached_its_node_leaves_no_record),
     cmocka_unit_test(test_a_removed_pod_that_a_finalizer_holds),
     cmocka_unit_test(test_evictions_of_earlier_releases_are_recognised),
     cmocka_unit_test(test_nothing_of_an_eviction_is_replayed),
