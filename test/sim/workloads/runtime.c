@@ -270,6 +270,17 @@ static int watch_exits(struct cri_runtime *rt, bool (*fn)(void *arg, const char 
     return 0;
 }
 
+/* The product reads that from the mounts of all processes. */
+WRAP(bool, kept_directory_is_mounted, const char *path)
+{
+    each_entry(e)
+    {
+        if (e->run.volume && !strcmp(e->run.volume, path) && e->run.started_us && !e->run.ended_us)
+            return true;
+    }
+    return false;
+}
+
 /* ---- sandboxes ---- */
 
 static Cri__PodSandboxState sandbox_state(const struct sandbox *s)
