@@ -14,7 +14,7 @@ replacing_configure 'disable: [network, policy]'
 net_who_pod early 2 | nk 1 create -f -
 told() { nk 1 events --for pod/early; }
 wait_contains 120 'container runtime network not ready: NetworkReady=false' told
-wait_contains 120 '(x5 over' told # it is tried again and again
+wait_contains 120 '(x25 over' told # it is tried again and again; Events count no further
 check_lacks "$(told)" FailedCreatePodSandBox
 nk 1 delete pod early --grace-period 1 --timeout 2m
 mkdir networks
