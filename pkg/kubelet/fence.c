@@ -184,8 +184,10 @@ void fence_note_node(struct fence *f, const json_t *node)
     bool changed = atomic_exchange(&f->node_tainted, tainted) != tainted;
     changed |= atomic_exchange(&f->node_autonomous, autonomous) != autonomous;
     pthread_mutex_lock(&f->lock);
-    if (!f->node_known && !f->resumed && autonomous)
-        f->autonomous = f->view_changed = true;
+    if (!f->node_known && !f->resumed && autonomous) {
+        f->autonomous = true;
+        f->view_changed = true;
+    }
     changed |= !f->node_known && f->resumed;
     f->node_known = true;
     pthread_mutex_unlock(&f->lock);

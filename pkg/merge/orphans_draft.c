@@ -258,8 +258,9 @@ int orphan_tx_read(struct api_server *server, const uint8_t id[TX_ID_SIZE], stru
         *out = copy_unsigned(open_draft->entries[index].tx);
         return 0;
     }
+    *out = NULL;
     if (open_draft && !blockstore_height_of_tx(store, id, &height, &index, NULL) &&
-        !orphan_tx_at(server, height, index, out, NULL)) {
+        !orphan_tx_at(server, height, index, out, NULL) && *out) {
         if (!memcmp((*out)->id, id, TX_ID_SIZE))
             return 0;
         tx_free(*out);
