@@ -74,7 +74,8 @@ static bool probe(struct fence *f, const struct partition_view *view)
     if (write) {
         request.verb = CLIENT_PATCH;
         request.patch = CLIENT_PATCH_MERGE;
-        request.body = patch = json_pack("{s{s{ss}}}", "metadata", "annotations", PROBE_ANNOTATION, token);
+        patch = json_pack("{s{s{ss}}}", "metadata", "annotations", PROBE_ANNOTATION, token);
+        request.body = patch;
     }
     if (client_do(k->client, &request, &node, &err)) {
         f->probe_us = 0;
