@@ -89,6 +89,8 @@ static void test_a_switch_that_is_larger_than_the_window(void **state)
         mem_auto char *body =
             mem_printf("{\"metadata\":{\"name\":\"%c\"},\"data\":{\"x\":\"%s\"}}", name, text);
         api_do(t->winner, 201, API_CREATE, "configmaps", "default", "", body);
+        /* Until it is final, a fork between the winners could put it after the next one. */
+        assert_true(cluster_wait(switch_is_won, t->cluster, NULL));
     }
     switch_heal(t);
     switch_tell(t);
