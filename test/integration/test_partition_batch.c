@@ -164,8 +164,16 @@ static void partition(void)
     eventually(!is_untainted(MAJORITY, MINORITY) && !is_untainted(MINORITY, 0) && !is_untainted(MINORITY, 1));
 }
 
+static bool is_final(size_t at)
+{
+    struct ledger_state state;
+    ledger_state(api[at].ledger, &state);
+    return state.final_height == state.head_height;
+}
+
 static void heal(void)
 {
+    eventually(is_final(MAJORITY)); /* or the minority's branch may prevail */
     cluster_link_all(cluster, MINORITY, true);
     await_rest();
     report_ready(MINORITY);
