@@ -25,6 +25,11 @@ const char *child_installed(void);
  * the descriptors output and errors, which stay the caller's; it has no others, and reads nothing. */
 int child_start(pid_t *out, const char *const argv[], int output, int errors, struct err *err);
 
+/* Starts it to outlive us: in a session of its own and with all signals blocked, so that none that is meant
+ * for us or our group ends it. input and output stay the caller's; output -1: none. It shares our standard
+ * error. Returns 0 or an errno. */
+int child_start_detached(pid_t *out, const char *const argv[], int input, int output);
+
 /* Why it failed: the code of its exit status, and what it has written to errors, which is a file. */
 int child_error(int exit_status, int errors, struct err *err);
 

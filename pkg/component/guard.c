@@ -1,12 +1,11 @@
 /* See guard.h. */
 #include "component/guard.h"
 
+#include "base/child.h"
 #include "base/clock.h"
 
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -14,34 +13,15 @@
 
 #define MESSAGE_MAX 131072
 
-/* No signal that is meant for the node, or for its group, is to end it before it has written. */
-static int spawn(pid_t *pid, int deadlines, int file, const char *last_words)
-{
-    const char *argv[] = {"katena", GUARD_COMMAND, last_words, NULL};
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    sigset_t all;
-    sigfillset(&all);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setsigmask(&attributes, &all);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, deadlines, STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, file, STDOUT_FILENO);
-    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    int error = posix_spawn(pid, "/proc/self/exe", &actions, &attributes, (char *const *)argv, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
-    return error;
-}
-
 int guard_start(struct guard *guard, int file, const char *last_words, int64_t until_us, struct err *err)
 {
+    const char *argv[] = {"katena", GUARD_COMMAND, last_words, NULL};
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
         return err_set_errno(err, "start a guard");
     *guard = (struct guard){.fd = pair[0]};
-    int error = guard_extend(guard, until_us) ? spawn(&guard->pid, pair[1], file, last_words) : errno;
+    int error =
+        guard_extend(guard, until_us) ? child_start_detached(&guard->pid, argv, pair[1], file) : errno;
     close(pair[1]);
     if (!error)
         return 0;

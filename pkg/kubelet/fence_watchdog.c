@@ -1,6 +1,7 @@
 /* See fence_watchdog.h. */
 #include "kubelet/fence_watchdog.h"
 
+#include "base/child.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -11,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -87,36 +87,16 @@ void fence_unmark(const char *data_dir, const char *uid)
 
 /* ---- starting it ---- */
 
-/* In a session of its own and with the usual signals blocked: what ends katena must not end it. */
-static int spawn(pid_t *pid, const char *data_dir, int lock)
-{
-    const char *argv[] = {"katena", FENCE_WATCHDOG_COMMAND, data_dir, NULL};
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    sigset_t all;
-    sigfillset(&all);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setsigmask(&attributes, &all);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, lock, STDIN_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    int error = posix_spawn(pid, "/proc/self/exe", &actions, &attributes, (char *const *)argv, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
-    return error;
-}
-
 int fence_watchdog_ensure(const char *data_dir, pid_t *child, struct err *err)
 {
+    const char *argv[] = {"katena", FENCE_WATCHDOG_COMMAND, data_dir, NULL};
     mem_auto char *directory = directory_of(data_dir);
     if (*child && waitpid(*child, NULL, WNOHANG))
         *child = 0;
     int lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (lock < 0)
         return err_set_errno(err, "open %s", directory);
-    int error = flock(lock, LOCK_EX | LOCK_NB) ? 0 : spawn(child, data_dir, lock);
+    int error = flock(lock, LOCK_EX | LOCK_NB) ? 0 : child_start_detached(child, argv, lock, -1);
     close(lock);
     return error ? err_set(err, ERR_UNAVAILABLE, "start the fencing watchdog: %s", strerror(error)) : 0;
 }
