@@ -125,7 +125,7 @@ static bool is_out_of_service(struct ledger *ledger, const char *name)
 }
 
 /* An earlier release counts once that is final, like a change of the policy. 0.1.0 reports no level, and
- * leaves that of a later release in the chain; other nodes report theirs as soon as they vote. */
+ * leaves that of a later release in the chain; other nodes report theirs when they join, or first vote. */
 static bool is_outdated(const struct api_partition *p, const struct roster_member *member)
 {
     const json_t *final = json_object_get(p->config.members, member->name);

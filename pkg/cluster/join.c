@@ -178,6 +178,8 @@ void join_request_encode(struct buf *out, const struct join_request *request)
     json_set_int(value, "version", request->version);
     json_set_str(value, "program", request->program);
     json_set_int(value, "level", request->level);
+    if (request->binary.level)
+        json_object_set_new(value, "binary", program_dump(&request->binary));
     json_set_str(value, "token", token);
     json_set_str(value, "name", request->name);
     set_hex(value, "key", request->key, sizeof(request->key));
@@ -210,6 +212,7 @@ static int read_request(struct join_request *out, const json_t *value, struct er
         !hex_decode(out->challenge, sizeof(out->challenge), json_str_or_empty(value, "challenge")) ||
         !hex_decode(out->signature, sizeof(out->signature), json_str_or_empty(value, "signature")))
         return err_set(err, ERR_INVALID, "key, challenge or signature is missing or damaged");
+    program_parse(&out->binary, json_at(value, "binary"));
     out->replaces = json_bool_at(value, "replaces");
     restored_data_decode(&out->data, json_at(value, "data"));
     out->has_bls = hex_decode((uint8_t *)&out->bls, sizeof(out->bls), json_str_or_empty(value, "bls"));

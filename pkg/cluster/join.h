@@ -37,6 +37,7 @@ struct join_request {
     int version;
     char program[64]; /* "katena/0.3.0", for messages */
     uint32_t level; /* that the program can (validator/program.h); 0: the first release, which does not say */
+    struct program binary; /* for its validator's object; 0.3.0 and earlier send none */
     struct join_token token;
     char name[REGISTRY_NAME_MAX]; /* of the node */
     uint8_t key[TX_KEY_SIZE];     /* its public key */

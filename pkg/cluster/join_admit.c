@@ -186,6 +186,7 @@ static int register_node(struct api_server *server, const struct join_request *r
     new->address_count = request->address_count;
     new->has_bls = request->has_bls;
     new->bls = request->bls;
+    new->program = request->binary; /* a voter without it would count as 0.1.0 until it has reported one */
     code = ledger_register_validator(server->ledger, new, err);
     if (code != ERR_CONFLICT)
         return code;

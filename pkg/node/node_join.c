@@ -12,8 +12,10 @@
 #include "codec/json.h"
 #include "https/https.h"
 #include "ledger/node_key.h"
+#include "object/registry.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -122,6 +124,17 @@ static int pin_ca(struct joiner *joiner, const struct server *server, struct err
     return trust(joiner, buf_str(&joiner->heard.body), err);
 }
 
+void node_describe_program(struct program *out)
+{
+    out->level = PROGRAM_LEVEL;
+    snprintf(out->version, sizeof(out->version), "%s", KATENA_VERSION);
+    for (size_t i = 0; i < registry_count(); i++) {
+        const struct schema_kind *kind = registry_at(i);
+        bool told = kind->virtual_ || kind->stored || program_add_kind(out, kind->group, kind->plural);
+        assert(told);
+    }
+}
+
 static int fill_request(struct joiner *joiner, struct join_request *request, const char *const *addresses,
                         struct err *err)
 {
@@ -131,6 +144,7 @@ static int fill_request(struct joiner *joiner, struct join_request *request, con
     request->replaces = joiner->options->replaces;
     request->data = joiner->data;
     request->level = PROGRAM_LEVEL;
+    node_describe_program(&request->binary);
     snprintf(request->name, sizeof(request->name), "%s", joiner->options->name);
     memcpy(request->key, joiner->secret_key + NODE_KEY_SIZE - TX_KEY_SIZE, TX_KEY_SIZE);
     request->has_bls = bls_require(NULL) == 0;

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "node/node_record.h"
+#include "validator/program.h"
 
 struct node_join_options {
     const char *data_dir;
@@ -24,5 +25,8 @@ int node_join(struct node_record *record, const struct node_join_options *option
 
 /* Whether a data directory that is in use belongs to the cluster of this token: ERR_CONFLICT says if not. */
 int node_join_check(const char *data_dir, const char *token, struct err *err);
+
+/* What this binary can, for its validator's object. out is zeroed before. */
+void node_describe_program(struct program *out);
 
 #endif

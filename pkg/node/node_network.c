@@ -12,10 +12,8 @@
 #include "ledger/node_key.h"
 #include "node/node_join.h"
 #include "object/names.h"
-#include "object/registry.h"
 #include "pki/own_cert.h"
 
-#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
@@ -292,18 +290,6 @@ static int remember(struct node *node, struct err *err)
     return node_record_save(&node->record, node->data_dir, err);
 }
 
-/* What this program can, for the chain. */
-static void describe_program(struct program *out)
-{
-    out->level = PROGRAM_LEVEL;
-    snprintf(out->version, sizeof(out->version), "%s", KATENA_VERSION);
-    for (size_t i = 0; i < registry_count(); i++) {
-        const struct schema_kind *kind = registry_at(i);
-        bool told = kind->virtual_ || kind->stored || program_add_kind(out, kind->group, kind->plural);
-        assert(told);
-    }
-}
-
 static int register_self(struct node *node, struct err *err)
 {
     mem_auto struct registry_validator *self = mem_zalloc(sizeof(*self));
@@ -312,7 +298,7 @@ static int register_self(struct node *node, struct err *err)
     memcpy(self->addresses, node->peer_addresses, sizeof(self->addresses));
     while (node->advertise[self->address_count])
         self->address_count++;
-    describe_program(&self->program);
+    node_describe_program(&self->program);
     return ledger_ensure_registered(node->ledger, self, err);
 }
 

@@ -233,6 +233,7 @@ static void test_a_node_is_admitted(void **state)
     struct join_answer answer;
     struct err err;
     buf_auto struct buf body = BUF_INIT;
+    j->request.binary = (struct program){PROGRAM_LEVEL, "1.2.3", "batch:jobs"};
     assert_int_equal(ask(j, &body), 200);
     if (join_answer_decode(&answer, body.data, body.len, &err))
         fail_msg("%s", err.message);
@@ -245,6 +246,10 @@ static void test_a_node_is_admitted(void **state)
     assert_refused(other, 401, "another one has used it");
     json_auto_t *node = http_json(&f, 200, "GET", "/katena/v1/nodes/second", NULL, NULL);
     assert_string_equal(json_string_value(json_array_get(json_at(node, "addresses"), 0)), "10.0.0.2:6444");
+    /* Known before it votes, or it would suspend the partition policy as a node of 0.1.0. */
+    struct program registered;
+    program_parse(&registered, json_at(node, "program"));
+    assert_true(program_equal(&registered, &j->request.binary));
     come_and_go(j->request.key);
     free(j);
     free(other);
