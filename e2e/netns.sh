@@ -187,6 +187,20 @@ net_node_start() {
     net_wait_ready "$1"
 }
 
+# net_cluster_start [OPTION...]: starts all nodes, with the image busybox, and waits until they vote and are Ready.
+# The options are for the first.
+net_cluster_start() {
+    local i
+    for i in $(seq "$NET_COUNT"); do
+        mkdir -p "$(net_dir "$i")/images"
+        ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
+        net_node_start "$i" "$@"
+        set --
+    done
+    wait_equal 180 "$NET_COUNT" net_acting 1
+    for i in $(seq "$NET_COUNT"); do wait_for 180 nk 1 wait --for=condition=Ready "node/node$i"; done
+}
+
 # Only nodes of one group reach each other; a node that is named nowhere reaches nobody.
 net_cut() {
     local i k group rules=""

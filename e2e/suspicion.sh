@@ -5,17 +5,8 @@ NET_OPTIONS=(--disable ingress --node-monitor-grace-period 2s)
 
 # cluster COUNT [OPTION...]: the options are for the first node.
 cluster() {
-    local i count=$1
-    shift
-    net_begin "$count"
-    for i in $(seq "$count"); do
-        mkdir -p "$(net_dir "$i")/images"
-        ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
-        net_node_start "$i" "$@"
-        set --
-    done
-    wait_equal 120 "$count" net_acting 1
-    nk 1 wait --for=condition=Ready node --all --timeout=120s >/dev/null
+    net_begin "$1"
+    net_cluster_start "${@:2}"
 }
 
 # workload KIND NAME NODE [JQ FILTER OF THE POD'S SPEC]: its manifest.

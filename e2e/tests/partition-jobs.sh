@@ -5,13 +5,7 @@ NET_OPTIONS=(--disable ingress --node-monitor-grace-period 2s)
 trap net_finish EXIT
 net_begin 3
 mkdir -m 777 "$TEST_DIR/log"
-for i in 1 2 3; do
-    mkdir -p "$(net_dir "$i")/images"
-    ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
-    net_node_start "$i"
-done
-wait_equal 120 3 net_acting 1
-nk 1 wait --for=condition=Ready node/node{1,2,3} --timeout=120s
+net_cluster_start
 
 template() { # NAME MORE_OF_THE_SPEC
     echo "{metadata: {labels: {app: $1}}, spec: {restartPolicy: Never, terminationGracePeriodSeconds: 1, $2

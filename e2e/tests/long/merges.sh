@@ -3,12 +3,7 @@
 NET_OPTIONS=(--disable ingress --node-monitor-grace-period 5s)
 trap net_finish EXIT
 net_begin 2
-for i in 1 2; do
-    net_node_prepare "$i"
-    net_node_start "$i"
-done
-wait_equal 120 2 net_acting 1
-nk 1 wait --for=condition=Ready node --all --timeout=120s
+net_cluster_start
 report() { "$KATENA" chain merges --data-dir "$(net_dir "$1")" -o json | jq -c "$2"; }
 # How many pods with that label node $1 knows to run on itself.
 running() { nk "$1" get pods -l "app=$2" --field-selector "spec.nodeName=node$1,status.phase=Running" -o name | wc -l; }

@@ -4,13 +4,7 @@
 NET_OPTIONS=(--disable ingress)
 trap net_finish EXIT
 net_begin 3
-for i in 1 2 3; do
-    mkdir -p "$(net_dir "$i")/images"
-    ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
-    net_node_start "$i"
-done
-wait_equal 120 3 net_acting 1
-nk 1 wait --for=condition=Ready node --all --timeout=120s
+net_cluster_start
 mkdir -m 777 marks && mkdir -p chart/templates
 printf 'apiVersion: v2\nname: app\nversion: 0.1.0\n' >chart/Chart.yaml
 printf 'marks: %s\n' "$PWD/marks" >chart/values.yaml
