@@ -12,6 +12,7 @@
 SEED=${SEED:-$RANDOM}
 FAULTS=${FAULTS-dead-switch power-cut slow-link}
 PATIENCE=180 # seconds for what is due at once
+ELECTORS=()
 
 record() {
     local now
@@ -43,18 +44,21 @@ judge() {
 }
 
 start_cluster() {
-    local i
     NET_OPTIONS=(--disable "ingress,dns" --partition-policy "$POLICY")
     [ -n "${STOCK:-}" ] || NET_OPTIONS+=(--node-monitor-grace-period 3s)
     net_begin "$1"
     if one_in 2 slow-link; then net_far "$1" 150; fi
-    for i in $(seq "$1"); do
-        mkdir -p "$(net_dir "$i")/images"
-        ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
-        net_node_start "$i"
+    net_cluster_start
+    check_lacks "$(grep -h "partition policy" node*.log)" "not in force"
+}
+
+# run_elector I: starts it again whenever it has lost the Lease, until SIGTERM.
+run_elector() {
+    trap 'kill $!; exit' TERM
+    while :; do
+        "$ELECTOR" "$(net_config "$1")" "node$1" &
+        wait $! || sleep 1
     done
-    wait_equal $PATIENCE "$1" net_acting 1
-    wait_for $PATIENCE nk 1 wait --for=condition=Ready node --all
 }
 
 start_workloads() {
@@ -78,7 +82,8 @@ YAML
     helm_at 1 install app chart --set version=0
     [ -n "${ELECTOR:-}" ] || return 0
     for i in $(seq "$NET_COUNT"); do
-        while :; do "$ELECTOR" "$(net_config "$i")" "node$i" >>shared/records 2>>"elector$i.log" || sleep 1; done &
+        run_elector "$i" >>shared/records 2>>"elector$i.log" &
+        ELECTORS+=($!)
     done
     record expect leader
 }
@@ -135,7 +140,7 @@ partition() {
 check_write() {
     local write=(nk "$1" create configmap "write$round-$1") said
     if [ "$2" = no ] && [ "$POLICY" = Strict ]; then
-        check_fails ServiceUnavailable "${write[@]}"
+        check_fails "Strict accepts writes only on the majority" "${write[@]}"
         return 1
     fi
     said=$("${write[@]}" 2>&1) || fail "node $1 refuses a write: $said"
@@ -237,10 +242,22 @@ play_round() {
     nk 1 delete namespace "recreated$round" "deleted$round" --wait=false --ignore-not-found >/dev/null
 }
 
+# keep_state DIR: what it takes to understand a verdict, besides the nodes' logs.
+keep_state() {
+    local i
+    mkdir -p "$1"
+    echo "uptime $(cut -d' ' -f1 /proc/uptime) is $(date -u +%T.%3N)" >"$1/clock"
+    cp shared/records "$1"/
+    for i in $(seq "$NET_COUNT"); do
+        nk "$i" --request-timeout 10s get -A -o json \
+            pods,jobs,statefulsets,pvc,pv,namespaces,nodes,leases,conflicts,mergereports,events >"$1/objects$i.json" || true
+    done
+    grep -rs --include=rows '' node*/storage >"$1/rows" || true
+}
+
 schedule_end() {
-    local job
-    for job in $(jobs -p); do kill "$job" || true; done 2>/dev/null
-    [ -z "${KEEP_LOGS:-}" ] || cp shared/records objects.json "$KEEP_LOGS"/ || true
+    [ ${#ELECTORS[@]} = 0 ] || kill "${ELECTORS[@]}" || true
+    [ -z "${KEEP_LOGS:-}" ] || keep_state "$KEEP_LOGS"
     net_finish
 }
 
