@@ -127,13 +127,22 @@ static void note_orphan(void *arg, uint64_t number, const struct tx *tx)
     report_note_orphan(m->server, m->journal, tx);
 }
 
+/* The prevailing side has used the witness since the fork: that proves a partition, however short. */
+static bool witness_was_used(struct api_merges *m, const struct merge_orphans *orphans)
+{
+    struct ledger *ledger = m->server->ledger;
+    uint64_t fork_rv = ledger_orphan_fork(ledger, orphans->earliest, orphans->earliest_us);
+    json_auto_t *users = partition_config_witness_users(ledger, block_time_of_rv(fork_rv));
+    return json_array_size(users) > 0;
+}
+
 void merges_note_orphans(struct api_server *server, const struct merge_orphans *orphans)
 {
     struct api_merges *m = server->merges;
     struct err err;
     pthread_mutex_lock(&m->lock);
     int64_t now_us = observe(m);
-    if (contact_was_partition(&m->contact, orphans->earliest_us, now_us)) {
+    if (contact_was_partition(&m->contact, orphans->earliest_us, now_us) || witness_was_used(m, orphans)) {
         note_partition(m, orphans, now_us);
         if (orphans_each(server, orphans->after, orphans->until, note_orphan, m, &err))
             json_object_set_new(m->journal, "incomplete", json_true());
