@@ -420,6 +420,17 @@ static void test_a_runtime_that_restarts_fails_no_probe(void **state)
     wait_for_sandboxes("steady", 0);
 }
 
+static void stop_sandboxes(const char *name)
+{
+    struct err err;
+    Cri__ListPodSandboxResponse *list = NULL;
+    assert_int_equal(fixture.rt->ops->list_sandboxes(fixture.rt, &list, &err), 0);
+    for (size_t i = 0; i < list->n_items; i++)
+        if (!strcmp(list->items[i]->metadata->name, name))
+            assert_int_equal(fixture.rt->ops->stop_sandbox(fixture.rt, list->items[i]->id, &err), 0);
+    cri_free(list);
+}
+
 static atomic_bool all_is_final;
 
 static bool is_final(struct client *client, const json_t *object)
@@ -475,12 +486,7 @@ static void test_an_irreversible_pod_waits_for_finality_once(void **state)
     /* As after a reboot, in a partition. */
     all_is_final = false;
     kubelet_stop(kubelet);
-    Cri__ListPodSandboxResponse *list = NULL;
-    assert_int_equal(fixture.rt->ops->list_sandboxes(fixture.rt, &list, &err), 0);
-    for (size_t i = 0; i < list->n_items; i++)
-        if (!strcmp(list->items[i]->metadata->name, "once"))
-            assert_int_equal(fixture.rt->ops->stop_sandbox(fixture.rt, list->items[i]->id, &err), 0);
-    cri_free(list);
+    stop_sandboxes("once");
     start_kubelet();
     wait_for("once", 60, "yes", restarted);
     delete_pod("once", 1);
@@ -607,6 +613,22 @@ static bool node_is_ready(void)
     return !strcmp(kube_condition_status(node, "Ready"), "True");
 }
 
+/* After a switch of branches, its name may be that of a pod on another node. */
+static void test_a_vanished_pod_writes_no_status(void **state)
+{
+    (void)state;
+    create_pod("twin", "{'restartPolicy':'Never','containers':[" CONTAINER("c", "exec sleep 1000") "]}");
+    wait_for("twin", 60, "True", ready);
+    json_decref(fake_take_out(api, "pods", "default", "twin"));
+    fake_put_back(api, "pods",
+                  json_pack("{s{ss ss ss} s{ss}}", "metadata", "name", "twin", "namespace", "default", "uid",
+                            "other", "spec", "nodeName", "node-2"));
+    stop_sandboxes("twin");
+    wait_for_sandboxes("twin", 0);
+    json_auto_t *other = fake_take_out(api, "pods", "default", "twin");
+    assert_null(json_object_get(other, "status"));
+}
+
 /* Others lost the node for a while and wrote that; it knows better. */
 static void test_a_node_says_that_it_is_there(void **state)
 {
@@ -684,6 +706,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_log_that_a_stop_cuts_short_fails),
         cmocka_unit_test(test_an_ended_pod_stays_as_it_was_told),
         cmocka_unit_test(test_an_object_may_be_away_for_a_moment),
+        cmocka_unit_test(test_a_vanished_pod_writes_no_status),
         cmocka_unit_test(test_a_node_says_that_it_is_there),
         cmocka_unit_test(test_idle_writes_nothing),
     };
