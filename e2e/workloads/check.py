@@ -32,6 +32,12 @@ def is_fenced(h, run):
     return h.policy == "Strict" and run.is_a(*STATEFUL) and not h.has_quorum(h.side_of(run))
 
 
+def may_be_interrupted(h, run):
+    """By a power cut, or by fencing: also when its side loses a node before the others have caught up."""
+    cuts = set(h.round.power_cuts)
+    return run.node in cuts or (h.policy == "Strict" and run.is_a(*STATEFUL) and not h.has_quorum(h.side_of(run) - cuts))
+
+
 def lost_power(h, app):
     return any(run.node in h.round.power_cuts for run in h.of(app))
 
@@ -48,7 +54,7 @@ def needless_stops(h):
         left_over = run.app not in r.expected and not run.is_a("web", "kept", "local")
         if not (original or made) or left_over or h.is_alive(run) or run.end == "finish":
             continue
-        if not (run.app in r.deleted or run.node in r.power_cuts or is_fenced(h, run) or finished(h, run.app)):
+        if not (run.app in r.deleted or may_be_interrupted(h, run) or finished(h, run.app)):
             yield f"{run} was stopped"
 
 
@@ -167,7 +173,7 @@ def lost_rows(h, objects):
         knowingly = run.is_a("recreated") and run.app in r.deleted
         if knowingly or not (run.is_a("kept", "local") or run.app in r.expected):
             continue
-        served = run.start < r.partition < run.last and not is_fenced(h, run) and run.app not in r.deleted
+        served = run.start < r.partition < run.last and not may_be_interrupted(h, run) and run.app not in r.deleted
         lost = set(run.rows) - (by_claim.get(f"data-{run.pod}", set()) if served or h.is_alive(run) else anywhere)
         if lost:
             yield f"{len(lost)} of the {len(run.rows)} rows of {run} are missing"

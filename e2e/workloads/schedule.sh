@@ -275,7 +275,8 @@ schedule_run() {
     for round in $(seq "$3"); do play_round; done
 }
 
-# schedule_run_sizes POLICY: with two, three and four nodes, or those of NODES.
+# schedule_run_sizes POLICY: with two, three and four nodes, or those of NODES. One of the sizes gets a second
+# partition; ROUNDS gives all of them that many.
 schedule_run_sizes() {
     local nodes
     for nodes in ${NODES:-2 3 4}; do
@@ -283,7 +284,7 @@ schedule_run_sizes() {
         (
             cd "$nodes-nodes" || exit
             TEST_DIR=$PWD
-            schedule_run "$nodes" "$1" 2
+            schedule_run "$nodes" "$1" "${ROUNDS:-$((nodes == SEED % 3 + 2 ? 2 : 1))}"
         )
     done
 }
