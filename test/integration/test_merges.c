@@ -16,8 +16,7 @@ static struct api_fixture api[API_NODES];
 
 static void await_rest(void)
 {
-    for (int i = 0; !cluster_wait(api_cluster_rests, cluster, api); i++)
-        assert_true(i < 3);
+    assert_true(cluster_wait(api_cluster_rests, cluster, api));
 }
 
 /* Members have the same keys for Secrets. */

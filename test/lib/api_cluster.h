@@ -44,7 +44,10 @@ static inline struct cluster *api_cluster_new(struct api_fixture api[API_NODES])
         snprintf(api[i].dir, sizeof(api[i].dir), "%s", cluster->nodes[i].dir.path);
         api_fixture_serve(&api[i]);
     }
-    assert_true(cluster_wait(api_cluster_rests, cluster, api));
+    if (!cluster_wait(api_cluster_rests, cluster, api)) {
+        cluster_dump(cluster);
+        fail_msg("the new cluster does not come to rest");
+    }
     return cluster;
 }
 

@@ -16,7 +16,7 @@
 #include "validator/registry.h"
 
 #define CLUSTER_MAX 5
-#define CLUSTER_PATIENCE_US (20ll * 1000 * 1000)
+#define CLUSTER_PATIENCE_US (60ll * 1000 * 1000)
 
 enum parcel_type { PARCEL_UP, PARCEL_DOWN, PARCEL_MESSAGE, PARCEL_SYNC };
 
