@@ -104,6 +104,23 @@ static void print_heading(const char *title, bool any)
     printf("  %s:%s\n", title, any ? "" : " nothing");
 }
 
+static const char *role_of(const json_t *report, const json_t *side)
+{
+    size_t i, k;
+    json_t *writes, *node;
+    if (json_bool_at(side, "prevailed"))
+        return "prevailed";
+    json_array_foreach(json_at(report, "writes"), i, writes)
+    {
+        json_array_foreach(json_at(side, "nodes"), k, node)
+        {
+            if (json_equal(node, json_at(writes, "node")))
+                return "replayed";
+        }
+    }
+    return "had nothing to replay";
+}
+
 static void print_sides(const json_t *report)
 {
     size_t i, witnessed = 0;
@@ -113,8 +130,7 @@ static void print_sides(const json_t *report)
     {
         mem_auto char *nodes = joined(json_at(side, "nodes"));
         witnessed += json_bool_at(side, "byWitness");
-        print_line("    %s: %s%s", *nodes ? nodes : "other nodes",
-                   json_bool_at(side, "prevailed") ? "prevailed" : "replayed",
+        print_line("    %s: %s%s", *nodes ? nodes : "other nodes", role_of(report, side),
                    json_bool_at(side, "byWitness") ? "; acted as the majority by the witness" : "");
     }
     if (witnessed > 1)

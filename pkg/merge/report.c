@@ -37,6 +37,7 @@ struct api_merges {
 
     /* The thread's own. */
     int64_t retry_us;
+    int64_t examined_us;         /* absences that ended before were examined for a partition */
     int64_t witness_reported_us; /* contact.witness_until_us */
 };
 
@@ -98,10 +99,9 @@ static void lower(json_t *journal, const char *name, int64_t value)
 
 /* A further switch of the same merge adds to the journal, and so does a partition that has healed before the
  * report of the last one is written. */
-static void note_partition(struct api_merges *m, const struct merge_orphans *orphans, int64_t now_us)
+static void note_partition(struct api_merges *m, int64_t first_us, int64_t fork_us, int64_t now_us)
 {
-    int64_t start_us = contact_lost_at(&m->contact, orphans->earliest_us);
-    uint64_t fork_rv = ledger_orphan_fork(m->server->ledger, orphans->earliest, orphans->earliest_us);
+    int64_t start_us = contact_lost_at(&m->contact, first_us);
     bool is_new = start_us > json_int_or(0, m->journal, "end");
     if (is_new && m->written == m->changes) {
         json_decref(m->journal);
@@ -109,11 +109,11 @@ static void note_partition(struct api_merges *m, const struct merge_orphans *orp
     }
     if (!m->journal) {
         m->journal = json_pack("{so}", "chain", chain_of(m));
-        contact_sides(&m->contact, orphans->earliest_us, now_us, json_object_ensure(m->journal, "side"),
+        contact_sides(&m->contact, first_us, now_us, json_object_ensure(m->journal, "side"),
                       json_object_ensure(m->journal, "others"));
     }
     lower(m->journal, "start", start_us);
-    lower(m->journal, "fork", block_time_of_rv(fork_rv));
+    lower(m->journal, "fork", fork_us);
     if (is_new || contact_returned_since(&m->contact, json_int_or(0, m->journal, "end")))
         json_set_int(m->journal, "end", now_us);
     if (m->contact.witness_until_us >= start_us)
@@ -143,7 +143,8 @@ void merges_note_orphans(struct api_server *server, const struct merge_orphans *
     pthread_mutex_lock(&m->lock);
     int64_t now_us = observe(m);
     if (contact_was_partition(&m->contact, orphans->earliest_us, now_us) || witness_was_used(m, orphans)) {
-        note_partition(m, orphans, now_us);
+        uint64_t fork_rv = ledger_orphan_fork(server->ledger, orphans->earliest, orphans->earliest_us);
+        note_partition(m, orphans->earliest_us, block_time_of_rv(fork_rv), now_us);
         if (orphans_each(server, orphans->after, orphans->until, note_orphan, m, &err))
             json_object_set_new(m->journal, "incomplete", json_true());
         m->changes++;
@@ -164,6 +165,42 @@ void merges_note_release_lost(struct api_server *server, const uint8_t id[TX_ID_
 }
 
 /* ---- the thread: each returns when to look again ---- */
+
+/* False: there is none, or this node may yet get an earlier one. */
+static bool first_block_since(struct ledger *ledger, int64_t time_us, struct block_header *out)
+{
+    struct blockstore *store = ledger_store(ledger);
+    int64_t horizon_us = blockstore_horizon_us(store);
+    struct ledger_state state;
+    struct err err;
+    uint64_t height;
+    ledger_state(ledger, &state);
+    return state.heard && !state.behind && !state.switching &&
+           !blockstore_height_at_time(store, time_us > horizon_us ? time_us : horizon_us, &height, &err) &&
+           !blockstore_header_at(store, height, out, &err);
+}
+
+/* With the lock. A side that wrote nothing has no orphans. What tells it a partition from a member's restart
+ * is that the chain goes on with a block that the member made while it was out of reach. */
+static int64_t note_silent_side(struct api_merges *m, int64_t now_us)
+{
+    struct block_header first;
+    int64_t after_us = now_us - REPORT_SAME_MERGE_US;
+    after_us = m->examined_us > after_us && m->examined_us <= now_us ? m->examined_us : after_us;
+    int64_t lost_us = contact_long_absence(&m->contact, after_us);
+    if (!lost_us)
+        return WORKER_NEVER;
+    if (!first_block_since(m->server->ledger, lost_us, &first))
+        return SETTLE_US;
+    int64_t end_us = contact_was_apart(&m->contact, first.producer, first.time_us, after_us);
+    m->examined_us = now_us;
+    if (!end_us || json_int_or(0, m->journal, "end") >= lost_us)
+        return WORKER_NEVER;
+    note_partition(m, first.time_us, lost_us, end_us);
+    m->changes++;
+    save(m);
+    return LOOK_US;
+}
 
 /* What a pass works with, outside of the lock. */
 struct task {
@@ -270,7 +307,7 @@ static int64_t run_pass(void *arg)
     struct task task = {0};
     int64_t again_us = LOOK_US;
     pthread_mutex_lock(&m->lock);
-    int64_t now_us = observe(m);
+    int64_t now_us = observe(m), silent_us = note_silent_side(m, now_us);
     if (m->written == m->changes)
         again_us = expire_journal(m, now_us);
     else if (replay_is_over(m, now_us))
@@ -279,6 +316,7 @@ static int64_t run_pass(void *arg)
     if (task.journal)
         again_us = report_journal(m, task);
     int64_t witness_us = report_witness(m);
+    again_us = silent_us < again_us ? silent_us : again_us;
     return witness_us < again_us ? witness_us : again_us;
 }
 

@@ -10,6 +10,9 @@
 /* A branch that has lasted so long is no race of two producers; nor one that is older than this process. */
 #define LONG_FORK_US INT64_C(10000000)
 #define INHERITED_FORK_US INT64_C(3000000)
+/* A shorter absence is not reported unless there is something to replay; nor one from this node's start. */
+#define LONG_ABSENCE_US INT64_C(10000000)
+#define LONG_INITIAL_ABSENCE_US INT64_C(30000000)
 
 void contact_init(struct contact *c, int64_t now_us)
 {
@@ -102,6 +105,32 @@ int64_t contact_lost_at(const struct contact *c, int64_t first_us)
             latest_us = since_us;
     }
     return latest_us && latest_us < first_us ? latest_us : first_us;
+}
+
+int64_t contact_long_absence(const struct contact *c, int64_t time_us)
+{
+    const char *name;
+    json_t *absence;
+    int64_t latest_us = 0;
+    json_object_foreach(c->absences, name, absence)
+    {
+        int64_t since_us = json_int_or(0, absence, "since"), until_us = json_int_or(0, absence, "until");
+        int64_t long_us = json_bool_at(absence, "initial") ? LONG_INITIAL_ABSENCE_US : LONG_ABSENCE_US;
+        if (until_us > time_us && until_us - since_us >= long_us && since_us > latest_us)
+            latest_us = since_us;
+    }
+    return latest_us;
+}
+
+int64_t contact_was_apart(const struct contact *c, const uint8_t key[TX_KEY_SIZE], int64_t made_us,
+                          int64_t time_us)
+{
+    char text[2 * TX_KEY_SIZE + 1];
+    hex_encode(text, key, TX_KEY_SIZE);
+    const json_t *absence = json_at(c->absences, json_str_or_empty(c->names, text));
+    int64_t until_us = json_int_or(0, absence, "until");
+    bool apart = json_int_or(0, absence, "since") <= made_us && made_us <= until_us - CONNECT_US;
+    return apart && until_us > time_us ? until_us : 0;
 }
 
 void contact_sides(const struct contact *c, int64_t first_us, int64_t now_us, json_t *side, json_t *others)

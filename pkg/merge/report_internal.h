@@ -47,6 +47,13 @@ int64_t contact_lost_at(const struct contact *c, int64_t first_us);
 void contact_sides(const struct contact *c, int64_t first_us, int64_t now_us, json_t *side, json_t *others);
 bool contact_returned_since(const struct contact *c, int64_t time_us); /* any member */
 bool contact_reaches(const struct contact *c, const char *name);
+/* Of the absences that ended after time_us and were more than a short interruption, when the latest began;
+ * 0: there is none. */
+int64_t contact_long_absence(const struct contact *c, int64_t time_us);
+/* If a member that came back after time_us was out of reach at made_us, and not just starting: when it came
+ * back. Else 0. */
+int64_t contact_was_apart(const struct contact *c, const uint8_t key[TX_KEY_SIZE], int64_t made_us,
+                          int64_t time_us);
 
 /* ---- report_twice.c ---- */
 

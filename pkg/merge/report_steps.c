@@ -12,6 +12,7 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "request/verbs_unreachable.h"
 #include "validator/registry.h"
 
 #include <sodium.h>
@@ -52,7 +53,9 @@ void report_note_facts(struct api_server *server, json_t *facts, const struct tx
         if (!side_facts_want(&tx->outputs[i].key))
             continue;
         orphan_part_open(server, &part, tx, i);
-        side_facts_note(facts, &part, time_us);
+        /* The eviction before it is what counts. Without one the pod was fenced, or had never started. */
+        if (part.orphan || !unreachable_wrote(tx))
+            side_facts_note(facts, &part, time_us);
         orphan_part_close(&part);
     }
 }

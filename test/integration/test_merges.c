@@ -2,10 +2,12 @@
 #include "api_cluster.h"
 #include "json_text.h"
 
+#include "client/eviction.h"
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "merge/orphans.h"
 #include "merge/report.h"
+#include "request/local.h"
 
 #include <zlib.h>
 
@@ -449,6 +451,39 @@ static void test_a_report_survives_a_restart_after_the_replay(void **state)
                 "[{'kind':'ConfigMap','namespace':'default','count':1}]");
 }
 
+static void give_up_pod(const char *name, int (*how)(struct client *, const json_t *, struct err *))
+{
+    struct client *manager =
+        api_local_client(api[WINNER].server, "system:kube-controller-manager", api_masters + 1, 1);
+    json_auto_t *pod = get(WINNER, "pods", name);
+    assert_int_equal(how(manager, pod, NULL), 0);
+    api_local_client_free(manager);
+}
+
+/* As under Strict: a replica is evicted, and the pod of a StatefulSet is removed when it has been fenced. */
+static void test_a_side_that_wrote_nothing_reports_what_ran_twice(void **state)
+{
+    (void)state;
+    json_auto_t *web = jq("{'apiVersion':'apps/v1','metadata':{'name':'web','uid':'1'}}");
+    json_auto_t *db = jq("{'apiVersion':'apps/v1','metadata':{'name':'db','uid':'2'}}");
+    create(WINNER, "serviceaccounts", jq("{'metadata':{'name':'default'}}"));
+    run_pod(WINNER, owned_pod("web-a", "ReplicaSet", web, "node-2"));
+    run_pod(WINNER, owned_pod("db-0", "StatefulSet", db, "node-2"));
+    await_rest();
+    isolate(LOSER);
+    give_up_pod("web-a", eviction_request);
+    give_up_pod("db-0", eviction_remove);
+    run_pod(WINNER, owned_pod("web-b", "ReplicaSet", web, "node-0"));
+    run_pod(WINNER, owned_pod("db-0", "StatefulSet", db, "node-0"));
+    sleep(10); /* a shorter partition is not reported */
+    heal();
+    json_auto_t *report = await_report(2);
+    assert_json(json_at(report, "sides"), "[{'nodes':['node-0','node-1'],'prevailed':true,'byWitness':false},"
+                                          "{'nodes':['node-2'],'prevailed':false,'byWitness':false}]");
+    assert_json(json_at(report, "ranTwice"), "[{'what':'Replicas','namespace':'default','name':'web',"
+                                             "'instances':['web-a on node-2','web-b on node-0'],'count':2}]");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 static const struct CMUnitTest tests[] = {
@@ -460,6 +495,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_of_two_sides_that_lost_one_release_stays),
     TEST(test_a_report_tells_what_was_lost_and_what_ran_twice),
     TEST(test_a_report_survives_a_restart_after_the_replay),
+    TEST(test_a_side_that_wrote_nothing_reports_what_ran_twice),
 };
 
 UNIT_MAIN(tests)

@@ -57,6 +57,29 @@ static void test_the_sides_of_a_partition(void **state)
     contact_free(&c);
 }
 
+static void test_a_partition_without_orphans(void **state)
+{
+    (void)state;
+    static const uint8_t a[TX_KEY_SIZE] = {0}, b[TX_KEY_SIZE] = {1}, third[TX_KEY_SIZE] = {2};
+    struct contact c;
+    contact_init(&c, 100 * SECOND);
+    observe(&c, "a", 100);
+    observe(&c, "abc", 115); /* a slow start */
+    observe(&c, "ab", 200);
+    observe(&c, "abc", 205);
+    assert_int_equal(contact_long_absence(&c, 0), 0);
+    observe(&c, "ab", 300);
+    assert_int_equal(contact_long_absence(&c, 0), 0);
+    observe(&c, "abc", 900);
+    assert_int_equal(contact_long_absence(&c, 899 * SECOND), 300 * SECOND);
+    assert_int_equal(contact_long_absence(&c, 900 * SECOND), 0);
+    assert_int_equal(contact_was_apart(&c, third, 340 * SECOND, 0), 900 * SECOND);
+    assert_int_equal(contact_was_apart(&c, third, 898 * SECOND, 0), 0); /* it has restarted */
+    assert_int_equal(contact_was_apart(&c, a, 340 * SECOND, 0), 0);
+    assert_int_equal(contact_was_apart(&c, b, 340 * SECOND, 0), 0);
+    contact_free(&c);
+}
+
 /* ---- what ran twice ---- */
 
 static void note(json_t *facts, struct resource_key key, enum replay_verb verb, json_t *base, json_t *object,
@@ -189,6 +212,7 @@ static void test_a_later_partition_is_another_merge(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_short_fork_is_no_partition),
     cmocka_unit_test(test_the_sides_of_a_partition),
+    cmocka_unit_test(test_a_partition_without_orphans),
     cmocka_unit_test(test_a_replacement_is_a_duplicate_only_of_a_pod_out_of_reach),
     cmocka_unit_test(test_a_lease_has_two_holders_only_if_the_first_went_on),
     cmocka_unit_test(test_three_sides_and_a_witness),
