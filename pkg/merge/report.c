@@ -21,6 +21,8 @@
 #define SETTLE_US INT64_C(1000000)       /* the other members reconnect one by one */
 #define REPLAY_MAX_US INT64_C(600000000) /* then what is known is reported */
 #define RETRY_MAX_US INT64_C(60000000)
+#define REFUSALS_MAX 3  /* of a report that is invalid or forbidden */
+#define FAILURES_MAX 60 /* for other reasons, such as races with other nodes: about an hour */
 #define WITNESS_LOOK_US INT64_C(1000000)
 #define WITNESS_WAIT_US (2 * REPORT_SAME_MERGE_US) /* for another side's report */
 
@@ -37,6 +39,7 @@ struct api_merges {
 
     /* The thread's own. */
     int64_t retry_us;
+    unsigned failures;           /* to write the report, while the API took writes */
     int64_t examined_us;         /* absences that ended before were examined for a partition */
     int64_t witness_reported_us; /* contact.witness_until_us */
 };
@@ -251,10 +254,22 @@ static int write_report(struct api_merges *m, const struct task *task, struct er
     return rc ?: report_store(m->server, report, task->self, true, err);
 }
 
+static bool gives_up(struct api_merges *m, int rc)
+{
+    bool refused = rc == ERR_FORBIDDEN || rc == ERR_INVALID || rc == ERR_BAD_REQUEST || rc == ERR_TOO_LARGE;
+    return !orphan_is_temporary(rc) && ++m->failures >= (refused ? REFUSALS_MAX : FAILURES_MAX);
+}
+
 static int64_t report_journal(struct api_merges *m, struct task task)
 {
     struct err err = {0};
     int rc = write_report(m, &task, &err);
+    if (rc && gives_up(m, rc)) {
+        log_error("replay", "a partition was merged, but its report cannot be written: %s", err.message);
+        rc = 0;
+    }
+    if (!rc)
+        m->failures = 0;
     pthread_mutex_lock(&m->lock);
     if (!rc)
         m->written = task.changes;

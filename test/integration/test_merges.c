@@ -2,6 +2,7 @@
 #include "api_cluster.h"
 #include "json_text.h"
 
+#include "base/hex.h"
 #include "client/eviction.h"
 #include "client/kube.h"
 #include "codec/base64.h"
@@ -484,6 +485,28 @@ static void test_a_side_that_wrote_nothing_reports_what_ran_twice(void **state)
                                              "'instances':['web-a on node-2','web-b on node-0'],'count':2}]");
 }
 
+static bool is_removed(struct cluster *c, void *path)
+{
+    (void)c;
+    return access(path, F_OK) != 0;
+}
+
+static void test_a_report_that_is_refused_is_given_up(void **state)
+{
+    (void)state;
+    char chain[2 * TX_ID_SIZE + 1];
+    mem_auto char *path = mem_printf("%s/merge.json", api[LOSER].server->data_dir);
+    hex_encode(chain, ledger_chain_id(api[LOSER].ledger), TX_ID_SIZE);
+    json_auto_t *journal = jq("{'chain':'%s','reports':{'merge-1':{'writes':[{'node':false}]}}}", chain);
+    api_fixture_end(&api[LOSER]);
+    assert_int_equal(json_dump_file(journal, path, 0), 0);
+    api_fixture_serve(&api[LOSER]);
+    for (int i = 0; !cluster_wait(is_removed, cluster, path); i++)
+        assert_true(i < 3);
+    json_auto_t *reports = list("mergereports");
+    assert_int_equal(json_array_size(reports), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 static const struct CMUnitTest tests[] = {
@@ -496,6 +519,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_report_tells_what_was_lost_and_what_ran_twice),
     TEST(test_a_report_survives_a_restart_after_the_replay),
     TEST(test_a_side_that_wrote_nothing_reports_what_ran_twice),
+    TEST(test_a_report_that_is_refused_is_given_up),
 };
 
 UNIT_MAIN(tests)
