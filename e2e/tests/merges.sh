@@ -34,6 +34,9 @@ check_equal "$(wc -l <<<"$told")" 1
 check_contains "$told" "revision 2 (deployed, chart app-0.1.0) by "
 check_contains "$told" "revision 3 (deployed, chart app-0.1.0) by "
 check_contains "$told" "helm upgrade --install both CHART --version 0.1.0 -n both"
+read -ra words <<<"${told##*: helm }"
+check_equal "$("$HELM" --kubeconfig "$(net_config 1)" "${words[@]}")" "version: 4"
+check_equal "$("$HELM" --kubeconfig "$(net_config 1)" list -n both -q)" both
 check_equal "$(release_conflicts 1 lone)" ""
 helm_at 3 rollback both 1
 release_check 3 both 1
@@ -52,3 +55,4 @@ check_lacks "$(merges 1 -o json)" "$(printf hunter2 | base64)"
 check_fails 'no merge report "merge-2"' merges 1 merge-2
 nk 1 delete conflicts --all -A
 check_contains "$(merges 1)" "Needs a decision: nothing"
+wait_equal 60 "" nk 1 -n both get secrets -o name

@@ -147,7 +147,7 @@ static json_t *reference(const struct orphan_part *part, const json_t *current)
     return out;
 }
 
-static char *conflict_name(const struct orphan_part *part)
+char *orphan_conflict_name(const struct orphan_part *part)
 {
     char digits[NAME_DIGITS + 1];
     hex_encode(digits, part->tx->id, NAME_DIGITS / 2);
@@ -174,7 +174,7 @@ static json_t *conflict_object(const struct orphan_part *part, const struct repl
     char id[2 * TX_ID_SIZE + 1], when[TIMEFMT_MAX];
     hex_encode(id, part->tx->id, TX_ID_SIZE);
     timefmt_micro(when, part->tx->time_us);
-    mem_auto char *name = conflict_name(part);
+    mem_auto char *name = orphan_conflict_name(part);
     mem_auto char *why = reason_text(decision, reason, note);
     const char *namespace = part->output->key.namespace;
     json_t *out = json_pack("{s:s, s:s, s:{s:s, s:s}, s:o, s:s, s:s, s:s, s:s, s:s, s:o}", "kind", "Conflict",

@@ -269,6 +269,8 @@ void orphan_conflict_tell(struct orphan_conflicts *conflicts, const struct orpha
                           const struct replay_decision *decision, const json_t *current, const char *reason,
                           const char *note);
 
+char *orphan_conflict_name(const struct orphan_part *part); /* of that Conflict; the caller's */
+
 /* Whether it is a Conflict that was made on the side that lost; that is told again where it does not hold. */
 bool orphan_is_conflict(const struct orphan_part *part);
 void orphan_conflict_again(struct orphan_conflicts *conflicts, const json_t *conflict);

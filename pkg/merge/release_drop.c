@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "ledger/merging.h"
 #include "merge/report.h"
 #include "merge/survey.h"
 
@@ -180,40 +181,62 @@ static char *reason_of(const struct release_unit *unit)
     buf_puts(&text, " Helm did to the release on that side");
     put_kept(&text, unit->kept);
     buf_printf(&text, ". To apply it: %s", unit->command);
+    if (unit->copied) {
+        mem_auto char *command = release_copy_command(unit);
+        buf_printf(&text, ", which this prints while the Conflict exists: %s", command);
+    }
     return buf_steal(&text);
 }
 
-/* Its name follows from the unit's first write, which is removed last. */
-static void add_conflict(struct api_server *server, struct orphan_conflicts *conflicts,
-                         const struct release_unit *unit)
+/* Its name, which is returned, follows from the unit's first write, which is removed last. NULL: that is
+ * gone. */
+static char *add_conflict(struct api_server *server, struct orphan_conflicts *conflicts,
+                          const struct release_unit *unit)
 {
     static const struct replay_decision lost = {.outcome = REPLAY_LOST};
     struct orphan_part part;
     struct tx *tx;
     uint64_t number;
     struct err err;
+    char *name = NULL;
     if (ledger_orphan_next(server->ledger, unit->first - 1, &number, &tx, &err))
-        return;
+        return NULL;
     if (number == unit->first) {
         mem_auto char *reason = reason_of(unit);
         json_auto_t *record = json_pack("{s{ss ss}}", "metadata", "name", tx->outputs[0].key.name,
                                         "namespace", unit->namespace);
         orphan_part_open(server, &part, tx, 0);
         orphan_conflict_tell(conflicts, &part, &lost, record, reason, NULL);
+        name = orphan_conflict_name(&part);
         orphan_part_close(&part);
     }
     tx_free(tx);
+    return name;
+}
+
+static int write_conflict(struct api_server *server, struct release_unit *unit, struct err *err)
+{
+    int rc = release_copy_create(server, unit, err);
+    if (rc)
+        return rc;
+    struct orphan_conflicts *conflicts = orphan_conflicts_new(server);
+    mem_auto char *name = add_conflict(server, conflicts, unit);
+    bool written = orphan_conflicts_write(conflicts);
+    orphan_conflicts_free(conflicts);
+    if (!written)
+        return err_set(err, ERR_UNAVAILABLE, "a Helm release's Conflict cannot be written");
+    return name && unit->copied ? release_copy_attach(server, unit, name, err) : 0;
 }
 
 static int write_conflicts(const struct release_units *units, struct err *err)
 {
-    struct orphan_conflicts *conflicts = orphan_conflicts_new(units->server);
-    for (size_t i = 0; i < units->count; i++)
+    int rc = 0;
+    for (size_t i = 0; !rc && i < units->count; i++) {
+        ledger_merge_progress(units->server->ledger);
         if (units->items[i].rival)
-            add_conflict(units->server, conflicts, &units->items[i]);
-    bool written = orphan_conflicts_write(conflicts);
-    orphan_conflicts_free(conflicts);
-    return written ? 0 : err_set(err, ERR_UNAVAILABLE, "a Helm release's Conflict cannot be written");
+            rc = write_conflict(units->server, &units->items[i], err);
+    }
+    return rc;
 }
 
 /* ---- all together ---- */

@@ -6,6 +6,7 @@
  *   release_units.c     which releases the orphans changed, and which orphans belong to each
  *   release_verdict.c   whether a unit is replayed
  *   release_drop.c      removes the orphans of those that are not
+ *   release_copy.c      keeps the last record of those, for its values
  */
 #ifndef KATENA_MERGE_RELEASE_INTERNAL_H
 #define KATENA_MERGE_RELEASE_INTERNAL_H
@@ -37,9 +38,11 @@ struct release_unit {
     int64_t lowest_created, highest; /* revisions; 0: none */
     char *result;                    /* its last revision in words; NULL: it only removed records */
     char *command;                   /* that has this result */
+    json_t *record;                  /* of that revision; NULL likewise, or it was uninstalled */
 
     char *rival;  /* what stays instead of it, in words; NULL: it is replayed */
     json_t *kept; /* by uid: "Kind name" of what stays although it lost */
+    bool copied;  /* see release_copy_create */
 };
 
 struct release_units {
@@ -75,5 +78,16 @@ struct release_unit *release_unit_of(const struct release_units *units, const st
 int release_decide(struct api_server *server, struct release_unit *unit, struct err *err);
 /* Whether it is the Event by which a branch claims a release. */
 bool release_is_claim(const struct resource_key *key);
+
+/* ---- release_copy.c ---- */
+
+/* Copies the last record of a unit that lost, and sets unit->copied unless there is none or the API refuses
+ * it. Fails only if it has to be tried again. */
+int release_copy_create(struct api_server *server, struct release_unit *unit, struct err *err);
+/* The command that prints the copy's values, the caller's. */
+char *release_copy_command(const struct release_unit *unit);
+/* Makes the copy a dependent of the unit's Conflict, once that is written. Fails likewise. */
+int release_copy_attach(struct api_server *server, const struct release_unit *unit, const char *conflict,
+                        struct err *err);
 
 #endif

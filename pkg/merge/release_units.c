@@ -203,6 +203,8 @@ static void note_content(struct release_unit *unit, const struct orphan_part *pa
     free(unit->command);
     unit->result = describe(revision, part->orphan, summary, part->tx);
     unit->command = command_for(unit, status, summary);
+    json_decref(unit->record);
+    unit->record = strncmp(status, "uninstall", strlen("uninstall")) != 0 ? json_incref(part->orphan) : NULL;
 }
 
 /* Not so a new label, nor what the cluster's components do. */
@@ -253,6 +255,7 @@ void release_units_free(struct release_units *units)
         json_decref(unit->hooks);
         json_decref(unit->records);
         json_decref(unit->kept);
+        json_decref(unit->record);
     }
     free(units->items);
     json_decref(units->with_claims);

@@ -299,6 +299,31 @@ static void test_edits_follow_a_release_that_both_sides_installed(void **state)
     assert_one_conflict("helm upgrade --install app CHART --version 2.0.0 -n default");
 }
 
+static void test_the_record_that_lost_is_kept_with_its_conflict(void **state)
+{
+    (void)state;
+    char release[64];
+    upgrade(WINNER, 1);
+    await_rest();
+    isolate(LOSER);
+    upgrade(WINNER, 2);
+    upgrade(LOSER, 2);
+    upgrade(LOSER, 3);
+    heal();
+    assert_one_conflict("helm get values ");
+    json_auto_t *all = list("conflicts"), *lost = record(LOSER, 3, "deployed");
+    const json_t *conflict = json_array_get(all, 0);
+    const char *command = strstr(json_str(conflict, "reason"), "helm get values ");
+    assert_int_equal(sscanf(command, "helm get values %63s --revision 1", release), 1);
+    mem_auto char *name = mem_printf("sh.helm.release.v1.%s.v1", release);
+    json_auto_t *copy = get(WINNER, "secrets", name);
+    assert_true(json_equal(json_at(copy, "data"), json_at(lost, "data")));
+    assert_null(json_at(copy, "metadata", "labels"));
+    assert_string_equal(
+        json_str_or_empty(json_array_get(json_at(copy, "metadata", "ownerReferences"), 0), "uid"),
+        kube_uid(conflict));
+}
+
 static void test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays(void **state)
 {
     (void)state;
@@ -513,6 +538,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_lost_release_takes_no_volume_and_leaves_no_hook),
     TEST(test_a_pending_upgrade_loses_to_an_uninstall_after_a_restart),
     TEST(test_edits_follow_a_release_that_both_sides_installed),
+    TEST(test_the_record_that_lost_is_kept_with_its_conflict),
     TEST(test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays),
     TEST(test_a_fork_in_the_middle_of_a_run_loses_nothing),
     TEST(test_of_two_sides_that_lost_one_release_stays),
