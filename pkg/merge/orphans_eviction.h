@@ -12,4 +12,11 @@ bool orphan_follows_from_eviction(const struct orphan_part *part);
 bool orphan_decide_evicted(struct replay_decision *out, const struct orphan_part *part, const json_t *current,
                            int64_t now_us);
 
+/* Whether a transaction may be a deletion of pods. */
+bool orphan_deletes_pods(const struct tx *tx);
+/* A pod that the chain has removed for being unreachable has no object to which a user's deletion could
+ * apply. This deletes its record instead, for the orphans with numbers in (after, until], so that its node
+ * does not restore it. Fails only if it has to be tried again. */
+int orphans_delete_records(struct api_server *server, uint64_t after, uint64_t until, struct err *err);
+
 #endif

@@ -2,6 +2,7 @@
 #include "merge/survey.h"
 
 #include "ledger/merging.h"
+#include "merge/orphans_eviction.h"
 #include "merge/release_internal.h"
 #include "merge/report.h"
 
@@ -28,6 +29,7 @@ int orphans_each(struct api_server *server, uint64_t after, uint64_t until, orph
 struct arrivals {
     struct merge_orphans orphans;
     bool has_records; /* of Helm */
+    bool deletes_pods;
 };
 
 static void note_arrival(void *arg, uint64_t number, const struct tx *tx)
@@ -36,6 +38,7 @@ static void note_arrival(void *arg, uint64_t number, const struct tx *tx)
     struct merge_orphans *orphans = &arrivals->orphans;
     struct release_record record;
     arrivals->has_records |= release_record_of(&record, &tx->outputs[0].key);
+    arrivals->deletes_pods |= orphan_deletes_pods(tx);
     orphans->until = number;
     if (!orphans->earliest || tx->time_us < orphans->earliest_us) {
         orphans->earliest = number;
@@ -54,6 +57,8 @@ int orphans_survey(struct api_server *server, struct orphan_aliases *aliases, ui
         return 0;
     merges_note_orphans(server, &arrivals.orphans);
     int rc = arrivals.has_records ? releases_settle(server, aliases, arrivals.orphans.until, err) : 0;
+    if (!rc && arrivals.deletes_pods)
+        rc = orphans_delete_records(server, *surveyed, arrivals.orphans.until, err);
     if (!rc)
         *surveyed = arrivals.orphans.until;
     return rc;

@@ -1,6 +1,7 @@
 /*
- * What looks at the orphans as a whole, before any of them is replayed: the merge report (report.h) and Helm
- * releases (release_internal.h). For the thread of orphans.c.
+ * What looks at the orphans as a whole, before any of them is replayed: the merge report (report.h), Helm
+ * releases (release_internal.h), and deletions of removed pods (orphans_eviction.h). For the thread of
+ * orphans.c.
  */
 #ifndef KATENA_MERGE_SURVEY_H
 #define KATENA_MERGE_SURVEY_H

@@ -310,6 +310,27 @@ static void test_a_forced_deletion_on_the_losing_side_applies(void **state)
     end();
 }
 
+/* The pod's node is on neither side. */
+static void test_a_deletion_on_the_losing_side_applies_to_a_removed_pod(void **state)
+{
+    (void)state;
+    void (*const deletions[])(struct api_fixture * f) = {delete_one, delete_all, drain, NULL};
+    for (size_t i = 0; i < sizeof(deletions) / sizeof(*deletions); i++) {
+        cut(make_pod);
+        json_auto_t *pod = pod_at(&s.winner);
+        as_controller(&s.winner, eviction_remove);
+        create_pod(&s.winner, "n2", "set");
+        as_controller(&s.loser, eviction_request);
+        if (deletions[i])
+            deletions[i](&s.loser);
+        heal();
+        assert_int_equal(has_record("system:node:n1", pod), !deletions[i]);
+        json_auto_t *twin = pod_at(&s.winner);
+        assert_false(kube_deleting(twin));
+        end();
+    }
+}
+
 static void test_autonomy_is_true_or_false(void **state)
 {
     (void)state;
@@ -333,6 +354,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_nothing_of_an_eviction_is_replayed),
     cmocka_unit_test(test_a_deletion_on_the_losing_side_applies),
     cmocka_unit_test(test_a_forced_deletion_on_the_losing_side_applies),
+    cmocka_unit_test(test_a_deletion_on_the_losing_side_applies_to_a_removed_pod),
     cmocka_unit_test(test_autonomy_is_true_or_false),
 };
 UNIT_MAIN(tests)
