@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "client/eviction.h"
+#include "client/needs.h"
 #include "codec/json.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/suspicion_plan.h"
@@ -12,6 +13,7 @@
 #include <string.h>
 
 #define LOOK_AGAIN_US INT64_C(1000000)
+#define FINAL_LOOK_US INT64_C(5000000) /* no event announces that a creation has become final */
 
 /* A twin that was created on the branch that lost has no record. It matters if its volume's replica stays. */
 static int find_lost_twin(struct kubelet_pod *pod, const json_t *other)
@@ -128,19 +130,35 @@ static void take_back(struct turn *turn, bool restores)
     }
 }
 
-/* With a quorum, a creation that is not final yet is about to be. */
+/* By the API: the last version that the watch showed may be that of a deletion. */
+static bool is_final(const struct kubelet_pod *pod)
+{
+    struct client *client = pod->kubelet->client;
+    json_auto_t *object = NULL;
+    return !client_get_lean(client, &kube_pods, pod->namespace, pod->name, &object, NULL) &&
+           !strcmp(kube_uid(object), pod->uid) && client_is_final(client, object);
+}
+
+/* With a quorum, a creation that is not final yet is about to be. No merge takes one back that is: if that
+ * object vanishes without a record, somebody has deleted it. */
 static bool is_created_apart(const struct turn *turn)
 {
-    struct client *client = turn->pod->kubelet->client;
+    const struct kubelet_pod *pod = turn->pod;
     struct partition_view view;
-    client_partition(client, NULL, &view);
-    return !view.quorum && client_created_on_this_side(client, turn->object);
+    if (!kube_controller(turn->object) || !needs_volumes(turn->object))
+        return false;
+    client_partition(pod->kubelet->client, NULL, &view);
+    if (pod->suspicion.created_apart)
+        return !view.quorum || !is_final(pod);
+    return !view.quorum && client_created_on_this_side(pod->kubelet->client, turn->object);
 }
 
 void suspicion_resolve(struct turn *turn)
 {
     struct pod_suspicion *s = &turn->pod->suspicion;
-    s->created_apart = s->created_apart || is_created_apart(turn);
+    s->created_apart = is_created_apart(turn);
+    if (s->created_apart && !turn->gone && !turn->pod->ended)
+        turn_wake(turn, clock_wall_us() + FINAL_LOOK_US);
     bool suspected = !turn->gone && (s->absent_us || pod_evicted_as_unreachable(turn->object));
     if (suspected) {
         const struct suspicion_view view = view_of(turn);
