@@ -2,6 +2,7 @@
  * not know. */
 #include "crates.h"
 #include "replay_sides.h"
+#include "merge/orphans_draft.h"
 #include "request/authn.h"
 
 static void make(struct api_fixture *f, const char *resource, const char *namespace, const char *text)
@@ -127,6 +128,37 @@ static void test_the_winner_deleted_the_account(void **state)
         assert_string_equal(json_str(json_array_get(list, 0), "reason"), "its service account was deleted");
         end();
     }
+}
+
+static void prepare_robot_and_shop(struct api_fixture *f)
+{
+    prepare_robot(f);
+    make_shop(f);
+}
+
+static void test_a_revoked_account_frees_no_name(void **state)
+{
+    (void)state;
+    cut(prepare_robot_and_shop);
+    json_auto_t *robot = get("serviceaccounts", "robot");
+    api_do(&s.winner, 200, API_DELETE, "serviceaccounts", "default", "robot", NULL);
+    patch(&s.winner, "configmaps", "c", "{'metadata':{'finalizers':['example.com/hold']}}");
+    api_do(&s.winner, 200, API_DELETE, "configmaps", "default", "c", NULL);
+    delete_shop(&s.winner);
+    s.loser.user = (struct api_user){.name = "system:serviceaccount:default:robot",
+                                     .uid = json_str(robot, "metadata", "uid")};
+    api_do(&s.loser, 200, API_DELETE, "configmaps", "default", "c", NULL);
+    make_config(&s.loser);
+    delete_shop(&s.loser);
+    api_do(&s.loser, 200, API_DELETE, "configmaps", "shop", "old", NULL);
+    api_do(&s.loser, 200, API_UPDATE, "namespaces/finalize", "", "shop",
+           "{\"metadata\":{\"name\":\"shop\"}}");
+    make(&s.loser, "namespaces", "", "{'metadata':{'name':'shop'}}");
+    heal();
+    json_auto_t *config = get("configmaps", "c");
+    assert_non_null(json_at(config, "metadata", "deletionTimestamp"));
+    api_do(&s.winner, 200, API_GET, "configmaps", "shop", "old", NULL);
+    end();
 }
 
 static void prepare_token(struct api_fixture *f)
@@ -387,6 +419,26 @@ static void test_one_side_deleted_the_definition(void **state)
     }
 }
 
+/* Another node of the losing side was faster. */
+static void test_nothing_is_cleared_out_of_a_definition_that_has_its_name_already(void **state)
+{
+    (void)state;
+    struct block *block;
+    struct err err;
+    cut(NULL);
+    define_crates(&s.loser);
+    assert_int_equal(blockstore_block_at(ledger_store(s.loser.ledger), s.fork + 1, &block, &err), 0);
+    bring();
+    json_decref(ask_crate(&s.winner, CLIENT_CREATE, "{'metadata':{'name':'box'}}"));
+    struct draft *draft = draft_open(s.winner.server);
+    assert_int_equal(orphan_free_name(s.winner.server, s.conflicts, draft, block->txs[0], s.fork_rv), 0);
+    draft_close(draft);
+    block_free(block);
+    assert_conflicts(0);
+    json_decref(ask_crate(&s.winner, CLIENT_GET, NULL));
+    end();
+}
+
 static void test_both_sides_defined_the_kind_of_an_owner(void **state)
 {
     (void)state;
@@ -457,6 +509,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_winner_deleted_what_a_token_is_bound_to),
     cmocka_unit_test(test_impersonation_does_not_outlast_the_account),
     cmocka_unit_test(test_the_loser_deleted_the_account_after_its_writes),
+    cmocka_unit_test(test_a_revoked_account_frees_no_name),
     cmocka_unit_test(test_an_event_shows_no_values),
     cmocka_unit_test(test_the_loser_deleted_the_owner),
     cmocka_unit_test(test_the_winner_deleted_the_owner),
@@ -464,6 +517,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_an_owner_is_named_by_another_group),
     cmocka_unit_test(test_one_side_made_the_schema_stricter),
     cmocka_unit_test(test_one_side_deleted_the_definition),
+    cmocka_unit_test(test_nothing_is_cleared_out_of_a_definition_that_has_its_name_already),
     cmocka_unit_test(test_both_sides_defined_the_kind_of_an_owner),
 };
 

@@ -3,10 +3,10 @@
 
 #include "ledger/returns.h"
 
-static bool first_misses_third(struct cluster *cluster, void *arg)
+static bool first_reaches_one_peer(struct cluster *cluster, void *arg)
 {
-    struct ledger_validator validators[3];
-    size_t live = 0, count = ledger_validators(cluster->nodes[0].ledger, validators, 3);
+    struct ledger_validator validators[CLUSTER_MAX];
+    size_t live = 0, count = ledger_validators(cluster->nodes[0].ledger, validators, CLUSTER_MAX);
     (void)arg;
     for (size_t i = 0; i < count; i++)
         live += validators[i].live;
@@ -20,7 +20,7 @@ static void test_a_member_returns_when_its_transactions_come_through_another(voi
     struct cluster *cluster = cluster_new(3);
     struct ledger *first = cluster->nodes[0].ledger;
     cluster_link(cluster, 0, 2, false);
-    assert_true(cluster_wait(first_misses_third, cluster, NULL));
+    assert_true(cluster_wait(first_reaches_one_peer, cluster, NULL));
     int64_t before_us = clock_mono_us();
     assert_true(ledger_last_return_us(first) <= before_us);
     assert_int_equal(fixture_put(cluster->nodes[2].ledger, "configmaps", "relayed", "x", NULL, &err), 0);
@@ -29,7 +29,83 @@ static void test_a_member_returns_when_its_transactions_come_through_another(voi
     cluster_free(cluster);
 }
 
+static bool first_has(struct cluster *cluster, void *name)
+{
+    const struct resource_key key = fixture_key("configmaps", name);
+    uint8_t id[TX_ID_SIZE];
+    return fixture_find(cluster->nodes[0].ledger, &key, id, NULL);
+}
+
+/* The second node has merged with the third, and signs that one's transaction anew. */
+static void test_a_member_returns_when_a_peer_rebases_its_transaction(void **state)
+{
+    (void)state;
+    struct err err;
+    struct cluster *cluster = cluster_new(3);
+    struct ledger *first = cluster->nodes[0].ledger, *second = cluster->nodes[1].ledger;
+    cluster_link_all(cluster, 2, false);
+    assert_true(cluster_wait(first_reaches_one_peer, cluster, NULL));
+    int64_t before_us = clock_mono_us();
+    fixture_must_put(second, "configmaps", "plain", "x");
+    assert_true(cluster_wait(first_has, cluster, (char[]){"plain"}));
+    assert_true(ledger_last_return_us(first) <= before_us);
+    struct tx *original = fixture_tx(cluster->nodes[2].ledger, "configmaps", "rebased", "x"), *tx = tx_new();
+    tx_set_user(tx, original->user, original->groups, original->group_count);
+    tx_set_verb(tx, original->verb, "");
+    tx_add_input(tx, original->inputs);
+    tx_add_output(tx, original->outputs);
+    memcpy(tx->original, original->id, TX_ID_SIZE);
+    tx_free(original);
+    assert_int_equal(ledger_encode(second, tx, &err), 0);
+    assert_int_equal(ledger_submit_wait(second, tx, NULL, &err), 0);
+    assert_true(cluster_wait(first_has, cluster, (char[]){"rebased"}));
+    assert_true(ledger_last_return_us(first) > before_us);
+    cluster_free(cluster);
+}
+
+static bool first_lacks(struct cluster *cluster, void *name)
+{
+    return !first_has(cluster, name);
+}
+
+static bool third_is_final(struct cluster *cluster, void *arg)
+{
+    struct ledger_state state;
+    (void)arg;
+    ledger_state(cluster->nodes[2].ledger, &state);
+    return state.final_height == state.head_height;
+}
+
+/* The other branch has nothing but a transaction of the second node, which the first has always reached. */
+static void test_a_member_returns_when_its_branch_comes_through_another(void **state)
+{
+    (void)state;
+    struct err err;
+    struct cluster *cluster = cluster_new(5);
+    struct ledger *first = cluster->nodes[0].ledger;
+    for (size_t i = 2; i < 5; i++) {
+        cluster_link(cluster, 0, i, false);
+        cluster_link(cluster, 1, i, false);
+    }
+    assert_true(cluster_wait(first_reaches_one_peer, cluster, NULL));
+    struct tx *tx = fixture_tx(cluster->nodes[1].ledger, "configmaps", "prevails", "x");
+    uint8_t id[TX_ID_SIZE];
+    memcpy(id, tx->id, TX_ID_SIZE);
+    assert_int_equal(ledger_submit_wait(cluster->nodes[1].ledger, tx, NULL, &err), 0);
+    assert_int_equal(blockstore_tx(ledger_store(cluster->nodes[1].ledger), id, &tx, &err), 0);
+    assert_int_equal(ledger_submit_wait(cluster->nodes[2].ledger, tx, NULL, &err), 0);
+    assert_true(cluster_wait(third_is_final, cluster, NULL));
+    fixture_must_put(first, "configmaps", "abandoned", "x");
+    int64_t before_us = clock_mono_us();
+    cluster_link_all(cluster, 1, true);
+    assert_true(cluster_wait(first_lacks, cluster, (char[]){"abandoned"}));
+    assert_true(ledger_last_return_us(first) > before_us);
+    cluster_free(cluster);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_member_returns_when_a_peer_rebases_its_transaction),
+    cmocka_unit_test(test_a_member_returns_when_its_branch_comes_through_another),
     cmocka_unit_test(test_a_member_returns_when_its_transactions_come_through_another),
 };
 
