@@ -26,8 +26,14 @@ watchdogs() { pgrep -cf "fencing-watchdog $(net_dir 2)" || true; }
 wait_equal 120 111 running db report web
 
 echo "a partition"
+# Node 2 accepts a Job's pod until it notices the partition. It must not start it, since the majority does not know of it.
+owner=$(workload Job late "$(pod_spec once .)" '.spec.managedBy = "example.com/test"' | nk 1 create -f - -o json |
+    jq -c '{apiVersion, kind, name: .metadata.name, uid: .metadata.uid, controller: true}')
+late=$(workload Pod late "$(pod_spec once '.nodeName = "node2" | .restartPolicy = "Never"')" ".metadata.ownerReferences = [$owner]")
 net_cut
+nk 2 create --validate=false -f - <<<"$late" || true
 wait_equal 120 001 running db report web
+check_equal "$(count start late)" 0
 wait_equal 60 WaitingForMajority nk 2 get pod db-0 -o 'jsonpath={.status.containerStatuses[0].state.waiting.reason}'
 net_heal
 wait_equal 120 111 running db report web

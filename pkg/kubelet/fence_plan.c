@@ -26,6 +26,12 @@ void fence_confirm(struct fence_contact *contact, int64_t written_us)
     contact->last_us = MAX(contact->last_us, written_us);
 }
 
+/* Survivors among nodes that are out of service finalize nothing. */
+bool fence_needs_final_binding(const struct partition_view *view)
+{
+    return view->quorum || !view->majority;
+}
+
 int64_t fence_toleration_us(const json_t *pod)
 {
     json_auto_t *taint = json_pack("{ssss}", "key", EVICTION_UNREACHABLE_TAINT, "effect", "NoExecute");

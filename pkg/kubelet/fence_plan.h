@@ -9,6 +9,8 @@
 #ifndef KATENA_KUBELET_FENCE_PLAN_H
 #define KATENA_KUBELET_FENCE_PLAN_H
 
+#include "client/partition.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -32,6 +34,10 @@ struct fence_contact {
 void fence_poll(struct fence_contact *contact, bool connected, int64_t heard_us, int64_t now_us);
 /* A write that the node made at written_us is final, and the node has no such taint after it. */
 void fence_confirm(struct fence_contact *contact, int64_t written_us);
+
+/* Whether a pod that is to be fenced first starts only once its binding is final. The majority waits only for
+ * pods that it knows of, and a node goes on binding for some seconds until it notices a partition. */
+bool fence_needs_final_binding(const struct partition_view *view);
 
 /* How long a pod may run without contact; FENCE_NEVER: it tolerates that for ever. */
 int64_t fence_toleration_us(const json_t *pod);

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "client/partition.h"
 #include "codec/json.h"
+#include "kubelet/fence_plan.h"
 
 #include <string.h>
 
@@ -28,19 +29,23 @@ static bool has_started(const struct kubelet_pod *pod, const json_t *object)
     return pod->sandbox_id != NULL;
 }
 
-int64_t pod_commit_wait(struct kubelet_pod *pod, const json_t *object)
+static void report(struct kubelet_pod *pod, const json_t *object, bool waits)
 {
-    const char *level = json_str_or_empty(object, "metadata", "annotations", "katena.io/commit");
-    bool waits = !strcmp(level, "irreversible") && !has_started(pod, object) &&
-                 !client_is_final(pod->kubelet->client, object);
     bool waited = pod->container_count && !strcmp(pod->containers[0]->wait_reason ?: "", REASON);
     for (size_t i = 0; waits != waited && i < pod->container_count; i++)
         container_set_wait(pod->containers[i], waits ? REASON : NULL, waits ? MESSAGE : NULL);
-    if (!waits)
-        return 0;
-    if (!waited)
+    if (waits && !waited)
         event_record(pod->kubelet->events, object, EVENT_NORMAL, REASON, MESSAGE);
+}
+
+int64_t pod_commit_wait(struct kubelet_pod *pod, const json_t *object)
+{
     struct partition_view view;
-    client_partition(pod->kubelet->client, NULL, &view);
-    return clock_wall_us() + (view.quorum ? ROUND_US : NO_QUORUM_US);
+    client_partition(pod->kubelet->client, pod->namespace, &view);
+    const char *level = json_str_or_empty(object, "metadata", "annotations", "katena.io/commit");
+    bool irreversible = !strcmp(level, "irreversible");
+    bool waits = (irreversible || (pod->fence.enlisted && fence_needs_final_binding(&view))) &&
+                 !has_started(pod, object) && !client_is_final(pod->kubelet->client, object);
+    report(pod, object, waits && irreversible);
+    return waits ? clock_wall_us() + (view.quorum ? ROUND_US : NO_QUORUM_US) : 0;
 }

@@ -84,12 +84,21 @@ static void test_the_watchdog_kills_within_the_margin(void **state)
     assert_true(FENCE_TOLERATION_MIN_US + FENCE_KILL_DELAY_US + FENCE_POLL_US < PARTITION_FENCING_MARGIN_US);
 }
 
+static void test_only_survivors_start_a_pod_whose_binding_is_not_final(void **state)
+{
+    (void)state;
+    assert_true(fence_needs_final_binding(&(struct partition_view){.quorum = true, .majority = true}));
+    assert_true(fence_needs_final_binding(&(struct partition_view){.quorum = false, .majority = false}));
+    assert_false(fence_needs_final_binding(&(struct partition_view){.quorum = false, .majority = true}));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_first_fitting_toleration_counts),
     cmocka_unit_test(test_nothing_runs_before_the_first_contact),
     cmocka_unit_test(test_a_short_connection_does_not_restart_the_count),
     cmocka_unit_test(test_a_process_that_hung_confirms_anew),
     cmocka_unit_test(test_the_watchdog_kills_within_the_margin),
+    cmocka_unit_test(test_only_survivors_start_a_pod_whose_binding_is_not_final),
 };
 
 UNIT_MAIN(tests)
