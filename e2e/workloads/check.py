@@ -13,6 +13,7 @@ from pathlib import Path
 from records import History
 
 STATEFUL = ("kept", "local", "recreated", "deleted", "job")
+BARE = ("bare", "made", "final")
 OBSERVED = 10  # seconds past the tolerations, and past the heal, in which nothing wrong may happen
 
 
@@ -40,6 +41,12 @@ def may_be_interrupted(h, run):
 
 def lost_power(h, app):
     return any(run.node in h.round.power_cuts for run in h.of(app))
+
+
+def may_be_evicted(h, app):
+    """A bare pod is gone for good if its node has been off for longer than its toleration."""
+    nodes = {run.node for run in h.of(app)} or next(side for side in h.round.sides if f"node{app.split('-')[1]}" in side)
+    return not nodes.isdisjoint(h.round.power_cuts)
 
 
 # ---- what must never happen ----
@@ -140,6 +147,8 @@ def missing_after(h, objects):
         over = app in r.deleted or finished(h, app) or (app.startswith("job") and r.finish_jobs < h.now)
         if not (app.startswith(("job", "cleared")) and lost_power(h, app)):
             wanted[app] = 0 if over else 1
+    pods = {pod["metadata"]["name"] for pod in objects["Pod"]}
+    wanted |= {app: 0 for app in wanted if app.startswith(BARE) and app not in pods and may_be_evicted(h, app)}
     for app, count in wanted.items():
         if len(h.alive(app)) != count:
             yield f"{count} of {app} should run, and these do: {[str(run) for run in h.alive(app)]}"

@@ -155,6 +155,12 @@ recreate_namespace() {
     database "$name-again" local-path "pin($tenant)" | create_at "$1" "$name" "$name-again"
 }
 
+# create_irreversible I NAME: without a quorum the pod is created, but the request gets no answer.
+create_irreversible() {
+    workload Pod "$2" "$(pod_spec serve .)" '.metadata.annotations["katena.io/commit"] = "irreversible"' |
+        nk "$1" create --request-timeout=3s -f - || nk "$1" get pod "$2"
+}
+
 # What users do on one side.
 use_side() {
     local i=${1%% *} quorum=no
@@ -162,8 +168,7 @@ use_side() {
     check_write "$i" $quorum || return 0
     workload Pod "made$round-$i" "$(pod_spec serve .)" | create_at "$i" default "made$round-$i"
     workload Job "cleared$round-$i" "$(pod_spec once .)" '.spec.ttlSecondsAfterFinished = 1' | create_at "$i" default "cleared$round-$i"
-    workload Pod "final$round-$i" "$(pod_spec serve .)" '.metadata.annotations["katena.io/commit"] = "irreversible"' |
-        nk "$i" create --request-timeout=3s -f - >/dev/null || [ $quorum = no ]
+    wait_for $PATIENCE create_irreversible "$i" "final$round-$i"
     record irreversible "final$round-$i" $quorum
     while one_in 2; do helm_at "$i" upgrade app chart --set "version=$round$i$RANDOM"; done
     if one_in 4; then
