@@ -151,7 +151,7 @@ static void check_shop(void)
 /* The one deployed revision is the newest, and all objects are as it says. */
 static void check_release(const struct workload *w)
 {
-    json_auto_t *records = user_list(world.nodes, "secrets", w->space->name);
+    json_auto_t *records = helm_records(world.nodes, w);
     json_auto_t *config = user_get(world.nodes, "configmaps", w->space->name, w->name);
     int deployed = 0, newest = 0, version = 0, others = 0;
     for (size_t i = 0; i < json_array_size(records); i++) {

@@ -59,10 +59,19 @@ static void write_objects(const struct helm_run *run, enum api_verb verb, int ve
     helm_write(run, verb, "deployments", workload_manifest(&rendered));
 }
 
+json_t *helm_records(struct sim_node *node, const struct workload *w)
+{
+    json_t *records = user_list(node, "secrets", w->space->name);
+    for (size_t i = json_array_size(records); i-- > 0;)
+        if (strcmp(kube_label(json_array_get(records, i), "owner") ?: "", "helm") != 0)
+            json_array_remove(records, i);
+    return records;
+}
+
 bool helm_deploy(struct sim_node *node, const struct workload *w, int version)
 {
     const struct helm_run run = {node, w};
-    json_auto_t *records = user_list(node, "secrets", w->space->name);
+    json_auto_t *records = helm_records(node, w);
     int last = 0, last_version = 0;
     for (size_t i = 0; i < json_array_size(records); i++) {
         const json_t *record = json_array_get(records, i);

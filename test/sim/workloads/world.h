@@ -223,6 +223,7 @@ bool workload_is_batch(const struct workload *w);
 #define HELM_VERSION_LABEL "app-version" /* of a release's records: what the revision runs */
 
 json_t *helm_annotations(const struct workload *w);
+json_t *helm_records(struct sim_node *node, const struct workload *w); /* those that Helm lists */
 /* Installs the release, or upgrades it to a version. False: it was refused. */
 bool helm_deploy(struct sim_node *node, const struct workload *w, int version);
 
