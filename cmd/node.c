@@ -134,9 +134,9 @@ static void tell_held_back(struct remote *remote, const json_t *answer)
         fputs("Nothing is held back. If a node is gone for good: katena node remove NAME\n", stderr);
     else
         fprintf(stderr,
-                "Writes go on, but nothing becomes irreversible (blocks that wait: %lld). Until then no node "
-                "gains\n"
-                "or loses its vote, and these blocks are not pruned, so the disk fills.\n"
+                "Writes go on, except under the partition policy Strict, but nothing becomes irreversible\n"
+                "(blocks that wait: %lld). Until then no node gains or loses its vote, and these blocks are\n"
+                "not pruned, so the disk fills.\n"
                 "If %s\n",
                 (long long)(json_int_or(0, status, "head") - json_int_or(0, status, "final")),
                 2 * down == voting && quorum == down + 1
