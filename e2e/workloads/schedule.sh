@@ -47,7 +47,10 @@ start_cluster() {
     NET_OPTIONS=(--disable "ingress,dns" --partition-policy "$POLICY")
     [ -n "${STOCK:-}" ] || NET_OPTIONS+=(--node-monitor-grace-period 3s)
     net_begin "$1"
-    if one_in 2 slow-link; then net_far "$1" 150; fi
+    if one_in 2 slow-link; then
+        echo "node $1 is behind a slow link"
+        net_far "$1" 150
+    fi
     net_cluster_start
     check_lacks "$(grep -h "partition policy" node*.log)" "not in force"
 }
