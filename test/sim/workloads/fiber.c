@@ -27,7 +27,8 @@ struct fiber {
     void *(*fn)(void *);
     void *arg, *result;
     char *stack, *locals; /* locals: its thread-local variables while it does not run */
-    ucontext_t context;
+    ucontext_t context;   /* in which it starts */
+    void *resume[5];      /* of __builtin_setjmp; without an address in [1], it has not run yet */
 };
 
 struct fiber_list {
@@ -133,6 +134,28 @@ static struct fiber *choose_next(void)
     return next;
 }
 
+#ifdef KATENA_WATCHED_MALLOC
+/* Sanitizers know of no other way to change stacks. */
+static void switch_from(struct fiber *self)
+{
+    swapcontext(&self->context, &current->context);
+}
+#else
+static __attribute__((noinline)) void resume_current(void)
+{
+    if (!current->resume[1])
+        setcontext(&current->context);
+    __builtin_longjmp(current->resume, 1);
+}
+
+/* swapcontext would make a system call for the signal mask. */
+static void switch_from(struct fiber *self)
+{
+    if (!__builtin_setjmp(self->resume))
+        resume_current();
+}
+#endif
+
 static void run_next(void)
 {
     struct fiber *self = current;
@@ -142,7 +165,7 @@ static void run_next(void)
     int error = errno;
     memcpy(self->locals, locals.block, locals.size);
     memcpy(locals.block, current->locals, locals.size);
-    swapcontext(&self->context, &current->context);
+    switch_from(self);
     errno = error;
 }
 

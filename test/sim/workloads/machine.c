@@ -8,6 +8,7 @@
 #include <fts.h>
 #include <sched.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
@@ -110,6 +111,18 @@ WRAP(int, uname, struct utsname *out)
 WRAP(int, setpriority, int which, id_t who, int priority)
 {
     (void)which, (void)who, (void)priority;
+    return 0;
+}
+
+/* A node gives the pages of its store back after each checkpoint. */
+WRAP(int, madvise, void *start, size_t len, int advice)
+{
+    return advice == MADV_DONTNEED ? 0 : __real_madvise(start, len, advice);
+}
+
+WRAP(int, sync_file_range, int fd, off_t offset, off_t len, unsigned flags)
+{
+    (void)fd, (void)offset, (void)len, (void)flags;
     return 0;
 }
 

@@ -5,6 +5,7 @@
  *     clock.c        clocks and sleeps
  *     descriptors.c  waiting for descriptors; locks on files
  *     machine.c      the private file system, and facts of the machine
+ *     heap.c         malloc
  *     crypto.c       randomness and signatures
  */
 #ifndef KATENA_WORKLOADSIM_SYSTEM_H
