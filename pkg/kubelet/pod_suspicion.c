@@ -80,6 +80,7 @@ static struct suspicion_view view_of(const struct turn *turn)
             view.succeeded &= c->now.state == POD_STATE_EXITED && c->now.exit_code == 0;
     }
     view.waiting = !view.running && pod->sandbox == POD_SANDBOX_READY;
+    view.unstarted = pod->sandbox == POD_SANDBOX_NONE && suspicion_spares_unstarted(turn->object);
     view.stopping = pod->suspicion.given_up || pod->suspicion.deleted || pod->end_reason || pod->removed ||
                     (pod->ended && !view.succeeded);
     return view;

@@ -13,7 +13,7 @@
 enum suspicion_step suspicion_decide(const struct suspicion_view *view)
 {
     /* One that would have to be started does not take the place of its replacement. */
-    bool alive = view->running || view->succeeded || (view->waiting && !view->absent);
+    bool alive = view->running || view->succeeded || view->unstarted || (view->waiting && !view->absent);
     if (!alive || view->stopping || view->verdict == REPLICA_SET_ASIDE)
         return SUSPICION_STOP;
     if (view->absent && view->held_us >= EVICTION_HOLD_US)
@@ -21,6 +21,22 @@ enum suspicion_step suspicion_decide(const struct suspicion_view *view)
     if (view->verdict == REPLICA_UNDECIDED)
         return SUSPICION_HOLD;
     return view->absent ? SUSPICION_RESTORE : SUSPICION_REVOKE;
+}
+
+static bool has_any_run(const json_t *statuses)
+{
+    for (size_t i = 0; i < json_array_size(statuses); i++) {
+        const json_t *status = json_array_get(statuses, i);
+        if (json_at(status, "containerID") || json_object_size(json_at(status, "lastState")))
+            return true;
+    }
+    return false;
+}
+
+bool suspicion_spares_unstarted(const json_t *pod)
+{
+    return !kube_controller(pod) && !has_any_run(json_at(pod, "status", "initContainerStatuses")) &&
+           !has_any_run(json_at(pod, "status", "containerStatuses"));
 }
 
 bool suspicion_is_twin(const json_t *pod, const json_t *other)

@@ -14,6 +14,7 @@ struct suspicion_view {
     bool absent;    /* the object is gone: removed with a record, or lost to a twin; else it is evicted */
     bool running;   /* a container runs */
     bool waiting;   /* none does, but the sandbox is up and one is to be started */
+    bool unstarted; /* it has no sandbox, and suspicion_spares_unstarted holds */
     bool succeeded; /* it has run to its end */
     bool stopping;  /* it has failed, or is being stopped for another reason */
     enum replica_verdict verdict; /* on its kept volumes; without any: REPLICA_STAYS */
@@ -28,6 +29,9 @@ enum suspicion_step {
 };
 
 enum suspicion_step suspicion_decide(const struct suspicion_view *view);
+
+/* Whether a pod shows no container that has ever run, and has no controller that would replace it. */
+bool suspicion_spares_unstarted(const json_t *pod);
 
 /* Whether other, which has the name of a pod whose object has vanished, is the same ordinal of the same
  * owner on another node. other may be NULL. */

@@ -15,6 +15,9 @@ static void test_only_what_still_runs_comes_back(void **state)
         {{.running = true}, SUSPICION_REVOKE},
         {{.waiting = true}, SUSPICION_REVOKE},
         {{.succeeded = true}, SUSPICION_REVOKE},
+        {{.unstarted = true}, SUSPICION_REVOKE},
+        {{.unstarted = true, .absent = true}, SUSPICION_RESTORE},
+        {{.unstarted = true, .stopping = true}, SUSPICION_STOP},
         {{0}, SUSPICION_STOP},
         {{.running = true, .stopping = true}, SUSPICION_STOP},
         {{.absent = true, .running = true}, SUSPICION_RESTORE},
@@ -34,6 +37,19 @@ static json_t *pod_on(const char *node, const char *owner)
 {
     return jq("{'metadata':{'ownerReferences':[{'uid':'%s','controller':true}]},'spec':{'nodeName':'%s'}}",
               owner, node);
+}
+
+static void test_a_bare_pod_that_never_ran_is_spared(void **state)
+{
+    (void)state;
+    json_auto_t *waiting = jq("{'status':{'containerStatuses':[{'state':{'waiting':{}},'lastState':{}}]}}");
+    json_auto_t *ran = jq("{'status':{'containerStatuses':[{},{'containerID':'containerd://1'}]}}");
+    json_auto_t *began = jq("{'status':{'initContainerStatuses':[{'lastState':{'terminated':{}}}]}}");
+    json_auto_t *owned = pod_on("a", "set");
+    assert_true(suspicion_spares_unstarted(waiting));
+    assert_false(suspicion_spares_unstarted(ran));
+    assert_false(suspicion_spares_unstarted(began));
+    assert_false(suspicion_spares_unstarted(owned));
 }
 
 static void test_a_twin_has_the_same_owner_and_another_node(void **state)
@@ -63,6 +79,7 @@ static void test_the_pod_of_a_job_that_arrives_late_waits(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_pod_of_a_job_that_arrives_late_waits),
     cmocka_unit_test(test_only_what_still_runs_comes_back),
+    cmocka_unit_test(test_a_bare_pod_that_never_ran_is_spared),
     cmocka_unit_test(test_a_twin_has_the_same_owner_and_another_node),
 };
 UNIT_MAIN(tests)
