@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/kube.h"
 #include "kind/custom.h"
 #include "merge/orphans_batch.h"
 #include "merge/orphans_eviction.h"
@@ -339,10 +340,13 @@ static void put(struct orphan_attempt *a, struct outcome *o)
         add_write(a, o, object, deletion_due(kind, object));
 }
 
-/* On the other side it was gone: whatever time it had is over. */
+/* On the other side it was gone: whatever time it had is over, and nothing held it for its dependents' sake.
+ * Without a policy a Job would leave its pods. One that the prevailing side chose stays. */
 static void remove_current(struct orphan_attempt *a, struct outcome *o)
 {
-    static const struct deletion_wish now = {.grace_s = 0, .policy = ""};
+    bool chosen =
+        kube_has_finalizer(o->current, "orphan") || kube_has_finalizer(o->current, "foregroundDeletion");
+    const struct deletion_wish now = {.grace_s = 0, .policy = chosen ? "" : "Background"};
     json_auto_t *marked = NULL;
     enum deletion outcome = deletion_decide(o->part.kind, o->current, &now, a->call.now_us, &marked);
     if (outcome != DELETION_NOTHING)

@@ -81,6 +81,36 @@ static void test_nothing_was_written_meanwhile(void **state)
     end();
 }
 
+/* ---- the propagation policy ---- */
+
+static void make_jobs(struct api_fixture *f)
+{
+    static const char *const names[] = {"changed", "orphaning"};
+    for (size_t i = 0; i < 2; i++) {
+        mem_auto char *job = mem_printf("{'metadata':{'name':'%s'},'spec':{'template':{'spec':{"
+                                        "'restartPolicy':'Never','containers':[{'name':'c','image':'i'}]}}}}",
+                                        names[i]);
+        make(f, "jobs", "default", job);
+    }
+}
+
+static void test_a_job_that_the_loser_deleted_takes_its_pods_along(void **state)
+{
+    (void)state;
+    static const char background[] = "{\"propagationPolicy\":\"Background\"}";
+    cut(make_jobs);
+    api_do(&s.loser, 200, API_DELETE, "jobs", "default", "changed", background);
+    api_do(&s.loser, 200, API_DELETE, "jobs", "default", "orphaning", background);
+    patch(&s.winner, "jobs", "changed", "{'metadata':{'labels':{'a':'1'}}}");
+    api_do(&s.winner, 200, API_DELETE, "jobs", "default", "orphaning", NULL);
+    heal();
+    api_do(&s.winner, 404, API_GET, "jobs", "default", "changed", NULL);
+    json_auto_t *held = get("jobs", "orphaning");
+    assert_string_equal(json_string_value(json_array_get(json_at(held, "metadata", "finalizers"), 0)),
+                        "orphan");
+    end();
+}
+
 /* ---- service accounts ---- */
 
 static void make_robot(struct api_fixture *f)
@@ -505,6 +535,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_loser_deleted_the_namespace),
     cmocka_unit_test(test_the_winner_deleted_the_namespace),
     cmocka_unit_test(test_nothing_was_written_meanwhile),
+    cmocka_unit_test(test_a_job_that_the_loser_deleted_takes_its_pods_along),
     cmocka_unit_test(test_the_winner_deleted_the_account),
     cmocka_unit_test(test_the_winner_deleted_what_a_token_is_bound_to),
     cmocka_unit_test(test_impersonation_does_not_outlast_the_account),
