@@ -17,8 +17,9 @@
 
 /* Nodes that notice the end of a partition within this time report the same merge. */
 #define REPORT_SAME_MERGE_US INT64_C(60000000)
-#define REPORT_STEPS_MAX 100  /* listed for one node */
-#define REPORT_COUNTS_MAX 100 /* rows of counts for one node */
+#define REPORT_STEPS_MAX 100   /* listed for one node */
+#define REPORT_INSTANCES_MAX 8 /* that are named of what ran twice */
+#define REPORT_COUNTS_MAX 100  /* rows of counts for one node */
 
 extern const struct client_resource report_resource;
 

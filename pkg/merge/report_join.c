@@ -156,6 +156,33 @@ static void join_writes(json_t *report, const json_t *addition, const char *node
     limit_steps(all);
 }
 
+static bool lists(const json_t *list, const json_t *value)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_equal(json_array_get(list, i), value))
+            return true;
+    return false;
+}
+
+/* Each losing side knows only its own pods and those of the prevailing side. Once the list is incomplete, it
+ * cannot tell what is new, and the count is a lower bound. */
+static void join_instances(json_t *known, const json_t *item)
+{
+    json_t *instances = json_array_ensure(known, "instances"), *instance;
+    int64_t count = json_int_or(0, known, "count"), other = json_int_or(0, item, "count");
+    bool complete = count == (int64_t)json_array_size(instances);
+    size_t i;
+    json_array_foreach(json_at(item, "instances"), i, instance)
+    {
+        if (!complete || lists(instances, instance))
+            continue;
+        count++;
+        if (json_array_size(instances) < REPORT_INSTANCES_MAX)
+            json_array_append(instances, instance);
+    }
+    json_set_int(known, "count", count > other ? count : other);
+}
+
 static void join_twice(json_t *report, const json_t *addition)
 {
     static const char *const identity[] = {"what", "namespace", "name", NULL};
@@ -169,8 +196,8 @@ static void join_twice(json_t *report, const json_t *addition)
             omitted++;
         else if (at == json_array_size(all))
             json_array_append_new(all, json_deep_copy(item));
-        else if (json_int_or(0, item, "count") > json_int_or(0, json_array_get(all, at), "count"))
-            json_array_set_new(all, at, json_deep_copy(item));
+        else
+            join_instances(json_array_get(all, at), item);
     }
     /* The nodes of one side omit the same ones. */
     if (omitted > json_int_or(0, report, "ranTwiceOmitted"))

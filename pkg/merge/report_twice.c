@@ -9,7 +9,6 @@
 #include "client/kube.h"
 
 #define FACTS_MAX 10000 /* of each kind, on one side */
-#define INSTANCES_MAX 8
 #define HOLDERS_MAX 16
 #define HOLDER_LEN 253
 #define COMPLETION_INDEX "batch.kubernetes.io/job-completion-index"
@@ -125,7 +124,7 @@ static void add_instance(json_t *found, const json_t *work, json_t *text)
         json_object_set_new(found, buf_str(&identity), json_deep_copy(work));
     json_t *item = json_at(found, buf_str(&identity)), *instances = json_array_ensure(item, "instances");
     json_set_int(item, "count", json_int_or(0, item, "count") + 1);
-    if (json_array_size(instances) < INSTANCES_MAX)
+    if (json_array_size(instances) < REPORT_INSTANCES_MAX)
         json_array_append(instances, text);
     json_decref(text);
 }

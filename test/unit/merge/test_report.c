@@ -178,6 +178,22 @@ static void test_a_node_has_the_last_word_on_its_writes(void **state)
     assert_json(json_at(report, "writes"), "[{'node':'a','mergedOmitted':1},{'node':'b','mergedOmitted':2}]");
 }
 
+static void test_each_side_adds_what_ran_twice(void **state)
+{
+    (void)state;
+    json_auto_t *report = json_object();
+    for (int again = 0; again < 2; again++) {
+        join(report, "b", "{'ranTwice':[{'what':'Replicas','count':2,'instances':['a','b']}]}");
+        join(report, "c", "{'ranTwice':[{'what':'Replicas','count':2,'instances':['a','c']}]}");
+    }
+    assert_json(json_at(report, "ranTwice"), "[{'what':'Replicas','count':3,'instances':['a','b','c']}]");
+    for (int again = 0; again < 2; again++)
+        join(report, "d",
+             "{'ranTwice':[{'what':'Replicas','count':8,'instances':['a','1','2','3','4','5','6','7']}]}");
+    assert_json(json_at(report, "ranTwice"),
+                "[{'what':'Replicas','count':10,'instances':['a','b','c','1','2','3','4','5']}]");
+}
+
 static void test_a_report_is_bounded(void **state)
 {
     (void)state;
@@ -217,6 +233,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_lease_has_two_holders_only_if_the_first_went_on),
     cmocka_unit_test(test_three_sides_and_a_witness),
     cmocka_unit_test(test_a_node_has_the_last_word_on_its_writes),
+    cmocka_unit_test(test_each_side_adds_what_ran_twice),
     cmocka_unit_test(test_a_report_is_bounded),
     cmocka_unit_test(test_a_later_partition_is_another_merge),
 };
