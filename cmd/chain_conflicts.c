@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/storage.h"
 
 #include <string.h>
 
@@ -36,6 +37,12 @@ static void print_conflict(const json_t *conflict)
     chain_print_name(&user, json_str_or_empty(conflict, "user"));
     printf("%s  %s %s%s%s\n", json_str_or_empty(conflict, "time"),
            json_str_or_empty(conflict, "object", "kind"), namespace, *namespace ? "/" : "", buf_str(&name));
+    /* No transaction has lost, and the data is still there. */
+    if (!strncmp(json_str_or_empty(conflict, "metadata", "name"), STORAGE_CONFLICT_PREFIX,
+                 strlen(STORAGE_CONFLICT_PREFIX))) {
+        print_line("    ", reason);
+        return;
+    }
     printf("    %s%s%s by %s, transaction %.*s: %s\n", json_str_or_empty(conflict, "verb"),
            *subresource ? " of " : "", subresource, buf_str(&user), CHAIN_SHORT_ID,
            json_str_or_empty(conflict, "transaction"),

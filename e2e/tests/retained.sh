@@ -29,6 +29,7 @@ wait_equal 120 "$original" db_container "$b"
 check_equal "$(in_db "$b" "wc -l </data/orders")" 500
 check_contains "$(nk "$b" get --raw '/metrics?troubles=true')" 'katena_troubles{reason="VolumeRetained"} 2'
 check_equal "$(retention_conflicts "$b")" 2
+check_equal "$("$KATENA" chain conflicts --data-dir "$(net_dir "$b")" | grep -A1 'PersistentVolumeClaim default/' | grep -c 'The data is retained')" 2
 check_lacks "$(nk "$b" events --for pvc/data-db-0)" "goes on at node node$b"
 check_equal "$(volume "$b" list -o json | jq -c '[.items[] | [.claim, (.retained[] | .reason, .changedBytes, .volumeChangedBytes)]]')" \
     '[["data-db-0","Diverged",4,1892],["files","ClaimDeleted",null,null]]'

@@ -64,6 +64,9 @@ static void ask_for(struct claim_plan *out, const json_t *claim, const json_t *v
              mem_printf("Cannot bind to requested volume \"%s\": %s", kube_name(volume), misfit));
     else if (!json_at(volume, "spec", "claimRef") || storage_is_for(volume, claim))
         take(out, volume);
+    else if (kube_label(volume, STORAGE_RETAINED)) /* its new claim is created before the volume names it */
+        tell(&out->news, EVENT_NORMAL, "WaitForRetainedVolume",
+             mem_printf("waiting for katena to bind the retained volume \"%s\"", kube_name(volume)));
     else
         tell(&out->news, EVENT_WARNING, "FailedBinding",
              mem_printf("volume \"%s\" already bound to a different claim.", kube_name(volume)));

@@ -57,6 +57,10 @@ static void test_claims_that_name_a_volume(void **state)
     expect_claim(CLAIM("", ",'volumeName':'v'"), "", "Pending", false, "");
     expect_claim(CLAIM("", ",'volumeName':'v'"), VOLUME("", REF("other"), "Bound"), "Pending", false,
                  "FailedBinding");
+    expect_claim(
+        CLAIM("", ",'volumeName':'v'"),
+        "{'metadata':{'name':'v','labels':{'katena.io/left-by':'w'}},'spec':{" SPEC REF("other") "}}",
+        "Pending", false, "WaitForRetainedVolume");
     expect_claim(CLAIM("", ",'volumeName':'v','volumeMode':'Block'"), VOLUME("", "", "Available"), "Pending",
                  false, "VolumeMismatch");
 }
