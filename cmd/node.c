@@ -137,6 +137,7 @@ static void tell_held_back(struct remote *remote, const json_t *answer)
                 "Writes go on, except under the partition policy Strict, but nothing becomes irreversible\n"
                 "(blocks that wait: %lld). Until then no node gains or loses its vote, and these blocks are\n"
                 "not pruned, so the disk fills.\n"
+                "What that means for workloads, and how to carry on: katena partition status\n"
                 "If %s\n",
                 (long long)(json_int_or(0, status, "head") - json_int_or(0, status, "final")),
                 2 * down == voting && quorum == down + 1

@@ -3,6 +3,7 @@
 #include "subcommand.h"
 
 #include "call/partition_config.h"
+#include "client/partition.h"
 #include "codec/json.h"
 
 #include <stdio.h>
@@ -84,6 +85,18 @@ static void print_side(const json_t *status)
                json_bool_at(node, "voting") ? "" : ", not voting");
 }
 
+static void print_minority_advice(const json_t *status)
+{
+    const char *policy = json_str_or_empty(status, "inForce");
+    bool labels = json_object_size(json_at(status, "namespaces"));
+    if (json_bool_at(status, "majority") || (!labels && !strcmp(policy, "Available")))
+        return;
+    puts("\nUnder Safe this side takes over no StatefulSets, Jobs, CronJobs, volumes or Leases.\n"
+         "Under Strict it also refuses writes and stops its stateful pods.\n"
+         "To carry on without a node, make sure that it is switched off, and run:\n"
+         "  kubectl taint node NAME " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute");
+}
+
 static int show_status(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
     json_auto_t *status = NULL;
@@ -101,6 +114,7 @@ static int show_status(struct remote *remote, const void *arguments, const char 
     }
     print_settings(status);
     print_side(status);
+    print_minority_advice(status);
     json_array_foreach(json_at(status, "warnings"), i, warning)
         printf("\nWarning: %s\n  -> %s\n", json_str_or_empty(warning, "message"),
                json_str_or_empty(warning, "remedy"));

@@ -32,6 +32,7 @@ for i in 1 2; do
     wait_for 60 grep -q "and so is the witness" "$TEST_DIR/node$i.log"
     check_equal "$(net_side "$i")" minority
 done
+check_contains "$(partition 1 status)" "kubectl taint node NAME node.kubernetes.io/out-of-service"
 advice=$(nk 1 get --raw /katena/v1/ui/troubles | grep -o 'kubectl taint node node2 [^"]*' | head -1)
 read -ra command <<<"${advice#kubectl }"
 nk 1 "${command[@]}"

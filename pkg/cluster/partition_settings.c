@@ -180,8 +180,7 @@ static int check_members(struct api_server *server, const json_t *request, struc
         return err_set(
             err, ERR_UNAVAILABLE,
             "a change counts once it is final, and this node reaches only %u of %u voting nodes: ask a "
-            "node that has a quorum. To carry on without a node that is switched off: kubectl taint node "
-            "NAME " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute",
+            "node that has a quorum",
             state.view.reachable, state.view.members);
     if (json_array_size(outdated) &&
         !strcmp(json_str_or_empty(request, "policy"), partition_policy_name(PARTITION_STRICT)))
