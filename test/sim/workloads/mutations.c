@@ -9,6 +9,7 @@
 #include "kubelet/fence.h"
 #include "kubelet/suspicion_plan.h"
 #include "merge/merge_plan.h"
+#include "merge/release_internal.h"
 #include "merge/report.h"
 #include "renewal/election.h"
 
@@ -20,6 +21,7 @@ enum mutation {
     KEEP_HOLDER,
     KILL_EVICTED,
     REPLAY_STEPS,
+    SPLIT_RELEASE,
     NO_WARNING,
     NO_REPORT,
     START_EARLY,
@@ -40,6 +42,7 @@ static const struct {
     [KEEP_HOLDER] = {"keep-holder", BUSIER_REPLICA_STAYS},
     [KILL_EVICTED] = {"kill-evicted", NO_RESTART},
     [REPLAY_STEPS] = {"replay-steps", RESULT_AT_ONCE},
+    [SPLIT_RELEASE] = {"split-release", RELEASE_IS_WHOLE},
     [NO_WARNING] = {"no-warning", WARNING},
     [NO_REPORT] = {"no-report", MERGE_REPORTED},
     [START_EARLY] = {"start-early", IRREVERSIBLE_WAITS},
@@ -98,6 +101,13 @@ WRAP(void, merge_plan_finish, struct merge_plan *plan, const struct merge_limits
 {
     static const struct merge_limits one_step = {.outputs = 1, .bytes = 1, .pack_bytes = 1};
     __real_merge_plan_finish(plan, chosen == REPLAY_STEPS ? &one_step : limits);
+}
+
+/* Helm's writes are replayed one by one. */
+WRAP(int, releases_settle, struct api_server *server, struct orphan_aliases *aliases, uint64_t until,
+     struct err *err)
+{
+    return chosen == SPLIT_RELEASE ? 0 : __real_releases_settle(server, aliases, until, err);
 }
 
 /* ---- users are told ---- */
