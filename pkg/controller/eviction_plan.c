@@ -130,15 +130,28 @@ static struct eviction_plan plan_unreachable(const json_t *pod, const struct evi
     return (struct eviction_plan){EVICTION_REQUEST, later(due_us, any_side ? 0 : view->regrouping_until_us)};
 }
 
+/* The writes of a returning node may come through others, before it is connected here and has corrected its
+ * Node. */
+static struct eviction_plan unless_returning(struct eviction_plan plan, const json_t *pod,
+                                             const struct eviction_view *view)
+{
+    int64_t sign_us = later(pod_eviction_revoked(pod), view->merged_us);
+    if (sign_us)
+        plan.due_us = later(plan.due_us, sign_us + view->grace_us);
+    return plan;
+}
+
 struct eviction_plan eviction_plan(const json_t *pod, const struct eviction_view *view)
 {
     struct eviction_plan plan = {EVICTION_STAY, NEVER};
     if (kube_pod_terminal(pod) || (view->partition.policy == PARTITION_STRICT && !view->partition.majority))
         return plan;
+    const struct eviction_plan out_of_service = {
+        EVICTION_REQUEST, kube_deleting(pod) ? NEVER : due_by(TAINT_OUT_OF_SERVICE, pod, view)};
     const struct eviction_plan candidates[] = {
         {EVICTION_DELETE, deletion_is_irrevocable(pod) ? NEVER : due_by(TAINT_ORDINARY, pod, view)},
-        {EVICTION_REQUEST, kube_deleting(pod) ? NEVER : due_by(TAINT_OUT_OF_SERVICE, pod, view)},
-        plan_unreachable(pod, view),
+        unless_returning(out_of_service, pod, view),
+        unless_returning(plan_unreachable(pod, view), pod, view),
     };
     for (size_t i = 0; i < sizeof(candidates) / sizeof(*candidates); i++) {
         if (candidates[i].due_us <= view->now_us)

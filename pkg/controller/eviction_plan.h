@@ -18,6 +18,8 @@ struct eviction_view {
     int64_t regrouping_until_us;
     /* Since when this side has been the majority, without a witness and without the node. */
     int64_t outvoted_since_us;
+    int64_t merged_us; /* when a merge last brought a pod that the node has started; 0: never */
+    int64_t grace_us;  /* for which a sign of the node's return suspends evictions for its absence */
     int64_t now_us;
 };
 

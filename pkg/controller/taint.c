@@ -22,6 +22,7 @@ struct taint_controller {
     json_t *tainted;     /* nodes that evict, by name: their taints as dated at the last look */
     json_t *seen;        /* the same nodes: since when they are known to, on the monotonic clock */
     json_t *outvoted;    /* those of them that are down: since when a majority is known to be without them */
+    json_t *merged;      /* those of them of which a pod has appeared that is started already: when */
     bool minority;       /* at the last look */
     int64_t majority_us; /* when that ended, on the monotonic clock; 0: never */
 };
@@ -33,6 +34,7 @@ static void taint_start(struct controller *self)
     c->tainted = json_object();
     c->seen = json_object();
     c->outvoted = json_object();
+    c->merged = json_object();
 }
 
 static void taint_stop(struct controller *self)
@@ -41,6 +43,7 @@ static void taint_stop(struct controller *self)
     json_decref(c->tainted);
     json_decref(c->seen);
     json_decref(c->outvoted);
+    json_decref(c->merged);
     pthread_mutex_destroy(&c->lock);
 }
 
@@ -74,9 +77,12 @@ static void taint_event(struct controller *self, const struct watched *kind, enu
     if (!evicts) {
         json_object_del(c->seen, node);
         json_object_del(c->outvoted, node);
+        json_object_del(c->merged, node);
     } else if (!json_object_get(c->seen, node)) {
         json_set_int(c->seen, node, clock_mono_us());
     }
+    if (evicts && event == CLIENT_ADDED && json_at(object, "status", "startTime"))
+        json_set_int(c->merged, node, clock_mono_us());
     pthread_mutex_unlock(&c->lock);
     if (evicts && kind->id == KIND_NODE)
         controller_add(self, node);
@@ -156,6 +162,9 @@ static void observe(struct taint_controller *c, const char *node, struct evictio
     else if (!json_object_get(c->outvoted, node))
         json_set_int(c->outvoted, node, mono_us);
     view->outvoted_since_us = json_int_or(mono_us, c->outvoted, node) + to_wall_us;
+    if (json_object_get(c->merged, node))
+        view->merged_us = json_int_or(0, c->merged, node) + to_wall_us;
+    view->grace_us = c->base.options->node_grace_us;
     if (c->majority_us)
         view->regrouping_until_us = c->majority_us + to_wall_us + c->base.options->node_grace_us;
     pthread_mutex_unlock(&c->lock);

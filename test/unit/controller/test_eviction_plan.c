@@ -66,6 +66,26 @@ static void test_the_table(void **state)
     }
 }
 
+static void test_a_node_that_returns_through_others_keeps_its_pods(void **state)
+{
+    (void)state;
+    static const char *const taints[] = {EVICTION_UNREACHABLE_TAINT, PARTITION_OUT_OF_SERVICE};
+    for (size_t i = 0; i < 4; i++) {
+        json_auto_t *pod = pod_of("ReplicaSet"), *node = node_with(taints[i % 2]);
+        struct eviction_view view = view_of(node, PARTITION_SAFE, true);
+        view.grace_us = 10 * SECOND;
+        if (i < 2)
+            eviction_unmark(pod, view.now_us);
+        else
+            view.merged_us = view.now_us;
+        struct eviction_plan plan = eviction_plan(pod, &view);
+        assert_int_equal(plan.step, EVICTION_STAY);
+        assert_int_equal(plan.due_us, view.now_us + view.grace_us);
+        view.now_us = plan.due_us;
+        assert_int_equal(eviction_plan(pod, &view).step, EVICTION_REQUEST);
+    }
+}
+
 static void test_live_and_autonomous_nodes_keep_their_pods(void **state)
 {
     (void)state;
@@ -128,6 +148,7 @@ static void test_a_pod_that_its_node_never_saw_is_replaced_at_once(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_table),
+    cmocka_unit_test(test_a_node_that_returns_through_others_keeps_its_pods),
     cmocka_unit_test(test_live_and_autonomous_nodes_keep_their_pods),
     cmocka_unit_test(test_strict_waits_until_the_node_has_stopped_the_pod),
     cmocka_unit_test(test_a_new_majority_waits_for_the_rest),
