@@ -242,6 +242,16 @@ bool general_name_is_valid_subtree(const struct general_name *subtree)
     }
 }
 
+bool general_name_ends_in_mapped_ipv4(const struct general_name *subtree)
+{
+    uint8_t last[16];
+    if (subtree->type != GENERAL_NAME_IP || subtree->value.len != 2 * sizeof(last))
+        return false;
+    for (size_t i = 0; i < sizeof(last); i++)
+        last[i] = subtree->value.bytes[i] | (uint8_t)~subtree->value.bytes[sizeof(last) + i];
+    return is_mapped_ipv4((struct der){last, sizeof(last)});
+}
+
 bool general_name_is_within(const struct general_name *name, const struct general_name *subtree)
 {
     if (name->type == GENERAL_NAME_IP)

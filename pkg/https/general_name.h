@@ -25,6 +25,8 @@ bool general_name_is_well_formed(const struct general_name *name);
 /* Whether it can be compared with subtrees. A URI without a host name can't, for example. */
 bool general_name_is_comparable(const struct general_name *name);
 bool general_name_is_valid_subtree(const struct general_name *subtree);
+/* Whether a valid subtree is a network of IPv6 whose last address is IPv4-mapped, such as ::ffff:0:0/96. */
+bool general_name_ends_in_mapped_ipv4(const struct general_name *subtree);
 
 /* Both take a comparable name and a valid subtree of the same type. They differ for wildcards: one is within
  * a subtree when all that it matches is, and overlaps it when anything is. */

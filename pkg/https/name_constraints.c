@@ -36,18 +36,20 @@ bool name_constraints_read(struct name_constraints *out, struct der extension)
            out->count;
 }
 
-/* Without a permitted subtree of its type, any name is. IPv4 and IPv6 are one type. */
+/* Without a permitted subtree of its type, any name is. IPv4 and IPv6 are one type. Beside a network of
+ * IPv4-mapped addresses no address is, since Go then overlooks the networks that contain that one. */
 static bool is_permitted(struct der subtrees, const struct general_name *name)
 {
-    bool restricted = false;
+    bool restricted = false, within = false;
     for (struct general_name subtree; take_subtree(&subtrees, &subtree);) {
         if (subtree.type != name->type)
             continue;
-        if (general_name_is_within(name, &subtree))
-            return true;
+        if (general_name_ends_in_mapped_ipv4(&subtree))
+            return false;
+        within |= general_name_is_within(name, &subtree);
         restricted = true;
     }
-    return !restricted;
+    return within || !restricted;
 }
 
 static bool is_excluded(struct der subtrees, const struct general_name *name)

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "https/belief.h"
+#include "https/name_constraints.h"
 
 #include <arpa/inet.h>
 #include <gnutls/abstract.h>
@@ -267,6 +268,22 @@ static void test_name_constraints_have_the_rules_of_go(void **state)
     }
 }
 
+static void test_a_permitted_network_of_mapped_addresses_permits_none(void **state)
+{
+    (void)state;
+    /* Two permitted subtrees, at first both ::/0. */
+    uint8_t extension[76] = {0x30, 74, 0xa0, 72, 0x30, 34, 0x87, 32, [40] = 0x30, 34, 0x87, 32};
+    const uint8_t address[16] = {0xfd, [15] = 1};
+    const struct general_name name = {GENERAL_NAME_IP, {address, sizeof(address)}};
+    struct name_constraints constraints;
+    assert_true(name_constraints_read(&constraints, (struct der){extension, sizeof(extension)}));
+    assert_true(name_constraints_allow(&constraints, &name));
+    memset(extension + 44 + 10, 0xff, 2); /* the second becomes ::ffff:0:0/96 */
+    memset(extension + 44 + 16, 0xff, 12);
+    assert_true(name_constraints_read(&constraints, (struct der){extension, sizeof(extension)}));
+    assert_false(name_constraints_allow(&constraints, &name));
+}
+
 static void test_an_extension_that_cannot_be_decoded_is_refused(void **state)
 {
     (void)state;
@@ -325,6 +342,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_what_a_server_says_of_itself, forget),
     cmocka_unit_test_teardown(test_names, forget),
     cmocka_unit_test_teardown(test_name_constraints_have_the_rules_of_go, forget),
+    cmocka_unit_test_teardown(test_a_permitted_network_of_mapped_addresses_permits_none, forget),
     cmocka_unit_test_teardown(test_an_extension_that_cannot_be_decoded_is_refused, forget),
     cmocka_unit_test_teardown(test_the_common_name_of_a_person_or_workload_is_no_host, forget),
     cmocka_unit_test_teardown(test_a_bundle_may_have_more, forget),
