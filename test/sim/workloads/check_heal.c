@@ -44,6 +44,13 @@ static bool may_start_late(const struct workload *w)
     return heal_meets_tolerations() || (w->kind <= WORKLOAD_RELEASE && w->pinned);
 }
 
+/* For a node on which katena ends during the heal the partition goes on, and the others may replace its pods.
+ */
+static bool ran_on_crashed_node(const struct container *c)
+{
+    return world.episode->crashed[c->node->index] && runs_at(c, world.episode->heal_us);
+}
+
 /* The containers of one StatefulSet pod, or of a whole other workload. */
 static void check_slot(const struct container *newest)
 {
@@ -51,6 +58,7 @@ static void check_slot(const struct container *newest)
     const struct workload *w = newest->workload;
     const struct container *original = NULL, *late = NULL;
     int wanted = workload_is_stateful_set(w) ? 1 : w->replicas, serving = 0, survivors = 0;
+    bool replaceable = false;
     each_container(c)
     {
         if (!share_a_slot(c, newest))
@@ -61,7 +69,10 @@ static void check_slot(const struct container *newest)
         survivors += runs_at(c, e->heal_us) && runs_at(c, now_us());
         original = runs_at(c, e->fork_us) && runs_at(c, e->heal_us) ? c : original;
         late = c->started_us > e->heal_us && !may_start_late(w) ? c : late;
+        replaceable |= ran_on_crashed_node(c);
     }
+    if (replaceable && serving == wanted) /* no replacement ran yet */
+        late = NULL;
     if (serving < wanted || (w->space->policy == PARTITION_STRICT && heal_meets_tolerations()))
         return;
     check(serving > wanted ? SURPLUS_REMOVED : NO_RESTART, survivors == wanted && !late,

@@ -256,6 +256,7 @@ void node_crash(struct sim_node *node)
     node->ledger = NULL;
     node->api = NULL;
     node->started = false;
+    world.episode->crashed[node->index] = true;
     network_update();
 }
 

@@ -52,6 +52,7 @@ struct episode {
     bool off[NODES_MAX];        /* it has no power until the heal */
     bool witness[NODES_MAX];    /* it reaches the witness */
     bool lost_power[NODES_MAX]; /* during the fault or the heal */
+    bool crashed[NODES_MAX];    /* katena has ended there, with or without the power */
     bool interrupted;           /* a node was lost during the merge */
     unsigned sides_written;     /* a bit for each side that has accepted a user's write */
     /* A user on this side has tainted all other nodes as out of service. */
