@@ -83,7 +83,8 @@ static struct tx *form_begin(const struct tx *from)
     tx_set_verb(tx, from->verb, from->subresource);
     tx_set_intent(tx, from->intent, from->intent_len);
     orphan_writer_of(&writer, from);
-    if (orphan_root(from) == from->id && from->intent_len > 2)
+    json_auto_t *intent = orphan_intent(from);
+    if (orphan_root(from) == from->id && from->intent_len > 2 && !json_at(intent, "acceptedAt"))
         orphan_writer_pass_on(&writer, tx);
     return tx;
 }

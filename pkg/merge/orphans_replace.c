@@ -36,12 +36,22 @@ bool orphan_name_is_held(struct api_server *server, const struct tx *tx)
     return kube_deleting(current) && strcmp(kube_uid(current), output->uid) != 0;
 }
 
+/* If its block is abandoned too, it has to be replayed before the creation again. */
+static void make_way_for(struct tx *deletion, const struct tx *creation)
+{
+    struct orphan_writer writer;
+    orphan_writer_of(&writer, creation);
+    writer.time_us--;
+    orphan_writer_pass_on(&writer, deletion);
+    orphan_set_cause(deletion, creation->id);
+}
+
 void orphan_draft_removal(struct api_server *server, struct draft *draft, const struct tx *creation)
 {
     const struct resource_key *key = &creation->outputs[0].key;
     json_auto_t *current = orphan_read_object(server, key);
     struct tx *tx = orphan_removal(server, key, kube_uid(current), NULL);
-    orphan_set_cause(tx, creation->id);
+    make_way_for(tx, creation);
     draft_add(draft, tx, false, NULL);
 }
 
@@ -138,7 +148,7 @@ static void draft_deletion(struct clearing *c, const struct state_object *state)
                                                : NULL;
     if (!tx)
         return;
-    orphan_set_cause(tx, c->creation->id);
+    make_way_for(tx, c->creation);
     draft_add(c->draft, tx, false, NULL);
 }
 

@@ -20,11 +20,11 @@
 void orphan_writer_of(struct orphan_writer *out, const struct tx *tx)
 {
     json_auto_t *intent = orphan_intent(tx);
-    *out = (struct orphan_writer){.time_us = tx->time_us, .known = intent != NULL};
+    *out = (struct orphan_writer){.known = intent != NULL};
     snprintf(out->manager, sizeof(out->manager), "%s", json_str_or_empty(intent, "fieldManager"));
+    out->time_us = json_int_or(tx->time_us, intent, "acceptedAt");
     if (!sodium_is_zero(tx->original, TX_ID_SIZE)) {
         out->known = hex_decode(out->node, TX_KEY_SIZE, json_str_or_empty(intent, "acceptedBy"));
-        out->time_us = json_int_or(tx->time_us, intent, "acceptedAt");
         if (out->known)
             return;
     }

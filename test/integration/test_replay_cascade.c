@@ -81,6 +81,45 @@ static void test_nothing_was_written_meanwhile(void **state)
     end();
 }
 
+/* The winner's side, with what it has merged, loses against one that is still at the fork, and writes. */
+static void abandon_merge(const char fork[64])
+{
+    api_fixture_close(&s.loser);
+    api_fixture_stop(&s.winner);
+    memcpy(s.loser.dir, s.winner.dir, sizeof(s.loser.dir));
+    memcpy(s.origin, fork, sizeof(s.origin));
+    copy_dir(s.winner.dir, fork);
+    api_fixture_start(&s.loser);
+    api_fixture_start(&s.winner);
+    make(&s.winner, "configmaps", "default", "{'metadata':{'name':'other'}}");
+}
+
+static void test_a_recreated_namespace_outlasts_a_second_merge(void **state)
+{
+    (void)state;
+    static const char *const controllers[] = {"system:masters", CLIENT_CONTROLLERS};
+    char fork[64];
+    cut(make_shop);
+    copy_dir(fork, s.origin);
+    delete_shop(&s.loser);
+    struct api_user admin = s.loser.user;
+    s.loser.user =
+        (struct api_user){.name = "controller", .uid = "", .groups = controllers, .group_count = 2};
+    api_do(&s.loser, 200, API_DELETE_COLLECTION, "configmaps", "shop", "", NULL);
+    api_do(&s.loser, 200, API_UPDATE, "namespaces/finalize", "", "shop",
+           "{\"metadata\":{\"name\":\"shop\"}}");
+    s.loser.user = admin;
+    make_shop(&s.loser);
+    json_auto_t *made = api_ok(&s.loser, 200, API_GET, "configmaps", "shop", "old", NULL);
+    heal();
+    abandon_merge(fork);
+    heal();
+    json_auto_t *kept = api_ok(&s.winner, 200, API_GET, "configmaps", "shop", "old", NULL);
+    assert_text(json_str(made, "metadata", "uid"), kept, "metadata", "uid");
+    assert_conflicts(0);
+    end();
+}
+
 /* ---- the propagation policy ---- */
 
 static void make_jobs(struct api_fixture *f)
@@ -535,6 +574,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_loser_deleted_the_namespace),
     cmocka_unit_test(test_the_winner_deleted_the_namespace),
     cmocka_unit_test(test_nothing_was_written_meanwhile),
+    cmocka_unit_test(test_a_recreated_namespace_outlasts_a_second_merge),
     cmocka_unit_test(test_a_job_that_the_loser_deleted_takes_its_pods_along),
     cmocka_unit_test(test_the_winner_deleted_the_account),
     cmocka_unit_test(test_the_winner_deleted_what_a_token_is_bound_to),
