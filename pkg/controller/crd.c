@@ -5,6 +5,7 @@
  */
 #include "controller/manager_internal.h"
 
+#include "client/clearing.h"
 #include "codec/json.h"
 #include "object/crd.h"
 #include "object/crd_status.h"
@@ -47,7 +48,8 @@ static int delete_objects(struct controller *self, const struct schema_kind *kin
                           struct err *err)
 {
     struct client_request request = {.verb = CLIENT_DELETE_COLLECTION,
-                                     .resource = {kind->group, kind->version, kind->plural}};
+                                     .resource = {kind->group, kind->version, kind->plural},
+                                     .field_manager = CLEARING_MANAGER};
     json_auto_t *items = NULL;
     int rc = client_list(self->client, &request.resource, NULL, NULL, NULL, &items, err);
     for (size_t i = 0; !rc && i < json_array_size(items); i++) {

@@ -12,6 +12,7 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
+#include "client/clearing.h"
 #include "client/eviction.h"
 #include "codec/json.h"
 #include "controller/namespace_plan.h"
@@ -138,6 +139,33 @@ static void count_remaining(struct content *content, const char *name, const jso
     }
 }
 
+static int delete_listed(struct controller *self, const struct watched *kind, const json_t *items,
+                         struct err *err)
+{
+    size_t i;
+    json_t *item;
+    json_array_foreach(items, i, item)
+    {
+        json_auto_t *options = json_pack("{s:{s:s}}", "preconditions", "uid", kube_uid(item));
+        int rc = deletion_is_irrevocable(item)
+                     ? 0
+                     : client_delete(self->client, &kind->resource, kube_namespace(item), kube_name(item),
+                                     options, err);
+        if (rc && rc != ERR_NOT_FOUND && rc != ERR_CONFLICT)
+            return rc;
+    }
+    return 0;
+}
+
+/* Asks after the list: a merge may have created the namespace again. */
+static int delete_singly(struct controller *self, const struct watched *kind, const char *name,
+                         const json_t *items, struct err *err)
+{
+    json_auto_t *namespace = NULL;
+    int rc = client_get(self->client, &kube_namespaces, NULL, name, &namespace, err);
+    return rc || !kube_deleting(namespace) ? rc : delete_listed(self, kind, items, err);
+}
+
 static int delete_kind(struct controller *self, const struct watched *kind, const char *namespace,
                        struct content *content, struct err *err)
 {
@@ -145,18 +173,15 @@ static int delete_kind(struct controller *self, const struct watched *kind, cons
     int rc = client_list(self->client, &kind->resource, namespace, NULL, NULL, &items, err);
     if (rc || json_array_size(items) == 0)
         return rc;
-    struct client_request request = {
-        .verb = CLIENT_DELETE_COLLECTION, .resource = kind->resource, .namespace = namespace};
+    struct client_request request = {.verb = CLIENT_DELETE_COLLECTION,
+                                     .resource = kind->resource,
+                                     .namespace = namespace,
+                                     .field_manager = CLEARING_MANAGER};
     bool collection = false;
     for (const char *const *v = kind->kind->verbs; v && *v; v++)
         collection |= !strcmp(*v, "deletecollection");
-    if (collection)
-        rc = client_do(self->client, &request, NULL, err);
-    for (size_t i = 0; !collection && !rc && i < json_array_size(items); i++) {
-        rc = client_delete(self->client, &kind->resource, namespace, kube_name(json_array_get(items, i)),
-                           NULL, err);
-        rc = rc == ERR_NOT_FOUND ? 0 : rc;
-    }
+    rc = collection ? client_do(self->client, &request, NULL, err)
+                    : delete_singly(self, kind, namespace, items, err);
     if (rc)
         return rc;
     json_auto_t *left = NULL;
@@ -296,22 +321,11 @@ static int delete_left_over(struct controller *self, const struct watched *kind,
                             struct err *err)
 {
     json_auto_t *items = NULL;
-    size_t i;
-    json_t *item;
     int rc = client_list(self->client, &kind->resource, namespace, NULL, NULL, &items, err);
     /* Asked after the list: what is in it belongs to no new namespace of that name. */
     if (rc || json_array_size(items) == 0 || is_there(self, namespace, err))
         return rc;
-    json_array_foreach(items, i, item)
-    {
-        json_auto_t *options = json_pack("{s:{s:s}}", "preconditions", "uid", kube_uid(item));
-        rc = deletion_is_irrevocable(item)
-                 ? 0
-                 : client_delete(self->client, &kind->resource, namespace, kube_name(item), options, err);
-        if (rc && rc != ERR_NOT_FOUND && rc != ERR_CONFLICT)
-            return rc;
-    }
-    return 0;
+    return delete_listed(self, kind, items, err);
 }
 
 /* The namespace is gone. */

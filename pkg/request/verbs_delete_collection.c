@@ -8,6 +8,9 @@
 #include "call/ask.h"
 #include "call/custom.h"
 #include "call/renewed.h"
+#include "client/clearing.h"
+#include "object/crd.h"
+#include "object/registry.h"
 #include "object/selector.h"
 
 #define ROUND_MAX 128              /* outputs of one transaction; below TX_OUTPUTS_MAX */
@@ -32,6 +35,30 @@ static int parse_selectors(struct api_call *call, struct round *round)
         rc = selector_parse_fields(&round->fields, request->field_selector ? request->field_selector : "",
                                    call_form(call), &call->err);
     return rc;
+}
+
+static bool is_terminating(struct api_call *call, const char *group, const char *resource, const char *name)
+{
+    struct state_object state;
+    if (call_find(call, registry_by_resource(group, "v1", resource), "", name, &state))
+        return false;
+    json_auto_t *object = object_parse(call->server, &state, NULL);
+    return json_at(object, "metadata", "deletionTimestamp") != NULL;
+}
+
+/* In each round, and in the snapshot that its objects are from. See client/clearing.h. */
+static int check_clearing(struct api_call *call)
+{
+    const struct crd_version *custom = call->kind->custom;
+    if (!call->request->in_process || strcmp(call->manager, CLEARING_MANAGER) != 0)
+        return 0;
+    bool goes =
+        (*call->request->namespace && is_terminating(call, "", "namespaces", call->request->namespace)) ||
+        (custom && is_terminating(call, CRD_GROUP, CRD_RESOURCE, custom->crd->name));
+    err_clear(&call->err);
+    return goes ? 0
+                : err_set(&call->err, ERR_CONFLICT,
+                          "neither their namespace nor their definition is being deleted");
 }
 
 /* Selectable fields of custom objects are those of the request's version. */
@@ -141,7 +168,7 @@ int verbs_delete_collection(struct api_call *call)
         rc = err_set(&call->err, ERR_BAD_REQUEST,
                      "continue is not supported when a collection is deleted: repeat the request without it");
     if (!rc)
-        rc = parse_selectors(call, &round);
+        rc = check_clearing(call) ?: parse_selectors(call, &round);
     if (!rc && custom_selects_shown(call))
         rc = select_shown(call, &round);
     if (!rc)

@@ -1,5 +1,7 @@
 /* What goes with a namespace, an owner or a definition that the other side deleted: told, where that side did
  * not know. */
+#include "client/clearing.h"
+#include "client/kube.h"
 #include "crates.h"
 #include "replay_sides.h"
 #include "merge/orphans_draft.h"
@@ -117,6 +119,24 @@ static void test_a_recreated_namespace_outlasts_a_second_merge(void **state)
     json_auto_t *kept = api_ok(&s.winner, 200, API_GET, "configmaps", "shop", "old", NULL);
     assert_text(json_str(made, "metadata", "uid"), kept, "metadata", "uid");
     assert_conflicts(0);
+    end();
+}
+
+static void test_only_a_terminating_namespace_is_emptied(void **state)
+{
+    (void)state;
+    cut(make_shop);
+    struct client *client = api_local_client(s.winner.server, "admin", api_masters, 2);
+    const struct client_request request = {.verb = CLIENT_DELETE_COLLECTION,
+                                           .resource = kube_configmaps,
+                                           .namespace = "shop",
+                                           .field_manager = CLEARING_MANAGER};
+    assert_int_equal(client_do(client, &request, NULL, NULL), ERR_CONFLICT);
+    api_do(&s.winner, 200, API_GET, "configmaps", "shop", "old", NULL);
+    delete_shop(&s.winner);
+    assert_int_equal(client_do(client, &request, NULL, NULL), 0);
+    api_do(&s.winner, 404, API_GET, "configmaps", "shop", "old", NULL);
+    api_local_client_free(client);
     end();
 }
 
@@ -575,6 +595,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_winner_deleted_the_namespace),
     cmocka_unit_test(test_nothing_was_written_meanwhile),
     cmocka_unit_test(test_a_recreated_namespace_outlasts_a_second_merge),
+    cmocka_unit_test(test_only_a_terminating_namespace_is_emptied),
     cmocka_unit_test(test_a_job_that_the_loser_deleted_takes_its_pods_along),
     cmocka_unit_test(test_the_winner_deleted_the_account),
     cmocka_unit_test(test_the_winner_deleted_what_a_token_is_bound_to),
