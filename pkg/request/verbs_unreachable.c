@@ -216,7 +216,17 @@ static int refuse_stranger(struct api_call *call)
     return call_forbidden(call, call->request->name, "only the pod's node can revoke its eviction");
 }
 
-/* The request's name is the pod's UID. */
+static int check_namespace(struct api_call *call, const json_t *pod)
+{
+    json_auto_t *namespace = NULL;
+    int rc = find_core(call, "namespaces", kube_namespace(pod), &namespace);
+    if (!rc && (!namespace || kube_deleting(namespace) || kube_created(namespace) > kube_created(pod)))
+        return err_set(&call->err, ERR_GONE, "its namespace was deleted");
+    return rc;
+}
+
+/* The request's name is the pod's UID. One that can never be restored is not found, or its node would let it
+ * run on while it waits for a verdict on the volume of a new claim. */
 static int answer_removed(struct api_call *call)
 {
     struct record record;
@@ -225,6 +235,9 @@ static int answer_removed(struct api_call *call)
     json_t *pod = json_object_get(stored, "data");
     if (rc || !asks_for_own_pod(call, pod))
         return rc ?: call_not_found(call, call->kind, call->request->name);
+    rc = check_namespace(call, pod);
+    if (rc)
+        return rc == ERR_GONE ? call_not_found(call, call->kind, call->request->name) : rc;
     call_reply_object(call, 200, json_clone(pod));
     return 0;
 }
@@ -242,12 +255,9 @@ static int reinstate(struct api_call *call, const json_t *from, const struct rec
 /* Whether a removed pod may have its name back, which call->live may have now. */
 static int check_place(struct api_call *call, const json_t *pod)
 {
-    json_auto_t *namespace = NULL;
-    int rc = find_core(call, "namespaces", kube_namespace(pod), &namespace);
+    int rc = check_namespace(call, pod);
     if (rc)
         return rc;
-    if (!namespace || kube_deleting(namespace) || kube_created(namespace) > kube_created(pod))
-        return err_set(&call->err, ERR_GONE, "its namespace was deleted");
     const char *owner = json_str(kube_controller(pod), "uid");
     if (call->live && !(owner && kube_controlled_by(call->live, owner)))
         return err_set(&call->err, ERR_GONE, "a pod of another owner has its name");

@@ -74,7 +74,7 @@ static bool has_record(const char *user, const json_t *pod)
 {
     struct client *client = kubelet_of(user);
     json_auto_t *found = NULL;
-    int rc = eviction_find_removed(client, "default", kube_uid(pod), &found, NULL);
+    int rc = eviction_find_removed(client, kube_namespace(pod), kube_uid(pod), &found, NULL);
     api_local_client_free(client);
     assert_true(rc ? rc == ERR_NOT_FOUND : pod_evicted_as_unreachable(found));
     return !rc;
@@ -179,6 +179,25 @@ static void test_users_cannot_set_the_marker(void **state)
     s.winner.extra.content_type = "application/merge-patch+json";
     api_do(&s.winner, 403, API_PATCH, "pods/status", "default", "p", marker);
     assert_deleted_for_good(pod);
+    end();
+}
+
+static void test_a_removed_pod_goes_with_its_namespace(void **state)
+{
+    (void)state;
+    cut(make_pod);
+    api_do(&s.winner, 201, API_CREATE, "namespaces", "", "", "{\"metadata\":{\"name\":\"shop\"}}");
+    api_do(&s.winner, 201, API_CREATE, "serviceaccounts", "shop", "",
+           "{\"metadata\":{\"name\":\"default\"}}");
+    json_auto_t *pod = api_ok(&s.winner, 201, API_CREATE, "pods", "shop", "",
+                              "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"nodeName\":\"n1\","
+                              "\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}");
+    struct client *client = api_local_client(s.winner.server, "admin", api_masters, 2);
+    assert_int_equal(eviction_remove(client, pod, NULL), 0);
+    api_local_client_free(client);
+    assert_true(has_record("system:node:n1", pod));
+    api_do(&s.winner, 200, API_DELETE, "namespaces", "", "shop", NULL);
+    assert_false(has_record("system:node:n1", pod));
     end();
 }
 
@@ -347,6 +366,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_pod_without_a_grace_period_is_not_removed),
     cmocka_unit_test(test_any_other_deletion_applies),
     cmocka_unit_test(test_users_cannot_set_the_marker),
+    cmocka_unit_test(test_a_removed_pod_goes_with_its_namespace),
     cmocka_unit_test(test_a_removed_pod_takes_the_place_of_its_twin),
     cmocka_unit_test(test_a_pod_that_never_reached_its_node_leaves_no_record),
     cmocka_unit_test(test_a_removed_pod_that_a_finalizer_holds),
