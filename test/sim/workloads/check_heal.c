@@ -197,12 +197,28 @@ static void check_report(void)
 
 /* ---- at rest ---- */
 
+/* Whether a node of the side on which it was created failed while a user had declared it out of service. */
+static bool waited_on_lost_node(const struct workload *w)
+{
+    const struct episode *e = w->created.episode;
+    bool lost = false;
+    if (!e || !e->tainted_us || e->side[w->created.node->index] == e->tainting_side)
+        return false;
+    each_node(node) lost |=
+        e->crashed[node->index] && e->side[node->index] == e->side[w->created.node->index];
+    return lost;
+}
+
 /* Nothing creates a bare pod again that was evicted from a node without power. */
 static bool may_be_gone(const struct workload *w)
 {
-    bool lost_power = false;
-    each_container_of(c, w) lost_power |= c->end == END_POWER_CUT;
-    return w->kind >= WORKLOAD_POD && lost_power;
+    bool started = false, lost_power = false;
+    each_container_of(c, w)
+    {
+        started |= c->started_us != 0;
+        lost_power |= c->end == END_POWER_CUT;
+    }
+    return w->kind >= WORKLOAD_POD && (lost_power || (!started && waited_on_lost_node(w)));
 }
 
 static void check_running(const struct workload *w)
