@@ -39,7 +39,7 @@ Y
 
 policies_hold() {
     admits nobody
-    wait_for 120 refused
+    wait_for 600 refused
     admits pod1
     wait_equal 120 "$(address pod1)" asks pod1 pod2
     nk 1 delete networkpolicy closed

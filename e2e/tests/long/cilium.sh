@@ -71,7 +71,7 @@ for port in 8000 80; do wait_for 120 curl -sf -m 2 --noproxy '*' "http://10.99.0
 
 echo "policies"
 admits nobody
-wait_for 120 refused
+wait_for 600 refused # the agent may still be compiling its programs
 check_contains "$(agent 2 cilium-dbg bpf metrics list)" 'Policy denied'
 check_lacks "$(in_net 2 nft list chains ip)" 'chain policy'
 policies_hold
