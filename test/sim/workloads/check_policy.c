@@ -88,12 +88,17 @@ static int count_majorities(enum partition_policy policy)
     return __builtin_popcount(sides);
 }
 
+static bool ended_before_fork(const struct container *c)
+{
+    return c->ended_us && c->ended_us < world.episode->fork_us;
+}
+
 /* A user who taints a node that is alive as out of service has taken the risk. */
 static void check_pair(const struct container *earlier, const struct container *later)
 {
     const struct episode *e = world.episode;
     enum partition_policy policy = later->workload->space->policy;
-    if (e->tainted_us || (earlier->ended_us && earlier->ended_us < e->fork_us))
+    if (e->tainted_us || ended_before_fork(earlier) || ended_before_fork(later))
         return;
     if (policy == PARTITION_STRICT && earlier->node != later->node && have_one_identity(earlier, later))
         check(NEVER_TWO, !overlap(earlier->started_us, earlier->ended_us, later->started_us, later->ended_us),
