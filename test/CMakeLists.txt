@@ -272,6 +272,11 @@ katena_newer_program(katena_newer ${CMAKE_CURRENT_SOURCE_DIR}/newer)
 add_test(NAME ci_version COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/version.sh $<TARGET_FILE:katena>)
 set_tests_properties(ci_version PROPERTIES LABELS unit TIMEOUT 60)
 
+# The generated pages of docs/reference must say what the binary, crd/ and the metrics' declarations say.
+add_test(NAME docs_reference
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/gen-reference --check --katena $<TARGET_FILE:katena>)
+set_tests_properties(docs_reference PROPERTIES LABELS unit TIMEOUT 60)
+
 # How hack/test judges tests that fail now and then.
 add_test(NAME ci_flaky COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/flaky.sh)
 set_tests_properties(ci_flaky PROPERTIES LABELS unit TIMEOUT 60)
