@@ -1,4 +1,4 @@
-"""Lints what changed since a release, after a release build; see docs/testing.md.
+"""Lints what changed since a release, after a release build; see docs/internals/testing.md.
 
 Of C under pkg/ and cmd/, all of a changed file has to be clean. Elsewhere findings count on the lines that are new:
 what is older was written without these checks. clang-tidy does not read a file again whose text, headers, flags and
@@ -16,6 +16,8 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
+
+from links import lint_links
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build"
@@ -225,7 +227,7 @@ def lint_kinds() -> bool:
             line = text.count("\n", 0, match.start()) + 1
             found += f"{file.relative_to(ROOT)}:{line}: {match[0]}\n"
     if found:
-        print(f"{found}these ask for a kind by its name; see docs/adding-a-kind.md#rules", flush=True)
+        print(f"{found}these ask for a kind by its name; see docs/internals/adding-a-kind.md#rules", flush=True)
     return not found
 
 
@@ -238,6 +240,7 @@ def main() -> None:
     if not changes.known:
         print(f"{arguments.release} is not in this clone's history: all of pkg/ and cmd/ is read", file=sys.stderr)
     clean = lint_kinds()
+    clean &= lint_links()
     clean &= lint_scripts(changes)
     clean &= lint_c(changes, arguments.all or not changes.known)
     sys.exit(not clean)
