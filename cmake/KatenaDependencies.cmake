@@ -1,4 +1,4 @@
-# Every library but the optional blst comes from Debian 12; docs/decisions.md says why each was chosen.
+# Every library but the optional blst comes from Debian 12; docs/internals/decisions.md says why each was chosen.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)

@@ -36,7 +36,7 @@ function(katena_newer_program name more)
   target_link_libraries(${name} PRIVATE katena_commands)
 endfunction()
 
-# docs/api-coverage.md and crd/ must say what api/ holds.
+# docs/reference/api-coverage.md and crd/ must say what api/ holds.
 add_test(NAME api_coverage COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/gen-coverage --check)
 add_test(NAME api_crds COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/gen-crds --check)
 set_tests_properties(api_coverage api_crds PROPERTIES LABELS unit)

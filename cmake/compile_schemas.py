@@ -4,7 +4,7 @@ rules each has (kind_rules.c, pkg/kind/kind.h), and which controllers (controlle
 
 Usage: compile_schemas.py API_FOLDER [MORE_GROUPS_FOLDER] OUTPUT_FOLDER
 
-Runs at build time; the output depends on nothing but the files in api/. docs/adding-a-kind.md describes them.
+Runs at build time; the output depends on nothing but the files in api/. docs/internals/adding-a-kind.md describes them.
 """
 
 import hashlib
@@ -135,7 +135,7 @@ class Tables:
             if kind["message"] not in self.messages:
                 sys.exit(f"{kind['file']}: {kind['message']} is not in types.json; run hack/gen-schemas")
             if "rules" not in kind:
-                sys.exit(f"{kind['file']}: which rules do its objects have? See docs/adding-a-kind.md")
+                sys.exit(f"{kind['file']}: which rules do its objects have? See docs/internals/adding-a-kind.md")
         for message in self.messages.values():
             for field in message.fields:
                 if "message" in field and field["message"] not in self.messages:

@@ -1,6 +1,7 @@
 /*
  * katena chain conflicts: changes that lost, in part or as a whole, when histories were merged
- * (docs/consensus.md, "Replay"). They are objects of the cluster, kind Conflict, read here from the state.
+ * (docs/internals/replay.md). They are objects of the cluster, kind Conflict, read here from the
+ * state.
  */
 #include "chain.h"
 

@@ -1,7 +1,7 @@
 /*
- * katena chain merges: the reports of partitions that have healed (docs/partitions.md). They are objects of
- * the cluster, kind MergeReport, read here from the state. What needs a decision is not stored in them: it is
- * the Conflicts that nobody has deleted yet.
+ * katena chain merges: the reports of partitions that have healed (docs/concepts/partitions.md). They are
+ * objects of the cluster, kind MergeReport, read here from the state. What needs a decision is not stored in
+ * them: it is the Conflicts that nobody has deleted yet.
  */
 #include "chain.h"
 

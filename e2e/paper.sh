@@ -1,4 +1,4 @@
-# What the runs of ./hack/paper with real nodes share (docs/papers.md). They leave their results in PAPER_DIR.
+# What the runs of ./hack/paper with real nodes share (docs/results/papers.md). They leave their results in PAPER_DIR.
 . "$ROOT/e2e/moving.sh"
 : "${PAPER_DIR:?is set by ./hack/paper}"
 

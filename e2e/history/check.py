@@ -21,7 +21,7 @@ busy. Then something older may be shown, which 5, 7, 8 and 9 forbid otherwise.
     than what anybody had seen before, at whichever node.
 
 What walk.sh writes irreversibly keeps the version that it was answered with, which may be smaller than one that an
-abandoned branch had shown (docs/requests.md, Limits). Of those objects only the versions' order is not judged.
+abandoned branch had shown (docs/internals/requests.md, Exceptions). Of those objects only the versions' order is not judged.
 """
 import argparse, collections, json, sys
 

@@ -1,4 +1,4 @@
-# Renewals of Leases make no blocks while all nodes are there, and their programs know how (docs/leases.md).
+# Renewals of Leases make no blocks while all nodes are there, and their programs know how (docs/internals/leases.md).
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 first_release=$(release_build)

@@ -1,4 +1,4 @@
-# What users see of a node without a quorum: warnings, Leases, and a namespace under Strict (docs/partitions.md).
+# What users see of a node without a quorum: warnings, Leases, and a namespace under Strict (docs/concepts/partitions.md).
 . "$ROOT/e2e/netns.sh"
 trap net_finish EXIT
 net_begin 3

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Judges the round of schedule.sh that is going on by docs/partitions.md: check.py running|partitioned|healed.
+"""Judges the round of schedule.sh that is going on by docs/concepts/partitions.md: check.py running|partitioned|healed.
 
 It reads shared/records, and after the heal objects.json and the volumes' directories. The exit status is 1 for a violation,
 and 3 while something that has to happen has not happened yet.

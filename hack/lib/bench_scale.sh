@@ -1,4 +1,4 @@
-# The goals for a large cluster and for a small machine, for ./hack/bench --scale (docs/scale.md).
+# A large cluster and a small machine, for ./hack/bench --scale (docs/results/scale.md).
 
 # shellcheck disable=SC2154 # hack/bench has set what is used here
 

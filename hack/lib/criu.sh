@@ -1,4 +1,4 @@
-# CRIU, the program that saves and resumes running pods (docs/moving.md). Debian 12's own does not work on newer
+# CRIU, the program that saves and resumes running pods (docs/workloads/live-migration.md). Debian 12's own does not work on newer
 # kernels, so a newer one is built from the source package of Debian's unstable suite. Sourced, not run.
 
 CRIU_VERSION=4.2.1

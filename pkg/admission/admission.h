@@ -7,7 +7,7 @@
 
 #include "call/call.h"
 
-/* In this order; docs/admission.md has more. */
+/* In this order; docs/reference/admission.md has more. */
 enum admission_stage {
     ADMISSION_FILL,   /* what the cluster adds to what was sent; once more when a webhook has changed that */
     ADMISSION_MUTATE, /* webhooks, and what has to see their work */

@@ -1,7 +1,7 @@
 /*
- * A Helm command may still be running when a merge drops its revision (docs/partitions.md). It updates its
- * record without a resourceVersion, and would overwrite the other side's revision of that number, which is
- * the one that is installed.
+ * A Helm command may still be running when a merge drops its revision (docs/concepts/partitions.md). It
+ * updates its record without a resourceVersion, and would overwrite the other side's revision of that number,
+ * which is the one that is installed.
  */
 #include "admission/admission.h"
 

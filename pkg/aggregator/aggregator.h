@@ -1,5 +1,5 @@
 /*
- * API groups that other servers serve: APIServices (docs/aggregation.md).
+ * API groups that other servers serve: APIServices (docs/reference/aggregation.md).
  *
  * Each node asks these servers what they serve, for its own discovery. One node writes down what it found,
  * lists the groups of the API itself, and publishes by what such servers recognize the API. Requests are

@@ -24,8 +24,8 @@ struct alert_facts {
 };
 
 /* NULL: nothing is to be told. Else the caller's {"alerts": […], "record": …}: the first as in
- * docs/alerts.md, the most severe first; the second is a merge patch for `told`. since is the node's memory
- * of when each difference began. */
+ * docs/operations/monitoring.md, the most severe first; the second is a merge patch for `told`. since is the
+ * node's memory of when each difference began. */
 json_t *alert_plan(const struct alert_facts *facts, json_t *since);
 
 #endif

@@ -1,4 +1,5 @@
-/* Tells somebody when a trouble begins, and when it is over (docs/alerts.md). It has threads of its own. */
+/* Tells somebody when a trouble begins, and when it is over (docs/operations/monitoring.md). It has threads
+ * of its own. */
 #ifndef KATENA_ALERT_ALERTS_H
 #define KATENA_ALERT_ALERTS_H
 

@@ -1,5 +1,5 @@
 /*
- * Balancing (docs/balancing.md): pods go from busy nodes to idle ones, by a plan in the chain
+ * Balancing (docs/workloads/rebalancing.md): pods go from busy nodes to idle ones, by a plan in the chain
  * (validator/plan.h). Until a MovePolicy asks for it, this is one watch.
  *
  *     survey.c     what this node's pods use, and its report       gauge.c, offer_plan.c

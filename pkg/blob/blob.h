@@ -1,5 +1,6 @@
 /*
- * Blobs: files that are named by their SHA-256, and that nodes fetch from each other (docs/blobs.md).
+ * Blobs: files that are named by their SHA-256, and that nodes fetch from each other
+ * (docs/internals/blobs.md).
  *
  * They lie on shelves, <data-dir>/blobs/SHELF. A shelf has one owner in the program, who says what stays on
  * it; nothing goes by itself. Its name is of small letters, digits, "-" and ".", and begins with the owner's

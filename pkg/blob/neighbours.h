@@ -1,6 +1,7 @@
 /*
- * One node asks another a question, in JSON, and gets a stream of bytes of any length (docs/blobs.md). It
- * goes the way of logs and exec, with the cluster's certificates on both sides; only nodes are answered.
+ * One node asks another a question, in JSON, and gets a stream of bytes of any length
+ * (docs/internals/blobs.md). It goes the way of logs and exec, with the cluster's certificates on both sides;
+ * only nodes are answered.
  *
  * Nothing runs while nobody asks. Any thread; the calls wait.
  */

@@ -10,7 +10,7 @@
  * A commit is: block to the log, fdatasync, and what it changes is laid over LMDB for readers (overlay.h).
  * Some milliseconds later several blocks go into LMDB in one transaction. A process that is killed leaves
  * LMDB whole, some blocks behind the log. A machine that loses power can leave LMDB's pages written in any
- * order; then the checkpoint is restored and the log behind it replayed. docs/storage.md argues each case.
+ * order; then the checkpoint is restored and the log behind it replayed. See docs/internals/datastore.md.
  *
  * Threads: commits, rewinds, records and finalize, and open and close, by one thread at a time; snapshots and
  * block reads, and what concerns orphans, by any.

@@ -1,7 +1,7 @@
 /*
  * The guards of a request are the other objects that decide about it: the binding and role that allow it,
  * the definition of its kind, and all that admission reads. A switch of branches may have undone changes of
- * them that clients have seen, and that are on their way back (docs/requests.md, "Guards").
+ * them that clients have seen, and that are on their way back (docs/internals/requests.md).
  *
  * Whoever reads such an object notes it here. If it is displaced, the call fails at its next call_check_left,
  * and api_handle has the request wait for that object (watch/await.h).

@@ -1,6 +1,6 @@
 /*
- * What the chain has about partitions (docs/chain-format.md, section 11): the cluster's policy and witness,
- * the labels of namespaces, and the members with their gateways. Any thread.
+ * What the chain has about partitions (docs/internals/chain-format.md, section 11): the cluster's policy and
+ * witness, the labels of namespaces, and the members with their gateways. Any thread.
  */
 #ifndef KATENA_CALL_PARTITION_CONFIG_H
 #define KATENA_CALL_PARTITION_CONFIG_H

@@ -1,6 +1,6 @@
 /*
  * What a node has to know of a partition after a restart, in <data-dir>/partition.json
- * (docs/consensus.md, "Sides of a partition"). Any thread.
+ * (docs/internals/replay.md, "Sides of a partition"). Any thread.
  */
 #ifndef KATENA_CALL_PARTITION_RECORD_H
 #define KATENA_CALL_PARTITION_RECORD_H

@@ -1,6 +1,6 @@
 /*
- * Objects as they are shown after renewals that the chain does not have (docs/leases.md). The table is read
- * here, and kept by request/renewals.h. Any thread; who has a snapshot takes that first.
+ * Objects as they are shown after renewals that the chain does not have (docs/internals/leases.md). The table
+ * is read here, and kept by request/renewals.h. Any thread; who has a snapshot takes that first.
  */
 #ifndef KATENA_CALL_RENEWED_H
 #define KATENA_CALL_RENEWED_H

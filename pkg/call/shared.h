@@ -1,6 +1,6 @@
 /*
- * What the rooms of the API share (docs/architecture.md): the server, authorization, and the text of
- * failures. pkg/api makes the server; each room keeps its state behind a pointer of its own there.
+ * What the rooms of the API share (docs/internals/architecture.md): the server, authorization, and the text
+ * of failures. pkg/api makes the server; each room keeps its state behind a pointer of its own there.
  */
 #ifndef KATENA_CALL_SHARED_H
 #define KATENA_CALL_SHARED_H

@@ -1,6 +1,6 @@
 /*
- * The Common Expression Language as Kubernetes 1.35 offers it, over jansson values. docs/cel.md says what is
- * there; admission.h has the variables of webhooks and policies.
+ * The Common Expression Language as Kubernetes 1.35 offers it, over jansson values. docs/reference/cel.md
+ * says what is there; admission.h has the variables of webhooks and policies.
  *
  * Types and programs are made in a unit by one thread and live as long as it does. Then any number of threads
  * may evaluate them, each in a run of its own. Whatever an expression is, compiling and evaluating it take

@@ -1,5 +1,5 @@
 /*
- * Blocks: a signed header and an ordered list of transactions (docs/chain-format.md).
+ * Blocks: a signed header and an ordered list of transactions (docs/internals/chain-format.md).
  *
  * The header commits to the transactions by a Merkle root and to the state after the block by a digest
  * (lthash.h). A block's hash is the SHA-256 of its encoded header, signature included.

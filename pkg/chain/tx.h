@@ -6,8 +6,8 @@
  * output holds the final content. The intent beside it (verb, patch, field manager, base values) is what a
  * replay after a chain switch works from.
  *
- * Encoding is canonical (docs/chain-format.md): one transaction has one encoding. The header commits to the
- * body (contents and intent) by hash, so a body can be pruned; id = SHA-256 of the header.
+ * Encoding is canonical (docs/internals/chain-format.md): one transaction has one encoding. The header
+ * commits to the body (contents and intent) by hash, so a body can be pruned; id = SHA-256 of the header.
  *
  * All memory of a struct tx belongs to its arena; strings given to the tx_add_* functions are copied.
  */

@@ -1,5 +1,5 @@
 /*
- * The canonical encoding of a transaction. docs/chain-format.md has the layout:
+ * The canonical encoding of a transaction. docs/internals/chain-format.md has the layout:
  *
  *   header length, witness length | header | witness | body
  *

@@ -10,8 +10,8 @@
  * surrounds another: it starts earlier and ends later. An honest one never does, whatever the messages, the
  * clock or a crash do to it (finality.h), so the two signed statements prove guilt to anybody.
  *
- * A vote is encoded in VOTE_SIZE bytes (docs/consensus.md); the signature is Ed25519 over the bytes before it
- * behind a domain text, so that no other signature of a node's key can be taken for a vote.
+ * A vote is encoded in VOTE_SIZE bytes (docs/internals/consensus.md); the signature is Ed25519 over the bytes
+ * before it behind a domain text, so that no other signature of a node's key can be taken for a vote.
  */
 #ifndef KATENA_CHAIN_VOTE_H
 #define KATENA_CHAIN_VOTE_H

@@ -1,7 +1,7 @@
 /*
- * The primitives of the chain's encoding (docs/chain-format.md): fixed little-endian integers, shortest-form
- * variable integers, strings that end with a NUL, and runs of bytes. What a reader accepts is canonical:
- * there is one encoding for each value.
+ * The primitives of the chain's encoding (docs/internals/chain-format.md): fixed little-endian integers,
+ * shortest-form variable integers, strings that end with a NUL, and runs of bytes. What a reader accepts is
+ * canonical: there is one encoding for each value.
  */
 #ifndef KATENA_CHAIN_WIRE_H
 #define KATENA_CHAIN_WIRE_H

@@ -135,7 +135,7 @@ void client_leave_kinds(struct client *client, struct kinds_follower *follower);
 
 enum client_event { CLIENT_ADDED, CLIENT_MODIFIED, CLIENT_DELETED, CLIENT_SYNCED };
 
-/* object is borrowed for the call (who keeps it makes a copy: docs/threads.md) and NULL for CLIENT_SYNCED. */
+/* object is borrowed for the call (see docs/internals/threads.md); NULL for CLIENT_SYNCED. */
 typedef void (*client_watch_fn)(void *arg, enum client_event event, const json_t *object);
 
 struct client_watch;

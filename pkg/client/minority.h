@@ -1,7 +1,7 @@
 /*
- * Under the partition policy Strict, the API of a minority refuses what components decide (docs/requests.md,
- * "In a partition"). They leave such work until the function given to client_on_members is called. Any
- * thread.
+ * Under the partition policy Strict, the API of a minority refuses what components decide
+ * (docs/internals/requests.md, "In a partition"). They leave such work until the function given to
+ * client_on_members is called. Any thread.
  */
 #ifndef KATENA_CLIENT_MINORITY_H
 #define KATENA_CLIENT_MINORITY_H

@@ -83,7 +83,7 @@ bool move_brings(const json_t *pod, const char *path)
     return strstr(all, one);
 }
 
-/* What it has been told there would no longer be true when it goes on (docs/components.md). */
+/* What it has been told there would no longer be true when it goes on (docs/workloads/leader-election.md). */
 static bool may_lead(const json_t *container)
 {
     const json_t *mounts = json_at(container, "volumeMounts");

@@ -1,6 +1,6 @@
 /*
- * Moves (docs/moving.md): what the API, their controller and the kubelet agree on. Pure; objects are
- * borrowed.
+ * Moves (docs/workloads/live-migration.md): what the API, their controller and the kubelet agree on. Pure;
+ * objects are borrowed.
  */
 #ifndef KATENA_CLIENT_MOVE_H
 #define KATENA_CLIENT_MOVE_H

@@ -1,4 +1,4 @@
-/* What the MovePolicies of a pod say together (docs/balancing.md). Pure; objects are borrowed. */
+/* What the MovePolicies of a pod say together (docs/workloads/rebalancing.md). Pure; objects are borrowed. */
 #ifndef KATENA_CLIENT_MOVE_POLICY_H
 #define KATENA_CLIENT_MOVE_POLICY_H
 

@@ -1,6 +1,6 @@
 /*
  * The side of a network partition that this node is on, and the policy that says what a side may do
- * (docs/partitions.md). A client without other nodes is the whole cluster.
+ * (docs/concepts/partitions.md). A client without other nodes is the whole cluster.
  *
  * Threads: any thread; no call blocks. The function given to client_on_members is called after each change of
  * a partition_view.

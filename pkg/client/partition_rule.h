@@ -1,4 +1,4 @@
-/* The rule that says whether a side of a partition is the majority (docs/partitions.md). Pure. */
+/* The rule that says whether a side of a partition is the majority (docs/concepts/partitions.md). Pure. */
 #ifndef KATENA_CLIENT_PARTITION_RULE_H
 #define KATENA_CLIENT_PARTITION_RULE_H
 

@@ -1,6 +1,6 @@
 /*
  * Quarantine: an object at which this node keeps dying is skipped by the component that died, until the
- * object is changed or deleted (docs/limits.md). Components bracket their work on one object:
+ * object is changed or deleted (docs/reference/object-limits.md). Components bracket their work on it:
  *
  *     quarantine_auto struct quarantine_mark mark = quarantine_begin(&(struct quarantine_work){…});
  *     if (mark.refused)

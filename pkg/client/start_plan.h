@@ -1,6 +1,6 @@
 /*
  * Whether this side of a partition may start a pod of a Job, a CronJob or a StatefulSet, which the other side
- * may start as well (docs/partitions.md). Pure.
+ * may start as well (docs/concepts/partitions.md). Pure.
  */
 #ifndef KATENA_CLIENT_START_PLAN_H
 #define KATENA_CLIENT_START_PLAN_H

@@ -6,9 +6,9 @@
 
 struct api_server;
 
-/* As nodes_remove where a quorum is there. Otherwise the node is declared Lost (docs/consensus.md), and the
- * upgrade is finished if that has to be. ERR_CONFLICT, with nothing changed: the node runs, or this would not
- * help. Waits for blocks, so not for a thread that serves connections. */
+/* As nodes_remove where a quorum is there. Otherwise the node is declared Lost (docs/internals/consensus.md),
+ * and the upgrade is finished if that has to be. ERR_CONFLICT, with nothing changed: the node runs, or this
+ * would not help. Waits for blocks, so not for a thread that serves connections. */
 int lost_remove(struct api_server *server, const char *name, struct err *err);
 
 #endif

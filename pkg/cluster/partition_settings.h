@@ -1,5 +1,5 @@
-/* The partition policy and the witness, as administrators see and change them (docs/partitions.md). Any
- * thread but a callback of the ledger. */
+/* The partition policy and the witness, as administrators see and change them (docs/concepts/partitions.md).
+ * Any thread but a callback of the ledger. */
 #ifndef KATENA_CLUSTER_PARTITION_SETTINGS_H
 #define KATENA_CLUSTER_PARTITION_SETTINGS_H
 

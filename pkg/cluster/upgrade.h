@@ -5,7 +5,7 @@
 
 #include "call/shared.h"
 
-/* {"kind":"UpgradeStatus",…}: see docs/upgrades.md. New. */
+/* {"kind":"UpgradeStatus",…}: see docs/operations/upgrades.md. New. */
 json_t *upgrade_status(struct api_server *server);
 
 /* Raises the cluster's level to what all nodes can; ERR_CONFLICT says who can't, or that there is nothing to

@@ -1,4 +1,4 @@
-/* Asks whether a witness is there (docs/partitions.md), and finds the default one. Any thread. */
+/* Asks whether a witness is there (docs/concepts/partitions.md), and finds the default one. Any thread. */
 #ifndef KATENA_CLUSTER_WITNESS_PROBE_H
 #define KATENA_CLUSTER_WITNESS_PROBE_H
 

@@ -1,6 +1,7 @@
 /*
- * ComponentNetworks and their Works (docs/components.md). Until a cluster has a network, this is one watch.
- * It is no controller of the manager: it asks other nodes, and each node has a part in it for its own pods.
+ * ComponentNetworks and their Works (docs/workloads/leader-election.md). Until a cluster has a network, this
+ * is one watch. It is no controller of the manager: it asks other nodes, and each node has a part in it for
+ * its own pods.
  */
 #ifndef KATENA_COMPONENT_COMPONENT_H
 #define KATENA_COMPONENT_COMPONENT_H

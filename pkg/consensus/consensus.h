@@ -13,7 +13,7 @@
  * Transactions come in by CONSENSUS_SUBMIT and wait in the pending changes. With one validator a
  * CONSENSUS_TICK makes a block of them when nothing is on its way to the disk. With several, the producer of
  * the slot does (consensus/roles.h), and the others hand their transactions to it; who takes over when it is
- * not there, and how a slot's last block is handed over, is told in docs/consensus.md.
+ * not there, and how a slot's last block is handed over, is told in docs/internals/consensus.md.
  *
  * A transaction is answered when its block is durable here and, while another validator is connected, on at
  * least one of theirs. One that is rejected for what another transaction of the same block did is answered

@@ -1,6 +1,6 @@
 /*
- * How transactions come to the producer, and its rejections back. See consensus_internal.h; docs/consensus.md
- * tells why it is so.
+ * How transactions come to the producer, and its rejections back. See consensus_internal.h;
+ * docs/internals/consensus.md tells why it is so.
  */
 #include "consensus/consensus_internal.h"
 

@@ -1,5 +1,6 @@
 /*
- * When this node votes, and in which round. See consensus_internal.h; docs/consensus.md tells why it is so.
+ * When this node votes, and in which round. See consensus_internal.h; docs/internals/consensus.md tells why
+ * it is so.
  *
  * The clock says when a round may begin, the votes say when it is over. Only votes from one round to the very
  * next make something final, so who went on by the clock before the others' votes are here would never cast

@@ -1,6 +1,6 @@
 /*
  * Whose turn it is to make blocks, how a slot is handed over, and the making of a block. See
- * consensus_internal.h; docs/consensus.md tells why it is so.
+ * consensus_internal.h; docs/internals/consensus.md tells why it is so.
  */
 #include "consensus/consensus_internal.h"
 

@@ -1,5 +1,5 @@
 /*
- * The block tree and the choice of the head in it (docs/consensus.md).
+ * The block tree and the choice of the head in it (docs/internals/consensus.md).
  *
  * From the last justified block downward, at each fork: the branch that the most distinct validators stand
  * for, each by its latest attestation if that is recent; then the branch with the longer chain; then the one

@@ -1,5 +1,5 @@
 /*
- * Which validators may vote for finality, at each block of a chain (docs/consensus.md).
+ * Which validators may vote for finality, at each block of a chain (docs/internals/consensus.md).
  *
  * A block may hold one change: a validator comes or goes. It acts from the first later block that holds a
  * proof that the changing block is final, and until then no other change may follow. So on all chains

@@ -1,7 +1,7 @@
 /*
  * What the consensus managers of different nodes say to each other: one struct and one canonical encoding.
  *
- *   u8 type | fields of that type, integers little-endian, see docs/consensus.md
+ *   u8 type | fields of that type, integers little-endian, see docs/internals/consensus.md
  *
  * The peer manager carries the bytes and says from which authenticated peer they come. Decoding checks the
  * grammar; message_verify checks the signatures in it, which is what costs, on whatever thread has the time.

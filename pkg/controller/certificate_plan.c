@@ -1,4 +1,4 @@
-/* See certificate_plan.h, and docs/security.md for the reasons. */
+/* See certificate_plan.h, and docs/security/authentication.md for the reasons. */
 #include "controller/certificate_plan.h"
 
 #include "client/kube.h"

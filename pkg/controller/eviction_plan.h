@@ -1,6 +1,6 @@
 /*
- * What the NoExecute taints of its node mean for a pod, under the partition policy (docs/partitions.md).
- * Pure. Times are those of the wall clock.
+ * What the NoExecute taints of its node mean for a pod, under the partition policy
+ * (docs/concepts/partitions.md). Pure. Times are those of the wall clock.
  */
 #ifndef KATENA_CONTROLLER_EVICTION_PLAN_H
 #define KATENA_CONTROLLER_EVICTION_PLAN_H

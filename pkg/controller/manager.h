@@ -15,7 +15,7 @@
  *
  * A reconciler writes only when the result differs from what it read. Calls of the client return when the
  * change can be read, so a reconciler always sees its own earlier writes and needs no record of what it
- * expects to appear (docs/controllers.md).
+ * expects to appear (docs/internals/controllers.md).
  */
 #ifndef KATENA_CONTROLLER_MANAGER_H
 #define KATENA_CONTROLLER_MANAGER_H

@@ -1,4 +1,4 @@
-/* The plan of a StatefulSet as this side of a partition may carry it out (docs/partitions.md). */
+/* The plan of a StatefulSet as this side of a partition may carry it out (docs/concepts/partitions.md). */
 #ifndef KATENA_CONTROLLER_STATEFULSET_SIDE_H
 #define KATENA_CONTROLLER_STATEFULSET_SIDE_H
 

@@ -1,4 +1,4 @@
-/* See registry_hosts.h. The format is that of containerd's docs/hosts.md. */
+/* See registry_hosts.h. The format is that of containerd's hosts.toml. */
 #include "cri/registry_hosts.h"
 
 #include "base/file.h"

@@ -1,6 +1,6 @@
 /*
  * HelmCharts and HelmChartConfigs as k3s has them, carried out by the program `helm` on one of the nodes:
- * docs/manifests.md. It is no controller of the manager, whose workers must not wait for minutes.
+ * docs/workloads/manifests.md. It is no controller of the manager, whose workers must not wait for minutes.
  */
 #ifndef KATENA_HELM_HELM_H
 #define KATENA_HELM_HELM_H

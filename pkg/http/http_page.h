@@ -1,7 +1,7 @@
 /*
- * The page (docs/ui.md). Its files, below /ui, are for anybody. What it asks below /katena/v1/ui is for
- * anybody who has a name, since each answer has only what RBAC lets that user see. On the connection's
- * thread.
+ * The page (docs/operations/dashboard.md). Its files, below /ui, are for anybody. What it asks below
+ * /katena/v1/ui is for anybody who has a name, since each answer has only what RBAC lets that user see. On
+ * the connection's thread.
  */
 #ifndef KATENA_HTTP_HTTP_PAGE_H
 #define KATENA_HTTP_HTTP_PAGE_H

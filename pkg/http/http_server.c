@@ -224,7 +224,7 @@ static unsigned thread_count(void)
     return n < 2 ? 2 : n > THREADS_MAX ? THREADS_MAX : (unsigned)n;
 }
 
-/* docs/security.md says why poll: with TLS, libmicrohttpd's epoll loop spins through a handshake. */
+/* poll, since libmicrohttpd's epoll loop spins through a TLS handshake (docs/internals/decisions.md). */
 static int daemon_start(struct api_http *http, struct err *err)
 {
     const unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_POLL | MHD_USE_TLS |

@@ -1,7 +1,7 @@
 /*
  * Whether the certificates that the other side of a TLS connection shows are believed, by the rules of Go's
  * crypto/x509: what charts and operators make is made for those, and GnuTLS has others in both directions.
- * docs/admission.md lists them. Any thread.
+ * docs/reference/admission.md lists them. Any thread.
  */
 #ifndef KATENA_HTTPS_BELIEF_H
 #define KATENA_HTTPS_BELIEF_H

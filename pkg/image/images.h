@@ -1,5 +1,6 @@
 /*
- * Pulling images with the help of other nodes, and who may use those that are here (docs/images.md).
+ * Pulling images with the help of other nodes, and who may use those that are here
+ * (docs/workloads/images.md).
  *
  * The runtime still does each pull, with the pod's login, so the registry says what a tag means and who may
  * have it. But the bytes that a neighbour has are brought here first, and the runtime finds nothing to fetch.

@@ -1,6 +1,6 @@
 /*
- * Takes over the objects and local-path volumes of another cluster (docs/importing.md). That one is only
- * read, and nothing that is here already is replaced, so an import can be repeated. One thread.
+ * Takes over the objects and local-path volumes of another cluster (docs/install/from-k3s.md). That one is
+ * only read, and nothing that is here already is replaced, so an import can be repeated. One thread.
  */
 #ifndef KATENA_IMPORT_IMPORT_H
 #define KATENA_IMPORT_IMPORT_H

@@ -1,5 +1,5 @@
 /*
- * What becomes of another cluster's objects here (docs/importing.md). Pure.
+ * What becomes of another cluster's objects here (docs/install/from-k3s.md). Pure.
  *
  * A resource is named as kubectl does: "pods", "jobs.batch". The source is {RESOURCE: [objects]}.
  */

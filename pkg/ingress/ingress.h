@@ -1,5 +1,5 @@
 /*
- * Ingresses, carried on ports 80 and 443 of this node by haproxy: docs/ingress.md.
+ * Ingresses, carried on ports 80 and 443 of this node by haproxy: docs/networking/ingress.md.
  *
  *   watches ─► mirror ─► plan ─► haproxy_config ─► haproxy
  *                          └───► the Node's annotation, the Ingresses' status, the record of claims, Events

@@ -1,7 +1,7 @@
 /*
  * Copies of local volumes: on other nodes, from which a volume of the class `kept` goes on when its node is
- * lost (docs/kept-volumes.md), and as snapshots (docs/snapshots.md). It also retains the data of volumes that
- * a merge would delete or replace (docs/partitions.md).
+ * lost (docs/storage/replicated-volumes.md), and as snapshots (docs/storage/snapshots.md). It also retains
+ * the data of volumes that a merge would delete or replace (docs/concepts/partitions.md).
  *
  * It hears of volumes from their provisioner, and watches and runs nothing before there is one.
  */

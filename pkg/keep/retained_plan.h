@@ -1,6 +1,6 @@
 /*
  * Retained volumes: data that a merge would have deleted or replaced, and that waits for a decision
- * (docs/partitions.md). Pure; what is returned is the caller's.
+ * (docs/concepts/partitions.md). Pure; what is returned is the caller's.
  *
  * Such a PersistentVolume has the label STORAGE_RETAINED and the reclaim policy Retain. Its annotation
  * RETAINED_RECORD is

@@ -62,7 +62,7 @@ struct kind_takes {
     size_t count;
 };
 
-/* Of a kind whose objects are kept alive by a time in them, which need not be written (docs/leases.md). */
+/* Of a kind whose objects are renewed by a timestamp that need not be stored (docs/internals/leases.md). */
 struct kind_renewal {
     int64_t (*time_us)(const json_t *object);     /* 0: it has none */
     int64_t (*duration_us)(const json_t *object); /* for which that is good; 0: it does not say */

@@ -1,6 +1,6 @@
 /*
  * Volumes of CSI drivers on this node: the drivers register, and stage, publish and expand what pods need.
- * See docs/csi.md.
+ * See docs/storage/csi.md.
  *
  * Threads: a pod's volumes are set up and released by its task.
  */

@@ -1,6 +1,6 @@
 /*
  * Drivers of dynamic resource allocation: each prepares the devices that the scheduler has given to a claim,
- * and names them for the runtime. See docs/devices.md.
+ * and names them for the runtime. See docs/workloads/devices.md.
  *
  * Threads: any; what takes a pod is for that pod's task. Times are of the wall clock, and INT64_MAX is never.
  */

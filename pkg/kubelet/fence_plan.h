@@ -1,6 +1,6 @@
 /*
- * Self-fencing under the partition policy Strict (docs/partitions.md): when a node without the majority has
- * to stop a pod. Pure; all times are of one clock, which goes on while the host is suspended.
+ * Self-fencing under the partition policy Strict (docs/concepts/partitions.md): when a node without the
+ * majority has to stop a pod. Pure; all times are of one clock, which goes on while the host is suspended.
  *
  * The majority replaces such a pod no sooner than its toleration, its grace period and
  * PARTITION_FENCING_MARGIN_US after it has tainted the node. The node counts from its last contact, which is

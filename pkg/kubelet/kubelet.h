@@ -2,7 +2,7 @@
  * The kubelet: runs the pods that are bound to this node in a container runtime and tells the API about them.
  *
  * Work is driven by events (a watch of the node's pods, the runtime's exit events, probe results, timers);
- * nothing polls, and an idle node makes no calls and writes nothing. See docs/kubelet.md.
+ * nothing polls, and an idle node makes no calls and writes nothing. See docs/internals/kubelet.md.
  */
 #ifndef KATENA_KUBELET_KUBELET_H
 #define KATENA_KUBELET_KUBELET_H

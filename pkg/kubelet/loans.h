@@ -1,5 +1,6 @@
 /*
- * Addresses of this node's network that pods have taken along to other nodes (docs/moving.md). IPv4.
+ * Addresses of this node's network that pods have taken along to other nodes
+ * (docs/workloads/live-migration.md). IPv4.
  *
  * A loan is a file in <data-dir>/cni/lent, which names the pod. No other pod is given the address meanwhile.
  * The Node lists them (NETWORK_LENT), and all nodes route by that (proxy/guests.h).

@@ -1,6 +1,6 @@
 /*
- * Pods that leave this node, or come to it, while they run (docs/moving.md): what the rest of the kubelet
- * calls. Functions that take a pod or a container belong to the pod's task.
+ * Pods that leave this node, or come to it, while they run (docs/workloads/live-migration.md): what the rest
+ * of the kubelet calls. Functions that take a pod or a container belong to the pod's task.
  */
 #ifndef KATENA_KUBELET_MOVE_H
 #define KATENA_KUBELET_MOVE_H

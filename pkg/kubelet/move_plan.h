@@ -1,5 +1,5 @@
 /*
- * How two nodes hand a pod over (docs/moving.md). Pure.
+ * How two nodes hand a pod over (docs/workloads/live-migration.md). Pure.
  *
  * The chain cannot say who may run the pod: in a cut each side has its own. So the two settle it between
  * themselves. Each keeps a state on its disk, and reads the other's. Attempts to move a pod are numbered by

@@ -267,8 +267,8 @@ static bool status_differs(const json_t *node, const json_t *status)
     return false;
 }
 
-/* Clients look for the node's Lease. It says who holds it, and no time: nothing renews it (docs/kubelet.md).
- */
+/* Clients look for the node's Lease. It says who holds it, and no time: nothing renews it
+ * (docs/internals/kubelet.md). */
 static int ensure_lease(struct kubelet *k, const json_t *node, struct err *err)
 {
     json_auto_t *old = NULL;

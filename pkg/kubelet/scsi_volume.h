@@ -1,7 +1,7 @@
 /*
  * Volumes of the kinds iscsi and fc: the disk is found, after a login where it takes one, and mounted below
  * the directory of each pod. Their records (volume_records.h) have them given back, and the Node tell
- * which it holds. See docs/csi.md.
+ * which it holds. See docs/storage/csi.md.
  *
  * Threads: that of the pod's task.
  */

@@ -1,6 +1,6 @@
 /*
  * SELinux, on a node that was told to use it. The runtime labels containers and their volumes; here is what
- * the node has to know or do for that. See docs/kubelet.md. Any thread.
+ * the node has to know or do for that. See docs/workloads/pods.md. Any thread.
  */
 #ifndef KATENA_KUBELET_SELINUX_H
 #define KATENA_KUBELET_SELINUX_H

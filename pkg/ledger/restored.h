@@ -1,5 +1,6 @@
 /*
- * What a node knows of restores from a backup, in <data-dir>/restored.json (docs/backup.md):
+ * What a node knows of restores from a backup, in <data-dir>/restored.json
+ * (docs/operations/backup-restore.md):
  *
  *   "cluster"  the last restore of its cluster, which each node gets when it joins:
  *              {"id": of the chain that it began, "time": when it ran, "at": the moment (absent: the newest),

@@ -1,6 +1,6 @@
 /*
- * What readers ask the ledger so that they show no object in an older state than before (docs/requests.md,
- * "Versions that only grow"). Any thread; none of it waits for the core.
+ * What readers ask the ledger so that they show no object in an older state than before
+ * (docs/internals/requests.md, "Monotonic resource versions"). Any thread; none of it waits for the core.
  */
 #ifndef KATENA_LEDGER_VERSIONS_H
 #define KATENA_LEDGER_VERSIONS_H

@@ -1,4 +1,5 @@
-/* Applies what lies in <data-dir>/manifests, at the start and when a file changes: docs/manifests.md. */
+/* Applies what lies in <data-dir>/manifests, at the start and when a file changes:
+ * docs/workloads/manifests.md. */
 #ifndef KATENA_MANIFEST_MANIFEST_H
 #define KATENA_MANIFEST_MANIFEST_H
 

@@ -1,6 +1,6 @@
 /*
  * The plan of a merge: from the transactions of abandoned branches to what is replayed, in which order, and
- * what goes into one block (docs/consensus.md, "Replay").
+ * what goes into one block (docs/internals/replay.md).
  *
  * Pure and deterministic. Only headers are looked at, and none is kept, so a plan takes a few hundred bytes
  * for each transaction, and n log n steps. One thread at a time.

@@ -1,6 +1,6 @@
 /*
- * Orphans: what becomes of transactions whose blocks were abandoned in a switch of chains (docs/consensus.md,
- * "Replay"). One thread, which sleeps while there are none:
+ * Orphans: what becomes of transactions whose blocks were abandoned in a switch of chains
+ * (docs/internals/replay.md). One thread, which sleeps while there are none:
  *
  *   1. New orphans are planned (merge_plan.h) and brought back in batches, a block for each, by every node
  * that has them: as they are where they hold, else rebased by a three-way merge of their fields

@@ -1,5 +1,5 @@
 /*
- * A Helm release merges as one unit (docs/consensus.md). What one abandoned branch did to a
+ * A Helm release merges as one unit (docs/internals/replay.md). What one abandoned branch did to a
  * release is replayed only if the chain still has the release as that branch found it; otherwise all of it is
  * dropped, with one Conflict. For the thread of orphans.c.
  *

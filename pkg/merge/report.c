@@ -1,5 +1,5 @@
 /* See report.h. The journal has what the report needs and replay destroys; it is on the disk until the report
- * is written (docs/consensus.md). */
+ * is written (docs/internals/replay.md). */
 #include "merge/report_internal.h"
 
 #include "base/file.h"

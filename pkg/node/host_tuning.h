@@ -1,6 +1,6 @@
 /*
- * What a node that runs pods sets on its host, as Kubernetes' kubelet does (docs/kubelet.md). Failures are
- * logged: a node runs without these settings, too.
+ * What a node that runs pods sets on its host, as Kubernetes' kubelet does (docs/internals/kubelet.md).
+ * Failures are logged: a node runs without these settings, too.
  */
 #ifndef KATENA_NODE_HOST_TUNING_H
 #define KATENA_NODE_HOST_TUNING_H

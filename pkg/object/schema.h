@@ -90,8 +90,8 @@ struct schema_message {
     struct crd_version *custom; /* of a custom object, which has a structural schema instead of fields */
 };
 
-/* A column of `kubectl get`, as data: path is an expression that table.c evaluates (docs/adding-a-kind.md).
- */
+/* A column of `kubectl get`, as data: path is an expression that table.c evaluates
+ * (docs/internals/adding-a-kind.md). */
 struct schema_column {
     const char *name;
     const char *type;   /* string, integer, date, … */
@@ -109,7 +109,7 @@ struct schema_subresource {
     const char *const *verbs;
 };
 
-/* What becomes of a change on the side of a partition that lost, see docs/consensus.md. */
+/* What becomes of a change on the side of a partition that lost, see docs/internals/replay.md. */
 enum schema_after {
     SCHEMA_AFTER_MERGE,
     SCHEMA_AFTER_RECORD, /* each object is made once, and says what was true then: it comes back as it is */

@@ -1,5 +1,5 @@
 /*
- * A folder that a pod has written, as a stream of bytes, and back (docs/blobs.md).
+ * A folder that a pod has written, as a stream of bytes, and back (docs/internals/blobs.md).
  *
  * Kept are owners, modes, times of modification, extended attributes (so ACLs and capabilities), symbolic and
  * hard links, holes, pipes, sockets and device nodes, and all of that of the folder itself. Neither direction

@@ -1,6 +1,6 @@
 /*
- * What peer managers say to each other on channel 0 (docs/peers.md). One canonical encoding: a u8 type, then
- * the fields of that type, integers little-endian, texts with a NUL behind them. Pure.
+ * What peer managers say to each other on channel 0 (docs/internals/peers.md). One canonical encoding: a u8
+ * type, then the fields of that type, integers little-endian, texts with a NUL behind them. Pure.
  *
  * Both sides say HELLO when the connection stands; each answers the other's with AUTH. The side with the
  * higher key says READY when it accepts the other; then the one with the lower key, which decides between

@@ -6,8 +6,8 @@
  * together with what names the TLS session, and names its chain. A peer of another cluster, of another
  * chain, with a key that `allowed` does not know (unknown or removed), or with a clock that is too far off is
  * told why and closed. Two nodes keep one connection: of two that are being made, the one that the lower key
- * opened stays, and the node with the lower key decides, so both come to the same. docs/peers.md has the
- * protocol.
+ * opened stays, and the node with the lower key decides, so both come to the same. docs/internals/peers.md
+ * has the protocol.
  *
  * Frames: u8 channel | varint length | payload. Channels are 0 (the peer manager's own: hello, heartbeat,
  * addresses) and the users' from 1 on. Frames keep their order within a channel; a lower channel goes first.

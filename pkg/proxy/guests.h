@@ -1,5 +1,6 @@
 /*
- * Guests: pods that have taken their address along to another node (docs/moving.md). IPv4. Pure.
+ * Guests: pods that have taken their address along to another node (docs/workloads/live-migration.md). IPv4.
+ * Pure.
  *
  * An address is routed to a pod's node only while the node of whose network it is lends it to that very pod,
  * so a pod's status alone draws no traffic.

@@ -8,8 +8,8 @@
  * A socket has looked for a route before that, and would give up without one. So the endpoints' ports have
  * A's table as a last resort.
  *
- * Only for Services that ask (docs/network.md says why), and not through the tunnel, which carries nothing
- * for a node's own address. Pure; ways are those of routes_ways_back.
+ * Only for Services that ask (docs/networking/services.md says why), and not through the tunnel, which
+ * carries nothing for a node's own address. Pure; ways are those of routes_ways_back.
  */
 #ifndef KATENA_PROXY_HOST_ENDPOINTS_H
 #define KATENA_PROXY_HOST_ENDPOINTS_H

@@ -1,5 +1,6 @@
 /*
- * What one node knows of renewals that the chain does not have, and which it agrees to (docs/leases.md).
+ * What one node knows of renewals that the chain does not have, and which it agrees to
+ * (docs/internals/leases.md).
  *
  * A version of the chain may be open: renewals of it are then shown without being written. Three rules keep a
  * write from passing over one that was answered:

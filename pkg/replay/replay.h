@@ -1,6 +1,6 @@
 /*
- * Replay: what becomes of a transaction whose block was abandoned (docs/consensus.md, the design's section 3:
- * Bayou's dependency check and merge procedure, by fields as server-side apply knows them).
+ * Replay: what becomes of a transaction whose block was abandoned (docs/internals/replay.md, the design's
+ * section 3: Bayou's dependency check and merge procedure, by fields as server-side apply knows them).
  *
  *   replayed as it is     whatever it was built on is still the newest: the caller tried that first
  *   1. same UID, the fields it changed have their base values: applied

@@ -1,6 +1,6 @@
 /*
- * Renewals of Leases that are told and not written (docs/leases.md): joins pkg/renewal with the ledger, the
- * other nodes and the hub. Its thread begins with the first open version.
+ * Renewals of Leases that are told and not written (docs/internals/leases.md): joins pkg/renewal with the
+ * ledger, the other nodes and the hub. Its thread begins with the first open version.
  *
  * Any thread. The lock of struct api_renewed guards all; the link is called under it, the hub and submitters'
  * callbacks are not.

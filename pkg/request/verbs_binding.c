@@ -18,7 +18,7 @@ static void set_scheduled(struct api_call *call, json_t *pod)
     json_object_del(json_object_get(pod, "status"), "nominatedNodeName");
 }
 
-/* Nodes that hand a pod over say so by a binding (docs/moving.md). */
+/* Nodes that hand a pod over say so by a binding (docs/workloads/live-migration.md). */
 static bool is_move(const struct api_call *call)
 {
     return call->request->in_process && !strcmp(call->request->user.name, MOVE_USER);

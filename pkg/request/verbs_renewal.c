@@ -1,4 +1,4 @@
-/* What a write over an object that can be renewed comes to: see docs/leases.md. */
+/* What a write over an object that can be renewed comes to: see docs/internals/leases.md. */
 #include "request/verbs.h"
 
 #include "codec/json_clone.h"

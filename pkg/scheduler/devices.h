@@ -1,6 +1,6 @@
 /*
- * The devices that a pod claims (docs/devices.md): which nodes reach those that its claims have, and which
- * ones the other claims would get on a node.
+ * The devices that a pod claims (docs/workloads/devices.md): which nodes reach those that its claims have,
+ * and which ones the other claims would get on a node.
  *
  * devices.c and devices_search.c decide, and are pure; devices_api.c reads and writes.
  */

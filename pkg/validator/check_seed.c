@@ -1,4 +1,4 @@
-/* The rules of the seed. See registry.h; docs/chain-format.md numbers them. */
+/* The rules of the seed. See registry.h; docs/internals/chain-format.md numbers them. */
 #include "validator/validator_internal.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* The rules of one transaction at its place. Each function is one rule; docs/chain-format.md numbers them. */
+/* The rules of one transaction at its place. Each function is one rule; docs/internals/chain-format.md
+ * numbers them. */
 #include "validator/validator_internal.h"
 
 #include "chain/script.h"

@@ -1,5 +1,6 @@
 /*
- * The migration plan, as an object of the chain (docs/balancing.md; docs/chain-format.md numbers its rules):
+ * The migration plan, as an object of the chain (docs/workloads/rebalancing.md;
+ * docs/internals/chain-format.md numbers its rules):
  *
  *   katena.io / plans / current   {"round":N,"moves":[{"pod":UID,"from":NAME,"to":NAME}],"reports":[…]}
  *

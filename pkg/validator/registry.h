@@ -16,7 +16,7 @@
  *   {"certificate":"base64 of vote.h's encoding"}
  *
  * Transactions that change these objects are signed by a validator for the user REGISTRY_USER. The validator
- * component enforces the rules (docs/chain-format.md numbers them).
+ * component enforces the rules (docs/internals/chain-format.md numbers them).
  */
 #ifndef KATENA_VALIDATOR_REGISTRY_H
 #define KATENA_VALIDATOR_REGISTRY_H

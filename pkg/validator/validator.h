@@ -1,6 +1,6 @@
 /*
- * The consensus rules of transactions and blocks (docs/chain-format.md lists them): the same answer on every
- * node, from the chain alone.
+ * The consensus rules of transactions and blocks (docs/internals/chain-format.md lists them): the same answer
+ * on every node, from the chain alone.
  *
  * A struct validator checks the transactions of one block, in order, each at its place: against the state
  * with the block's earlier transactions applied (state/state.h), and against the RBAC policy as it is

@@ -3,7 +3,7 @@
  *
  * The first four rows are LMDB alone or beside a plain log, each commit with one or a hundred puts of 1 KiB
  * under random keys; the last are transactions through the whole ledger (signed, validated, hashed, indexed).
- * The choice of the ledger rests on the ratios (docs/storage.md).
+ * The choice of the ledger rests on the ratios (docs/internals/datastore.md).
  */
 #include "base/clock.h"
 #include "base/log.h"

@@ -1,5 +1,5 @@
 /*
- * Finality with changes of the validator set (docs/consensus.md), on a small instance, for Spin: every choice
+ * Finality with changes of the validator set (docs/internals/consensus.md), on a small instance, for Spin: every choice
  * of votes by three validators over ROUNDS rounds. Two conflicting blocks are never final.
  *
  *   0 -- A -- A2 -- A4      A takes validator 2 out of the set, A2 validator 1; B takes validator 0 out.

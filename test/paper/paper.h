@@ -1,6 +1,6 @@
 /*
  * The tables and figures of the papers, each beside what this code gives (hack/paper runs it).
- * docs/papers.md says which paper each is of.
+ * docs/results/papers.md says which paper each is of.
  */
 #ifndef KATENA_PAPER_H
 #define KATENA_PAPER_H

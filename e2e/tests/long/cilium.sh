@@ -80,7 +80,7 @@ nk 1 create -f - <<'Y'
  spec: {podSelector: {}, policyTypes: [Egress], egress: [{to: [{podSelector: {}}]}]}}
 Y
 wait_equal 120 'timed out' looks_up pod2
-# As docs/network.md has it.
+# As docs/networking/services.md has it.
 nk 1 create -f - <<'Y'
 apiVersion: cilium.io/v2
 kind: CiliumClusterwideNetworkPolicy

@@ -1,5 +1,5 @@
 # Two nodes never have two leaders: with a witness, when its side loses the fork choice, and with a dead switch
-# (docs/leases.md).
+# (docs/internals/leases.md).
 . "$ROOT/e2e/netns.sh"
 electors=()
 trap 'kill "${electors[@]}"; net_finish' EXIT

@@ -1,5 +1,5 @@
 # A node without a quorum in a Strict cluster: an irreversible pod waits, the node starts again, and removing the other
-# node by force recovers (docs/partitions.md).
+# node by force recovers (docs/concepts/partitions.md).
 . "$ROOT/e2e/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--cluster-cidr 10.152.0.0/16 --service-cidr 10.153.0.0/16 --disable "dns,ingress")

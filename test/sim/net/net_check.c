@@ -1,4 +1,4 @@
-/* The invariants. Each has been seen to fail: docs/consensus.md names the mutation that breaks it. */
+/* The invariants. Each has been seen to fail: docs/internals/consensus.md names its mutation. */
 #include "net.h"
 
 #include <inttypes.h>

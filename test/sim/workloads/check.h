@@ -1,5 +1,6 @@
 /*
- * The invariants of docs/partitions.md, judged by what containers have done and what is on the disks.
+ * The invariants of docs/concepts/partitions.md, judged by what containers have done and what is on the
+ * disks.
  *
  *     check.c          the list, and who is the majority as the policy says it should be
  *     check_api.c      answers, bindings and watches, while they happen

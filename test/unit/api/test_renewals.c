@@ -1,4 +1,4 @@
-/* Versions of renewals that the chain does not have, and a clock that is set back (docs/leases.md). */
+/* Renewals that are not in the chain, and a clock that is set back (docs/internals/leases.md). */
 #include "api_fixture.h"
 #include "ledger_cluster.h"
 
