@@ -6,7 +6,6 @@
 import argparse
 import json
 import re
-import subprocess
 import sys
 import textwrap
 import tomllib
@@ -26,23 +25,25 @@ from report import (
 )
 
 CHOICE = tomllib.loads(Path(__file__).with_name("others.toml").read_text())
+MESSAGE_WIDTH = 100
 
 INTRODUCTION = """
-Made by `./hack/conformance --others`, which is no part of `./hack/test long`. It takes the tests of Kubernetes 1.35 that
-are no conformance tests and have no label `[Feature:…]`, on the same two nodes. Which are left out, and why others
-fail, stands in `test/conformance/others.toml`. A failure without a reason makes the run fail.
+`./hack/conformance --others` generates this section, and is not part of `./hack/test long`. It runs the tests of
+Kubernetes 1.35 that are not conformance tests and have no `[Feature:…]` label, on the same two nodes.
+`test/conformance/others.toml` lists the tests that are left out, and the reason for each known failure. Any other failure
+fails the run.
 
-Of {all} tests {left_out} are left out and {skipped} skip themselves. **Of the other {judged}, {passed} pass.**
+Of {all} tests, {left_out} are left out and {skipped} skip themselves. **Of the other {judged}, {passed} pass.**
 
 | group | passed | failed | skipped | left out |
 |---|---:|---:|---:|---:|
 """
 
 RUNS = """
-The results are not of one run. Each test counts with its last, and was not run again with later commits:
+The results come from several runs. Each test counts with its latest result, and was not repeated on later commits:
 
-| commit | | date | runs | results that count | of them passed |
-|---|---|---|---:|---:|---:|
+| commit | date | runs | results that count | passed |
+|---|---|---:|---:|---:|
 """
 
 
@@ -90,10 +91,10 @@ def counts_by_reason(heading: str, reasons: list[str]) -> str:
     return f"\n### {heading}\n\n| tests | why |\n|---:|---|\n{''.join(rows)}" if rows else ""
 
 
-def subject(commit: str) -> str:
-    """It outlasts a rebase."""
-    show = ["git", "show", "--no-patch", "--format=%s", commit.removesuffix("-dirty")]
-    return subprocess.run(show, cwd=Path(__file__).parent, capture_output=True, text=True, check=False).stdout.strip()
+def short(message: str) -> str:
+    """A test's message as one short table cell. It ends where the dump of a Go value begins."""
+    words = re.sub(r"\S*\{.*", "…", message)
+    return textwrap.shorten(words, MESSAGE_WIDTH, placeholder=" …").replace("|", "\\|")
 
 
 def origins(runs: list[Run], last: dict[str, tuple[Run, Result]]) -> str:
@@ -103,7 +104,7 @@ def origins(runs: list[Run], last: dict[str, tuple[Run, Result]]) -> str:
     for commit, date in {run.commit: run.date for run in runs}.items():
         states = [result.state for run, result in last.values() if run.commit == commit]
         times = sum(run.commit == commit for run in runs)
-        text += f"| {commit} | {subject(commit)} | {date} | {times} | {len(states)} | {states.count('passed')} |\n"
+        text += f"| {commit} | {date} | {times} | {len(states)} | {states.count('passed')} |\n"
     return text
 
 
@@ -124,7 +125,7 @@ def section(runs: list[Run], last: dict[str, tuple[Run, Result]], left_out: dict
     text += origins(runs, last) + "".join(f"\n{run.note}\n" for run in runs if run.note)
     failed = [result.name for result in found if result.state == "failed"]
     text += names_by_reason("Failed", {name: reason("failing", name) or "**No reason is known.**" for name in failed})
-    text += counts_by_reason("Skipped, in their own words", [one.why for one in found if one.state == "skipped"])
+    text += counts_by_reason("Skipped by the tests themselves", [short(one.why) for one in found if one.state == "skipped"])
     return text + counts_by_reason("Left out", list(left_out.values()))
 
 

@@ -14,8 +14,8 @@ STATES = ("passed", "failed", "skipped")
 
 PAGE = """# Conformance
 
-Made by `./hack/conformance`; do not edit. It runs the conformance tests of Kubernetes 1.35 against two nodes, each with
-its own network and containerd. Their images are made of Debian's programs and the tests' own helpers.
+`./hack/conformance` generates this page; do not edit it. It runs the conformance tests of Kubernetes 1.35 against two
+nodes, each with its own network and containerd. The test images are built from Debian's binaries and the tests' own helpers.
 
 Commit {commit}, {date}, {cores} cores, {minutes} minutes: **{passed} of {count} pass**.
 
