@@ -56,6 +56,14 @@ int contest_serve_replicas(void *arg, const json_t *question, struct sink answer
                                                       "note", note, "baseline", access(file, F_OK) == 0,
                                                       "running", keep_in_use(k, volume, path)));
     }
+    json_auto_t *baselines = contest_baselines(k, name);
+    json_object_foreach(baselines, path, note)
+    {
+        mem_auto char *file = baseline_file(path);
+        json_array_append_new(replicas,
+                              json_pack("{ss ss sO sb sb}", "node", k->node, "path", path, "note", note,
+                                        "baseline", access(file, F_OK) == 0, "baselineOnly", true));
+    }
     return neighbours_write_json(answer, replicas, err);
 }
 
@@ -72,7 +80,9 @@ int contest_serve_baseline(void *arg, const json_t *question, struct sink answer
 {
     mem_auto char *file = baseline_file(json_str_or_empty(question, "path"));
     buf_auto struct buf baseline = BUF_INIT, length = BUF_INIT;
-    if (check_replica(arg, question, err) || file_read(&baseline, file, err))
+    json_auto_t *others = contest_baselines(arg, json_str_or_empty(question, "volume"));
+    bool of_another = json_object_get(others, json_str_or_empty(question, "path"));
+    if ((!of_another && check_replica(arg, question, err)) || file_read(&baseline, file, err))
         return err->code;
     flow_put_number(&length, baseline.len);
     return answer.write(answer.arg, length.data, length.len, err)
@@ -96,19 +106,25 @@ static int read_baseline(struct source from, struct progress *progress, struct b
     return rc;
 }
 
+int contest_fetch_baseline(struct keep *k, const json_t *base, struct progress *progress, struct buf *out,
+                           struct err *err)
+{
+    struct neighbours_call *call = NULL;
+    int rc = neighbours_ask(k->neighbours, json_str_or_empty(base, "node"), KEEP_BASELINE_SERVICE, base,
+                            PATIENCE_S, &call, err);
+    rc = rc ?: read_baseline(neighbours_source(call), progress, out, err);
+    neighbours_hang_up(call);
+    return rc;
+}
+
 int contest_serve_changes(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
     struct keep *k = arg;
     struct progress progress = {.stopping = &k->stopping, .waiting = &answer};
-    struct neighbours_call *call = NULL;
     buf_auto struct buf baseline = BUF_INIT;
     int64_t changed = 0;
-    const json_t *base = json_at(question, "base");
-    int rc = check_replica(k, question, err)
-                 ?: neighbours_ask(k->neighbours, json_str_or_empty(base, "node"), KEEP_BASELINE_SERVICE,
-                                   base, PATIENCE_S, &call, err);
-    rc = rc ?: read_baseline(neighbours_source(call), &progress, &baseline, err);
-    neighbours_hang_up(call);
+    int rc = check_replica(k, question, err);
+    rc = rc ?: contest_fetch_baseline(k, json_at(question, "base"), &progress, &baseline, err);
     rc = rc ?: baseline_count(&baseline, json_str_or_empty(question, "path"), &progress, &changed, err);
     json_auto_t *result = json_pack("{sI}", "changed", (json_int_t)changed);
     return rc ?: neighbours_write_json(answer, result, err);
@@ -116,9 +132,9 @@ int contest_serve_changes(void *arg, const json_t *question, struct sink answer,
 
 /* ---- deciding ---- */
 
-/* The replicas of one volume. holder and base are among them, or NULL. */
+/* The replicas of one volume. holder is among them, base among them or the baselines; or NULL. */
 struct lineup {
-    json_t *volume, *state, *replicas;
+    json_t *volume, *state, *replicas, *baselines;
     const json_t *holder, *base;
 };
 
@@ -127,6 +143,7 @@ static void lineup_free(struct lineup *f)
     json_decref(f->volume);
     json_decref(f->state);
     json_decref(f->replicas);
+    json_decref(f->baselines);
 }
 #define lineup_auto __attribute__((cleanup(lineup_free)))
 
@@ -144,6 +161,9 @@ static void add_replicas(struct lineup *f, const json_t *found)
             f->holder = replica;
         if (named || contest_is_open(&view, path, json_at(replica, "note")))
             json_array_append(f->replicas, replica);
+        else if (json_bool_at(replica, "baselineOnly") &&
+                 kept_went_on_with(f->state, json_str_or_empty(replica, "note", "origin", "id")))
+            json_array_append(f->baselines, replica);
     }
 }
 
@@ -155,7 +175,7 @@ static int gather(struct kept_pass *p, json_t *volume, struct lineup *f, struct 
     json_auto_t *question = json_pack("{ss}", "volume", kube_name(volume)), *nodes = json_copy(p->view.live);
     const char *node;
     json_t *value;
-    *f = (struct lineup){json_incref(volume), kept_state(volume), json_array(), NULL, NULL};
+    *f = (struct lineup){json_incref(volume), kept_state(volume), json_array(), json_array(), NULL, NULL};
     json_object_set_new(nodes, p->keep->node, json_true());
     json_object_foreach(nodes, node, value)
     {
@@ -167,7 +187,7 @@ static int gather(struct kept_pass *p, json_t *volume, struct lineup *f, struct 
             return err_wrap(err, "compare with the replica on node %s", node);
         add_replicas(f, found);
     }
-    f->base = f->holder ? contest_base(f->replicas, f->holder) : NULL;
+    f->base = f->holder ? contest_base(f->replicas, f->baselines, f->holder) : NULL;
     return 0;
 }
 

@@ -34,22 +34,31 @@ bool contest_descends(const json_t *replica, const json_t *base)
            json_equal(json_at(note, "base"), json_at(origin, "id"));
 }
 
-const json_t *contest_base(const json_t *replicas, const json_t *holder)
+/* NULL: no more than *most replicas descend from any of the bases. */
+static const json_t *best_base(const json_t *bases, const json_t *replicas, const json_t *holder,
+                               size_t *most)
 {
     const json_t *best = NULL, *base, *replica;
-    size_t most = 1, i, k;
-    json_array_foreach(replicas, i, base)
+    size_t i, k;
+    json_array_foreach(bases, i, base)
     {
         size_t count = 0;
         if (!json_bool_at(base, "baseline") || generation(base) < 0 || !contest_descends(holder, base))
             continue;
         json_array_foreach(replicas, k, replica) count += contest_descends(replica, base);
-        if (count > most || (best && count == most && generation(base) > generation(best))) {
+        if (count > *most || (best && count == *most && generation(base) > generation(best))) {
             best = base;
-            most = count;
+            *most = count;
         }
     }
     return best;
+}
+
+const json_t *contest_base(const json_t *replicas, const json_t *baselines, const json_t *holder)
+{
+    size_t most = 1;
+    const json_t *best = best_base(replicas, replicas, holder, &most);
+    return best_base(baselines, replicas, holder, &most) ?: best;
 }
 
 static int64_t score(const json_t *replica)

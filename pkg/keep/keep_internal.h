@@ -22,6 +22,7 @@
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "keep/baseline.h"
 #include "keep/copy.h"
 #include "keep/keep.h"
 #include "keep/kept_plan.h"
@@ -156,6 +157,7 @@ void keep_plain(char *message); /* makes it fit for an object */
 
 int kept_hold(struct kept_pass *p, struct err *err);
 int kept_mind_copy(struct kept_pass *p, struct err *err);
+void kept_drop_copies(struct kept_pass *p);
 int kept_serve(void *keep, const json_t *question, struct sink answer, struct err *err);
 int kept_take_over(struct kept_pass *p, struct err *err);
 /* For a further directory of the volume on this node; the caller's. */
@@ -195,11 +197,23 @@ int kept_mind_strays(struct kept_pass *p, struct err *err);
 
 /* Writes the baseline of a directory that no pod has had yet. */
 void contest_prepare(struct keep *k, const char *path);
+/* Appends the baseline that base names: {"volume", "node", "path"}. */
+int contest_fetch_baseline(struct keep *k, const json_t *base, struct progress *progress, struct buf *out,
+                           struct err *err);
 /* Afterwards the view is outdated. */
 int contest_decide(struct kept_pass *p, struct err *err);
 int contest_serve_replicas(void *keep, const json_t *question, struct sink answer, struct err *err);
 int contest_serve_baseline(void *keep, const json_t *question, struct sink answer, struct err *err);
 int contest_serve_changes(void *keep, const json_t *question, struct sink answer, struct err *err);
+
+/* ---- contest_baselines.c ---- */
+
+/* Fetches the holder's baseline, unless it is here. origin (may be NULL): from the holder's note. A failure
+ * is logged, and the next copy tries again. */
+void contest_keep_baseline(struct keep *k, const json_t *volume, const json_t *origin, struct sink waiting);
+/* The notes of those that are here, by their paths; the caller's. */
+json_t *contest_baselines(const struct keep *k, const char *volume);
+void contest_drop_baselines(const struct keep *k, const char *volume);
 
 /* ---- mount_guard.c, mount_guard_cascade.c ---- */
 

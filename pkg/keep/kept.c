@@ -117,7 +117,7 @@ static int play_part(struct kept_pass *p, struct err *err)
     if (!over)
         return kept_mind_copy(p, err) ?: goes_on ? kept_take_over(p, err) : 0;
     if (!volume) /* until then its holder may retain it */
-        copy_keep_only(&p->place, NULL);
+        kept_drop_copies(p);
     return 0;
 }
 

@@ -69,8 +69,16 @@ int kept_serve(void *arg, const json_t *question, struct sink answer, struct err
         rc
             ?: take_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
                          question, state, answer, err);
+    if (!rc)
+        contest_keep_baseline(k, volume, json_at(note, "origin"), answer);
     keep_leave_shelf(k, shelf);
     return rc;
+}
+
+void kept_drop_copies(struct kept_pass *p)
+{
+    contest_drop_baselines(p->keep, p->kept->name);
+    copy_keep_only(&p->place, NULL);
 }
 
 /* After a new disk or a merge the volume may count on a copy that is not here. While its holder is lost, what
@@ -99,6 +107,6 @@ int kept_mind_copy(struct kept_pass *p, struct err *err)
     if (id || !enough || !json_array_size(here))
         p->kept->spare_since_us = 0;
     else if (kept_waited(p, &p->kept->spare_since_us, SPARE_US))
-        copy_keep_only(&p->place, NULL);
+        kept_drop_copies(p);
     return id ? check_copy(p, id, err) : 0;
 }

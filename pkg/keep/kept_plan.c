@@ -242,6 +242,11 @@ void kept_note_leaving(struct kept_view *v, const char *id)
     json_object_del(v->state, "last");
 }
 
+bool kept_went_on_with(const json_t *state, const char *id)
+{
+    return says(json_at(state, "from"), "id", id) || kept_lists(json_at(state, "had"), id);
+}
+
 /* ---- directories ---- */
 
 bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note)
@@ -261,8 +266,7 @@ bool kept_is_spare(const struct kept_view *v, const char *path, const json_t *no
     json_auto_t *ids = kept_ids(v->state);
     if (json_at(verdict, "common")) /* the copies may be of this replica, and about to be replaced */
         return says(verdict, "common", id);
-    return says(json_object_get(v->state, "from"), "id", id) || kept_lists(ids, id) ||
-           kept_lists(json_at(v->state, "had"), id) ||
+    return kept_went_on_with(v->state, id) || kept_lists(ids, id) ||
            (!json_bool_at(note, "held") && says(note, "base", id));
 }
 

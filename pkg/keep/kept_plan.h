@@ -65,6 +65,8 @@ int kept_rank(const struct kept_view *v, const char *node);
 json_t *kept_sources(const struct kept_view *v);
 /* Notes that it goes on elsewhere with this copy, before the volume names the new directory. */
 void kept_note_leaving(struct kept_view *v, const char *id);
+/* Whether it has gone on with this copy, the last time or one of those before. */
+bool kept_went_on_with(const json_t *state, const char *id);
 
 /* Whether a directory has all that the newest copy in reach has, or what became of that. */
 bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note);

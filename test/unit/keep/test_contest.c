@@ -113,7 +113,7 @@ static void the_fork_choice_does_not_pick_the_data(void **state)
     (void)state;
     json_auto_t *replicas = three_replicas();
     for (size_t holder = 0; holder < 3; holder++) {
-        assert_ptr_equal(contest_base(replicas, json_array_get(replicas, holder)),
+        assert_ptr_equal(contest_base(replicas, NULL, json_array_get(replicas, holder)),
                          json_array_get(replicas, 1));
         assert_string_equal(winner_of(replicas, (int[]){900, 5, 5}, holder, NULL), "a");
         assert_string_equal(winner_of(replicas, (int[]){4, 5, 900}, holder, NULL), "c");
@@ -136,7 +136,7 @@ static void a_replica_without_the_common_copy_does_not_compete(void **state)
     assert_false(contest_descends(original, twin));
     json_array_remove(replicas, 1);
     json_t *holder = json_array_get(replicas, 1);
-    assert_null(contest_base(replicas, holder));
+    assert_null(contest_base(replicas, NULL, holder));
     assert_ptr_equal(contest_winner(replicas, holder, NULL), holder);
 }
 
