@@ -141,7 +141,7 @@ policy_apply() {
 planned_moves() {
     local i
     for i in "$@"; do
-        nk "$i" patch node "node$i" --subresource status -p '{"status": {"allocatable": {"memory": "64Mi", "cpu": "1000"}}}' >/dev/null
+        nk "$i" patch node "node$i" --subresource status -p '{"status": {"allocatable": {"memory": "64Mi", "cpu": "1000"}}}' >/dev/null 2>&1
     done
     nk 1 get moves -l katena.io/plan -o json | jq -r '[.items[].status | "\(.to) \(.phase)"] | sort | join(", ")'
 }
