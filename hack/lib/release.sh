@@ -7,7 +7,7 @@ RELEASE_MASQUERADING=dc4b53341a244e15118234babacc3ba0eb3b82fe
 # 0.2.0.
 RELEASE_SECOND=d33d55142bdb68108c80e1ac567652008dc24311
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=7c5a7d5bef62990a6f9649769304a0586951e533
+RELEASE_NEWEST=5ca99ecebb9ee816f9c85aa285288b1e1c5c676b
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
