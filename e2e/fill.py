@@ -154,10 +154,13 @@ class Node:
         return sum(map(int, Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()[11:13]))
 
     def await_rest(self) -> None:
-        """On a busy machine a node at work gets few ticks, but has a thread that waits for the processor."""
-        deadline, calm = time.monotonic() + REST_LIMIT_S, 0
+        """On a busy machine a node at work gets few ticks, but has a thread that waits for the processor.
+
+        The limit counts the node's processor time, which other work on the machine does not change.
+        """
+        limit, calm = self.ticks() + REST_LIMIT_S * os.sysconf("SC_CLK_TCK"), 0
         while calm < 3:
-            assert time.monotonic() < deadline, "the node does not come to rest"
+            assert self.ticks() < limit, "the node does not come to rest"
             before = self.ticks()
             time.sleep(0.1)
             threads = subprocess.run(["ps", "-Lo", "state=", str(self.pid)], capture_output=True, check=True).stdout
