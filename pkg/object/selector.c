@@ -43,16 +43,13 @@ struct selector *selector_new(void)
 struct requirement *selector_add(struct selector *selector, const char *key, enum selector_op op)
 {
     selector->items = mem_reallocarray(selector->items, selector->count + 1, sizeof(*selector->items));
-    struct requirement *r = &selector->items[selector->count++];
-    *r = (struct requirement){.key = mem_strdup(key), .op = op};
+    struct requirement *r = &selector->items[selector->count];
+    *r = (struct requirement){.key = mem_strdup(key), .op = op, .position = selector->count++};
     return r;
 }
 
 void requirement_add_value(struct requirement *r, const char *value)
 {
-    for (size_t i = 0; i < r->value_count; i++)
-        if (!strcmp(r->values[i], value))
-            return;
     r->values = mem_reallocarray(r->values, r->value_count + 1, sizeof(*r->values));
     r->values[r->value_count++] = mem_strdup(value);
 }
@@ -64,20 +61,30 @@ static int by_text(const void *a, const void *b)
 
 void requirement_sort_values(struct requirement *r)
 {
-    if (r->value_count > 1)
-        qsort(r->values, r->value_count, sizeof(*r->values), by_text);
+    if (r->value_count < 2)
+        return;
+    qsort(r->values, r->value_count, sizeof(*r->values), by_text);
+    size_t unique = 1;
+    for (size_t i = 1; i < r->value_count; i++) {
+        if (strcmp(r->values[i], r->values[unique - 1]) != 0)
+            r->values[unique++] = r->values[i];
+        else
+            free(r->values[i]);
+    }
+    r->value_count = unique;
 }
 
-/* An insertion sort: it is stable, and selectors are short. */
+static int by_key(const void *a, const void *b)
+{
+    const struct requirement *x = a, *y = b;
+    int order = strcmp(x->key, y->key);
+    return order ? order : (x->position > y->position) - (x->position < y->position);
+}
+
 void selector_sort(struct selector *selector)
 {
-    for (size_t i = 1; i < selector->count; i++) {
-        struct requirement r = selector->items[i];
-        size_t at = i;
-        for (; at && strcmp(selector->items[at - 1].key, r.key) > 0; at--)
-            selector->items[at] = selector->items[at - 1];
-        selector->items[at] = r;
-    }
+    if (selector->count > 1)
+        qsort(selector->items, selector->count, sizeof(*selector->items), by_key);
 }
 
 static bool parse_integer(const char *text, int64_t *out)
@@ -92,10 +99,7 @@ static bool parse_integer(const char *text, int64_t *out)
 
 static bool has_value(const struct requirement *r, const char *value)
 {
-    for (size_t i = 0; i < r->value_count; i++)
-        if (!strcmp(r->values[i], value))
-            return true;
-    return false;
+    return bsearch(&value, r->values, r->value_count, sizeof(*r->values), by_text);
 }
 
 static bool compares(const struct requirement *r, const char *value)
@@ -295,8 +299,10 @@ int selector_from_object(struct selector **out, const json_t *label_selector, st
     }
     selector_sort(selector);
     struct buf faults buf_auto = BUF_INIT;
-    for (i = 0; i < selector->count && !faults.len; i++)
-        requirement_check(&selector->items[i], &faults);
+    for (i = 0; i < selector->count && !faults.len; i++) {
+        requirement_check(&selector->items[i], &faults); /* names a value by its place in the object */
+        requirement_sort_values(&selector->items[i]);
+    }
     if (faults.len) {
         selector_free(selector);
         return err_set(err, ERR_INVALID, "%s", buf_str(&faults));

@@ -19,7 +19,8 @@ enum selector_op {
 struct requirement {
     char *key;
     enum selector_op op;
-    char **values; /* unique */
+    size_t position; /* in the selector as it was written */
+    char **values;   /* sorted and unique after requirement_sort_values */
     size_t value_count;
     char *field;         /* of a field selector: the member names, each ended by NUL, the list by another */
     char *otherwise;     /* likewise: what counts where that is absent; NULL: nothing */
@@ -28,7 +29,7 @@ struct requirement {
 
 struct selector {
     bool nothing;
-    struct requirement *items; /* sorted by key */
+    struct requirement *items; /* sorted by key, then by position */
     size_t count;
 };
 

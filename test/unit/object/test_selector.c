@@ -259,11 +259,43 @@ static void test_selector_telltale(void **state)
     }
 }
 
+/* As many values and expressions as an object can hold, in descending order, and each value twice. */
+static void test_selector_large(void **state)
+{
+    (void)state;
+    json_t *values = json_array(), *expressions = json_array();
+    for (int i = 200000; i > 0; i--)
+        json_array_append_new(values, json_sprintf("v%d", i / 2));
+    json_array_append_new(expressions, json_pack("{ssssso}", "key", "a", "operator", "In", "values", values));
+    for (int i = 50000; i > 0; i--)
+        json_array_append_new(
+            expressions, json_pack("{soss}", "key", json_sprintf("k%05d", i), "operator", "DoesNotExist"));
+    json_auto_t *object = json_pack("{so}", "matchExpressions", expressions);
+    struct selector *selector = NULL;
+    assert_int_equal(selector_from_object(&selector, object, NULL), 0);
+
+    static const struct {
+        const char *labels;
+        bool matches;
+    } cases[] = {
+        {"{\"a\":\"v0\"}", true},
+        {"{\"a\":\"v77777\"}", true},
+        {"{\"a\":\"v100000\"}", true},
+        {"{\"a\":\"v100001\"}", false},
+        {"{\"a\":\"v1\",\"k25000\":\"\"}", false},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        json_auto_t *labels = parsed(cases[i].labels);
+        assert_int_equal(selector_matches_labels(selector, labels), cases[i].matches);
+    }
+    selector_free(selector);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_selector_telltale),      cmocka_unit_test(test_selector_labels_match),
     cmocka_unit_test(test_selector_labels_errors), cmocka_unit_test(test_selector_from_object),
     cmocka_unit_test(test_selector_fields),        cmocka_unit_test(test_selector_fields_errors),
-    cmocka_unit_test(test_selector_requires),
+    cmocka_unit_test(test_selector_requires),      cmocka_unit_test(test_selector_large),
 };
 
 UNIT_MAIN(tests)
