@@ -4,9 +4,9 @@
  * A checkpoint is a block in a round. A checkpoint vote goes from a source, the latest justified checkpoint
  * that the voter knows, to a target of a later round on a block that descends from the source's.
  *
- *   justified   the first checkpoint; and the target and the source of votes by a quorum: an honest voter,
- * and one is in each quorum, starts from a justified source only finalized   a justified checkpoint with
- * votes by a quorum to a target in the very next round
+ * The first checkpoint is justified. So are the target and the source of votes by a quorum: each quorum has
+ * an honest voter, and that starts only from a justified source. A justified checkpoint is finalized when a
+ * quorum votes from it to a target in the very next round.
  *
  * The quorum is of the whole validator set, so at most one part of a network that is cut goes on finalizing
  * (paper 000, theorem 3): more than half, where validators may crash or be cut off; more than two thirds,
