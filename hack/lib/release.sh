@@ -6,6 +6,8 @@ RELEASE_FIRST=f193381d7f5d48a46a8b984b4be437bfc899568f
 RELEASE_MASQUERADING=dc4b53341a244e15118234babacc3ba0eb3b82fe
 # 0.2.0.
 RELEASE_SECOND=d33d55142bdb68108c80e1ac567652008dc24311
+# 0.3.0, the last one without partition policies.
+RELEASE_THIRD=7c5a7d5bef62990a6f9649769304a0586951e533
 # The newest one. What stands as it did then was found clean (./hack/test lint).
 RELEASE_NEWEST=5ca99ecebb9ee816f9c85aa285288b1e1c5c676b
 

@@ -1,5 +1,5 @@
 #!/bin/bash
-# mixed.sh CLUSTERSIM FIRST|NEWEST OPTION...: the cluster simulator, with the core of that release beside the present one.
+# mixed.sh CLUSTERSIM FIRST|THIRD|NEWEST OPTION...: the cluster simulator, with the core of that release beside the present one.
 #
 # What decides is compiled as it was, against today's public headers, into a library whose calls stay within it. All
 # else (encodings, the state, the store) it finds in the simulator.
