@@ -371,7 +371,7 @@ static void votes_collect(const struct consensus *c, struct message *message, ui
 void votes_send(struct consensus *c, uint32_t to, bool all)
 {
     struct message message = {.type = MESSAGE_VOTES,
-                              .votes = mem_calloc(MESSAGE_VOTES_MAX, sizeof(struct vote))};
+                              .votes = mem_alloc(MESSAGE_VOTES_MAX * sizeof(struct vote))};
     uint64_t justified = c->finality ? finality_justified(c->finality)->round + 1 : 0;
     for (uint32_t i = 0; i < c->node_count && message.vote_count < MESSAGE_VOTES_MAX / 2; i++)
         if (c->nodes[i].attestation.kind && c->nodes[i].attestation.round + ATTESTATION_ROUNDS >= c->round)
