@@ -4,6 +4,12 @@ set_target_properties(workloadsim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BI
 target_include_directories(workloadsim PRIVATE ${CMAKE_SOURCE_DIR}/test/lib)
 target_link_libraries(workloadsim PRIVATE katena_node PkgConfig::CMOCKA)
 
+# A fifth of the time goes to jansson, whose calls are cheaper within one binary.
+find_library(JANSSON_ARCHIVE libjansson.a)
+if(JANSSON_ARCHIVE)
+  target_link_options(workloadsim PRIVATE LINKER:--whole-archive,${JANSSON_ARCHIVE},--no-whole-archive)
+endif()
+
 # Each WRAP(type, name, ...) of system.h takes the place of a function.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
 foreach(source ${sources})

@@ -13,12 +13,14 @@
 #include <sys/mman.h>
 
 #define GRAIN 16
-#define SMALL_MAX 1024
+#define EXACT_MAX 1024 /* larger sizes are rounded up to a power of two */
+#define SMALL_MAX 16384
 #define SLAB_SIZE ((size_t)32 << 10) /* its blocks have one size */
 #define SLABS_MAX ((size_t)1 << 16)
 #define FREE_MARK UINT64_C(0xf4eeb10cf4eeb10c)
 
 void *__libc_malloc(size_t size);
+void *__libc_calloc(size_t count, size_t size);
 void *__libc_realloc(void *block, size_t size);
 void __libc_free(void *block);
 
@@ -29,7 +31,7 @@ struct free_block {
 
 static char *slabs;
 static size_t slab_count;
-static uint8_t grains_of_slab[SLABS_MAX];
+static uint16_t grains_of_slab[SLABS_MAX];
 static struct free_block *free_blocks[SMALL_MAX / GRAIN + 1]; /* by grains */
 
 static void put(struct free_block *block, size_t grains)
@@ -38,7 +40,7 @@ static void put(struct free_block *block, size_t grains)
     free_blocks[grains] = block;
 }
 
-static void add_slab(size_t grains)
+static __attribute__((noinline)) void add_slab(size_t grains)
 {
     if (!slabs) {
         slabs = mmap(NULL, SLABS_MAX * SLAB_SIZE, PROT_READ | PROT_WRITE,
@@ -48,9 +50,16 @@ static void add_slab(size_t grains)
     if (slabs == MAP_FAILED || slab_count == SLABS_MAX)
         abort();
     char *slab = slabs + slab_count * SLAB_SIZE;
-    grains_of_slab[slab_count++] = (uint8_t)grains;
+    grains_of_slab[slab_count++] = (uint16_t)grains;
     for (size_t i = SLAB_SIZE / (grains * GRAIN); i-- > 0;)
         put((struct free_block *)(slab + i * grains * GRAIN), grains);
+}
+
+static size_t grains_for(size_t size)
+{
+    if (size > EXACT_MAX)
+        size = (size_t)1 << (64 - __builtin_clzll(size - 1));
+    return (size + GRAIN - 1) / GRAIN;
 }
 
 /* 0: the block is glibc's, or NULL. */
@@ -60,12 +69,10 @@ static size_t grains_of(const void *block)
     return slab < slab_count ? grains_of_slab[slab] : 0;
 }
 
-void *malloc(size_t size)
+static inline void *take(size_t size)
 {
-    if (!size || size > SMALL_MAX)
-        return __libc_malloc(size);
-    size_t grains = (size + GRAIN - 1) / GRAIN;
-    if (!free_blocks[grains])
+    size_t grains = grains_for(size);
+    if (__builtin_expect(!free_blocks[grains], 0))
         add_slab(grains);
     struct free_block *block = free_blocks[grains];
     assert(block->mark == FREE_MARK);
@@ -73,6 +80,11 @@ void *malloc(size_t size)
     __builtin_prefetch(block->next, 1);
     block->mark = 0;
     return block;
+}
+
+void *malloc(size_t size)
+{
+    return size && size <= SMALL_MAX ? take(size) : __libc_malloc(size);
 }
 
 void free(void *block)
@@ -84,6 +96,14 @@ void free(void *block)
     }
     assert(((struct free_block *)block)->mark != FREE_MARK);
     put(block, grains);
+}
+
+void *calloc(size_t count, size_t size)
+{
+    size_t total;
+    if (__builtin_mul_overflow(count, size, &total) || !total || total > SMALL_MAX)
+        return __libc_calloc(count, size);
+    return memset(take(total), 0, total);
 }
 
 void *realloc(void *block, size_t size)

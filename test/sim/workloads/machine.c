@@ -4,10 +4,14 @@
  */
 #include "system.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
+#include <limits.h>
+#include <malloc.h>
 #include <sched.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -17,6 +21,7 @@
 
 #define PROCESSORS 4
 #define MEMORY_BYTES (8ul << 30)
+#define ZEROS_MIN 16384
 
 static bool write_setting(const char *path, const char *text)
 {
@@ -124,6 +129,39 @@ WRAP(int, sync_file_range, int fd, off_t offset, off_t len, unsigned flags)
 {
     (void)fd, (void)offset, (void)len, (void)flags;
     return 0;
+}
+
+/* A node allocates the segments of its block log and fills them with zeros. A hole reads the same. */
+WRAP(int, fallocate, int fd, int mode, off_t offset, off_t len)
+{
+    struct stat st;
+    if (mode || offset || __real_fstat(fd, &st) != 0 || st.st_size)
+        return __real_fallocate(fd, mode, offset, len);
+    return ftruncate(fd, len);
+}
+
+static bool is_hole_from(int fd, off_t offset)
+{
+    off_t position = lseek(fd, 0, SEEK_CUR);
+    bool hole = lseek(fd, offset, SEEK_DATA) < 0 && errno == ENXIO;
+    lseek(fd, position, SEEK_SET);
+    return hole;
+}
+
+WRAP(ssize_t, pwrite, int fd, const void *data, size_t len, off_t offset)
+{
+    const char *bytes = data;
+    struct stat st;
+    if (len >= ZEROS_MIN && !*bytes && !memcmp(bytes, bytes + 1, len - 1) && __real_fstat(fd, &st) == 0 &&
+        offset + (off_t)len <= st.st_size && is_hole_from(fd, offset))
+        return (ssize_t)len;
+    return __real_pwrite(fd, data, len, offset);
+}
+
+/* Otherwise the heap shrinks and grows again with each large buffer. */
+WRAP(int, mallopt, int parameter, int value)
+{
+    return __real_mallopt(parameter, parameter == M_TRIM_THRESHOLD ? INT_MAX : value);
 }
 
 WRAP(int, malloc_trim, size_t pad)
