@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "base/timefmt.h"
 #include "base/worker.h"
 #include "client/kube.h"
@@ -384,9 +385,9 @@ static void *release(void *backup)
 
 void backup_free(struct backup *b)
 {
-    pthread_t waiter;
+    struct err err;
     if (b && !b->abandoned)
         release(b);
-    else if (b && !pthread_create(&waiter, NULL, release, b))
-        pthread_detach(waiter);
+    else if (b && thread_start(NULL, THREAD("backup-release"), release, b, &err))
+        log_warn("backup", "%s", err.message);
 }

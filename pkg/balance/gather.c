@@ -4,37 +4,30 @@
 #include "balance/overlay.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "codec/json.h"
-
-#include <pthread.h>
 
 struct errand {
     struct neighbours *neighbours;
     const char *node, *service;
     json_t *question, *answer;
     int patience_s;
-    pthread_t thread;
-    bool begun;
 };
 
-static void *errand_main(void *arg)
+static void run_errand(void *errands, size_t i)
 {
-    struct errand *e = arg;
+    struct errand *e = (struct errand *)errands + i;
     struct err err;
     if (neighbours_ask_json(e->neighbours, e->node, e->service, e->question, e->patience_s, &e->answer, &err))
         log_info("balance", "asking %s (%s): %s", e->node, e->service, err.message);
-    return NULL;
 }
 
 /* Frees the questions. */
 static json_t *run_errands(struct errand *errands, size_t count, size_t items_max)
 {
     json_t *all = json_array();
-    for (struct errand *e = errands; e < errands + count; e++)
-        e->begun = !pthread_create(&e->thread, NULL, errand_main, e);
+    thread_parallel_for(THREAD("balance-ask"), count, count, run_errand, errands);
     for (struct errand *e = errands; e < errands + count; e++) {
-        if (e->begun)
-            pthread_join(e->thread, NULL);
         if (json_array_size(e->answer) <= items_max)
             json_array_extend(all, e->answer);
         json_decref(e->question);

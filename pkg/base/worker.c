@@ -1,6 +1,8 @@
 /* See worker.h. */
 #include "base/worker.h"
 
+#include "base/thread.h"
+
 #include <assert.h>
 #include <poll.h>
 #include <sys/eventfd.h>
@@ -31,9 +33,7 @@ static void *run(void *arg)
 
 void worker_start(struct worker *w, const char *name)
 {
-    int rc = pthread_create(&w->thread, NULL, run, w);
-    assert(!rc);
-    pthread_setname_np(w->thread, name);
+    thread_start_or_abort(&w->thread, THREAD(name), run, w);
 }
 
 void worker_wake(struct worker *w)

@@ -2,6 +2,7 @@
 #include "blob/neighbours_internal.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 #include "codec/json.h"
 
 #include <assert.h>
@@ -167,7 +168,6 @@ static void *answer_main(void *arg)
     struct answer *a = arg;
     struct err err = {0};
     struct buf end = BUF_INIT;
-    pthread_setname_np(pthread_self(), "neighbour");
     int rc = a->service->fn(a->service->arg, a->question, (struct sink){write_frame, a}, &err);
     flow_put_number(&end, FRAME_END);
     flow_put_number(&end, (uint64_t)-rc);
@@ -192,17 +192,18 @@ int neighbours_answer(struct neighbours *n, const char *service, const json_t *q
     if (!room)
         return err_set(err, ERR_TOO_MANY, "node %s answers too many others", n->own_name);
     int pair[2] = {-1, -1};
-    pthread_t thread;
-    int error = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0 ? 0 : errno;
+    int rc = 0;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
+        rc = err_set(err, ERR_UNAVAILABLE, "%s", strerror(errno));
     struct answer *a = mem_alloc(sizeof(*a));
     *a = (struct answer){n, found, json_deep_copy(question), pair[1]};
-    error = error ?: pthread_create(&thread, NULL, answer_main, a);
-    if (error) {
+    rc = rc ?: thread_start(NULL, THREAD("neighbour"), answer_main, a, err);
+    if (rc) {
         flow_close(&pair[0]);
         answer_free(a);
-        return err_set(err, ERR_UNAVAILABLE, "node %s cannot answer: %s", n->own_name, strerror(error));
+        err_wrap(err, "node %s cannot answer", n->own_name);
+        return rc;
     }
-    pthread_detach(thread);
     *fd = pair[0];
     return 0;
 }

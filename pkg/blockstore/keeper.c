@@ -5,6 +5,7 @@
  *
  * Locks, in this order: checkpoint_lock, commit_lock, keeper_lock.
  */
+#include "base/thread.h"
 #include "blockstore/blocklog_segment.h"
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
@@ -401,7 +402,6 @@ static void *keeper_run(void *arg)
 {
     struct blockstore *store = arg;
     int64_t work_not_before = 0, checkpoint_not_before = 0, step_not_before = 0;
-    pthread_setname_np(pthread_self(), "store-keeper");
     pthread_mutex_lock(&store->keeper_lock);
     while (!store->stopping) {
         int64_t now = clock_mono_us(), checkpoint_at = checkpoint_due(store, checkpoint_not_before);
@@ -429,11 +429,9 @@ static void *keeper_run(void *arg)
 int keeper_start(struct blockstore *store, struct err *err)
 {
     store->prune_at_us = INT64_MIN; /* looked at after the first commit */
-    int rc = pthread_create(&store->keeper, NULL, keeper_run, store);
-    if (rc)
-        return err_set(err, ERR_INTERNAL, "cannot start a thread: %s", strerror(rc));
-    store->keeper_started = true;
-    return 0;
+    int rc = thread_start(&store->keeper, THREAD("store-keeper"), keeper_run, store, err);
+    store->keeper_started = !rc;
+    return rc;
 }
 
 void keeper_stop(struct blockstore *store)

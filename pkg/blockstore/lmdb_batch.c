@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 
 #include <string.h>
 
@@ -123,7 +124,6 @@ static void *run(void *arg)
 {
     struct blockstore *store = arg;
     struct lmdb_batch *batch = &store->batch;
-    pthread_setname_np(pthread_self(), "store-writer");
     pthread_mutex_lock(&batch->lock);
     while (await_work(batch)) {
         write_queue(store);
@@ -215,11 +215,9 @@ void lmdb_batch_init(struct lmdb_batch *batch)
 
 int lmdb_batch_start(struct blockstore *store, struct err *err)
 {
-    int rc = pthread_create(&store->batch.thread, NULL, run, store);
-    if (rc)
-        return err_set(err, ERR_INTERNAL, "cannot start a thread: %s", strerror(rc));
-    store->batch.started = true;
-    return 0;
+    int rc = thread_start(&store->batch.thread, THREAD("store-writer"), run, store, err);
+    store->batch.started = !rc;
+    return rc;
 }
 
 void lmdb_batch_stop(struct blockstore *store)

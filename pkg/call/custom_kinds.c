@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "call/call.h"
 #include "call/object_bytes.h"
 #include "object/crd.h"
@@ -281,7 +282,6 @@ static void run_round(struct custom_kinds *c)
 static void *follow(void *arg)
 {
     struct custom_kinds *c = arg;
-    pthread_setname_np(pthread_self(), "api-kinds");
     pthread_mutex_lock(&c->lock);
     while (!c->stopping) {
         uint64_t asked = c->asked;
@@ -355,9 +355,9 @@ int custom_kinds_start(struct api_server *server, struct err *err)
     pthread_cond_init(&c->changed, NULL);
     ledger_subscribe(server->ledger, on_block, c);
     run_round(c);
-    int rc = pthread_create(&c->thread, NULL, follow, c);
+    int rc = thread_start(&c->thread, THREAD("api-kinds"), follow, c, err);
     c->running = !rc;
-    return rc ? err_set(err, ERR_INTERNAL, "cannot start a thread: %s", strerror(rc)) : 0;
+    return rc;
 }
 
 void custom_kinds_stop(struct api_server *server)

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "base/timefmt.h"
 #include "client/event_fold.h"
 #include "client/kube.h"
@@ -211,14 +212,7 @@ static void *event_thread(void *arg)
 static void event_start(struct event_recorder *r)
 {
     r->fold = event_fold_new();
-    pthread_attr_t attr;
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, CLIENT_STACK_SIZE);
-    if (pthread_create(&r->thread, &attr, event_thread, r)) {
-        log_error(r->component, "cannot start the event thread");
-        abort();
-    }
-    pthread_attr_destroy(&attr);
+    thread_start_or_abort(&r->thread, THREAD("events", .stack_size = CLIENT_STACK_SIZE), event_thread, r);
     r->started = true;
 }
 

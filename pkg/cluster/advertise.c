@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "call/call.h"
 #include "call/node_events.h"
 #include "client/kube.h"
@@ -91,7 +92,6 @@ static void *advertise_run(void *arg)
     static const struct ledger_kind endpoints = {"", "endpoints"};
     struct api_advertise *a = arg;
     bool lost;
-    pthread_setname_np(pthread_self(), "api-advertise");
     /* A node that only one cannot reach is taken out once, puts itself back, and stays. */
     while (wait_for_work(a, &lost))
         refresh(a, lost && ledger_owns(a->server->ledger, &endpoints, work, sizeof(work)) ? ENDPOINTS_LIVE
@@ -122,12 +122,12 @@ int advertise_start(struct api_server *server, struct err *err)
     a->look_at_us = clock_mono_us() + LOST_US; /* it may have gone while this node was away */
     pthread_mutex_init(&a->lock, NULL);
     pthread_cond_init(&a->wake, NULL);
-    int rc = pthread_create(&a->thread, NULL, advertise_run, a);
+    int rc = thread_start(&a->thread, THREAD("api-advertise"), advertise_run, a, err);
     if (rc) {
         pthread_mutex_destroy(&a->lock);
         pthread_cond_destroy(&a->wake);
         free(a);
-        return err_set(err, ERR_INTERNAL, "cannot start a thread: %s", strerror(rc));
+        return rc;
     }
     server->advertise = a;
     a->client = api_local_client(server, "system:apiserver", administrators, 1);

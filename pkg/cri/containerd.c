@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "cri/image.h"
 #include "cri/registry_hosts.h"
 #include "cri/runtime.h"
@@ -286,8 +287,10 @@ int containerd_start(struct containerd **out, const struct containerd_options *o
     if (rc == 0)
         rc = attach_or_spawn(c, options->ahead, changed, err);
     c->stop_fd = rc == 0 ? eventfd(0, EFD_CLOEXEC) : -1;
-    if (rc == 0 && (c->stop_fd < 0 || pthread_create(&c->thread, NULL, supervise, c) != 0))
+    if (rc == 0 && c->stop_fd < 0)
         rc = err_set(err, ERR_INTERNAL, "cannot supervise containerd");
+    if (rc == 0)
+        rc = thread_start(&c->thread, THREAD("cri-supervisor"), supervise, c, err);
     if (rc) {
         containerd__paths_free(&c->paths);
         free(c);

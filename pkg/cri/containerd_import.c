@@ -2,13 +2,13 @@
 #include "cri/containerd.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 #include "base/tool.h"
 #include "cri/archive_reader.h"
 #include "pack/flow.h"
 
 #include <fcntl.h>
 #include <pthread.h>
-#include <signal.h>
 #include <unistd.h>
 
 #define CHUNK ((size_t)64 * 1024)
@@ -25,10 +25,6 @@ static void *feed(void *arg)
     struct feeder *f = arg;
     mem_auto char *chunk = mem_alloc(CHUNK);
     struct sink pipe = sink_of_fd(&f->fd);
-    sigset_t broken_pipe;
-    sigemptyset(&broken_pipe);
-    sigaddset(&broken_pipe, SIGPIPE);
-    pthread_sigmask(SIG_BLOCK, &broken_pipe, NULL);
     ssize_t n;
     do
         n = archive_reader_read(f->reader, chunk, CHUNK, &f->err);
@@ -55,12 +51,14 @@ static int import_from(struct archive_reader *reader, const char *endpoint, stru
     if (pipe2(ends, O_CLOEXEC) != 0)
         return err_set_errno(err, "make a pipe");
     struct feeder feeder = {.reader = reader, .fd = ends[1]};
-    if (pthread_create(&thread, NULL, feed, &feeder) != 0) {
+    int rc =
+        thread_start(&thread, THREAD("image-import", .signals = THREAD_BLOCK_SIGPIPE), feed, &feeder, err);
+    if (rc) {
         close(ends[0]);
         close(ends[1]);
-        return err_set(err, ERR_INTERNAL, "cannot start a thread");
+        return rc;
     }
-    int rc = run_ctr(endpoint, ends[0], err);
+    rc = run_ctr(endpoint, ends[0], err);
     close(ends[0]);
     pthread_join(thread, NULL);
     return rc && feeder.err.code ? err_set(err, feeder.err.code, "%s", feeder.err.message) : rc;

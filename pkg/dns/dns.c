@@ -4,6 +4,7 @@
 #include "base/fnv.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "client/kube.h"
 
 #include <errno.h>
@@ -128,16 +129,6 @@ static void *dns_thread(void *arg)
     return NULL;
 }
 
-static int start_thread(struct dns *dns, struct err *err)
-{
-    pthread_attr_t attr;
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, THREAD_STACK);
-    int rc = pthread_create(&dns->thread, &attr, dns_thread, dns);
-    pthread_attr_destroy(&attr);
-    return rc ? err_set(err, ERR_INTERNAL, "cannot start the thread of the cluster's DNS") : 0;
-}
-
 /* ---- */
 
 static void dns_free(struct dns *dns)
@@ -188,7 +179,7 @@ int dns_start(struct dns **out, const struct dns_options *options, struct err *e
     if (!options->datagrams_fd || !listen_beside(dns, options->datagrams_fd))
         rc = listen_somewhere(dns, options->data_dir, err);
     if (!rc)
-        rc = start_thread(dns, err);
+        rc = thread_start(&dns->thread, THREAD("dns", .stack_size = THREAD_STACK), dns_thread, dns, err);
     if (rc) {
         dns_free(dns);
         return rc;

@@ -11,6 +11,7 @@
 #include "base/child.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "codec/json.h"
 #include "http/chain_args.h"
 #include "http/http_share.h"
@@ -109,24 +110,11 @@ static void *chain_main(void *arg)
 {
     struct http_chain *chain = arg;
     struct err *err = &chain->request->err;
-    pthread_setname_np(pthread_self(), "http-chain");
     chain->code = start_child(chain, err);
     if (!chain->code)
         chain->code = await_output(chain, err);
     http_meet_done(chain->request); /* from here on the chain may be gone */
     return NULL;
-}
-
-static int start_thread(struct http_chain *chain)
-{
-    pthread_attr_t attributes;
-    pthread_t thread;
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    int rc = pthread_create(&thread, &attributes, chain_main, chain);
-    pthread_attr_destroy(&attributes);
-    return rc ? err_set(&chain->request->err, ERR_UNAVAILABLE, "no thread for the chain: %s", strerror(rc))
-              : 0;
 }
 
 /* ---- the request ---- */
@@ -184,7 +172,7 @@ enum MHD_Result http_chain_run(struct http_request *request)
     chain->output = -1;
     chain->errors = -1;
     request->chain = chain;
-    if (start_thread(chain))
+    if (thread_start(NULL, THREAD("http-chain"), chain_main, chain, &request->err))
         return http_reply_err(request);
     return http_meet_wait(request) ? http_chain_resume(request) : MHD_YES;
 }

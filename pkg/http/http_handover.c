@@ -7,6 +7,7 @@
 #include "http/http_internal.h"
 
 #include "base/clock.h"
+#include "base/thread.h"
 #include "http/http.h"
 
 #include <sys/socket.h>
@@ -88,7 +89,7 @@ void api_http_drain(struct api_http *http)
 {
     drain(http);
     atomic_store(&http->usher_runs, true);
-    if (pthread_create(&http->usher, NULL, usher_main, http))
+    if (thread_start(&http->usher, THREAD("http-drain"), usher_main, http, NULL))
         atomic_store(&http->usher_runs, false);
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "http/http_share.h"
@@ -370,7 +371,6 @@ static int ask_kubelet(struct http_job *job)
 static void *job_main(void *arg)
 {
     struct http_job *job = arg;
-    pthread_setname_np(pthread_self(), "http-job");
     if (job->forward)
         http_forward_ask(job->forward, job->request->http->server);
     else
@@ -379,18 +379,6 @@ static void *job_main(void *arg)
         err_set(&job->request->err, job->code, "the kubelet does not offer this");
     http_meet_done(job->request); /* from here on the job may be gone */
     return NULL;
-}
-
-static int start_job(struct http_job *job)
-{
-    pthread_attr_t attributes;
-    pthread_t thread;
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    int rc = pthread_create(&thread, &attributes, job_main, job);
-    pthread_attr_destroy(&attributes);
-    return rc ? err_set(&job->request->err, ERR_UNAVAILABLE, "no thread for the stream: %s", strerror(rc))
-              : 0;
 }
 
 static enum MHD_Result reply_nothing(struct http_request *request)
@@ -419,7 +407,8 @@ enum MHD_Result http_pod_run(struct http_request *request)
     else if (!code && !job->here)
         return reply_nothing(request); /* no node has run it yet */
     if (!code)
-        code = http_share_hold_stream(request) ?: start_job(job);
+        code = http_share_hold_stream(request)
+                   ?: thread_start(NULL, THREAD("http-job"), job_main, job, &request->err);
     if (code)
         return http_reply_err(request);
     return http_meet_wait(request) ? http_pod_resume(request) : MHD_YES;

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "codec/json.h"
 #include "http/framing.h"
 #include "http/http_grant.h"
@@ -149,7 +150,6 @@ static void *ask_main(void *arg)
 {
     struct http_relay *relay = arg;
     struct err err = {0};
-    pthread_setname_np(pthread_self(), "http-relay");
     relay->to.fd = relay->node ? node_link_socket(relay->request->http->server, relay->node) : 0;
     int rc = link_open(&relay->link, &relay->to, &relay->waiting.ended, &err);
     if (!rc)
@@ -176,7 +176,6 @@ static const char *keep(struct http_relay *relay, const char *text)
 
 enum MHD_Result http_relay_run(struct http_request *request, const struct http_relay_to *to)
 {
-    pthread_t thread;
     if (http_share_hold_stream(request) || http_share_hold(request, HTTP_POOL_RELAYS, 1))
         return http_reply_err(request);
     struct http_relay *relay = request->relay = mem_alloc(sizeof(*relay));
@@ -197,11 +196,7 @@ enum MHD_Result http_relay_run(struct http_request *request, const struct http_r
     http_request_streams(request);
     http_stream_open(&relay->waiting, request, to->until_us);
     atomic_store(&request->meeting, HTTP_RUNNING);
-    int rc = pthread_create(&thread, NULL, ask_main, relay);
-    if (rc)
-        err_set(&request->err, ERR_UNAVAILABLE, "no thread for the request: %s", strerror(rc));
-    else
-        pthread_detach(thread);
+    int rc = thread_start(NULL, THREAD("http-relay"), ask_main, relay, &request->err);
     return rc || http_meet_wait(request) ? http_relay_resume(request) : MHD_YES;
 }
 

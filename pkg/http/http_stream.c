@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/thread.h"
 #include "http/http_grant.h"
 
 #include <assert.h>
@@ -234,7 +235,6 @@ static void *poller_main(void *arg)
     struct api_http *http = arg;
     struct epoll_event events[EVENTS_MAX];
     int timeout_ms = -1;
-    pthread_setname_np(pthread_self(), "http-poller");
     for (;;) {
         int n = epoll_wait(http->epoll_fd, events, EVENTS_MAX, timeout_ms);
         uint64_t count;
@@ -265,11 +265,10 @@ int http_poller_start(struct api_http *http, struct err *err)
         epoll_ctl(http->epoll_fd, EPOLL_CTL_ADD, http->wake_fd, &event) != 0)
         return err_set_errno(err, "start the HTTP poller");
     http->poller_runs = true;
-    if (pthread_create(&http->poller, NULL, poller_main, http) != 0) {
+    int rc = thread_start(&http->poller, THREAD("http-poller"), poller_main, http, err);
+    if (rc)
         http->poller_runs = false;
-        return err_set(err, ERR_INTERNAL, "start the HTTP poller: no thread");
-    }
-    return 0;
+    return rc;
 }
 
 void http_poller_stop(struct api_http *http)

@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "http/http_grant.h"
 #include "http/link.h"
 #include "stream/stream.h"
@@ -104,7 +105,6 @@ static void upgraded_remove(struct api_http *http, struct http_upgraded *u)
 
 static void *serve_main(void *arg)
 {
-    pthread_setname_np(pthread_self(), "http-stream");
     const struct stream_request *stream = arg;
     stream_serve(stream);
     shutdown(stream->client_fd, SHUT_RDWR); /* what was written before can still be read */
@@ -132,9 +132,9 @@ static bool send_switch(struct upgraded *u)
 static void run_stream(struct upgraded *u)
 {
     pthread_t thread;
-    int rc = u->pair[0] >= 0 ? pthread_create(&thread, NULL, serve_main, &u->stream) : 0;
-    if (rc) {
-        log_warn("http", "no thread for a stream: %s", strerror(rc));
+    struct err err;
+    if (u->pair[0] >= 0 && thread_start(&thread, THREAD("http-stream"), serve_main, &u->stream, &err)) {
+        log_warn("http", "%s", err.message);
         return;
     }
     http_tunnel_serve(u->session, u->tls_fd, u->pair[1], HTTP_TUNNEL_LINGER_MS);
@@ -156,7 +156,6 @@ static void *upgraded_main(void *arg)
 {
     struct upgraded *u = arg;
     struct http_request *request = u->request;
-    pthread_setname_np(pthread_self(), "http-tunnel");
     if (send_switch(u))
         run_stream(u);
     upgraded_remove(u->http, &u->node);
@@ -178,17 +177,6 @@ static void write_head(struct http_request *request, struct buf *head, const str
     if (*upgrade->subprotocol)
         buf_printf(head, "Sec-WebSocket-Protocol: %s\r\n", upgrade->subprotocol);
     buf_puts(head, "\r\n");
-}
-
-static int start_thread(struct upgraded *u)
-{
-    pthread_attr_t attributes;
-    pthread_t thread;
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    int rc = pthread_create(&thread, &attributes, upgraded_main, u);
-    pthread_attr_destroy(&attributes);
-    return rc;
 }
 
 static struct upgraded *upgraded_new(struct http_request *request)
@@ -217,7 +205,7 @@ static enum MHD_Result leave_http(struct http_request *request, struct upgraded 
     http_holds_port(request, false);
     request->status = MHD_HTTP_SWITCHING_PROTOCOLS;
     http_audit_head(request, NULL);
-    if (start_thread(u) != 0) {
+    if (thread_start(NULL, THREAD("http-tunnel"), upgraded_main, u, NULL)) {
         upgraded_remove(u->http, &u->node);
         upgraded_free(u);
         return MHD_NO;

@@ -10,6 +10,7 @@
 #include "aggregator/aggregator.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "http/kubelet_gate.h"
@@ -25,8 +26,6 @@ struct question {
     char *node;
     json_t *labels; /* of the Node */
     json_t *usage;  /* the answer; NULL: none */
-    pthread_t thread;
-    bool asked;
 };
 
 /* ---- the kubelets ---- */
@@ -65,16 +64,14 @@ static int usage_elsewhere(const struct question *q, json_t **out, struct err *e
     return rc;
 }
 
-static void *question_main(void *arg)
+static void ask(void *questions, size_t i)
 {
-    struct question *q = arg;
+    struct question *q = (struct question *)questions + i;
     struct err err = {0};
-    pthread_setname_np(pthread_self(), "http-usage");
     int rc = strcmp(q->node, q->server->node_name) ? usage_elsewhere(q, &q->usage, &err)
                                                    : own_usage(q->server, &q->usage, &err);
     if (rc)
         log_info("http", "what node %s uses is not known: %s", q->node, err.message);
-    return NULL;
 }
 
 /* A question for each node that is ready; the caller's. */
@@ -109,12 +106,9 @@ static json_t *gather(struct api_server *server, const char *what)
     mem_auto struct question *questions = NULL;
     size_t count = make_questions(server, &questions), i, k;
     json_t *all = json_array(), *item;
-    for (i = 0; i < count; i++)
-        questions[i].asked = !pthread_create(&questions[i].thread, NULL, question_main, &questions[i]);
+    thread_parallel_for(THREAD("http-usage"), count, count, ask, questions);
     for (i = 0; i < count; i++) {
         struct question *q = &questions[i];
-        if (q->asked)
-            pthread_join(q->thread, NULL);
         json_array_foreach(json_object_get(q->usage, what), k, item)
         {
             if (!strcmp(what, "nodes") && q->labels)

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "https/belief.h"
 #include "http/framing.h"
 #include "http/http_internal.h"
@@ -285,7 +286,6 @@ int link_read_body(struct link *link, struct buf *out, struct err *err)
 static void *carry_main(void *arg)
 {
     struct link *link = arg;
-    pthread_setname_np(pthread_self(), "http-relay");
     if (send(link->pair_fd, buf_str(&link->in), link->in.len, MSG_NOSIGNAL) == (ssize_t)link->in.len)
         http_tunnel_run(link->session, link->fd, link->pair_fd);
     close(link->pair_fd);
@@ -296,17 +296,15 @@ static void *carry_main(void *arg)
 int link_detach(struct link **link, int *fd, struct err *err)
 {
     int pair[2];
-    pthread_t thread;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return err_set_errno(err, "join the stream");
     (*link)->pair_fd = pair[1];
-    int rc = pthread_create(&thread, NULL, carry_main, *link);
+    int rc = thread_start(NULL, THREAD("http-relay"), carry_main, *link, err);
     if (rc) {
         close(pair[0]);
         close(pair[1]);
-        return err_set(err, ERR_UNAVAILABLE, "no thread for the stream: %s", strerror(rc));
+        return rc;
     }
-    pthread_detach(thread);
     *link = NULL;
     *fd = pair[0];
     return 0;

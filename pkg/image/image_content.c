@@ -6,6 +6,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "base/tool.h"
 #include "codec/json.h"
 #include "cri/image.h"
@@ -210,13 +211,15 @@ static int import(struct archive *a, struct err *err)
     if (pipe2(ends, O_CLOEXEC) != 0)
         return err_set_errno(err, "import");
     a->fd = ends[1];
-    bool writes = !pthread_create(&writer, NULL, archive_main, a);
-    if (!writes)
+    int rc = thread_start(&writer, THREAD("image-archive"), archive_main, a, err);
+    if (rc) {
+        close(ends[0]);
         close(ends[1]);
-    int rc = ctr(a->images, a->for_pods ? "k8s.io" : STAGE, words, ends[0], err);
+        return rc;
+    }
+    rc = ctr(a->images, a->for_pods ? "k8s.io" : STAGE, words, ends[0], err);
     close(ends[0]);
-    if (writes)
-        pthread_join(writer, NULL);
+    pthread_join(writer, NULL);
     return rc;
 }
 

@@ -1,6 +1,7 @@
 /* Which nodes have an image. They are asked, some at once, so that a pull writes nothing into the chain. */
 #include "image/images_internal.h"
 
+#include "base/thread.h"
 #include "codec/json.h"
 
 #define AT_ONCE 16
@@ -22,17 +23,14 @@ struct inquiry {
     struct images *images;
     const char *node, *name;
     json_t *offer;
-    pthread_t thread;
-    bool runs;
 };
 
-static void *inquire(void *arg)
+static void inquire(void *inquiries, size_t i)
 {
-    struct inquiry *q = arg;
+    struct inquiry *q = (struct inquiry *)inquiries + i;
     json_auto_t *question = json_pack("{ss ss}", "name", q->name, "machine", q->images->machine);
     neighbours_ask_json(q->images->sharing.neighbours, q->node, IMAGE_OFFER_SERVICE, question, PATIENCE_S,
                         &q->offer, NULL);
-    return NULL;
 }
 
 /* What a tag means is the neighbour's word; what a digest means is not. */
@@ -54,14 +52,15 @@ json_t *image_offers(struct images *images, const json_t *nodes, const char *nam
     json_t *offers = json_array();
     for (size_t first = 0; first < json_array_size(nodes) && !json_array_size(offers); first += AT_ONCE) {
         struct inquiry all[AT_ONCE];
+        size_t count = 0;
         for (size_t i = 0; i < AT_ONCE; i++) {
             const char *node = json_string_value(json_array_get(nodes, first + i));
-            all[i] = (struct inquiry){.images = images, .node = node, .name = name};
-            all[i].runs = node && !pthread_create(&all[i].thread, NULL, inquire, &all[i]);
+            if (node)
+                all[count++] = (struct inquiry){.images = images, .node = node, .name = name};
         }
-        for (size_t i = 0; i < AT_ONCE; i++) {
-            if (all[i].runs && !pthread_join(all[i].thread, NULL))
-                add_offer(offers, &all[i]);
+        thread_parallel_for(THREAD("image-offers"), count, count, inquire, all);
+        for (size_t i = 0; i < count; i++) {
+            add_offer(offers, &all[i]);
             json_decref(all[i].offer);
         }
     }

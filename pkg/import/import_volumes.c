@@ -5,6 +5,7 @@
 #include "import/import_internal.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 #include "base/tree_remove.h"
 #include "base/tree_walk.h"
 #include "client/kube.h"
@@ -69,8 +70,12 @@ static int copy_once(const char *from, const char *to, struct err *err)
     if (tree_remove(to) != 0 || volume_make_dirs(to, 0700, err) || pipe2(ends, O_CLOEXEC) != 0)
         return err_set_errno(err, "cannot make %s", to);
     struct packer packer = {.folder = from, .fd = ends[1]};
-    int rc = pthread_create(&thread, NULL, pack, &packer);
-    assert(!rc);
+    int rc = thread_start(&thread, THREAD("import-pack"), pack, &packer, err);
+    if (rc) {
+        close(ends[0]);
+        close(ends[1]);
+        return rc;
+    }
     rc = pack_unpack(to, source_of_fd(&ends[0]), &(struct pack_options){.durable = true}, err);
     close(ends[0]);
     pthread_join(thread, NULL);

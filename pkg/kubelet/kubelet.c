@@ -3,6 +3,7 @@
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "client/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -348,9 +349,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     if (rc == 0)
         rc = wakeups_new(&k->wakeups, k->pool, err);
     if (rc == 0) {
-        k->pleg_running = pthread_create(&k->pleg_thread, NULL, kubelet_pleg, k) == 0;
-        if (!k->pleg_running)
-            rc = err_set(err, ERR_INTERNAL, "cannot start a thread");
+        rc = thread_start(&k->pleg_thread, THREAD("kubelet-pleg"), kubelet_pleg, k, err);
+        k->pleg_running = rc == 0;
     }
     if (rc) {
         kubelet_stop(k);

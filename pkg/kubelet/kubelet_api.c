@@ -1,5 +1,6 @@
 /* What the API asks of the kubelet: logs and streams of its pods, and what they use. */
 #include "base/mem.h"
+#include "base/thread.h"
 #include "client/kube.h"
 #include "client/kubelet_ops.h"
 #include "codec/json.h"
@@ -9,7 +10,6 @@
 #include "kubelet/usage.h"
 
 #include <fcntl.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -119,10 +119,6 @@ static void job_free(struct log_job *job)
 static void *log_thread(void *arg)
 {
     struct log_job *job = arg;
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGPIPE);
-    pthread_sigmask(SIG_BLOCK, &set, NULL);
     if (log_read(job->path, &job->options, job->fd))
         recv(job->fd, &(char){0}, 1, 0); /* see open_way */
     atomic_fetch_sub(&job->kubelet->readers, 1);
@@ -132,19 +128,15 @@ static void *log_thread(void *arg)
 
 static int start_log_thread(struct log_job *job, struct err *err)
 {
-    pthread_attr_t attributes;
-    pthread_t thread;
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_attr_setstacksize(&attributes, 128 * 1024);
+    static const struct thread_options options = {
+        .name = "kubelet-log", .stack_size = (size_t)128 * 1024, .signals = THREAD_BLOCK_SIGPIPE};
     atomic_fetch_add(&job->kubelet->readers, 1);
-    int rc = pthread_create(&thread, &attributes, log_thread, job);
-    pthread_attr_destroy(&attributes);
+    int rc = thread_start(NULL, &options, log_thread, job, err);
     if (rc == 0)
         return 0;
     atomic_fetch_sub(&job->kubelet->readers, 1);
     job_free(job);
-    return err_set(err, ERR_INTERNAL, "cannot start a thread");
+    return rc;
 }
 
 static int no_log(const json_t *pod, const char *container, bool previous, struct err *err)

@@ -2,6 +2,7 @@
 #include "kubelet/wakeups.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 #include "kubelet/volume.h"
 
 #include <assert.h>
@@ -66,9 +67,11 @@ int wakeups_new(struct wakeups **out, struct pool *pool, struct err *err)
     struct wakeups *w = mem_alloc(sizeof(*w));
     *w = (struct wakeups){
         .pool = pool, .epoll = epoll_create1(EPOLL_CLOEXEC), .stop = eventfd(0, EFD_CLOEXEC)};
-    if (!wait_for(w, w->stop, NULL) || pthread_create(&w->thread, NULL, run, w) != 0) {
+    int rc = wait_for(w, w->stop, NULL) ? thread_start(&w->thread, THREAD("kubelet-wakeups"), run, w, err)
+                                        : err_set_errno(err, "cannot wait for events of the host");
+    if (rc) {
         wakeups_free(w);
-        return err_set(err, ERR_INTERNAL, "cannot start a thread");
+        return rc;
     }
     *out = w;
     return 0;

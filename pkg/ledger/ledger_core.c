@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "validator/rbac_policy.h"
 #include "validator/registry.h"
 
@@ -332,7 +333,6 @@ static void sleep_until(struct ledger *ledger, int64_t until_us)
 static void *ledger_run(void *arg)
 {
     struct ledger *ledger = arg;
-    pthread_setname_np(pthread_self(), "ledger");
     pthread_mutex_lock(&ledger->lock);
     for (;;) {
         if (ledger->busy && !ledger->handing) {
@@ -509,11 +509,9 @@ int ledger_core_start(struct ledger *ledger, struct err *err)
     ledger_members_refresh(ledger);
     publish(ledger);
     publish_state(ledger, clock_mono_us());
-    rc = pthread_create(&ledger->thread, NULL, ledger_run, ledger);
-    if (rc)
-        return err_set(err, ERR_INTERNAL, "cannot start a thread: %s", strerror(rc));
-    ledger->thread_started = true;
-    return 0;
+    rc = thread_start(&ledger->thread, THREAD("ledger"), ledger_run, ledger, err);
+    ledger->thread_started = !rc;
+    return rc;
 }
 
 void ledger_core_stop(struct ledger *ledger)

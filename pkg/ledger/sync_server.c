@@ -4,6 +4,7 @@
  * nobody fetches from it. While it is held, the store can use no page again: under load it grows by some
  * megabytes a second. So it goes soon once all of it was fetched.
  */
+#include "base/thread.h"
 #include "ledger/ledger_internal.h"
 #include "ledger/sync_frame.h"
 
@@ -224,7 +225,7 @@ static void ensure_thread(struct sync_server *server)
         return;
     if (server->started)
         pthread_join(server->thread, NULL);
-    server->started = pthread_create(&server->thread, NULL, serve, server) == 0;
+    server->started = !thread_start(&server->thread, THREAD("ledger-sync"), serve, server, NULL);
     server->running = server->started;
 }
 

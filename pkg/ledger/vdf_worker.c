@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -131,7 +132,6 @@ static void answer(struct vdf_worker *worker, const struct request *request)
 static void *run(void *arg)
 {
     struct vdf_worker *worker = arg;
-    pthread_setname_np(pthread_self(), "ledger-vdf");
     while (!atomic_load(&worker->stopping)) {
         struct request *request = atomic_exchange(&worker->requested, NULL);
         if (request)
@@ -149,7 +149,6 @@ static void *run(void *arg)
 static void *tell(void *arg)
 {
     struct vdf_worker *worker = arg;
-    pthread_setname_np(pthread_self(), "ledger-seeds");
     while (!atomic_load(&worker->stopping)) {
         struct result *result = atomic_exchange(&worker->result, NULL);
         if (!result)
@@ -177,16 +176,13 @@ struct vdf_worker *vdf_worker_new(vdf_done_fn done, void *arg)
 /* A thread that cannot be made is tried again with the next request; they stay. */
 static void start_threads(struct vdf_worker *worker)
 {
-    pthread_t evaluator;
     if (!worker->tells)
-        worker->tells = pthread_create(&worker->teller, NULL, tell, worker) == 0;
+        worker->tells = !thread_start(&worker->teller, THREAD("ledger-seeds"), tell, worker, NULL);
     if (worker->evaluates)
         return;
     atomic_fetch_add(&worker->users, 1);
-    worker->evaluates = pthread_create(&evaluator, NULL, run, worker) == 0;
-    if (worker->evaluates)
-        pthread_detach(evaluator);
-    else
+    worker->evaluates = !thread_start(NULL, THREAD("ledger-vdf"), run, worker, NULL);
+    if (!worker->evaluates)
         atomic_fetch_sub(&worker->users, 1);
 }
 

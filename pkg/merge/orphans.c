@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "call/node_events.h"
 #include "ledger/merging.h"
 #include "merge/orphans_draft.h"
@@ -202,7 +203,6 @@ static void *orphans_run(void *arg)
 {
     struct api_orphans *o = arg;
     int64_t sleep_us = LOOK_US;
-    pthread_setname_np(pthread_self(), "api-orphans");
     while (sleep_until_needed(o, sleep_us)) {
         o->draft = draft_open(o->server);
         sleep_us = look(o);
@@ -235,13 +235,13 @@ int orphans_start(struct api_server *server, struct err *err)
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_cond_init(&o->cond, &attributes);
     pthread_condattr_destroy(&attributes);
-    int rc = pthread_create(&o->thread, NULL, orphans_run, o);
+    int rc = thread_start(&o->thread, THREAD("api-orphans"), orphans_run, o, err);
     if (rc) {
         orphan_conflicts_free(o->conflicts);
         pthread_mutex_destroy(&o->lock);
         pthread_cond_destroy(&o->cond);
         free(o);
-        return err_set(err, ERR_INTERNAL, "cannot start a thread: %s", strerror(rc));
+        return rc;
     }
     server->orphans = o;
     api_events_add(server, on_event, o);

@@ -12,6 +12,7 @@
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "base/timefmt.h"
 #include "blockstore/blockstore.h"
 #include "chain/block.h"
@@ -27,7 +28,7 @@
 #define VALUE_MAX 1024 /* bytes of a value's text; the rest is cut */
 #define CONFLICTS_MAX 10000
 #define CONFLICTS_AGE_US (7 * 24 * 3600 * INT64_C(1000000))
-#define WRITERS_MAX 7  /* threads, beside the caller */
+#define WRITERS_MAX 8  /* threads, with the caller */
 #define BETWEEN_MAX 64 /* versions between two losses of which one replaces the other */
 #define NAME_DIGITS 16
 /* Of conflicts of objects in no namespace, or in one that is gone: not everybody may read them. */
@@ -383,23 +384,19 @@ json_t *orphan_conflicts_steps(struct orphan_conflicts *conflicts)
 
 struct writing {
     struct orphan_conflicts *conflicts;
-    atomic_size_t next;
     atomic_bool failed;
 };
 
 /* The Event first: whenever the node ends, there is no Conflict without one. */
-static void *write_some(void *arg)
+static void write_one(void *arg, size_t i)
 {
     struct writing *w = arg;
-    for (size_t i = w->next++; i < w->conflicts->untold_count && !w->failed; i = w->next++) {
-        const struct untold *it = &w->conflicts->untold[i];
-        if (it->replaced)
-            continue;
-        if ((it->event && orphan_is_temporary(put(w->conflicts, &kube_events, it->event))) ||
-            orphan_is_temporary(put(w->conflicts, &conflicts_resource, it->conflict)))
-            w->failed = true;
-    }
-    return NULL;
+    const struct untold *it = &w->conflicts->untold[i];
+    if (w->failed || it->replaced)
+        return;
+    if ((it->event && orphan_is_temporary(put(w->conflicts, &kube_events, it->event))) ||
+        orphan_is_temporary(put(w->conflicts, &conflicts_resource, it->conflict)))
+        w->failed = true;
 }
 
 /* Returns how many are to be written. */
@@ -422,15 +419,9 @@ static size_t prepare(struct orphan_conflicts *conflicts)
 /* Several at once, so that they share blocks. */
 static bool write_all(struct orphan_conflicts *conflicts)
 {
-    pthread_t threads[WRITERS_MAX];
     struct writing writing = {.conflicts = conflicts};
-    size_t count = prepare(conflicts), started = 0;
-    while (started < WRITERS_MAX && started + 1 < count &&
-           !pthread_create(&threads[started], NULL, write_some, &writing))
-        started++;
-    write_some(&writing);
-    while (started > 0)
-        pthread_join(threads[--started], NULL);
+    size_t count = prepare(conflicts), width = count < WRITERS_MAX ? count : WRITERS_MAX;
+    thread_parallel_for(THREAD("api-conflicts"), conflicts->untold_count, width, write_one, &writing);
     return !writing.failed;
 }
 

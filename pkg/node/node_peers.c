@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "consensus/message.h"
 #include "validator/upgrade.h"
 
@@ -442,7 +443,6 @@ static void *thread_main(void *arg)
 {
     struct node_peers *p = arg;
     bool lonely = false, ended = false;
-    pthread_setname_np(pthread_self(), "node-members");
     while (wait_for_work(p, (lonely || p->options.record->removed) && !ended)) {
         bool changed = take_changed(p);
         bool gone = changed && apply_members(p);
@@ -607,8 +607,8 @@ int node_peers_start(struct node_peers **out, const struct node_peers_options *o
     pthread_condattr_destroy(&monotonic);
     members_from_record(p);
     int code = start_peers(p, err);
-    if (!code && pthread_create(&p->thread, NULL, thread_main, p) != 0)
-        code = err_set(err, ERR_UNAVAILABLE, "no thread for the network");
+    if (!code)
+        code = thread_start(&p->thread, THREAD("node-members"), thread_main, p, err);
     p->thread_runs = !code;
     if (code) {
         node_peers_stop(p);

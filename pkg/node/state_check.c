@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -43,7 +44,6 @@ static void *wait_for_child(void *arg)
     struct err err = {0};
     siginfo_t info;
     int status = 0;
-    pthread_setname_np(pthread_self(), "state-check");
     /* It stays a zombie until the lock is held, so that its number is nobody else's when it is killed. */
     while (waitid(P_PID, (id_t)check->child, &info, WEXITED | WNOWAIT) < 0 && errno == EINTR)
         ;
@@ -88,10 +88,12 @@ int state_check_start(struct state_check **out, const char *data_dir,
     int rc = check->errors < 0 ? err_set_errno(err, "check the state") : 0;
     if (!rc)
         rc = child_start(&check->child, arguments, check->errors, check->errors, err);
-    if (!rc && pthread_create(&check->thread, NULL, wait_for_child, check) != 0) {
-        kill(check->child, SIGKILL);
-        waitpid(check->child, NULL, 0);
-        rc = err_set(err, ERR_UNAVAILABLE, "no thread for a check of the state");
+    if (!rc) {
+        rc = thread_start(&check->thread, THREAD("state-check"), wait_for_child, check, err);
+        if (rc) {
+            kill(check->child, SIGKILL);
+            waitpid(check->child, NULL, 0);
+        }
     }
     if (rc) {
         state_check_free(check);

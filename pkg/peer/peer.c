@@ -4,11 +4,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "peer/instance.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <signal.h>
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -263,7 +263,6 @@ static void *peers_main(void *arg)
 {
     struct peers *peers = arg;
     loop_of_this_thread = peers;
-    pthread_setname_np(pthread_self(), "peers");
     if (!atomic_load(&peers->opened) && !net_await_others(peers))
         return NULL;
     while (!atomic_load(&peers->stopping)) {
@@ -341,17 +340,6 @@ static int take_addresses(struct peers *peers, const struct peers_options *optio
     return 0;
 }
 
-static int start_thread(struct peers *peers, struct err *err)
-{
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, &before);
-    int rc = pthread_create(&peers->thread, NULL, peers_main, peers);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    errno = rc;
-    return rc ? err_set_errno(err, "start the peers' thread") : 0;
-}
-
 int peers_start(struct peers **out, const struct peers_options *options, struct err *err)
 {
     struct peers *peers = mem_zalloc(sizeof(*peers));
@@ -372,7 +360,8 @@ int peers_start(struct peers **out, const struct peers_options *options, struct 
         rc = net_open(peers, err);
     *out = peers; /* callbacks may come before this returns */
     if (!rc)
-        rc = start_thread(peers, err);
+        rc = thread_start(&peers->thread, THREAD("peers", .signals = THREAD_BLOCK_ALL), peers_main, peers,
+                          err);
     if (rc) {
         peers_free(peers);
         *out = NULL;

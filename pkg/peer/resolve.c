@@ -2,16 +2,16 @@
 #include "peer/resolve.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 
 #include <netdb.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #define RESOLVE_THREADS_MAX 8
-#define RESOLVE_STACK (256 * 1024)
+#define RESOLVE_STACK ((size_t)256 * 1024)
 
 struct resolver {
     pthread_mutex_t lock;
@@ -104,21 +104,8 @@ static void *resolution_main(void *arg)
     return NULL;
 }
 
-static bool thread_start(struct resolution *resolution)
-{
-    pthread_attr_t attributes;
-    sigset_t all, before;
-    pthread_t thread;
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_attr_setstacksize(&attributes, RESOLVE_STACK);
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, &before);
-    int rc = pthread_create(&thread, &attributes, resolution_main, resolution);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&attributes);
-    return rc == 0;
-}
+static const struct thread_options resolver_thread = {
+    .name = "peers-resolve", .stack_size = RESOLVE_STACK, .signals = THREAD_BLOCK_ALL};
 
 struct resolution *resolution_start(struct resolver *resolver, const char *host)
 {
@@ -136,7 +123,7 @@ struct resolution *resolution_start(struct resolver *resolver, const char *host)
         resolution->references++;
         resolver->references += 2;
         resolver->threads++;
-        started = thread_start(resolution);
+        started = !thread_start(NULL, &resolver_thread, resolution_main, resolution, NULL);
         if (!started) {
             resolution->references--;
             resolver->references -= 2;

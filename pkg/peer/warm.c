@@ -1,6 +1,8 @@
 /* See warm.h. */
 #include "peer/warm.h"
 
+#include "base/thread.h"
+
 #include <openssl/decoder.h>
 #include <openssl/ssl.h>
 
@@ -14,7 +16,7 @@ static void *warm(void *arg)
 
 void peers_warm_begin(struct peers_warmer *warmer)
 {
-    warmer->runs = pthread_create(&warmer->thread, NULL, warm, NULL) == 0;
+    warmer->runs = !thread_start(&warmer->thread, THREAD("tls-warm-up"), warm, NULL, NULL);
 }
 
 void peers_warm_end(struct peers_warmer *warmer)

@@ -2,6 +2,7 @@
 #include "proxy/nft.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 
 #include <errno.h>
 #include <linux/netfilter/nf_tables.h>
@@ -84,11 +85,9 @@ int nft_watch_start(struct nft_watch **out, void (*changed)(void *arg), void *ar
         return err->code;
     struct nft_watch *w = mem_zalloc(sizeof(*w));
     *w = (struct nft_watch){.fd = fd, .stop_fd = eventfd(0, EFD_CLOEXEC), .changed = changed, .arg = arg};
-    pthread_attr_t attr;
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, THREAD_STACK);
-    int rc = w->stop_fd < 0 ? errno : pthread_create(&w->thread, &attr, watch_thread, w);
-    pthread_attr_destroy(&attr);
+    int rc = w->stop_fd < 0 ? err_set_errno(err, "cannot watch the firewall")
+                            : thread_start(&w->thread, THREAD("nft-watch", .stack_size = THREAD_STACK),
+                                           watch_thread, w, err);
     if (!rc) {
         *out = w;
         return 0;
@@ -97,7 +96,7 @@ int nft_watch_start(struct nft_watch **out, void (*changed)(void *arg), void *ar
     if (w->stop_fd >= 0)
         close(w->stop_fd);
     free(w);
-    return err_set(err, ERR_INTERNAL, "cannot start the thread that watches the firewall");
+    return rc;
 }
 
 void nft_watch_stop(struct nft_watch *w)

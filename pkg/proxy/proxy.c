@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "client/kube.h"
 #include "client/quarantine.h"
 #include "client/network.h"
@@ -300,16 +301,6 @@ static void init_lock(struct proxy *p)
     pthread_mutex_init(&p->lock, NULL);
 }
 
-static int start_thread(struct proxy *p, struct err *err)
-{
-    pthread_attr_t attr;
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, THREAD_STACK);
-    int rc = pthread_create(&p->thread, &attr, proxy_thread, p);
-    pthread_attr_destroy(&attr);
-    return rc ? err_set(err, ERR_INTERNAL, "cannot start the proxy's thread") : 0;
-}
-
 static void proxy_free(struct proxy *p)
 {
     nft_watch_stop(p->firewall_watch);
@@ -336,7 +327,7 @@ int proxy_start(struct proxy **out, const struct proxy_options *options, struct 
     if (!rc)
         rc = nft_watch_start(&p->firewall_watch, firewall_event, p, err);
     if (!rc)
-        rc = start_thread(p, err);
+        rc = thread_start(&p->thread, THREAD("proxy", .stack_size = THREAD_STACK), proxy_thread, p, err);
     if (rc) {
         proxy_free(p);
         return rc;

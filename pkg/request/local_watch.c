@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "client/kube.h"
 #include "client/quarantine.h"
 #include "codec/json_lean.h"
@@ -240,13 +241,8 @@ static struct local_watch *watch_new(struct client *base, const struct client_re
  * process ends, as it does without memory. The lock is held. */
 static void start_dispatcher(struct local_client *client)
 {
-    int rc = pthread_create(&client->thread, NULL, dispatch, client);
-    if (rc) {
-        log_error("api", "cannot start a thread for the watches of %s: %s", client->user, strerror(rc));
-        abort();
-    }
+    thread_start_or_abort(&client->thread, THREAD("api-local"), dispatch, client);
     client->running = true;
-    pthread_setname_np(client->thread, "api-local");
 }
 
 static void begin(struct local_watch *watch)

@@ -10,6 +10,7 @@
 #include "stream/stream_internal.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 #include "stream/spdy.h"
 
 #include <pthread.h>
@@ -139,7 +140,6 @@ static bool attach_step(struct stream__attachment *a)
 static void *attach_main(void *arg)
 {
     struct stream__attachment *a = arg;
-    pthread_setname_np(pthread_self(), "http-attach");
     while (attach_step(a))
         ;
     if (a->ends[CLIENT].eof)
@@ -203,11 +203,11 @@ static int start(struct stream__attachment *a, const atomic_bool *stop, struct e
     stream__end_init(&a->ends[CLIENT], fds[0]);
     a->ends[CLIENT].stop = stop;
     spdy_init_server(&a->spdy[CLIENT]);
-    int rc = pthread_create(&a->thread, NULL, attach_main, a);
+    int rc = thread_start(&a->thread, THREAD("http-attach"), attach_main, a, err);
     if (!rc)
         return fds[1];
     close(fds[1]);
-    return err_set(err, ERR_UNAVAILABLE, "no thread for an attachment: %s", strerror(rc));
+    return rc;
 }
 
 int stream__attach(struct stream__attachment **out, const struct stream_request *request,

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "ledger/versions.h"
 #include "watch/await.h"
 
@@ -162,7 +163,8 @@ bool awaits_add(struct api_awaits *awaits, struct api_call *call)
         return false;
     pthread_mutex_lock(&awaits->lock);
     if (!awaits->running)
-        awaits->running = !awaits->stopping && pthread_create(&awaits->thread, NULL, run, awaits) == 0;
+        awaits->running =
+            !awaits->stopping && !thread_start(&awaits->thread, THREAD("api-await"), run, awaits, NULL);
     bool waits = awaits->running && !awaits->stopping;
     if (waits) {
         struct awaiting *one = mem_alloc(sizeof(*one));
