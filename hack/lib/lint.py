@@ -1,8 +1,8 @@
 """Lints what changed since a release, after a release build; see docs/internals/testing.md.
 
-Of C under pkg/ and cmd/, all of a changed file has to be clean. Elsewhere findings count on the lines that are new:
-what is older was written without these checks. clang-tidy does not read a file again whose text, headers, flags and
-rules it has found clean.
+Of C under pkg/ and cmd/, all of a file whose code has changed has to be clean. Elsewhere findings count on the
+lines that are new: what is older was written without these checks. clang-tidy does not read a file again whose text,
+headers, flags and rules it has found clean.
 """
 
 import argparse
@@ -24,6 +24,7 @@ BUILD = ROOT / "build"
 TOOLS = BUILD / "tools/lint/bin"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "katena/lint"
 CACHE_MAX = 20000  # results; an empty file each
+NO_CODE = re.compile(r"\s*(#include .*|/?\*( (?!.*NOLINT)(?!.*\*/.).*|/)?)?")
 API_ROOMS = ["admission", "aggregator", "api", "audit", "call", "cluster", "fairness", "http", "merge", "request", "watch"]
 FOR_ALL_KINDS = [*(f"{room}/*" for room in API_ROOMS), "replay/*", "controller/garbage*", "controller/namespace*"]
 # Among those, the files whose whole subject are the kinds that they name.
@@ -54,6 +55,7 @@ class Changes:
         look = ["git", "cat-file", "-e", release + "^{commit}"]
         self.known = subprocess.run(look, cwd=ROOT, stderr=subprocess.DEVNULL, check=False).returncode == 0
         self.lines: dict[str, list[tuple[int, int]]] = {}
+        self.code: set[str] = set()  # the files in which more than comments and includes has changed
         if not self.known:
             return
         file = ""
@@ -65,8 +67,11 @@ class Changes:
                 first, count = int(match[1]), int(match[2] or 1)
                 if count:
                     self.lines[file].append((first, first + count - 1))
+            elif line.startswith(("+", "-")) and not line.startswith("--- ") and not NO_CODE.fullmatch(line[1:]):
+                self.code.add(file)
         for file in run("git", "ls-files", "--others", "--exclude-standard").splitlines():
             self.lines[file] = [(1, 1 << 30)]
+            self.code.add(file)
 
     def has(self, file: str, line: int) -> bool:
         return any(first <= line <= last for first, last in self.lines.get(file, []))
@@ -133,9 +138,9 @@ def sources(changes: Changes, everything: bool) -> Iterator[Source]:
         output = re.search(r" -o (\S+) ", entry["command"])
         source = Source(file, entry["command"], headers.get(output[1]) if output else None)
         if file.startswith(("pkg/", "cmd/")):
-            if everything or file in changes.lines:
+            if everything or file in changes.code:
                 yield source
-        elif changes.lines.get(file):
+        elif changes.lines.get(file) and file in changes.code:
             source.lines = changes.lines[file]
             yield source
 
