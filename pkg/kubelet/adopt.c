@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/pod_suspicion.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -72,6 +73,8 @@ int kubelet_adopt(struct kubelet *k, struct err *err)
         return rc;
     for (size_t i = 0; i < list->n_containers; i++)
         adopt_container(k, list->containers[i]);
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
+        suspicion_recall(pod);
     if (k->pod_count > 0)
         log_info("kubelet", "found %zu pods in the container runtime", k->pod_count);
     cri_free(list);

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/away.h"
 #include "client/eviction.h"
 #include "client/partition.h"
 #include "codec/json.h"
@@ -16,6 +17,7 @@
 #define PROBE_ANNOTATION "katena.io/majority-probe"
 #define PROBE_POLL_US 100000
 #define PROBE_LIMIT_US 10000000 /* one that is not final by then is written anew */
+#define RESUME_US 5000000       /* for another node to find its pod gone after a merge, and to restore it */
 
 struct fence {
     struct task task;
@@ -24,6 +26,7 @@ struct fence {
     int64_t probe_us;     /* task: when the write was made that is to confirm the contact; 0: none */
     pthread_mutex_t lock; /* after the kubelet's; for the rest, and the file */
     struct fence_contact contact;
+    int64_t confirmed_us; /* when the contact was last confirmed */
     bool node_known;
     bool resumed;    /* the file had pods at the start, so the node was not autonomous */
     bool autonomous; /* as the majority knows it, too */
@@ -98,8 +101,10 @@ static bool poll_contact(struct fence *f)
     pthread_mutex_unlock(&f->lock);
     bool confirmed = probes && probe(f, &view);
     pthread_mutex_lock(&f->lock);
-    if (confirmed)
+    if (confirmed) {
         fence_confirm(&f->contact, f->probe_us);
+        f->confirmed_us = fence_clock_us();
+    }
     pthread_mutex_unlock(&f->lock);
     if (confirmed || !probes)
         f->probe_us = 0;
@@ -276,6 +281,20 @@ static bool is_still_wanted(const struct kubelet_pod *pod)
            !strcmp(kube_uid(now), pod->uid) && !kube_deleting(now);
 }
 
+/* A side that had declared this node out of service may have replaced a StatefulSet's pod, and lost the
+ * merge. The replacement takes the name back if the original does not run (pod_suspicion.h). */
+static bool awaits_replacement(const struct turn *turn)
+{
+    const struct kubelet_pod *pod = turn->pod;
+    struct fence *f = pod->kubelet->fence;
+    if (!pod->sandbox_id || !away_matters(turn->object))
+        return false;
+    pthread_mutex_lock(&f->lock);
+    bool recent = fence_clock_us() < f->confirmed_us + RESUME_US;
+    pthread_mutex_unlock(&f->lock);
+    return recent || !client_settled_in(pod->kubelet->client, pod->namespace);
+}
+
 /* Returns whether the pod must not run. One that was held goes on only if it is still wanted. */
 static bool must_hold(struct turn *turn)
 {
@@ -285,7 +304,7 @@ static bool must_hold(struct turn *turn)
     int64_t left_us = deadline_us - fence_clock_us();
     if (left_us <= 0)
         return true;
-    bool held = pod->fence.held && !over && !is_still_wanted(pod);
+    bool held = pod->fence.held && !over && (awaits_replacement(turn) || !is_still_wanted(pod));
     if (held || deadline_us != FENCE_NEVER)
         turn_wake(turn, clock_wall_us() + (held ? FENCE_POLL_US : left_us));
     return held;
@@ -318,7 +337,7 @@ bool fence_holds(struct turn *turn)
     if (!was_held && (by_watchdog || (held && pod_any_running(pod))) && !pod->ended && !turn_deleting(turn))
         report_stop(turn);
     for (size_t i = 0; pod->fence.held != was_held && i < pod->container_count; i++)
-        container_set_wait(pod->containers[i], was_held ? NULL : "WaitingForMajority",
+        container_set_wait(pod->containers[i], was_held ? NULL : FENCE_WAIT_REASON,
                            was_held ? NULL : FENCE_MESSAGE);
     return pod->fence.held;
 }

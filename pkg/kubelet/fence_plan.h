@@ -20,6 +20,7 @@
 #define FENCE_TOLERATION_MIN_US INT64_C(10000000) /* so that a restart of katena stops nothing */
 #define FENCE_KILL_DELAY_US INT64_C(5000000)      /* after the grace period, until the watchdog kills */
 #define FENCE_NEVER INT64_MAX
+#define FENCE_WAIT_REASON "WaitingForMajority" /* of the containers of a pod that must not run */
 
 /* The node's contact with the majority. A connection alone does not renew it: the majority may have tainted
  * the node, and counts on while that taint is there. So after each interruption it has to be confirmed. */

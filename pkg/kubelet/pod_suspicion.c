@@ -2,7 +2,10 @@
 #include "kubelet/pod_suspicion.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
+#include "base/mem.h"
+#include "client/away.h"
 #include "client/eviction.h"
 #include "client/needs.h"
 #include "codec/json.h"
@@ -11,20 +14,70 @@
 #include "client/partition.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define LOOK_AGAIN_US INT64_C(1000000)
 #define FINAL_LOOK_US INT64_C(5000000) /* no event announces that a creation has become final */
 
-/* A twin that was created on the branch that lost has no record. It matters if its volume's replica stays. */
-static int find_lost_twin(struct kubelet_pod *pod, const json_t *other)
+/* ---- the copy of an object that a merge may take back ---- */
+
+static char *copy_path(const struct kubelet_pod *pod)
 {
-    json_auto_t *object = kubelet_pod_object(pod), *kept = json_array();
+    mem_auto char *dir = kubelet_pod_dir(pod);
+    return mem_printf("%s/created-apart.json", dir);
+}
+
+/* NULL: there is none. */
+static json_t *copy_read(const struct kubelet_pod *pod)
+{
+    mem_auto char *path = copy_path(pod);
+    buf_auto struct buf text = BUF_INIT;
+    struct err err;
+    return file_read(&text, path, &err) ? NULL : json_parse(text.data, text.len, NULL);
+}
+
+/* Not synced: a pod that has lost power is not restored. */
+static void copy_write(const struct kubelet_pod *pod, const json_t *object)
+{
+    mem_auto char *path = copy_path(pod);
+    json_auto_t *before = copy_read(pod);
+    buf_auto struct buf text = BUF_INIT;
+    struct err err;
+    if (json_equal(before, object))
+        return;
+    json_dump_buf(&text, object);
+    if (file_replace(path, text.data, text.len, &err))
+        log_warn("kubelet", "pod %s/%s: %s", pod->namespace, pod->name, err.message);
+}
+
+static void copy_remove(const struct kubelet_pod *pod)
+{
+    mem_auto char *path = copy_path(pod);
+    unlink(path);
+}
+
+void suspicion_recall(struct kubelet_pod *pod)
+{
+    json_auto_t *copy = copy_read(pod);
+    pod->suspicion.created_apart = copy != NULL;
+}
+
+/* ---- pods without an object ---- */
+
+/* A twin that was created on the branch that lost has no record. It matters if its volume's replica stays, or
+ * if the other one has been stopped. *object is the caller's. */
+static int find_lost_twin(struct kubelet_pod *pod, const json_t *other, json_t **object)
+{
+    json_auto_t *kept = json_array();
     if (pod->suspicion.twin)
         return 0;
-    if (!pod->suspicion.created_apart || deletion_is_irrevocable(object) || !suspicion_is_twin(object, other))
+    if (!pod->suspicion.created_apart)
         return ERR_NOT_FOUND;
-    int rc = pod_kept_volumes(pod->kubelet->client, object, kept, NULL);
-    pod->suspicion.twin = !rc && json_array_size(kept) > 0;
+    *object = kubelet_pod_object(pod) ?: copy_read(pod);
+    if (deletion_is_irrevocable(*object) || !suspicion_is_twin(*object, other))
+        return ERR_NOT_FOUND;
+    int rc = pod_kept_volumes(pod->kubelet->client, *object, kept, NULL);
+    pod->suspicion.twin = !rc && (json_array_size(kept) > 0 || suspicion_is_fenced(other));
     return rc ?: pod->suspicion.twin ? 0 : ERR_NOT_FOUND;
 }
 
@@ -35,7 +88,7 @@ int suspicion_find_absent(struct kubelet_pod *pod, const json_t *other)
         return ERR_NOT_FOUND;
     int rc = eviction_find_removed(pod->kubelet->client, pod->namespace, pod->uid, &removed, NULL);
     if (rc == ERR_NOT_FOUND)
-        rc = find_lost_twin(pod, other);
+        rc = find_lost_twin(pod, other, &removed);
     if (rc == ERR_NOT_FOUND)
         pod->suspicion.absent_us = 0;
     if (rc)
@@ -48,6 +101,8 @@ int suspicion_find_absent(struct kubelet_pod *pod, const json_t *other)
         pod->suspicion.absent_us = clock_mono_us();
     return 0;
 }
+
+/* ---- a turn ---- */
 
 /* A claim that is gone was deleted, and with it what the pod would return to. */
 static enum replica_verdict verdict_on(const struct turn *turn)
@@ -146,7 +201,7 @@ static bool is_created_apart(const struct turn *turn)
 {
     const struct kubelet_pod *pod = turn->pod;
     struct partition_view view;
-    if (!kube_controller(turn->object) || !needs_volumes(turn->object))
+    if (!kube_controller(turn->object) || !(needs_volumes(turn->object) || away_matters(turn->object)))
         return false;
     client_partition(pod->kubelet->client, NULL, &view);
     if (pod->suspicion.created_apart)
@@ -154,12 +209,24 @@ static bool is_created_apart(const struct turn *turn)
     return !view.quorum && client_created_on_this_side(pod->kubelet->client, turn->object);
 }
 
+static void follow_creation(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    bool was_apart = pod->suspicion.created_apart;
+    pod->suspicion.created_apart = is_created_apart(turn);
+    bool restorable = pod->suspicion.created_apart && !pod->ended && !turn_deleting(turn);
+    if (restorable)
+        turn_wake(turn, clock_wall_us() + FINAL_LOOK_US);
+    if (restorable && pod->sandbox == POD_SANDBOX_READY)
+        copy_write(pod, turn->object);
+    else if (was_apart)
+        copy_remove(pod);
+}
+
 void suspicion_resolve(struct turn *turn)
 {
     struct pod_suspicion *s = &turn->pod->suspicion;
-    s->created_apart = is_created_apart(turn);
-    if (s->created_apart && !turn->gone && !turn->pod->ended)
-        turn_wake(turn, clock_wall_us() + FINAL_LOOK_US);
+    follow_creation(turn);
     bool suspected = !turn->gone && (s->absent_us || pod_evicted_as_unreachable(turn->object));
     if (suspected) {
         const struct suspicion_view view = view_of(turn);
@@ -192,7 +259,7 @@ bool suspicion_blocks(struct kubelet_pod *pod, const json_t *object)
     bool blocked = false;
     if (pod->sandbox_id)
         return false;
-    if (may_be_surplus(pod, object))
+    if ((!pod->move && kubelet_pod_has_vanished(pod)) || may_be_surplus(pod, object))
         return true;
     pthread_mutex_lock(&k->lock);
     for (struct kubelet_pod *other = k->pods; other && !blocked; other = other->next) {

@@ -17,6 +17,7 @@
 #include "kubelet/pod_commit.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_suspicion.h"
+#include "kubelet/suspicion_plan.h"
 #include "kubelet/pod_turn.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/static_pod_plan.h"
@@ -661,12 +662,15 @@ static void run_rounds(struct turn *turn)
     turn_wake(turn, clock_wall_us());
 }
 
-/* 0: *object is the pod's. ERR_EXISTS: it has none, but may be restored. ERR_NOT_FOUND: it is gone. */
+/* 0: *object is the pod's. ERR_EXISTS: it has none, but may be restored. ERR_NOT_FOUND: it is gone. Else it
+ * is not known yet. */
 static int find_object(struct kubelet_pod *pod, json_t **object)
 {
     int rc = client_get(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, object, NULL);
-    if (rc ? rc != ERR_NOT_FOUND : !strcmp(kube_uid(*object), pod->uid))
+    if (rc && rc != ERR_NOT_FOUND)
         return rc;
+    if (!rc && !strcmp(kube_uid(*object), pod->uid))
+        return pod->move ? 0 : suspicion_check_binding(*object, pod->kubelet->node_name);
     return suspicion_find_absent(pod, *object) ?: ERR_EXISTS;
 }
 

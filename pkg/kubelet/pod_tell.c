@@ -83,22 +83,14 @@ static int patch_status(const struct kubelet_pod *pod, json_t *status, json_t **
                         CLIENT_PATCH_STRATEGIC, patch, answer, err);
 }
 
-/* Its name may be another pod's by now. The watch wakes it if its object returns. */
-static bool has_vanished(struct kubelet_pod *pod)
-{
-    pthread_mutex_lock(&pod->lock);
-    bool vanished = pod->vanish_due_us != 0;
-    pthread_mutex_unlock(&pod->lock);
-    return vanished;
-}
-
 /* What a former kubelet has said of a pod's end stays: it knew why, and the runtime forgets. */
 bool turn_tell(struct turn *turn, const struct pod_plan *plan)
 {
     struct kubelet_pod *pod = turn->pod;
     struct err err;
     uint8_t hash[32];
-    if (turn->gone || turn->held || has_vanished(pod) || (pod->told && kube_pod_terminal(turn->object)))
+    if (turn->gone || turn->held || kubelet_pod_has_vanished(pod) ||
+        (pod->told && kube_pod_terminal(turn->object)))
         return false;
     int64_t later_us = telling_us(turn);
     if (later_us) {

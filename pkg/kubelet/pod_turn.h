@@ -27,6 +27,16 @@ static inline bool turn_deleting(const struct turn *turn)
                                                         : deletion_is_irrevocable(turn->object));
 }
 
+/* Whether the watch has lost its object, whose name may be another pod's by now. The watch wakes it if the
+ * object returns. */
+static inline bool kubelet_pod_has_vanished(struct kubelet_pod *pod)
+{
+    pthread_mutex_lock(&pod->lock);
+    bool vanished = pod->vanish_due_us != 0;
+    pthread_mutex_unlock(&pod->lock);
+    return vanished;
+}
+
 /* Writes the status if it says something new. Returns whether the API has it now. */
 bool turn_tell(struct turn *turn, const struct pod_plan *plan);
 

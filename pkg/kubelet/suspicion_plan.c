@@ -4,6 +4,7 @@
 #include "client/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "kubelet/fence_plan.h"
 
 #include <string.h>
 
@@ -45,6 +46,23 @@ bool suspicion_is_twin(const json_t *pod, const json_t *other)
     const json_t *node = json_at(other, "spec", "nodeName");
     return owner && kube_controlled_by(other, owner) && node &&
            !json_equal(node, json_at(pod, "spec", "nodeName"));
+}
+
+bool suspicion_is_fenced(const json_t *pod)
+{
+    const json_t *statuses = json_at(pod, "status", "containerStatuses");
+    for (size_t i = 0; i < json_array_size(statuses); i++) {
+        const char *reason = json_str_or_empty(json_array_get(statuses, i), "state", "waiting", "reason");
+        if (strcmp(reason, FENCE_WAIT_REASON) != 0)
+            return false;
+    }
+    return json_array_size(statuses) > 0;
+}
+
+int suspicion_check_binding(const json_t *pod, const char *node)
+{
+    const char *bound = json_str_or_empty(pod, "spec", "nodeName");
+    return !*bound ? ERR_UNAVAILABLE : strcmp(bound, node) != 0 ? ERR_NOT_FOUND : 0;
 }
 
 int64_t suspicion_start_us(const json_t *pod, int64_t seen_us)

@@ -37,6 +37,14 @@ bool suspicion_spares_unstarted(const json_t *pod);
  * owner on another node. other may be NULL. */
 bool suspicion_is_twin(const json_t *pod, const json_t *other);
 
+/* Whether a pod's status says that fencing keeps all its containers from running. pod may be NULL. */
+bool suspicion_is_fenced(const json_t *pod);
+
+/* Both sides of a partition may bind one pod, and a merge keeps one binding. For a pod that has vanished from
+ * a node's watch and still exists: 0 if it is that node's, ERR_NOT_FOUND if it is another's, and
+ * ERR_UNAVAILABLE while it has no node. */
+int suspicion_check_binding(const json_t *pod, const char *node);
+
 /* Before when a pod is not started that this node first saw at seen_us (wall clock); 0: no such time. The pod
  * of a Job that arrives long after its binding was bound by the other side of a partition, while this side
  * may have done the same work. Its controller needs a moment to remove it. */
