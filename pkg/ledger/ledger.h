@@ -297,7 +297,7 @@ void ledger_subscribe_events(struct ledger *ledger, ledger_event_fn fn, void *ar
 int ledger_orphan_next(struct ledger *ledger, uint64_t after, uint64_t *number, struct tx **out,
                        struct err *err);
 /* The last position that the chain has in common with the branch that an orphan comes from: where it begins
- * to hold what its maker did not know. Not remembered over a restart: then it is the last one before made_us,
+ * to hold what its maker did not know. Where that is not remembered, it is the last one before made_us,
  * when it was made. Never older than the retained history; 0: there is none. */
 uint64_t ledger_orphan_fork(struct ledger *ledger, uint64_t number, int64_t made_us);
 /* They come into one block, as far as it holds them: who reads sees an object that changed often once, in its

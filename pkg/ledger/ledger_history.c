@@ -4,8 +4,11 @@
  */
 #include "ledger/ledger_internal.h"
 
+#include "base/file.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "chain/bytemap.h"
+#include "chain/wire.h"
 #include "ledger/merging.h"
 #include "state/entry.h"
 #include "state/record.h"
@@ -14,6 +17,7 @@
 
 /* A few decoded blocks, since neighbouring changes replace versions of the same few. */
 #define BLOCKS_KEPT 8
+#define FORK_SIZE 16 /* in the file: the position, and the number of the newest orphan */
 
 struct history {
     struct ledger *ledger;
@@ -293,11 +297,41 @@ int ledger_history_folded(struct ledger *ledger, uint64_t since, uint64_t until,
 
 /* ---- positions ---- */
 
+/* Only the thread that has the core changes the ring, so it reads it without the lock. */
+static void save_forks(const struct ledger *ledger)
+{
+    struct err err;
+    buf_auto struct buf bytes = BUF_INIT;
+    size_t count = ledger->abandoned_count;
+    for (size_t i = count > ABANDONED_MAX ? count - ABANDONED_MAX : 0; i < count; i++) {
+        wire_put_u64(&bytes, ledger->abandoned[i % ABANDONED_MAX].after);
+        wire_put_u64(&bytes, ledger->abandoned[i % ABANDONED_MAX].orphan);
+    }
+    if (file_replace_durably(ledger->forks_path, bytes.data, bytes.len, &err))
+        log_warn("ledger", "%s", err.message);
+}
+
+void ledger_load_forks(struct ledger *ledger)
+{
+    struct err err;
+    buf_auto struct buf bytes = BUF_INIT;
+    if (!blockstore_orphan_count(ledger->store) || file_read(&bytes, ledger->forks_path, &err))
+        return;
+    for (size_t at = 0; at + FORK_SIZE <= bytes.len; at += FORK_SIZE) {
+        const uint8_t *entry = (const uint8_t *)bytes.data + at;
+        uint64_t rv = wire_load_u64(entry);
+        ledger->abandoned[ledger->abandoned_count++ % ABANDONED_MAX] =
+            (struct abandoned){.after = rv, .until = rv, .orphan = wire_load_u64(entry + sizeof(rv))};
+    }
+}
+
 void ledger_note_abandoned(struct ledger *ledger, const struct abandoned *abandoned)
 {
     pthread_mutex_lock(&ledger->lock);
     ledger->abandoned[ledger->abandoned_count++ % ABANDONED_MAX] = *abandoned;
     pthread_mutex_unlock(&ledger->lock);
+    if (blockstore_orphan_count(ledger->store))
+        save_forks(ledger);
 }
 
 static bool is_abandoned(struct ledger *ledger, uint64_t rv)

@@ -200,7 +200,7 @@ struct ledger {
     _Atomic uint64_t unordered_branch, early_branch;
     _Atomic uint64_t shown_rv;
     _Atomic int64_t shown_until_us; /* monotonic */
-    char *shown_path, *marks_path;
+    char *shown_path, *marks_path, *forks_path;
 
     _Atomic int64_t newest_us;     /* of all positions that anybody was told */
     _Atomic int64_t ahead_us;      /* the core's clock, of this machine's */
@@ -326,6 +326,8 @@ bool ledger_finals_reject(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], i
 void ledger_finals_end(struct ledger *ledger);
 
 /* ledger_history.c */
+/* Where the branches of the stored orphans forked, from before a restart. */
+void ledger_load_forks(struct ledger *ledger);
 void ledger_note_abandoned(struct ledger *ledger, const struct abandoned *abandoned);
 
 /* ledger_behind.c; the caller has the core. A message that has come. */

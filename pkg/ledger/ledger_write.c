@@ -514,6 +514,7 @@ void ledger_write_init(struct ledger *ledger)
     ledger->told_rv = ops->snapshot_rv(snapshot);
     ledger_note_shown(ledger, ledger->told_rv);
     ledger_shown_load(ledger);
+    ledger_load_forks(ledger);
     ledger_note_shown(ledger, ledger_shown_rv(ledger));
     ops->snapshot_end(snapshot);
     ledger->finalized_height = consensus_final_height(ledger->core);

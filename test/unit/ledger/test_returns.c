@@ -103,7 +103,40 @@ static void test_a_member_returns_when_its_branch_comes_through_another(void **s
     cluster_free(cluster);
 }
 
+static bool first_is_final(struct cluster *cluster, void *arg)
+{
+    struct ledger_state state;
+    (void)arg;
+    ledger_state(cluster->nodes[0].ledger, &state);
+    return state.final_height == state.head_height;
+}
+
+/* The winning branch has a block between the fork and the orphan's time. */
+static void test_the_fork_of_an_orphan_is_known_after_a_restart(void **state)
+{
+    (void)state;
+    struct err err;
+    struct tx *tx;
+    uint64_t number;
+    struct cluster *cluster = cluster_new(3);
+    struct cluster_node *third = &cluster->nodes[2];
+    cluster_link_all(cluster, 2, false);
+    fixture_must_put(cluster->nodes[0].ledger, "configmaps", "prevails", "x");
+    assert_true(cluster_wait(first_is_final, cluster, NULL));
+    fixture_must_put(third->ledger, "configmaps", "abandoned", "x");
+    cluster_link_all(cluster, 2, true);
+    assert_true(cluster_wait(cluster_agrees, cluster, NULL));
+    assert_int_equal(ledger_orphan_next(third->ledger, 0, &number, &tx, &err), 0);
+    uint64_t fork_rv = ledger_orphan_fork(third->ledger, number, tx->time_us);
+    cluster_close(third);
+    cluster_open(third);
+    assert_int_equal(ledger_orphan_fork(third->ledger, number, tx->time_us), fork_rv);
+    tx_free(tx);
+    cluster_free(cluster);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_the_fork_of_an_orphan_is_known_after_a_restart),
     cmocka_unit_test(test_a_member_returns_when_a_peer_rebases_its_transaction),
     cmocka_unit_test(test_a_member_returns_when_its_branch_comes_through_another),
     cmocka_unit_test(test_a_member_returns_when_its_transactions_come_through_another),
