@@ -13,12 +13,14 @@
 #include "call/rv.h"
 #include "client/partition_rule.h"
 #include "codec/json.h"
+#include "ledger/returns.h"
 #include "ledger/roster.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define HEARD_AGE_US (100 * 1000) /* a view's heard_us may be that much too old */
+#define HEARD_AGE_US (100 * 1000)        /* a view's heard_us may be that much too old */
+#define BEHIND_MAX_US (10 * 1000 * 1000) /* for blocks that may be of a branch that loses */
 
 struct api_partition {
     struct api_server *server;
@@ -514,6 +516,20 @@ bool api_created_on_this_side(struct api_server *server, const json_t *object)
     }
     pthread_mutex_unlock(&p->lock);
     return creations_unknown_to(p->creations, json_str_or_empty(object, "metadata", "uid"), absent, count);
+}
+
+bool api_partition_is_behind(struct api_server *server)
+{
+    struct api_partition *p = server->partition;
+    struct ledger_state chain;
+    pthread_mutex_lock(&p->lock);
+    bool returning = p->catching_up;
+    pthread_mutex_unlock(&p->lock);
+    if (!returning)
+        return false;
+    ledger_state(server->ledger, &chain);
+    bool recent = clock_mono_us() - ledger_last_return_us(server->ledger) < BEHIND_MAX_US;
+    return !chain.stuck && (chain.outrun || (chain.behind && recent));
 }
 
 bool api_is_final(struct api_server *server, const json_t *object)

@@ -199,6 +199,21 @@ int64_t start_check_again_us(const struct start_check *check)
     return check->verdict == START_NOW ? 0 : start_reason(check->verdict) ? LATER_US : SOON_US;
 }
 
+/* A merge may bring a pod whose Job the other side has completed, or cleared away. Its controller or the
+ * garbage collector deletes it in a moment. */
+static bool is_left_over(struct client *client, const json_t *pod)
+{
+    json_auto_t *job = NULL;
+    struct err err;
+    if (find_controller(client, &jobs, pod, &job, &err))
+        return false;
+    if (!job || !kube_controlled_by(pod, kube_uid(job)))
+        return true;
+    return !json_at(job, "spec", "managedBy") &&
+           (!strcmp(kube_condition_status(job, "Complete"), "True") ||
+            !strcmp(kube_condition_status(job, "SuccessCriteriaMet"), "True"));
+}
+
 int start_check_binding(struct start_check *check, struct start_gate *gate, struct client *client,
                         const json_t *pod, json_t **owner, struct err *err)
 {
@@ -212,6 +227,10 @@ int start_check_binding(struct start_check *check, struct start_gate *gate, stru
     if (!resource)
         return 0;
     client_partition(client, kube_namespace(pod), &view);
+    if (resource == &jobs && view.members > 1 && is_left_over(client, pod)) {
+        check->verdict = START_MERGING;
+        return 0;
+    }
     if (rejoined_ago_us(gate, json_str_or_empty(reference, "uid"), view.reachable) < 0 &&
         !is_partitioned(&view))
         return 0;

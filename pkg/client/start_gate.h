@@ -1,7 +1,7 @@
 /*
  * Asks start_plan.h for a controller or the scheduler, and remembers the owners whose pods wait: when nodes
  * return, those wait a little longer, since the other side may have done their work. While all members are
- * reachable and nothing has waited, nothing is read.
+ * reachable and nothing has waited, only the Job of a pod that is to be bound is read.
  *
  * Threads: a gate may be used by any, a check by one. Calls with a client block, and fail as it does.
  */

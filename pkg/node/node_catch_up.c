@@ -84,7 +84,9 @@ int node_peers_catch_up(struct node_peers *p, int64_t timeout_us, struct err *er
         height = state.head_height;
         if (node_is_interrupted())
             return interrupted(p, err);
-        int64_t wait_us = connected && !is_close(&state) && timeout_us < LACK_US ? LACK_US : timeout_us;
+        /* With orphans it has stopped in a merge, and may have only the beginning of the winning branch. */
+        bool lacks = connected ? !is_close(&state) : state.orphans > 0;
+        int64_t wait_us = lacks && timeout_us < LACK_US ? LACK_US : timeout_us;
         bool over = now_us - moved_us > wait_us || now_us - begin_us > CATCH_UP_MAX_US;
         bool refused = denial || (!connected && node_peers_clone_verdict(p) >= CLONE_DISPUTED);
         if (!node_peers_have_others(p) || (over && !state.needs_snapshot && !refused))

@@ -65,8 +65,9 @@ void node_peers_detach(struct node_peers *peers);
 void node_peers_end_damaged(struct node_peers *peers);
 
 /* Waits until this node has what the others have, as far as they can be reached, or gets nothing new for
- * timeout_us, or half a minute is over. Who sees that others are far ahead waits a few seconds more, for what
- * it has may be of no use. ERR_GONE: it was removed. ERR_EXPIRED: nobody has what it lacks any more. */
+ * timeout_us, or half a minute is over. A node that is far behind, or was stopped in a merge, waits a few
+ * seconds more, for what it has may be of no use. ERR_GONE: it was removed. ERR_EXPIRED: nobody has what it
+ * lacks any more. */
 int node_peers_catch_up(struct node_peers *peers, int64_t timeout_us, struct err *err);
 
 /* Whether this node may be about to end: peers refuse it as a clone, or its removal is being confirmed. */

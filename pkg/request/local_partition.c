@@ -24,9 +24,12 @@ static bool is_final(struct client *client, const json_t *object)
     return api_is_final(server_of(client), object);
 }
 
+/* A node that catches up shows intermediate states, too: a Job without the pod that has long done its work.
+ */
 static bool settled_in(struct client *client, const char *scope)
 {
-    return !ledger_merge_touches(server_of(client)->ledger, scope);
+    struct api_server *server = server_of(client);
+    return !api_partition_is_behind(server) && !ledger_merge_touches(server->ledger, scope);
 }
 
 const struct client_partition_ops local_partition_ops = {.view = view,

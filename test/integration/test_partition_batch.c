@@ -9,6 +9,7 @@
 #include "client/eviction.h"
 #include "client/kube.h"
 #include "client/partition.h"
+#include "client/start_gate.h"
 #include "controller/manager.h"
 #include "scheduler/scheduler.h"
 
@@ -618,6 +619,25 @@ static void test_the_twin_of_a_pinned_job_does_not_run(void **state)
     eventually(count(MAJORITY, &jobs, "running") == 0);
 }
 
+/* A merge may bring one. The gate is asked directly, since the Job controller races with the scheduler. */
+static void test_a_pod_of_a_complete_job_is_not_bound(void **state)
+{
+    (void)state;
+    enter("safe", "Safe");
+    create_job(MAJORITY, "done", "", "");
+    json_auto_t *pod = await_pod(MAJORITY, "done");
+    report(MAJORITY, "done", "Succeeded");
+    eventually(job_is(MAJORITY, "done", "Complete"));
+    await_rest();
+    start_check_auto struct start_check check = {0};
+    struct start_gate gate;
+    json_auto_t *owner = NULL;
+    start_gate_init(&gate);
+    assert_int_equal(start_check_binding(&check, &gate, nodes[MAJORITY].scheduling, pod, &owner, NULL), 0);
+    assert_int_equal(check.verdict, START_MERGING);
+    start_gate_free(&gate);
+}
+
 #define PARTITION_TEST(name) cmocka_unit_test_setup_teardown(name, open_cluster, close_cluster)
 static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_a_minority_fails_no_job_of_the_majority),
@@ -629,5 +649,6 @@ static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_a_heal_restarts_no_pod_of_a_set),
     PARTITION_TEST(test_a_deployment_that_is_created_again_keeps_its_pod),
     PARTITION_TEST(test_the_twin_of_a_pinned_job_does_not_run),
+    PARTITION_TEST(test_a_pod_of_a_complete_job_is_not_bound),
 };
 UNIT_MAIN(tests)
