@@ -9,6 +9,9 @@
 #include "request/local.h"
 #include "request/verbs_unreachable.h"
 
+#define GARBAGE_COLLECTOR "system:serviceaccount:kube-system:generic-garbage-collector"
+#define OWNERS_DEPTH 4
+
 static bool ends_on_a_node(const struct orphan_part *part)
 {
     return kind_rules(part->kind)->grace_s != NULL;
@@ -33,6 +36,99 @@ bool orphan_follows_from_eviction(const struct orphan_part *part)
 {
     return unreachable_wrote(part->tx) || reports_lost_node(part) || releases_evicted_pod(part);
 }
+
+/* ---- what went with a removed pod ---- */
+
+static bool still_runs(const json_t *pod)
+{
+    return kube_pod_active(pod) || pod_evicted_as_unreachable(pod);
+}
+
+/* The object that a reference names by its name and UID, the caller's; NULL: there is none. */
+static json_t *read_referenced(struct api_server *server, const struct resource_key *key,
+                               const json_t *reference)
+{
+    json_auto_t *object = orphan_read_object(server, key);
+    return !strcmp(kube_uid(object), json_str_or_empty(reference, "uid")) ? json_incref(object) : NULL;
+}
+
+/* Through at most so many owners. */
+static bool belongs_to_running_pod(struct api_server *server, const struct kind_set *kinds,
+                                   const json_t *object, int depth)
+{
+    size_t i;
+    json_t *reference;
+    json_array_foreach(json_at(object, "metadata", "ownerReferences"), i, reference)
+    {
+        const struct schema_kind *kind = kind_set_by_api_version(
+            kinds, json_str_or_empty(reference, "apiVersion"), json_str_or_empty(reference, "kind"));
+        if (!kind)
+            continue;
+        const struct resource_key key = {kind->group, kind->plural,
+                                         kind->namespaced ? kube_namespace(object) : "",
+                                         json_str_or_empty(reference, "name")};
+        json_auto_t *owner =
+            orphan_is_pod(&key) || depth > 1 ? read_referenced(server, &key, reference) : NULL;
+        if (owner && orphan_is_pod(&key) && still_runs(owner))
+            return true;
+        /* Only the first owner is followed further, which bounds the reads. */
+        if (owner && !i && !orphan_is_pod(&key) && !kube_deleting(owner) &&
+            belongs_to_running_pod(server, kinds, owner, depth - 1))
+            return true;
+    }
+    return false;
+}
+
+/* A deletion by a controller, or the end of one that was not replayed. */
+static bool removes_dependent(struct api_server *server, const struct orphan_part *part)
+{
+    if (part->verb != REPLAY_DELETE || !json_at(part->base, "metadata", "ownerReferences"))
+        return false;
+    if (kube_deleting(part->base) && strncmp(part->tx->verb, "delete", strlen("delete")) != 0) {
+        json_auto_t *current = orphan_read_object(server, &part->output->key);
+        return !kube_deleting(current) &&
+               belongs_to_running_pod(server, part->kinds, part->base, OWNERS_DEPTH);
+    }
+    int depth = !strcmp(part->tx->user, GARBAGE_COLLECTOR) ? OWNERS_DEPTH : 1;
+    return orphan_is_by_controller(part->tx) &&
+           belongs_to_running_pod(server, part->kinds, part->base, depth);
+}
+
+static bool has_consumer(const json_t *claim, const json_t *consumer)
+{
+    const json_t *consumers = json_at(claim, "status", "reservedFor");
+    for (size_t i = 0; i < json_array_size(consumers); i++)
+        if (json_equal(json_array_get(consumers, i), consumer))
+            return true;
+    return false;
+}
+
+/* A pod whose ResourceClaim loses its devices is evicted. */
+static bool releases_devices(struct api_server *server, const struct orphan_part *part)
+{
+    size_t i;
+    json_t *consumer;
+    if (part->verb != REPLAY_CHANGE || !orphan_is_by_controller(part->tx))
+        return false;
+    json_array_foreach(json_at(part->base, "status", "reservedFor"), i, consumer)
+    {
+        const struct resource_key key = {json_str_or_empty(consumer, "apiGroup"),
+                                         json_str_or_empty(consumer, "resource"), part->output->key.namespace,
+                                         json_str_or_empty(consumer, "name")};
+        bool released = orphan_is_pod(&key) && !has_consumer(part->orphan, consumer);
+        json_auto_t *pod = released ? read_referenced(server, &key, consumer) : NULL;
+        if (pod && still_runs(pod))
+            return true;
+    }
+    return false;
+}
+
+bool orphan_follows_from_removal(struct api_server *server, const struct orphan_part *part)
+{
+    return removes_dependent(server, part) || releases_devices(server, part);
+}
+
+/* ---- deletions of evicted pods ---- */
 
 bool orphan_decide_evicted(struct replay_decision *out, const struct orphan_part *part, const json_t *current,
                            int64_t now_us)

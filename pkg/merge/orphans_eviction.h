@@ -7,6 +7,10 @@
 /* Whether a part is such an eviction or its revocation, or only follows from one. It is not replayed. */
 bool orphan_follows_from_eviction(const struct orphan_part *part);
 
+/* Whether a part cleans up after a pod that its branch had removed, and that the merged state still has: the
+ * deletion of what the pod owns, or the release of its devices. It is not replayed either. */
+bool orphan_follows_from_removal(struct api_server *server, const struct orphan_part *part);
+
 /* Decides the deletion of a pod that either side had evicted: it applies as if neither had. False: the part
  * is something else, and *out is untouched. */
 bool orphan_decide_evicted(struct replay_decision *out, const struct orphan_part *part, const json_t *current,

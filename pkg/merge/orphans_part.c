@@ -5,6 +5,7 @@
 #include "call/custom_kinds.h"
 #include "merge/merge_plan.h"
 #include "merge/orphans_draft.h"
+#include "merge/orphans_eviction.h"
 #include "merge/orphans_lease.h"
 
 #include <string.h>
@@ -135,7 +136,9 @@ void orphan_part_open(struct api_server *server, struct orphan_part *part, const
         json_decref(part->orphan);
         part->orphan = NULL;
     }
-    part->policy = orphan_lease_counts(server, part) ? ORPHAN_QUIET : orphan_policy_of(part);
+    part->policy = orphan_follows_from_removal(server, part) ? ORPHAN_DROP
+                   : orphan_lease_counts(server, part)       ? ORPHAN_QUIET
+                                                             : orphan_policy_of(part);
 }
 
 void orphan_part_close(struct orphan_part *part)

@@ -178,6 +178,15 @@ static void decide_binding(struct outcome *o)
     o->decision = (struct replay_decision){.outcome = REPLAY_PUT, .merged = pod};
 }
 
+/* Both sides have bound the pod, and the status is that of the copy which is stopped. A success counts. */
+static bool is_status_of_other_copy(const struct outcome *o)
+{
+    const json_t *orphan = o->part.orphan, *node = json_at(o->current, "spec", "nodeName");
+    return orphan_is_pod(&o->part.output->key) && !strcmp(o->part.tx->subresource, "status") && node &&
+           json_at(orphan, "spec", "nodeName") && !json_equal(node, json_at(orphan, "spec", "nodeName")) &&
+           strcmp(json_str_or_empty(orphan, "status", "phase"), "Succeeded") != 0;
+}
+
 static struct replay_case case_of(const struct outcome *o)
 {
     return (struct replay_case){.kind = o->part.kind,
@@ -226,6 +235,8 @@ static void decide(struct orphan_attempt *a, struct outcome *o)
         decide_binding(o);
         return;
     }
+    if (is_status_of_other_copy(o))
+        return;
     if (orphan_is_batch_status(&o->part)) {
         orphan_batch_decide(&o->decision, a->server, a->aliases, &o->part, o->current,
                             a->call.live_state.tx_id, a->fork_rv);

@@ -1,6 +1,7 @@
 /* Evictions from unreachable nodes: what the API makes of them, and what a merge does. */
 #include "replay_sides.h"
 
+#include "base/mem.h"
 #include "client/eviction.h"
 #include "client/kube.h"
 
@@ -299,6 +300,90 @@ static void test_nothing_of_an_eviction_is_replayed(void **state)
     end();
 }
 
+static void create_owned(struct api_fixture *f, const char *name, const char *finalizers, const json_t *owner)
+{
+    char text[400];
+    snprintf(text, sizeof(text),
+             "{'metadata':{'name':'%s','finalizers':[%s],'ownerReferences':[{'apiVersion':'v1','kind':'%s',"
+             "'name':'%s','uid':'%s'}]}}",
+             name, finalizers, json_str(owner, "kind"), kube_name(owner), kube_uid(owner));
+    create(f, "configmaps", text);
+}
+
+static void make_dependents(struct api_fixture *f)
+{
+    char status[200];
+    make_pod(f);
+    json_auto_t *pod = pod_at(f);
+    create_owned(f, "child", "", pod);
+    json_auto_t *child = api_ok(f, 200, API_GET, "configmaps", "default", "child", NULL);
+    create_owned(f, "grandchild", "'example.com/hold'", child);
+    create(f, "resourceclaims",
+           "{'metadata':{'name':'gpu'},'spec':{'devices':{'requests':[{'name':'r','exactly':{"
+           "'deviceClassName':'gpu'}}]}}}");
+    snprintf(status, sizeof(status),
+             "{'status':{'allocation':{},'reservedFor':[{'resource':'pods','name':'p','uid':'%s'}]}}",
+             kube_uid(pod));
+    patch(f, "resourceclaims/status", "gpu", status);
+}
+
+static void test_what_a_removed_pod_owns_goes_only_with_the_pod(void **state)
+{
+    static const char *const groups[] = {"system:masters", CLIENT_CONTROLLERS};
+    (void)state;
+    for (int by_user = 0; by_user < 2; by_user++) {
+        cut(make_dependents);
+        if (by_user)
+            api_do(&s.loser, 200, API_DELETE, "pods", "default", "p", "{\"gracePeriodSeconds\":0}");
+        else
+            as_controller(&s.loser, eviction_remove);
+        struct api_user admin = s.loser.user;
+        s.loser.user =
+            (struct api_user){.name = "system:serviceaccount:kube-system:generic-garbage-collector",
+                              .uid = "",
+                              .groups = groups,
+                              .group_count = 2};
+        api_do(&s.loser, 200, API_DELETE, "configmaps", "default", "child", NULL);
+        api_do(&s.loser, 200, API_DELETE, "configmaps", "default", "grandchild", NULL);
+        patch(&s.loser, "resourceclaims/status", "gpu", "{'status':{'allocation':null,'reservedFor':null}}");
+        s.loser.user = admin;
+        patch(&s.loser, "configmaps", "grandchild", "{'metadata':{'finalizers':null}}");
+        heal();
+        api_do(&s.winner, by_user ? 404 : 200, API_GET, "configmaps", "default", "child", NULL);
+        api_do(&s.winner, by_user ? 404 : 200, API_GET, "configmaps", "default", "grandchild", NULL);
+        json_auto_t *claim = get("resourceclaims", "gpu");
+        assert_int_equal(json_array_size(json_at(claim, "status", "reservedFor")), !by_user);
+        assert_conflicts(0);
+        end();
+    }
+}
+
+static void make_unbound_pod(struct api_fixture *f)
+{
+    make_pod(f);
+    create(f, "pods", "{'metadata':{'name':'q'},'spec':{'containers':[{'name':'c','image':'i'}]}}");
+}
+
+static void bind_to(struct api_fixture *f, const char *node)
+{
+    mem_auto char *binding = mem_printf("{\"metadata\":{\"name\":\"q\"},\"target\":{\"name\":\"%s\"}}", node);
+    api_do(f, 201, API_CREATE, "pods/binding", "default", "q", binding);
+}
+
+static void test_a_pod_that_both_sides_bound_has_the_status_of_its_node(void **state)
+{
+    (void)state;
+    cut(make_unbound_pod);
+    bind_to(&s.winner, "n1");
+    bind_to(&s.loser, "n2");
+    patch(&s.loser, "pods/status", "q", "{'status':{'phase':'Failed'}}");
+    bring();
+    json_auto_t *pod = get("pods", "q");
+    assert_text("n1", pod, "spec", "nodeName");
+    assert_text("Pending", pod, "status", "phase");
+    end();
+}
+
 static void test_a_deletion_on_the_losing_side_applies(void **state)
 {
     (void)state;
@@ -372,6 +457,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_removed_pod_that_a_finalizer_holds),
     cmocka_unit_test(test_evictions_of_earlier_releases_are_recognised),
     cmocka_unit_test(test_nothing_of_an_eviction_is_replayed),
+    cmocka_unit_test(test_what_a_removed_pod_owns_goes_only_with_the_pod),
+    cmocka_unit_test(test_a_pod_that_both_sides_bound_has_the_status_of_its_node),
     cmocka_unit_test(test_a_deletion_on_the_losing_side_applies),
     cmocka_unit_test(test_a_forced_deletion_on_the_losing_side_applies),
     cmocka_unit_test(test_a_deletion_on_the_losing_side_applies_to_a_removed_pod),
