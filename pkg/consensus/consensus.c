@@ -92,11 +92,15 @@ int consensus_new(struct consensus **out, const struct consensus_options *option
     rc = load_head(c, err);
     if (!rc)
         rc = load_votes(c, options, err);
+    if (!rc && c->tree && !tree_head(c)) /* stored headers have no checksum */
+        rc = err_set(err, ERR_CORRUPT,
+                     "a stored block header is damaged: the head does not descend from the finalized block");
     if (rc) {
         consensus_free(c);
         return rc;
     }
     producer_update(c);
+    invariant_assert(c);
     *out = c;
     return 0;
 }
@@ -306,6 +310,8 @@ static int64_t wake_at(struct consensus *c)
 int consensus_step(struct consensus *c, const struct consensus_event *event, struct consensus_update *out,
                    struct err *err)
 {
+    uint64_t final_before = c->final_height;
+    struct finality_lock lock_before = c->voter.lock;
     flight_free(c, c->finished);
     c->finished = NULL;
     out_begin(c);
@@ -333,6 +339,10 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
     out->send_count = c->send_count;
     out->blames = c->blames;
     out->blame_count = c->blame_count;
+    invariant_assert(c);
+    assert(c->final_height >= final_before);
+    assert(c->voter.lock.source_round >= lock_before.source_round);
+    assert(c->voter.lock.target_round >= lock_before.target_round);
     return rc ? rc : departed;
 }
 

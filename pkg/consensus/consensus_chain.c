@@ -101,6 +101,8 @@ static void finality_begin(struct consensus *c, const struct block_header *heade
 
 static void final_set(struct consensus *c, uint64_t height, const uint8_t hash[HASH_SIZE])
 {
+    assert(height > c->final_height ||
+           (height == c->final_height && !memcmp(hash, c->final_hash, HASH_SIZE)));
     c->final_height = height;
     memcpy(c->final_hash, hash, HASH_SIZE);
 }
@@ -160,6 +162,8 @@ void tree_finalized(struct consensus *c)
     const struct fork_node *head = tree_head(c);
     if (!node || !head || node == fork_choice_root(c->tree) || !fork_node_leads_to(node, head))
         return; /* the switch to it comes first */
+    if (flight_reverts(c, fork_node_block(node)->height))
+        return; /* and so does the switch back to it */
     final_set(c, fork_node_block(node)->height, fork_node_block(node)->hash);
     fork_choice_finalize(c->tree, node);
     bodies_sift(c);
@@ -225,7 +229,8 @@ static void tree_add(struct consensus *c, struct block *block, uint32_t from, co
     }
     struct fork_block added =
         fork_block_of(&block->header, set_after(c, fork_node_block(parent)->tag, block));
-    fork_choice_add(c->tree, &added);
+    enum fork_added result = fork_choice_add(c->tree, &added);
+    assert(result == FORK_ADDED);
     c->head_stale = true;
     body_put(c, block, from);
     votes_settle(c);
@@ -300,6 +305,7 @@ static const struct fork_node *choose_other(const struct consensus *c, const str
 /* The block after from on the way to node. */
 static const struct fork_node *step_towards(const struct fork_node *from, const struct fork_node *node)
 {
+    assert(from != node && fork_node_leads_to(from, node));
     while (fork_node_parent(node) != from)
         node = fork_node_parent(node);
     return node;
@@ -325,6 +331,7 @@ static const struct fork_node *choose(struct consensus *c)
     if (!start)
         start = fork_choice_root(c->tree);
     const struct fork_node *best = fork_choice_head(c->tree, start, c->round);
+    assert(fork_node_leads_to(start, best));
     avoided = choose_avoided(c, best);
     return avoided && fork_node_leads_to(avoided, best) ? choose_other(c, start, avoided) : best;
 }
@@ -388,6 +395,7 @@ static int enter(struct consensus *c, const struct fork_node *next, struct err *
 {
     uint32_t from = NO_NODE;
     struct block *block = body_take(c, fork_node_block(next)->hash, &from);
+    assert(block && fork_node_parent(next) == tree_head(c));
     struct flight *f = flight_begin(c, block->header.time_us);
     struct err verdict;
     int rc = validator_check_block(f->validator, &c->head, block, &verdict);

@@ -34,6 +34,7 @@ void flight_free(struct consensus *c, struct flight *f)
 
 struct flight *flight_begin(struct consensus *c, int64_t time_us)
 {
+    assert(!c->flight); /* the store is not read while it is written */
     struct flight *f = mem_zalloc(sizeof(*f));
     f->from = NO_NODE;
     f->snapshot = c->ops->snapshot_begin(c->store);
@@ -46,6 +47,7 @@ struct flight *flight_begin(struct consensus *c, int64_t time_us)
 
 static void flight_depart(struct consensus *c, struct flight *f)
 {
+    assert(!c->flight && !c->out->persist);
     c->flight = f;
     c->record_last = f->persist.type == CONSENSUS_PERSIST_RECORD;
     c->out->persist = &f->persist;
@@ -113,6 +115,11 @@ bool flight_is_rewind(const struct consensus *c)
     return c->flight && c->flight->persist.type == CONSENSUS_PERSIST_REWIND;
 }
 
+bool flight_reverts(const struct consensus *c, uint64_t height)
+{
+    return flight_is_rewind(c) && height > c->flight->persist.height;
+}
+
 void flight_depart_rewind(struct consensus *c, uint64_t height)
 {
     size_t kept = 0;
@@ -166,6 +173,7 @@ static void batch_answer(struct consensus *c, const struct factory_batch *batch)
 {
     for (size_t i = 0; i < batch->count; i++) {
         const struct factory_item *item = &batch->items[i];
+        assert(item->code || (batch->block && batch->block->header.height == c->head.height));
         if (item->code)
             item_reject(c, item);
         else if (item->from == 0)
@@ -176,6 +184,7 @@ static void batch_answer(struct consensus *c, const struct factory_batch *batch)
 
 void flight_abandon(struct consensus *c, struct flight *f)
 {
+    assert(!c->finished);
     batch_answer(c, &f->batch);
     flight_unload(c, f);
     c->finished = f;

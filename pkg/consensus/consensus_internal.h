@@ -17,6 +17,7 @@
  *   consensus_record.c      what of the votes has to survive a restart
  *   consensus_sync.c        asking peers for what is missing, and answering them
  *   consensus_lag.c         who is far behind
+ *   consensus_invariant.c   what is asserted after each step
  *   consensus_validators.c  known nodes, the registry at the head, the sets at the blocks of the tree
  *
  * A node is known by its place, a number in this process. While this node acts alone and no peer is there,
@@ -274,6 +275,7 @@ struct consensus {
      * is not said again. The record in flight reserves more. */
     uint64_t attest_from, attest_until, record_reserves;
     bool attest_due;
+    uint64_t attested_round; /* of the latest attestation that this process has signed */
     uint64_t rounds_in_vain; /* in a row, see pace_is_stalled */
     int64_t round_began_us;
     struct vote *votes; /* for checkpoints, that may still matter */
@@ -365,6 +367,8 @@ void flight_depart_block(struct consensus *c, struct flight *f);
 void flight_depart_rewind(struct consensus *c, uint64_t height);
 /* While blocks are being left, what is in them is neither in the chain nor out of it. */
 bool flight_is_rewind(const struct consensus *c);
+/* Whether the rewind in flight removes the block of that height. */
+bool flight_reverts(const struct consensus *c, uint64_t height);
 void flight_depart_record(struct consensus *c);
 int flight_persisted(struct consensus *c, struct err *err);
 int flight_failed(struct consensus *c, struct err *err);
@@ -531,6 +535,11 @@ void answer_blocks(struct consensus *c, uint32_t to, const struct message *messa
 void lag_note(const struct consensus *c, struct node *n);
 /* Whether a validator does not catch up at the pace at which blocks are made. */
 bool lag_has_straggler(const struct consensus *c);
+
+/* ---- consensus_invariant.c ---- */
+
+/* Aborts unless the core's state is consistent. Takes one pass over the nodes and one lookup in the tree. */
+void invariant_assert(const struct consensus *c);
 
 /* ---- consensus_validators.c ---- */
 

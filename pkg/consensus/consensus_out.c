@@ -134,9 +134,16 @@ void answer_rejected(struct consensus *c, void *token, const uint8_t tx_id[TX_ID
     answer_finish(c, c->answer_count - 1);
 }
 
+/* Whether the chain's block of that height is on the disk, and is not being reverted. */
+static bool is_durable(const struct consensus *c, uint64_t height)
+{
+    return height <= c->head.height && !flight_reverts(c, height);
+}
+
 static void answer_give(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE], uint64_t height,
                         uint64_t rv)
 {
+    assert(is_durable(c, height));
     struct consensus_answer *answer = answer_add(c, token, tx_id);
     answer->height = height;
     answer->rv = rv;
@@ -187,12 +194,6 @@ void answer_included(struct consensus *c, void *token, const uint8_t tx_id[TX_ID
     memcpy(waiting->tx_id, tx_id, TX_ID_SIZE);
 }
 
-/* What was in these blocks waits for another one. */
-static bool is_being_left(const struct consensus *c, uint64_t height)
-{
-    return flight_is_rewind(c) && height > c->flight->persist.height;
-}
-
 void answer_block_drop(struct consensus *c)
 {
     block_free(c->answered_block);
@@ -217,7 +218,7 @@ bool answer_if_in_chain(struct consensus *c, void *token, const uint8_t tx_id[TX
 {
     uint64_t height;
     uint32_t index, outputs = 0;
-    if (c->chain_ops->place_of_tx(c->store, tx_id, &height, &index, NULL) != 0 || is_being_left(c, height))
+    if (c->chain_ops->place_of_tx(c->store, tx_id, &height, &index, NULL) != 0 || !is_durable(c, height))
         return false;
     const struct block *block = answer_block(c, height, NULL);
     struct block_header header;

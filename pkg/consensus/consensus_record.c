@@ -184,10 +184,12 @@ static int tree_load(struct consensus *c, uint64_t height, uint32_t set, struct 
             return rc;
         uint32_t sole = set_sole(c, block.tag);
         block = fork_block_of(&body->header, set_after(c, block.tag, body));
-        fork_choice_add(c->tree, &block);
-        if (sole != NO_NODE && memcmp(c->nodes[sole].key, body->header.producer, TX_KEY_SIZE) == 0)
-            fork_choice_finalize(c->tree, fork_choice_find(c->tree, block.hash));
+        bool final = sole != NO_NODE && memcmp(c->nodes[sole].key, body->header.producer, TX_KEY_SIZE) == 0;
         block_free(body);
+        if (fork_choice_add(c->tree, &block) != FORK_ADDED)
+            break; /* consensus_new reports that the head is missing */
+        if (final)
+            fork_choice_finalize(c->tree, fork_choice_find(c->tree, block.hash));
     }
     return 0;
 }

@@ -153,6 +153,7 @@ bool vote_store(struct consensus *c, const struct vote *vote)
 {
     uint32_t node = node_find(c, vote->validator);
     unsigned in_round = 0;
+    assert(node != NO_NODE && vote->kind == VOTE_CHECKPOINT);
     if (c->chain.byzantine && c->nodes[node].equivocated)
         return false; /* it counts for everything already */
     for (size_t i = 0; i < c->vote_count; i++) {
@@ -297,6 +298,11 @@ void receive_votes(struct consensus *c, uint32_t from, const struct message *mes
 
 static void vote_send(struct consensus *c, struct vote *vote)
 {
+    /* The durable record covers it, so this node does not contradict it after a crash. */
+    if (vote->kind == VOTE_CHECKPOINT)
+        assert(vote->number == c->voter.lock.source_round && vote->round == c->voter.lock.target_round);
+    else
+        assert(vote->round >= c->attest_from && vote->round <= c->attest_until);
     memcpy(vote->chain, c->chain.id, HASH_SIZE);
     vote_sign(vote, c->secret_key);
     struct message message = {.type = MESSAGE_VOTES, .votes = vote, .vote_count = 1};
@@ -317,6 +323,8 @@ static void attest(struct consensus *c)
         c->record_due = true;
         return;
     }
+    assert(c->round > c->attested_round);
+    c->attested_round = c->round;
     c->attest_due = false;
     struct vote vote = {.kind = VOTE_ATTESTATION, .round = c->round};
     memcpy(vote.target, c->head.hash, HASH_SIZE);

@@ -140,6 +140,7 @@ void finality_forget(struct finality *f, uint64_t before_round)
 
 static void finalize(struct finality *f, const struct checkpoint *checkpoint)
 {
+    assert(checkpoint->round > finality_finalized(f)->round);
     struct checkpoint chosen = *checkpoint;
     size_t kept = 0;
     for (size_t i = 0; i < f->justified_count; i++)
@@ -263,6 +264,8 @@ bool voter_request(struct voter *voter, const struct checkpoint *source, const s
 void voter_persisted(struct voter *voter, struct vote *vote)
 {
     assert(voter->waiting);
+    assert(voter->target.round > voter->lock.target_round);  /* no double vote */
+    assert(voter->source.round >= voter->lock.source_round); /* no surround vote */
     voter->waiting = false;
     voter->lock = voter->wanted;
     *vote =

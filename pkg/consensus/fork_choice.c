@@ -266,7 +266,7 @@ static void nodes_sift(struct fork_choice *fc)
         bytemap_set(&fc->by_hash, node->block.hash, HASH_SIZE, (uint32_t)kept);
         fc->nodes[kept++] = node;
     }
-    assert(kept > 0);
+    assert(kept > 0 && kept == fc->by_hash.count && !fc->nodes[0]->parent);
     fc->count = kept;
 }
 
@@ -277,6 +277,7 @@ void fork_choice_finalize(struct fork_choice *fc, const struct fork_node *root)
         node->kept = node == root || (node->parent && node->parent->kept);
     }
     nodes_sift(fc);
+    assert(fc->nodes[0] == root);
 }
 
 void fork_choice_reject(struct fork_choice *fc, const struct fork_node *rejected)

@@ -444,6 +444,49 @@ static void test_asked_again_while_its_block_is_left(void **state)
     assert_int_equal(height, c->answers[token].height);
 }
 
+/* The votes of two nodes that finalize a block, as node 0 receives them. */
+static void deliver_finalizing_votes(struct cluster *c, const uint8_t block[HASH_SIZE])
+{
+    uint64_t round = (uint64_t)(c->now_us / CONSENSUS_SETTINGS_DEFAULT.round_us);
+    struct vote votes[2];
+    for (uint32_t i = 0; i < 2; i++) {
+        votes[i] = (struct vote){.kind = VOTE_CHECKPOINT, .number = round + 1, .round = round + 2};
+        memcpy(votes[i].chain, c->tx.genesis->header.hash, HASH_SIZE);
+        memcpy(votes[i].source, block, HASH_SIZE);
+        memcpy(votes[i].target, block, HASH_SIZE);
+        vote_sign(&votes[i], c->nodes[i + 1].secret_key);
+    }
+    buf_auto struct buf bytes = BUF_INIT;
+    message_encode(&bytes, &(struct message){.type = MESSAGE_VOTES, .votes = votes, .vote_count = 2});
+    cluster_deliver(c, &(struct cluster_message){.from = 1, .to = 0, .bytes = bytes.data, .len = bytes.len});
+}
+
+/* The rewind cannot be cancelled, so the block becomes final when the node has returned to it. */
+static void test_votes_finalize_a_block_that_is_being_reverted(void **state)
+{
+    struct cluster *c = *state;
+    struct cluster_node *n = &c->nodes[0];
+    cluster_kill(c, 2);
+    cluster_link(c, 0, 1, false);
+    cluster_submit(c, 0, cluster_create(c, 0, "configmaps", "default", "short"));
+    cluster_submit(c, 1, cluster_create(c, 1, "configmaps", "default", "long"));
+    cluster_run(c, 1000000);
+    cluster_submit(c, 1, cluster_create(c, 1, "configmaps", "default", "longer"));
+    cluster_run(c, 1000000);
+    const struct block_header own = *consensus_head(n->core);
+    n->slow_us = 5000;
+    cluster_link(c, 0, 1, true);
+    for (int i = 0; i < 10000 && !n->switches; i++)
+        cluster_run(c, 100);
+    assert_true(n->writing && n->writing->type == CONSENSUS_PERSIST_REWIND);
+    deliver_finalizing_votes(c, own.hash);
+    assert_true(consensus_final_height(n->core) < own.height);
+    cluster_link(c, 0, 1, false);
+    cluster_run(c, 1000000);
+    assert_memory_equal(consensus_head(n->core)->hash, own.hash, HASH_SIZE);
+    assert_int_equal(consensus_final_height(n->core), own.height);
+}
+
 static bool has_block_of(struct cluster *c, uint32_t at, int64_t time_us)
 {
     for (uint64_t height = consensus_head(c->nodes[at].core)->height; height > 0; height--)
@@ -1086,6 +1129,34 @@ static void test_record_is_ahead_of_the_store(void **state)
         assert_int_equal(consensus_final_height(c->nodes[i].core), consensus_head(c->nodes[i].core)->height);
 }
 
+static int damaged_header_at(void *store, uint64_t height, struct block_header *out, struct err *err)
+{
+    int rc = chain_store_op_header_at(store, height, out, err);
+    if (!rc)
+        out->hash[0] ^= 1;
+    return rc;
+}
+
+/* A damaged disk gets an error, so that the node fetches the state again. It must not trip an assertion. */
+static void test_damaged_header_of_the_finalized_block(void **state)
+{
+    struct cluster *c = *state;
+    struct cluster_node *n = &c->nodes[2];
+    cluster_link(c, 2, 0, false);
+    cluster_link(c, 2, 1, false);
+    cluster_submit(c, 2, cluster_create(c, 2, "configmaps", "default", "not-final"));
+    cluster_run(c, 1000000);
+    assert_true(consensus_final_height(n->core) < consensus_head(n->core)->height);
+    cluster_kill(c, 2);
+    struct consensus_options options = chain_store_options(&n->mem, n->secret_key, c->now_us);
+    struct consensus_chain_ops ops = *options.chain_ops;
+    struct err err;
+    ops.header_at = damaged_header_at;
+    options.chain_ops = &ops;
+    assert_int_equal(consensus_new(&n->core, &options, &err), ERR_CORRUPT);
+    assert_non_null(strstr(err.message, "header is damaged"));
+}
+
 /* Who comes back far behind makes no blocks and refuses nobody until it has caught up. */
 static void test_return_under_load(void **state)
 {
@@ -1369,6 +1440,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_silent_producer_is_passed_over, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_partition_heals, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_asked_again_while_its_block_is_left, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_votes_finalize_a_block_that_is_being_reverted, setup_joined,
+                                    teardown),
     cmocka_unit_test_setup_teardown(test_sides_make_no_blocks_of_the_same_time, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_killed_while_the_head_is_ahead, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_blocks_of_the_future_are_left, setup_two, teardown),
@@ -1406,6 +1479,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_restart_catches_up, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_heads_are_heard, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_record_is_ahead_of_the_store, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_damaged_header_of_the_finalized_block, setup_joined, teardown),
 };
 
 UNIT_MAIN(tests)
