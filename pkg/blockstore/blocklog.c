@@ -424,6 +424,7 @@ int blocklog_begin(struct blocklog *log, uint8_t type, const struct iovec *parts
         if (rc < 0)
             return rc;
     }
+    assert(log->end + need <= log->current.size);
     frame_encode(frame, &log->current, log->next_seq, type, parts, count);
     if (!write_record(log, all, 1 + count, sizeof(frame) + len))
         return write_failed(log, need, err);
@@ -440,6 +441,7 @@ int blocklog_begin(struct blocklog *log, uint8_t type, const struct iovec *parts
 int blocklog_finish(struct blocklog *log, struct err *err)
 {
     assert(log->pending);
+    assert(!log->failed); /* a second sync would succeed without the data that the first one lost */
     if (fdatasync(log->current.fd) < 0) {
         log->failed = true;
         return err_set_errno(err, "cannot make the block log durable");

@@ -289,7 +289,9 @@ int import_complete(int dir_fd, struct err *err);
 
 /* set_aside.c: what was saved of a store that was damaged becomes orphans of this one. */
 int set_aside_adopt(struct blockstore *store, struct err *err);
-/* blockstore_write.c: one orphan, durably. */
+/* blockstore_write.c; the committing thread. Whether a record is the last of the log, and synced. */
+bool blockstore_is_synced(const struct blockstore *store, const struct log_place *place);
+/* One orphan, durably. */
 int blockstore_put_orphan(struct blockstore *store, const struct tx *tx, struct err *err);
 
 /* blockstore_replay.c: a record that is in the log and not yet in LMDB; a blocklog_record_fn. */

@@ -5,6 +5,7 @@
 #include "blockstore/bytes.h"
 
 #include <assert.h>
+#include <string.h>
 
 /* Begins with a record in the log, which is made durable before the LMDB transaction ends that does what it
  * says (lmdb_finish). `final` stands before the bytes of all but blocks that are final at once. */
@@ -28,6 +29,13 @@ static int begin(struct blockstore *store, enum log_record_type type, const void
     place->end = blocklog_behind(place->pos, skip ? len : len + sizeof(final));
     place->next_seq = blocklog_next_seq(store->log) + 1;
     return rc;
+}
+
+bool blockstore_is_synced(const struct blockstore *store, const struct log_place *place)
+{
+    struct blocklog_pos end = blocklog_end(store->log);
+    return blocklog_next_seq(store->log) == place->next_seq && end.segment == place->end.segment &&
+           end.offset == place->end.offset;
 }
 
 /* Takes the record back when LMDB did not take what it says. */
@@ -96,9 +104,21 @@ static bool may_be_late(const struct blockstore *store, const struct log_place *
     return store->batch.started && place->pos.offset != BLOCKLOG_HEADER_SIZE;
 }
 
+static bool extends_head(const struct blockstore *store, const struct block_header *header)
+{
+    if (store->head_time_us == INT64_MIN)
+        return header->height == 0;
+    return header->height == store->head_height + 1 &&
+           !memcmp(header->parent, store->head_header.hash, HASH_SIZE);
+}
+
 static int commit(struct blockstore *store, const struct block *block, const struct state_update *update,
                   bool tentative, struct err *err)
 {
+    /* A log with such a record could not be replayed. */
+    assert(extends_head(store, &block->header));
+    assert(update->height == block->header.height &&
+           !memcmp(update->block_hash, block->header.hash, HASH_SIZE));
     struct log_place place;
     int rc = begin(store, tentative ? LOG_RECORD_TENTATIVE : LOG_RECORD_BLOCK, block->encoded,
                    block->encoded_len, &place, err);

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -32,6 +33,7 @@
 /* Starts the pin of a new checkpoint and copies what the file needs. No commit is going on. */
 static int capture(struct blockstore *store, struct checkpoint *checkpoint, MDB_txn **pin, struct err *err)
 {
+    assert(!store->ahead && !store->lost); /* such a state must not survive a restart */
     MDB_stat stat;
     mdb_env_stat(store->env, &stat);
     store->page_size = stat.ms_psize;
@@ -125,6 +127,7 @@ static void forget_pages(struct blockstore *store)
 
 static void replace_pin(struct blockstore *store, MDB_txn *pin, uint64_t height)
 {
+    assert(!store->lost); /* the next start needs the pages of the previous checkpoint */
     if (store->pin)
         mdb_txn_abort(store->pin);
     lmdb_pool_release(store, mdb_txn_id(pin));

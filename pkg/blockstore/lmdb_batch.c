@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define PAUSE_US 3000              /* blocks wait until none has come for so long */
@@ -89,6 +90,8 @@ static void note_written(struct lmdb_batch *batch, struct late_block **blocks, s
         memmove(batch->queue, batch->queue + count, batch->count * sizeof(*batch->queue));
     batch->record_count -= records;
     batch->written += count + records;
+    assert(batch->added - batch->written == batch->count + batch->record_count);
+    assert(batch->count || !batch->bytes);
 }
 
 /* Whoever waits is told, and may ask again. With the lock. */
@@ -148,6 +151,7 @@ static bool note_added(struct lmdb_batch *batch)
 void lmdb_batch_add(struct blockstore *store, struct late_block *block)
 {
     struct lmdb_batch *batch = &store->batch;
+    assert(blockstore_is_synced(store, &block->place));
     lmdb_pool_cover(store, block);
     pthread_mutex_lock(&batch->lock);
     if (batch->count == batch->cap) {
@@ -166,6 +170,7 @@ void lmdb_batch_add(struct blockstore *store, struct late_block *block)
 void lmdb_batch_add_record(struct blockstore *store, const struct log_place *place)
 {
     struct lmdb_batch *batch = &store->batch;
+    assert(blockstore_is_synced(store, place));
     pthread_mutex_lock(&batch->lock);
     bool wake = note_added(batch);
     batch->record = *place;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "state/record.h"
 
+#include <assert.h>
 #include <string.h>
 
 static void put_pos(uint8_t *at, struct blocklog_pos pos)
@@ -295,6 +296,7 @@ static int commit_concealed(struct blockstore *store, MDB_txn *txn, int rc, cons
 
 static void reveal(struct blockstore *store, const struct lmdb_end *end)
 {
+    assert(!end->place || !end->place->pending || blockstore_is_synced(store, end->place));
     /* Before the rest, so that whoever sees the block finds its transactions. */
     if (end->block)
         recent_add(store->recent, end->block, end->tentative);
@@ -305,6 +307,9 @@ static void reveal(struct blockstore *store, const struct lmdb_end *end)
 
 int lmdb_finish(struct blockstore *store, MDB_txn *txn, int rc, const struct lmdb_end *end, struct err *err)
 {
+    assert(!store->ahead);
+    /* LMDB reflects a prefix of the log: no earlier record is still waiting in the batch. */
+    assert(!end->place || !end->place->pending || end->place->next_seq == store->head.next_seq + 1);
     rc = commit_concealed(store, txn, rc, end->head, err);
     if (rc < 0)
         return rc;
@@ -372,6 +377,7 @@ int lmdb_commit_late(struct blockstore *store, struct late_block *const *blocks,
     if (rc)
         return lmdb_error(err, rc, "write to the state store");
     for (size_t i = 0; !rc && i < count; i++) {
+        assert(blocks[i]->place.next_seq > head.next_seq);
         rc = put_block(store, txn, blocks[i]);
         head_take(&head, blocks[i]);
     }
@@ -461,6 +467,7 @@ int lmdb_commit_base(struct blockstore *store, const struct log_place *place, st
 int lmdb_commit_final(struct blockstore *store, uint64_t final, struct err *err)
 {
     struct lmdb_head head = store->head;
+    assert(final > head.final && final <= head.height);
     head.final = final;
     return commit_head(store, &head, NULL, NULL, err);
 }

@@ -141,6 +141,7 @@ void lmdb_pool_uncover(struct blockstore *store, uint64_t up_to_height)
 void lmdb_pool_conceal(struct blockstore *store)
 {
     pthread_mutex_lock(&store->pool_lock);
+    assert(!store->concealed);
     store->shown = newest(store);
     int ready = 0;
     for (struct state_snapshot *s = store->pool; s && ready < CONCEALED_READERS; s = s->next, ready++)
@@ -155,6 +156,7 @@ void lmdb_pool_conceal(struct blockstore *store)
 void lmdb_pool_reveal(struct blockstore *store)
 {
     pthread_mutex_lock(&store->pool_lock);
+    assert(store->concealed);
     store->concealed = false;
     pthread_cond_broadcast(&store->pool_changed);
     pthread_mutex_unlock(&store->pool_lock);

@@ -115,6 +115,9 @@ static struct overlay *overlay_new(size_t blocks, size_t entries)
 
 static void block_add(struct overlay *overlay, struct late_block *block)
 {
+    /* overlay_at finds a block by its distance from the first. */
+    assert(!overlay->block_count ||
+           block->header.height == overlay->blocks[0]->header.height + overlay->block_count);
     atomic_fetch_add(&block->references, 1);
     overlay->blocks[overlay->block_count++] = block;
 }

@@ -36,6 +36,9 @@ static _Thread_local bool has_core;
 static void step(struct ledger *ledger, struct consensus_event *event, struct consensus_update *update)
 {
     struct err err = {0};
+    /* The step after a request to write reports its result, so the core never reads a store that is ahead. */
+    bool reports = event->type == CONSENSUS_PERSISTED || event->type == CONSENSUS_PERSIST_FAILED;
+    assert(reports == consensus_is_persisting(ledger->core));
     if (ledger->only_member)
         ledger_clock_follow(ledger, consensus_head(ledger->core)->time_us);
     event->now_us = ledger_wall_us(ledger);
@@ -271,6 +274,18 @@ static void sign_submitted(struct ledger *ledger, struct work *list)
     }
 }
 
+/* What holds after each round. */
+static void assert_round_ended(const struct ledger *ledger)
+{
+    const struct hold *hold = &ledger->hold;
+    bool holds = hold->fold != NULL;
+    assert(consensus_is_persisting(ledger->core) == ledger->has_handed);
+    assert(atomic_load(&ledger->final_height) == consensus_final_height(ledger->core));
+    assert(ledger->finalized_height == consensus_final_height(ledger->core));
+    assert(holds == (ledger_branch(ledger) % 2 == 1));
+    assert(!hold->first || (holds && !hold->answers_go));
+}
+
 /* All of a detached queue into one block, or as many as it takes. The caller has the core. */
 static int64_t run_round(struct ledger *ledger, struct work *list)
 {
@@ -285,6 +300,7 @@ static int64_t run_round(struct ledger *ledger, struct work *list)
     if (!ledger->has_handed)
         make_blocks(ledger);
     int64_t deadline_us = ledger->has_handed ? INT64_MAX : next_deadline(ledger);
+    assert_round_ended(ledger);
     has_core = false;
     return deadline_us;
 }
@@ -292,6 +308,7 @@ static int64_t run_round(struct ledger *ledger, struct work *list)
 static struct work *detach_queue(struct ledger *ledger)
 {
     struct work *list = ledger->first;
+    assert(!*ledger->last && (list || !ledger->queued_bytes));
     ledger->first = NULL;
     ledger->last = &ledger->first;
     ledger->queued_bytes = 0;

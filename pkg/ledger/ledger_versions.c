@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define PATIENCE_US (60 * 1000 * 1000) /* a node that cannot write is to serve reads in the end */
@@ -92,6 +93,7 @@ void ledger_orphan_settled(struct ledger *ledger, const uint8_t id[TX_ID_SIZE])
     if (!orphan || orphan->settled)
         return;
     if (ledger_hold_has_orphan(ledger, id)) {
+        assert(ledger->hold.unsettled > 0);
         ledger->hold.unsettled--;
         ledger->hold.moved = true;
     }

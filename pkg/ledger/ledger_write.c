@@ -125,6 +125,7 @@ static void note_disorder(struct ledger *ledger)
 static void hold_end(struct ledger *ledger)
 {
     struct err err = {0};
+    assert(ledger->hold.fold);
     note_disorder(ledger);
     ledger_shown_renew(ledger);
     pthread_mutex_lock(&ledger->told_lock);
@@ -227,6 +228,8 @@ static void tell(struct ledger *ledger, const struct state_update *update)
 
 static void unlink_submission(struct ledger *ledger, struct work *work)
 {
+    assert(work == (work->newer ? work->newer->older : ledger->unanswered)); /* it is answered once */
+    assert(!work->older || work->older->newer == work);
     if (work->newer)
         work->newer->older = work->older;
     else
@@ -282,6 +285,7 @@ static void note_answer(struct ledger *ledger, const struct work *submission,
 void ledger_answer(struct ledger *ledger, const struct consensus_answer *a)
 {
     struct work *submission = a->token;
+    assert(submission->type == WORK_SUBMIT && !memcmp(submission->id, a->tx_id, TX_ID_SIZE));
     struct ledger_result result = {.code = a->code, .message = a->message, .height = a->height, .rv = a->rv};
     memcpy(result.tx_id, a->tx_id, TX_ID_SIZE);
     unlink_submission(ledger, submission);
@@ -495,6 +499,7 @@ bool ledger_write(struct ledger *ledger, const struct consensus_persist *persist
 void ledger_write_final(struct ledger *ledger, uint64_t final_height)
 {
     struct err err = {0};
+    assert(final_height > atomic_load(&ledger->final_height) && final_height >= ledger->finalized_height);
     bool late = final_height != ledger->finalized_height;
     if (late && blockstore_finalize(ledger->store, final_height, &err) < 0)
         log_error("ledger", "cannot note that block %llu is final: %s", (unsigned long long)final_height,
