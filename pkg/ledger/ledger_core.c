@@ -30,6 +30,18 @@
 /* This thread has the core of some ledger, so it must not wait for one. */
 static _Thread_local bool has_core;
 
+/* Whether some thread is in a round. The caller has the lock or the core. */
+static bool is_in_round(const struct ledger *ledger)
+{
+    return ledger->owner != CORE_FREE && ledger->owner != CORE_HANDED_OVER;
+}
+
+/* Whether a write waits for the ledger's thread. The caller has the core. */
+static bool has_handed(const struct ledger *ledger)
+{
+    return ledger->handed.persist != NULL;
+}
+
 /* ---- one event ---- */
 
 /* Steps the core; an error is of the store, and there is nobody but the log to tell. */
@@ -38,6 +50,7 @@ static void step(struct ledger *ledger, struct consensus_event *event, struct co
     struct err err = {0};
     /* The step after a request to write reports its result, so the core never reads a store that is ahead. */
     bool reports = event->type == CONSENSUS_PERSISTED || event->type == CONSENSUS_PERSIST_FAILED;
+    assert(is_in_round(ledger) && !has_handed(ledger));
     assert(reports == consensus_is_persisting(ledger->core));
     if (ledger->only_member)
         ledger_clock_follow(ledger, consensus_head(ledger->core)->time_us);
@@ -128,9 +141,8 @@ static bool carry_out(struct ledger *ledger, struct consensus_update *update)
         send_all(ledger, update);
         if (update->evaluate)
             vdf_worker_start(ledger->vdf, update->evaluate->seed, update->evaluate->difficulty);
-        if (ledger->hands_over && update->persist && update->send_count) {
+        if (ledger->owner == CORE_PEER_THREAD && update->persist && update->send_count) {
             ledger->handed = *update;
-            ledger->has_handed = true;
             return false;
         }
         progress |= update->persist || update->answer_count;
@@ -149,10 +161,11 @@ static bool handle(struct ledger *ledger, struct consensus_event *event)
 /* Goes on with what a peer's thread has begun; its messages are sent. */
 static void take_handed(struct ledger *ledger)
 {
-    if (!ledger->has_handed)
+    if (!has_handed(ledger))
         return;
+    assert(ledger->owner == CORE_LEDGER_THREAD);
     struct consensus_update update = ledger->handed;
-    ledger->has_handed = false;
+    ledger->handed = (struct consensus_update){0};
     if (write_and_answer(ledger, &update))
         carry_out(ledger, &update);
 }
@@ -279,7 +292,7 @@ static void assert_round_ended(const struct ledger *ledger)
 {
     const struct hold *hold = &ledger->hold;
     bool holds = hold->fold != NULL;
-    assert(consensus_is_persisting(ledger->core) == ledger->has_handed);
+    assert(consensus_is_persisting(ledger->core) == has_handed(ledger));
     assert(atomic_load(&ledger->final_height) == consensus_final_height(ledger->core));
     assert(ledger->finalized_height == consensus_final_height(ledger->core));
     assert(holds == (ledger_branch(ledger) % 2 == 1));
@@ -297,9 +310,9 @@ static int64_t run_round(struct ledger *ledger, struct work *list)
         list = work->next;
         do_work(ledger, work);
     }
-    if (!ledger->has_handed)
+    if (!has_handed(ledger))
         make_blocks(ledger);
-    int64_t deadline_us = ledger->has_handed ? INT64_MAX : next_deadline(ledger);
+    int64_t deadline_us = has_handed(ledger) ? INT64_MAX : next_deadline(ledger);
     assert_round_ended(ledger);
     has_core = false;
     return deadline_us;
@@ -352,20 +365,19 @@ static void *ledger_run(void *arg)
     struct ledger *ledger = arg;
     pthread_mutex_lock(&ledger->lock);
     for (;;) {
-        if (ledger->busy && !ledger->handing) {
+        if (is_in_round(ledger)) {
             sleep_until(ledger, INT64_MAX);
             continue;
         }
         int64_t until = deadline(ledger);
-        bool work = ledger->first || ledger->handing;
+        bool work = ledger->first || ledger->owner == CORE_HANDED_OVER;
         if (!work && ledger->stopping)
             break;
         if (!work && (until == INT64_MAX || until > clock_mono_us())) {
             sleep_until(ledger, until);
             continue;
         }
-        ledger->busy = true;
-        ledger->handing = ledger->hands_over = false;
+        ledger->owner = CORE_LEDGER_THREAD;
         do {
             struct work *list = detach_queue(ledger);
             pthread_mutex_unlock(&ledger->lock);
@@ -373,7 +385,7 @@ static void *ledger_run(void *arg)
             pthread_mutex_lock(&ledger->lock);
             publish_state(ledger, next);
         } while (ledger->first);
-        ledger->busy = false;
+        ledger->owner = CORE_FREE;
     }
     pthread_mutex_unlock(&ledger->lock);
     return NULL;
@@ -385,7 +397,7 @@ static void *ledger_run(void *arg)
 static bool append(struct ledger *ledger, struct work *work)
 {
     ledger->queued_bytes += work->bytes;
-    bool wake = !ledger->busy && !ledger->first;
+    bool wake = ledger->owner == CORE_FREE && !ledger->first;
     *ledger->last = work;
     ledger->last = &work->next;
     return wake;
@@ -395,7 +407,7 @@ void ledger_enqueue(struct ledger *ledger, struct work *list)
 {
     bool wake = false;
     pthread_mutex_lock(&ledger->lock);
-    assert(!ledger->stopping || ledger->busy);
+    assert(!ledger->stopping || ledger->owner != CORE_FREE);
     for (struct work *next; list; list = next) {
         next = list->next;
         list->next = NULL;
@@ -409,23 +421,21 @@ void ledger_enqueue(struct ledger *ledger, struct work *list)
 void ledger_give(struct ledger *ledger, struct work *work)
 {
     pthread_mutex_lock(&ledger->lock);
-    bool idle = !ledger->busy && !ledger->first && !ledger->stopping;
+    bool idle = ledger->owner == CORE_FREE && !ledger->first && !ledger->stopping;
     if (idle)
-        ledger->busy = true;
+        ledger->owner = work->type == WORK_MESSAGE ? CORE_PEER_THREAD : CORE_CALLER;
     pthread_mutex_unlock(&ledger->lock);
     if (!idle) {
         ledger_enqueue(ledger, work);
         return;
     }
-    ledger->hands_over = work->type == WORK_MESSAGE;
     int64_t next = run_round(ledger, work);
     pthread_mutex_lock(&ledger->lock);
     publish_state(ledger, next);
-    ledger->handing = ledger->has_handed;
-    ledger->busy = ledger->handing;
+    ledger->owner = has_handed(ledger) ? CORE_HANDED_OVER : CORE_FREE;
     /* While a round is going on the thread sleeps without a time. */
-    bool wake =
-        ledger->handing || ledger->first || ledger->stopping || deadline(ledger) < ledger->asleep_until_us;
+    bool wake = ledger->owner == CORE_HANDED_OVER || ledger->first || ledger->stopping ||
+                deadline(ledger) < ledger->asleep_until_us;
     pthread_mutex_unlock(&ledger->lock);
     if (wake)
         pthread_cond_signal(&ledger->wake);
@@ -434,7 +444,7 @@ void ledger_give(struct ledger *ledger, struct work *work)
 void ledger_nudge(struct ledger *ledger)
 {
     pthread_mutex_lock(&ledger->lock);
-    bool wake = !ledger->busy && deadline(ledger) < ledger->asleep_until_us;
+    bool wake = ledger->owner == CORE_FREE && deadline(ledger) < ledger->asleep_until_us;
     pthread_mutex_unlock(&ledger->lock);
     if (wake)
         pthread_cond_signal(&ledger->wake);

@@ -132,6 +132,16 @@ struct abandoned {
     uint64_t orphan; /* the number of the newest one that came of it */
 };
 
+/* Which thread has the core. Only that thread changes it, except that any may take a core that is free, and
+ * the ledger's thread one that is handed over. */
+enum core_owner {
+    CORE_FREE,
+    CORE_LEDGER_THREAD,
+    CORE_CALLER,      /* a thread that brought work, for one round */
+    CORE_PEER_THREAD, /* the same with a message; it hands over a write that goes with messages to send */
+    CORE_HANDED_OVER, /* nobody, in the middle of a round: the ledger's thread is to continue it */
+};
+
 struct ledger_merging;
 struct sync_server;
 
@@ -153,8 +163,7 @@ struct ledger {
     pthread_cond_t wake;
     struct work *first, **last;
     size_t queued_bytes;
-    bool busy;    /* some thread has the core */
-    bool handing; /* the ledger's thread is to take it over in the middle of a round; busy stays set */
+    enum core_owner owner; /* the owner may read it without the lock */
     bool stopping;
     struct rbac_policy *policy; /* of the head; a reference */
     struct ledger_state state;  /* as of the last round, without hashes */
@@ -164,13 +173,11 @@ struct ledger {
     struct abandoned abandoned[ABANDONED_MAX]; /* ring */
     size_t abandoned_count;                    /* ever */
 
-    /* Belongs to the thread that set busy. */
+    /* Belongs to the owner of the core. */
     struct consensus *core;
-    int64_t core_wake_us; /* by ledger_clock_us */
-    bool hands_over;      /* whoever has the core does not write what messages go with */
-    bool has_handed;
-    struct consensus_update handed;     /* its messages are sent, the rest is to be done */
-    struct work *unanswered;            /* the newest */
+    int64_t core_wake_us;           /* by ledger_clock_us */
+    struct consensus_update handed; /* its messages are sent, the rest is to be done; persist NULL: none */
+    struct work *unanswered;        /* the newest */
     struct confirmation *confirmations; /* that wait: ledger_quorum.c */
     struct hold hold;
     uint64_t holds;            /* ever */
