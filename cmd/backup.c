@@ -1,5 +1,7 @@
 /* katena backup and katena restore. Both read the node's configuration, so a place is named once. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "server.h"
 #include "settings.h"
 
@@ -16,31 +18,47 @@
 
 #include <ctype.h>
 
-#define SHARED_USAGE                                                                                     \
-    "  --at TIME             a moment, such as 2027-01-31T09:30:00+01:00 (default: the newest)\n"        \
-    "  --node-name NAME      whose backup (default: this node's, or the only one)\n"                     \
-    "  --backup PLACE        this and the other backup-* options are those of katena server, and come\n" \
-    "                        from its configuration and the environment, too\n"                          \
-    "  --config FILE         default " SETTINGS_FILE "\n"                                                \
-    "  --data-dir DIR        default " DEFAULT_DATA_DIR "\n"
+/* clang-format off */
+#define SHARED_OPTIONS \
+    {"--at TIME", "Point in time, such as 2027-01-31T09:30:00+01:00 (default: the latest)."}, \
+    {"--node-name NAME", "Node whose backup is used (default: the local node, or the only node in the backup)."}, \
+    {"--backup DIR|URL", "Location of the backup: a directory, or s3://BUCKET/PREFIX."}, \
+    HELP_BACKUP_ACCESS, \
+    {"--config FILE", "Configuration file of the node (default " SETTINGS_FILE ")."}, \
+    HELP_DATA_DIR, \
+    HELP_JSON
+/* clang-format on */
+#define SHARED_NOTES                                                                                        \
+    "The --backup options are those of `katena server`, and are also read from its configuration file and " \
+    "from the environment."
 
-static const char backup_usage[] =
-    "Look after the backup that a node makes all the time.\n\n"
-    "Usage:\n"
-    "  katena backup key      print a new key for the option backup-key\n"
-    "  katena backup now      have this host's node copy volumes and images at once, and wait for it\n"
-    "  katena backup status   what a restore would bring back\n"
-    "  katena backup verify   the same, and read all of it\n\n"
-    "Options:\n" SHARED_USAGE;
+const struct help backup_help = {
+    .name = "backup",
+    .summary = "Inspect, verify and trigger backups",
+    .description = "Manage the continuous backup of a node.",
+    .usage = HELP_LIST(
+        {"key", "Generate an encryption key for the option backup-key."},
+        {"now", "Back up the volumes and images of the local node now, and wait until that is complete."},
+        {"status", "Show what a restore would recover."},
+        {"verify", "Show the status, and check that all data of the backup can be read."}),
+    .options = HELP_LIST(SHARED_OPTIONS),
+    .notes = SHARED_NOTES,
+};
 
-static const char restore_usage[] =
-    "Bring a node back from its backup into an empty data directory: objects, keys, volumes and images.\n\n"
-    "Usage:\n  katena restore [OPTION...]\n\n"
-    "Options:\n"
-    "  --data-only           volumes and images alone, for a node that then joins a cluster. If that\n"
-    "                        was restored itself, the node takes the same moment\n"
-    "  --any-moment          with --data-only: take --at, or the newest, whatever the cluster's moment "
-    "is\n" SHARED_USAGE;
+const struct help restore_help = {
+    .name = "restore",
+    .summary = "Restore a node from its backup",
+    .description = "Restore the objects, keys, volumes and images of a node from its backup into an empty "
+                   "data directory.",
+    .usage = HELP_LIST({"[OPTION...]", NULL}),
+    .options =
+        HELP_LIST({"--data-only", "Restore only volumes and images, for a node that will join a cluster. If "
+                                  "that cluster was restored too, the same point in time is used."},
+                  {"--any-moment", "With --data-only: use --at, or the latest backup, even if the cluster "
+                                   "was restored to a different point in time."},
+                  SHARED_OPTIONS),
+    .notes = SHARED_NOTES,
+};
 
 #define ENTRY(name, member) {name, required_argument, NULL, 1},
 static const struct option table[] = {
@@ -67,47 +85,72 @@ static const char *data_dir_of(const json_t *settings)
 
 typedef int (*backup_fn)(struct vault *vault, int64_t at_us, const json_t *settings, struct err *err);
 
-static void print_time(const char *what, const char *name, int64_t time_us)
-{
-    char time[TIMEFMT_MAX];
-    timefmt_micro(time, time_us);
-    printf("%s  %s%s\n", time, what, name);
-}
-
-static int describe(struct vault *vault, int64_t at_us, json_t **point, struct err *err)
+/* *out is the caller's, and is what -o json prints. */
+static int describe(struct vault *vault, int64_t at_us, json_t **point, json_t **out, struct err *err)
 {
     moment_auto struct moment moment;
     numbers_auto struct numbers runs = {0};
     int64_t point_us;
     const char *name;
     json_t *each;
+    progress_show("Reading the backup of %s", vault->node);
     if (moment_load(&moment, vault, at_us, err) || vault_numbers(vault, RUN_HEADS, &runs, err) ||
         point_load_restored(vault, at_us, json_at(moment.head, "restored"), point, &point_us, err))
         return err->code;
-    printf("node %s: objects %zu, volumes %zu, images %zu\n", vault->node, json_object_size(moment.records),
-           json_object_size(json_at(*point, "volumes")), json_object_size(json_at(*point, "images")));
-    print_time("oldest moment", "", runs.at[0]);
-    print_time("last change of objects", "", moment.time_us);
+    *out = json_pack("{so sI sI so so s[]}", "node", output_string(vault->node), "objects",
+                     (json_int_t)json_object_size(moment.records), "images",
+                     (json_int_t)json_object_size(json_at(*point, "images")), "oldest",
+                     output_time(runs.at[0]), "lastChange", output_time(moment.time_us), "volumes");
     json_object_foreach(json_at(*point, "volumes"), name, each)
-        print_time("volume of ", json_str_or_empty(each, "claim"), json_int_or(0, each, "time"));
+    {
+        json_array_append_new(json_at(*out, "volumes"),
+                              json_pack("{ss so}", "claim", json_str_or_empty(each, "claim"), "time",
+                                        output_time(json_int_or(0, each, "time"))));
+    }
     return 0;
+}
+
+static void print_description(const json_t *backup)
+{
+    size_t i;
+    json_t *volume;
+    progress_end();
+    printf("node %s: objects %lld, volumes %zu, images %lld\n", json_str_or_empty(backup, "node"),
+           (long long)json_int_or(0, backup, "objects"), json_array_size(json_at(backup, "volumes")),
+           (long long)json_int_or(0, backup, "images"));
+    printf("%s  oldest moment\n", json_str_or_empty(backup, "oldest"));
+    printf("%s  last change of objects\n", json_str_or_empty(backup, "lastChange"));
+    json_array_foreach(json_at(backup, "volumes"), i, volume)
+        printf("%s  volume of %s\n", json_str_or_empty(volume, "time"), json_str_or_empty(volume, "claim"));
 }
 
 static int status(struct vault *vault, int64_t at_us, const json_t *settings, struct err *err)
 {
-    json_auto_t *point = NULL;
+    json_auto_t *point = NULL, *backup = NULL;
     (void)settings;
-    return describe(vault, at_us, &point, err);
+    if (describe(vault, at_us, &point, &backup, err))
+        return err->code;
+    if (output_is_json())
+        output_json(backup);
+    else
+        print_description(backup);
+    return 0;
 }
 
 static int verify(struct vault *vault, int64_t at_us, const json_t *settings, struct err *err)
 {
-    json_auto_t *point = NULL;
+    json_auto_t *point = NULL, *backup = NULL;
     (void)settings;
-    int rc = describe(vault, at_us, &point, err) ?: point_verify(vault, point, err);
-    if (!rc)
-        puts("All of it can be read.");
-    return rc;
+    if (describe(vault, at_us, &point, &backup, err))
+        return err->code;
+    if (!output_is_json())
+        print_description(backup);
+    progress_show("Verifying the volumes and images of %s", vault->node);
+    if (point_verify(vault, point, err))
+        return err->code;
+    json_object_set_new(backup, "verified", json_true());
+    output_result(json_incref(backup), "All of it can be read.");
+    return 0;
 }
 
 /* For a shell. */
@@ -122,14 +165,13 @@ static void put_quoted(struct buf *out, const char *text)
     buf_putc(out, '\'');
 }
 
-static void print_other_nodes(const struct restore *r, const json_t *settings)
+/* A new array with the command that restores each of the cluster's other nodes. */
+static json_t *other_nodes(const struct restore *r, const json_t *settings)
 {
     const char *place = settings_from_command_line(settings, "backup");
     size_t count;
     mem_auto const char **nodes = json_sorted_keys(json_at(r->cluster, "nodes"), &count);
-    if (count)
-        puts("Before they join, bring their data back into empty data directories, with their backup "
-             "options:");
+    json_t *others = json_array();
     for (size_t i = 0; i < count; i++) {
         buf_auto struct buf command = BUF_INIT;
         restored_put_command(&command, nodes[i], r->at_us);
@@ -137,23 +179,33 @@ static void print_other_nodes(const struct restore *r, const json_t *settings)
             buf_puts(&command, " --backup");
             put_quoted(&command, place);
         }
-        printf("    %s\n", command.data);
+        json_array_append_new(others,
+                              json_pack("{ss so}", "node", nodes[i], "command", output_string(command.data)));
     }
+    return others;
 }
 
 static void print_result(const struct restore *r, const json_t *settings)
 {
     const char *node = r->vault->node;
-    char time[TIMEFMT_MAX];
-    timefmt_micro(time, r->moment.time_us);
+    json_t *result = json_pack("{so sb}", "node", output_string(node), "dataOnly", r->joins);
     if (r->joins) {
-        printf("The data of %s is restored. Start it with --join, a token and --replace %s.\n", node, node);
+        output_result(result, "The data of %s is restored. Start it with --join, a token and --replace %s.",
+                      node, node);
         return;
     }
-    printf("%s is restored as the only member of its cluster, with the objects of %s. Start it; other nodes "
-           "join anew.\n",
-           node, time);
-    print_other_nodes(r, settings);
+    json_auto_t *others = other_nodes(r, settings), *time = output_time(r->moment.time_us);
+    json_object_set(result, "time", time);
+    json_object_set(result, "otherNodes", others);
+    output_result(result,
+                  "%s is restored as the only member of its cluster, with the objects of %s. Start it; other "
+                  "nodes join anew.",
+                  node, json_string_value(time));
+    if (output_is_json() || !json_array_size(others))
+        return;
+    puts("Before they join, bring their data back into empty data directories, with their backup options:");
+    for (size_t i = 0; i < json_array_size(others); i++)
+        printf("    %s\n", json_str_or_empty(json_array_get(others, i), "command"));
 }
 
 static int restore(struct vault *vault, int64_t at_us, const json_t *settings, struct err *err)
@@ -163,9 +215,11 @@ static int restore(struct vault *vault, int64_t at_us, const json_t *settings, s
                         .at_us = at_us,
                         .joins = settings_is_on(settings, "data-only"),
                         .any_moment = settings_is_on(settings, RESTORED_OVERRIDE),
-                        .report = stdout};
+                        .report = progress_stream(output_is_json() ? stderr : stdout)};
     uint8_t chain_id[HASH_SIZE];
+    progress_show("Restoring the volumes and images of %s", vault->node);
     int rc = restore_data(&r, err);
+    progress_show("Restoring the objects and keys of %s", vault->node);
     if (!rc && !r.joins)
         rc = restore_cluster(&r, chain_id, err) ?: node_reset_record(r.data_dir, chain_id, err);
     if (!rc)
@@ -173,6 +227,8 @@ static int restore(struct vault *vault, int64_t at_us, const json_t *settings, s
     if (!rc)
         print_result(&r, settings);
     restore_free(&r);
+    vault->patient = NULL;
+    fclose(r.report);
     return rc;
 }
 
@@ -245,21 +301,27 @@ static int with_backup(const json_t *settings, backup_fn fn, struct err *err)
     return rc;
 }
 
-/* fn NULL: the node is asked for a round. */
-static int run(int argc, char **argv, const char *usage, backup_fn fn)
+static int back_up_now(const json_t *settings, struct err *err)
+{
+    progress_show("Waiting for the node to back up its volumes and images");
+    int rc = backup_now(data_dir_of(settings), err);
+    if (!rc)
+        output_result(json_pack("{sb}", "upToDate", true), "The backup has everything up to now.");
+    return rc;
+}
+
+/* fn NULL: katena backup now. */
+static int run(int argc, char **argv, const struct help *help, backup_fn fn)
 {
     json_auto_t *settings = server_settings_read(table, argc, argv);
     struct err err;
     if (!settings)
         return 2;
     if (settings_last(settings, "help"))
-        return fputs(usage, stdout) < 0;
-    int rc = fn ? with_backup(settings, fn, &err) : backup_now(data_dir_of(settings), &err);
-    if (!rc && !fn)
-        puts("The backup has everything up to now.");
-    fflush(stdout);
+        return help_exit(help, true);
+    int rc = fn ? with_backup(settings, fn, &err) : back_up_now(settings, &err);
     if (rc)
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
     return rc ? 1 : 0;
 }
 
@@ -270,7 +332,8 @@ static int print_key(void)
     rand_bytes(key, sizeof(key));
     hex_encode(digits, key, sizeof(key));
     fputs("Keep this key elsewhere, too: without it nobody can read the backup.\n", stderr);
-    return puts(digits) < 0;
+    output_result(json_pack("{ss}", "key", digits), "%s", digits);
+    return fflush(stdout) != 0;
 }
 
 int cmd_backup(int argc, char **argv)
@@ -279,6 +342,9 @@ int cmd_backup(int argc, char **argv)
         const char *name;
         backup_fn fn;
     } all[] = {{"now", NULL}, {"status", status}, {"verify", verify}};
+    int code = output_take_format(&argc, argv);
+    if (code >= 0)
+        return code;
     const char *word = argc > 1 ? argv[1] : "";
     if (argc == 2 && !strcmp(word, "key"))
         return print_key();
@@ -286,11 +352,9 @@ int cmd_backup(int argc, char **argv)
         if (strcmp(word, all[i].name) != 0)
             continue;
         argv[1] = argv[0];
-        return run(argc - 1, argv + 1, backup_usage, all[i].fn);
+        return run(argc - 1, argv + 1, &backup_help, all[i].fn);
     }
-    bool asked = !strcmp(argv[argc - 1], "--help") || !strcmp(word, "-h");
-    fputs(backup_usage, asked ? stdout : stderr);
-    return asked ? 0 : 2;
+    return help_exit(&backup_help, help_is_option(argv[argc - 1]) || help_is_option(word));
 }
 
 int cmd_backup_folder(int argc, char **argv)
@@ -302,5 +366,6 @@ int cmd_backup_folder(int argc, char **argv)
 
 int cmd_restore(int argc, char **argv)
 {
-    return run(argc, argv, restore_usage, restore);
+    int code = output_take_format(&argc, argv);
+    return code >= 0 ? code : run(argc, argv, &restore_help, restore);
 }

@@ -1,6 +1,8 @@
 /* katena capacity: whether nodes may fail, and whether a manifest fits. scheduler/forecast.h finds out. */
 #include "capacity.h"
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "subcommand.h"
 
 #include "client/kube.h"
@@ -11,26 +13,27 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char usage[] =
-    "Tell whether all pods would find a place. Nothing is changed.\n\n"
-    "Usage:\n"
-    "  katena capacity [OPTION...]\n\n"
-    "Options:\n"
-    "  --without N         if any N nodes fail (default: 1, with a file 0)\n"
-    "  --without NODE,...  if these fail together\n"
-    "  -f, --filename FILE if this manifest is applied before; - is stdin\n"
-    "  -n, --namespace NS  for its objects that name none (default: the context's, or default)\n"
-    "  -o json             each pod, with its node or why it has none\n"
-    "  --data-dir DIR      ask the node with this data (default " DEFAULT_DATA_DIR ")\n"
-    "  --kubeconfig FILE   ask by this kubeconfig\n\n"
-    "The exit status is 0 if all fit, 1 if not, and 2 if that cannot be told.\n";
+const struct help capacity_help = {
+    .name = "capacity",
+    .summary = "Check whether all pods fit after a node failure or with a new manifest",
+    .description = "Simulate whether all pods can be scheduled after nodes fail, or after a manifest is "
+                   "applied. This does not change the cluster.",
+    .usage = HELP_LIST({"[OPTION...]", NULL}),
+    .options = HELP_LIST(
+        {"--without N|NODE[,NODE...]", "Simulate the failure of every combination of N nodes, or of the "
+                                       "named nodes together (default 1; with --filename, 0)."},
+        {"-f, --filename FILE", "Simulate applying this manifest first. Use - for standard input."},
+        HELP_NAMESPACE("manifest's objects that specify none"),
+        {"-o, --output json", "Print each pod as JSON, with its node or the reason why it is unschedulable."},
+        HELP_CONNECTION),
+    .notes = "The exit status is 0 if all pods fit, 1 if some do not, and 2 after an error.",
+};
 
 #define CASES_MAX 1000
 
 struct capacity_arguments {
     struct remote_options remote;
     const char *without, *file, *namespace;
-    bool json;
 };
 
 /* Appends each way to add so many more nodes to those chosen, until there are too many. */
@@ -89,6 +92,7 @@ static int foretell(json_t *cases, struct remote *remote, const struct capacity_
     json_auto_t *losses = json_array(), *pods = json_array();
     struct snapshot world, after;
     snapshot_init(&world, NULL);
+    progress_show("Reading the cluster");
     int rc = capacity_read_cluster(remote, &world, err);
     if (!rc)
         rc = find_losses(losses, &world, a->without ?: a->file ? "0" : "1", err);
@@ -97,12 +101,14 @@ static int foretell(json_t *cases, struct remote *remote, const struct capacity_
     if (!rc && a->file)
         forecast_place(&world, pods, add_case(cases, NULL));
     for (size_t i = 0; !rc && i < json_array_size(losses); i++) {
+        progress_show("Simulating failure %zu of %zu", i + 1, json_array_size(losses));
         snapshot_init(&after, &world);
         capacity_move_kept(&after, json_array_get(losses, i));
         forecast_lose(&after, json_array_get(losses, i), add_case(cases, json_array_get(losses, i)));
         snapshot_free(&after);
     }
     snapshot_free(&world);
+    progress_end();
     return rc;
 }
 
@@ -140,10 +146,12 @@ static void print_case(const json_t *without, const json_t *outcomes)
     }
     fputs(without ? "Without " : "With the manifest", stdout);
     print_names(without);
+    fputs(": ", stdout);
     if (all)
-        printf(": %zu of %zu pods fit", all - count_left(outcomes), all);
+        output_colored(count_left(outcomes) ? COLOR_BAD : COLOR_GOOD, "%zu of %zu pods fit",
+                       all - count_left(outcomes), all);
     else
-        fputs(": no pod needs a place", stdout);
+        fputs("no pod needs a place", stdout);
     json_object_foreach(nodes, key, item) printf(", %lld on %s", (long long)json_integer_value(item), key);
     json_object_foreach(remarks, key, item)
     {
@@ -155,8 +163,9 @@ static void print_case(const json_t *without, const json_t *outcomes)
 }
 
 /* Returns whether all fit. */
-static bool print_cases(json_t *cases, bool as_json)
+static bool print_cases(json_t *cases)
 {
+    const bool as_json = output_is_json();
     bool fits = true;
     size_t i;
     json_t *one;
@@ -168,25 +177,20 @@ static bool print_cases(json_t *cases, bool as_json)
     }
     if (as_json) {
         json_auto_t *answer = json_pack("{sb sO}", "fits", fits, "cases", cases);
-        json_dumpf(answer, stdout, JSON_INDENT(2));
-        putchar('\n');
+        output_json(answer);
     }
     return fits;
 }
 
 static int refuse(const char *why)
 {
-    fprintf(stderr, "katena: %s\n", why);
+    output_error("%s", why);
     return 2;
 }
 
 static int take_option(void *arguments, int option)
 {
     struct capacity_arguments *a = arguments;
-    if (option == 'o') {
-        a->json = true;
-        return strcmp(optarg, "json") != 0 ? refuse("-o takes json") : -1;
-    }
     const char **value = option == 'w' ? &a->without : option == 'f' ? &a->file : &a->namespace;
     if (*value)
         return refuse("an option is given twice");
@@ -199,9 +203,9 @@ int cmd_capacity(int argc, char **argv)
     static const struct option own[] = {{"without", required_argument, NULL, 'w'},
                                         {"filename", required_argument, NULL, 'f'},
                                         {"namespace", required_argument, NULL, 'n'},
-                                        {"output", required_argument, NULL, 'o'},
+
                                         {0}};
-    static const struct command_options options = {"capacity", usage, "f:n:o:", own, take_option};
+    static const struct command_options options = {&capacity_help, "f:n:", own, take_option};
     struct capacity_arguments a = {0};
     struct remote remote;
     struct err err;
@@ -216,5 +220,5 @@ int cmd_capacity(int argc, char **argv)
     json_auto_t *cases = json_array();
     int rc = foretell(cases, &remote, &a, &err);
     remote_close(&remote);
-    return rc ? refuse(err.message) : !print_cases(cases, a.json);
+    return rc ? refuse(err.message) : !print_cases(cases);
 }

@@ -1,5 +1,6 @@
 /* See capacity.h. */
 #include "capacity.h"
+#include "output.h"
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -160,8 +161,8 @@ static int add_all(const struct reading *r, const json_t *documents, struct err 
         if (!*name || !*version)
             return err_set(err, ERR_INVALID, "object %zu lacks apiVersion or kind", i + 1);
         if (!kind && !items)
-            fprintf(stderr, "katena: %s %s (%s) is not built in: pods that come of it are not counted\n",
-                    name, kube_name(object), version);
+            output_error("%s %s (%s) is not built in: pods that come of it are not counted", name,
+                         kube_name(object), version);
         else if (kind ? add_object(r, kind, object, err) : add_all(r, items, err))
             return err_wrap(err, "%s %s", name, kube_name(object));
     }

@@ -1,8 +1,9 @@
 /* katena chain: reads, verifies and proves the history of the cluster from a node's data directory. */
 #include "chain.h"
 #include "commands.h"
-#include "settings.h"
+#include "output.h"
 #include "remote.h"
+#include "settings.h"
 #include "status_words.h"
 
 #include "base/child.h"
@@ -20,44 +21,45 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char usage[] =
-    "Read, verify and prove the history of a cluster: over its API, or in a node's data, running or "
-    "stopped.\n\n"
-    "Usage:\n"
-    "  katena chain status                          height, head, sizes\n"
-    "  katena chain status ID|KIND/NAME             whether a change is accepted, included, irreversible or\n"
-    "                                               rejected, and why; asks a node\n"
-    "  katena chain log [RESOURCE[/NAME]]           transactions, newest first\n"
-    "  katena chain show ID|HEIGHT                  a transaction or a block, by the first digits of its id\n"
-    "  katena chain blame RESOURCE NAME             which transaction last set each field of an object\n"
-    "  katena chain verify                          check the whole chain again, as far as it is kept\n"
-    "  katena chain verify --state                  only what is there now: that the disk gives back what it "
-    "got\n"
-    "  katena chain verify --proof FILE             check a proof, without any chain\n"
-    "  katena chain prove ID                        prove that a transaction is in the chain\n"
-    "  katena chain conflicts                       changes that lost against others when histories "
-    "merged\n"
-    "  katena chain merges [NAME]                   a report of each partition that has healed: what merged, "
-    "what\n"
-    "                                               did not, what ran twice, what needs a decision\n\n"
-    "Resources are named as for kubectl: deploy/web, deployments.apps web, pods.\n\n"
-    "Options:\n"
-    "  --data-dir DIR         read a node's data here; else a node is asked by\n"
-    "  --kubeconfig FILE      this kubeconfig, $KUBECONFIG or ~/.kube/config; without any, as\n"
-    "                         --data-dir " DEFAULT_DATA_DIR "\n"
-    "  -n, --namespace NS     of the object (default for blame: the context's, or default;\n"
-    "                         for log and conflicts: any)\n"
-    "  -A, --all-namespaces   conflicts: in any namespace, which is the default\n"
-    "  -n, --limit NUMBER     log: only so many (-n with digits alone is taken as this)\n"
-    "  --oneline              log: a line for each\n"
-    "  --user NAME            log: only this user's\n"
-    "  -o json                conflicts, merges: as JSON\n"
-    "  -o, --output FILE      prove: write it there rather than to standard output\n"
-    "  --without-content      prove: leave the objects' contents out\n"
-    "  --to-head              prove: add the block headers up to the newest\n"
-    "  --proof FILE           verify: the proof (- for standard input)\n"
-    "  --head HASH            verify --proof: the last block has to be this one\n"
-    "  --producer KEY         verify --proof: the blocks have to be signed by this validator\n";
+const struct help chain_help = {
+    .name = "chain",
+    .summary = "Inspect, verify and prove the history of the cluster",
+    .description = "Inspect, verify and prove the history of a cluster. The command uses the API, or reads "
+                   "the data directory of a running or stopped node.",
+    .usage = HELP_LIST(
+        {"status", "Show the height, head and size of the chain."},
+        {"status ID|KIND/NAME", "Show whether a change is accepted, included, irreversible or rejected. This "
+                                "requires a running node."},
+        {"log [RESOURCE[/NAME]]", "List transactions, newest first."},
+        {"show ID|HEIGHT", "Show a transaction or a block. The first digits of an ID are enough."},
+        {"blame RESOURCE NAME", "Show which transaction last set each field of an object."},
+        {"verify", "Verify all blocks that the node stores, and its current state."},
+        {"verify --state", "Verify only the current state, to detect disk corruption."},
+        {"verify --proof FILE", "Verify an inclusion proof. This does not require a node or its data."},
+        {"prove ID", "Create a proof, in JSON, that a transaction is included in the chain."},
+        {"conflicts", "List changes that could not be kept when a partition healed."},
+        {"merges [NAME]", "Show a report for each healed partition: what was merged, what was not replayed, "
+                          "what ran twice, and what needs a decision."}),
+    .options = HELP_LIST(
+        {"--data-dir DIR", "Read this data directory instead of using the API."},
+        {"--kubeconfig FILE", "Connect with this kubeconfig (default: $KUBECONFIG, then ~/.kube/config). "
+                              "Without any kubeconfig, the data directory of the local node is read."},
+        {"-n, --namespace NAMESPACE", "Namespace of the object (default: the namespace of the current "
+                                      "context; for log and conflicts, all namespaces)."},
+        {"-A, --all-namespaces", "For conflicts: list all namespaces, which is the default."},
+        {"--limit NUMBER", "For log: list at most this many transactions. -n NUMBER does the same."},
+        {"--oneline", "For log: print one line per transaction."},
+        {"--user NAME", "For log: list only the transactions of this user."},
+        {"-o, --output json|FILE",
+         "Print the result as JSON. For prove: write the proof to FILE instead of standard output."},
+        {"--without-content", "For prove: omit the content of the objects."},
+        {"--to-head", "For prove: include the block headers up to the head."},
+        {"--state", "For verify: check only the current state."},
+        {"--proof FILE", "For verify: the proof to check. Use - for standard input."},
+        {"--head HASH", "For verify --proof: require that the proof ends at this block."},
+        {"--producer KEY", "For verify --proof: require that this node key has signed the blocks."}),
+    .notes = "Name resources as in kubectl: deploy/web, deployments.apps web, pods.",
+};
 
 enum {
     OPT_DATA_DIR = 256,
@@ -134,8 +136,7 @@ static int parse_option(struct chain_arguments *a, int option)
         a->oneline = true;
         return -1;
     case OPT_JSON:
-        a->json = true;
-        return -1;
+        return output_set_format("json");
     case 'A':
         a->namespace = NULL;
         return -1;
@@ -164,8 +165,7 @@ static int parse_option(struct chain_arguments *a, int option)
         a->producer = optarg;
         return -1;
     case 'h':
-        fputs(usage, stdout);
-        return 0;
+        return help_exit(&chain_help, true);
     default:
         fputs("Run 'katena chain --help' for usage.\n", stderr);
         return 2;
@@ -174,8 +174,7 @@ static int parse_option(struct chain_arguments *a, int option)
 
 int chain_fail(const struct err *err)
 {
-    fflush(stdout);
-    fprintf(stderr, "katena: %s\n", err->message);
+    output_error("%s", err->message);
     return served ? CHILD_CODE_STATUS - err->code : 1;
 }
 
@@ -282,7 +281,7 @@ bool chain_filter_parse(struct chain_filter *out, struct blockstore *store, cons
     if (slash)
         *slash = '\0';
     if (!resolve_resource(out, store, resource) || (need_name && !*name)) {
-        fputs("katena: name an object, such as deploy/web or deployments.apps web\n", stderr);
+        output_error("name an object, such as deploy/web or deployments.apps web");
         return false;
     }
     snprintf(out->name, sizeof(out->name), "%s", name);
@@ -315,11 +314,6 @@ static const struct {
     {"merges", chain_merges},
 };
 
-bool chain_has_json(const char *subcommand)
-{
-    return !strcmp(subcommand, "conflicts") || !strcmp(subcommand, "merges");
-}
-
 /* In the data at a->data_dir. */
 static int run_here(size_t command, const struct chain_arguments *a)
 {
@@ -345,17 +339,14 @@ static int run(size_t command, struct chain_arguments *a)
 {
     const struct remote_options asked = {.data_dir = a->data_dir, .kubeconfig = a->kubeconfig};
     const bool status = !strcmp(subcommands[command].name, "status") && !served;
-    if (chain_has_json(subcommands[command].name) && a->output && strcmp(a->output, "json") != 0) {
-        fprintf(stderr, "katena: chain %s -o takes json\n", subcommands[command].name);
-        return 2;
-    }
     if (status && a->word_count)
         return chain_status_of(&asked, a);
     mem_auto char *paths = a->data_dir ? NULL : remote_kubeconfig(a->kubeconfig);
     if (!paths && !a->data_dir)
         a->data_dir = settings_data_dir();
-    int code = paths ? chain_remote(subcommands[command].name, a) : run_here(command, a);
-    return status && paths && !code ? chain_status_live(&asked, a) : code;
+    if (!paths)
+        return run_here(command, a);
+    return status ? chain_status_live(&asked, a) : chain_remote(subcommands[command].name, a, NULL);
 }
 
 int cmd_chain(int argc, char **argv)
@@ -366,19 +357,19 @@ int cmd_chain(int argc, char **argv)
         if (status >= 0)
             return status;
     }
-    if (optind == argc) {
-        fputs(usage, stderr);
-        return 2;
-    }
+    if (optind == argc)
+        return help_exit(&chain_help, false);
     const char *name = argv[optind];
     a.words = argv + optind + 1;
     a.word_count = argc - optind - 1;
     log_set_level(LOG_LEVEL_WARN);
+    if (a.output && strcmp(name, "prove") != 0 && output_set_format(a.output) >= 0)
+        return 2;
     if (!strcmp(name, "verify") && a.proof)
         return chain_verify_proof(&a);
     for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++)
         if (!strcmp(name, subcommands[i].name))
             return run(i, &a);
-    fprintf(stderr, "katena: unknown command \"chain %s\"\nRun 'katena chain --help' for usage.\n", name);
+    output_error("unknown command \"chain %s\"\nRun 'katena chain --help' for usage.", name);
     return 2;
 }

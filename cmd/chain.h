@@ -22,7 +22,6 @@ struct chain_arguments {
     const char *producer;
     long limit; /* 0: none */
     bool oneline;
-    bool json;
     bool without_content;
     bool to_head;
     bool state;   /* verify: only the current one */
@@ -46,11 +45,18 @@ int chain_merges(struct blockstore *store, const struct chain_arguments *a);
 json_t *chain_records(struct blockstore *store, const char *resource, const char *namespace,
                       const char *time);
 void chain_print_records(const char *list_kind, const json_t *items);
-/* Whether a subcommand takes -o json. */
-bool chain_has_json(const char *subcommand);
 
-/* Lets the node of the kubeconfig run a subcommand. */
-int chain_remote(const char *subcommand, const struct chain_arguments *a);
+/* chain_json.c: new values for -o json. first_output is the index of the transaction's first output in its
+ * block. The details include the content of objects. */
+json_t *chain_json_key(const struct resource_key *key);
+json_t *chain_json_version(uint64_t resource_version);
+json_t *chain_json_tx(const struct block *block, const struct tx *tx, uint32_t first_output);
+json_t *chain_json_tx_details(const struct block *block, const struct tx *tx, uint32_t first_output);
+json_t *chain_json_block(const struct block *block);
+
+/* Lets the node of the kubeconfig run a subcommand. Its output is appended to kept, or printed if that is
+ * NULL. */
+int chain_remote(const char *subcommand, const struct chain_arguments *a, struct buf *kept);
 
 /* Prints "katena: MESSAGE" and returns 1. */
 int chain_fail(const struct err *err);

@@ -4,6 +4,7 @@
  * since which it has stayed the same.
  */
 #include "chain.h"
+#include "output.h"
 
 #include "base/mem.h"
 #include "base/timefmt.h"
@@ -221,6 +222,32 @@ static void print_blame(const struct blame *blame)
         puts("(older versions were pruned: what is marked with ^ may be older)");
 }
 
+/* version NULL: the transaction is pruned. */
+static json_t *version_json(const struct version *version)
+{
+    return version ? json_pack("{so so so}", "transaction", output_hex(version->tx_id, TX_ID_SIZE), "time",
+                               output_time(version->time_us), "user", output_string(version->user))
+                   : json_object();
+}
+
+static void print_json(const struct blame *blame)
+{
+    json_auto_t *result =
+        json_pack("{sb sb s[] s[]}", "encrypted", blame->sealed, "pruned", blame->cut, "versions", "fields");
+    for (size_t i = 0; i < blame->version_count; i++)
+        json_array_append_new(json_at(result, "versions"), version_json(&blame->versions[i]));
+    for (size_t i = 0; !blame->sealed && i < blame->fields.count; i++) {
+        const struct field *field = &blame->fields.list[i];
+        json_t *item = version_json(blame->version_count ? &blame->versions[field->version] : NULL);
+        json_object_set_new(item, "path", output_string(field->path));
+        json_object_set_new(item, "value", json_loads(field->value, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL));
+        json_object_set_new(item, "mayBeOlder",
+                            json_boolean(blame->cut && field->version + 1 >= blame->version_count));
+        json_array_append_new(json_at(result, "fields"), item);
+    }
+    output_json(result);
+}
+
 /* The one object that the filter means, at the head. The memory of *key is the snapshot's. */
 static int find_object(struct state_snapshot *snapshot, const struct chain_filter *filter,
                        struct state_object *out, struct err *err)
@@ -273,7 +300,9 @@ int chain_blame(struct blockstore *store, const struct chain_arguments *a)
                 filter.resource, filter.name, *filter.namespace ? " in namespace " : "", filter.namespace);
     if (!rc)
         rc = blame_object(&blame, &object, &err);
-    if (!rc && !blame.version_count)
+    if (!rc && output_is_json())
+        print_json(&blame);
+    else if (!rc && !blame.version_count)
         puts("The version that made this object was pruned; only its state is kept.");
     else if (!rc)
         print_blame(&blame);

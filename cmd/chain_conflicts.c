@@ -4,6 +4,7 @@
  * state.
  */
 #include "chain.h"
+#include "output.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
@@ -64,7 +65,7 @@ static void print_conflict(const json_t *conflict)
 int chain_conflicts(struct blockstore *store, const struct chain_arguments *a)
 {
     json_auto_t *found = chain_records(store, "conflicts", a->namespace, "time");
-    if (a->json || a->output) {
+    if (output_is_json()) {
         chain_print_records("ConflictList", found);
         return 0;
     }

@@ -1,5 +1,6 @@
 /* katena chain log: the transactions, newest first, as a version-control log reads. */
 #include "chain.h"
+#include "output.h"
 
 #include "base/timefmt.h"
 
@@ -11,6 +12,7 @@ struct log_walk {
     struct chain_filter filter;
     bool filtered;
     long left;
+    bool printed; /* any transaction */
 };
 
 static bool is_meant(const struct log_walk *walk, const struct resource_key *key)
@@ -76,6 +78,26 @@ static void print_whole(const struct block *block, const struct tx *tx, uint32_t
     putchar('\n');
 }
 
+/* The list is streamed, because a history may not fit into memory. */
+static void print_json(const struct log_walk *walk, const struct block *block, const struct tx *tx,
+                       uint32_t first_output)
+{
+    json_auto_t *item = chain_json_tx(block, tx, first_output);
+    fputs(walk->printed ? ",\n" : "{\n  \"items\": [\n", stdout);
+    output_json_item(item, 2);
+}
+
+/* pruned: the newest block whose transactions are not stored; 0: none was met. */
+static int finish(const struct log_walk *walk, uint64_t pruned)
+{
+    if (output_is_json())
+        printf("%s],\n  \"prunedHeight\": %llu\n}\n", walk->printed ? "\n  " : "{\n  \"items\": [",
+               (unsigned long long)pruned);
+    else if (pruned)
+        printf("(the contents of block %llu and older ones were pruned)\n", (unsigned long long)pruned);
+    return 0;
+}
+
 /* The transactions of a block, the last one first. */
 static void log_block(struct log_walk *walk, const struct block *block)
 {
@@ -86,10 +108,13 @@ static void log_block(struct log_walk *walk, const struct block *block)
         if (!is_wanted(walk, tx))
             continue;
         walk->left--;
-        if (walk->arguments->oneline)
+        if (output_is_json())
+            print_json(walk, block, tx, first_output);
+        else if (walk->arguments->oneline)
             print_oneline(block, tx);
         else
             print_whole(block, tx, first_output);
+        walk->printed = true;
     }
 }
 
@@ -106,10 +131,8 @@ int chain_log(struct blockstore *store, const struct chain_arguments *a)
     for (uint64_t height = head.header.height; height > 0 && walk.left; height--) {
         struct block *block;
         int rc = blockstore_block_at(store, height, &block, &err);
-        if (rc == ERR_GONE) {
-            printf("(the contents of block %llu and older ones were pruned)\n", (unsigned long long)height);
-            return 0;
-        }
+        if (rc == ERR_GONE)
+            return finish(&walk, height);
         if (rc < 0)
             return chain_fail(&err);
         log_block(&walk, block);
@@ -117,5 +140,5 @@ int chain_log(struct blockstore *store, const struct chain_arguments *a)
         if (ferror(stdout))
             return 1;
     }
-    return 0;
+    return finish(&walk, 0);
 }

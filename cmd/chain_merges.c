@@ -4,6 +4,7 @@
  * them: it is the Conflicts that nobody has deleted yet.
  */
 #include "chain.h"
+#include "output.h"
 
 #include "base/mem.h"
 #include "base/timefmt.h"
@@ -294,7 +295,7 @@ int chain_merges(struct blockstore *store, const struct chain_arguments *a)
     int status = a->word_count ? keep_named(reports, a->words[0]) : 0;
     if (status)
         return status;
-    if (a->json || a->output) {
+    if (output_is_json()) {
         chain_print_records("MergeReportList", reports);
         return 0;
     }

@@ -3,6 +3,8 @@
  * is printed here.
  */
 #include "chain.h"
+#include "output.h"
+#include "progress.h"
 #include "remote.h"
 
 #include <stdlib.h>
@@ -16,12 +18,12 @@
 static void make_url(struct buf *url, const char *subcommand, const struct chain_arguments *a)
 {
     bool log = !strcmp(subcommand, "log"), prove = !strcmp(subcommand, "prove");
-    bool records = chain_has_json(subcommand);
+    bool records = !strcmp(subcommand, "conflicts") || !strcmp(subcommand, "merges");
     char number[32];
     buf_printf(url, "/katena/v1/chain/%s", subcommand);
     if (a->namespace && (log || records || !strcmp(subcommand, "blame")))
         https_url_add(url, "namespace", a->namespace);
-    if (records && (a->json || a->output))
+    if (output_is_json() && !prove)
         https_url_add(url, "json", "true");
     if (log && a->limit > 0) {
         snprintf(number, sizeof(number), "%ld", a->limit < LIMIT_MAX ? a->limit : LIMIT_MAX);
@@ -46,6 +48,7 @@ static void make_url(struct buf *url, const char *subcommand, const struct chain
 static bool print(void *arg, const char *bytes, size_t len)
 {
     (void)arg;
+    progress_end();
     return fwrite(bytes, 1, len, stdout) == len;
 }
 
@@ -65,14 +68,19 @@ static int write_file(const struct buf *text, const char *path, struct err *err)
 }
 
 static int ask(struct remote *remote, const char *subcommand, const struct chain_arguments *a,
-               struct err *err)
+               struct buf *kept, struct err *err)
 {
     buf_auto struct buf url = BUF_INIT, proof = BUF_INIT;
     https_answer_auto struct https_answer answer = {0};
     bool to_file = a->output && !strcmp(subcommand, "prove"); /* which is written when the proof is whole */
     make_url(&url, subcommand, a);
-    struct https_request request = {.url = buf_str(&url), .sink = to_file ? keep : print, .sink_arg = &proof};
+    struct https_request request = {
+        .url = buf_str(&url), .sink = to_file || kept ? keep : print, .sink_arg = kept ?: &proof};
+    progress_show("Waiting for the node to run chain %s", subcommand);
     int code = remote_do(remote, request, &answer, err);
+    progress_end();
+    if (code == ERR_BAD_REQUEST && strstr(err->message, "unknown option \"json\""))
+        return err_set(err, code, "the node runs a release without -o json for chain %s", subcommand);
     if (!code && to_file)
         code = write_file(&proof, a->output, err);
     if (fflush(stdout) != 0 && !code)
@@ -80,7 +88,7 @@ static int ask(struct remote *remote, const char *subcommand, const struct chain
     return code;
 }
 
-int chain_remote(const char *subcommand, const struct chain_arguments *a)
+int chain_remote(const char *subcommand, const struct chain_arguments *a, struct buf *kept)
 {
     struct remote remote;
     struct err err;
@@ -89,7 +97,7 @@ int chain_remote(const char *subcommand, const struct chain_arguments *a)
     if (!code && !strcmp(subcommand, "blame"))
         asked.namespace = remote_namespace(&remote, a->namespace);
     if (!code)
-        code = ask(&remote, subcommand, &asked, &err);
+        code = ask(&remote, subcommand, &asked, kept, &err);
     remote_close(&remote);
     return code ? chain_fail(&err) : 0;
 }

@@ -1,5 +1,6 @@
 /* katena chain show: one block, or one transaction with all that it carries. */
 #include "chain.h"
+#include "output.h"
 
 #include "base/hex.h"
 #include "base/mem.h"
@@ -96,6 +97,22 @@ static bool is_rebased(const struct tx *tx)
     return memcmp(tx->original, none, TX_ID_SIZE) != 0;
 }
 
+static uint32_t first_output_of(const struct block *block, uint32_t index)
+{
+    uint32_t place = 0;
+    for (uint32_t i = 0; i < index; i++)
+        place += (uint32_t)block->txs[i]->output_count;
+    return place;
+}
+
+static void show_as_json(const struct block *block, bool is_block, uint32_t index)
+{
+    json_auto_t *value = is_block
+                             ? chain_json_block(block)
+                             : chain_json_tx_details(block, block->txs[index], first_output_of(block, index));
+    output_json(value);
+}
+
 static void show_tx(const struct block *block, uint32_t index)
 {
     const struct tx *tx = block->txs[index];
@@ -121,9 +138,7 @@ static void show_tx(const struct block *block, uint32_t index)
     for (size_t i = 0; i < tx->input_count; i++)
         show_input(&tx->inputs[i]);
     puts("Outputs:");
-    uint32_t place = 0;
-    for (uint32_t i = 0; i < index; i++)
-        place += (uint32_t)block->txs[i]->output_count;
+    uint32_t place = first_output_of(block, index);
     for (size_t i = 0; i < tx->output_count; i++)
         show_output(&tx->outputs[i], block_rv(block->header.time_us, place + (uint32_t)i));
     if (tx->intent_len) {
@@ -151,7 +166,7 @@ static int find_tx(struct blockstore *store, const uint8_t *id, uint64_t *height
 int chain_show(struct blockstore *store, const struct chain_arguments *a)
 {
     if (a->word_count != 1) {
-        fputs("katena: name one transaction or block: katena chain show ID|HEIGHT\n", stderr);
+        output_error("name one transaction or block: katena chain show ID|HEIGHT");
         return 2;
     }
     struct blockstore_head head;
@@ -172,7 +187,9 @@ int chain_show(struct blockstore *store, const struct chain_arguments *a)
         rc = blockstore_block_at(store, height, &block, &err);
     if (rc)
         return chain_fail(&err);
-    if (is_block)
+    if (output_is_json())
+        show_as_json(block, is_block, index);
+    else if (is_block)
         show_block(block);
     else
         show_tx(block, index);

@@ -1,4 +1,5 @@
 /* katena chain status: of the chain, and of one transaction or object in it. */
+#include "output.h"
 #include "status_words.h"
 
 #include "base/mem.h"
@@ -14,58 +15,80 @@
 
 /* ---- in the data ---- */
 
+static void print_text(const char *data_dir, const struct block_header *genesis,
+                       const struct blockstore_head *head, const struct blockstore_stats *stats)
+{
+    char made[TIMEFMT_MAX], newest[TIMEFMT_MAX];
+    timefmt_micro(made, genesis->time_us);
+    timefmt_micro(newest, head->header.time_us);
+    printf("data:            %s\n", data_dir);
+    chain_print_hex(stdout, "chain:           ", genesis->hash, HASH_SIZE);
+    printf("made:            %s\n", made);
+    if (genesis->flags & BLOCK_CARRIES)
+        chain_print_hex(stdout, "carried over:    ", genesis->parent, HASH_SIZE);
+    printf("height:          %llu\n", (unsigned long long)head->header.height);
+    printf("final:           %llu\n", (unsigned long long)stats->final_height);
+    chain_print_hex(stdout, "head:            ", head->header.hash, HASH_SIZE);
+    printf("head time:       %s\n", newest);
+    printf("resourceVersion: %llu\n", (unsigned long long)block_head_rv(&head->header));
+    chain_print_hex(stdout, "state:           ", head->header.state_digest, HASH_SIZE);
+    chain_print_hex(stdout, "first validator: ", genesis->producer, TX_KEY_SIZE);
+    printf("transactions:    %llu\n", (unsigned long long)stats->transactions);
+    printf("objects:         %llu\n", (unsigned long long)stats->objects);
+    if (stats->orphans)
+        printf("orphans:         %llu\n", (unsigned long long)stats->orphans);
+    printf("block log:       %llu KiB, contents from block %llu on\n",
+           (unsigned long long)(stats->log_bytes >> 10), (unsigned long long)stats->oldest_body);
+    if (stats->first_header > 1)
+        printf("headers:         from block %llu on\n", (unsigned long long)stats->first_header);
+    printf("state store:     %llu KiB, checkpoint at block %llu\n",
+           (unsigned long long)(stats->state_bytes >> 10), (unsigned long long)stats->checkpoint_height);
+}
+
+static void print_json(const char *data_dir, const struct block_header *genesis,
+                       const struct blockstore_head *head, const struct blockstore_stats *stats)
+{
+    json_auto_t *status = json_pack(
+        "{so so so so* so so so so so}", "dataDir", output_string(data_dir), "chain",
+        output_hex(genesis->hash, HASH_SIZE), "created", output_time(genesis->time_us), "previousChain",
+        genesis->flags & BLOCK_CARRIES ? output_hex(genesis->parent, HASH_SIZE) : NULL, "firstValidator",
+        output_hex(genesis->producer, TX_KEY_SIZE), "head", output_hex(head->header.hash, HASH_SIZE),
+        "headTime", output_time(head->header.time_us), "resourceVersion",
+        chain_json_version(block_head_rv(&head->header)), "stateHash",
+        output_hex(head->header.state_digest, HASH_SIZE));
+    json_set_int(status, "height", (int64_t)head->header.height);
+    json_set_int(status, "finalHeight", (int64_t)stats->final_height);
+    json_set_int(status, "transactions", (int64_t)stats->transactions);
+    json_set_int(status, "objects", (int64_t)stats->objects);
+    json_set_int(status, "rolledBack", (int64_t)stats->orphans);
+    json_set_int(status, "logBytes", (int64_t)stats->log_bytes);
+    json_set_int(status, "oldestBody", (int64_t)stats->oldest_body);
+    json_set_int(status, "oldestHeader", (int64_t)stats->first_header);
+    json_set_int(status, "stateBytes", (int64_t)stats->state_bytes);
+    json_set_int(status, "checkpointHeight", (int64_t)stats->checkpoint_height);
+    output_json(status);
+}
+
 int chain_status(struct blockstore *store, const struct chain_arguments *a)
 {
     struct blockstore_head head;
     struct blockstore_stats stats;
     struct block_header genesis;
     struct err err;
-    char made[TIMEFMT_MAX], newest[TIMEFMT_MAX];
     if (blockstore_head(store, &head, &err) < 0 || blockstore_stats(store, &stats, &err) < 0 ||
         blockstore_header_at(store, 0, &genesis, &err) < 0)
         return chain_fail(&err);
-    timefmt_micro(made, genesis.time_us);
-    timefmt_micro(newest, head.header.time_us);
-    printf("data:            %s\n", a->data_dir);
-    chain_print_hex(stdout, "chain:           ", genesis.hash, HASH_SIZE);
-    printf("made:            %s\n", made);
-    if (genesis.flags & BLOCK_CARRIES)
-        chain_print_hex(stdout, "carried over:    ", genesis.parent, HASH_SIZE);
-    printf("height:          %llu\n", (unsigned long long)head.header.height);
-    printf("final:           %llu\n", (unsigned long long)stats.final_height);
-    chain_print_hex(stdout, "head:            ", head.header.hash, HASH_SIZE);
-    printf("head time:       %s\n", newest);
-    printf("resourceVersion: %llu\n", (unsigned long long)block_head_rv(&head.header));
-    chain_print_hex(stdout, "state:           ", head.header.state_digest, HASH_SIZE);
-    chain_print_hex(stdout, "first validator: ", genesis.producer, TX_KEY_SIZE);
-    printf("transactions:    %llu\n", (unsigned long long)stats.transactions);
-    printf("objects:         %llu\n", (unsigned long long)stats.objects);
-    if (stats.orphans)
-        printf("orphans:         %llu\n", (unsigned long long)stats.orphans);
-    printf("block log:       %llu KiB, contents from block %llu on\n",
-           (unsigned long long)(stats.log_bytes >> 10), (unsigned long long)stats.oldest_body);
-    if (stats.first_header > 1)
-        printf("headers:         from block %llu on\n", (unsigned long long)stats.first_header);
-    printf("state store:     %llu KiB, checkpoint at block %llu\n",
-           (unsigned long long)(stats.state_bytes >> 10), (unsigned long long)stats.checkpoint_height);
+    if (output_is_json())
+        print_json(a->data_dir, &genesis, &head, &stats);
+    else
+        print_text(a->data_dir, &genesis, &head, &stats);
     return 0;
 }
 
 /* ---- of the running cluster ---- */
 
-int chain_status_live(const struct remote_options *options, const struct chain_arguments *a)
+static void print_node(const json_t *value)
 {
-    struct remote remote;
-    struct err err;
-    json_auto_t *value = NULL;
-    (void)a;
-    int code = remote_open_options(&remote, options, &err);
-    if (!code) {
-        code = remote_ask(&remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &value, &err);
-        remote_close(&remote);
-    }
-    if (code)
-        return chain_fail(&err);
     long long validators = json_int_or(1, value, "validators"), live = json_int_or(1, value, "live");
     printf("asked:           %s\n", json_str_or_empty(value, "node"));
     printf("pending:         %lld\n", (long long)json_int_or(0, value, "pending"));
@@ -77,6 +100,32 @@ int chain_status_live(const struct remote_options *options, const struct chain_a
         printf("behind:          up to block %lld\n", (long long)json_int_or(0, value, "behind"));
     if (json_bool_at(value, "switching"))
         puts("switching:       to another branch");
+}
+
+int chain_status_live(const struct remote_options *options, const struct chain_arguments *a)
+{
+    struct remote remote;
+    struct err err;
+    json_auto_t *value = NULL;
+    buf_auto struct buf stored = BUF_INIT;
+    if (chain_remote("status", a, output_is_json() ? &stored : NULL))
+        return 1;
+    int code = remote_open_options(&remote, options, &err);
+    if (!code) {
+        code = remote_ask(&remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &value, &err);
+        remote_close(&remote);
+    }
+    if (code)
+        return chain_fail(&err);
+    if (!output_is_json()) {
+        print_node(value);
+        return 0;
+    }
+    json_auto_t *status = json_parse(buf_str(&stored), stored.len, &err);
+    if (!status)
+        return chain_fail(&err);
+    json_object_set(status, "node", value);
+    output_json(status);
     return 0;
 }
 
@@ -124,6 +173,10 @@ void status_print(const json_t *status)
         {"irreversible", "nothing can undo it"},
         {"rejected", "it did not hold"},
     };
+    if (output_is_json()) {
+        output_json(status);
+        return;
+    }
     const char *level = json_str_or_empty(status, "level"), *meaning = "";
     for (size_t i = 0; i < sizeof(meanings) / sizeof(*meanings); i++)
         if (strcmp(level, meanings[i].level) == 0)

@@ -1,43 +1,53 @@
 /* katena chain verify and prove. */
 #include "chain.h"
+#include "output.h"
+#include "progress.h"
 
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/timefmt.h"
+#include "codec/json.h"
 #include "ledger/chain_verify.h"
 #include "ledger/proof.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define PROOF_MAX (64u << 20)
 
-struct progress {
-    int64_t shown_us;
-    bool tty;
-};
-
-static void show_progress(void *arg, uint64_t height, uint64_t head)
+static void show_progress(void *unused, uint64_t height, uint64_t head)
 {
-    struct progress *progress = arg;
-    int64_t now = clock_mono_us();
-    if (!progress->tty || (now - progress->shown_us < 100000 && height != head))
-        return;
-    progress->shown_us = now;
-    fprintf(stderr, "\rblock %llu of %llu (%llu %%)%s", (unsigned long long)height, (unsigned long long)head,
-            (unsigned long long)(head ? height * 100 / head : 100), height == head ? "\n" : "");
+    (void)unused;
+    progress_show("Verifying block %llu of %llu (%llu %%)", (unsigned long long)height,
+                  (unsigned long long)head, (unsigned long long)(head ? height * 100 / head : 100));
 }
 
 static int verify_state(struct blockstore *store)
 {
     struct blockstore_checked checked;
     struct err err;
+    progress_show("Verifying the state");
     if (blockstore_check_state(store, &checked, &err) < 0)
         return chain_fail(&err);
-    printf("The %llu objects of the state have the hash that block %llu names.\n",
-           (unsigned long long)checked.objects, (unsigned long long)checked.height);
+    output_result(json_pack("{sb sI sI}", "valid", true, "objects", (json_int_t)checked.objects,
+                            "stateHeight", (json_int_t)checked.height),
+                  "The %llu objects of the state have the hash that block %llu names.",
+                  (unsigned long long)checked.objects, (unsigned long long)checked.height);
+    return 0;
+}
+
+static int print_report_json(const struct chain_verify_report *report)
+{
+    json_auto_t *result = json_pack("{sb sb so}", "valid", true, "replayed", report->replayed_from == 0,
+                                    "head", output_hex(report->head.hash, HASH_SIZE));
+    json_set_int(result, "blocks", (int64_t)report->blocks);
+    json_set_int(result, "bodies", (int64_t)report->bodies);
+    json_set_int(result, "transactions", (int64_t)report->transactions);
+    json_set_int(result, "oldestHeader", (int64_t)report->first_header);
+    json_set_int(result, "objects", (int64_t)report->objects);
+    json_set_int(result, "stateHeight", (int64_t)report->state_height);
+    output_json(result);
     return 0;
 }
 
@@ -46,14 +56,16 @@ int chain_verify_command(struct blockstore *store, const struct chain_arguments 
     if (a->state)
         return verify_state(store);
     struct chain_verify_report report;
-    struct progress progress = {.tty = isatty(STDERR_FILENO)};
     struct err err;
     int64_t start = clock_mono_us();
-    if (chain_verify(store, show_progress, &progress, &report, &err) < 0) {
-        fprintf(stderr, "%skatena: the chain %s: %s\n", progress.tty ? "\n" : "",
-                err.code == ERR_CORRUPT ? "does not hold" : "cannot be checked", err.message);
+    if (chain_verify(store, show_progress, NULL, &report, &err) < 0) {
+        output_error("the chain %s: %s", err.code == ERR_CORRUPT ? "does not hold" : "cannot be checked",
+                     err.message);
         return 1;
     }
+    progress_end();
+    if (output_is_json())
+        return print_report_json(&report);
     printf("%llu blocks and %llu transactions hold, checked in %.1f s.\n", (unsigned long long)report.blocks,
            (unsigned long long)report.transactions, (double)(clock_mono_us() - start) / 1e6);
     if (report.replayed_from == 0)
@@ -85,7 +97,7 @@ static bool read_proof(struct buf *out, const char *path)
 {
     FILE *file = !strcmp(path, "-") ? stdin : fopen(path, "rb");
     if (!file) {
-        fprintf(stderr, "katena: cannot read %s: %s\n", path, strerror(errno));
+        output_error("cannot read %s: %s", path, strerror(errno));
         return false;
     }
     for (size_t n = 1; n && out->len < PROOF_MAX;) {
@@ -102,7 +114,7 @@ static bool parse_hash(uint8_t out[HASH_SIZE], const char *text, const char *opt
 {
     if (hex_decode(out, HASH_SIZE, text))
         return true;
-    fprintf(stderr, "katena: %s takes 64 hexadecimal digits\n", option);
+    output_error("%s takes 64 hexadecimal digits", option);
     return false;
 }
 
@@ -127,6 +139,22 @@ static void print_proven(const struct proof_result *result, const struct chain_a
              "--producer and --head check it.");
 }
 
+static void print_proven_json(const struct proof_result *result, const struct chain_arguments *a)
+{
+    const struct tx *tx = result->tx;
+    json_t *objects = json_array();
+    for (size_t i = 0; i < tx->output_count; i++)
+        json_array_append_new(objects, chain_json_key(&tx->outputs[i].key));
+    json_auto_t *value = json_pack(
+        "{sb sb so so so so sI so so so so}", "valid", true, "trusted", a->head || a->producer, "transaction",
+        output_hex(tx->id, TX_ID_SIZE), "user", output_string(tx->user), "verb", output_string(tx->verb),
+        "objects", objects, "height", (json_int_t)result->header.height, "time",
+        output_time(result->header.time_us), "block", output_hex(result->header.hash, HASH_SIZE), "chain",
+        output_hex(result->chain_id, TX_ID_SIZE), "producer",
+        output_hex(result->header.producer, TX_KEY_SIZE));
+    output_json(value);
+}
+
 int chain_verify_proof(const struct chain_arguments *a)
 {
     buf_auto struct buf text = BUF_INIT;
@@ -144,7 +172,10 @@ int chain_verify_proof(const struct chain_arguments *a)
         return 1;
     if (proof_check(&result, text.data, text.len, &trust, &err) < 0)
         return chain_fail(&err);
-    print_proven(&result, a);
+    if (output_is_json())
+        print_proven_json(&result, a);
+    else
+        print_proven(&result, a);
     tx_free(result.tx);
     return 0;
 }
@@ -156,14 +187,14 @@ static int write_proof(const struct buf *proof, const char *path)
     if (file && path)
         written &= fclose(file) == 0;
     if (!written)
-        fprintf(stderr, "katena: cannot write %s: %s\n", path ? path : "the proof", strerror(errno));
+        output_error("cannot write %s: %s", path ? path : "the proof", strerror(errno));
     return written ? 0 : 1;
 }
 
 int chain_prove(struct blockstore *store, const struct chain_arguments *a)
 {
     if (a->word_count != 1) {
-        fputs("katena: name one transaction: katena chain prove ID\n", stderr);
+        output_error("name one transaction: katena chain prove ID");
         return 2;
     }
     buf_auto struct buf proof = BUF_INIT;

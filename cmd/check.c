@@ -3,6 +3,8 @@
 #include "check_partition.h"
 #include "check_room.h"
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "server.h"
 
 #include "base/deferred.h"
@@ -31,31 +33,51 @@
 #define ROOM_MIN_MIB 1024
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
-static const char usage[] =
-    "Tell what this host lacks for a node, and how to mend it.\n\n"
-    "Usage:\n  katena check [OPTION...]\n\n"
-    "It takes the options of `katena server`, and reads the same configuration. It ends with 1 when the\n"
-    "node could not work, and with 2 for a mistake in the configuration.\n";
+const struct help check_help = {
+    .name = "check",
+    .summary = "Check that this host meets the requirements of a node",
+    .description =
+        "Run preflight checks: find out whether this host meets the requirements of a node, show how to fix "
+        "each problem, and report the node's disk usage. This does not change the host.",
+    .usage = HELP_LIST({"[OPTION...]", NULL}),
+    .options = HELP_LIST(HELP_JSON),
+    .also_takes = &server_help,
+    .notes = "The command also takes the options of `katena server`, and reads the same configuration. The "
+             "exit status is 1 if the node cannot run on this host, and 2 if the configuration is invalid.",
+};
 
 enum weight { WANTED, NEEDED };
 
 struct check {
     const struct node_options *node;
     int failures;
+    json_t *results; /* for -o json */
 };
 
 /* One line, and below it the remedy if that is called for. */
 __attribute__((format(printf, 5, 6))) static void tell(struct check *c, bool good, enum weight weight,
                                                        const char *remedy, const char *format, ...)
 {
+    mem_auto char *message = NULL;
     va_list args;
     va_start(args, format);
-    printf("%-8s ", good ? "ok" : weight == NEEDED ? "FAILED" : "warning");
-    vprintf(format, args);
+    if (vasprintf(&message, format, args) < 0)
+        abort();
     va_end(args);
-    putchar('\n');
-    if (!good)
-        printf("%-8s -> %s\n", "", remedy);
+    const char *status = good ? "ok" : weight == NEEDED ? "failed" : "warning";
+    json_array_append_new(c->results,
+                          json_pack("{ss so so*}", "status", status, "message", output_string(message),
+                                    "remedy", good ? NULL : output_string(remedy)));
+    if (!output_is_json()) {
+        bool failed = !good && weight == NEEDED;
+        output_colored(good     ? COLOR_GOOD
+                       : failed ? COLOR_BAD
+                                : COLOR_WARNING,
+                       "%-8s", failed ? "FAILED" : status);
+        printf(" %s\n", message);
+        if (!good)
+            printf("%-8s -> %s\n", "", remedy);
+    }
     c->failures += !good && weight == NEEDED;
 }
 
@@ -211,42 +233,57 @@ static void check_policy(struct check *c)
     }
 }
 
-static int check_host(const struct node_options *node)
+/* Returns false if it had to stop early. */
+static bool run_checks(struct check *c)
 {
-    struct check c = {.node = node};
-    const char *dir = node->data_dir;
+    const struct node_options *node = c->node;
     struct err err;
-    tell(&c, !deferred_check(deferred_functions, &err), NEEDED, err.message, "shared libraries");
+    tell(c, !deferred_check(deferred_functions, &err), NEEDED, err.message, "shared libraries");
     if (!node->control_plane_only) {
-        tell(&c, geteuid() == 0, NEEDED, "pods take root, and so does this check; or --control-plane-only",
+        tell(c, geteuid() == 0, NEEDED, "pods take root, and so does this check; or --control-plane-only",
              "root");
-        if (c.failures)
-            return 1;
-        check_programs(&c);
-        check_runtime(&c);
-        check_cgroups(&c);
-        check_network(&c);
+        if (c->failures)
+            return false;
+        check_programs(c);
+        check_runtime(c);
+        check_cgroups(c);
+        check_network(c);
     }
     if (!(node->disabled & NODE_HELM))
-        check_program(&c, "helm", WANTED,
-                      "for HelmCharts: install katena's package, or put Helm on the PATH");
-    check_ports(&c);
-    check_disk(&c);
+        check_program(c, "helm", WANTED, "for HelmCharts: install katena's package, or put Helm on the PATH");
+    check_ports(c);
+    check_disk(c);
     int clock_state = adjtimex(&(struct timex){.modes = 0});
-    tell(&c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
+    tell(c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
          "nodes refuse a clock that is 10 s off: apt install systemd-timesyncd",
          "a clock that is kept right");
-    check_policy(&c);
-    if (access(dir, R_OK) == 0)
-        check_room(dir, node->retention_us);
+    check_policy(c);
+    return true;
+}
+
+static int check_host(const struct node_options *node)
+{
+    json_auto_t *report = json_pack("{sb s[]}", "ok", true, "checks");
+    struct check c = {.node = node, .results = json_at(report, "checks")};
+    if (run_checks(&c) && access(node->data_dir, R_OK) == 0) {
+        progress_show("Measuring the disk usage of %s", node->data_dir);
+        json_object_set_new(report, "disk", check_room(node->data_dir, node->retention_us));
+        progress_end();
+    }
+    json_object_set_new(report, "ok", json_boolean(!c.failures));
+    if (output_is_json())
+        output_json(report);
+    else if (json_at(report, "disk"))
+        check_room_print(json_at(report, "disk"));
     return c.failures ? 1 : 0;
 }
 
 int cmd_check(int argc, char **argv)
 {
-    if (argc == 2 && (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h"))) {
-        fputs(usage, stdout);
-        return 0;
-    }
+    int status = output_take_format(&argc, argv);
+    if (status >= 0)
+        return status;
+    if (help_is_option(argv[argc - 1]))
+        return help_exit(&check_help, true);
     return server_with_options(argc, argv, check_host);
 }

@@ -1,9 +1,12 @@
 /* See check_room.h. */
 #include "check_room.h"
 
+#include "output.h"
+
 #include "base/clock.h"
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
+#include "codec/json.h"
 #include "kubelet/disk_usage.h"
 #include "pack/room.h"
 
@@ -45,28 +48,40 @@ static int64_t bytes_below(const char *dir, const char *folders)
     return bytes;
 }
 
-static void print_kept(const char *dir)
+static const struct {
+    const char *folder, *what, *bound;
+} parts[] = {
+    {"chain", "chain, indexes, Events", "changes go after twice --retention, then their headers and ids"},
+    {"chain.*", "chains set aside", "yours to remove; of those that were too old only the last stays"},
+    {"containerd", "images and containers", "unused images go when less than 15 % is free"},
+    {"pods-logs", "logs", "five files of 10 MiB for each of a container's last two runs"},
+    {"pods", "pods' own files", "they go with their pods"},
+    {"images", "archives of images", "yours to remove, also those of a restore"},
+    {"storage", "volumes", "what pods write; the claim's size where that is enforced"},
+    {"blobs/volume-*", "copies of kept volumes", "the last two of each, compressed"},
+    {"blobs/snapshots-*", "snapshots", "they go with their ClaimSnapshots"},
+    {"blobs/work-*", "checkpoints", "they go with their Works"},
+    {"blobs/image-*", "images on their way", "they go when the image is there"},
+    {"blobs/update", "an update", "the programs of one release"},
+};
+#define PARTS (sizeof(parts) / sizeof(*parts))
+
+static json_t *measure(const char *dir)
 {
-    static const struct {
-        const char *folder, *what, *bound;
-    } parts[] = {
-        {"chain", "chain, indexes, Events", "changes go after twice --retention, then their headers and ids"},
-        {"chain.*", "chains set aside", "yours to remove; of those that were too old only the last stays"},
-        {"containerd", "images and containers", "unused images go when less than 15 % is free"},
-        {"pods-logs", "logs", "five files of 10 MiB for each of a container's last two runs"},
-        {"pods", "pods' own files", "they go with their pods"},
-        {"images", "archives of images", "yours to remove, also those of a restore"},
-        {"storage", "volumes", "what pods write; the claim's size where that is enforced"},
-        {"blobs/volume-*", "copies of kept volumes", "the last two of each, compressed"},
-        {"blobs/snapshots-*", "snapshots", "they go with their ClaimSnapshots"},
-        {"blobs/work-*", "checkpoints", "they go with their Works"},
-        {"blobs/image-*", "images on their way", "they go when the image is there"},
-        {"blobs/update", "an update", "the programs of one release"},
-    };
-    int64_t rest = bytes_below(dir, ".");
+    json_t *usage = json_pack("{sI s[]}", "bytes", (json_int_t)bytes_below(dir, "."), "parts");
+    for (size_t i = 0; i < PARTS; i++)
+        json_array_append_new(json_at(usage, "parts"),
+                              json_pack("{ss sI}", "path", parts[i].folder, "bytes",
+                                        (json_int_t)bytes_below(dir, parts[i].folder)));
+    return usage;
+}
+
+static void print_usage(const json_t *usage)
+{
+    int64_t rest = json_int_or(0, usage, "bytes");
     printf("\nThe node keeps %lld MiB:\n", mib(rest));
-    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
-        int64_t bytes = bytes_below(dir, parts[i].folder);
+    for (size_t i = 0; i < PARTS; i++) {
+        int64_t bytes = json_int_or(0, json_array_get(json_at(usage, "parts"), i), "bytes");
         printf("%8lld %-24s %s\n", mib(bytes), parts[i].what, parts[i].bound);
         rest -= bytes;
     }
@@ -128,39 +143,58 @@ static bool is_stalled(struct blockstore *store, const struct blockstore_stats *
            header.time_us < clock_wall_us() - STALLED_US;
 }
 
-static void print_year(struct blockstore *store, const char *dir, int64_t retention_us)
+static json_t *forecast(struct blockstore *store, const char *dir, int64_t retention_us)
 {
     struct blockstore_head head;
     struct blockstore_stats stats;
     struct statvfs fs;
-    if (blockstore_head(store, &head, NULL) || blockstore_stats(store, &stats, NULL) || statvfs(dir, &fs)) {
-        puts("What a year will add cannot be told: see `katena chain status`.");
-        return;
-    }
+    if (blockstore_head(store, &head, NULL) || blockstore_stats(store, &stats, NULL) || statvfs(dir, &fs))
+        return json_pack("{ss}", "error", "see `katena chain status`.");
     struct day day = last_day(store, head.header.height);
     bool stalled = is_stalled(store, &stats);
-    long long year = mib(year_adds(&day, &stats, retention_us, stalled));
-    long long room = (long long)((uint64_t)fs.f_bavail * fs.f_frsize >> 20);
+    return json_pack("{sI sI sI sb sI}", "changesLastDay", (json_int_t)day.changes, "blocksLastDay",
+                     (json_int_t)day.blocks, "bytesPerYear",
+                     (json_int_t)year_adds(&day, &stats, retention_us, stalled), "pruningStalled", stalled,
+                     "freeBytes", (json_int_t)((uint64_t)fs.f_bavail * fs.f_frsize));
+}
+
+static void print_forecast(const json_t *growth)
+{
+    long long year = mib(json_int_or(0, growth, "bytesPerYear")),
+              room = json_int_or(0, growth, "freeBytes") >> 20;
+    if (json_at(growth, "error")) {
+        printf("What a year will add cannot be told: %s\n", json_str_or_empty(growth, "error"));
+        return;
+    }
     printf("The last 24 hours had %lld changes in %lld blocks. A year of such days adds about %lld MiB to "
            "the chain and its indexes.\n",
-           (long long)day.changes, (long long)day.blocks, year);
-    if (stalled)
+           (long long)json_int_or(0, growth, "changesLastDay"),
+           (long long)json_int_or(0, growth, "blocksLastDay"), year);
+    if (json_bool_at(growth, "pruningStalled"))
         puts("Nothing is pruned while blocks do not become final: see `katena node list`.");
     if (year > room)
         printf("That is more than the %lld MiB that are free: `katena chain log` shows who writes.\n", room);
 }
 
-void check_room(const char *data_dir, int64_t retention_us)
+json_t *check_room(const char *data_dir, int64_t retention_us)
 {
     mem_auto char *dir = mem_printf("%s/chain", data_dir);
     struct blockstore *store;
     struct err err;
-    print_kept(data_dir);
+    json_t *usage = measure(data_dir);
     int rc = blockstore_open(&store, &(struct blockstore_options){.dir = dir, .read_only = true}, &err);
     if (!rc) {
-        print_year(store, dir, retention_us ? retention_us : DAY_US);
+        json_object_set_new(usage, "growth", forecast(store, dir, retention_us ? retention_us : DAY_US));
         blockstore_close(store);
     } else if (rc != ERR_NOT_FOUND) {
-        printf("What a year will add cannot be told: %s\n", err.message);
+        json_object_set_new(usage, "growth", json_pack("{so}", "error", output_string(err.message)));
     }
+    return usage;
+}
+
+void check_room_print(const json_t *usage)
+{
+    print_usage(usage);
+    if (json_at(usage, "growth"))
+        print_forecast(json_at(usage, "growth"));
 }

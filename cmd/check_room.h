@@ -2,9 +2,11 @@
 #ifndef KATENA_CMD_CHECK_ROOM_H
 #define KATENA_CMD_CHECK_ROOM_H
 
+#include <jansson.h>
 #include <stdint.h>
 
-/* Prints it. The node may be running. A retention of 0 is the default. */
-void check_room(const char *data_dir, int64_t retention_us);
+/* Measures it; the result is the caller's. The node may be running. A retention of 0 is the default. */
+json_t *check_room(const char *data_dir, int64_t retention_us);
+void check_room_print(const json_t *usage);
 
 #endif

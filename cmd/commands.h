@@ -2,6 +2,23 @@
 #ifndef KATENA_CMD_COMMANDS_H
 #define KATENA_CMD_COMMANDS_H
 
+#include "help.h"
+
+struct command {
+    int (*run)(int argc, char **argv);
+    const struct help *help; /* NULL: it is not for users, and has an internal name */
+    const char *internal_name;
+};
+
+/* In the order of --help, with an empty one at the end. */
+extern const struct command commands[];
+const struct command *command_find(const char *name); /* NULL: there is none */
+
+extern const struct help backup_help, capacity_help, chain_help, check_help, completion_help, demo_help,
+    import_help, kubeconfig_help, kubectl_help, manifest_help, move_help, node_help, partition_help,
+    release_help, restore_help, server_help, support_bundle_help, token_help, ui_help, upgrade_help,
+    version_help, volume_help, wait_help;
+
 int cmd_server(int argc, char **argv);
 int cmd_check(int argc, char **argv);
 int cmd_kubectl(int argc, char **argv);
@@ -25,6 +42,8 @@ int cmd_volume(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
 int cmd_support_bundle(int argc, char **argv);
 int cmd_version(int argc, char **argv);
+int cmd_completion(int argc, char **argv);
+int cmd_complete(int argc, char **argv); /* for the completion scripts */
 int cmd_leader_guard(int argc, char **argv);
 int cmd_fencing_watchdog(int argc, char **argv);
 int cmd_takes_port(int argc, char **argv);  /* for the program before: see server_replace.c */

@@ -1,5 +1,7 @@
 /* katena import: takes over what another cluster has. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "settings.h"
 #include "subcommand.h"
 
@@ -10,16 +12,19 @@
 
 #define ASK_TIMEOUT_S 120L
 
-static const char usage[] =
-    "Take over the objects, Secrets and local-path volumes of a running cluster, such as one of k3s, into "
-    "that\n"
-    "of this host's node. The other cluster is only read.\n\n"
-    "Usage:\n  katena import --from KUBECONFIG [OPTION...]\n\n"
-    "Options:\n"
-    "  --from KUBECONFIG     of the other cluster, such as /etc/rancher/k3s/k3s.yaml\n"
-    "  --dry-run             change nothing, and name what will differ\n"
-    "  --volumes-from DIR    a copy or mount of its storage folder, if it runs on another host\n"
-    "  --data-dir DIR        of this host's node (default " DEFAULT_DATA_DIR ")\n";
+const struct help import_help = {
+    .name = "import",
+    .summary = "Import the objects and volumes of another cluster, such as k3s",
+    .description = "Import the objects, Secrets and local-path volumes of a running cluster, such as k3s, "
+                   "into the cluster of the local node. The source cluster is not changed.",
+    .usage = HELP_LIST({"--from KUBECONFIG [OPTION...]", NULL}),
+    .options = HELP_LIST(
+        {"--from KUBECONFIG", "Kubeconfig of the source cluster, such as /etc/rancher/k3s/k3s.yaml."},
+        {"--dry-run", "Only report what would be skipped or would behave differently."},
+        {"--volumes-from DIR",
+         "A copy or mount of the source cluster's storage directory, if that cluster runs on another host."},
+        HELP_DATA_DIR, HELP_JSON),
+};
 
 enum { OPT_FROM = 256, OPT_DRY_RUN, OPT_VOLUMES };
 
@@ -50,6 +55,7 @@ static int take_option(void *arguments, int option)
 static int ask(void *remote, const char *method, const char *path, const json_t *body, json_t **out,
                struct err *err)
 {
+    progress_show("Importing: %s %.*s", method, (int)strcspn(path, "?"), path);
     return remote_ask(remote, method, path, body, ASK_TIMEOUT_S, out, err);
 }
 
@@ -74,21 +80,25 @@ static int run(const char *kubeconfig, const char *data_dir, struct import_optio
 
 int cmd_import(int argc, char **argv)
 {
-    static const struct command_options options = {"import", usage, "", own_options, take_option};
-    struct import_arguments a = {.options.report = stdout};
+    static const struct command_options options = {&import_help, "", own_options, take_option};
+    struct import_arguments a = {0};
     struct remote_options here = {0};
     struct err err;
     int status = command_options_read(&options, &here, &a, argc, argv);
     if (status >= 0)
         return status;
-    if (!a.from || here.kubeconfig || optind < argc) {
-        fputs(usage, stderr);
-        return 2;
-    }
+    if (!a.from || here.kubeconfig || optind < argc)
+        return help_exit(&import_help, false);
     signal(SIGPIPE, SIG_IGN);
+    json_auto_t *result = json_pack("{sb s[]}", "dryRun", a.options.dry_run, "findings");
+    a.options.result = result;
+    a.options.report = progress_stream(output_is_json() ? stderr : stdout);
     int rc = run(a.from, here.data_dir ?: settings_data_dir(), a.options, &err);
+    fclose(a.options.report);
+    if (output_is_json() && (!rc || json_array_size(json_object_get(result, "findings"))))
+        output_json(result);
     fflush(stdout);
     if (rc)
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
     return rc ? 1 : 0;
 }

@@ -1,10 +1,12 @@
 /* katena kubeconfig: prints what the first start of a server wrote, or makes one for somebody else. */
 #include "commands.h"
+#include "output.h"
 #include "settings.h"
 
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "codec/yaml.h"
 #include "pki/pki.h"
 
 #include <errno.h>
@@ -15,17 +17,23 @@
 #define GROUPS_MAX 32
 #define TTL_DEFAULT_US (365LL * 24 * 3600 * 1000000)
 
-static const char usage[] =
-    "Print the administrator's kubeconfig of a node, or make one for another user.\n\n"
-    "Usage:\n"
-    "  katena kubeconfig                        the administrator's\n"
-    "  katena kubeconfig --user NAME >FILE      a new one for NAME, who may do what RBAC grants\n\n"
-    "Options:\n"
-    "  --remote         for another machine: with the node's address, and a second context with NODE.local\n"
-    "  --user NAME      whom it is for\n"
-    "  --group GROUP    which group the user belongs to; may be given several times\n"
-    "  --ttl DURATION   how long it is good, such as 30d (default 365d); it cannot be taken back before\n"
-    "  --data-dir DIR   the node's data (default " DEFAULT_DATA_DIR ")\n";
+const struct help kubeconfig_help = {
+    .name = "kubeconfig",
+    .summary = "Print the administrator's kubeconfig, or create one for a user",
+    .description =
+        "Print the administrator's kubeconfig of the local node, or create a kubeconfig for another user.",
+    .usage = HELP_LIST({"[OPTION...]", "Print the administrator's kubeconfig."},
+                       {"--user NAME >FILE",
+                        "Create a kubeconfig for a user, whose permissions are those that RBAC grants."}),
+    .options =
+        HELP_LIST({"--remote", "Print a kubeconfig for another machine. It has the IP address of the node, "
+                               "and a second context that uses NODE.local."},
+                  {"--user NAME", "User name in the new client certificate."},
+                  {"--group GROUP", "Group of the user. Can be repeated."},
+                  {"--ttl DURATION",
+                   "How long the certificate is valid, such as 30d (default 365d). It cannot be revoked."},
+                  HELP_DATA_DIR, {"-o, --output json", "Print the kubeconfig as JSON instead of YAML."}),
+};
 
 struct arguments {
     const char *data_dir;
@@ -54,13 +62,18 @@ static int print(const struct arguments *a)
                      : read_own(&text, a->data_dir, &err);
     if (!rc && a->remote)
         rc = pki_remote_kubeconfig(&remote, a->data_dir, buf_str(&text), &err);
-    if (rc) {
-        fprintf(stderr, "katena: %s\n", err.message);
+    const struct buf *yaml = a->remote ? &remote : &text;
+    json_auto_t *value = !rc && output_is_json() ? yaml_parse(buf_str(yaml), yaml->len, &err) : NULL;
+    if (rc || (output_is_json() && !value)) {
+        output_error("%s", err.message);
         if (rc == ERR_NOT_FOUND)
             fputs("Start the node first (katena server), or name its data with --data-dir.\n", stderr);
         return 1;
     }
-    fputs(buf_str(a->remote ? &remote : &text), stdout);
+    if (value)
+        output_json(value);
+    else
+        fputs(buf_str(yaml), stdout);
     return 0;
 }
 
@@ -74,12 +87,14 @@ static int take(struct arguments *a, int option)
     case 'r':
         a->remote = true;
         return 0;
+    case 'o':
+        return output_set_format(optarg) < 0 ? 0 : 2;
     case 'u':
         a->user = optarg;
         return 0;
     case 'g':
         if (a->group_count == GROUPS_MAX) {
-            fprintf(stderr, "katena: more than %d groups\n", GROUPS_MAX);
+            output_error("more than %d groups", GROUPS_MAX);
             return 2;
         }
         a->groups[a->group_count++] = optarg;
@@ -87,7 +102,7 @@ static int take(struct arguments *a, int option)
     case 't':
         if (timefmt_duration(optarg, &a->ttl_us) && a->ttl_us >= 1000000)
             return 0;
-        fprintf(stderr, "katena: --ttl takes a duration such as 12h or 30d, not \"%s\"\n", optarg);
+        output_error("--ttl takes a duration such as 12h or 30d, not \"%s\"", optarg);
         return 2;
     default:
         fputs("Run 'katena kubeconfig --help' for usage.\n", stderr);
@@ -97,33 +112,29 @@ static int take(struct arguments *a, int option)
 
 int cmd_kubeconfig(int argc, char **argv)
 {
-    static const struct option options[] = {{"data-dir", required_argument, NULL, 'd'},
-                                            {"user", required_argument, NULL, 'u'},
-                                            {"group", required_argument, NULL, 'g'},
-                                            {"ttl", required_argument, NULL, 't'},
-                                            {"remote", no_argument, NULL, 'r'},
-                                            {"help", no_argument, NULL, 'h'},
-                                            {NULL, 0, NULL, 0}};
+    static const struct option options[] = {
+        {"data-dir", required_argument, NULL, 'd'}, {"user", required_argument, NULL, 'u'},
+        {"group", required_argument, NULL, 'g'},    {"ttl", required_argument, NULL, 't'},
+        {"remote", no_argument, NULL, 'r'},         {"output", required_argument, NULL, 'o'},
+        {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0}};
     struct arguments a = {.ttl_us = TTL_DEFAULT_US};
-    for (int c; (c = getopt_long(argc, argv, "h", options, NULL)) != -1;) {
-        if (c == 'h') {
-            fputs(usage, stdout);
-            return 0;
-        }
+    for (int c; (c = getopt_long(argc, argv, "ho:", options, NULL)) != -1;) {
+        if (c == 'h')
+            return help_exit(&kubeconfig_help, true);
         int rc = take(&a, c);
         if (rc)
             return rc;
     }
     if (optind < argc) {
-        fprintf(stderr, "katena: unexpected argument \"%s\"\n", argv[optind]);
+        output_error("unexpected argument \"%s\"", argv[optind]);
         return 2;
     }
     if (!a.user && a.group_count) {
-        fputs("katena: --group is for a new kubeconfig: name its --user\n", stderr);
+        output_error("--group is for a new kubeconfig: name its --user");
         return 2;
     }
     if (a.user && !*a.user) {
-        fputs("katena: --user takes a name\n", stderr);
+        output_error("--user takes a name");
         return 2;
     }
     a.data_dir = a.data_dir ?: settings_data_dir();

@@ -1,5 +1,7 @@
 /* katena kubectl and katena demo: the kubectl that comes with the package, pointed at this host's node. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "settings.h"
 
 #include "base/mem.h"
@@ -17,17 +19,27 @@
 #define PAGE_MAX 65536
 #define WORDS_MAX 8
 
-static const char demo_usage[] =
-    "Deploy a sample application on this host's node, and fetch a page from it.\n\n"
-    "Usage:\n  katena demo [--delete]\n\n"
-    "Options:\n"
-    "  --delete   remove it again, with its namespace katena-demo\n";
+const struct help kubectl_help = {
+    .name = "kubectl",
+    .summary = "Run kubectl against the local node",
+    .description = "Run kubectl with the administrator's kubeconfig of the local node, or with $KUBECONFIG "
+                   "if that is set. All arguments are passed to kubectl; `katena kubectl --help` lists them.",
+    .usage = HELP_LIST({"[ARGUMENT...]", NULL}),
+};
+
+const struct help demo_help = {
+    .name = "demo",
+    .summary = "Deploy a sample application and send it an HTTP request",
+    .description = "Deploy a sample application on the local node, and send it an HTTP request.",
+    .usage = HELP_LIST({"[--delete]", NULL}),
+    .options = HELP_LIST({"--delete", "Delete the sample application and its namespace, katena-demo."}),
+};
 
 static char *find_kubectl(void)
 {
     char *program = tool_find("kubectl");
     if (!program)
-        fputs("katena: there is no kubectl: katena's package brings it, or put it on the PATH\n", stderr);
+        output_error("there is no kubectl: katena's package brings it, or put it on the PATH");
     return program;
 }
 
@@ -47,9 +59,9 @@ int cmd_kubectl(int argc, char **argv)
     if (!program)
         return 1;
     if (!*(getenv("KUBECONFIG") ?: "") && !use_own_kubeconfig() && isatty(STDERR_FILENO))
-        fprintf(stderr, "katena: the node's kubeconfig is not used: %s\n", strerror(errno));
+        output_error("the node's kubeconfig is not used: %s", strerror(errno));
     execv(program, argv);
-    fprintf(stderr, "katena: cannot start %s: %s\n", program, strerror(errno));
+    output_error("cannot start %s: %s", program, strerror(errno));
     return 1;
 }
 
@@ -73,7 +85,9 @@ static int run(struct demo *d, bool shown, const char *const *words)
         printf("$ katena kubectl -n katena-demo%s\n", buf_str(&line));
     fflush(stdout);
     buf_clear(&d->output);
+    progress_show("Running kubectl%s", buf_str(&line));
     int rc = tool_run(&(struct tool_call){.argv = argv, .timeout_us = STEP_TIMEOUT_US}, &d->output, &d->err);
+    progress_end();
     if (shown)
         puts(buf_str(&d->output));
     return rc;
@@ -109,11 +123,13 @@ static int fetch_page(struct demo *d)
     const struct https_request request = {.url = url, .timeout_ms = PAGE_TIMEOUT_MS, .answer_max = PAGE_MAX};
     https_answer_auto struct https_answer answer = {.status = 0};
     struct https_client *client = NULL;
+    progress_show("Waiting for the Service");
     rc = https_open(&client, &(struct https_options){.plain_too = true}, &d->err);
     for (int tries = 1; client && (rc = https_do(client, &request, &answer, &d->err)) && tries < TRIES;
          tries++)
         sleep(1);
     https_close(client);
+    progress_end();
     fputs(buf_str(&answer.body), stdout);
     return rc ? err_wrap(&d->err, "the Service does not answer") : 0;
 }
@@ -139,11 +155,8 @@ static int deploy(struct demo *d)
 int cmd_demo(int argc, char **argv)
 {
     bool deletes = argc == 2 && !strcmp(argv[1], "--delete");
-    if (argc > 1 && !deletes) {
-        bool asked = !strcmp(argv[1], "--help") || !strcmp(argv[1], "-h");
-        fputs(demo_usage, asked ? stdout : stderr);
-        return asked ? 0 : 2;
-    }
+    if (argc > 1 && !deletes)
+        return help_exit(&demo_help, help_is_option(argv[1]));
     mem_auto char *program = find_kubectl();
     if (!program)
         return 1;
@@ -153,6 +166,6 @@ int cmd_demo(int argc, char **argv)
     buf_free(&d.output);
     fflush(stdout);
     if (rc)
-        fprintf(stderr, "katena: %s\n", d.err.message);
+        output_error("%s", d.err.message);
     return rc ? 1 : 0;
 }

@@ -1,53 +1,93 @@
 /* katena: finds the subcommand and runs it. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static const struct command {
-    const char *name;
-    int (*run)(int argc, char **argv);
-    const char *summary;
-} commands[] = {
-    {"server", cmd_server, "run a node: API server, scheduler, controllers, kubelet"},
-    {"check", cmd_check, "tell what this host lacks for a node, and how to mend it"},
-    {"capacity", cmd_capacity, "tell whether a node may fail, and whether a manifest fits"},
-    {"kubectl", cmd_kubectl, "run kubectl against this host's node"},
-    {"ui", cmd_ui, "print a link that signs you in to the page of a node"},
-    {"demo", cmd_demo, "deploy a sample application, and fetch a page from it"},
-    {"token", cmd_token, "make tokens with which nodes join the cluster"},
-    {"node", cmd_node, "list and remove nodes, renew their keys"},
-    {"partition", cmd_partition, "see and change the partition policy and the witness"},
-    {"upgrade", cmd_upgrade, "update the programs of the nodes, and see how far that is"},
-    {"release", cmd_release, "sign programs that nodes are to be updated to"},
-    {"backup", cmd_backup, "see and check what the backup has, and bring it up to date"},
-    {"restore", cmd_restore, "bring a node back from its backup"},
-    {"import", cmd_import, "take over the objects and volumes of another cluster, such as one of k3s"},
-    {"move", cmd_move, "move a running pod to another node"},
-    {"volume", cmd_volume, "list volumes; compare, swap or discard data that was retained after a partition"},
-    {"wait", cmd_wait, "wait until a change is irreversible"},
-    {"kubeconfig", cmd_kubeconfig, "print the administrator's kubeconfig, or make one for a user"},
-    {"manifest", cmd_manifest, "delete what a file of the manifests folder has made"},
-    {"chain", cmd_chain, "read, verify and prove the history of the cluster"},
-    {"support-bundle", cmd_support_bundle, "write an archive for whoever helps you, without secrets"},
-    {"version", cmd_version, "print the version"},
-    {"oci-runtime", cmd_oci_runtime, NULL}, /* for containerd, not for users */
-    {"leader-guard", cmd_leader_guard, NULL},
-    {"fencing-watchdog", cmd_fencing_watchdog, NULL},
-    {"backup-folder", cmd_backup_folder, NULL},
-    {"takes-port", cmd_takes_port, NULL},
-    {"libraries", cmd_libraries, NULL},
+#define SUMMARY_COLUMN 18
+
+static int cmd_help(int argc, char **argv);
+
+static const struct help help_help = {
+    .name = "help",
+    .summary = "Show the help of a command",
+    .description = "Show the help of a command, or list all commands.",
+    .usage = HELP_LIST({"[COMMAND]", NULL}),
 };
+
+const struct command commands[] = {
+    {cmd_server, .help = &server_help},
+    {cmd_check, .help = &check_help},
+    {cmd_capacity, .help = &capacity_help},
+    {cmd_kubectl, .help = &kubectl_help},
+    {cmd_ui, .help = &ui_help},
+    {cmd_demo, .help = &demo_help},
+    {cmd_token, .help = &token_help},
+    {cmd_node, .help = &node_help},
+    {cmd_partition, .help = &partition_help},
+    {cmd_upgrade, .help = &upgrade_help},
+    {cmd_release, .help = &release_help},
+    {cmd_backup, .help = &backup_help},
+    {cmd_restore, .help = &restore_help},
+    {cmd_import, .help = &import_help},
+    {cmd_move, .help = &move_help},
+    {cmd_volume, .help = &volume_help},
+    {cmd_wait, .help = &wait_help},
+    {cmd_kubeconfig, .help = &kubeconfig_help},
+    {cmd_manifest, .help = &manifest_help},
+    {cmd_chain, .help = &chain_help},
+    {cmd_support_bundle, .help = &support_bundle_help},
+    {cmd_completion, .help = &completion_help},
+    {cmd_version, .help = &version_help},
+    {cmd_help, .help = &help_help},
+    {cmd_complete, .internal_name = "__complete"},
+    {cmd_oci_runtime, .internal_name = "oci-runtime"},
+    {cmd_leader_guard, .internal_name = "leader-guard"},
+    {cmd_fencing_watchdog, .internal_name = "fencing-watchdog"},
+    {cmd_backup_folder, .internal_name = "backup-folder"},
+    {cmd_takes_port, .internal_name = "takes-port"},
+    {cmd_libraries, .internal_name = "libraries"},
+    {0},
+};
+
+const struct command *command_find(const char *name)
+{
+    for (const struct command *command = commands; command->run; command++)
+        if (!strcmp(name, command->help ? command->help->name : command->internal_name))
+            return command;
+    return NULL;
+}
 
 static void print_usage(FILE *out)
 {
-    fputs("katena is a Kubernetes control plane with no quorum to lose.\n\n"
-          "Usage:\n  katena COMMAND [OPTION...]\n\nCommands:\n",
+    fputs("katena is a Kubernetes control plane that keeps accepting writes without a quorum.\n", out);
+    help_print_title(out, "Usage");
+    fputs("  katena COMMAND [OPTION...]\n", out);
+    help_print_title(out, "Commands");
+    for (const struct command *command = commands; command->run; command++)
+        if (command->help)
+            help_print_entry(out, command->help->name, command->help->summary, SUMMARY_COLUMN);
+    fputs("\nRun `katena help COMMAND` to see the options of a command.\n"
+          "On a terminal, commands show colour and progress. Set NO_COLOR=1 to turn colour off.\n",
           out);
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-        if (commands[i].summary)
-            fprintf(out, "  %-15s %s\n", commands[i].name, commands[i].summary);
-    fputs("\n`katena COMMAND --help` tells the options of a command.\n", out);
+}
+
+static int refuse_command(const char *name)
+{
+    output_error("unknown command \"%s\"\nRun 'katena --help' for usage.", name);
+    return 2;
+}
+
+static int cmd_help(int argc, char **argv)
+{
+    if (argc < 2 || *argv[1] == '-') {
+        print_usage(stdout);
+        return 0;
+    }
+    const struct command *command = command_find(argv[1]);
+    return command && command->help ? help_exit(command->help, true) : refuse_command(argv[1]);
 }
 
 int main(int argc, char **argv)
@@ -56,16 +96,11 @@ int main(int argc, char **argv)
         print_usage(stderr);
         return 2;
     }
-    const char *name = argv[1];
-    if (!strcmp(name, "help") || !strcmp(name, "--help") || !strcmp(name, "-h")) {
-        print_usage(stdout);
-        return 0;
-    }
-    if (!strcmp(name, "--version"))
-        name = "version";
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-        if (!strcmp(name, commands[i].name))
-            return commands[i].run(argc - 1, argv + 1);
-    fprintf(stderr, "katena: unknown command \"%s\"\nRun 'katena --help' for usage.\n", name);
-    return 2;
+    const char *name = help_is_option(argv[1]) ? "help" : !strcmp(argv[1], "--version") ? "version" : argv[1];
+    const struct command *command = command_find(name);
+    if (!command)
+        return refuse_command(name);
+    int status = command->run(argc - 1, argv + 1);
+    progress_end();
+    return status;
 }

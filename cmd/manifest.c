@@ -1,6 +1,8 @@
 /* katena manifest: takes back what a file of the manifests folder has made. Its objects are found by their
  * marks, so also when the file is gone, or names them no more. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "settings.h"
 #include "subcommand.h"
 
@@ -14,13 +16,17 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-static const char usage[] =
-    "Delete what a file of the manifests folder has made.\n\n"
-    "Usage:\n"
-    "  katena manifest delete FILE   deletes its objects, and renames it to FILE.deleted if it is there\n\n"
-    "Options:\n"
-    "  --dry-run        only name the objects\n"
-    "  --data-dir DIR   the node's data, with the folder in it (default " DEFAULT_DATA_DIR ")\n";
+const struct help manifest_help = {
+    .name = "manifest",
+    .summary = "Delete the objects that a file in the manifests directory created",
+    .description =
+        "Delete the objects that were created from a file in the manifests directory of the local node.",
+    .usage = HELP_LIST(
+        {"delete NAME",
+         "Delete the objects of the file NAME. If the file still exists, rename it to NAME.deleted."}),
+    .options =
+        HELP_LIST({"--dry-run", "Only list the objects that would be deleted."}, HELP_DATA_DIR, HELP_JSON),
+};
 
 #define ASK_TIMEOUT_S 60L
 
@@ -37,8 +43,9 @@ struct manifest_arguments {
 struct search {
     struct remote *remote;
     char label[FINGERPRINT_MAX];
-    json_t *found;  /* by uid: {"path", "title", "namespaced"} */
-    bool uncertain; /* something could not be asked */
+    json_t *found;   /* by uid: {"path", "title", "namespaced", "object"} */
+    json_t *deleted; /* the "object" of each */
+    bool uncertain;  /* something could not be asked */
 };
 
 /* A group that does not answer must not hold back the others: its server may be what is to be deleted. */
@@ -47,7 +54,7 @@ static json_t *get(struct search *s, const char *path)
     json_t *answer = NULL;
     struct err err;
     if (remote_ask(s->remote, "GET", path, NULL, ASK_TIMEOUT_S, &answer, &err)) {
-        fprintf(stderr, "katena: %s: %s\n", path, err.message);
+        output_error("%s: %s", path, err.message);
         s->uncertain = true;
     }
     return answer;
@@ -71,13 +78,17 @@ static void search_resource(struct search *s, const char *prefix, const json_t *
         json_t *own =
             json_sprintf("%s%s%s/%s/%s", prefix, *namespace ? "/namespaces/" : "", namespace, plural, name);
         json_t *title = json_sprintf("%s %s", json_str_or_empty(resource, "kind"), key);
+        json_t *object = json_pack("{ss ss ss}", "kind", json_str_or_empty(resource, "kind"), "namespace",
+                                   namespace, "name", kube_name(item));
         json_object_set_new(s->found, kube_uid(item),
-                            json_pack("{so so sb}", "path", own, "title", title, "namespaced", *namespace));
+                            json_pack("{so so sb so}", "path", own, "title", title, "namespaced", *namespace,
+                                      "object", object));
     }
 }
 
 static void search_version(struct search *s, const char *prefix)
 {
+    progress_show("Searching %s", prefix);
     json_auto_t *version = get(s, prefix);
     size_t i, k;
     const json_t *resource, *verb;
@@ -121,8 +132,10 @@ static void delete_found(struct search *s, bool namespaced, bool dry_run)
                          : remote_ask(s->remote, "DELETE", json_str(one, "path"), options, ASK_TIMEOUT_S,
                                       NULL, &err);
         if (rc && rc != ERR_NOT_FOUND) {
-            fprintf(stderr, "katena: %s: %s\n", json_str_or_empty(one, "title"), err.message);
+            output_error("%s: %s", json_str_or_empty(one, "title"), err.message);
             s->uncertain = true;
+        } else if (output_is_json()) {
+            json_array_append(s->deleted, json_at(one, "object"));
         } else {
             printf("%s %s\n", json_str_or_empty(one, "title"), dry_run ? "would be deleted" : "deleted");
         }
@@ -156,11 +169,15 @@ static int delete_file(struct remote *remote, const void *arguments, const char 
     bool there = stat(path, &st) == 0 && S_ISREG(st.st_mode);
     if (there && !a->dry_run && rename(path, aside) != 0)
         return err_set_errno(err, "cannot rename %s", path);
-    struct search s = {.remote = remote, .found = found};
+    json_auto_t *result = json_pack("{sb s[]}", "dryRun", a->dry_run, "items");
+    struct search s = {.remote = remote, .found = found, .deleted = json_at(result, "items")};
     fingerprint(s.label, name, strlen(name));
     search_groups(&s, json_at(groups, "groups"));
+    progress_end();
     delete_found(&s, true, a->dry_run); /* before their namespaces and definitions */
     delete_found(&s, false, a->dry_run);
+    if (output_is_json())
+        output_json(result);
     if (s.uncertain)
         return err_set(err, ERR_UNAVAILABLE, "objects of %s may be left: run this again", name);
     if (!there && !json_object_size(found))
@@ -178,7 +195,7 @@ static int take_option(void *arguments, int option)
 
 int cmd_manifest(int argc, char **argv)
 {
-    static const struct subcommands all = {.options = {"manifest", usage, "", own_options, take_option},
+    static const struct subcommands all = {.options = {&manifest_help, "", own_options, take_option},
                                            .words_max = 1,
                                            .list = {{"delete", delete_file}}};
     struct manifest_arguments a = {.remote.data_dir = settings_data_dir()};

@@ -1,5 +1,7 @@
 /* katena move: makes a Move, and tells how it goes. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "subcommand.h"
 
 #include "base/clock.h"
@@ -13,19 +15,26 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static const char usage[] =
-    "Move a running pod to another node.\n\n"
-    "Usage:\n"
-    "  katena move pod/NAME [--to NODE]\n\n"
-    "Options:\n"
-    "  --to NODE                     where to (default: the best node that fits)\n"
-    "  --mode memory|files|restart   what goes along (default: memory where that can be, else files)\n"
-    "  --connections WHAT            close (default); keep, with the address; refuse to move with any\n"
-    "  --timeout DURATION            after which it stays where it is (default 2m)\n"
-    "  --dry-run                     only say what stands in the way\n"
-    "  -n, --namespace NS            of the pod (default: the context's, or default)\n"
-    "  --data-dir DIR                ask the node of this data directory; else\n"
-    "  --kubeconfig FILE             the one of this kubeconfig, $KUBECONFIG or ~/.kube/config\n";
+const struct help move_help = {
+    .name = "move",
+    .summary = "Live-migrate a running pod to another node",
+    .description = "Live-migrate a running pod to another node. The command creates a Move object and waits "
+                   "for its result.",
+    .usage = HELP_LIST({"pod/POD [OPTION...]", NULL}),
+    .options =
+        HELP_LIST({"--to NODE", "Target node (default: the best node on which the pod fits)."},
+                  {"--mode memory|files|restart",
+                   "What is migrated: the memory and files of the pod, only its files, or nothing (default: "
+                   "memory where that is possible, otherwise files)."},
+                  {"--connections close|keep|refuse",
+                   "What happens to open TCP connections: close them (default), keep them together with the "
+                   "pod's IP address, or refuse to migrate a pod that has any."},
+                  {"--timeout DURATION",
+                   "Cancel the migration after this time, and leave the pod on its node (default 2m)."},
+                  {"--dry-run", "Only check whether the pod can be migrated."}, HELP_NAMESPACE("pod"),
+                  {"-o, --output json", "Print the Move object as JSON when the migration has ended."},
+                  HELP_CONNECTION),
+};
 
 #define LOOK_US 100000
 #define ASK_TIMEOUT_S 60L
@@ -71,7 +80,7 @@ static int take_option(void *arguments, int option)
         return -1;
     default: /* --timeout */
         if (!timefmt_duration(optarg, &timeout_us)) {
-            fprintf(stderr, "katena: --timeout takes a duration, not \"%s\"\n", optarg);
+            output_error("--timeout takes a duration, not \"%s\"", optarg);
             return 2;
         }
         json_set_int(a->spec, "timeoutSeconds", timeout_us / 1000000);
@@ -113,11 +122,17 @@ static int follow(struct remote *remote, const char *moves, const json_t *made, 
         json_auto_t *move = NULL;
         if (remote_ask(remote, "GET", path, NULL, ASK_TIMEOUT_S, &move, err))
             return err_wrap(err, "follow the Move %s", kube_name(made));
-        if (!strcmp(json_str_or_empty(move, "status", "phase"), "Failed"))
+        const char *phase = json_str(move, "status", "phase") ?: "Pending";
+        progress_show("Migrating %s: %s", json_str_or_empty(move, "spec", "pod"), phase);
+        if (move_ended(move) && output_is_json())
+            output_json(move);
+        if (!strcmp(phase, "Failed"))
             return err_set(err, ERR_CONFLICT, "the pod was not moved: %s",
                            json_str_or_empty(move, "status", "reason"));
         if (move_ended(move)) {
-            print_result(move);
+            progress_end();
+            if (!output_is_json())
+                print_result(move);
             return 0;
         }
     }
@@ -138,7 +153,7 @@ static int run(const struct arguments *a, const char *pod, struct err *err)
     mem_auto char *path = mem_printf("%s%s", moves, a->dry_run ? "?dryRun=All" : "");
     int rc = remote_ask(&remote, "POST", path, move, ASK_TIMEOUT_S, &made, err);
     if (!rc && a->dry_run)
-        printf("%s may move, if there is room for it (dry run)\n", pod);
+        output_result(json_incref(made), "%s may move, if there is room for it (dry run)", pod);
     else if (!rc)
         rc = follow(&remote, moves, made, err);
     remote_close(&remote);
@@ -147,7 +162,7 @@ static int run(const struct arguments *a, const char *pod, struct err *err)
 
 int cmd_move(int argc, char **argv)
 {
-    static const struct command_options options = {"move", usage, "n:", own_options, take_option};
+    static const struct command_options options = {&move_help, "n:", own_options, take_option};
     json_auto_t *spec = json_object();
     struct arguments a = {.spec = spec};
     struct err err;
@@ -157,12 +172,10 @@ int cmd_move(int argc, char **argv)
     const char *pod = optind + 1 == argc ? argv[optind] : "";
     if (!strncmp(pod, "pod/", strlen("pod/")) || !strncmp(pod, "pods/", strlen("pods/")))
         pod = strchr(pod, '/') + 1;
-    if (!*pod || strchr(pod, '/')) {
-        fputs(usage, stderr);
-        return 2;
-    }
+    if (!*pod || strchr(pod, '/'))
+        return help_exit(&move_help, false);
     if (!run(&a, pod, &err))
         return 0;
-    fprintf(stderr, "katena: %s\n", err.message);
+    output_error("%s", err.message);
     return 1;
 }

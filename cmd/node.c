@@ -1,6 +1,8 @@
 /* katena node: the nodes of a cluster, as one of them sees them. */
 #include "commands.h"
 #include "node_volumes.h"
+#include "output.h"
+#include "progress.h"
 #include "subcommand.h"
 
 #include "base/clock.h"
@@ -13,22 +15,34 @@
 #include <string.h>
 #include <unistd.h>
 
-static const char usage[] =
-    "List and remove the nodes of a cluster, and renew their keys.\n\n"
-    "Usage:\n"
-    "  katena node list               who belongs to the cluster, who is there, how far each one is\n"
-    "  katena node remove NAME        take a node out of the cluster, for good; waits until that acts\n"
-    "  katena node rotate-sealing-key  give all nodes a new key for Secrets, and seal these with it\n"
-    "  katena node rotate-keys        give the node that is asked a new key; waits until that acts\n\n"
-    "Options:\n"
-    "  -o, --output json|wide  list: everything, as JSON or as further columns\n"
-    "  --force                 remove: it is dead, go on without its vote (one of two, say). If that is\n"
-    "                          needed, it finishes the upgrade. Never on both sides of a cut\n"
-    "  --allow-data-loss       remove: also if it has the only copy of a volume\n"
-    "  --timeout DURATION      remove, rotate-keys: how long to wait (default 60s)\n"
-    "  --data-dir DIR          ask the node of this data directory; else\n"
-    "  --kubeconfig FILE       the one of this kubeconfig, $KUBECONFIG or ~/.kube/config; without any, as\n"
-    "                          --data-dir " DEFAULT_DATA_DIR "\n";
+const struct help node_help = {
+    .name = "node",
+    .summary = "List and remove nodes, and rotate their keys",
+    .description = "List and remove the nodes of a cluster, and rotate their keys.",
+    .usage = HELP_LIST(
+        {"list", "List the members of the cluster, whether they are reachable, and their replication lag."},
+        {"remove NODE", "Permanently remove a node from the cluster, and wait until the removal is final."},
+        {"rotate-keys [NODE]",
+         "Rotate the key of the node that you connect to, and wait until the new key is in use."},
+        {"rotate-sealing-key",
+         "Rotate the key for encryption at rest on all nodes, and encrypt all Secrets with the new key."}),
+    .sections = {{"Phases",
+                  HELP_LIST({"Joining", "The node does not vote yet."}, {"Acting", "The node votes."},
+                            {"Leaving, Lost", "The node is being removed."})},
+                 {"States",
+                  HELP_LIST({"here", "This is the node that you are connected to."},
+                            {"live", "The node is reachable."}, {"down", "The node is unreachable."},
+                            {"refused", "Connections to the node are refused; -o wide shows the reason."},
+                            {"lied", "The node has signed contradicting blocks or votes (equivocation)."})}},
+    .options = HELP_LIST(
+        {"-o, --output json|wide", "Print the result as JSON. For list, wide adds more columns."},
+        {"--force",
+         "For remove: the node is permanently down, so continue without its vote, as in a cluster of two "
+         "nodes. This may also finish the current upgrade. Never use it on both sides of a partition."},
+        {"--allow-data-loss", "For remove: remove the node even if it has the only copy of a volume."},
+        {"--timeout DURATION", "For remove and rotate-keys: how long to wait (default 60s)."},
+        HELP_CONNECTION),
+};
 
 #define ASK_TIMEOUT_S 60L
 #define DEFAULT_TIMEOUT_US 60000000
@@ -47,7 +61,7 @@ static const struct option own_options[] = {
 
 struct node_arguments {
     struct remote_options remote;
-    const char *output; /* NULL: a table */
+    bool wide;
     int64_t timeout_us;
     bool force, allow_data_loss;
 };
@@ -85,10 +99,12 @@ static void print_node(const json_t *node, bool wide)
     millis(trip, node, "roundTripUs", false);
     if (json_bool_at(node, "live") || json_bool_at(node, "self"))
         snprintf(behind, sizeof(behind), "%lld", (long long)json_int_or(0, node, "behind"));
-    printf("%-20s  %-8.8s  %-7s  %-7s  %8lld  %6s  %9s  %9s  %6lld  %s", json_str_or_empty(node, "name"),
-           json_str_or_empty(node, "key"), json_str_or_empty(node, "phase"), state_of(node),
-           (long long)json_int_or(0, node, "headHeight"), behind, offset, trip,
-           (long long)json_int_or(0, node, "faults"), address);
+    const char *state = state_of(node);
+    printf("%-20s  %-8.8s  %-7s  ", json_str_or_empty(node, "name"), json_str_or_empty(node, "key"),
+           json_str_or_empty(node, "phase"));
+    output_colored(!strcmp(state, "here") || !strcmp(state, "live") ? COLOR_GOOD : COLOR_BAD, "%-7s", state);
+    printf("  %8lld  %6s  %9s  %9s  %6lld  %s", (long long)json_int_or(0, node, "headHeight"), behind, offset,
+           trip, (long long)json_int_or(0, node, "faults"), address);
     if (wide)
         printf("  %s  %s", json_bool_at(node, "producer") ? "producer" : "-",
                json_str_or_empty(node, "lastError"));
@@ -155,14 +171,14 @@ static int list_nodes(struct remote *remote, const void *arguments, const char *
     int code = remote_ask(remote, "GET", "/katena/v1/nodes", NULL, ASK_TIMEOUT_S, &answer, err);
     if (code)
         return code;
-    if (a->output && strcmp(a->output, "json") == 0) {
-        json_dumpf(answer, stdout, JSON_INDENT(2));
-        putchar('\n');
+    if (output_is_json() && !a->wide) {
+        output_json(answer);
         return 0;
     }
-    bool wide = a->output && strcmp(a->output, "wide") == 0;
-    printf("%-20s  %-8s  %-7s  %-7s  %8s  %6s  %9s  %9s  %6s  %s%s\n", "NAME", "KEY", "PHASE", "STATE",
-           "HEAD", "BEHIND", "CLOCK", "ROUNDTRIP", "FAULTS", "ADDRESS", wide ? "  ROLE  LAST ERROR" : "");
+    bool wide = a->wide;
+    output_colored(COLOR_BOLD, "%-20s  %-8s  %-7s  %-7s  %8s  %6s  %9s  %9s  %6s  %s%s\n", "NAME", "KEY",
+                   "PHASE", "STATE", "HEAD", "BEHIND", "CLOCK", "ROUNDTRIP", "FAULTS", "ADDRESS",
+                   wide ? "  ROLE  LAST ERROR" : "");
     json_array_foreach(json_object_get(answer, "items"), i, node) print_node(node, wide);
     tell_held_back(remote, answer);
     return 0;
@@ -188,6 +204,9 @@ static void tell_waiting(const json_t *answer, const char *name)
     size_t voting;
     buf_auto struct buf names = BUF_INIT;
     size_t down = missing_voters(answer, &voting, &names);
+    if (progress_show("Waiting for a quorum to confirm: %zu of %zu voting nodes are reachable", voting - down,
+                      voting))
+        return;
     fprintf(
         stderr,
         "%s is leaving: waiting until that is final, which more than half of the %zu voting nodes have to "
@@ -262,10 +281,11 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
     if (!code && !itself)
         code = delete_object(remote, word, err);
     if (!code)
-        printf(
+        output_result(
+            json_pack("{so sb}", "node", output_string(word), "removed", true),
             "%s is removed from the cluster. It stops its pods and its ingress when it learns of that, and "
             "keeps the data of its volumes. To make it a member again, move its data directory away and "
-            "join with a new token.\n",
+            "join with a new token.",
             word);
     return code;
 }
@@ -283,7 +303,7 @@ static int wait_for_key(struct remote *remote, const char *name, const char *old
         const json_t *node = find_node(answer, name);
         const char *key = json_str_or_empty(node, "key");
         if (*key && strcmp(key, old_key) != 0 && !strcmp(json_str_or_empty(node, "phase"), "Acting")) {
-            printf("%s has a new key: %s\n", name, key);
+            output_result(json_pack("{ss ss}", "node", name, "key", key), "%s has a new key: %s", name, key);
             return 0;
         }
         int64_t now_us = clock_mono_us();
@@ -297,7 +317,7 @@ static int wait_for_key(struct remote *remote, const char *name, const char *old
             told_us = now_us;
             if (!asked && node && !strcmp(key, old_key))
                 tell_waiting(answer, name);
-            else
+            else if (!progress_show("Waiting for %s to rejoin with its new key", name))
                 fprintf(stderr, "%s joins again with its new key\n", name);
         }
         usleep(LOOK_US);
@@ -331,10 +351,11 @@ static int rotate_sealing_key(struct remote *remote, const void *arguments, cons
     (void)arguments;
     if (word)
         return err_set(err, ERR_INVALID, "the sealing key is that of all nodes: name none");
+    progress_show("Encrypting all Secrets with a new key");
     int code =
         remote_ask(remote, "POST", "/katena/v1/nodes?action=rotate-sealing-key", nothing, 0, NULL, err);
     if (!code)
-        puts("All Secrets are sealed with a new key.");
+        output_result(json_pack("{sb}", "rotated", true), "All Secrets are sealed with a new key.");
     return code;
 }
 
@@ -346,21 +367,21 @@ static int take_option(void *arguments, int option)
         return -1;
     }
     if (option == 'o') {
-        a->output = optarg;
-        if (!strcmp(optarg, "json") || !strcmp(optarg, "wide"))
-            return -1;
-        fprintf(stderr, "katena: -o takes json or wide, not \"%s\"\n", optarg);
+        a->wide = !strcmp(optarg, "wide");
+        if (a->wide || !strcmp(optarg, "json"))
+            return a->wide ? -1 : output_set_format(optarg);
+        output_error("-o takes json or wide, not \"%s\"", optarg);
         return 2;
     }
     if (timefmt_duration(optarg, &a->timeout_us))
         return -1;
-    fprintf(stderr, "katena: --timeout takes a duration such as 60s or 5m, not \"%s\"\n", optarg);
+    output_error("--timeout takes a duration such as 60s or 5m, not \"%s\"", optarg);
     return 2;
 }
 
 int cmd_node(int argc, char **argv)
 {
-    static const struct subcommands all = {.options = {"node", usage, "o:", own_options, take_option},
+    static const struct subcommands all = {.options = {&node_help, "o:", own_options, take_option},
                                            .words_max = 1,
                                            .list = {{"list", list_nodes},
                                                     {"remove", remove_node},

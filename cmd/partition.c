@@ -1,5 +1,7 @@
 /* katena partition: the partition policy, the witness, and the side that a node is on. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "subcommand.h"
 
 #include "call/partition_config.h"
@@ -9,43 +11,38 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char usage[] =
-    "See and change what the sides of a network partition may do.\n\n"
-    "Usage:\n"
-    "  katena partition status            the policy, the witness, and whether this node has the majority\n"
-    "  katena partition policy POLICY     set the policy of the cluster; the label "
-    "katena.io/partition-policy\n"
-    "                                     of a namespace overrides it\n"
-    "  katena partition witness WITNESS   under Safe, half of the nodes are the majority while they reach "
-    "it\n\n"
-    "Policies:\n"
-    "  Available   every side takes over all work\n"
-    "  Safe        only the majority takes over StatefulSets, Jobs, CronJobs, volumes and Leases. This does\n"
-    "              not mean at most once: the pod that it replaces runs on\n"
-    "  Strict      a minority also refuses writes, and stops such pods before they are replaced\n\n"
-    "Witnesses:\n"
-    "  IP          a host that answers ping, or ARP on the nodes' link\n"
-    "  IP:PORT     a host that accepts TCP connections there\n"
-    "  gateway     the default gateway, if all nodes share it and one subnet (default)\n"
-    "  none        no witness\n\n"
-    "Options:\n"
-    "  -o, --output json       print the status as JSON\n"
-    "  --data-dir DIR          ask the node of this data directory; else\n"
-    "  --kubeconfig FILE       the one of this kubeconfig, $KUBECONFIG or ~/.kube/config; without any, as\n"
-    "                          --data-dir " DEFAULT_DATA_DIR "\n";
+const struct help partition_help = {
+    .name = "partition",
+    .summary = "Show and change the partition policy and the witness",
+    .description = "Show and change what each side of a network partition may do.",
+    .usage = HELP_LIST(
+        {"status", "Show the policy, the witness, and whether this node is in the majority."},
+        {"policy Available|Safe|Strict",
+         "Set the policy of the cluster. The label katena.io/partition-policy overrides it for a namespace."},
+        {"witness IP[:PORT]|gateway|none", "Set the witness. Under Safe, exactly half of the nodes count as "
+                                           "the majority while they reach it."}),
+    .sections =
+        {{"Policies",
+          HELP_LIST({"Available", "Every side takes over all workloads."},
+                    {"Safe", "Only the majority takes over StatefulSets, Jobs, CronJobs, volumes and Leases. "
+                             "This does not mean at most once: the replaced pod keeps running."},
+                    {"Strict", "Like Safe, but a minority also refuses writes, and stops those pods before "
+                               "they are replaced (fencing)."})},
+         {"Witnesses",
+          HELP_LIST(
+              {"IP", "A host that responds to ping, or to ARP on the subnet of the nodes."},
+              {"IP:PORT", "A host that accepts TCP connections on this port."},
+              {"gateway",
+               "The default gateway, if all nodes are on one subnet and share it. This is the default."},
+              {"none", "No witness."})}},
+    .options = HELP_LIST(HELP_JSON, HELP_CONNECTION),
+};
 
 #define PATH "/katena/v1/partition"
 #define FINAL_PATH                                                                             \
     "/katena/v1/tx?wait=irreversible&timeout=30s&group=katena.io&resource=" PARTITION_SETTINGS \
     "&name=" PARTITION_SETTINGS_NAME
 #define TIMEOUT_S 60
-
-struct arguments {
-    struct remote_options remote;
-    bool json;
-};
-
-static const struct option own_options[] = {{"output", required_argument, NULL, 'o'}, {0}};
 
 static int ask(struct remote *remote, const char *method, const json_t *body, json_t **out, struct err *err)
 {
@@ -73,16 +70,21 @@ static void print_side(const json_t *status)
 {
     size_t i;
     const json_t *node;
-    printf("This side: %s, %s\n\n%-20s  %s\n",
-           json_bool_at(status, "byWitness")  ? "the majority by the witness"
-           : json_bool_at(status, "majority") ? "the majority"
-                                              : "not the majority",
-           json_bool_at(status, "quorum") ? "with a quorum" : "without a quorum", "NAME", "STATE");
+    fputs("This side: ", stdout);
+    output_colored(json_bool_at(status, "majority") ? COLOR_GOOD : COLOR_BAD, "%s",
+                   json_bool_at(status, "byWitness")  ? "the majority by the witness"
+                   : json_bool_at(status, "majority") ? "the majority"
+                                                      : "not the majority");
+    printf(", %s\n\n", json_bool_at(status, "quorum") ? "with a quorum" : "without a quorum");
+    output_colored(COLOR_BOLD, "%-20s  %s\n", "NAME", "STATE");
     json_array_foreach(json_at(status, "nodes"), i, node)
-        printf("%-20s  %s%s%s\n", json_str_or_empty(node, "name"),
-               json_bool_at(node, "reachable") ? "reachable" : "unreachable",
-               json_bool_at(node, "outOfService") ? ", out of service" : "",
+    {
+        bool reachable = json_bool_at(node, "reachable");
+        printf("%-20s  ", json_str_or_empty(node, "name"));
+        output_colored(reachable ? COLOR_GOOD : COLOR_BAD, "%s", reachable ? "reachable" : "unreachable");
+        printf("%s%s\n", json_bool_at(node, "outOfService") ? ", out of service" : "",
                json_bool_at(node, "voting") ? "" : ", not voting");
+    }
 }
 
 static void print_minority_advice(const json_t *status)
@@ -102,14 +104,14 @@ static int show_status(struct remote *remote, const void *arguments, const char 
     json_auto_t *status = NULL;
     size_t i;
     const json_t *warning;
+    (void)arguments;
     if (word)
         return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
     int code = ask(remote, "GET", NULL, &status, err);
     if (code)
         return code;
-    if (((const struct arguments *)arguments)->json) {
-        json_dumpf(status, stdout, JSON_INDENT(2));
-        putchar('\n');
+    if (output_is_json()) {
+        output_json(status);
         return 0;
     }
     print_settings(status);
@@ -127,8 +129,10 @@ static int change(struct remote *remote, const char *setting, const char *value,
     json_auto_t *request = value ? json_pack("{s:s}", setting, value) : NULL, *answer = NULL;
     if (!request)
         return err_set(err, ERR_INVALID, "name the %s; see katena partition --help", setting);
+    progress_show("Waiting until the change is final");
     int code = ask(remote, "POST", request, NULL, err)
                    ?: remote_ask(remote, "GET", FINAL_PATH, NULL, TIMEOUT_S, &answer, err);
+    progress_end();
     if (code || !strcmp(json_str_or_empty(answer, "level"), "irreversible"))
         return code;
     return err_set(err, ERR_TIMEOUT,
@@ -145,22 +149,13 @@ static int set_witness(struct remote *remote, const void *arguments, const char 
     return change(remote, "witness", word, err) ?: show_status(remote, arguments, NULL, err);
 }
 
-static int take_option(void *arguments, int option)
-{
-    (void)option;
-    ((struct arguments *)arguments)->json = true;
-    if (!strcmp(optarg, "json"))
-        return -1;
-    fprintf(stderr, "katena: -o takes json, not \"%s\"\n", optarg);
-    return 2;
-}
-
 int cmd_partition(int argc, char **argv)
 {
+    static const struct option none[] = {{0}};
     static const struct subcommands all = {
-        .options = {"partition", usage, "o:", own_options, take_option},
+        .options = {&partition_help, "", none, NULL},
         .words_max = 1,
         .list = {{"status", show_status}, {"policy", set_policy}, {"witness", set_witness}}};
-    struct arguments a = {.json = false};
-    return subcommand_run(&all, &a.remote, &a, argc, argv);
+    struct remote_options remote = {0};
+    return subcommand_run(&all, &remote, NULL, argc, argv);
 }

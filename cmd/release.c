@@ -1,5 +1,6 @@
 /* katena release: makes the key that updates are signed with, and signs them. It needs no node. */
 #include "commands.h"
+#include "output.h"
 #include "upgrade.h"
 
 #include "base/clock.h"
@@ -12,12 +13,16 @@
 #include <ctype.h>
 #include <unistd.h>
 
-static const char usage[] =
-    "Sign programs that nodes are to take by `katena upgrade start`.\n\n"
-    "Usage:\n"
-    "  katena release key KEYFILE               make a secret key unless it is there, and print its public\n"
-    "                                           half, for the nodes' option release-key\n"
-    "  katena release sign KEYFILE VERSION DIR  sign DIR/katena-amd64 and DIR/katena-arm64, or one of them\n";
+const struct help release_help = {
+    .name = "release",
+    .summary = "Sign binaries for automatic upgrades",
+    .description = "Sign the binaries that `katena upgrade start` rolls out to the nodes.",
+    .usage = HELP_LIST({"key KEYFILE", "Generate a private signing key unless KEYFILE exists, and print the "
+                                       "public key for the option release-key of the nodes."},
+                       {"sign KEYFILE VERSION DIR",
+                        "Sign DIR/katena-amd64, DIR/katena-arm64 or both, and write DIR/release.json."}),
+    .options = HELP_LIST(HELP_JSON),
+};
 
 static int read_key(struct buf *secret, const char *path, struct err *err)
 {
@@ -37,7 +42,7 @@ static int show_key(const char *path, struct err *err)
         read_key(&secret, path, err))
         return err->code;
     release_public_key(digits, (const uint8_t *)secret.data);
-    puts(digits);
+    output_result(json_pack("{ss}", "publicKey", digits), "%s", digits);
     return 0;
 }
 
@@ -50,7 +55,8 @@ static int add_program(json_t *programs, const char *dir, const char *architectu
     if (file_read(&bytes, path, err))
         return err->code;
     struct blob blob = blob_of(buf_str(&bytes), bytes.len);
-    printf("%s  %s\n", blob.digest, path);
+    if (!output_is_json())
+        printf("%s  %s\n", blob.digest, path);
     json_object_set_new(programs, architecture,
                         json_pack("{ss sI}", "digest", blob.digest, "size", (json_int_t)blob.size));
     return 0;
@@ -74,20 +80,24 @@ static int sign(const char *key_file, const char *version, const char *dir, stru
     release_sign(signature, text.data, (const uint8_t *)secret.data);
     json_auto_t *both = json_pack("{ss ss}", "release", text.data, "signature", signature);
     json_dump_buf(&file, both);
-    return file_replace(path, file.data, file.len, err);
+    rc = file_replace(path, file.data, file.len, err);
+    if (!rc && output_is_json())
+        output_json(release);
+    return rc;
 }
 
 int cmd_release(int argc, char **argv)
 {
-    bool asked = !strcmp(argv[argc - 1], "--help") || !strcmp(argv[argc - 1], "-h");
+    int status = output_take_format(&argc, argv);
+    if (status >= 0)
+        return status;
+    bool asked = help_is_option(argv[argc - 1]);
     bool key = argc == 3 && !strcmp(argv[1], "key"), signs = argc == 5 && !strcmp(argv[1], "sign");
     struct err err;
-    if (asked || (!key && !signs)) {
-        fputs(usage, asked ? stdout : stderr);
-        return asked ? 0 : 2;
-    }
+    if (asked || (!key && !signs))
+        return help_exit(&release_help, asked);
     int rc = key ? show_key(argv[2], &err) : sign(argv[2], argv[3], argv[4], &err);
     if (rc)
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
     return rc ? 1 : 0;
 }

@@ -1,5 +1,6 @@
 /* katena server: runs a node until SIGINT or SIGTERM, or until another program takes over. */
 #include "commands.h"
+#include "output.h"
 #include "client/quarantine.h"
 #include "kubelet/pressure_plan.h"
 #include "server.h"
@@ -42,99 +43,6 @@
 #define RETENTION_MIN_US 1000000
 #define GRACE_MIN_US 1000000
 
-static const char usage[] =
-    "Run a node: API server, scheduler, controllers, and a kubelet with its own containerd.\n\n"
-    "Usage:\n  katena server [OPTION...]\n\n"
-    "Options:\n"
-    "  --config FILE                       further options as `name: value`, also in FILE.d/*.yaml\n"
-    "                                      (default " SETTINGS_FILE "); or as $KATENA_NAME\n"
-    "  --data-dir DIR                      everything the node keeps (default " DEFAULT_DATA_DIR ")\n"
-    "  --bind-address ADDRESS              where the API listens (default 0.0.0.0)\n"
-    "  --https-listen-port PORT            port of the API (default 6443)\n"
-    "  --advertise-address ADDRESS         the address that others reach this node by\n"
-    "  --node-ip ADDRESS[,ADDRESS]         the node's, of IPv4, IPv6 or both (default: the host's)\n"
-    "  --node-external-ip ADDRESS[,ADDRESS]  where clients outside reach it, such as a router's\n"
-    "  --node-name NAME                    default: the host name\n"
-    "  --tls-san NAME                      further names and addresses in the serving certificate, with "
-    "commas\n"
-    "  --tls-cert-file FILE                a certificate of your own, for clients that ask for its names\n"
-    "  --tls-private-key-file FILE         its key\n"
-    "  --write-kubeconfig-name NAME        of cluster, user and context in the kubeconfig (default katena)\n"
-    "  --cluster-cidr CIDR[,CIDR]          addresses of pods (default 10.42.0.0/16, or the cluster's)\n"
-    "  --service-cidr CIDR[,CIDR]          addresses of services (default 10.43.0.0/16, or the cluster's)\n"
-    "  --cluster-dns ADDRESS               of the Service that answers pods' questions for names, such as\n"
-    "                                      CoreDNS; several with commas (default: the node answers them)\n"
-    "  --disable LIST                      what the node does without, with commas: dns, ingress,\n"
-    "                                      loadbalancer, storage, metrics, network, policy, helm,\n"
-    "                                      image-sharing, multicast, tunnel\n"
-    "  --ingress-exclusive-hosts           a host belongs to the namespace whose Ingress named it first\n"
-    "  --kube-apiserver-arg NAME=VALUE     token-auth-file, oidc-*, audit-*, default-*; may be repeated\n"
-    "  --join https://HOST:PORT            become a node of the cluster that HOST is of; several with "
-    "commas\n"
-    "  --token TOKEN                       for --join: what `katena token create` prints last there;\n"
-    "                                      or $KATENA_TOKEN\n"
-    "  --token-file FILE                   the same, from a file\n"
-    "  --replace NAME                      for --join: take name, labels and volumes of a node that is lost\n"
-    "  --any-moment                        for --join: although the cluster was restored to another moment\n"
-    "                                      than this node's data is of\n"
-    "  --peer-port PORT                    where other nodes connect to this one (default 6444)\n"
-    "  --peer-address HOST[:PORT]          where they reach it, when that is another place; may be repeated\n"
-    "  --retention DURATION                how long history is kept, such as 24h (the default) or 7d\n"
-    "  --release-key KEY                   take updates that it has signed: see `katena release --help`\n"
-    "  --backup PLACE                      back up all the time: to a folder, or to s3://BUCKET/PREFIX\n"
-    "  --backup-key KEY                    that seals it, from `katena backup key`; or none\n"
-    "  --backup-keep DURATION              how far it reaches back (default 30d)\n"
-    "  --backup-data-every DURATION        how often volumes and images are copied (default 15m)\n"
-    "  --backup-s3-endpoint URL            the S3 server\n"
-    "  --backup-s3-region NAME             default us-east-1\n"
-    "  --backup-s3-access-key ID           who logs in there\n"
-    "  --backup-s3-secret-key SECRET       and by what; keys belong in the configuration file\n"
-    "  --backup-s3-ca FILE                 who vouches for it (default: the host's CAs)\n"
-    "  --node-monitor-grace-period DURATION  how long a node may be out of reach before it counts as lost\n"
-    "                                      (default 10s)\n"
-    "  --default-not-ready-toleration-seconds SECONDS  how long pods stay on a node that is not ready\n"
-    "                                      (default 300)\n"
-    "  --default-unreachable-toleration-seconds SECONDS  the same for a node that is lost (default 300)\n"
-    "  --shutdown-grace-period DURATION    how long pods get when the host goes down (default 75s)\n"
-    "  --partition-policy POLICY           first start only: what a side of a network partition may do.\n"
-    "                                      Available: every side takes over all work. Safe (default): only\n"
-    "                                      the majority takes over StatefulSets, Jobs, volumes and Leases;\n"
-    "                                      this does not mean at most once, since the old pod runs on.\n"
-    "                                      Strict: a minority refuses writes and stops such pods first\n"
-    "  --partition-witness IP[:PORT]       first start only: under Safe, half of the nodes are the majority\n"
-    "                                      while they reach it; or none (default: gateway, the shared one)\n"
-    "  --byzantine                         first start only: nodes may lie, so finality takes more than two\n"
-    "                                      thirds of them instead of more than half\n"
-    "  --aggregate-votes                   first start only: where more than 32 nodes vote, one signature\n"
-    "                                      stands for all of theirs; takes programs that are built for it\n"
-    "  --container-runtime-endpoint PATH   use this CRI socket instead of an own containerd\n"
-    "  --allowed-unsafe-sysctls LIST       what else pods may set, such as net.core.somaxconn,kernel.msg*\n"
-    "  --selinux                           confine containers by SELinux; takes a policy for them\n"
-    "  --protect-kernel-defaults           leave kernel.panic, vm.overcommit_memory and the like as they "
-    "are\n"
-    "  --eviction-hard LIST                when pods are evicted, such as "
-    "memory.available<200Mi,pid.available<500\n"
-    "  --checkpoint-limit SIZE             what the checkpoints of one namespace's Works may take on this "
-    "node\n"
-    "                                      (default: a tenth of the disk)\n"
-    "  --kubelet-root-dir DIR              where CSI drivers and device plugins meet the node: "
-    "/var/lib/kubelet,\n"
-    "                                      or, with another data directory than the usual, kubelet in that\n"
-    "  --control-plane-only                no kubelet and no service proxy; needs no root\n"
-    "  --cluster-reset                     do not run: make this node, which is stopped, the only member of "
-    "its\n"
-    "                                      cluster, with all objects, where most of the nodes are "
-    "lost\n"
-    "                                      for good; the others are dropped and have to join anew\n"
-    "  --cleanup                           do not run: end the pods of a stopped node and clean the host up\n"
-    "  --alerts URL|ADDRESS                who is told of troubles, by POST or by mail; may be repeated\n"
-    "  --alerts-smtp URL                   smtp[s]://[USER:PASSWORD@]HOST[:PORT] (default smtp://localhost)\n"
-    "  --alerts-from ADDRESS               the sender of those mails (default: the login, or the receiver)\n"
-    "  --alerts-ignore REASON,...          send no alerts for these reasons, such as JobFailed\n"
-    "  --alerts-after DURATION             how long a trouble lasts before it is told (default 1m)\n"
-    "  --log-format FORMAT                 text (the default) or json\n"
-    "  --debug                             log more\n";
-
 enum {
     OPT_DATA_DIR = 256,
     OPT_CONFIG,
@@ -148,7 +56,7 @@ enum {
     OPT_TLS_CERT,
     OPT_TLS_KEY,
     OPT_API_ARG,
-    OPT_KUBECONFIG_NAME,
+    OPT_KUBECONFIG,
     OPT_CLUSTER_CIDR,
     OPT_SERVICE_CIDR,
     OPT_CLUSTER_DNS,
@@ -206,7 +114,9 @@ static const struct option long_options[] = {
     {"tls-cert-file", required_argument, NULL, OPT_TLS_CERT},
     {"tls-private-key-file", required_argument, NULL, OPT_TLS_KEY},
     {"kube-apiserver-arg", required_argument, NULL, OPT_API_ARG},
-    {"write-kubeconfig-name", required_argument, NULL, OPT_KUBECONFIG_NAME},
+    /* Of options with the same code, getopt takes the first for an abbreviation: --write-k is the name. */
+    {"write-kubeconfig-name", required_argument, NULL, OPT_KUBECONFIG},
+    {"write-kubeconfig", required_argument, NULL, OPT_KUBECONFIG},
     {"cluster-cidr", required_argument, NULL, OPT_CLUSTER_CIDR},
     {"service-cidr", required_argument, NULL, OPT_SERVICE_CIDR},
     {"cluster-dns", required_argument, NULL, OPT_CLUSTER_DNS},
@@ -270,7 +180,7 @@ static int parse_port(int *out, const char *name, const char *text)
     char *end;
     long port = strtol(text, &end, 10);
     if (*end || end == text || port < 1 || port > 65535) {
-        fprintf(stderr, "katena: %s takes a port from 1 to 65535, not \"%s\"\n", name, text);
+        output_error("%s takes a port from 1 to 65535, not \"%s\"", name, text);
         return 2;
     }
     *out = (int)port;
@@ -283,7 +193,7 @@ static int parse_partition_policy(struct node_options *node, const char *text)
     node->partition_policy = text;
     if (partition_policy_parse(&policy, text))
         return -1;
-    fprintf(stderr, "katena: --partition-policy takes Available, Safe or Strict, not \"%s\"\n", text);
+    output_error("--partition-policy takes Available, Safe or Strict, not \"%s\"", text);
     return 2;
 }
 
@@ -293,7 +203,7 @@ static int parse_partition_witness(struct node_options *node, const char *text)
     node->partition_witness = text;
     if (!witness_check(text, &err))
         return -1;
-    fprintf(stderr, "katena: --partition-witness: %s\n", err.message);
+    output_error("--partition-witness: %s", err.message);
     return 2;
 }
 
@@ -301,7 +211,7 @@ static int parse_partition_witness(struct node_options *node, const char *text)
 static int add_option(const char **list, size_t *count, size_t max, const char *name, const char *text)
 {
     if (*count == max) {
-        fprintf(stderr, "katena: %s may be given %zu times\n", name, max);
+        output_error("%s may be given %zu times", name, max);
         return 2;
     }
     list[(*count)++] = text;
@@ -317,8 +227,7 @@ static int read_token_file(struct arguments *arguments, const char *path)
     if (file)
         fclose(file);
     if (!line) {
-        fprintf(stderr, "katena: cannot read a token from %s: %s\n", path,
-                file ? "it is empty" : strerror(errno));
+        output_error("cannot read a token from %s: %s", path, file ? "it is empty" : strerror(errno));
         return 1;
     }
     snprintf(arguments->token, sizeof(arguments->token), "%s", line);
@@ -330,9 +239,7 @@ static int parse_retention(struct node_options *node, const char *text)
 {
     if (timefmt_duration(text, &node->retention_us) && node->retention_us >= RETENTION_MIN_US)
         return -1;
-    fprintf(stderr,
-            "katena: --retention takes a duration of a second at least, such as 24h or 7d, not \"%s\"\n",
-            text);
+    output_error("--retention takes a duration of a second at least, such as 24h or 7d, not \"%s\"", text);
     return 2;
 }
 
@@ -342,7 +249,7 @@ static int parse_release_key(struct node_options *node, const char *text)
     node->release_key = text;
     if (hex_decode(key, sizeof(key), text))
         return -1;
-    fputs("katena: --release-key takes the 64 digits that `katena release key` prints\n", stderr);
+    output_error("--release-key takes the 64 digits that `katena release key` prints");
     return 2;
 }
 
@@ -350,8 +257,7 @@ static int parse_grace(int64_t *out_us, const char *name, const char *text)
 {
     if (timefmt_duration(text, out_us) && *out_us >= GRACE_MIN_US)
         return -1;
-    fprintf(stderr, "katena: %s takes a duration of a second at least, such as 40s, not \"%s\"\n", name,
-            text);
+    output_error("%s takes a duration of a second at least, such as 40s, not \"%s\"", name, text);
     return 2;
 }
 
@@ -364,7 +270,7 @@ static int parse_cluster_dns(struct node_options *node, const char *text)
         snprintf(one, sizeof(one), "%.*s", (int)strcspn(p, ","), p);
         if (strcspn(p, ",") < sizeof(one) && ip_parse(&address, one))
             continue;
-        fprintf(stderr, "katena: --cluster-dns takes addresses, such as 10.43.0.10, not \"%s\"\n", text);
+        output_error("--cluster-dns takes addresses, such as 10.43.0.10, not \"%s\"", text);
         return 2;
     }
     return -1;
@@ -401,16 +307,6 @@ static int parse_disable(struct node_options *node, const char *name)
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
         fprintf(stderr, " %s", parts[i].name);
     fputc('\n', stderr);
-    return 2;
-}
-
-static int parse_kubeconfig_name(struct node_options *node, const char *text)
-{
-    node->kubeconfig_name = text;
-    if (*text && !text[strspn(text, PKI_KUBECONFIG_NAME)])
-        return -1;
-    fprintf(stderr, "katena: --write-kubeconfig-name takes letters, digits, spaces and -_.:@/+, not \"%s\"\n",
-            text);
     return 2;
 }
 
@@ -485,7 +381,7 @@ static bool own_cert_fits(const struct node_options *node)
         err_set(&err, ERR_INVALID, "--tls-cert-file and --tls-private-key-file go together");
     else if (!node->tls_cert_file || !own_cert_check(node->tls_cert_file, node->tls_key_file, &err))
         return true;
-    fprintf(stderr, "katena: %s\n", err.message);
+    output_error("%s", err.message);
     return false;
 }
 
@@ -493,7 +389,7 @@ static int parse_checkpoint_limit(struct node_options *node, const char *text)
 {
     if (quantity_value(text, &node->checkpoint_limit) && node->checkpoint_limit > 0)
         return -1;
-    fprintf(stderr, "katena: --checkpoint-limit takes a size above 0, such as 2Gi, not \"%s\"\n", text);
+    output_error("--checkpoint-limit takes a size above 0, such as 2Gi, not \"%s\"", text);
     return 2;
 }
 
@@ -503,7 +399,7 @@ static int check_eviction(const char *text)
     struct err err;
     if (!pressure_parse(thresholds, text, &err))
         return -1;
-    fprintf(stderr, "katena: --eviction-hard: %s\n", err.message);
+    output_error("--eviction-hard: %s", err.message);
     return 2;
 }
 
@@ -530,8 +426,6 @@ static int parse_option(struct arguments *arguments, int option)
         return server_take_api_arg(&arguments->node, optarg);
     case OPT_TLS_SAN:
         return add_option(arguments->tls_san, &arguments->tls_san_count, TLS_SAN_MAX, "--tls-san", optarg);
-    case OPT_KUBECONFIG_NAME:
-        return parse_kubeconfig_name(node, optarg);
     case OPT_CLUSTER_CIDR:
         node->cluster_cidr = optarg;
         return -1;
@@ -549,7 +443,7 @@ static int parse_option(struct arguments *arguments, int option)
         node->plugin_dir = optarg;
         if (*optarg == '/' && optarg[strlen(optarg) - 1] != '/')
             return -1;
-        fputs("katena: --kubelet-root-dir takes an absolute path without a slash at its end\n", stderr);
+        output_error("--kubelet-root-dir takes an absolute path without a slash at its end");
         return 2;
     case OPT_EVICTION:
         node->eviction = optarg;
@@ -581,9 +475,8 @@ static int parse_option(struct arguments *arguments, int option)
         log_set_level(LOG_LEVEL_DEBUG);
         return -1;
     case OPT_HELP:
-        fputs(usage, stdout);
-        return 0;
-    default: /* --config, which has been read; the backup's, which are read together */
+        return help_exit(&server_help, true);
+    default: /* --config, which has been read; those of the backup and the kubeconfig, which are read later */
         return -1;
     }
 }
@@ -593,7 +486,7 @@ static int take_alerts(struct node_options *node, const char *name)
     struct err err;
     if (!alert_options_take(&node->alerts, name, optarg, &err))
         return -1;
-    fprintf(stderr, "katena: --%s %s\n", name, err.message);
+    output_error("--%s %s", name, err.message);
     return 2;
 }
 
@@ -614,7 +507,7 @@ static int parse_telling_option(struct arguments *arguments, int option)
     case OPT_LOG_FORMAT:
         if (log_set_format(optarg))
             return -1;
-        fprintf(stderr, "katena: --log-format takes text or json, not \"%s\"\n", optarg);
+        output_error("--log-format takes text or json, not \"%s\"", optarg);
         return 2;
     default:
         return parse_option(arguments, option);
@@ -667,26 +560,24 @@ static int parse_arguments(struct arguments *arguments, int argc, char **argv)
     if (status >= 0)
         return status;
     if (arguments->cluster_reset && (arguments->cleanup || arguments->node.join)) {
-        fprintf(stderr, "katena: --cluster-reset and --%s exclude each other\n",
-                arguments->cleanup ? "cleanup" : "join");
+        output_error("--cluster-reset and --%s exclude each other", arguments->cleanup ? "cleanup" : "join");
         return 2;
     }
     /* It would begin a cluster of its own, which no other lets in later. */
     if (arguments->node.token && !arguments->node.join) {
-        fputs(
-            "katena: a token is for joining a cluster: name one of its nodes with --join https://HOST:6443\n",
-            stderr);
+        output_error("a token is for joining a cluster: name one of its nodes with --join https://HOST:6443");
         return 2;
     }
     struct err err;
     if (check_token(arguments->node.token, &err) ||
         take_replaced(&arguments->node, arguments->replaced, &err) ||
         server_take_backup(&arguments->node.backup, arguments->settings, &err)) {
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
         return 2;
     }
     if (!arguments->cleanup && !arguments->cluster_reset && !own_cert_fits(&arguments->node))
         return 2;
+    arguments->node.kubeconfig_name = settings_last(arguments->settings, "write-kubeconfig-name");
     arguments->node.tls_san = arguments->tls_san;
     arguments->node.peer_addresses = arguments->peer_addresses;
     return -1;
@@ -701,7 +592,7 @@ int server_with_options(int argc, char **argv, int (*use)(const struct node_opti
 
 static int report(const struct err *err)
 {
-    fprintf(stderr, "katena: %s\n", err->message);
+    output_error("%s", err->message);
     return 1;
 }
 
@@ -787,6 +678,7 @@ static int run_once(struct arguments *arguments, const sigset_t *signals, struct
         report(&err);
         return err.code == ERR_GONE ? stop_workloads(options) : 1;
     }
+    server_copy_kubeconfig(node_kubeconfig(node), settings_last(arguments->settings, "write-kubeconfig"));
     log_info("server", "ready; export KUBECONFIG=%s", node_kubeconfig(node));
     *end = await_end(node, arguments, signals);
     if (end->next == SERVER_NEXT_TAKES_PORT || end->at_once)
@@ -832,7 +724,7 @@ int cmd_server(int argc, char **argv)
     if (arguments.cleanup)
         return node_cleanup(arguments.node.data_dir, &err) ? report(&err) : 0;
     if (!arguments.node.control_plane_only && geteuid() != 0) {
-        fputs("katena: running pods needs root. Run as root, or with --control-plane-only.\n", stderr);
+        output_error("running pods needs root. Run as root, or with --control-plane-only.");
         return 1;
     }
     if (deferred_check(deferred_functions, &err))

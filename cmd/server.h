@@ -43,6 +43,21 @@ int server_with_options(int argc, char **argv, int (*use)(const struct node_opti
 /* backup.c. The options of the backup, whose texts are those of the settings. */
 int server_take_backup(struct backup_options *out, const json_t *settings, struct err *err);
 
+/* The help of the options that both a node and a restore need for a backup. */
+/* clang-format off */
+#define HELP_BACKUP_ACCESS \
+    {"--backup-key KEY", "Encryption key of the backup, from `katena backup key`; or none for no encryption."}, \
+    {"--backup-s3-endpoint URL", "URL of the S3 server."}, \
+    {"--backup-s3-region NAME", "S3 region (default us-east-1)."}, \
+    {"--backup-s3-access-key ID", "S3 access key ID."}, \
+    {"--backup-s3-secret-key SECRET", "S3 secret access key. Put keys in the configuration file, because other " \
+                                      "users can read the command line."}, \
+    {"--backup-s3-ca FILE", "CA bundle for verifying the S3 server (default: the CAs of the host)."}
+/* clang-format on */
+
+/* --write-kubeconfig, whose path may be NULL. A failure is logged, and does not stop the node. */
+void server_copy_kubeconfig(const char *source, const char *path);
+
 /* --cluster-reset: returns the exit status. */
 int server_cluster_reset(const char *data_dir);
 

@@ -1,5 +1,6 @@
 /* --kube-apiserver-arg NAME=VALUE, as k3s has it: those of kube-apiserver's options that mean something here.
  */
+#include "output.h"
 #include "server.h"
 
 #include "base/mem.h"
@@ -10,7 +11,7 @@
 int server_take_toleration(const char **option, const char *name, const char *text)
 {
     if (toleration_seconds(text) < 0) {
-        fprintf(stderr, "katena: %s takes a number of seconds, such as 60, not \"%s\"\n", name, text);
+        output_error("%s takes a number of seconds, such as 60, not \"%s\"", name, text);
         return 2;
     }
     *option = text;
@@ -59,14 +60,13 @@ int server_take_api_arg(struct node_options *node, const char *text)
             return -1;
         }
         if (*known[i].value) {
-            fprintf(stderr, "katena: --kube-apiserver-arg %s may be given once\n", known[i].name);
+            output_error("--kube-apiserver-arg %s may be given once", known[i].name);
             return 2;
         }
         *known[i].value = name + len + 1;
         return -1;
     }
-    fprintf(stderr, "katena: --kube-apiserver-arg takes NAME=VALUE with one of these names, not \"%s\":\n",
-            text);
+    output_error("--kube-apiserver-arg takes NAME=VALUE with one of these names, not \"%s\":", text);
     for (size_t i = 0; i < count; i++)
         fprintf(stderr, "  %s\n", known[i].name);
     return 2;

@@ -3,6 +3,7 @@
  * look like. They are checked before a node starts or stops for a reload. Options that are missing here are
  * checked where they are parsed.
  */
+#include "output.h"
 #include "server.h"
 #include "settings.h"
 
@@ -10,6 +11,7 @@
 #include "base/mem.h"
 #include "base/trim.h"
 #include "codec/json.h"
+#include "pki/pki.h"
 
 #include <ctype.h>
 #include <netdb.h>
@@ -119,6 +121,11 @@ static bool is_not_empty(const char *text)
     return *text;
 }
 
+static bool is_kubeconfig_name(const char *text)
+{
+    return *text && !text[strspn(text, PKI_KUBECONFIG_NAME)];
+}
+
 static bool is_socket_path(const char *text)
 {
     const char *path = strncmp(text, "unix://", strlen("unix://")) != 0 ? text : text + strlen("unix://");
@@ -172,6 +179,8 @@ static const struct form {
     {"tls-san", REPEATED, is_certificate_name,
      "names such as barn.example or *.barn.example, and IP addresses"},
     {"token-file", PATH, is_not_empty, "a path"},
+    {"write-kubeconfig", PATH, is_not_empty, "a path"},
+    {"write-kubeconfig-name", WORD, is_kubeconfig_name, "letters, digits, spaces and -_.:@/+"},
 };
 
 static const struct form *form_of(const char *name)
@@ -296,7 +305,7 @@ bool server_form_fits(const char *name, const char *value)
     for (char *rest = copy, *item; form->fits && (item = strsep(&rest, form->shape == LIST ? "," : ""));) {
         if (form->fits(item))
             continue;
-        fprintf(stderr, "katena: --%s takes %s, not \"%s\"\n", name, form->takes, item);
+        output_error("--%s takes %s, not \"%s\"", name, form->takes, item);
         return false;
     }
     return true;

@@ -10,6 +10,7 @@
  * Updates take the same way: the installed program passes both commands on (update/programs.h).
  */
 #include "commands.h"
+#include "output.h"
 #include "server.h"
 #include "settings.h"
 
@@ -148,6 +149,6 @@ int server_replace(int argc, char **argv, const struct node_options *options)
     leave_fd(API_VARIABLE, options->listen_fd);
     leave_fd(DNS_VARIABLE, options->dns_fd);
     execv(program, all);
-    fprintf(stderr, "katena: cannot start %s: %s\n", program, strerror(errno));
+    output_error("cannot start %s: %s", program, strerror(errno));
     return 1;
 }

@@ -1,5 +1,6 @@
 /* katena server --cluster-reset: makes a stopped node the only member of its cluster, and says what follows.
  */
+#include "output.h"
 #include "server.h"
 
 #include "base/hex.h"
@@ -44,7 +45,7 @@ int server_cluster_reset(const char *data_dir)
     struct err err;
     char made[TIMEFMT_MAX];
     if (node_reset(data_dir, &report, &err)) {
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
         return 1;
     }
     const struct ledger_reset_report *chain = &report.chain;

@@ -1,4 +1,5 @@
 /* The options of katena server from all of their sources: see settings.h. */
+#include "output.h"
 #include "server.h"
 #include "settings.h"
 
@@ -38,7 +39,7 @@ static bool read_command_line(json_t *given, const struct option *table, int arg
         settings_add(given, table[index].name, optarg ?: "true", NULL);
     }
     if (optind < argc)
-        fprintf(stderr, "katena: unexpected argument \"%s\"\n", argv[optind]);
+        output_error("unexpected argument \"%s\"", argv[optind]);
     return optind == argc;
 }
 
@@ -61,7 +62,7 @@ json_t *server_settings_read(const struct option *table, int argc, char **argv)
     if (json_object_get(given, "help"))
         return json_incref(given);
     if (settings_read_files(settings, settings_last(given, "config"), &err)) {
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
         return NULL;
     }
     read_environment(settings, table, given);
@@ -79,7 +80,7 @@ json_t *server_settings_read(const struct option *table, int argc, char **argv)
 
 static int refuse(const json_t *setting, const char *name, const char *text)
 {
-    fprintf(stderr, "katena: %s: %s %s\n", json_str_or_empty(setting, "where"), name, text);
+    output_error("%s: %s %s", json_str_or_empty(setting, "where"), name, text);
     return USAGE_STATUS;
 }
 
@@ -100,7 +101,7 @@ static int take_one(const struct option *option, const json_t *setting, const st
                      ? USAGE_STATUS
                      : taker->take(taker->arg, option->val);
     if (status > 0 && where)
-        fprintf(stderr, "katena: %s: %s is set here\n", where, option->name);
+        output_error("%s: %s is set here", where, option->name);
     return status;
 }
 

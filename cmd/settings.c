@@ -1,6 +1,8 @@
 /* See settings.h. Files are read with libyaml itself: codec/yaml.h knows no lines, and makes 0x10 a 16. */
 #include "settings.h"
 
+#include "output.h"
+
 #include "base/file.h"
 #include "base/mem.h"
 #include "codec/json.h"
@@ -246,7 +248,7 @@ const char *settings_data_dir(void)
     json_auto_t *settings = json_object();
     struct err err;
     if (settings_read_files(settings, NULL, &err))
-        fprintf(stderr, "katena: warning: %s\n", err.message);
+        output_error("warning: %s", err.message);
     settings_read_variable(settings, "data-dir");
     return settings_path_argument(settings_last(settings, "data-dir") ?: DEFAULT_DATA_DIR);
 }

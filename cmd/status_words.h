@@ -9,10 +9,10 @@
  * on standard error when they name nothing. */
 bool status_path(struct buf *path, const struct remote *remote, const struct chain_arguments *a);
 
-/* Prints a TransactionStatus. */
+/* Prints a TransactionStatus, as text or JSON. */
 void status_print(const json_t *status);
 
-/* katena chain status TX|KIND/NAME, and what a node adds to katena chain status. Exit statuses. */
+/* katena chain status TX|KIND/NAME, and katena chain status of a running node. Exit statuses. */
 int chain_status_of(const struct remote_options *options, const struct chain_arguments *a);
 int chain_status_live(const struct remote_options *options, const struct chain_arguments *a);
 

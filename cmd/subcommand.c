@@ -1,6 +1,7 @@
 /* See subcommand.h. */
 #include "subcommand.h"
 
+#include "output.h"
 #include "settings.h"
 
 #include <assert.h>
@@ -15,6 +16,7 @@ static const struct option common[] = {
     {"data-dir", required_argument, NULL, OPT_DATA_DIR},
     {"kubeconfig", required_argument, NULL, OPT_KUBECONFIG},
     {"help", no_argument, NULL, 'h'},
+    {"output", required_argument, NULL, 'o'},
     {0},
 };
 
@@ -29,10 +31,11 @@ static int take_option(const struct command_options *options, struct remote_opti
         remote->kubeconfig = settings_path_argument(optarg);
         return -1;
     case 'h':
-        fputs(options->usage, stdout);
-        return 0;
+        return help_exit(options->help, true);
+    case 'o':
+        return strchr(options->letters, 'o') ? options->take(arguments, option) : output_set_format(optarg);
     case '?':
-        fprintf(stderr, "Run 'katena %s --help' for usage.\n", options->command);
+        fprintf(stderr, "Run 'katena %s --help' for usage.\n", options->help->name);
         return 2;
     default:
         return options->take(arguments, option);
@@ -43,13 +46,13 @@ int command_options_read(const struct command_options *options, struct remote_op
                          void *arguments, int argc, char **argv)
 {
     struct option table[OWN_MAX + sizeof(common) / sizeof(*common)];
-    char letters[2 * OWN_MAX + 2];
+    char letters[2 * OWN_MAX + 4];
     size_t own = 0;
     for (; options->table[own].name; own++)
         table[own] = options->table[own];
     assert(own <= OWN_MAX);
     memcpy(table + own, common, sizeof(common));
-    snprintf(letters, sizeof(letters), "h%s", options->letters);
+    snprintf(letters, sizeof(letters), "ho:%s", options->letters);
     for (int c; (c = getopt_long(argc, argv, letters, table, NULL)) != -1;) {
         int status = take_option(options, remote, arguments, c);
         if (status >= 0)
@@ -70,31 +73,28 @@ static int run(const struct subcommand *command, const struct remote_options *op
     }
     fflush(stdout);
     if (code)
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
     return code ? 1 : 0;
 }
 
 int subcommand_run(const struct subcommands *all, struct remote_options *remote, void *arguments, int argc,
                    char **argv)
 {
-    const char *command = all->options.command;
+    const char *command = all->options.help->name;
     int status = command_options_read(&all->options, remote, arguments, argc, argv);
     int count = argc - optind;
     char **words = argv + optind;
     if (status >= 0)
         return status;
-    if (count == 0) {
-        fputs(all->options.usage, stderr);
-        return 2;
-    }
+    if (count == 0)
+        return help_exit(all->options.help, false);
     if (count > all->words_max + 1) {
-        fprintf(stderr, "katena: unexpected argument \"%s\"\n", words[all->words_max + 1]);
+        output_error("unexpected argument \"%s\"", words[all->words_max + 1]);
         return 2;
     }
     for (const struct subcommand *one = all->list; one->name; one++)
         if (strcmp(words[0], one->name) == 0)
             return run(one, remote, arguments, words[1]);
-    fprintf(stderr, "katena: unknown command \"%s %s\"\nRun 'katena %s --help' for usage.\n", command,
-            words[0], command);
+    output_error("unknown command \"%s %s\"\nRun 'katena %s --help' for usage.", command, words[0], command);
     return 2;
 }

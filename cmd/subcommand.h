@@ -3,21 +3,21 @@
 #ifndef KATENA_CMD_SUBCOMMAND_H
 #define KATENA_CMD_SUBCOMMAND_H
 
+#include "help.h"
 #include "remote.h"
 
 #include <getopt.h>
 
 struct command_options {
-    const char *command; /* "node" */
-    const char *usage;
+    const struct help *help;
     const char *letters;        /* of its own options, as getopt has them */
     const struct option *table; /* of its own, at most eight, with an empty one at the end */
     /* Takes one of its own, whose value is optarg. Returns -1 to go on, else the exit status. */
     int (*take)(void *arguments, int option);
 };
 
-/* Reads these and --data-dir, --kubeconfig and --help; optind is then where the words begin. Returns -1 to go
- * on, else the exit status. */
+/* Reads these and --data-dir, --kubeconfig, --help and, unless it is one of its own, -o json; optind is then
+ * where the words begin. Returns -1 to go on, else the exit status. */
 int command_options_read(const struct command_options *options, struct remote_options *remote,
                          void *arguments, int argc, char **argv);
 

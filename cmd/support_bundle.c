@@ -1,6 +1,8 @@
 /* katena support-bundle: one archive for whoever is asked for help. It is wanted most when the node is down,
  * so what cannot be had is noted, and the rest is taken. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "settings.h"
 #include "subcommand.h"
 #include "support_hide.h"
@@ -21,12 +23,15 @@
 #define ANSWER_MAX ((size_t)128 << 20)
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
-static const char usage[] =
-    "Write an archive of the state of this host's node and its cluster, without secrets.\n\n"
-    "Usage:\n  katena support-bundle [OPTION...]\n\n"
-    "Options:\n"
-    "  -o, --output FILE   default: katena-support-TIME.tar.gz\n"
-    "  --data-dir DIR      the node's data (default " DEFAULT_DATA_DIR ")\n";
+const struct help support_bundle_help = {
+    .name = "support-bundle",
+    .summary = "Collect diagnostics into an archive, with secrets redacted",
+    .description = "Collect the configuration, logs and state of the local node and its cluster into an "
+                   "archive for troubleshooting. Secrets are redacted.",
+    .usage = HELP_LIST({"[OPTION...]", NULL}),
+    .options = HELP_LIST({"-o, --output FILE", "Name of the archive (default katena-support-TIME.tar.gz)."},
+                         HELP_DATA_DIR),
+};
 
 static const char *const questions[][2] = {
     {"troubles.json", "/katena/v1/ui/troubles"},
@@ -101,6 +106,7 @@ static int put_answer(struct bundle *bundle, struct remote *remote, const char *
     https_answer_auto struct https_answer answer = {0};
     const struct https_request request = {
         .url = path, .timeout_ms = TIMEOUT_S * 1000, .answer_max = ANSWER_MAX};
+    progress_show("Collecting %s", name);
     int rc = remote_do(remote, request, &answer, err);
     if (rc)
         return rc;
@@ -147,6 +153,7 @@ static void put_host(struct bundle *bundle)
     for (size_t i = 0; i < COUNT(scripts); i++) {
         mem_auto char *script = mem_printf("exec 2>&1; %s; true", scripts[i][1]);
         buf_auto struct buf text = BUF_INIT;
+        progress_show("Collecting %s", scripts[i][0]);
         if (run_script(script, child_program(), bundle->data_dir, &text, &err))
             note_missing(bundle, scripts[i][0], &err);
         put_text(bundle, scripts[i][0], &text);
@@ -167,6 +174,7 @@ static int write_bundle(struct bundle *bundle, const struct remote_options *wher
     if (put_cluster(bundle, where, err))
         note_missing(bundle, "the cluster", err);
     put_host(bundle);
+    progress_end();
     if (bundle->missing.len) {
         put_text(bundle, "missing.txt", &bundle->missing);
         fprintf(stderr, "It lacks:\n%s", buf_str(&bundle->missing));
@@ -188,7 +196,7 @@ static int take_output(void *bundle, int option)
 int cmd_support_bundle(int argc, char **argv)
 {
     static const struct option table[] = {{"output", required_argument, NULL, 'o'}, {0}};
-    static const struct command_options options = {"support-bundle", usage, "o:", table, take_output};
+    static const struct command_options options = {&support_bundle_help, "o:", table, take_output};
     struct remote_options where = {0};
     char name[64];
     struct bundle bundle = {.output = name};
@@ -199,14 +207,14 @@ int cmd_support_bundle(int argc, char **argv)
     if (status >= 0)
         return status;
     if (optind < argc) {
-        fprintf(stderr, "katena: unexpected argument \"%s\"\n", argv[optind]);
+        output_error("unexpected argument \"%s\"", argv[optind]);
         return 2;
     }
     bundle.data_dir = where.data_dir ?: settings_data_dir();
     if (!where.kubeconfig) /* $KUBECONFIG may lead to another cluster */
         where.data_dir = bundle.data_dir;
     if (write_bundle(&bundle, &where, &err)) {
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
         return 1;
     }
     printf("Wrote %s. It has names, addresses and messages: look through it before you pass it on.\n",

@@ -43,6 +43,7 @@ static const char *const harmless_settings[] = {"advertise-address",
                                                 "selinux",
                                                 "service-cidr",
                                                 "tls-san",
+                                                "write-kubeconfig",
                                                 "write-kubeconfig-name",
                                                 NULL};
 

@@ -1,5 +1,6 @@
 /* katena token: makes, lists and deletes the tokens with which nodes join. */
 #include "commands.h"
+#include "output.h"
 #include "subcommand.h"
 
 #include "base/clock.h"
@@ -13,19 +14,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char usage[] =
-    "Make, list and delete the tokens with which nodes join a cluster.\n\n"
-    "Usage:\n"
-    "  katena token create            prints a new token as its last line\n"
-    "  katena token list\n"
-    "  katena token delete ID\n\n"
-    "Options:\n"
-    "  --ttl DURATION         create: how long it is good, such as 1h (the default), 30m or 7d; 0: for ever\n"
-    "  --single-use           create: for one node\n"
-    "  --description TEXT     create: shown by list\n"
-    "  --data-dir DIR         ask the node of this data directory; else\n"
-    "  --kubeconfig FILE      the one of this kubeconfig, $KUBECONFIG or ~/.kube/config; without any, as\n"
-    "                         --data-dir " DEFAULT_DATA_DIR "\n";
+const struct help token_help = {
+    .name = "token",
+    .summary = "Create, list and delete join tokens",
+    .description = "Create, list and delete the tokens with which nodes join a cluster.",
+    .usage = HELP_LIST({"create", "Create a token. The last line of the output is the token."},
+                       {"list", "List the tokens, without their secrets."},
+                       {"delete ID", "Delete a token. Nodes that have joined with it stay in the cluster."}),
+    .options = HELP_LIST(
+        {"--ttl DURATION",
+         "For create: how long the token is valid, such as 30m or 7d (default 1h). With 0 it never expires."},
+        {"--single-use", "For create: let only one node join with the token."},
+        {"--description TEXT", "For create: a description, which list shows."}, HELP_JSON, HELP_CONNECTION),
+};
 
 #define SECRETS_PATH "/api/v1/namespaces/" JOIN_TOKEN_NAMESPACE "/secrets"
 #define TOKENS_PATH SECRETS_PATH "?fieldSelector=type%3D" JOIN_TOKEN_SECRET_TYPE
@@ -78,6 +79,13 @@ static void print_created(const struct join_token *token, const struct arguments
 {
     char text[JOIN_TOKEN_MAX];
     join_token_format(text, token);
+    if (output_is_json()) {
+        json_auto_t *result =
+            json_pack("{ss ss ss ss* sb}", "id", token->id, "token", text, "server", server, "expires",
+                      *expiration ? expiration : NULL, "singleUse", a->single_use);
+        output_json(result);
+        return;
+    }
     printf("The token %s lets %s join %s%s. On the new node:\n\n", token->id,
            a->single_use ? "one node" : "nodes", *expiration ? "until " : "for ever", expiration);
     printf("  katena server --join %s --token TOKEN\n\nThe token:\n%s\n", server, text);
@@ -110,33 +118,57 @@ static int create_token(struct remote *remote, const void *arguments, const char
 
 /* ---- list, delete ---- */
 
-static void print_token(const json_t *secret)
+static json_t *describe_token(const json_t *secret)
 {
-    mem_auto char *id = join_secret_field(secret, "token-id");
-    mem_auto char *expiration = join_secret_field(secret, "expiration");
+    static const char *const fields[][2] = {{"id", "token-id"},
+                                            {"expires", "expiration"},
+                                            {"usedBy", JOIN_TOKEN_USED_BY},
+                                            {"description", "description"}};
+    json_t *token = json_object();
+    for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
+        mem_auto char *value = join_secret_field(secret, fields[i][1]);
+        if (*value)
+            json_object_set_new(token, fields[i][0], output_string(value));
+    }
     mem_auto char *single = join_secret_field(secret, JOIN_TOKEN_SINGLE_USE);
-    mem_auto char *used_by = join_secret_field(secret, JOIN_TOKEN_USED_BY);
-    mem_auto char *description = join_secret_field(secret, "description");
+    json_object_set_new(token, "singleUse", json_boolean(*single));
+    json_object_set_new(token, "expired", json_boolean(is_expired(secret)));
+    return token;
+}
+
+static void print_token(const json_t *token)
+{
     char age[TIMEFMT_MAX] = "never";
     int64_t until_us;
-    if (*expiration && timefmt_parse(expiration, &until_us))
+    if (timefmt_parse(json_str_or_empty(token, "expires"), &until_us))
         timefmt_age(age, (until_us - clock_wall_us()) / 1000000);
-    printf("%-8s  %-9s  %-9s  %-12.12s  %s\n", id, is_expired(secret) ? "expired" : age,
-           *single ? "one node" : "any", *used_by ? used_by : "-", description);
+    printf("%-8s  %-9s  %-9s  %-12.12s  %s\n", json_str_or_empty(token, "id"),
+           json_bool_at(token, "expired") ? "expired" : age,
+           json_bool_at(token, "singleUse") ? "one node" : "any", json_str(token, "usedBy") ?: "-",
+           json_str_or_empty(token, "description"));
 }
 
 static int list_tokens(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
-    json_auto_t *answer = NULL;
+    json_auto_t *answer = NULL, *list = json_pack("{s[]}", "items");
     size_t i;
-    const json_t *secret;
+    const json_t *secret, *token;
     (void)arguments;
     (void)word;
     int code = remote_ask(remote, "GET", TOKENS_PATH, NULL, ASK_TIMEOUT_S, &answer, err);
     if (code)
         return code;
-    printf("%-8s  %-9s  %-9s  %-12s  %s\n", "ID", "EXPIRES", "FOR", "USED BY KEY", "DESCRIPTION");
-    json_array_foreach(json_object_get(answer, "items"), i, secret) print_token(secret);
+    json_array_foreach(json_object_get(answer, "items"), i, secret)
+    {
+        json_array_append_new(json_at(list, "items"), describe_token(secret));
+    }
+    if (output_is_json()) {
+        output_json(list);
+        return 0;
+    }
+    output_colored(COLOR_BOLD, "%-8s  %-9s  %-9s  %-12s  %s\n", "ID", "EXPIRES", "FOR", "USED BY KEY",
+                   "DESCRIPTION");
+    json_array_foreach(json_at(list, "items"), i, token) print_token(token);
     return 0;
 }
 
@@ -154,7 +186,8 @@ static int delete_token(struct remote *remote, const void *arguments, const char
     if (code == ERR_NOT_FOUND)
         return err_set(err, code, "there is no token %s; see katena token list", id);
     if (!code)
-        printf("The token %s is deleted. Nodes that joined by it stay.\n", id);
+        output_result(json_pack("{ss sb}", "id", id, "deleted", true),
+                      "The token %s is deleted. Nodes that joined by it stay.", id);
     return code;
 }
 
@@ -173,7 +206,7 @@ static int take_option(void *arguments, int option)
     default: /* --ttl */
         if (timefmt_duration(optarg, &a->ttl_us))
             return -1;
-        fprintf(stderr, "katena: --ttl takes a duration such as 1h, 30m or 7d, not \"%s\"\n", optarg);
+        output_error("--ttl takes a duration such as 1h, 30m or 7d, not \"%s\"", optarg);
         return 2;
     }
 }
@@ -181,7 +214,7 @@ static int take_option(void *arguments, int option)
 int cmd_token(int argc, char **argv)
 {
     static const struct subcommands all = {
-        .options = {"token", usage, "", own_options, take_option},
+        .options = {&token_help, "", own_options, take_option},
         .words_max = 1,
         .list = {{"create", create_token}, {"list", list_tokens}, {"delete", delete_token}}};
     struct arguments a = {.ttl_us = DEFAULT_TTL_US};

@@ -1,7 +1,9 @@
 /* katena ui: a link that signs the user of a kubeconfig in to the page. */
 #include "commands.h"
+#include "output.h"
 #include "subcommand.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
 #include "page/sessions.h"
 
@@ -9,12 +11,14 @@
 
 #define TIMEOUT_S 30
 
-static const char usage[] =
-    "Print a link to the page of a node. It signs in whoever opens it first, with your rights.\n\n"
-    "Usage:\n  katena ui [OPTION...]\n\n"
-    "Options:\n"
-    "  --kubeconfig FILE   who signs in, and where (default: $KUBECONFIG, ~/.kube/config, this host's node)\n"
-    "  --data-dir DIR      the administrator of the node with this data\n";
+const struct help ui_help = {
+    .name = "ui",
+    .summary = "Print a sign-in link for the dashboard",
+    .description = "Print a one-time sign-in link for the dashboard. Whoever opens it first is signed in "
+                   "with your permissions.",
+    .usage = HELP_LIST({"[OPTION...]", NULL}),
+    .options = HELP_LIST(HELP_JSON, HELP_CONNECTION),
+};
 
 static int print_link(struct remote *remote, struct err *err)
 {
@@ -23,14 +27,17 @@ static int print_link(struct remote *remote, struct err *err)
     int rc = remote_ask(remote, "POST", "/katena/v1/ui/link", nothing, TIMEOUT_S, &link, err);
     if (rc)
         return rc == ERR_NOT_FOUND ? err_set(err, rc, "that node's program has no page yet") : rc;
-    fprintf(stderr, "Open this within %d minutes. It signs you in as %s, once:\n\n", SESSIONS_LINK_S / 60,
-            json_str_or_empty(link, "user"));
     /* Who has logged in to a box has the browser elsewhere. */
-    if (!strncmp(remote->config.server, loopback, strlen(loopback)))
-        printf("https://%s", json_str_or_empty(link, "address"));
-    else
-        fputs(remote->config.server, stdout);
-    printf("/ui/#%s\n", json_str_or_empty(link, "secret"));
+    mem_auto char *server = strncmp(remote->config.server, loopback, strlen(loopback)) != 0
+                                ? mem_strdup(remote->config.server)
+                                : mem_printf("https://%s", json_str_or_empty(link, "address"));
+    mem_auto char *url = mem_printf("%s/ui/#%s", server, json_str_or_empty(link, "secret"));
+    const char *user = json_str_or_empty(link, "user");
+    fprintf(stderr, "Open this within %d minutes. It signs you in as %s, once:\n\n", SESSIONS_LINK_S / 60,
+            user);
+    output_result(
+        json_pack("{so ss si}", "url", output_string(url), "user", user, "validSeconds", SESSIONS_LINK_S),
+        "%s", url);
     fflush(stdout);
     fputs(
         "\nA browser warns of the certificate until it is given the cluster's CA, pki/ca.crt on any node.\n",
@@ -41,7 +48,7 @@ static int print_link(struct remote *remote, struct err *err)
 int cmd_ui(int argc, char **argv)
 {
     static const struct option none[] = {{0}};
-    static const struct command_options options = {"ui", usage, "", none, NULL};
+    static const struct command_options options = {&ui_help, "", none, NULL};
     struct remote_options where = {0};
     struct remote remote;
     struct err err;
@@ -49,7 +56,7 @@ int cmd_ui(int argc, char **argv)
     if (status >= 0)
         return status;
     if (optind < argc) {
-        fprintf(stderr, "katena: unexpected argument \"%s\"\n", argv[optind]);
+        output_error("unexpected argument \"%s\"", argv[optind]);
         return 2;
     }
     int rc = remote_open_options(&remote, &where, &err);
@@ -58,6 +65,6 @@ int cmd_ui(int argc, char **argv)
         remote_close(&remote);
     }
     if (rc)
-        fprintf(stderr, "katena: %s\n", err.message);
+        output_error("%s", err.message);
     return rc ? 1 : 0;
 }

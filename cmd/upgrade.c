@@ -1,5 +1,6 @@
 /* katena upgrade: what the programs of the nodes can, and the end of an upgrade. */
 #include "commands.h"
+#include "output.h"
 #include "subcommand.h"
 #include "upgrade.h"
 
@@ -8,28 +9,32 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char usage[] =
-    "Upgrade the nodes of a cluster to a later release, one after the other.\n\n"
-    "Usage:\n"
-    "  katena upgrade start DIR  on a node: have all take the signed release in DIR\n"
-    "  katena upgrade stop     let no further node take it\n"
-    "  katena upgrade status   the nodes, their releases, and what the upgrade waits for\n"
-    "  katena upgrade finish   end the upgrade: after that no node can run a release of a lower level\n\n"
-    "Options:\n"
-    "  --window HH:MM-HH:MM    start: when a node may begin, by its own clock (default: at once)\n"
-    "  --trial DURATION        start: how long a node has to run before the next begins (default 1m)\n"
-    "  --timeout DURATION      start: how much longer it may take before it goes back (default 5m)\n"
-    "  -o, --output json       status: everything, as JSON\n"
-    "  --data-dir DIR          ask the node of this data directory; else\n"
-    "  --kubeconfig FILE       the one of this kubeconfig, $KUBECONFIG or ~/.kube/config; without any, as\n"
-    "                          --data-dir " DEFAULT_DATA_DIR "\n";
+const struct help upgrade_help = {
+    .name = "upgrade",
+    .summary = "Run a rolling upgrade of the nodes, and show its status",
+    .description = "Upgrade the nodes of a cluster to a later release, one node at a time.",
+    .usage = HELP_LIST(
+        {"start DIR", "Roll out the signed release in DIR to all nodes. Run this on a node."},
+        {"stop", "Stop the rollout. Nodes that are already upgraded keep the new release."},
+        {"status", "Show the release and feature level of each node, and what the upgrade is waiting for."},
+        {"finish", "Finish the upgrade by raising the feature level of the cluster. Afterwards no node can "
+                   "run a release with a lower level. This cannot be undone."}),
+    .options = HELP_LIST(
+        {"--window HH:MM-HH:MM", "For start: the maintenance window in which a node may begin, in its local "
+                                 "time (default: any time)."},
+        {"--trial DURATION",
+         "For start: how long a node must run the new release before the next node begins (default 1m)."},
+        {"--timeout DURATION",
+         "For start: how much longer than the trial a node may take before it rolls back (default 5m)."},
+        HELP_JSON, HELP_CONNECTION),
+};
 
 #define PATH "/katena/v1/upgrade"
 
 enum { OPT_WINDOW = 256, OPT_TRIAL, OPT_TIMEOUT };
 
 static const struct option own_options[] = {
-    {"output", required_argument, NULL, 'o'},
+
     {"window", required_argument, NULL, OPT_WINDOW},
     {"trial", required_argument, NULL, OPT_TRIAL},
     {"timeout", required_argument, NULL, OPT_TIMEOUT},
@@ -100,22 +105,22 @@ static void print_verdict(const json_t *status)
 
 static int show_status(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
-    const struct upgrade_arguments *a = arguments;
     json_auto_t *status = NULL;
     size_t i;
     const json_t *node;
+    (void)arguments;
     if (word)
         return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
     int code = remote_ask(remote, "GET", PATH, NULL, UPGRADE_TIMEOUT_S, &status, err);
     if (code)
         return code;
     json_object_set_new(status, "update", upgrade_order(remote));
-    if (a->json) {
-        json_dumpf(status, stdout, JSON_INDENT(2));
-        putchar('\n');
+    if (output_is_json()) {
+        output_json(status);
         return 0;
     }
-    printf("%-20s  %-5s  %-13s  %5s  %s\n", "NAME", "STATE", "PROGRAM", "LEVEL", "KINDS THAT IT LACKS");
+    output_colored(COLOR_BOLD, "%-20s  %-5s  %-13s  %5s %s\n", "NAME", "STATE", "PROGRAM", "LEVEL",
+                   "KINDS THAT IT LACKS");
     json_array_foreach(json_object_get(status, "nodes"), i, node) print_node(node);
     print_verdict(status);
     if (json_at(status, "update"))
@@ -133,31 +138,25 @@ static int finish(struct remote *remote, const void *arguments, const char *word
         upgrade_check_no_trial(remote, err)
             ?: remote_ask(remote, "POST", PATH "?action=finish", nothing, UPGRADE_TIMEOUT_S, NULL, err);
     if (!code)
-        puts("The upgrade is finished. Releases of a lower level are refused from now on.");
+        output_result(json_pack("{sb}", "finished", true),
+                      "The upgrade is finished. Releases of a lower level are refused from now on.");
     return code;
 }
 
 static int take_option(void *arguments, int option)
 {
     struct upgrade_arguments *a = arguments;
-    if (option != 'o') {
-        *(option == OPT_WINDOW ? &a->window : option == OPT_TRIAL ? &a->trial : &a->timeout) = optarg;
-        return -1;
-    }
-    a->json = strcmp(optarg, "json") == 0;
-    if (a->json)
-        return -1;
-    fprintf(stderr, "katena: -o takes json, not \"%s\"\n", optarg);
-    return 2;
+    *(option == OPT_WINDOW ? &a->window : option == OPT_TRIAL ? &a->trial : &a->timeout) = optarg;
+    return -1;
 }
 
 int cmd_upgrade(int argc, char **argv)
 {
     static const struct subcommands all = {
-        .options = {"upgrade", usage, "o:", own_options, take_option},
+        .options = {&upgrade_help, "", own_options, take_option},
         .words_max = 1,
         .list = {
             {"start", upgrade_start}, {"stop", upgrade_stop}, {"status", show_status}, {"finish", finish}}};
-    struct upgrade_arguments a = {.json = false};
+    struct upgrade_arguments a = {0};
     return subcommand_run(&all, &a.remote, &a, argc, argv);
 }

@@ -12,7 +12,6 @@
 
 struct upgrade_arguments {
     struct remote_options remote;
-    bool json;
     const char *window, *trial, *timeout;
 };
 

@@ -1,4 +1,5 @@
 /* katena upgrade start and stop: the order to update (update/order.h). */
+#include "output.h"
 #include "settings.h"
 #include "upgrade.h"
 
@@ -82,7 +83,8 @@ int upgrade_stop(struct remote *remote, const void *arguments, const char *word,
     (void)arguments;
     int rc = word ? err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word) : delete_order(remote, err);
     if (!rc)
-        puts("No further node is updated. Those that are keep their program.");
+        output_result(json_pack("{sb}", "stopped", true),
+                      "No further node is updated. Those that are keep their program.");
     return rc;
 }
 
@@ -164,6 +166,8 @@ int upgrade_start(struct remote *remote, const void *arguments, const char *dir,
         check_release_key(remote, err) || upgrade_check_no_trial(remote, err) ||
         shelve(here.data_dir, dir, release, err) || place_order(remote, data, err))
         return err->code;
-    puts("The nodes check the signature, and take it one after the other: see `katena upgrade status`.");
+    output_result(
+        json_pack("{sb ss}", "started", true, "version", json_str_or_empty(release, "version")),
+        "The nodes check the signature, and take it one after the other: see `katena upgrade status`.");
     return 0;
 }

@@ -2,6 +2,7 @@
 #include "volume.h"
 
 #include "commands.h"
+#include "output.h"
 
 #include "base/mem.h"
 #include "base/timefmt.h"
@@ -12,23 +13,27 @@
 
 #include <stdio.h>
 
-static const char usage[] =
-    "List local volumes, and decide on data that was retained after a partition.\n\n"
-    "Usage:\n"
-    "  katena volume list            the volumes, each with what is retained of it\n"
-    "  katena volume diff NAME       the files in which a retained volume differs from its claim's\n"
-    "  katena volume swap NAME       exchange the two, and restart their pods; if the claim is gone,\n"
-    "                                give the retained volume back under its name\n"
-    "  katena volume discard NAME    remove a retained volume with its data\n\n"
-    "NAME is the retained claim (CLAIM-left-...) or its PersistentVolume, with or without NAMESPACE/ in "
-    "front.\n"
-    "diff and swap also take the claim itself if only one volume is retained for it.\n\n"
-    "Options:\n"
-    "  -n, --namespace NS   of the claim (default: the context's, or default; list: all)\n"
-    "  -o, --output json    list, diff: as JSON\n"
-    "  --timeout DURATION   swap: how long to wait for it (default 10m); it continues afterwards\n"
-    "  --data-dir DIR       ask the node of this data directory; else\n"
-    "  --kubeconfig FILE    the one of this kubeconfig, $KUBECONFIG or ~/.kube/config\n";
+const struct help volume_help = {
+    .name = "volume",
+    .summary = "List volumes; compare, swap or discard data retained after a partition",
+    .description =
+        "List local volumes, and decide what happens to data that was retained after a network partition.",
+    .usage = HELP_LIST(
+        {"list", "List the volumes, each with its retained volumes."},
+        {"diff NAME",
+         "List the files that differ between a retained volume and the current volume of its claim."},
+        {"swap NAME", "Exchange the retained and the current data, and restart their pods. If the claim was "
+                      "deleted, create it again with the retained data."},
+        {"discard NAME", "Delete a retained volume and its data."}),
+    .options = HELP_LIST(
+        {"-n, --namespace NAMESPACE",
+         "Namespace of the claim (default: the namespace of the current context; for list, all namespaces)."},
+        {"--timeout DURATION",
+         "For swap: how long to wait (default 10m). The swap continues after a timeout."},
+        HELP_JSON, HELP_CONNECTION),
+    .notes = "NAME is a retained claim (CLAIM-left-...) or its PersistentVolume, and may start with "
+             "NAMESPACE/. diff and swap also accept the original claim if it has only one retained volume.",
+};
 
 #define SWAP_TIMEOUT_US INT64_C(600000000)
 
@@ -36,7 +41,7 @@ enum { OPT_TIMEOUT = 256 };
 
 static const struct option own_options[] = {
     {"namespace", required_argument, NULL, 'n'},
-    {"output", required_argument, NULL, 'o'},
+
     {"timeout", required_argument, NULL, OPT_TIMEOUT},
     {0},
 };
@@ -46,14 +51,8 @@ static int take_option(void *arguments, int option)
     struct volume_arguments *a = arguments;
     if (option == 'n') {
         a->namespace = optarg;
-    } else if (option == 'o') {
-        a->json = !strcmp(optarg, "json");
-        if (!a->json) {
-            fprintf(stderr, "katena: --output takes json, not \"%s\"\n", optarg);
-            return 2;
-        }
     } else if (!timefmt_duration(optarg, &a->timeout_us)) {
-        fprintf(stderr, "katena: --timeout takes a duration, not \"%s\"\n", optarg);
+        output_error("--timeout takes a duration, not \"%s\"", optarg);
         return 2;
     }
     return -1;
@@ -136,7 +135,7 @@ int volume_find(struct remote *remote, const struct volume_arguments *a, const c
 int cmd_volume(int argc, char **argv)
 {
     static const struct subcommands all = {
-        .options = {"volume", usage, "n:o:", own_options, take_option},
+        .options = {&volume_help, "n:", own_options, take_option},
         .words_max = 1,
         .list = {{"list", volume_list},
                  {"diff", volume_diff},

@@ -11,7 +11,6 @@
 struct volume_arguments {
     struct remote_options remote;
     const char *namespace; /* NULL: not given */
-    bool json;
     int64_t timeout_us;
 };
 

@@ -1,4 +1,6 @@
 /* katena volume swap and discard. Each may be run again after an interruption. */
+#include "output.h"
+#include "progress.h"
 #include "volume.h"
 
 #include "base/clock.h"
@@ -152,12 +154,20 @@ int volume_discard(struct remote *remote, const void *arguments, const char *wor
         (is_local(volume) && delete_object(remote, path, kube_uid(volume), err)) ||
         delete_own_claim(remote, volume, err) || delete_conflict(remote, volume, err))
         return err->code;
-    printf("%s is discarded; %s%s removes its data\n", kube_name(volume),
-           is_local(volume) ? "node " : "its provisioner", is_local(volume) ? local_volume_node(volume) : "");
+    output_result(json_pack("{ss ss}", "outcome", "Discarded", "volume", kube_name(volume)),
+                  "%s is discarded; %s%s removes its data", kube_name(volume),
+                  is_local(volume) ? "node " : "its provisioner",
+                  is_local(volume) ? local_volume_node(volume) : "");
     return 0;
 }
 
 /* ---- giving it back ---- */
+
+static json_t *swap_result(const char *outcome, const json_t *volume, const json_t *claim)
+{
+    return json_pack("{ss ss ss ss}", "outcome", outcome, "volume", kube_name(volume), "namespace",
+                     kube_namespace(claim), "claim", kube_name(claim));
+}
 
 /* with: {"claim", "class": that of the kept volume, if it was the replica of one} */
 static void set_given_back(json_t *volume, const json_t *with)
@@ -209,7 +219,8 @@ static int give_back(struct remote *remote, const json_t *volume, json_t *existi
     if (update_volume(remote, volume, set_given_back, with, err) || delete_own_claim(remote, volume, err) ||
         delete_conflict(remote, volume, err))
         return err->code;
-    printf("the claim %s/%s is back, with the retained data\n", kube_namespace(claim), kube_name(claim));
+    output_result(swap_result("Recreated", volume, claim), "the claim %s/%s is back, with the retained data",
+                  kube_namespace(claim), kube_name(claim));
     return 0;
 }
 
@@ -245,6 +256,7 @@ static int request_swap(struct remote *remote, const json_t *retained, const jso
 static int await_swap(struct remote *remote, const json_t *retained, int64_t timeout_us, struct err *err)
 {
     mem_auto char *path = mem_printf(VOLUMES "%s", kube_name(retained));
+    progress_show("Waiting for the pods to stop and the data to be swapped");
     for (int64_t until_us = clock_mono_us() + timeout_us;; usleep(LOOK_US)) {
         json_auto_t *volume = NULL;
         if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
@@ -282,9 +294,10 @@ int volume_swap(struct remote *remote, const void *arguments, const char *word, 
     if ((!kube_annotation(volume, RETAINED_SWAP) && request_swap(remote, volume, claim, err)) ||
         await_swap(remote, volume, a->timeout_us, err))
         return err->code;
-    printf("the claim %s/%s has the retained data; what it had is retained in %s\n", kube_namespace(claim),
-           kube_name(claim),
-           retained_has_claim(volume) ? json_str_or_empty(volume, "spec", "claimRef", "name")
-                                      : kube_name(volume));
+    output_result(swap_result("Swapped", volume, claim),
+                  "the claim %s/%s has the retained data; what it had is retained in %s",
+                  kube_namespace(claim), kube_name(claim),
+                  retained_has_claim(volume) ? json_str_or_empty(volume, "spec", "claimRef", "name")
+                                             : kube_name(volume));
     return 0;
 }

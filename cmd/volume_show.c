@@ -1,4 +1,6 @@
 /* katena volume list and diff. */
+#include "output.h"
+#include "progress.h"
 #include "volume.h"
 
 #include "chain.h"
@@ -16,17 +18,6 @@
 
 #define COLUMNS_MAX 10
 
-static void print_json(const json_t *value)
-{
-    buf_auto struct buf out = BUF_INIT;
-    mem_auto char *text = json_dumps(value, JSON_INDENT(2));
-    for (char *rest = text, *line; (line = strsep(&rest, "\n"));) {
-        chain_print_json(&out, line);
-        buf_puts(&out, "\n");
-    }
-    fputs(buf_str(&out), stdout);
-}
-
 /* rows: arrays of texts. The last column is not padded. */
 static void print_table(const json_t *rows)
 {
@@ -42,7 +33,8 @@ static void print_table(const json_t *rows)
         json_array_foreach(row, k, cell)
         {
             bool last = k + 1 == json_array_size(row);
-            printf("%-*s%s", last ? 0 : widths[k], json_string_value(cell), last ? "\n" : "  ");
+            output_colored(i ? COLOR_RESET : COLOR_BOLD, "%-*s%s", last ? 0 : widths[k],
+                           json_string_value(cell), last ? "\n" : "  ");
         }
     }
 }
@@ -160,8 +152,8 @@ int volume_list(struct remote *remote, const void *arguments, const char *word, 
             json_array_append_new(rows, list_row(item, retained, name, json_at(retained, "changedBytes")));
         }
     }
-    if (a->json)
-        print_json(result);
+    if (output_is_json())
+        output_json(result);
     else
         print_table(rows);
     return 0;
@@ -184,11 +176,13 @@ int volume_diff(struct remote *remote, const void *arguments, const char *word, 
     json_auto_t *volume = NULL, *result = NULL;
     json_t *file;
     size_t i;
+    progress_show("Comparing the volumes");
     if (volume_find(remote, a, word, true, &volume, err) ||
         volume_compare(remote, volume, false, &result, err))
         return err->code;
-    if (a->json) {
-        print_json(result);
+    progress_end();
+    if (output_is_json()) {
+        output_json(result);
         return 0;
     }
     json_auto_t *rows =

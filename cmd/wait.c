@@ -1,5 +1,7 @@
 /* katena wait: until a change is in a durable block, or irreversible. */
 #include "commands.h"
+#include "output.h"
+#include "progress.h"
 #include "status_words.h"
 #include "subcommand.h"
 
@@ -12,19 +14,19 @@
 #include <string.h>
 #include <unistd.h>
 
-static const char usage[] =
-    "Wait until a change is irreversible: until no chain switch can undo it.\n\n"
-    "Usage:\n"
-    "  katena wait TX            a transaction: the header Katena-Tx of an answer, or katena chain log\n"
-    "  katena wait KIND/NAME     the newest change of an object\n\n"
-    "Options:\n"
-    "  --for irreversible|included   what to wait for (default irreversible)\n"
-    "  -n, --namespace NS            of the object (default: the context's, or default)\n"
-    "  --timeout DURATION            how long to wait (default 30s)\n"
-    "  --data-dir DIR                ask the node of this data directory; else\n"
-    "  --kubeconfig FILE             the one of this kubeconfig, $KUBECONFIG or ~/.kube/config; without "
-    "any,\n"
-    "                                as --data-dir " DEFAULT_DATA_DIR "\n";
+const struct help wait_help = {
+    .name = "wait",
+    .summary = "Wait until a change is irreversible",
+    .description =
+        "Wait until a change is irreversible: a quorum has confirmed it, so it can never be rolled back.",
+    .usage = HELP_LIST({"ID", "Wait for a transaction. Its ID is in the Katena-Tx header of an API response, "
+                              "and in `katena chain log`."},
+                       {"KIND/NAME", "Wait for the latest change of an object."}),
+    .options = HELP_LIST({"--for irreversible|included", "Commit level to wait for (default irreversible)."},
+                         HELP_NAMESPACE("object"),
+                         {"--timeout DURATION", "How long to wait, at most 1h (default 30s)."}, HELP_JSON,
+                         HELP_CONNECTION),
+};
 
 #define DEFAULT_TIMEOUT_US 30000000
 #define LOOK_US 50000
@@ -65,6 +67,7 @@ static int ask_until(struct remote *remote, const struct arguments *a, const cha
         https_url_add(&url, "wait", "irreversible");
         https_url_add(&url, "timeout", timeout);
     }
+    progress_show("Waiting until the change is %s", a->included ? "included" : "irreversible");
     for (;;) {
         json_decref(*status);
         *status = NULL;
@@ -104,6 +107,7 @@ static int run(const struct arguments *a)
     bool named = status_path(&path, &remote, &a->chain);
     int code = named ? ask_until(&remote, a, buf_str(&path), &status, &err) : 0;
     remote_close(&remote);
+    progress_end();
     if (!named)
         return 2;
     if (!code && status)
@@ -121,7 +125,7 @@ static int take_option(void *arguments, int option)
         a->included = strcmp(optarg, "included") == 0;
         if (a->included || strcmp(optarg, "irreversible") == 0)
             return -1;
-        fprintf(stderr, "katena: --for takes irreversible or included, not \"%s\"\n", optarg);
+        output_error("--for takes irreversible or included, not \"%s\"", optarg);
         return 2;
     case 'n':
         a->chain.namespace = optarg;
@@ -129,22 +133,20 @@ static int take_option(void *arguments, int option)
     default: /* --timeout */
         if (timefmt_duration(optarg, &a->timeout_us) && a->timeout_us <= 3600000000LL)
             return -1;
-        fprintf(stderr, "katena: --timeout takes a duration of one hour at most, not \"%s\"\n", optarg);
+        output_error("--timeout takes a duration of one hour at most, not \"%s\"", optarg);
         return 2;
     }
 }
 
 int cmd_wait(int argc, char **argv)
 {
-    static const struct command_options options = {"wait", usage, "n:", own_options, take_option};
+    static const struct command_options options = {&wait_help, "n:", own_options, take_option};
     struct arguments a = {.timeout_us = DEFAULT_TIMEOUT_US};
     int status = command_options_read(&options, &a.remote, &a, argc, argv);
     if (status >= 0)
         return status;
-    if (optind == argc) {
-        fputs(usage, stderr);
-        return 2;
-    }
+    if (optind == argc)
+        return help_exit(&wait_help, false);
     a.chain.words = argv + optind;
     a.chain.word_count = argc - optind;
     return run(&a);

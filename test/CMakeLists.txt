@@ -260,6 +260,11 @@ target_link_libraries(make_chain PRIVATE katena_ledger)
 add_test(NAME chain_command COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/chain/run.sh $<TARGET_FILE:katena> $<TARGET_FILE:make_chain>)
 set_tests_properties(chain_command PROPERTIES LABELS unit TIMEOUT 60)
 
+# Help, completion, colour, progress and -o json.
+add_test(NAME command_line
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/cli/run.py $<TARGET_FILE:katena> $<TARGET_FILE:make_chain>)
+set_tests_properties(command_line PROPERTIES LABELS unit TIMEOUT 300)
+
 # What the build refuses of api/.
 add_test(NAME schemas_rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/schemas/rules.sh
   ${CMAKE_SOURCE_DIR}/cmake/compile_schemas.py ${CMAKE_SOURCE_DIR}/api)

@@ -7,11 +7,22 @@ report=$("$KATENA" check --https-listen-port "$E2E_PORT") || fail "$report"
 check_contains "$report" "ok       port $E2E_PORT is taken by katena (process $(node_pid))"
 check_fails "apt install containerd" env PATH=/nowhere "$KATENA" check
 
-. "$ROOT/deploy/completion.bash"
+# shellcheck source=/dev/null
+. <("$KATENA" completion bash)
 completed() {
-    COMP_WORDS=("$KATENA" "$@") COMP_CWORD=$#
+    COMP_LINE="$KATENA $*"
+    COMP_POINT=${#COMP_LINE}
     _katena katena "${!#}"
     echo "${COMPREPLY[*]}"
 }
-check_equal "$(completed ser) $(completed server --tls-sa) $(completed node rem) $(completed kubectl rollo)" \
-    "server --tls-san remove rollout"
+node=$(k get nodes -o jsonpath='{.items[0].metadata.name}')
+check_equal "$(completed kubectl rollo) $(completed node remove '') $(completed move -n kube-sys)" "rollout $node kube-system"
+
+# json FILTER COMMAND...
+json() { "$KATENA" "${@:2}" -o json | jq -r "$1"; }
+check_equal "$(json '[.ok, .checks[0].status, .disk.bytes > 0] | join(" ")' check --https-listen-port "$E2E_PORT")" "true ok true"
+id=$(json .id token create --description "$NS")
+check_equal "$(json ".items[] | select(.id == \"$id\") | .description" token list) $(json .deleted token delete "$id")" "$NS true"
+check_equal "$(json .kind kubeconfig) $(json .node.node chain status) $(json .level wait "namespace/$NS")" "Config $node irreversible"
+check_equal "$(json '.items[-1].changes[0].name' chain log "namespace/$NS")" "$NS"
+check_contains "$(json .url ui)" "/ui/#"

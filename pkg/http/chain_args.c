@@ -9,6 +9,7 @@
 
 #define WORDS_MAX 2
 #define DIGITS_MAX 9
+#define SUBCOMMANDS_MAX 7
 
 const char *const chain_args_subcommands[] = {"status", "log",       "show",   "blame", "verify",
                                               "prove",  "conflicts", "merges", NULL};
@@ -19,12 +20,12 @@ enum value_kind { VALUE_TEXT, VALUE_NUMBER, VALUE_FLAG };
 static const struct {
     const char *name;
     enum value_kind kind;
-    const char *subcommands[3];
+    const char *subcommands[SUBCOMMANDS_MAX];
 } options[] = {
     {"namespace", VALUE_TEXT, {"log", "blame", "conflicts"}},
     {"limit", VALUE_NUMBER, {"log"}},
     {"oneline", VALUE_FLAG, {"log"}},
-    {"json", VALUE_FLAG, {"conflicts", "merges"}},
+    {"json", VALUE_FLAG, {"status", "log", "show", "blame", "verify", "conflicts", "merges"}},
     {"user", VALUE_TEXT, {"log"}},
     {"without-content", VALUE_FLAG, {"prove"}},
     {"to-head", VALUE_FLAG, {"prove"}},
@@ -49,7 +50,7 @@ static bool is_subcommand(const char *word)
 
 static bool takes(size_t option, const char *subcommand)
 {
-    for (size_t i = 0; i < 3 && options[option].subcommands[i]; i++)
+    for (size_t i = 0; i < SUBCOMMANDS_MAX && options[option].subcommands[i]; i++)
         if (strcmp(options[option].subcommands[i], subcommand) == 0)
             return true;
     return false;

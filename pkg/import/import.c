@@ -10,6 +10,11 @@ void import_tell(const struct import *im, const char *word, const struct item *i
     char key[KUBE_KEY_MAX];
     kube_key(key, item->object);
     fprintf(im->options->report, "%-8s %s %s: %s\n", word, item->resource, key, text);
+    if (im->options->result)
+        json_array_append_new(json_array_ensure(im->options->result, "findings"),
+                              json_pack("{ss ss ss ss ss}", "outcome", word, "resource", item->resource,
+                                        "namespace", kube_namespace(item->object), "name",
+                                        kube_name(item->object), "message", text));
 }
 
 void import_failed(struct import *im, const struct item *item, const struct err *err)
@@ -84,6 +89,10 @@ static int carry_out(struct import *im, struct err *err)
         return err_set(err, ERR_INVALID, "nothing was imported, since pods would start without their data");
     write_items(im, false);
     write_items(im, true);
+    if (o->result) {
+        json_set_int(o->result, "imported", (int64_t)im->created);
+        json_set_int(o->result, "existing", (int64_t)im->found);
+    }
     fprintf(o->report, "%zu objects %s imported, %zu are here already.\n", im->created,
             o->dry_run ? "would be" : "were", im->found);
     return im->failed ? err_set(err, ERR_INVALID, "%zu refused: mend that, and import again", im->failed) : 0;

@@ -24,6 +24,8 @@ struct import_options {
     const char *volumes_from; /* has the folders of the volumes; NULL: they are where these say */
     bool dry_run;
     FILE *report; /* is told what differs */
+    /* The same as data, if not NULL: the list "findings", and the counts "imported" and "existing". */
+    json_t *result;
 };
 
 /* ERR_INVALID: something was refused, and the report says what. */

@@ -1,0 +1,89 @@
+/* See help.h. */
+#include "help.h"
+
+#include "output.h"
+
+#include "base/mem.h"
+
+#include <string.h>
+
+#define WIDTH 100
+#define INDENT 2
+#define GAP 2
+#define COLUMN_MAX 36 /* a longer term gets a line of its own */
+
+/* The cursor is in this column, and further lines are indented to it. */
+static void print_wrapped(FILE *out, const char *text, int column)
+{
+    for (int at = column; *text;) {
+        int len = (int)strcspn(text, " \n");
+        if (at > column && at + 1 + len > WIDTH) {
+            fprintf(out, "\n%*s", column, "");
+            at = column;
+        }
+        at += fprintf(out, "%s%.*s", at > column ? " " : "", len, text);
+        text += len;
+        if (*text == '\n') {
+            fprintf(out, "\n\n%*s", column, "");
+            at = column;
+        }
+        text += *text != '\0';
+    }
+    fputc('\n', out);
+}
+
+void help_print_title(FILE *out, const char *title)
+{
+    fprintf(out, "\n%s%s:%s\n", output_color(out, COLOR_BOLD), title, output_color(out, COLOR_RESET));
+}
+
+void help_print_entry(FILE *out, const char *term, const char *text, int column)
+{
+    int at = fprintf(out, "%*s%s", INDENT, "", term);
+    if (text && at + GAP > column)
+        fprintf(out, "\n%*s", column, "");
+    else if (text)
+        fprintf(out, "%*s", column - at, "");
+    print_wrapped(out, text ?: "", column);
+}
+
+static void print_section(FILE *out, const char *title, const char *prefix, const struct help_entry *entries)
+{
+    size_t column = 0;
+    for (const struct help_entry *entry = entries; entry->term; entry++) {
+        size_t needed = INDENT + strlen(prefix) + strlen(entry->term) + GAP;
+        if (needed > column)
+            column = needed < COLUMN_MAX ? needed : COLUMN_MAX;
+    }
+    help_print_title(out, title);
+    for (const struct help_entry *entry = entries; entry->term; entry++) {
+        mem_auto char *term = mem_printf("%s%s", prefix, entry->term);
+        help_print_entry(out, term, entry->text, (int)column);
+    }
+}
+
+void help_print(FILE *out, const struct help *help)
+{
+    mem_auto char *command = mem_printf("katena %s ", help->name);
+    print_wrapped(out, help->description, 0);
+    print_section(out, "Usage", command, help->usage);
+    for (size_t i = 0; i < sizeof(help->sections) / sizeof(*help->sections) && help->sections[i].title; i++)
+        print_section(out, help->sections[i].title, "", help->sections[i].entries);
+    if (help->options)
+        print_section(out, "Options", "", help->options);
+    if (help->notes) {
+        fputc('\n', out);
+        print_wrapped(out, help->notes, 0);
+    }
+}
+
+bool help_is_option(const char *word)
+{
+    return !strcmp(word, "--help") || !strcmp(word, "-h");
+}
+
+int help_exit(const struct help *help, bool requested)
+{
+    help_print(requested ? stdout : stderr, help);
+    return requested ? 0 : 2;
+}

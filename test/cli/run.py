@@ -1,0 +1,211 @@
+#!/usr/bin/env python3
+"""The command line without a node: help, completion in the real shells, colour, progress and -o json.
+
+Usage: run.py KATENA MAKE_CHAIN
+"""
+
+import json
+import os
+import pty
+import re
+import select
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from typing import Any
+
+KATENA, MAKE_CHAIN = (Path(argument).resolve() for argument in sys.argv[1:3])
+TIMEOUT_S = 60
+ESCAPE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
+
+
+def katena(*arguments: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([KATENA, *arguments], capture_output=True, text=True, check=False)
+
+
+def as_json(*arguments: str) -> Any:
+    return json.loads(katena(*arguments, "-o", "json").stdout)
+
+
+def candidates(*words: str) -> list[str]:
+    return [line.split("\t")[0] for line in katena("__complete", *words).stdout.splitlines()[:-1]]
+
+
+class Terminal:
+    """A process on a pseudo-terminal."""
+
+    def __init__(self, *command: str, **environment: str) -> None:
+        self.text = ""
+        self.pid, self.fd = pty.fork()
+        if not self.pid:
+            os.execvpe(command[0], command, os.environ | environment)
+
+    def read(self) -> bool:
+        assert select.select([self.fd], [], [], TIMEOUT_S)[0], f"no more output after {self.text!r}"
+        try:
+            more = os.read(self.fd, 65536)
+        except OSError:
+            return False
+        self.text += more.decode(errors="replace")
+        return bool(more)
+
+    def expect(self, pattern: str) -> re.Match[str]:
+        while not (match := re.search(pattern, self.text)):
+            assert self.read(), f"no {pattern!r} in {self.text!r}"
+        return match
+
+    def finish(self) -> str:
+        while self.read():
+            pass
+        os.close(self.fd)
+        os.waitpid(self.pid, 0)
+        return self.text
+
+
+class Help(unittest.TestCase):
+    def test_help_of_each_command(self) -> None:
+        for command in set(candidates("")) - {"help", "kubectl"}:
+            text = katena("help", command).stdout
+            self.assertIn(f"\n  katena {command} ", text)
+            self.assertEqual(text, katena(command, "--help").stdout)
+        self.assertEqual(katena("help", "dance").returncode, 2)
+
+    def test_documented_options_exist(self) -> None:
+        for command in set(candidates("")) - {"help", "kubectl", "demo"}:
+            words = ["backup", "status"] if command == "backup" else [command]
+            for option in candidates(command, "-"):
+                self.assertNotIn("unrecognized", katena(*words, f"{option}=json", "--help").stderr, (command, option))
+
+    def test_server_options_are_documented(self) -> None:
+        accepted = re.findall(r"'(--[a-z0-9-]+)'", katena("server", "--=", "--help").stderr.split("possibilities:")[1])
+        self.assertGreater(len(accepted), 50)
+        self.assertEqual(set(accepted) - set(candidates("server", "-")), set())
+
+    def test_write_kubeconfig_is_no_abbreviation(self) -> None:
+        for option in ("--w", "--write-kubeconfi", "--write-kubeconfig-", "--write-kubeconfig-name"):
+            self.assertIn("--write-kubeconfig-name takes", katena("takes-port", option, "a=b").stderr)
+        self.assertEqual(katena("takes-port", "--write-kubeconfig", "a=b").returncode, 0)
+
+
+class Completion(unittest.TestCase):
+    CASES = (
+        ("ser", "server"),
+        ("help supp", "help support-bundle"),
+        ("server --tls-sa", "server --tls-san"),
+        ("check --cluster-d", "check --cluster-dns"),
+        ("node --timeout 1s rem", "node --timeout 1s remove"),
+        ("partition policy St", "partition policy Strict"),
+        ("move --mode mem", "move --mode memory"),
+        ("move --mode=fi", "move --mode=files"),
+        ("token list -o j", "token list -o json"),
+        ("capacity -f sub-f", "capacity -f sub-file"),
+        ("ui --data-dir su", "ui --data-dir subdir"),
+    )
+
+    def check_by_typing(self, shell: list[str], setup: str) -> None:
+        if not shutil.which(shell[0]):
+            self.skipTest(f"{shell[0]} is not installed")
+        terminal = Terminal(*shell)
+        os.write(terminal.fd, f"{setup}; echo ready$((1))\n".encode())
+        terminal.expect("ready1")
+        for typed, expected in self.CASES:
+            terminal.text = ""
+            os.write(terminal.fd, f"katena {typed}\t\x01echo $((2))begin \x05 end\n".encode())  # Ctrl-A, Ctrl-E
+            self.assertEqual(terminal.expect(r"2begin katena (.*?)/? end")[1], expected)
+        os.write(terminal.fd, b"exit\n")
+        terminal.finish()
+
+    def test_bash(self) -> None:
+        self.check_by_typing(["bash", "--norc", "--noprofile"], "source <(katena completion bash)")
+
+    def test_zsh(self) -> None:
+        self.check_by_typing(["zsh", "-f"], "bindkey -e; autoload -U compinit; compinit -u -D; source <(katena completion zsh)")
+
+    def test_zsh_from_fpath(self) -> None:
+        Path("_katena").write_text(katena("completion", "zsh").stdout)
+        self.check_by_typing(["zsh", "-f"], "bindkey -e; fpath+=($PWD); autoload -U compinit; compinit -u -D")
+
+    @unittest.skipUnless(shutil.which("fish"), "fish is not installed")
+    def test_fish(self) -> None:
+        for typed, expected in self.CASES:
+            script = f"katena completion fish | source; complete -C 'katena {typed}'"
+            lines = subprocess.check_output(["fish", "--no-config", "-c", script], text=True).splitlines()
+            self.assertEqual([line.split("\t")[0].rstrip("/") for line in lines], expected.split()[-1:])
+
+
+class OnATerminal(unittest.TestCase):
+    def test_colour(self) -> None:
+        for arguments in (("help", "node"), ("dance",)):
+            plain = katena(*arguments)
+            colored = Terminal("katena", *arguments).finish()
+            self.assertRegex(colored, ESCAPE)
+            self.assertEqual(ESCAPE.sub("", colored).replace("\r", ""), plain.stdout + plain.stderr)
+            self.assertNotRegex(Terminal("katena", *arguments, NO_COLOR="1").finish(), ESCAPE)
+            self.assertNotRegex(Terminal("katena", *arguments, TERM="dumb").finish(), ESCAPE)
+
+    def test_progress_is_erased_and_stays_off_stdout(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            cluster = {"server": f"https://127.0.0.1:{silent.getsockname()[1]}", "insecure-skip-tls-verify": True}
+            config = {
+                "clusters": [{"name": "a", "cluster": cluster}],
+                "users": [{"name": "a", "user": {"token": "a"}}],
+                "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+                "current-context": "a",
+            }
+            Path("silent.yaml").write_text(json.dumps(config))
+            terminal = Terminal("sh", "-c", "katena wait abcd --kubeconfig silent.yaml >stdout", NO_COLOR="1")
+            terminal.expect(r"Waiting until the change is irreversible \(\d+ s\)")
+        self.assertIn(" s)\r\x1b[Kkatena: ", terminal.finish())
+        self.assertEqual(Path("stdout").read_text(), "")
+
+
+class Json(unittest.TestCase):
+    def test_without_data(self) -> None:
+        self.assertEqual(as_json("version")["version"], katena("version").stdout.split()[1])
+        self.assertRegex(as_json("backup", "key")["key"], "^[0-9a-f]{64}$")
+        self.assertEqual(as_json("release", "key", "key")["publicKey"], katena("release", "key", "key").stdout.strip())
+        Path("subdir/katena-arm64").write_text("abc")
+        self.assertEqual(as_json("release", "sign", "key", "1.2.3", "subdir")["programs"]["arm64"]["size"], 3)
+
+    def test_other_formats_are_refused(self) -> None:
+        for command in ("version", "check", "token list", "backup status", "chain log", "wait abcd", "kubeconfig"):
+            result = katena(*command.split(), "-o", "yaml")
+            self.assertEqual((result.returncode, result.stderr), (2, 'katena: -o takes json, not "yaml"\n'))
+
+    def test_chain(self) -> None:
+        status = as_json("chain", "status")
+        self.assertEqual((status["height"], status["objects"]), (6, 3))
+        self.assertEqual(len(as_json("chain", "log")["items"]), 6)
+        self.assertEqual(as_json("chain", "log", "cm/absent"), {"items": [], "prunedHeight": 0})
+        newest, _ = as_json("chain", "log", "cm/web")["items"]
+        self.assertEqual(as_json("chain", "show", newest["transaction"])["changes"][0]["object"]["data"], {"value": "2"})
+        self.assertIn(newest, as_json("chain", "show", str(newest["height"]))["transactions"])
+        (field,) = (field for field in as_json("chain", "blame", "cm/web")["fields"] if field["path"] == "data.value")
+        self.assertEqual((field["value"], field["transaction"]), ("2", newest["transaction"]))
+        (secret,) = as_json("chain", "log", "secrets")["items"]
+        self.assertNotIn("object", as_json("chain", "show", secret["transaction"])["changes"][0])
+        self.assertEqual(as_json("chain", "blame", "secret/token")["fields"], [])
+        self.assertEqual(as_json("chain", "verify")["head"], status["head"])
+        self.assertEqual(as_json("chain", "verify", "--state")["objects"], 3)
+        katena("chain", "prove", newest["transaction"], "-o", "proof")
+        self.assertEqual(as_json("chain", "verify", "--proof", "proof")["objects"][0]["name"], "web")
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory() as directory:
+        os.chdir(directory)
+        Path("subdir").mkdir()
+        Path("sub-file").touch()
+        for name in ("KUBECONFIG", "NO_COLOR", "https_proxy", "HTTPS_PROXY"):
+            os.environ.pop(name, None)
+        os.environ.update(HOME=directory, TERM="xterm", KATENA_CONFIG="/dev/null", KATENA_DATA_DIR=f"{directory}/data")
+        os.environ["PATH"] = f"{KATENA.parent}:{os.environ['PATH']}"
+        subprocess.run([MAKE_CHAIN, "data"], check=True)
+        unittest.main(argv=[sys.argv[0], "-v"])
+
+
+main()
