@@ -8,9 +8,12 @@
 #include "controller/pod_control.h"
 #include "controller/pod_template.h"
 #include "controller/replicaset_plan.h"
+#include "base/clock.h"
 #include "base/mem.h"
 
 #include <string.h>
+
+#define REVOCATION_US 10000000 /* from a node's return until it has merged, and revoked its evictions */
 
 void replicaset_event(struct controller *self, const struct watched *kind, enum client_event event,
                       const json_t *object)
@@ -23,8 +26,27 @@ void replicaset_event(struct controller *self, const struct watched *kind, enum 
 
 void replicaset_again(struct controller *self, const struct watched *kind, const json_t *object)
 {
-    if (kind == self->own)
-        controller_add_object(self, object);
+    if (kind != self->own)
+        return;
+    ((struct replica_controller *)self)->members_changed_us = clock_mono_us();
+    controller_add_object(self, object);
+}
+
+/* How many of the missing pods are evicted ones whose nodes have just returned, and will revoke that. A merge
+ * in several steps may have removed their replacements already. */
+static int count_returning(struct controller *self, const json_t *pods, int missing, int64_t *again_us)
+{
+    int64_t changed_us = ((struct replica_controller *)self)->members_changed_us;
+    int64_t left_us = changed_us ? changed_us + REVOCATION_US - clock_mono_us() : 0;
+    int count = 0;
+    for (size_t i = 0; left_us > 0 && count < missing && i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+        count += pod_evicted_as_unreachable(pod) && !kube_pod_terminal(pod) &&
+                 client_liveness(self->client, json_str_or_empty(pod, "spec", "nodeName")) == CLIENT_LIVE;
+    }
+    if (count)
+        *again_us = left_us;
+    return count;
 }
 
 /* Replaces the outline of the pod that pod_allowance measures with all of it. */
@@ -108,6 +130,7 @@ static int sync_set(struct adopter *self, const char *namespace, const char *nam
     struct replicaset_plan plan;
     replicaset_plan(&plan, rs, pods, now_us);
     json_auto_t *remove = plan.remove;
+    plan.create -= count_returning(base, pods, plan.create, again_us);
     const char *failure = NULL;
     int manage_rc = 0;
     if (plan.create && (manage_rc = create_pods(base, rs, plan.create, pods, now_us, err)))
@@ -120,7 +143,7 @@ static int sync_set(struct adopter *self, const char *namespace, const char *nam
     /* Pods that were removed just now still count: their own change brings the set back here. */
     int64_t due_us = 0;
     json_auto_t *status = replicaset_status(rs, pods, failure, message, now_us, &due_us);
-    if (due_us)
+    if (due_us && (!*again_us || due_us - now_us < *again_us))
         *again_us = due_us - now_us;
     if (base->own->id != KIND_REPLICASET)
         json_object_del(status, "terminatingReplicas"); /* the older kind does not tell */
@@ -147,7 +170,7 @@ const struct controller_type replicaset_controller = {
     .component = "replicaset-controller",
     .account = "replicaset-controller",
     .needs = NEEDS(KIND_POD),
-    .size = sizeof(struct adopter),
+    .size = sizeof(struct replica_controller),
     .kind = &kube_replicasets,
     .outlines = true,
     .start = adopter_start,

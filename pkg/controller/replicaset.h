@@ -7,7 +7,12 @@
 
 #include "controller/adopter.h"
 
-/* Members of a struct controller_type, whose struct is an adopter. */
+struct replica_controller {
+    struct adopter adopter;
+    _Atomic int64_t members_changed_us; /* clock_mono_us; 0: never */
+};
+
+/* Members of a struct controller_type, whose struct is a replica_controller. */
 void replicaset_event(struct controller *self, const struct watched *kind, enum client_event event,
                       const json_t *object);
 void replicaset_again(struct controller *self, const struct watched *kind, const json_t *object);

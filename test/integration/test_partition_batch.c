@@ -586,6 +586,27 @@ static void test_a_deployment_that_is_created_again_keeps_its_pod(void **state)
     assert_int_equal(json_int_or(0, deployment, "status", "collisionCount"), 0);
 }
 
+/* A merge of three sides may remove the replacement before the eviction is revoked. */
+static void test_a_pod_whose_node_is_back_is_not_replaced_at_once(void **state)
+{
+    (void)state;
+    enter("safe", "Safe");
+    schedule_only(MINORITY);
+    create(MAJORITY, &kube_deployments, workload("web", EVICTED_AT_ONCE));
+    report(MAJORITY, "web", "Running");
+    json_auto_t *original = await_pod(MAJORITY, "web");
+    schedule_only(-1);
+    partition();
+    eventually(is_evicted(MAJORITY, kube_name(original)));
+    json_auto_t *replacement = await_pod(MAJORITY, "web"), *now = jq("{'gracePeriodSeconds':0}");
+    int64_t waits_until_us = clock_mono_us() + 10000000;
+    heal();
+    assert_int_equal(
+        client_delete(nodes[MAJORITY].user, &kube_pods, namespace, kube_name(replacement), now, NULL), 0);
+    json_decref(await_pod(MAJORITY, "web")); /* this kubelet never revokes */
+    assert_true(clock_mono_us() >= waits_until_us);
+}
+
 /* As a majority does that has not noticed the partition yet. */
 static void fire_on_both_sides(const char *name)
 {
@@ -648,6 +669,7 @@ static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_under_safe_the_majority_replaces_pods_of_sets),
     PARTITION_TEST(test_a_heal_restarts_no_pod_of_a_set),
     PARTITION_TEST(test_a_deployment_that_is_created_again_keeps_its_pod),
+    PARTITION_TEST(test_a_pod_whose_node_is_back_is_not_replaced_at_once),
     PARTITION_TEST(test_the_twin_of_a_pinned_job_does_not_run),
     PARTITION_TEST(test_a_pod_of_a_complete_job_is_not_bound),
 };
