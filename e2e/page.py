@@ -19,7 +19,7 @@ MARKUP = "<img src=x onerror=alert(1)>"
 
 
 def short(page: Browser) -> None:
-    page.sees(f"Pod {NS}/lost has no node")
+    page.sees(f"Pod {NS}/lost cannot be scheduled")
     assert "katena-ui-" not in page.driver.current_url
     page.press("/marzipan" + Keys.ENTER)
     page.sees("Summary", "marzipan")
@@ -35,7 +35,7 @@ def short(page: Browser) -> None:
     page.click("Sign out")
     page.until("a new page", lambda: page.driver.current_url.endswith("/ui/"))
     page.field("Or paste a token").send_keys(kubectl("create", "token", "guest") + Keys.ENTER)
-    page.sees("1 thing needs attention", f"In the namespace {NS}")
+    page.sees("1 problem needs attention", f"In the namespace {NS}")
     page.go(f"/configmaps/{NS}/prices/history")
     page.sees("Somebody changed it")
     for word in ("Undo", "Delete", "Secrets", "Nodes", "Chain", "kube-system", "system:admin"):
@@ -105,8 +105,8 @@ def tour(page: Browser) -> None:
     page.driver.switch_to.alert.accept()
     page.sees("No Crates here")
     page.click("Chain")
-    page.click("Bring back", beside="apples")
-    page.sees("Crate apples is back.")
+    page.click("Restore", beside="apples")
+    page.sees("Crate apples was restored.")
     kubectl("get", "crate", "apples")
 
     page.device(1200, 760, "dark")
@@ -135,15 +135,15 @@ def tour(page: Browser) -> None:
 def merge(page: Browser) -> None:
     page.sees("lost in a merge")
     page.click("Chain")
-    page.sees("was cut off", "came back", "made during the cut")
+    page.sees("became unreachable", "reconnected", "made during the partition")
     page.device(1200, 900)
     page.look("chain")
     page.click("Conflicts")
-    page.sees("What was lost")
+    page.sees("Lost value")
     page.look("conflicts")
     values = "jsonpath={.metadata.annotations.shop\\.example/side} {.spec.template.spec.containers[0].image}"
     stayed = kubectl("get", "deployment", "web", "-o", values)
-    page.click("Take this one")
+    page.click("Apply this value")
     page.sees("No conflicts.")
     assert {stayed, kubectl("get", "deployment", "web", "-o", values)} == {"n1 web:1", "n2 web:2"}
 

@@ -15,7 +15,7 @@ export async function request(path, options = {}) {
     cache: 'no-store',
     body: typeof body === 'object' ? JSON.stringify(body) : body,
     headers: {Accept: accept, 'Content-Type': type, ...(token && {Authorization: `Bearer ${token}`})},
-  }).catch(() => Promise.reject(new Error('The node does not answer.')));
+  }).catch(() => Promise.reject(new Error('The node does not respond.')));
   if (response.ok) return response;
   if (response.status === 401 && !options.token) dispatchEvent(new Event('signedout'));
   const status = await response.json().catch(() => ({}));

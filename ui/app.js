@@ -32,7 +32,7 @@ function screenOf(route, namespace) {
   if (!route.id) return h(Overview, {namespace});
   if (route.id === 'chain') return h(Chain);
   if (route.id === 'kinds') return h(Kinds, {namespace});
-  if (!kind) return heading('Nothing is here', 'The cluster has no such kind.');
+  if (!kind) return heading('Not found', 'The cluster has no such kind.');
   if (route.id === CONFLICTS) return h(Conflicts, {kind, namespace: route.namespace || namespace});
   if (!route.name) return h(List, {key: kind.id, kind, namespace});
   return h(ObjectScreen, {key: [kind.id, route.namespace, route.name].join('/'), kind, ...route});

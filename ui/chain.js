@@ -5,20 +5,20 @@ import {ago, asked, button, counted, h, heading, hrefOf, number, section, state}
 
 const LANES_MAX = 8;
 const MOMENTS = {
-  cut: ['bad', 'was cut off'],
-  back: ['good', 'came back'],
-  merged: ['warn', 'left its branch, and merged its changes into this one'],
+  cut: ['bad', 'became unreachable'],
+  back: ['good', 'reconnected'],
+  merged: ['warn', 'abandoned its branch, and replayed its changes on this one'],
 };
 
 function nodeTile(node, index) {
-  const about = node.self ? 'The node you are looking at'
+  const about = node.self ? 'This node'
     : !node.live ? (node.lastSeen ? ['Last seen ', ago(node.lastSeen)] : 'Not seen since this node started')
     : node.behind ? `${counted(node.behind, 'block')} behind`
-    : `In step, ${((node.roundTripUs ?? 0) / 1000).toFixed(1)} ms away`;
+    : `In sync, round trip ${((node.roundTripUs ?? 0) / 1000).toFixed(1)} ms`;
   return h('div.card.tile', {key: node.key},
     h('div.spread', null,
       h(`strong.hue${index % 6}`, null, node.name),
-      !node.live ? state('Cut off', 'bad') : node.phase === 'Acting' ? state('Live', 'good') : state(node.phase, 'warn')),
+      !node.live ? state('Unreachable', 'bad') : node.phase === 'Acting' ? state('Live', 'good') : state(node.phase, 'warn')),
     h('span.muted', null, about));
 }
 
@@ -39,8 +39,8 @@ function changeLine(chain, block, change) {
   return h('p', null,
     who(change.user), ` ${deed(change)} `,
     gone || !kind ? what : h('a', {href: hrefOf(kind.id, change.namespace, change.name, 'history')}, what),
-    merged && h('span.chip', null, 'made during the cut'),
-    gone && byHand && kind && may('create', kind, change.namespace) && button('Bring back', () => bringBack(kind, change), 'quiet'));
+    merged && h('span.chip', null, 'made during the partition'),
+    gone && byHand && kind && may('create', kind, change.namespace) && button('Restore', () => bringBack(kind, change), 'quiet'));
 }
 
 function blockRow(chain, block) {
@@ -69,6 +69,6 @@ export const Chain = () => asked({path: `${VIEWS}/chain`, every: 1000}, chain =>
   return [
     heading('Chain', `${counted(chain.head, 'block')}, ${open > 0 ? `${number(open)} not final yet` : 'all final'}.`),
     h('div.tiles', null, chain.nodes.map(nodeTile)),
-    section('Newest blocks, cuts and merges', h('ol.blocks', null, rows.map(row => (row.what ? momentRow : blockRow)(chain, row)))),
+    section('Recent blocks, partitions and merges', h('ol.blocks', null, rows.map(row => (row.what ? momentRow : blockRow)(chain, row)))),
   ];
 });

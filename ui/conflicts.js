@@ -42,16 +42,16 @@ function sideBySide(kind, conflict) {
   const take = () => takeLost(conflict).then(() => close('The lost change is in effect now.'));
   return h('article.card.conflict', {key: metadata.uid},
     h('h2', null, linkTo(object), object.namespace && h('span.muted', null, ` in ${object.namespace}`)),
-    h('p.muted', null, who(user), ` ${deed(conflict)} it `, ago(time), ' on the side that gave way', reason ? `: ${reason}` : '.'),
+    h('p.muted', null, who(user), ` ${deed(conflict)} it `, ago(time), ' on the side that was rolled back', reason ? `: ${reason}` : '.'),
     !losses.length ? closable && button('Dismiss', () => close('Dismissed.')) : h('div.sides', null,
-      side('What stays', 'winner', closable && button('Keep this one', () => close('It stays as it is.'))),
-      side('What was lost', 'loser', canBeTaken({...conflict, object}) && button('Take this one', take))));
+      side('Current value', 'winner', closable && button('Keep this value', () => close('The current value is kept.'))),
+      side('Lost value', 'loser', canBeTaken({...conflict, object}) && button('Apply this value', take))));
 }
 
 export const Conflicts = ({kind, namespace}) => h('div', null,
-  heading('Conflicts', 'When both sides of a cut change the same field, one value stays. You have the last word.'),
+  heading('Conflicts', 'When both sides of a partition change the same field, only one value is kept. You can apply the other one instead.'),
   live({kind, namespace}, all => [
     all.sort((a, b) => byText(b.time, a.time)).slice(0, MOST).map(conflict => sideBySide(kind, conflict)),
     !all.length && h('div.card', null, empty('No conflicts.')),
-    all.length > MOST && empty(`${number(all.length - MOST)} older ones follow when these are settled.`),
+    all.length > MOST && empty(`${number(all.length - MOST)} older ones are shown when these are resolved.`),
   ]));

@@ -62,7 +62,7 @@ export function replaced(value, path, change) {
 // JavaScript rounds large integers, and would write them back so.
 export function checkExact(value) {
   if (Number.isInteger(value) && !Number.isSafeInteger(value))
-    throw new Error('The object has a number that a browser cannot keep exactly. Change it as YAML.');
+    throw new Error('The object has a number that a browser cannot represent exactly. Edit it as YAML.');
   if (value && typeof value === 'object') Object.values(value).forEach(checkExact);
   return value;
 }

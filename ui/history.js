@@ -4,7 +4,7 @@ import {checkExact, differences, same, undone} from './fields.js';
 import {ago, asked, button, empty, h, table} from './parts.js';
 
 const IDENTITY = /^(kind|apiVersion|metadata\.(namespace|uid|creationTimestamp))$/;
-const DONE = {create: 'created', delete: 'deleted', apply: 'applied', scale: 'scaled', binding: 'placed', status: 'reported on'};
+const DONE = {create: 'created', delete: 'deleted', apply: 'applied', scale: 'scaled', binding: 'scheduled', status: 'updated the status of'};
 export const deed = ({verb, subresource}) => DONE[subresource] ?? DONE[verb] ?? 'changed';
 export const who = user => h('strong', {title: user}, user?.replace('system:serviceaccount:kube-system:', '') ?? 'Somebody');
 export const shown = value => (typeof value === 'string' && value ? value : JSON.stringify(value));
@@ -22,11 +22,11 @@ export async function rewrite(path, change, tries = 3) {
 export async function bringBack(kind, {id, group, resource, namespace, name}) {
   const {versions} = await ask(`${VIEWS}/history`, {params: {group, resource, namespace, name, from: id}});
   const last = versions.find(version => version.object)?.object;
-  if (!last) throw new Error('What it was is sealed, or older than the chain keeps.');
+  if (!last) throw new Error('Its last version is encrypted at rest, or older than the retained history.');
   const {labels, annotations} = last.metadata;
   const object = checkExact({...last, metadata: {name, labels, annotations}});
   await write('POST', pathOf({...kind, apiVersion: last.apiVersion}, namespace), object);
-  return `${kind.kind} ${name} is back.`;
+  return `${kind.kind} ${name} was restored.`;
 }
 
 function withVersions({kind: {group, resource}, namespace, name, object}, show) {
@@ -45,7 +45,7 @@ function change({kind, namespace, name}, version, older) {
   const comparable = version.object && version.object.apiVersion === older?.object?.apiVersion;
   const undo = async () => {
     const path = pathOf({...kind, apiVersion: version.object.apiVersion}, namespace, name);
-    return (await rewrite(path, now => undone(now, older.object, version.object))) ? 'Undone.' : 'That is undone already.';
+    return (await rewrite(path, now => undone(now, older.object, version.object))) ? 'Undone.' : 'That change is already undone.';
   };
   const undoable = comparable && ['', 'scale'].includes(version.subresource) && may('update', kind, namespace, name);
   return h('li', {key: version.id},
@@ -59,10 +59,10 @@ function change({kind, namespace, name}, version, older) {
 export const History = subject => withVersions(subject, ({versions, whole}) =>
   h('ol.card.rows', null,
     versions.map((version, index) => change(subject, version, versions[index + 1])),
-    !whole && h('li.muted', null, 'Earlier changes are too far back.')));
+    !whole && h('li.muted', null, 'Earlier changes are too old to show.')));
 
 export const Fields = subject => withVersions(subject, ({versions, whole}) => {
-  if (!versions[0]?.object) return h('div.card', null, empty('Its fields are sealed, or were set too far back.'));
+  if (!versions[0]?.object) return h('div.card', null, empty('Its fields are encrypted at rest, or were set too long ago.'));
   const changed = versions.map((version, index) =>
     new Set(differences(versions[index + 1]?.object, version.object).map(({path}) => path)));
   const rows = differences(undefined, versions[0].object).filter(({path}) => !IDENTITY.test(path)).map(({path, after}) => {

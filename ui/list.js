@@ -62,7 +62,7 @@ const textOfEvent = ({type, reason, message, involvedObject}) => [type, reason, 
 export function events(namespace, fields, most, filter = '') {
   return live({kind: kinds.get('events'), namespace, fields}, all => {
     const newest = matching(all, filter, textOfEvent).sort((a, b) => byText(lastSeen(b), lastSeen(a))).slice(0, most);
-    return !newest.length ? empty('None lately.') : h('ul.rows', null, newest.map(event =>
+    return !newest.length ? empty('No recent events.') : h('ul.rows', null, newest.map(event =>
       h('li.event', {key: event.metadata.uid},
         state(event.reason, event.type === 'Warning' ? 'warn' : 'plain'),
         h('div', null, linkTo(event.involvedObject), h('p.muted', null, event.message)),

@@ -95,7 +95,7 @@ function actions({kind, namespace, name, path, object}) {
     return 'Its pods are being replaced.';
   };
   const remove = async () => {
-    if (!confirm(`Delete the ${kind.kind} ${name}, and all that belongs to it?`)) return;
+    if (!confirm(`Delete the ${kind.kind} ${name}, and the objects that it owns?`)) return;
     await request(path, {method: 'DELETE', body: {preconditions: {uid: object.metadata.uid}, propagationPolicy: 'Background'}});
     location.hash = `#/${kind.id}`;
   };
@@ -125,7 +125,7 @@ export function ObjectScreen({kind, namespace, name, tab}) {
   const path = pathOf(kind, namespace, name);
   const place = [h('a', {href: `#/${kind.id}`}, kind.kind), namespace && ` in ${namespace}`];
   const show = object => {
-    if (!object) return [heading(name, place), h('div.card', null, empty('It is not there, or not any more.'))];
+    if (!object) return [heading(name, place), h('div.card', null, empty('It does not exist, or was deleted.'))];
     const pods = may('list', kinds.get('pods'), namespace) && podsOf(kind, object);
     const subject = {kind, namespace, name, path, object, pods};
     const tabs = tabsOf(subject);

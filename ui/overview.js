@@ -16,8 +16,8 @@ function verdict({troubles, all}, namespace) {
   return h('div.verdict', {role: 'status'},
     h('span.seal', {class: tone}, icon(all ? 'bad' : 'good')),
     h('div', null,
-      h('h1', null, all ? `${counted(all, 'thing')} need${all === 1 ? 's' : ''} attention` : 'All is well'),
-      h('p.muted', null, namespace ? `In the namespace ${namespace}` : 'In all that you may see of this cluster')));
+      h('h1', null, all ? `${counted(all, 'problem')} need${all === 1 ? 's' : ''} attention` : 'No problems found'),
+      h('p.muted', null, namespace ? `In the namespace ${namespace}` : 'In all parts of the cluster that you have access to')));
 }
 
 const trouble = ({title, detail, urgent, count, object}) =>

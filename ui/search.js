@@ -42,7 +42,7 @@ export class Search extends Component {
   async find(text) {
     const {items = [], all = 0, message} = await ask(`${VIEWS}/search`, {params: {text}}).catch(error => error);
     const hits = [...kindsLike(text.trim().toLowerCase(), this.props.namespace), ...items.map(hitOf)];
-    const more = all > items.length && `${number(all - items.length)} more: add a word.`;
+    const more = all > items.length && `${number(all - items.length)} more: add a search term.`;
     if (text === this.state.text) this.setState({hits, hitsFor: text, at: 0, note: message ?? (hits.length ? more : 'Nothing found.')});
     return hits;
   }

@@ -28,7 +28,7 @@ export class Shell extends Component {
       left: () => this.base.querySelector('button').focus(),
     });
     const decoder = new TextDecoder();
-    let message = 'No shell could be opened. Does the container run?';
+    let message = 'No shell could be opened. Is the container running?';
     link.onopen = () => {
       message = 'The shell has ended.';
       terminal.fit();
@@ -50,7 +50,7 @@ export class Shell extends Component {
     return h('div', null,
       h('div.actions.toolbar', null,
         object.spec.containers.map(({name}) => button(`Open a shell in ${name}`, () => this.open(name))),
-        h('span.muted', null, 'Shift+Tab leaves it.')),
+        h('span.muted', null, 'Press Shift+Tab to leave the terminal.')),
       problem(ended),
       h(Screen, {key: 'screen'}));
   }
