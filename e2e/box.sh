@@ -67,8 +67,8 @@ box_switch_on() {
     local journal trouble
     vm_boot
     journal=$(vm journalctl --boot=-1 --output=cat _PID=1 + _SYSTEMD_UNIT=katena.service)
-    check_contains "$journal" "the host goes down"
-    for trouble in "timed out" "not ended in time" "Failed unmounting" "Failed with result"; do
+    check_contains "$journal" "the host is shutting down"
+    for trouble in "timed out" "did not terminate in time" "Failed unmounting" "Failed with result"; do
         check_lacks "$journal" "$trouble"
     done
     vm_wait '[ "$(wc -l </notes/starts)" = 4 ]'

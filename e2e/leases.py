@@ -131,7 +131,7 @@ def thawed():
     os.kill(other, signal.SIGSTOP)
     os.kill(stopped, signal.SIGCONT)
     status, answer = put(0, lease, holderIdentity="second")
-    assert status == 429 and "stood still" in answer["message"], answer
+    assert status == 429 and "was stalled" in answer["message"], answer
     for _ in range(240):
         time.sleep(0.5)
         status, answer = put(0, get(0, "/short"), holderIdentity="second")

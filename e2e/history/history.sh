@@ -52,7 +52,7 @@ history_end() {
     "$KATENA" chain conflicts -A -o json --kubeconfig "$(net_config 1)" >conflicts.json
     touch settled
     wait "$HISTORY_CLIENT" || fail "the clients ended badly: $(cat client.log)"
-    if grep -l "told before all is in place" node*.log; then options+=(--late); fi
+    if grep -l "publishing a reorg before the replay has finished" node*.log; then options+=(--late); fi
     python3 "$ROOT/e2e/history/check.py" record "${options[@]}" || fail "the history does not hold"
     for i in $(seq "$NET_COUNT"); do
         "$KATENA" chain verify --data-dir "$(net_dir "$i")" >/dev/null || fail "the chain of node $i does not verify"

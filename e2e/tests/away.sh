@@ -53,7 +53,7 @@ wait_for 30 net_agree
 log=$TEST_DIR/node3.log
 grep -q 'this node needs a snapshot' "$log" || fail "node 3 did not need a snapshot: $(cat "$log")"
 check_equal "$(grep -c 'serves the API' "$log")" 2 # and not once more with what was too old
-grep -q 'sync: the state is here' "$log" || fail "node 3 did not fetch the state: $(cat "$log")"
+grep -q 'sync: fetched the snapshot' "$log" || fail "node 3 did not fetch the state: $(cat "$log")"
 check_equal "$(net_nodes 1 | jq -r '.items[] | select(.name == "node3") | .key')" "$key"
 check_equal "$(net_nodes 3 | jq -r '.items[] | select(.self) | .key')" "$key"
 check_equal "$(net_nodes 3 | jq -r '.items | length')" 3

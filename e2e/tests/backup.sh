@@ -9,7 +9,7 @@ late() { mk 1 get node member-1 -o 'jsonpath={.status.conditions[?(@.type=="Back
 now() { date -u +%FT%T.%6NZ; }
 has_changes_since() { [[ $("$KATENA" backup status | awk '/last change/ {print $1}') > $1 ]]; }
 
-check_fails "needs backup-key" mkatena 1 server --control-plane-only --backup "$disk"
+check_fails "requires backup-key" mkatena 1 server --control-plane-only --backup "$disk"
 export KATENA_CONFIG=$TEST_DIR/config.yaml
 printf 'backup: %s\nbackup-key: "%s"\n' "$disk" "$("$KATENA" backup key)" >"$KATENA_CONFIG"
 
@@ -42,19 +42,19 @@ member_wipe 1
 
 echo "a new cluster of the same name does not bury it"
 member_start 1
-wait_for 60 grep "is of another cluster" "$(member_log 1)"
+wait_for 60 grep "belongs to another cluster" "$(member_log 1)"
 member_end 1 TERM
 member_wipe 1
 
 check_fails "another backup-key" mkatena 1 restore --backup-key none
-check_fails "reaches back to" mkatena 1 restore --at 2001-01-01T00:00:00Z
+check_fails "the oldest restore point in the backup" mkatena 1 restore --at 2001-01-01T00:00:00Z
 
 echo "a restore that broke off is repeated, and what was put into its paths meanwhile is not lost"
 mkdir -p "$(member_dir 1)/image-pulls.json.new" # in the way of a file
 check_fails "image-pulls.json" mkatena 1 restore
 rmdir "$(member_dir 1)/image-pulls.json.new"
 install -D /dev/stdin "$(member_dir 1)/manifests/own" <<<precious
-check_fails "another katena is at work" flock "$(member_dir 1)" "$KATENA" restore --data-dir "$(member_dir 1)"
+check_fails "another katena process is using" flock "$(member_dir 1)" "$KATENA" restore --data-dir "$(member_dir 1)"
 check_contains "$(mkatena 1 restore)" "manifests.before-restore-"
 check_equal "$(cat "$(member_dir 1)"/manifests*/own)" precious
 check_equal "$(cat "$(member_dir 1)/image-pulls.json")" "$pulls"

@@ -19,8 +19,8 @@ made=(before)
 for i in 1 2 3 4 5 6; do
     ! mk 1 create configmap "late-$i" --from-file=filler --request-timeout 10s || made+=("late-$i")
 done
-wait_for 30 grep -q 'the disk did not take what the state store wrote' "$(member_log 1)"
-check_fails "the disk is full or failed" mk 1 create configmap refused --request-timeout 10s
+wait_for 30 grep -q 'a write of the state store did not reach the disk' "$(member_log 1)"
+check_fails "the disk is full or has failed" mk 1 create configmap refused --request-timeout 10s
 mk 1 get configmaps "${made[@]}" >/dev/null
 
 echo "another disk, and what the old one has"

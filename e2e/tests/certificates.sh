@@ -34,7 +34,7 @@ approved='{"status":{"conditions":[{"type":"Approved","status":"True"}]}}'
 check_fails "user not permitted to sign" mk 1 patch csr jane --subresource=status -p "$approved" --as clerk
 check_fails "may not add a condition" mk 1 patch csr jane --subresource=status -p "$approved"
 mk 1 create clusterrolebinding approver --user=clerk --clusterrole=system:certificates.k8s.io:kube-apiserver-client-approver
-check_fails "its subject may let nodes join" mk 1 certificate approve boss --as clerk
+check_fails "its subject may allow nodes to join" mk 1 certificate approve boss --as clerk
 mk 1 certificate approve jane --as clerk
 fetch jane
 check_equal "$(holder jane auth whoami -o 'jsonpath={.status.userInfo.username} {.status.userInfo.groups[0]}')" "jane dev,ops"
@@ -62,7 +62,7 @@ register() {
     printf 'apiVersion: v1\nkind: Node\nmetadata: {name: %s}\nstatus: {allocatable: {pods: 9}}' "$1" |
         holder guest create --validate=false -f -
 }
-check_fails "name of another node" register other
+check_fails "named after another node" register other
 register guest
 check_fails "is not allowed to modify" holder guest label node guest node-restriction.kubernetes.io/trusted=yes
 mk 1 create secret generic needed
@@ -81,7 +81,7 @@ holder guest get secret needed
 check_fails "no relationship" holder guest get secrets
 check_fails "no relationship" holder guest get pods
 check_contains "$(holder guest get pods --field-selector spec.nodeName=guest)" own
-check_fails "is not its own" holder guest run spy --image=x --overrides='{"spec":{"nodeName":"member-1"}}'
+check_fails "spec.nodeName is another node" holder guest run spy --image=x --overrides='{"spec":{"nodeName":"member-1"}}'
 mk 1 label pod own app=x --dry-run=client -o json | grep -v resourceVersion >labelled
 check_fails "not allowed to modify app" holder guest replace --raw /api/v1/namespaces/default/pods/own/status -f labelled
 mk 1 patch pod own --dry-run=client -o json -p '{"status":{"resourceClaimStatuses":[{"name":"c","resourceClaimName":"foreign"}]}}' |
@@ -126,7 +126,7 @@ mirror() {
         [{"apiVersion":"v1","kind":"Node","name":"guest","controller":true,'"$1"'}]},"spec":{"nodeName":"guest"'"${2:-}"'}}'
 }
 uid="\"uid\":\"$(mk 1 get node guest -o 'jsonpath={.metadata.uid}')\""
-check_fails "another uid" mirror '"uid":"1"'
+check_fails "a different uid" mirror '"uid":"1"'
 check_fails blockOwnerDeletion mirror "$uid"',"blockOwnerDeletion":true'
 check_fails "reference resourceclaims" mirror "$uid" ',"resourceClaims":[{"name":"c","resourceClaimName":"c"}]'
 check_fails "reference csidrivers" mirror "$uid" ',"volumes":[{"name":"v","csi":{"driver":"disk.example"}}]'
@@ -138,9 +138,9 @@ evict mirror
 # No role lets it write what is another node's.
 mk 1 create clusterrolebinding all --clusterrole=cluster-admin --user=system:node:guest
 mk 1 run foreign --image=x
-check_fails "is not its own" holder guest delete pod foreign
-check_fails "is not its own" evict foreign
+check_fails "spec.nodeName is another node" holder guest delete pod foreign
+check_fails "spec.nodeName is another node" evict foreign
 mk 1 create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "foreign"}}'
-check_fails "name of another node" holder guest delete node foreign
+check_fails "named after another node" holder guest delete node foreign
 check_fails "update their status" holder guest label pod own app=x
 holder guest delete pod own --wait=false

@@ -19,7 +19,7 @@ check_equal "$(phases)" "node1 Acting, node2 Joining"
 
 echo "another one waits until it is let go"
 join 3
-wait_for 40 grep -q 'one change of the validators at a time' "$TEST_DIR/node3.log"
+wait_for 40 grep -q 'only one membership change at a time' "$TEST_DIR/node3.log"
 net_end 2 KILL
 "$KATENA" node remove node2 --data-dir "$(net_dir 1)" --timeout 20s
 wait_equal 30 "node1 Acting, node3 Joining" phases

@@ -8,7 +8,7 @@ member_join 2 1
 wait_equal 60 "member-1 Acting, member-2 Acting" phases
 chain=$(status 1 .chain)
 check_fails "is running: stop it first" mkatena 1 node remove --force member-2
-check_fails "force is true or false" mk 1 delete --raw '/katena/v1/nodes/member-2?force=yes'
+check_fails "force must be true or false" mk 1 delete --raw '/katena/v1/nodes/member-2?force=yes'
 
 echo "the command, after a removal that cannot end"
 member_end 2 KILL
@@ -50,6 +50,6 @@ wait_equal 60 "member-1 Acting, member-4 Acting, member-5 Acting" phases
 member_end 4 KILL
 member_end 5 KILL
 wait_equal 30 1 status 1 .live
-check_fails "only 1 of the 2 other voting nodes are there" mkatena 1 node remove --force member-5
+check_fails "only 1 of the 2 other voting nodes are reachable" mkatena 1 node remove --force member-5
 member_end 1 TERM
 mkatena 1 chain verify

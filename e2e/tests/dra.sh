@@ -23,7 +23,7 @@ check_equal "$(/usr/bin/python3 -B "$ROOT/e2e/pod_resources.py" "$DATA_DIR/kubel
 k wait pod second --for condition=PodScheduled=false --timeout 60s
 check_contains "$(k get pod second -o json)" '1 cannot allocate all claims'
 wait_equal 60 'Failed NodePorts' k get pod clash -o 'jsonpath={.status.phase} {.status.reason}'
-check_fails 'another one has test.io/cam/cam2' k patch resourceclaim other --subresource status \
+check_fails 'another object already has test.io/cam/cam2' k patch resourceclaim other --subresource status \
     -p 'status: {allocation: {devices: {results: [{request: r, driver: test.io, pool: cam, device: cam2}]}}}'
 dra_claim admin 'deviceClassName: cam, adminAccess: true' | check_fails 'admin access to devices requires' k create -f -
 

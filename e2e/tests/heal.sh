@@ -36,7 +36,7 @@ with open(sys.argv[1], "r+b") as file:
 PYTHON
 net_spawn 2
 net_wait_ready 2
-wait_for 20 grep -q 'configmaps heal/letters is not what the chain says' "$TEST_DIR/node2.log"
+wait_for 20 grep -q 'configmaps heal/letters does not match the chain' "$TEST_DIR/node2.log"
 text() { nk 2 -n heal get configmap letters -o 'jsonpath={.data.text}'; }
 wait_equal 20 as-it-was-written text
 wait_for 20 net_agree

@@ -14,7 +14,7 @@ finish() {
 }
 trap finish EXIT
 
-check_fails 'node-name "My_Node" can be no node' "$KATENA" server --data-dir "$dir" --node-name My_Node
+check_fails 'node-name "My_Node" is not a valid node name' "$KATENA" server --data-dir "$dir" --node-name My_Node
 nsenter --net=/run/netns/moving "$KATENA" server --data-dir "$dir" --node-name Mobile --write-kubeconfig-name "home lab" \
     --cluster-cidr 10.162.0.0/16 --service-cidr 10.163.0.0/16 >node.log 2>&1 &
 echo $! >node.pid

@@ -16,11 +16,11 @@ mkdir -p mounted/pvc-0c1d_shop_data
 echo rows >mounted/pvc-0c1d_shop_data/db
 chown 999 mounted/pvc-0c1d_shop_data/db
 
-check_fails "name it with --volumes-from" import
+check_fails "pass it with --volumes-from" import
 report=$(import --volumes-from mounted --dry-run) || fail "$report"
-check_contains "$report" "deployments.apps kube-system/traefik: katena does its work itself"
-check_contains "$report" "jobs.batch shop/done: it has ended"
-check_contains "$report" "services shop/far: it gets another address"
+check_contains "$report" "deployments.apps kube-system/traefik: katena has this function built in"
+check_contains "$report" "jobs.batch shop/done: it has finished"
+check_contains "$report" "services shop/far: it gets a new cluster IP"
 check_fails NotFound mk 2 get namespace shop
 [ ! -e "$(member_dir 2)/storage" ] || fail "a dry run has copied data"
 

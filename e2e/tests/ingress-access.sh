@@ -44,7 +44,7 @@ k create ingress shop --rule='shop.test/*=a:80,tls=shop' --rule='*.farm.test/*=a
     --rule='plain.test/*=plain:80' --rule='h2c.test/*=h2c:80' --rule='tls.test/*=tls:80' \
     --annotation $nginx/whitelist-source-range=0.0.0.0/0,::/0 --annotation $nginx/rewrite-target=/ >/dev/null
 wait_equal 60 b get http://shop.test/cart
-wait_contains 30 "admin Refused its paths are closed: $nginx/auth-type" events k
+wait_contains 30 "admin Refused its paths are blocked: $nginx/auth-type" events k
 wait_contains 30 "shop Unsupported $nginx/rewrite-target" events k
 
 echo "spellings"
@@ -92,7 +92,7 @@ other create ingress mine --rule='shop.test/=b:80' --rule='shop.test/blog*=b:80'
 wait_equal 30 b get http://shop.test/blog
 check_equal "$(get http://shop.test/) $(shown shop.test) $(shown barn.farm.test) $(shown own.test)" "a older older newer"
 wait_contains 30 "mine SharedHost shop.test" events other
-wait_contains 30 "mine Conflict shop.test has the certificate" events other
+wait_contains 30 "mine Conflict shop.test uses the certificate" events other
 node_configure 'ingress-exclusive-hosts: true'
 wait_equal 30 a get http://shop.test/blog
 check_equal "$(shown shop.test)" older

@@ -37,7 +37,7 @@ wait_equal 30 "$other" listener
 k create ingress shop --class=traefik --rule='shop.test/*=a:80,tls=shop' --rule='shop.test/cart*=b:80' \
     --rule='shop.test/cart/pay=a:80' --rule='*.shop.test/*=b:80' --rule='/any*=a:80' --rule='pod.test/*=pod:80' \
     --rule='grpc.test/*=grpc:80,tls=broken' --rule='gone.test/*=gone:80' >/dev/null
-wait_for 30 told "port 80 is taken by python.* (process $other)"
+wait_for 30 told "port 80 is in use by python.* (process $other)"
 wait_equal 30 a get https://shop.test/
 kill "$other"
 wait_equal 60 a get http://shop.test/

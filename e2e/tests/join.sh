@@ -73,17 +73,17 @@ refused "name one of its nodes with --join" --token "$token"
 check_fails 'unexpected argument "member-3"' mkatena 1 node remove member-2 member-3
 refused "katena token create" --join "$url" --token nonsense
 other=K1$(printf '%064d' 0)${token:66}
-refused "not of the cluster that the token is for" --join "$url" --token "$other"
+refused "does not belong to the cluster that the token is for" --join "$url" --token "$other"
 refused "does not know the token" --join "$url" --token "${token%?????}aaaaa"
-refused "another key" --join "$url" --token "$token" --node-name member-2
+refused "a different key" --join "$url" --token "$token" --node-name member-2
 refused "cannot reach" --join "https://127.0.0.9:$MEMBER_PORT" --token "$token"
 short=$(member_token 1 --ttl 1s)
 sleep 1.5
 refused "expired" --join "$url" --token "$short"
 once=$(member_token 2 --single-use)
 member_start 4 --join "$url" --token "$once"
-refused "another one has used it" --join "$url" --token "$once"
-check_fails "belongs to another cluster" "$KATENA" server --data-dir "$DATA_DIR" --join "$url" --token "$token" \
+refused "another node has already used it" --join "$url" --token "$once"
+check_fails "belongs to a different cluster" "$KATENA" server --data-dir "$DATA_DIR" --join "$url" --token "$token" \
     --control-plane-only --https-listen-port "$MEMBER_PORT"
 mkatena 1 token delete "${token:68:6}"
 refused "does not know the token" --join "$url" --token "$token"
@@ -95,7 +95,7 @@ old=$(key 1)
 mkatena 3 node rotate-keys
 [ "$(key 1)" != "$old" ] || fail "member-3 still has the key $old"
 wait_equal 20 4 acting 1
-check_fails "a node changes its own key" mkatena 1 node rotate-keys member-3
+check_fails "a node can only rotate its own key" mkatena 1 node rotate-keys member-3
 
 # ---- no node is special ----
 # Restarted without a flag about joining, it is a member again.
@@ -108,7 +108,7 @@ for file in "$(member_dir 2)"/chain/data.mdb "$(member_dir 2)"/chain/log-*.seg; 
     dd if=/dev/urandom of="$file" bs=4096 count=4 conv=notrunc status=none
 done
 member_start 2
-check_contains "$(cat "$(member_log 2)")" "is fetched anew from the other nodes"
+check_contains "$(cat "$(member_log 2)")" "Fetching it again from the other nodes"
 mk 2 get configmap by-third
 wait_equal 20 4 acting 2
 # The first is gone for good; the others go on, and take it out.

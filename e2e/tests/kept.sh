@@ -20,7 +20,7 @@ nk "$other" delete pod db-0 --wait=false # as its toleration would in five minut
 wait_for 120 runs_elsewhere "$other" "$old"
 check_equal "node$(runs_on "$other")" "$foretold"
 check_equal "$(in_db "$other" "ls /data; readlink /data/word; stat -c %u /data/word" | xargs)" "word copied 70"
-wait_for 30 told "$other" "VolumeRestored.*Node node$old is lost.*at most [0-9].* is missing"
+wait_for 30 told "$other" "VolumeRestored.*Node node$old is lost.*at most [0-9].* are missing"
 
 in_db "$other" "seq 100 >/data/orders" # more than the lost node has
 net_node_start "$old"

@@ -27,7 +27,7 @@ jq -n '{apiVersion: "helm.cattle.io/v1", kind: "HelmChart", metadata: {name: "va
 wait_contains 120 "valuesSecrets take more than 8 MiB" events values
 wait_contains 120 "environment variable V5 is longer than 128 KiB" events chain
 wait_contains 120 "volumes take more than 64 MiB" events items
-wait_contains 120 "too many pods of this ReplicaSet do not run yet" events crowd
+wait_contains 120 "too many pods of this ReplicaSet are not running yet" events crowd
 wait_equal 60 36 k get replicaset crowd -o 'jsonpath={.status.replicas}'
 k wait --for condition=Ready pod/honest --timeout 120s
 check_equal "$(k exec honest -- sh -c 'echo ${#B} $(cat /v/f* | wc -c)')" "120000 5000000"

@@ -55,7 +55,7 @@ wait_for 30 test -d "$two"
 prices 'tea: old' >old.yaml
 touch -d yesterday old.yaml
 mv old.yaml "$two/b.yaml"
-wait_for 30 told 'a.yaml of node member-1 counts, since it is newer than b.yaml of node member-2'
+wait_for 30 told 'a.yaml of node member-1 is applied, because it is newer than b.yaml of node member-2'
 check_equal "$(data)" '{"tea":"c"}'
 prices 'tea: new' >"$two/b.yaml"
 wait_equal 30 '{"tea":"new"}' data

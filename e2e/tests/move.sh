@@ -7,7 +7,7 @@ born=$(life one)
 uid=$(pod_field one .metadata.uid)
 
 check_fails 'pods "none" not found' move pod/none
-check_fails "node node1 has the pod already" move pod/one --to node1 --dry-run
+check_fails "node node1 already runs the pod" move pod/one --to node1 --dry-run
 
 if has_criu; then
     check_contains "$(move pod/one --to node2)" "one moved from node1 to node2 in mode Memory"

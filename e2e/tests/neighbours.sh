@@ -78,7 +78,7 @@ wait "${registries[@]}" || true
     pod thief 2 $private/books:1 bad
 } | nk 1 create -f -
 wait_equal 60 two says late
-wait_for 30 told late "RegistryUnreachable.*Using image \"$public/web:1\" as node node"
+wait_for 30 told late "RegistryUnreachable.*Using image \"$public/web:1\", which node node"
 wait_equal 60 hush says friend
 wait_equal 60 ImagePullBackOff says thief
 pod after $late $private/books:1 "" Never | nk 1 create -f -

@@ -44,7 +44,7 @@ check_equal "$(grep '^0' watched)" '0 {"type":"ERROR"}'
 
 echo "nothing of other nodes for a kubelet from outside"
 as_kubelet() { k get --raw "/katena/v1/ui/$1" --as=system:node:guest --as-group=system:nodes; }
-check_fails "may get and watch it" as_kubelet "history?resource=configmaps&namespace=$NS&name=prices"
+check_fails "permission to get and watch it" as_kubelet "history?resource=configmaps&namespace=$NS&name=prices"
 check_equal "$(as_kubelet "search?text=marzipan" | jq .all)" 0
 
 browse short

@@ -7,12 +7,12 @@ nk 1 create poddisruptionbudget both --selector app --min-available 1
 
 check_fails "katena upgrade finish" policy_apply all '{when: "Balance"}'
 policy_apply all '{when: "Never"}'
-check_fails "the MovePolicy all says that the pod never moves" move pod/one
+check_fails "the MovePolicy all forbids migrating the pod" move pod/one
 check_contains "$(policy_apply all '{zones: ["north"]}' 2>&1)" "no node has the label"
-check_fails "node node2 is in no zone of the MovePolicy all" move pod/one --to node2
+check_fails "node node2 is not in a zone of the MovePolicy all" move pod/one --to node2
 nk 1 create role policies --verb get,create --resource movepolicies
 nk 1 create rolebinding policies --role policies --user ana
-check_fails "only who may delete all pods" policy_apply hers '{}' --as ana
+check_fails "requires permission to delete all pods" policy_apply hers '{}' --as ana
 
 wait_for 60 "$KATENA" upgrade finish --data-dir "$(net_dir 1)"
 check_equal "$(planned_moves 1 2)" ""

@@ -71,7 +71,7 @@ check_contains "$(ask "$url/")" "address not allowed"
 
 check_equal "$(k get --raw "/api/v1/nodes/$node:18080/proxy/x")" "GET /x None "
 check_equal "$(k get --raw "/api/v1/nodes/$node/proxy/healthz")" ok
-check_fails "the kubelet answers" k get --raw "/api/v1/nodes/$node/proxy/api/v1/secrets"
+check_fails "the kubelet serves GET" k get --raw "/api/v1/nodes/$node/proxy/api/v1/secrets"
 wait_for 60 k get --raw "$base/services/web/proxy/"
 check_contains "$(k get --raw "$base/services/web:80/proxy/")" "Hello from a pod"
 check_contains "$(k get --raw "$base/pods/web/proxy/")" "Hello from a pod"

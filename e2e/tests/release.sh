@@ -24,10 +24,10 @@ secret=${token#*::}
 secret=bootstrap-token-${secret%%.*}
 nk 2 get secret -n kube-system "$secret" -o json | jq 'del(.metadata.uid, .metadata.resourceVersion)' >secret.json
 nk 2 delete secret -n kube-system "$secret" >/dev/null
-check_fails "it lets nodes join the cluster" nk 1 create --as editor -f secret.json
+check_fails "it allows nodes to join the cluster" nk 1 create --as editor -f secret.json
 nk 2 create --as editor -f secret.json >/dev/null
 wait_for 10 nk 1 get secret -n kube-system "$secret"
-check_fails "may not let nodes join" in_net 3 "$KATENA" server --control-plane-only --data-dir "$TEST_DIR/refused" \
+check_fails "is not allowed to add nodes" in_net 3 "$KATENA" server --control-plane-only --data-dir "$TEST_DIR/refused" \
     --join https://10.99.0.1:6443 --token "$token"
 net_node_start 3 --token "$(old_token)"
 

@@ -106,11 +106,11 @@ check_contains "$(mkatena 1 chain log | tail -5)" "katena.io"
 echo "what was dropped is refused with its old data"
 mv lost "$(member_dir 2)"
 member_spawn 2
-wait_for 20 grep -q 'is of another cluster: it has chain' "$(member_log 1)"
+wait_for 20 grep -q 'belongs to another cluster: it has chain' "$(member_log 1)"
 wait_for 20 member_ready 2
 check_equal "$(acting 1)" member-1
-check_contains "$(mkatena 2 node list -o json)" "it is of another cluster"
-grep 'it is of another cluster' "$(member_log 2)" >/dev/null || fail "member 2 does not say why: $(tail "$(member_log 2)")"
+check_contains "$(mkatena 2 node list -o json)" "it belongs to another cluster"
+grep 'it belongs to another cluster' "$(member_log 2)" >/dev/null || fail "member 2 does not say why: $(tail "$(member_log 2)")"
 mk 2 create namespace elsewhere # its own chain goes on; nothing of it comes here
 sleep 1
 check_fails "not found" mk 1 get namespace elsewhere

@@ -14,7 +14,7 @@ check_equal "$(k get endpointslices -l kubernetes.io/service-name=web -o 'jsonpa
 # A Service does not get the node's own ports.
 k create service clusterip grab --tcp="$E2E_PORT,$((E2E_PORT + 1))"
 k patch service grab -p '{"spec": {"externalIPs": ["192.0.2.1"]}}'
-wait_contains 60 "is taken by katena itself (api), and does not lead to this Service (2 conflicts in all)" k describe service grab
+wait_contains 60 "is in use by katena itself (api), and is not routed to this Service (2 conflicts in all)" k describe service grab
 curl -ksf --noproxy '*' --max-time 30 "https://192.0.2.1:$E2E_PORT/readyz"
 k delete service grab
 k scale deployment web --replicas=0

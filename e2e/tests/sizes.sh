@@ -47,7 +47,7 @@ told() { k events --for pvc/image | grep "VolumeResizeFailed.*$1"; }
 may_resize() { setpriv --dump | grep -q 'bounding.*sys_resource'; }
 declare -A full=([image]='No space left' [btrfs]='quota exceeded')
 ask image 1Ei
-wait_for 60 told 'has no room'
+wait_for 60 told 'has no space'
 for way in "${ways[@]}"; do
     write "$way" 4
     check_fails "${full[$way]}" write "$way" 20

@@ -38,7 +38,7 @@ use small local-path 1Gi "$monday"
 use clone local-path 2Gi '{kind: PersistentVolumeClaim, name: second}'
 k wait --for=condition=Ready pod/second --timeout=60s
 check_equal "$(k exec second -- sh -c "md5sum </data/numbers")" "$sum"
-wait_for 30 told small "asks for less than the 2Gi of the snapshot monday"
+wait_for 30 told small "requests less than the 2Gi of the snapshot monday"
 wait_for 30 told clone "the only data source is a ClaimSnapshot"
 k wait --for=condition=Kept=false pvc/second --timeout=60s # there is no other node
 

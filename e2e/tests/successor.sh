@@ -30,7 +30,7 @@ old_key=$(key)
 member_end 3 KILL
 member_wipe 3
 wait_equal 60 "member-1 member-2" acting
-check_fails "member-3 is away" mkatena 1 node rotate-sealing-key
+check_fails "member-3 is unreachable" mkatena 1 node rotate-sealing-key
 member_spawn 3 "${replacing[@]}"
 wait_equal 90 "member-1 member-2 member-3" acting
 check_lacks "$(key)" "$old_key"
@@ -41,4 +41,4 @@ echo "the first key alone opens it no more"
 member_end 3 TERM
 rm "$(member_dir 3)/pki/seal-later.json"
 member_start 3
-check_contains "$(mk 3 get secret old -o json 2>&1)" "does not open with this node's key"
+check_contains "$(mk 3 get secret old -o json 2>&1)" "cannot be decrypted with this node's key"

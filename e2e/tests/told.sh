@@ -21,11 +21,11 @@ told() { jq -r --arg title "$1" '.alerts[] | select(.title == $title) | .status'
 
 echo "a message that is refused comes later"
 fallocate -l "$(($(df --output=avail -m "$(member_dir 2)" | tail -1) - 7))M" "$(member_dir 2)/ballast"
-wait_for 60 grep "cannot tell 127.0.0.1: it answers with status 503: no room at" "$(member_log 2)"
+wait_for 60 grep "cannot send alerts to 127.0.0.1: it responded with status 503: no room at" "$(member_log 2)"
 rm no-mails
-wait_for 60 grep "member-2 fills up" mails
+wait_for 60 grep "member-2 is almost full" mails
 rm no-posts
-wait_equal 60 firing told "The disk of node member-2 fills up"
+wait_equal 60 firing told "The disk of node member-2 is almost full"
 rm "$(member_dir 2)/ballast"
 
 echo "what both nodes see is told once"
@@ -48,25 +48,25 @@ check_fails "is there already" mkatena 1 support-bundle -o bundle.tar.gz
 
 mk 1 delete pod till
 wait_equal 60 "firing resolved" told "Pod default/till keeps failing"
-wait_equal 60 "firing resolved" told "The disk of node member-2 fills up"
+wait_equal 60 "firing resolved" told "The disk of node member-2 is almost full"
 
 echo "an application that is down"
 mk 1 create service loadbalancer shop --tcp=80
 mk 1 create ingress shop --rule='shop.example/*=shop:80'
 wait_equal 60 firing told "Service default/shop has no load balancer address"
-wait_equal 60 firing told "Ingress default/shop answers 503"
+wait_equal 60 firing told "Ingress default/shop responds with 503"
 
 echo "a node goes, and comes back"
 member_end 2 KILL
-wait_for 60 grep "^Node member-2 is away" mails
+wait_for 60 grep "^Node member-2 is unreachable" mails
 openssl req -new -newkey ed25519 -nodes -keyout tls.key -subj /CN=shop.example -addext subjectAltName=DNS:shop.example |
     openssl x509 -req -key tls.key -days 0 -copy_extensions copy -out tls.crt
 member_start 2 --tls-cert-file tls.crt --tls-private-key-file tls.key
-wait_for 60 grep '^The certificate "tls-cert-file" of node member-2 ended' mails
-wait_for 60 grep "^Over: Node member-2 is away" mails
+wait_for 60 grep '^The certificate "tls-cert-file" of node member-2 expired' mails
+wait_for 60 grep "^Resolved: Node member-2 is unreachable" mails
 check_contains "$(cat mails)" "owner@shop.example: The disk of node"
 
 members=$(jq -r '.level + " " + .component + " " + .msg' "$(member_log 1)" "$(member_log 2)")
-check_contains "$members" "INFO alerts told: "
+check_contains "$members" "INFO alerts alert sent: "
 check_lacks "$members" hush-url
 check_lacks "$(cat posts)" PodWaiting

@@ -98,7 +98,7 @@ wait_equal 30 "$after" programs
 upgrade finish
 wait_equal 30 "${after/0/5}" programs
 check_contains "$(upgrade status)" "The upgrade is finished."
-check_fails "the cluster has level 5 already" upgrade finish
+check_fails "the cluster already has feature level 5" upgrade finish
 change_program 2 "$first_release"
 wait_for 30 grep "the upgrade of the cluster is finished, and it runs 0.1.0" "$TEST_DIR/node2.log"
 nk 2 create configmap alone >/dev/null

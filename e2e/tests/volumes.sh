@@ -30,7 +30,7 @@ check_equal "Bound $volume Bound" "$(k get pvc data -o 'jsonpath={.status.phase}
 folder=$(k get pv "$volume" -o 'jsonpath={.spec.local.path}')
 check_equal kept "$(cat "$folder/file")"
 if [ -z "$(k get pv "$volume" -o 'jsonpath={.metadata.annotations.katena\.io/size-limit}')" ]; then
-    unlimited() { event SizeNotEnforced | grep 'Nothing keeps pods from writing more'; }
+    unlimited() { event SizeNotEnforced | grep 'The size of the claim is not enforced'; }
     wait_for 30 unlimited
 fi
 

@@ -81,10 +81,9 @@ static int check_escalation(struct api_call *call)
         .name = json_str_or_empty(subject, "user"), .groups = groups, .group_count = count};
     if (!admits_nodes(call, &user) || admits_nodes(call, &call->request->user))
         return 0;
-    return call_forbidden(
-        call, call->request->name,
-        "its subject may let nodes join, so who approves it must be able to post to " JOIN_TOKENS_PATH
-        " as well");
+    return call_forbidden(call, call->request->name,
+                          "its subject may allow nodes to join, so the approver must also be allowed to post "
+                          "to " JOIN_TOKENS_PATH " as well");
 }
 
 static void date_conditions(const struct api_call *call, json_t *request)

@@ -31,8 +31,8 @@ int admission_definition_scope(struct api_call *call, json_t *definition)
         !meets_other_scope(call, json_at(definition, "spec"), !strcmp(scope, "Namespaced")))
         return 0;
     return call_invalid_field(call, name, "FieldValueInvalid", "spec.scope",
-                              "Invalid value: \"%s\": objects of the other scope are still stored; create "
-                              "the definition with that scope and delete it, and they go with it",
+                              "Invalid value: \"%s\": objects of the other scope are still stored; to remove "
+                              "them, create the definition with that scope and then delete it",
                               scope);
 }
 

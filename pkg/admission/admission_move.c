@@ -55,7 +55,8 @@ char *admission_node_without(struct api_call *call, const char *group, const cha
 static int check_programs(struct api_call *call, struct err *err)
 {
     mem_auto char *older = admission_node_without(call, kube_moves.group, kube_moves.resource);
-    return older ? err_set(err, ERR_INVALID, "no pod moves while node %s runs a release before 0.2.0", older)
+    return older ? err_set(err, ERR_INVALID,
+                           "pods cannot be migrated while node %s runs a release before 0.2.0", older)
                  : 0;
 }
 
@@ -93,7 +94,8 @@ int admission_move_possible(struct api_call *call, const json_t *move, const jso
     mem_auto char *name = move_of_pod(pod);
     json_auto_t *other = read_move(call, name ?: "");
     if (other && !move_ended(other))
-        return err_set(err, ERR_CONFLICT, "pod %s is being moved by the Move %s", kube_name(pod), name);
+        return err_set(err, ERR_CONFLICT, "pod %s is already being migrated by the Move %s", kube_name(pod),
+                       name);
     json_auto_t *from = admission_move_node(call, json_str_or_empty(pod, "spec", "nodeName"));
     json_auto_t *to = admission_move_node(call, json_str_or_empty(move, "spec", "node"));
     enum move_mode mode;
@@ -110,7 +112,8 @@ int admission_move(struct api_call *call, json_t *move)
     const struct schema_kind *pods = registry_by_resource("", "v1", "pods");
     const char *name = json_str_or_empty(move, "spec", "pod");
     if (!may_disrupt(call, name))
-        return call_forbidden(call, admission_name(move), "only who may delete pod %s may move it", name);
+        return call_forbidden(call, admission_name(move), "migrating pod %s requires permission to delete it",
+                              name);
     json_auto_t *pod = read_object(call, pods, name);
     if (!pod)
         return call_not_found(call, pods, name);
@@ -142,10 +145,10 @@ int admission_move_policy(struct api_call *call, json_t *policy)
         return 0;
     if (!may_disrupt(call, ""))
         return call_forbidden(call, admission_name(policy),
-                              "only who may delete all pods of the namespace may say how they move");
+                              "a MovePolicy requires permission to delete all pods of the namespace");
     if (move_policy_when(policy) == MOVE_BALANCE && ledger_level(call->server->ledger) < PLAN_LEVEL)
-        return call_invalid_field(
-            call, admission_name(policy), "FieldValueForbidden", "spec.when",
-            "Forbidden: Balance takes a cluster of level %d: run `katena upgrade finish`", PLAN_LEVEL);
+        return call_invalid_field(call, admission_name(policy), "FieldValueForbidden", "spec.when",
+                                  "Forbidden: Balance requires feature level %d: run `katena upgrade finish`",
+                                  PLAN_LEVEL);
     return warn_of_zones(call, json_at(policy, "spec", "zones"));
 }

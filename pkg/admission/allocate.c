@@ -17,7 +17,7 @@ struct api_allocator *allocator_new(const char *cidr, struct err *err)
 {
     struct ip_pair networks;
     if (!ip_pair_parse_networks(&networks, cidr)) {
-        err_set(err, ERR_BAD_REQUEST, "\"%s\" is no network for services", cidr);
+        err_set(err, ERR_BAD_REQUEST, "\"%s\" is not a valid service CIDR", cidr);
         return NULL;
     }
     struct api_allocator *allocator = mem_zalloc(sizeof(*allocator));

@@ -31,7 +31,7 @@ static int check_free(struct api_call *call, const json_t *object, json_t *thing
         {
             if (json_object_get(taken, name) && strcmp(state.uid, kube_uid(object)) != 0)
                 rc = err_set(&call->err, ERR_CONFLICT,
-                             "Operation cannot be fulfilled on %s \"%s\": another one has %s",
+                             "Operation cannot be fulfilled on %s \"%s\": another object already has %s",
                              call->kind->plural, kube_name(object), name);
         }
     }

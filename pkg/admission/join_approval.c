@@ -67,7 +67,7 @@ int admission_join_token(struct api_call *call, json_t *object)
         mem_auto char *shown = quote_text(call->request->user.name);
         return call_forbidden(
             call, admission_name(object),
-            "it lets nodes join the cluster, who get its keys: User %s cannot %s path \"%s\"", shown,
+            "it allows nodes to join the cluster and receive its keys: User %s cannot %s path \"%s\"", shown,
             right.verb, right.path);
     }
     join_secret_decide(object, key, true);

@@ -85,7 +85,7 @@ int admission_kubelet_name(struct api_call *call, json_t *object)
     const json_t *about = object ?: call->live;
     if (!writer(call) || !strcmp(kube_name(about), writer(call)))
         return 0;
-    return refuse(call, about, "modify", "what has the name of another node");
+    return refuse(call, about, "modify", "an object that is named after another node");
 }
 
 int admission_kubelet_lease(struct api_call *call, json_t *lease)
@@ -100,7 +100,7 @@ int admission_kubelet_slice(struct api_call *call, json_t *slice)
     const json_t *about = call->live ?: slice;
     if (!writer(call) || !strcmp(json_str_or_empty(about, "spec", "nodeName"), writer(call)))
         return 0;
-    return refuse(call, about, "write slices", "whose spec.nodeName is not its own");
+    return refuse(call, about, "write slices", "whose spec.nodeName is another node");
 }
 
 int admission_kubelet_request(struct api_call *call, json_t *request)
@@ -155,7 +155,7 @@ int admission_kubelet_claim(struct api_call *call, json_t *claim)
     if (!writer(call))
         return 0;
     if (!claim || strcmp(call->admission.subresource, "status") != 0)
-        return refuse(call, claim ?: call->live, "write claims", "but for their status");
+        return refuse(call, claim ?: call->live, "write claims", "except for their status");
     json_auto_t *now = without_growth(claim), *before = without_growth(call->live);
     return json_equal(now, before)
                ? 0
@@ -182,14 +182,14 @@ static int check_owner(struct api_call *call, const json_t *pod)
         strcmp(json_str_or_empty(owner, "apiVersion"), "v1") != 0 ||
         strcmp(json_str_or_empty(owner, "kind"), "Node") != 0 ||
         strcmp(json_str_or_empty(owner, "name"), writer(call)) != 0)
-        return refuse(call, pod, "create pods", "whose one controller is not its Node");
+        return refuse(call, pod, "create pods", "whose only controller is not its Node");
     if (json_bool_at(owner, "blockOwnerDeletion"))
         return refuse(call, pod, "set", "blockOwnerDeletion");
     json_auto_t *node = find(call, "", "nodes", "", writer(call));
     if (!node)
         return call_not_found(call, registry_by_resource("", "v1", "nodes"), writer(call));
     if (!json_equal(json_at(owner, "uid"), json_at(node, "metadata", "uid")))
-        return refuse(call, pod, "create pods", "whose controller has another uid than its Node");
+        return refuse(call, pod, "create pods", "whose controller has a different uid than its Node");
     return 0;
 }
 
@@ -247,7 +247,7 @@ int admission_kubelet_pod(struct api_call *call, json_t *object)
         evicts ? find(call, "", "pods", call->request->namespace, call->request->name) : NULL;
     const json_t *pod = evicts ? evicted : call->live ?: object;
     if (pod && strcmp(json_str_or_empty(pod, "spec", "nodeName"), writer(call)) != 0)
-        return refuse(call, pod, "write pods", "whose spec.nodeName is not its own");
+        return refuse(call, pod, "write pods", "whose spec.nodeName is another node");
     if (evicts || call->admission.operation == ADMISSION_DELETE)
         return 0;
     return status ? check_status(call, object) : check_mirror(call, object);

@@ -134,5 +134,5 @@ int admission_policy_param_ref(struct api_call *call, json_t *binding)
         "Forbidden: user %s does not have \"%s\" permission %s", call->request->user.name,
         *name ? "get" : "list",
         policy ? "on the object referenced by paramRef"
-               : "for all groups, versions and resources, which it takes while there is no such policy");
+               : "for all groups, versions and resources, which is required while the policy does not exist");
 }

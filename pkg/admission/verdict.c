@@ -48,7 +48,7 @@ static int read_patch(struct verdict *out, const char *encoded, struct err *err)
         return invalid(err, "response.patch is not base64");
     json_auto_t *patch = text.len ? json_parse(text.data, text.len, NULL) : json_null();
     if (!json_is_array(patch) && !json_is_null(patch))
-        return invalid(err, "response.patch is no JSON patch");
+        return invalid(err, "response.patch is not a JSON patch");
     out->patch = json_array_size(patch) ? json_incref(patch) : NULL;
     return 0;
 }

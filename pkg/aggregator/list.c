@@ -32,7 +32,7 @@ static int read_page(struct api_server *server, const json_t *spec, const struct
             continue;
         if (rc || !(*page = aggregator__read(&answer, err)))
             return answer.status == 404 ? (err->code = ERR_NOT_FOUND) : err->code;
-        return json_is_object(*page) ? 0 : err_set(err, ERR_CORRUPT, "the answer is no list");
+        return json_is_object(*page) ? 0 : err_set(err, ERR_CORRUPT, "the response is not a list");
     }
 }
 

@@ -182,13 +182,13 @@ static int64_t pass(void *arg)
     json_auto_t *spec = aggregator_find(m->server, m->kind.group, m->kind.version);
     int64_t began_us = clock_mono_us();
     struct err err;
-    int rc = !spec        ? err_set(&err, ERR_GONE, "their APIService is gone")
+    int rc = !spec        ? err_set(&err, ERR_GONE, "their APIService was deleted")
              : m->version ? 0
                           : list(m, spec, &err);
     if (rc && m->state == MIRROR_AWAITED) {
         m->state = MIRROR_FAILED;
         if (rc != ERR_GONE && !m->ended)
-            log_warn("aggregator", "%s.%s are not collected as garbage until they can be listed: %s",
+            log_warn("aggregator", "%s.%s are not garbage collected until they can be listed: %s",
                      m->kind.plural, m->kind.group, err.message);
     }
     if (rc || watch(m, spec, &err))

@@ -104,7 +104,8 @@ static struct mirror *mirror_named(struct others *o, const json_t *names)
         return o->mirrors[o->count++];
     }
     if (!o->crowded)
-        log_warn("aggregator", "only %d resources of other servers are collected as garbage", MIRRORS_MAX);
+        log_warn("aggregator", "only %d resources of aggregated API servers are garbage collected",
+                 MIRRORS_MAX);
     o->crowded = true;
     return NULL;
 }
@@ -207,7 +208,7 @@ static int ask_for_object(struct mirror *m, const json_t *spec, const struct cli
         return 0;
     json_auto_t *object = aggregator__read(&answer, err);
     if (!*kube_uid(object))
-        return err_set(err, ERR_CORRUPT, "the answer is no object with a uid");
+        return err_set(err, ERR_CORRUPT, "the response is not an object with a uid");
     mirror_saw(m, object);
     *out = aggregator__ties(object);
     return 0;

@@ -114,7 +114,7 @@ static void write_told(struct alerts *alerts)
     struct err err;
     if (client_patch(alerts->client, &kube_configmaps, NULL, RECORD_NAMESPACE, RECORD_NAME,
                      CLIENT_PATCH_MERGE, patch, NULL, &err))
-        log_debug("alerts", "what was told is not recorded yet: %s", err.message);
+        log_debug("alerts", "cannot record the sent alerts yet: %s", err.message);
     else
         json_object_clear(alerts->unrecorded);
 }
@@ -132,10 +132,10 @@ static int64_t pass(void *arg)
     const json_t *due = json_object_get(plan, "alerts");
     int rc = due ? outbox_send(alerts->outbox, due) : 0;
     if (due && !rc) {
-        log_info("alerts", "told: %s%s%s",
-                 strcmp(json_str_or_empty(json_array_get(due, 0), "status"), "resolved") != 0 ? "" : "Over: ",
-                 json_str_or_empty(json_array_get(due, 0), "title"),
-                 json_array_size(due) > 1 ? ", and more" : "");
+        log_info(
+            "alerts", "alert sent: %s%s%s",
+            strcmp(json_str_or_empty(json_array_get(due, 0), "status"), "resolved") != 0 ? "" : "Resolved: ",
+            json_str_or_empty(json_array_get(due, 0), "title"), json_array_size(due) > 1 ? ", and more" : "");
         json_object_update(alerts->unrecorded, json_object_get(plan, "record"));
     }
     if (json_object_size(alerts->unrecorded))

@@ -162,7 +162,7 @@ const struct alert_format *alert_format_of(const char *url)
 static void put_title(struct buf *out, const json_t *alert, enum alert_size size)
 {
     bool over = !strcmp(json_str_or_empty(alert, "status"), "resolved");
-    buf_printf(out, "%s%s", over ? "Over: " : "",
+    buf_printf(out, "%s%s", over ? "Resolved: " : "",
                json_str_or_empty(alert, size == ALERT_MINIMAL ? "reason" : "title"));
 }
 
@@ -173,7 +173,7 @@ static void put_line(struct buf *out, const struct alert_format *format, const j
     long long others = json_int_or(1, alert, "count") - 1;
     put_title(&line, alert, size);
     if (others)
-        buf_printf(&line, " (and %lld like it)", others);
+        buf_printf(&line, " (and %lld similar)", others);
     buf_printf(&line, ". %s\n", with_detail ? json_str_or_empty(alert, "detail") : "");
     for (const char *p = buf_str(&line); *p; p++)
         (format->escape ?: buf_putc)(out, *p);

@@ -90,7 +90,7 @@ static enum offer deliver(struct receiver *r, const json_t *alerts)
             return OFFER_DELIVERED;
         }
         if (!o->stopping)
-            log_warn("alerts", "cannot tell %s", err.message);
+            log_warn("alerts", "cannot send alerts to %s", err.message);
         if (rc != ERR_INVALID)
             return OFFER_FAILED;
     }
@@ -140,7 +140,7 @@ static int64_t pass(void *arg)
 static void enqueue(struct receiver *r, json_t *alerts)
 {
     if (json_array_size(r->queue) == QUEUE_MAX) {
-        log_warn("alerts", "a receiver has not taken %d messages: the oldest is dropped", QUEUE_MAX);
+        log_warn("alerts", "a receiver has not accepted %d messages: dropping the oldest", QUEUE_MAX);
         json_array_remove(r->queue, r->sending ? 1 : 0);
     }
     json_array_append(r->queue, alerts);

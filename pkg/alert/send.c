@@ -96,7 +96,7 @@ static int post(const struct alert_attempt *a, struct err *err)
         return rc;
     mem_auto char *reason = reason_of(&answer.body, a->receiver);
     bool rejected = answer.status / 100 == 4 && answer.status != 408 && answer.status != 429;
-    return err_set(err, rejected ? ERR_INVALID : ERR_UNAVAILABLE, "it answers with status %d%s%s",
+    return err_set(err, rejected ? ERR_INVALID : ERR_UNAVAILABLE, "it responded with status %d%s%s",
                    answer.status, *reason ? ": " : "", reason);
 }
 

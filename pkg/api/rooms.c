@@ -25,7 +25,7 @@
 int api_verbs_start(struct api_server *server, struct err *err)
 {
     if (sodium_init() < 0)
-        return err_set(err, ERR_INTERNAL, "libsodium does not start");
+        return err_set(err, ERR_INTERNAL, "cannot initialize libsodium");
     struct api_verbs *verbs = mem_zalloc(sizeof(*verbs));
     pthread_mutex_init(&verbs->lock, NULL);
     pthread_cond_init(&verbs->idle, NULL);

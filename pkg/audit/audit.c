@@ -130,7 +130,8 @@ int audit_open(struct audit **out, const struct audit_options *options, struct e
     if (!memcmp(options, &none, sizeof(none)))
         return 0;
     if (!options->policy_file || !options->path)
-        return err_set(err, ERR_BAD_REQUEST, "an audit log takes both audit-policy-file and audit-log-path");
+        return err_set(err, ERR_BAD_REQUEST,
+                       "an audit log requires both audit-policy-file and audit-log-path");
     struct audit *a = *out = mem_alloc(sizeof(*a));
     *a = (struct audit){.path = strcmp(options->path, "-") ? mem_strdup(options->path) : NULL, .fd = -1};
     pthread_mutex_init(&a->lock, NULL);

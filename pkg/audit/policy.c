@@ -104,7 +104,8 @@ int audit_policy_check(const json_t *policy, struct err *err)
         if (!json_str(rule, "level"))
             return err_set(err, ERR_INVALID, "rules[%zu]: has no level", i);
         if (is_for_resources(rule) && size_at(rule, "nonResourceURLs"))
-            return err_set(err, ERR_INVALID, "rules[%zu]: is for resources and for other URLs at once", i);
+            return err_set(err, ERR_INVALID,
+                           "rules[%zu]: cannot apply to both resources and non-resource URLs", i);
     }
     return check_members(policy, of_policy, err);
 }

@@ -82,8 +82,8 @@ static char *find_lateness(const struct backup *b)
         if (!part->late && !deadline_missed(part->deadline))
             continue;
         return part->since_us ? mem_strdup(part->why.message)
-                              : mem_printf("the copy of %s to %s is not finished in time", part_names[which],
-                                           b->options.target);
+                              : mem_printf("the backup of %s to %s has not finished in time",
+                                           part_names[which], b->options.target);
     }
     return NULL;
 }
@@ -100,7 +100,7 @@ static int show(struct backup *b)
     if (rc || !strcmp(kube_condition_status(node, CONDITION), status))
         return rc == ERR_NOT_FOUND ? 0 : rc;
     timefmt_seconds(now, clock_wall_us() / 1000000);
-    json_t *message = json_string(late ?: "the backup follows the changes");
+    json_t *message = json_string(late ?: "the backup is up to date");
     json_auto_t *condition = json_pack("{ss ss ss so? ss ss}", "type", CONDITION, "status", status, "reason",
                                        late ? "BackupFails" : "BackupFollows", "message", message,
                                        "lastHeartbeatTime", now, "lastTransitionTime", now);
@@ -185,7 +185,7 @@ static int make_point(struct backup *b, struct round *round, struct err *err)
     size_t found = json_object_size(still);
     json_object_update(still, stored);
     if (json_object_size(still) > found)
-        return err_set(err, ERR_CONFLICT, "files of the backup have vanished while it was written");
+        return err_set(err, ERR_CONFLICT, "files disappeared from the backup while it was being written");
     int64_t now_us = journal_time(b->journal),
             after_us = MAX(newest_us, json_int_or(0, restored, "data", "time"));
     return vault_put_json(&b->vault, vault_numbered(POINTS, MAX(now_us, after_us + 1)).text, point, err);
@@ -199,7 +199,7 @@ static void prune(struct backup *b, struct round *round)
         return;
     b->prune_us = clock_mono_us() + MIN(keep_us, PRUNE_US);
     if (runs_prune(&b->vault, keep_us, &err) || points_prune(&b->vault, keep_us, &err)) {
-        err_wrap(&err, "cannot remove what is older than backup-keep");
+        err_wrap(&err, "cannot remove backups that are older than backup-keep");
         log_warn("backup", "%s", err.message);
         round_failed(round, &err);
     } else if (vault_purge(&b->vault, clock_wall_us() - keep_us, &err)) {
@@ -276,9 +276,9 @@ int backup_now(const char *data_dir, struct err *err)
     flow_auto_fd int fd = open_socket(data_dir, false);
     char answer[ERR_MESSAGE_MAX] = "";
     if (fd < 0)
-        return err_set_errno(err, "no node with a backup answers in %s", data_dir);
+        return err_set_errno(err, "no running node with a configured backup found in %s", data_dir);
     if (recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL) <= 0)
-        return err_set(err, ERR_UNAVAILABLE, "the node has ended before its backup was whole");
+        return err_set(err, ERR_UNAVAILABLE, "the node stopped before its backup was complete");
     return strcmp(answer, DONE) != 0 ? err_set(err, ERR_UNAVAILABLE, "%s", answer) : 0;
 }
 
@@ -328,7 +328,7 @@ struct backup *backup_start(const struct backup_setup *setup)
     worker_init(&b->worker, pass, b);
     b->worker.fd = open_socket(setup->data_dir, true);
     if (b->worker.fd < 0)
-        log_warn("backup", "`katena backup now` will not be heard: %s", strerror(errno));
+        log_warn("backup", "cannot listen for `katena backup now`: %s", strerror(errno));
     worker_start(&b->worker, "backup-data");
     return b;
 }
@@ -342,7 +342,7 @@ static void stop_rounds(struct backup *b)
     b->abandoned = pthread_timedjoin_np(b->worker.thread, NULL, &limit) != 0;
     if (!b->abandoned)
         return;
-    log_warn("backup", "a copy of volumes does not end, and is left behind");
+    log_warn("backup", "a volume backup does not finish, and is abandoned");
     pod_thaw_left(b->data_dir);
 }
 

@@ -52,7 +52,7 @@ static int store(struct chunks *to, const void *bytes, size_t len, uint8_t id[CH
     crypto_generichash(id, CHUNK_ID_SIZE, bytes, len, to->vault->chunk_key, BACKUP_KEY_SIZE);
     hex_encode(name, id, CHUNK_ID_SIZE);
     if (to->deadline_us && clock_mono_us() > to->deadline_us)
-        return err_set(err, ERR_TIMEOUT, "it takes too long");
+        return err_set(err, ERR_TIMEOUT, "it timed out");
     if (json_object_get(to->stored, name))
         return vault_may_go_on(to->vault, err);
     if (to->spool)
@@ -160,7 +160,7 @@ int chunks_read(void *reader, void *out, size_t len, struct err *err)
     for (size_t done = 0, n; done < len; done += n, r->taken += n) {
         int rc = r->taken == r->chunk.len ? chunks_next(r, err) : 0;
         if (rc || !r->chunk.len)
-            return rc ?: err_set(err, ERR_CORRUPT, "a stream of the backup ends too early");
+            return rc ?: err_set(err, ERR_CORRUPT, "a stream in the backup is truncated");
         n = MIN(len - done, r->chunk.len - r->taken);
         memcpy((char *)out + done, r->chunk.data + r->taken, n);
     }

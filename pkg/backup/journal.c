@@ -154,7 +154,7 @@ static int spool_state(struct journal *j, struct spool *spool, json_t *head, str
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
     struct state_iter *iter = ops->iter_begin(snapshot, "", 0, NULL, 0);
     int rc = branch % 2 || branch != ledger_branch(ledger)
-                 ? err_set(err, ERR_UNAVAILABLE, "the node is going over to another history")
+                 ? err_set(err, ERR_UNAVAILABLE, "the node is in the middle of a reorg")
                  : 0;
     while (!rc && ops->iter_next(iter, &object)) {
         if (part.len >= BASE_PART) {
@@ -185,7 +185,7 @@ char *journal_cluster(const struct backup_setup *setup, struct err *err)
     char *uid = ops->get(snapshot, &key, &object, err) ? NULL : mem_strdup(object.uid);
     ops->snapshot_end(snapshot);
     if (!uid)
-        err_set(err, ERR_UNAVAILABLE, "there is no kube-system yet");
+        err_set(err, ERR_UNAVAILABLE, "the namespace kube-system does not exist yet");
     return uid;
 }
 
@@ -330,7 +330,7 @@ int journal_sync(struct journal *j, int timeout_s, struct err *err)
         ;
     *err = j->result;
     if (j->done < mine)
-        err_set(err, ERR_TIMEOUT, "%s does not answer in time", j->setup->options->target);
+        err_set(err, ERR_TIMEOUT, "%s did not respond in time", j->setup->options->target);
     pthread_mutex_unlock(&j->lock);
     return err->code;
 }

@@ -37,29 +37,30 @@ static int read_key(struct backup_options *o, struct err *err)
     memset(o->key_bytes, 0, sizeof(o->key_bytes));
     if (o->key && (!strcmp(o->key, "none") || hex_decode(o->key_bytes, sizeof(o->key_bytes), o->key)))
         return 0;
-    return err_set(err, ERR_INVALID,
-                   "a backup has the cluster's keys in it, so it needs backup-key: the 64 digits of `katena "
-                   "backup key`, "
-                   "or \"none\" if whoever can read the backup may have the cluster");
+    return err_set(
+        err, ERR_INVALID,
+        "a backup contains the cluster's keys, so it requires backup-key: the 64 digits from `katena backup "
+        "key`, or \"none\" if everyone who can read the backup may control the cluster");
 }
 
 static int read_duration(int64_t *out, const char *name, const char *text, struct err *err)
 {
     if (timefmt_duration(text, out) && *out >= 1000000)
         return 0;
-    return err_set(err, ERR_INVALID, "%s takes a duration of a second at least, such as 1h or 7d, not \"%s\"",
-                   name, text);
+    return err_set(err, ERR_INVALID,
+                   "%s takes a duration of at least one second, such as 1h or 7d, not \"%s\"", name, text);
 }
 
 int backup_options_check(struct backup_options *o, struct err *err)
 {
     if (!o->target)
         return o->key || o->endpoint
-                   ? err_set(err, ERR_INVALID, "the option backup is missing: it says where the backup lies")
+                   ? err_set(err, ERR_INVALID,
+                             "the option backup is missing: it gives the location of the backup")
                    : 0;
     if (*o->target != '/' && !begins(o->target, BACKUP_S3))
         return err_set(err, ERR_INVALID,
-                       "backup takes the absolute path of a folder, or s3://BUCKET/PREFIX, not \"%s\"",
+                       "backup takes the absolute path of a directory, or s3://BUCKET/PREFIX, not \"%s\"",
                        o->target);
     int rc = *o->target == '/' ? 0 : check_s3(o, err);
     if (!rc)

@@ -36,8 +36,8 @@ static const char *const of_a_node[] = {"chain", "pki", "node.json", NULL};
 static void put_beside(const struct restore *r, json_t *volume)
 {
     mem_auto char *path = mem_printf("%s/storage/from-backup/%s", r->data_dir, kube_name(volume));
-    fprintf(r->report, "%s is kept by other nodes, so its backup goes to %s\n", local_volume_path(volume),
-            path);
+    fprintf(r->report, "%s has replicas on other nodes, so its backup is restored to %s\n",
+            local_volume_path(volume), path);
     json_set_str(json_object_ensure(json_at(volume, "spec"), "local"), "path", path);
 }
 
@@ -108,9 +108,10 @@ static int set_aside(const struct restore *r, const char *path, struct err *err)
     flow_auto_fd int to = mkdtemp(aside) ? open(aside, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     int rc = to >= 0 && move_contents(path, to)
                  ? 0
-                 : err_set_errno(err, "empty %s yourself, since what it has cannot be set aside", path);
+                 : err_set_errno(err, "empty %s yourself, because its contents cannot be moved aside", path);
     if (to >= 0 && rmdir(aside) != 0)
-        fprintf(r->report, "what was in %s is now in %s: remove that unless you need it\n", path, aside);
+        fprintf(r->report, "the previous contents of %s are now in %s: remove them unless you need them\n",
+                path, aside);
     return rc;
 }
 
@@ -154,7 +155,7 @@ static int take_data_dir(struct restore *r, struct err *err)
         return 0;
     return errno == EWOULDBLOCK
                ? err_set(err, ERR_CONFLICT,
-                         "another katena is at work in %s, and a restore overwrites nothing", r->data_dir)
+                         "another katena process is using %s, and a restore overwrites nothing", r->data_dir)
                : err_set_errno(err, "cannot open %s", r->data_dir);
 }
 
@@ -250,7 +251,7 @@ static int bring_volume(struct restore *r, json_t *volume, const json_t *copy, s
     timefmt_seconds(time, json_int_or(0, copy, "time") / 1000000);
     fprintf(r->report, "volume of %s/%s: %s%s\n", json_str_or_empty(claim, "namespace"),
             json_str_or_empty(claim, "name"),
-            copy ? "as it was at " : "EMPTY, the backup has no copy of it from before that moment",
+            copy ? "restored to " : "EMPTY, the backup has no copy of it from before that time",
             copy ? time : "");
     return 0;
 }
@@ -278,7 +279,7 @@ static int bring_image(struct restore *r, const char *id, const json_t *image, s
     if (rc)
         unlink(path);
     fprintf(r->report, "image %s%s%s\n",
-            json_object_iter_key(json_object_iter(json_at(image, "names"))) ?: id, rc ? ": LEFT OUT, " : "",
+            json_object_iter_key(json_object_iter(json_at(image, "names"))) ?: id, rc ? ": SKIPPED, " : "",
             rc ? err->message : "");
     return lost ? 0 : rc;
 }

@@ -21,7 +21,7 @@ static int bring_file(const char *data_dir, const char *name, const json_t *text
         return 0; /* it has come with the images */
     bool ours = !strcmp(name, "node.json") || (!strncmp(name, "pki/", 4) && !strchr(name + 4, '/'));
     if (!ours || !base64_decode(&bytes, json_or_empty_(text)))
-        return err_set(err, ERR_CORRUPT, "the backup has a file that no node has: %s", name);
+        return err_set(err, ERR_CORRUPT, "the backup contains an unexpected file: %s", name);
     return file_replace(path, buf_str(&bytes), bytes.len, err);
 }
 

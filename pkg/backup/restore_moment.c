@@ -31,11 +31,10 @@ static struct vault vault_of(const struct vault *own, const char *node)
 /* A node may have the right to read only its own backup. That must not keep it from being restored. */
 static void warn_of_others(const struct restore *r, const struct err *why)
 {
-    fprintf(
-        r->report,
-        "warning: the backups of other nodes cannot be read, so the moment of each node's data is checked "
-        "only when it joins: %s\n",
-        why->message);
+    fprintf(r->report,
+            "warning: the backups of other nodes cannot be read, so each node's restore point is checked "
+            "only when it joins: %s\n",
+            why->message);
 }
 
 static bool is_absent(int rc)
@@ -148,7 +147,7 @@ int restore_choose_moment(struct restore *r, struct err *err)
     if (wanted_us == RESTORED_NEWEST)
         return 0;
     timefmt_micro(time, wanted_us);
-    fprintf(r->report, "The cluster was restored to %s, so this node takes that moment.\n", time);
+    fprintf(r->report, "The cluster was restored to %s, so this node uses the same restore point.\n", time);
     return 0;
 }
 
@@ -192,7 +191,8 @@ static void tell_others(const struct restore *r)
     struct err err;
     if (json_object_size(json_at(r->cluster, "nodes")) && vault_put_json(r->vault, RECORD, r->cluster, &err))
         fprintf(r->report,
-                "warning: the moment cannot be noted in the backup, so other nodes have to name it: %s\n",
+                "warning: the restore point cannot be recorded in the backup, so pass it with --at on the "
+                "other nodes: %s\n",
                 err.message);
 }
 

@@ -29,7 +29,7 @@ static int export_to(struct round *r, const char *path, json_t *names, struct er
 {
     mem_auto char *ctr = tool_find("ctr");
     if (!ctr)
-        return err_set(err, ERR_UNAVAILABLE, "containerd's program ctr is missing");
+        return err_set(err, ERR_UNAVAILABLE, "containerd's ctr command is not installed");
     const char *const fixed[FIXED_ARGUMENTS] = {ctr,      "--address", r->setup->runtime, "--namespace",
                                                 "k8s.io", "images",    "export",          path};
     mem_auto const char **argv = mem_calloc(FIXED_ARGUMENTS + json_object_size(names) + 1, sizeof(*argv));

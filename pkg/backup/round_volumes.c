@@ -28,7 +28,7 @@ static int run_command(struct round *r, const char *container, const char *comma
     Cri__ExecSyncResponse *answer = NULL;
     int rc = r->runtime->ops->exec_sync(r->runtime, container, argv, COMMAND_MAX_S, &answer, err);
     if (!rc && answer->exit_code) /* what it has printed is not for all who may read the Node */
-        rc = err_set(err, ERR_INVALID, "it ended with status %d", answer->exit_code);
+        rc = err_set(err, ERR_INVALID, "it exited with status %d", answer->exit_code);
     cri_free(answer);
     return rc;
 }

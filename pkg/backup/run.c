@@ -95,7 +95,8 @@ int moment_load(struct moment *out, struct vault *vault, int64_t at_us, struct e
     int64_t run = out->time_us = numbers_until(&runs, at_us);
     timefmt_micro(first, runs.at[0]);
     if (!run)
-        return err_set(err, ERR_NOT_FOUND, "the backup of %s reaches back to %s only", vault->node, first);
+        return err_set(err, ERR_NOT_FOUND, "the oldest restore point in the backup of %s is %s", vault->node,
+                       first);
     rc = vault_get_json(vault, vault_numbered(RUN_HEADS, run).text, &out->head, err);
     out->rv = (uint64_t)json_int_or(0, out->head, "rv");
     return rc ? rc : read_parts(out, vault, run, at_us, err);

@@ -28,7 +28,7 @@ static FILE *open_nameless(const char *dir)
 
 static int too_full(const char *dir, struct err *err)
 {
-    return err_set(err, ERR_UNAVAILABLE, "the disk of %s is too full to make a copy on", dir);
+    return err_set(err, ERR_UNAVAILABLE, "the disk of %s is too full for a temporary copy", dir);
 }
 
 int spool_check_room(const char *dir, uint64_t bytes, struct err *err)
@@ -59,7 +59,7 @@ int spool_read(struct spool *spool, piece_fn fn, void *arg, struct err *err)
         mem_auto void *piece = mem_alloc(len + 1);
         rc = fread(piece, 1, len, spool->file) == len
                  ? fn(arg, piece, len, err)
-                 : err_set(err, ERR_IO, "a file in %s is cut short", spool->dir);
+                 : err_set(err, ERR_IO, "a file in %s is truncated", spool->dir);
     }
     return !rc && ferror(spool->file) ? err_set_errno(err, "cannot read from %s", spool->dir) : rc;
 }

@@ -38,7 +38,7 @@ static char *path_of(const struct target *target, const char *name, struct err *
     const char *root = ((const struct folder *)target)->path;
     if (!access(root, F_OK))
         return mem_printf("%s/%s", root, name);
-    err_set_errno(err, "cannot use the folder %s (make it, or mount its disk)", root);
+    err_set_errno(err, "cannot use the directory %s (create it, or mount its disk)", root);
     return NULL;
 }
 
@@ -162,7 +162,7 @@ static int read_file(const struct target *target, const char *path, struct buf *
     if (fd < 0 || fstat(fd, &st) != 0)
         return err_set_errno(err, "cannot read %s", path);
     if (!S_ISREG(st.st_mode) || st.st_size > TARGET_FILE_MAX)
-        return err_set(err, ERR_CORRUPT, "%s is no file of a backup", path);
+        return err_set(err, ERR_CORRUPT, "%s is not a backup file", path);
     char piece[READ_PIECE];
     ssize_t n = 0;
     while (out->len < (size_t)st.st_size && (n = read(fd, piece, sizeof(piece))) > 0) {

@@ -109,7 +109,7 @@ struct helper {
 
 static int no_answer(const struct helper *h, struct err *err)
 {
-    return err_set(err, ERR_UNAVAILABLE, "the folder %s does not answer: is its disk or server there?",
+    return err_set(err, ERR_UNAVAILABLE, "the directory %s does not respond: check its disk or file server",
                    h->path);
 }
 
@@ -175,7 +175,7 @@ static int transfer(struct helper *h, short direction, char *bytes, size_t len, 
         if (n < 0 && errno == EAGAIN)
             continue;
         if (n <= 0)
-            return err_set(err, ERR_IO, "the process for the folder %s has ended", h->path);
+            return err_set(err, ERR_IO, "the helper process for the directory %s has exited", h->path);
         bytes += n;
         len -= (size_t)n;
     }

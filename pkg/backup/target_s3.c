@@ -262,7 +262,7 @@ static int list(struct target *target, const char *folder, json_t *names, struct
             return rc == ERR_NOT_FOUND && !page ? 0 : rc;
         free(token);
         if (!target_s3_read_list(buf_str(&xml), prefix, names, &token))
-            return err_set(err, ERR_UNAVAILABLE, "%s does not answer as S3 does", s3->bucket);
+            return err_set(err, ERR_UNAVAILABLE, "%s does not respond like an S3 server", s3->bucket);
         if (!token)
             return 0;
     }

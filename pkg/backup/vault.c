@@ -92,7 +92,7 @@ static int fetch(struct vault *vault, const char *path, struct buf *file, struct
     int64_t until_us = clock_mono_us() + PATIENCE_US;
     int rc = vault->target->get(vault->target, path, file, err);
     if (rc == ERR_UNAVAILABLE && vault->patient) {
-        fprintf(vault->patient, "trying again for a minute: %s\n", err->message);
+        fprintf(vault->patient, "retrying for one minute: %s\n", err->message);
         fflush(vault->patient);
     }
     while (rc == ERR_UNAVAILABLE && vault->patient && clock_mono_us() < until_us) {
@@ -163,8 +163,8 @@ int vault_claim(struct vault *vault, const char *cluster, struct err *err)
         return vault_put(vault, VAULT_CLUSTER, cluster, strlen(cluster), err);
     if (!rc && strcmp(buf_str(&owner), cluster) != 0)
         rc = err_set(err, ERR_CONFLICT,
-                     "the backup of %s that lies there is of another cluster: bring that back with `katena "
-                     "restore`, or name another place",
+                     "the existing backup of %s belongs to another cluster: restore that cluster with "
+                     "`katena restore`, or choose another backup location",
                      vault->node);
     return rc;
 }

@@ -56,7 +56,7 @@ static int depart(struct balance *b, const char *uid, const char *to, long long 
             pod = json_array_get(view.pods, i);
     json_auto_t *move = pod ? offer_move(&view, pod) : NULL;
     if (!move)
-        return err_set(err, ERR_CONFLICT, "it may not move any more");
+        return err_set(err, ERR_CONFLICT, "it may no longer be migrated");
     /* The same name when a restart or a merge shows the plan once more. */
     json_object_update_new(json_at(move, "metadata"),
                            json_pack("{so s{so}}", "name", json_sprintf("plan-%lld-%.8s", round, uid),
@@ -85,7 +85,7 @@ void depart_follow(struct balance *b, const struct scene *scene)
         struct err err;
         if (!strcmp(json_str_or_empty(move, "from"), b->o.node_name) &&
             depart(b, uid, to, json_int_or(0, scene->plan, "round"), &err))
-            log_info("balance", "pod %s does not go to %s: %s", uid, to, err.message);
+            log_info("balance", "pod %s is not migrated to %s: %s", uid, to, err.message);
     }
 }
 

@@ -17,7 +17,7 @@ void producer_tell(struct balance *b, const struct scene *scene)
     json_auto_t *question = json_pack("{sI}", "round", (json_int_t)scene->round.number);
     struct err err;
     if (neighbours_ask_json(b->o.neighbours, producer, SERVICE_NEWS, question, OVERLAY_MEMBER_S, NULL, &err))
-        log_info("balance", "%s takes no news: %s", producer, err.message);
+        log_info("balance", "cannot send an update to %s: %s", producer, err.message);
 }
 
 int producer_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
@@ -55,7 +55,7 @@ static int produce(struct balance *b, const struct scene *scene, struct err *err
     if (count <= round->count / 2)
         return err_set(err, ERR_UNAVAILABLE, "only %zu of %u nodes have reported", count, round->count);
     json_auto_t *plan = plan_make(round, reports, count);
-    log_debug("balance", "round %lld: %zu reports, %zu moves", (long long)round->number, count,
+    log_debug("balance", "round %lld: %zu reports, %zu migrations", (long long)round->number, count,
               json_array_size(json_at(plan, "moves")));
     if (!plan)
         return 0;
@@ -79,7 +79,7 @@ void producer_run(struct balance *b)
     scene_read(&scene, b, scene_round_now());
     if (!has_majority(&scene) || !produce(b, &scene, &err))
         return;
-    log_info("balance", "no plan: %s", err.message);
+    log_info("balance", "no rebalancing plan: %s", err.message);
     b->wanted = true;
     b->produce_due_us = clock_mono_us() + RETRY_US;
 }

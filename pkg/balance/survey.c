@@ -64,7 +64,7 @@ void survey_measure(struct balance *b, const struct scene *scene)
     struct err err;
     if (scene_view(&view, b, &err) || b->o.kubelet_ops->summary(b->o.kubelet, false, &summary, &err)) {
         if (b->gauge)
-            log_warn("balance", "what pods use is not known: %s", err.message);
+            log_warn("balance", "cannot get the resource usage of pods: %s", err.message);
         survey_forget(b);
         return;
     }
@@ -145,7 +145,7 @@ int survey_answer(void *arg, const json_t *question, struct sink answer, struct 
     scene_read(&scene, b, number);
     struct plan_report report = {.place = plan_place(&scene.round, b->o.node_name)};
     if (report.place == scene.round.count)
-        return err_set(err, ERR_UNAVAILABLE, "it is no acting validator");
+        return err_set(err, ERR_UNAVAILABLE, "it is not a voting node");
     pthread_mutex_lock(&b->lock);
     bool planned =
         memcmp(b->seen, scene.round.after, TX_ID_SIZE) != 0 && scene_plan_names(&scene, b->o.node_name);

@@ -45,12 +45,12 @@ static int extend(const char *dir, uint32_t user, struct err *err)
     const size_t head = sizeof(list.header), each = sizeof(*list.entries);
     struct stat st;
     if (stat(dir, &st) != 0)
-        return err_set_errno(err, "cannot look at %s", dir);
+        return err_set_errno(err, "cannot stat %s", dir);
     if (st.st_mode & S_IXOTH)
         return 0;
     ssize_t len = getxattr(dir, ATTRIBUTE, &list, head + ENTRIES_MAX * each);
     if (len < 0 && errno != ENODATA)
-        return err_set_errno(err, "cannot read the access list of %s", dir);
+        return err_set_errno(err, "cannot read the ACL of %s", dir);
     size_t count = len > 0 ? ((size_t)len - head) / each : 0;
     if (!count) {
         count = grant(&list, count, ACL_USER_OBJ, NOBODY, st.st_mode >> 6);
@@ -60,7 +60,7 @@ static int extend(const char *dir, uint32_t user, struct err *err)
     count = grant(&list, count, ACL_USER, user, ACL_EXECUTE);
     count = grant(&list, count, ACL_MASK, NOBODY, st.st_mode >> 3 | ACL_EXECUTE);
     if (setxattr(dir, ATTRIBUTE, &list, head + count * each, 0) != 0)
-        return err_set_errno(err, "cannot write the access list of %s", dir);
+        return err_set_errno(err, "cannot write the ACL of %s", dir);
     return 0;
 }
 

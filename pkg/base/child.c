@@ -95,5 +95,5 @@ int child_error(int exit_status, int errors, struct err *err)
     int code = exit_status == USAGE_STATUS       ? ERR_BAD_REQUEST
                : exit_status > CHILD_CODE_STATUS ? CHILD_CODE_STATUS - exit_status
                                                  : ERR_INTERNAL;
-    return err_set(err, code, "%s", *message ? message : "katena was ended");
+    return err_set(err, code, "%s", *message ? message : "katena was terminated");
 }

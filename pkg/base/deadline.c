@@ -82,7 +82,7 @@ static void call(struct callback *callback, const char *label, bool missed)
     callback->running = true;
     pthread_mutex_unlock(&registry.lock);
     if (label && missed)
-        log_warn("deadline", "%s is late: no run has finished in time", label);
+        log_warn("deadline", "%s is overdue: no run has finished in time", label);
     else if (label)
         log_info("deadline", "%s is on time again", label);
     int rc = callback->fn ? callback->fn(callback->arg) : 0;

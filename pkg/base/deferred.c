@@ -49,19 +49,19 @@ int deferred_check(const struct deferred_function *functions, struct err *err)
     char why[ERR_MESSAGE_MAX] = "";
     int ends[2], status = 0;
     if (pipe2(ends, O_CLOEXEC))
-        return err_set_errno(err, "try the shared libraries");
+        return err_set_errno(err, "check the shared libraries");
     pid_t pid = fork();
     if (pid == 0)
         find_all(functions, ends[1]);
-    int rc = pid < 0 ? err_set_errno(err, "try the shared libraries") : 0;
+    int rc = pid < 0 ? err_set_errno(err, "check the shared libraries") : 0;
     close(ends[1]);
     if (!rc && TEMP_FAILURE_RETRY(read(ends[0], why, sizeof(why) - 1)) < 0)
-        rc = err_set_errno(err, "try the shared libraries");
+        rc = err_set_errno(err, "check the shared libraries");
     close(ends[0]);
     if (pid > 0)
         TEMP_FAILURE_RETRY(waitpid(pid, &status, 0));
     if (rc || (!*why && !status))
         return rc;
-    return err_set(err, ERR_UNAVAILABLE, "%s; install the packages that katena's depends on",
+    return err_set(err, ERR_UNAVAILABLE, "%s; install the packages that the katena package depends on",
                    *why ? why : "a shared library is damaged");
 }

@@ -51,6 +51,6 @@ char *listener_of(int port)
     mem_auto char *path = mem_printf("/proc/%ld/comm", pid);
     buf_auto struct buf name = BUF_INIT;
     if (file_read(&name, path, NULL))
-        return mem_strdup("another program");
+        return mem_strdup("another process");
     return mem_printf("%.*s (process %ld)", (int)strcspn(buf_str(&name), "\n"), buf_str(&name), pid);
 }

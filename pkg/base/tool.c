@@ -94,8 +94,8 @@ static int complaint(const struct tool_call *call, int errors, int status, struc
     if (n > 0)
         return err_set(err, ERR_INVALID, "%.*s", (int)n, text);
     return WIFEXITED(status)
-               ? err_set(err, ERR_INVALID, "%s ended with status %d", call->argv[0], WEXITSTATUS(status))
-               : err_set(err, ERR_INVALID, "%s ended by signal %d", call->argv[0], WTERMSIG(status));
+               ? err_set(err, ERR_INVALID, "%s exited with status %d", call->argv[0], WEXITSTATUS(status))
+               : err_set(err, ERR_INVALID, "%s was killed by signal %d", call->argv[0], WTERMSIG(status));
 }
 
 static int run(const struct tool_call *call, int output, int errors, struct err *err)
@@ -107,7 +107,7 @@ static int run(const struct tool_call *call, int output, int errors, struct err 
     if (pid == 0)
         become(call, output, errors);
     if (!await_end(call, pid, &status))
-        return err_set(err, ERR_TIMEOUT, "%s did not come to an end in time", call->argv[0]);
+        return err_set(err, ERR_TIMEOUT, "%s did not finish in time", call->argv[0]);
     return status ? complaint(call, errors, status, err) : 0;
 }
 

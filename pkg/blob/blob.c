@@ -82,7 +82,7 @@ static int check_room(const char *path, size_t len, struct err *err)
 {
     if (!room_lacking(path, len))
         return 0;
-    return err_set(err, ERR_TOO_LARGE, "the disk is too full: %d %% of it are left to pods",
+    return err_set(err, ERR_TOO_LARGE, "the disk is too full: %d %% of it is reserved for pods",
                    ROOM_SPARE_PERCENT);
 }
 
@@ -126,9 +126,9 @@ int blob__resume(struct blobs *b, const char *shelf, const char *name, uint64_t 
 {
     mem_auto char *dir = blob__path(b, shelf, "", "");
     if (!is_shelf(shelf))
-        return err_set(err, ERR_INVALID, "\"%s\" is no name of a shelf", shelf);
+        return err_set(err, ERR_INVALID, "\"%s\" is not a valid name for a blob directory", shelf);
     if (!make_directory(b->root) || !make_directory(dir))
-        return err_set_errno(err, "make %s", dir);
+        return err_set_errno(err, "create %s", dir);
     struct blob_writer *w = mem_alloc(sizeof(*w));
     *w = (struct blob_writer){
         .blobs = b, .shelf = mem_strdup(shelf), .path = blob__path(b, shelf, name, BLOB_PART)};
@@ -222,7 +222,7 @@ int blob_open(struct blobs *b, const char *shelf, const struct blob *blob, int *
     mem_auto char *path = blob__path(b, shelf, blob->digest, "");
     *fd = open(path, O_RDONLY | O_CLOEXEC);
     if (*fd < 0 && errno == ENOENT)
-        return err_set(err, ERR_NOT_FOUND, "blob %s is not here", blob->digest);
+        return err_set(err, ERR_NOT_FOUND, "blob %s is not on this node", blob->digest);
     return *fd < 0 ? err_set_errno(err, "read %s", path) : 0;
 }
 
@@ -231,7 +231,7 @@ int blob_read(struct blobs *b, const char *shelf, const struct blob *blob, struc
     mem_auto char *path = blob__path(b, shelf, blob->digest, "");
     buf_clear(out);
     if (!blob_has(b, shelf, blob))
-        return err_set(err, ERR_NOT_FOUND, "blob %s is not here", blob->digest);
+        return err_set(err, ERR_NOT_FOUND, "blob %s is not on this node", blob->digest);
     int rc = file_read(out, path, err);
     struct blob found = blob_of(buf_str(out), out->len);
     if (rc || !strcmp(found.digest, blob->digest))

@@ -22,7 +22,7 @@ static int send_one(int dir, const char *digest, const json_t *wish, struct sink
     struct stat st;
     int64_t size = json_int_or(-1, wish, "size"), from = json_int_or(0, wish, "from");
     if (!blob_named(&blob, digest, size) || from < 0 || from > size)
-        return err_set(err, ERR_BAD_REQUEST, "that is no part of a blob");
+        return err_set(err, ERR_BAD_REQUEST, "invalid range of a blob");
     flow_auto_fd int fd = openat(dir, digest, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) != 0 || st.st_size != size || lseek(fd, from, SEEK_SET) < 0)
         return err_set(err, ERR_NOT_FOUND, "it has no blob %s", digest);
@@ -97,7 +97,7 @@ static int receive_one(struct batch *batch, const struct blob *blob, struct sour
     if (rc || !strcmp(got.digest, blob->digest))
         return rc;
     bool gone = unlink(part) == 0;
-    return err_set(err, from && gone ? ERR_STALE : ERR_CORRUPT, "what it has as blob %s is something else",
+    return err_set(err, from && gone ? ERR_STALE : ERR_CORRUPT, "its copy of blob %s has the wrong digest",
                    blob->digest);
 }
 

@@ -67,11 +67,11 @@ int neighbours__wait(struct neighbours *n, int fd, short events, int ms, struct 
     struct pollfd wait = {.fd = fd, .events = events};
     for (int left = ms; !n->interrupted; left -= LOOK_MS) {
         if (left <= 0)
-            return err_set(err, ERR_TIMEOUT, "the other node was silent for %d s", ms / 1000);
+            return err_set(err, ERR_TIMEOUT, "the other node sent nothing for %d s", ms / 1000);
         if (poll(&wait, 1, left < LOOK_MS ? left : LOOK_MS) == 1)
             return 0;
     }
-    return err_set(err, ERR_UNAVAILABLE, "node %s stops", n->own_name);
+    return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", n->own_name);
 }
 
 /* ---- services ---- */
@@ -116,7 +116,7 @@ static int send_all(struct answer *a, const void *data, size_t len, struct err *
         rc = neighbours__wait(a->n, a->fd, POLLOUT, WRITE_MS, err);
         ssize_t n = rc ? 0 : send(a->fd, (const char *)data + done, len - done, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && errno != EAGAIN && errno != EINTR)
-            rc = err_set(err, ERR_UNAVAILABLE, "the node that asked has left");
+            rc = err_set(err, ERR_UNAVAILABLE, "the requesting node has disconnected");
         done += n > 0 ? (size_t)n : 0;
     }
     if (rc)
@@ -190,7 +190,7 @@ int neighbours_answer(struct neighbours *n, const char *service, const json_t *q
     if (!found)
         return err_set(err, ERR_METHOD, "node %s does not offer \"%s\"", n->own_name, service);
     if (!room)
-        return err_set(err, ERR_TOO_MANY, "node %s answers too many others", n->own_name);
+        return err_set(err, ERR_TOO_MANY, "node %s is serving too many other requests", n->own_name);
     int pair[2] = {-1, -1};
     int rc = 0;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
@@ -201,7 +201,7 @@ int neighbours_answer(struct neighbours *n, const char *service, const json_t *q
     if (rc) {
         flow_close(&pair[0]);
         answer_free(a);
-        err_wrap(err, "node %s cannot answer", n->own_name);
+        err_wrap(err, "node %s cannot respond", n->own_name);
         return rc;
     }
     *fd = pair[0];

@@ -22,7 +22,7 @@ int neighbours_ask(struct neighbours *n, const char *node, const char *service, 
 {
     struct neighbours_call call = {.n = n, .patience_ms = patience_s * 1000};
     if (n->interrupted)
-        return err_set(err, ERR_UNAVAILABLE, "node %s stops", n->own_name);
+        return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", n->own_name);
     int rc = !strcmp(node, n->own_name) ? neighbours_answer(n, service, question, &call.fd, err)
                                         : n->dial(n->dial_arg, node, service, question, &call.fd, err);
     if (!rc)
@@ -44,7 +44,7 @@ static int receive(void *arg, void *out, size_t len, struct err *err)
     for (size_t done = 0; !rc && done < len;) {
         ssize_t n = recv(call->fd, (char *)out + done, len - done, MSG_DONTWAIT);
         if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
-            rc = err_set(err, ERR_UNAVAILABLE, "the answer of the other node broke off");
+            rc = err_set(err, ERR_UNAVAILABLE, "the response of the other node was interrupted");
         else if (n < 0 || call->n->interrupted)
             rc = neighbours__wait(call->n, call->fd, POLLIN, call->patience_ms, err);
         done += n > 0 ? (size_t)n : 0;
@@ -81,7 +81,7 @@ static int read_answer(void *arg, void *out, size_t len, struct err *err)
     for (size_t done = 0; done < len;) {
         int rc = advance(call, err);
         if (rc || call->left == FRAME_END)
-            return rc ?: err_set(err, ERR_CORRUPT, "the answer of the other node ends early");
+            return rc ?: err_set(err, ERR_CORRUPT, "the response of the other node is truncated");
         size_t n = call->left < len - done ? (size_t)call->left : len - done;
         rc = receive(call, (char *)out + done, n, err);
         if (rc)
@@ -100,7 +100,9 @@ struct source neighbours_source(struct neighbours_call *call)
 int neighbours_finish(struct neighbours_call *call, struct err *err)
 {
     int rc = advance(call, err);
-    return rc || call->left == FRAME_END ? rc : err_set(err, ERR_CORRUPT, "the other node answers too much");
+    return rc || call->left == FRAME_END
+               ? rc
+               : err_set(err, ERR_CORRUPT, "the response of the other node is too large");
 }
 
 int neighbours_read_json(struct source from, json_t **out, struct err *err)
@@ -108,7 +110,7 @@ int neighbours_read_json(struct source from, json_t **out, struct err *err)
     buf_auto struct buf text = BUF_INIT;
     int rc = flow_read_text(from, &text, JSON_MAX, err);
     *out = rc ? NULL : json_parse_without_nul(buf_str(&text), text.len, NULL);
-    return rc || *out ? rc : err_set(err, ERR_CORRUPT, "the other node answers no JSON");
+    return rc || *out ? rc : err_set(err, ERR_CORRUPT, "the response of the other node is not JSON");
 }
 
 int neighbours_ask_json(struct neighbours *n, const char *node, const char *service, const json_t *question,

@@ -119,11 +119,10 @@ static int record_load(const struct segment *segment, uint64_t offset, struct fr
 
 static int missing_segment(uint32_t number, struct err *err)
 {
-    return err_set(
-        err, ERR_CORRUPT,
-        "segment %u of the block log is missing: restore this data directory from a backup, or let the "
-        "node join anew",
-        number);
+    return err_set(err, ERR_CORRUPT,
+                   "segment %u of the block log is missing: restore this data directory from a backup, or "
+                   "rejoin the node to the cluster",
+                   number);
 }
 
 /* Looks for a whole record with a number beyond seq behind offset. Such a one means that what stands at
@@ -208,8 +207,8 @@ static int settle_tail(struct blocklog *log, struct segment *segment, uint64_t o
     if (later)
         return err_set(
             err, ERR_CORRUPT,
-            "the block log is damaged at record %llu (segment %u, offset %llu), though later ones are "
-            "whole: restore this data directory from a backup, or let the node join anew",
+            "the block log is damaged at record %llu (segment %u, offset %llu), although later records are "
+            "intact: restore this data directory from a backup, or rejoin the node to the cluster",
             (unsigned long long)next_seq, segment->number, (unsigned long long)offset);
     if (log->read_only)
         return 0;
@@ -397,7 +396,7 @@ static bool write_record(const struct blocklog *log, const struct iovec *parts, 
 static int write_failed(struct blocklog *log, uint64_t need, struct err *err)
 {
     bool full = errno == ENOSPC || errno == EDQUOT;
-    int rc = full ? err_set(err, ERR_UNAVAILABLE, "the disk is full: the block log takes no more")
+    int rc = full ? err_set(err, ERR_UNAVAILABLE, "the disk is full: cannot append to the block log")
                   : err_set_errno(err, "cannot write the block log");
     log->failed = !full || segment_zero(&log->current, log->end, log->end + need, NULL) < 0;
     return rc;
@@ -411,7 +410,7 @@ int blocklog_begin(struct blocklog *log, uint8_t type, const struct iovec *parts
     size_t len = 0;
     if (log->failed)
         return err_set(err, ERR_IO,
-                       "the block log could not be written to before; check the disk and restart the node");
+                       "an earlier write to the block log failed; check the disk and restart the node");
     assert(log->recovered && !log->read_only && !log->pending && count <= BLOCKLOG_PARTS_MAX);
     for (int i = 0; i < count; i++) {
         all[1 + i] = parts[i];
@@ -444,7 +443,7 @@ int blocklog_finish(struct blocklog *log, struct err *err)
     assert(!log->failed); /* a second sync would succeed without the data that the first one lost */
     if (fdatasync(log->current.fd) < 0) {
         log->failed = true;
-        return err_set_errno(err, "cannot make the block log durable");
+        return err_set_errno(err, "cannot sync the block log to disk");
     }
     log->previous = log->end;
     log->end += log->pending;
@@ -468,7 +467,7 @@ int blocklog_undo(struct blocklog *log, struct err *err)
     uint64_t from = log->pending ? log->end : log->previous;
     int rc = segment_zero(&log->current, from, log->end + log->pending, err);
     if (!rc && fdatasync(log->current.fd) < 0)
-        rc = err_set_errno(err, "cannot make the block log durable");
+        rc = err_set_errno(err, "cannot sync the block log to disk");
     if (rc < 0) {
         log->failed = true;
         return rc;
@@ -507,7 +506,7 @@ int blocklog_read(struct blocklog *log, struct blocklog_pos pos, struct blocklog
                   struct err *err)
 {
     if (!pos.segment)
-        return err_set(err, ERR_GONE, "the block's content is not kept here");
+        return err_set(err, ERR_GONE, "the block's content is not stored on this node");
     pthread_mutex_lock(&log->read_lock);
     struct segment *segment = NULL;
     int rc = cached_segment(log, pos.segment, &segment, err);

@@ -70,7 +70,7 @@ int segment_make_durable(const struct segment *segment, struct err *err)
     if (segment_read_all(segment->fd, bytes, segment->present, 0) &&
         segment_write_all(segment->fd, bytes, segment->present, 0) && fdatasync(segment->fd) == 0)
         return 0;
-    return err_set_errno(err, "cannot make segment %u of the block log durable", segment->number);
+    return err_set_errno(err, "cannot sync segment %u of the block log to disk", segment->number);
 }
 
 int segment_range(int dir_fd, uint32_t *lowest, uint32_t *highest, struct err *err)
@@ -130,8 +130,8 @@ static int header_check(struct segment *segment, const uint8_t header[BLOCKLOG_H
             "it, or another data directory",
             name, bytes_get32(header + 8), BLOCKLOG_VERSION);
     if (bytes_get32(header + 12) != segment->number)
-        return err_set(err, ERR_CORRUPT, "%s is in truth segment %u: files of the block log were exchanged",
-                       name, bytes_get32(header + 12));
+        return err_set(err, ERR_CORRUPT, "%s contains segment %u: files of the block log were swapped", name,
+                       bytes_get32(header + 12));
     segment->size = bytes_get64(header + 16);
     if (segment->size < BLOCKLOG_HEADER_SIZE || segment->size > SEGMENT_SIZE_MAX)
         return err_set(err, ERR_CORRUPT, "%s in the block log has an impossible size", name);
@@ -155,7 +155,7 @@ int segment_open(struct segment *out, int dir_fd, uint32_t number, bool writable
     if (fstat(fd, &st) < 0 || (!segment_read_all(fd, header, sizeof(header), 0) && errno))
         rc = err_set_errno(err, "cannot read %s of the block log", name);
     else if ((uint64_t)st.st_size < BLOCKLOG_HEADER_SIZE)
-        rc = err_set(err, ERR_CORRUPT, "%s in the block log is cut off within its header", name);
+        rc = err_set(err, ERR_CORRUPT, "%s in the block log is truncated within its header", name);
     else
         rc = header_check(&segment, header, name, err);
     if (rc < 0) {
@@ -184,7 +184,7 @@ static bool is_full(void)
 static int not_written(uint32_t number, struct err *err)
 {
     if (is_full())
-        return err_set(err, ERR_UNAVAILABLE, "the disk is full: no room for segment %u of the block log",
+        return err_set(err, ERR_UNAVAILABLE, "the disk is full: no space for segment %u of the block log",
                        number);
     return err_set_errno(err, "cannot write segment %u of the block log", number);
 }
@@ -239,11 +239,11 @@ int segment_make(int dir_fd, uint32_t number, uint64_t size, struct err *err)
     if (segment.fd < 0 && is_full())
         return not_written(number, err);
     if (segment.fd < 0)
-        return err_set_errno(err, "cannot make segment %u of the block log", number);
+        return err_set_errno(err, "cannot create segment %u of the block log", number);
     int rc = segment_fill(&segment, err);
     close(segment.fd);
     if (!rc && (renameat(dir_fd, temporary, dir_fd, name) < 0 || fsync(dir_fd) < 0)) {
-        rc = err_set_errno(err, "cannot make segment %u of the block log", number);
+        rc = err_set_errno(err, "cannot create segment %u of the block log", number);
         unlinkat(dir_fd, name, 0); /* its name may not be on the disk */
     }
     if (rc < 0)

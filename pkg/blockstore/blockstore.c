@@ -61,7 +61,7 @@ void blockstore_free(struct blockstore *store)
         lmdb_ids_leave(store);
     struct err err;
     if (!store->options.read_only && store->pin && blockstore_checkpoint(store, &err) < 0)
-        log_warn("blockstore", "no checkpoint at the end: %s; the next start replays the block log",
+        log_warn("blockstore", "no checkpoint at shutdown: %s; the next start replays the block log",
                  err.message);
     if (store->pin)
         mdb_txn_abort(store->pin);
@@ -109,8 +109,8 @@ static bool is_written(struct blockstore *store)
     if (fd >= 0)
         close(fd);
     if (!written)
-        log_warn("blockstore", "the disk did not take all of data.mdb: the state is made again from the last "
-                               "checkpoint and the block log");
+        log_warn("blockstore", "data.mdb was not completely written to disk: rebuilding the state from the "
+                               "last checkpoint and the block log");
     return written;
 }
 
@@ -124,8 +124,7 @@ static int judge(struct blockstore *store, struct checkpoint *checkpoint, enum t
     if (rc == ERR_NOT_FOUND)
         return 0; /* killed before the first checkpoint */
     if (rc == ERR_CORRUPT) {
-        log_warn("blockstore", "%s: the state is made again from the block log",
-                 err ? err->message : "damage");
+        log_warn("blockstore", "%s: rebuilding the state from the block log", err ? err->message : "damage");
         return 0;
     }
     if (rc < 0)
@@ -133,7 +132,7 @@ static int judge(struct blockstore *store, struct checkpoint *checkpoint, enum t
     struct stat st;
     if (fstatat(store->dir_fd, "data.mdb", &st, 0) < 0 || (uint64_t)st.st_size < checkpoint->size) {
         /* LMDB would only notice by a signal, when it reads what is not there. */
-        log_warn("blockstore", "data.mdb is cut off: the state is made again from the block log");
+        log_warn("blockstore", "data.mdb is truncated: rebuilding the state from the block log");
         return 0;
     }
     bool whole = checkpoint_is_current_boot(checkpoint, store->dir_fd) && is_written(store);
@@ -168,10 +167,11 @@ static int remove_env(struct blockstore *store, bool new, struct err *err)
 {
     bool empty;
     if (!log_has_all(store, &empty) && !(new &&empty))
-        return err_set(err, ERR_CORRUPT,
-                       "the state store in %s is damaged, and the block log does not go back to the chain's "
-                       "beginning: restore this data directory from a backup, or let the node join anew",
-                       store->dir);
+        return err_set(
+            err, ERR_CORRUPT,
+            "the state store in %s is damaged, and the block log does not go back to the chain's beginning: "
+            "restore this data directory from a backup, or rejoin the node to the cluster",
+            store->dir);
     unlinkat(store->dir_fd, "data.mdb", 0);
     unlinkat(store->dir_fd, "lock.mdb", 0);
     unlinkat(store->dir_fd, CHECKPOINT_NAME, 0);
@@ -242,12 +242,11 @@ static int check_record(struct blockstore *store, struct blocklog_pos pos, uint6
     if (!rc && seq != UINT64_MAX && found.seq != seq)
         rc = ERR_CORRUPT;
     if (rc == ERR_GONE || rc == ERR_CORRUPT)
-        rc =
-            err_set(err, ERR_CORRUPT,
-                    "the block log in %s is older than the state beside it: the record of block %llu is "
-                    "missing or damaged (segment %u, offset %u); restore the data directory from a backup as "
-                    "a whole, or let the node join anew",
-                    store->dir, (unsigned long long)store->head.height, pos.segment, pos.offset);
+        rc = err_set(err, ERR_CORRUPT,
+                     "the block log in %s is older than the state store: the record of block %llu is missing "
+                     "or damaged (segment %u, offset %u); restore the whole data directory from a backup, or "
+                     "rejoin the node to the cluster",
+                     store->dir, (unsigned long long)store->head.height, pos.segment, pos.offset);
     return rc;
 }
 
@@ -326,7 +325,7 @@ static int open_env(struct blockstore *store, uint64_t *saved_txn, struct err *e
     rc = remove_env(store, false, err);
     if (rc < 0)
         return rc;
-    log_warn("blockstore", "%s: the state is made again from the block log", why);
+    log_warn("blockstore", "%s: rebuilding the state from the block log", why);
     *saved_txn = 0;
     return lmdb_open(store, err);
 }
@@ -468,6 +467,6 @@ int blockstore_open(struct blockstore **out, const struct blockstore_options *op
     rc = blockstore_forget_state(options->dir, err);
     if (rc)
         return rc;
-    log_warn("blockstore", "%s: the state is made again from the block log", why);
+    log_warn("blockstore", "%s: rebuilding the state from the block log", why);
     return open_once(out, options, &unreadable, err);
 }

@@ -77,11 +77,11 @@ static int replay_block(struct blockstore *store, const struct log_record *recor
     if (head)
         rc = replay_on_head(store, block, head, place, tentative, err);
     else if (block->header.height)
-        rc = err_set(err, ERR_CORRUPT,
-                     "the state store is lost, and the block log begins at block %llu, since earlier ones "
-                     "were pruned: "
-                     "restore this data directory from a backup, or let the node join anew",
-                     (unsigned long long)block->header.height);
+        rc = err_set(
+            err, ERR_CORRUPT,
+            "the state store is lost, and the block log begins at block %llu, since earlier ones were "
+            "pruned: restore this data directory from a backup, or rejoin the node to the cluster",
+            (unsigned long long)block->header.height);
     else
         rc = replay_genesis(store, block, place, err);
     block_free(block);
@@ -97,7 +97,7 @@ static int replay_rewind(struct blockstore *store, const struct log_record *reco
                        (unsigned long long)head->header.height, (unsigned long long)record->height);
     int rc = blockstore_header_at(store, record->height, &header, err);
     if (!rc && memcmp(header.hash, record->hash, HASH_SIZE) != 0)
-        rc = err_set(err, ERR_CORRUPT, "the log goes back to another block %llu than there is",
+        rc = err_set(err, ERR_CORRUPT, "the log rolls back to a block %llu that differs from the stored one",
                      (unsigned long long)record->height);
     return rc ? rc : blockstore_rewind_in_lmdb(store, record->height, place, err);
 }
@@ -114,7 +114,7 @@ static int replay_base(struct blockstore *store, const struct log_record *record
                        const struct blockstore_head *head, const struct log_place *place, struct err *err)
 {
     if (record->height != head->header.height || memcmp(record->hash, head->header.hash, HASH_SIZE) != 0)
-        return err_set(err, ERR_CORRUPT, "the log begins behind another block %llu than there is",
+        return err_set(err, ERR_CORRUPT, "the log begins after a block %llu that differs from the stored one",
                        (unsigned long long)record->height);
     pthread_mutex_lock(&store->commit_lock);
     int rc = lmdb_commit_base(store, place, err);
@@ -161,11 +161,11 @@ int blockstore_replay(void *arg, const struct blocklog_record *found, struct err
     if (first && !is_block)
         rc = err_set(
             err, ERR_CORRUPT,
-            "the state store is lost, and the block log begins behind a block with whose state the store "
-            "was made: restore this data directory from a backup, or let the node join anew");
+            "the state store is lost, and the block log begins after the snapshot from which the store was "
+            "created: restore this data directory from a backup, or rejoin the node to the cluster");
     else if (!first && record.final > head.header.height)
         rc = err_set(err, ERR_CORRUPT,
-                     "record %llu of the block log says that block %llu is final, which is not there",
+                     "record %llu of the block log marks block %llu as final, but that block is missing",
                      (unsigned long long)found->seq, (unsigned long long)record.final);
     else if (is_block)
         rc = replay_block(store, &record, first ? NULL : &head, &place, err);

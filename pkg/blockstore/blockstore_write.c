@@ -154,10 +154,10 @@ int blockstore_rewind(struct blockstore *store, uint64_t height, struct err *err
     if (height == store->head_height)
         return 0;
     if (height < store->final_height)
-        return err_set(err, ERR_GONE, "block %llu is final: the chain cannot go back to block %llu",
+        return err_set(err, ERR_GONE, "block %llu is final: the chain cannot be rolled back to block %llu",
                        (unsigned long long)store->final_height, (unsigned long long)height);
     if (height > store->head_height)
-        return err_set(err, ERR_NOT_FOUND, "there is no block %llu to go back to",
+        return err_set(err, ERR_NOT_FOUND, "there is no block %llu to roll back to",
                        (unsigned long long)height);
     int rc = blockstore_header_at(store, height, &header, err);
     if (rc < 0)
@@ -179,7 +179,8 @@ void blockstore_on_undone(struct blockstore *store, blockstore_undone_fn fn, voi
 int blockstore_finalize(struct blockstore *store, uint64_t height, struct err *err)
 {
     if (height > store->head_height)
-        return err_set(err, ERR_NOT_FOUND, "there is no block %llu to be final", (unsigned long long)height);
+        return err_set(err, ERR_NOT_FOUND, "there is no block %llu to mark as final",
+                       (unsigned long long)height);
     if (height <= store->final_height)
         return 0;
     store->final_height = height;

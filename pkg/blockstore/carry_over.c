@@ -98,7 +98,7 @@ static int survey(struct carrying *c, const struct block_header *head, struct er
     int rc = walk(c, sum_object, note_chunk, NULL, err);
     lthash_digest(digest, &c->all);
     if (!rc && memcmp(digest, head->state_digest, HASH_SIZE) != 0)
-        rc = err_set(err, ERR_CORRUPT, "the state does not have the hash that block %llu names",
+        rc = err_set(err, ERR_CORRUPT, "the state does not match the state hash of block %llu",
                      (unsigned long long)head->height);
     return rc;
 }
@@ -143,7 +143,7 @@ static int make_store(struct carrying *c, struct err *err)
         blockstore_import_abort(filling.import);
     else
         rc = blockstore_import_finish(filling.import, err);
-    return rc ? err_wrap(err, "cannot carry the state over") : 0;
+    return rc ? err_wrap(err, "cannot copy the state to the new store") : 0;
 }
 
 int blockstore_carry_over(struct blockstore *from, const struct blockstore_carry *carry,

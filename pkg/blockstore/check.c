@@ -72,7 +72,7 @@ static int check_object(struct check *check, const MDB_val *key, const MDB_val *
     if (len != key->mv_size || memcmp(bytes, key->mv_data, len) != 0 ||
         memcmp(content, object.content_hash, HASH_SIZE) != 0 ||
         memcmp(entry, object.entry_hash, HASH_SIZE) != 0)
-        return err_set(err, ERR_CORRUPT, "data.mdb is damaged: %s %s%s%s is not what the chain says",
+        return err_set(err, ERR_CORRUPT, "data.mdb is damaged: %s %s%s%s does not match the chain",
                        object.key.resource, object.key.namespace, *object.key.namespace ? "/" : "",
                        object.key.name);
     lthash_add(&check->hash, entry);
@@ -111,7 +111,7 @@ static int check_claim(struct check *check, const MDB_val *key, const MDB_val *v
     const uint8_t *p = value->mv_data;
     if (!sum || value->mv_size != 24 || (int64_t)bytes_get64(p) != sum->cpu_milli ||
         (int64_t)bytes_get64(p + 8) != sum->memory_bytes || (int64_t)bytes_get64(p + 16) != sum->pods)
-        return damaged(err, "what a node's pods take is not the sum of what they ask for");
+        return damaged(err, "a node's recorded resource total is not the sum of its pods' requests");
     *(struct tx_claim *)sum = (struct tx_claim){0};
     return 0;
 }
@@ -120,13 +120,13 @@ static int check_indexes(struct check *check, struct err *err)
 {
     int rc = walk(check, check->store->dbs.terms, check_term, err);
     if (!rc && check->terms)
-        rc = damaged(err, "the index of objects does not fit them");
+        rc = damaged(err, "the object index does not match the objects");
     if (!rc)
         rc = walk(check, check->store->dbs.claims, check_claim, err);
     for (size_t i = 0; !rc && i < check->claims.count; i++) {
         const struct tx_claim *left = &check->claims.items[i].sum;
         if (left->cpu_milli || left->memory_bytes || left->pods)
-            rc = damaged(err, "what a node's pods take is missing");
+            rc = damaged(err, "a node's recorded resource total is missing");
     }
     return rc;
 }
@@ -154,7 +154,7 @@ static int check_digest(struct check *check, uint64_t *height, struct err *err)
     lthash_digest(found, &check->hash);
     lthash_digest(next, &kept);
     if (memcmp(found, header.state_digest, HASH_SIZE) != 0 || memcmp(next, found, HASH_SIZE) != 0)
-        return err_set(err, ERR_CORRUPT, "the state in data.mdb does not have the hash that block %llu names",
+        return err_set(err, ERR_CORRUPT, "the state in data.mdb does not match the state hash of block %llu",
                        (unsigned long long)head.height);
     return 0;
 }

@@ -27,7 +27,7 @@ int dir_sync_parent(const char *path, struct err *err)
     int fd = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = 0;
     if (fd < 0 || fsync(fd) < 0)
-        rc = err_set_errno(err, "cannot make an entry of %s durable", name);
+        rc = err_set_errno(err, "cannot sync the directory %s to disk", name);
     if (fd >= 0)
         close(fd);
     return rc;
@@ -37,7 +37,7 @@ int dir_make(const char *path, struct err *err)
 {
     if (mkdir(path, 0700) == 0)
         return dir_sync_parent(path, err);
-    return errno == EEXIST ? 0 : err_set_errno(err, "cannot make %s", path);
+    return errno == EEXIST ? 0 : err_set_errno(err, "cannot create %s", path);
 }
 
 int dir_make_beside(const char *dir, const char *word, char *path, size_t path_size, struct err *err)
@@ -51,7 +51,7 @@ int dir_make_beside(const char *dir, const char *word, char *path, size_t path_s
         if (mkdir(path, 0700) == 0)
             return dir_sync_parent(path, err);
         if (errno != EEXIST)
-            return err_set_errno(err, "cannot make %s", path);
+            return err_set_errno(err, "cannot create %s", path);
     }
     return err_set(err, ERR_EXISTS, "there are too many directories like %s", path);
 }

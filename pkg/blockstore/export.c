@@ -91,7 +91,7 @@ static int lay(struct blockstore_export *export, const struct state_change *chan
     }
     export->laid_bytes += laid->len;
     if (export->laid_bytes > OVERLAY_MAX)
-        return err_set(err, ERR_UNAVAILABLE, "too much of the chain is not final yet for a snapshot");
+        return err_set(err, ERR_UNAVAILABLE, "cannot create a snapshot yet: too many blocks are not final");
     return 0;
 }
 
@@ -137,7 +137,7 @@ static int lay_all(struct blockstore_export *export, struct err *err)
         rc = lay_block(export, height, &hash, err);
     lthash_digest(digest, &hash);
     if (!rc && memcmp(digest, newest_header(export)->state_digest, HASH_SIZE) != 0)
-        rc = err_set(err, ERR_CORRUPT, "the state does not have the hash that block %llu names",
+        rc = err_set(err, ERR_CORRUPT, "the state does not match the state hash of block %llu",
                      (unsigned long long)export->final);
     if (!rc && export->laid_count)
         qsort(export->laid, export->laid_count, sizeof(*export->laid), by_key);
@@ -470,7 +470,7 @@ int blockstore_export_chunk(struct blockstore_export *export, size_t index, stru
 {
     struct walk walk;
     if (index >= export->manifest.chunk_count)
-        return err_set(err, ERR_NOT_FOUND, "the snapshot has %zu chunks, not a chunk %zu",
+        return err_set(err, ERR_NOT_FOUND, "the snapshot has %zu chunks, so there is no chunk %zu",
                        export->manifest.chunk_count, index);
     walk_begin(&walk, export, &export->starts[index]);
     int rc = fill_chunk(&walk, out);

@@ -73,7 +73,7 @@ static int chunk_load(struct blockstore_import *import, size_t index, struct buf
         return 0;
     unlinkat(import->import_fd, name, 0);
     import->has[index] = false;
-    return err_set(err, ERR_NOT_FOUND, "chunk %zu of the snapshot is not there", index);
+    return err_set(err, ERR_NOT_FOUND, "chunk %zu of the snapshot is missing", index);
 }
 
 static int chunk_save(struct blockstore_import *import, const struct snapshot_chunk *chunk, const void *bytes,
@@ -89,7 +89,7 @@ static int chunk_save(struct blockstore_import *import, const struct snapshot_ch
     if (!segment_write_all(fd, bytes, chunk->len, 0) || close(fd) < 0 ||
         renameat(import->import_fd, temporary, import->import_fd, name) < 0) {
         rc = errno == ENOSPC || errno == EDQUOT
-                 ? err_set(err, ERR_UNAVAILABLE, "the disk is full: no room for the snapshot")
+                 ? err_set(err, ERR_UNAVAILABLE, "the disk is full: no space for the snapshot")
                  : err_set_errno(err, "cannot write a chunk of the snapshot");
         unlinkat(import->import_fd, temporary, 0);
     }
@@ -112,9 +112,9 @@ static int open_dirs(struct blockstore_import *import, struct err *err)
         rc = segment_range(import->dir_fd, &lowest, &highest, err);
     if (!rc && (highest || faccessat(import->dir_fd, "data.mdb", F_OK, 0) == 0 ||
                 faccessat(import->dir_fd, READY, F_OK, 0) == 0))
-        rc = err_set(err, ERR_EXISTS, "there is a chain in %s", import->dir);
+        rc = err_set(err, ERR_EXISTS, "%s already contains a chain", import->dir);
     if (!rc && mkdirat(import->dir_fd, "import", 0700) < 0 && errno != EEXIST)
-        rc = err_set_errno(err, "cannot make %s/import", import->dir);
+        rc = err_set_errno(err, "cannot create %s/import", import->dir);
     if (rc < 0)
         return rc;
     import->import_fd = openat(import->dir_fd, "import", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -217,8 +217,7 @@ int blockstore_import_chunk(struct blockstore_import *import, size_t index, cons
         return err_set(err, ERR_INVALID, "the snapshot has no chunk %zu", index);
     const struct snapshot_chunk *chunk = &import->manifest.chunks[index];
     if (!is_chunk(chunk, bytes, len))
-        return err_set(err, ERR_CORRUPT, "chunk %zu of the snapshot is not the one that the manifest names",
-                       index);
+        return err_set(err, ERR_CORRUPT, "chunk %zu of the snapshot does not match the manifest", index);
     int rc = import->has[index] ? 0 : chunk_save(import, chunk, bytes, err);
     import->has[index] |= !rc;
     return rc;
@@ -325,7 +324,7 @@ static int put_all(struct making *making, struct err *err)
         return rc;
     lthash_digest(digest, &making->hash);
     if (memcmp(digest, newest(making->import)->state_digest, HASH_SIZE) != 0)
-        return err_set(err, ERR_CORRUPT, "the snapshot's state does not have the hash that block %llu names",
+        return err_set(err, ERR_CORRUPT, "the snapshot's state does not match the state hash of block %llu",
                        (unsigned long long)newest(making->import)->height);
     rc = mdb_txn_begin(making->store->env, NULL, 0, &txn);
     if (rc)
@@ -394,7 +393,7 @@ int import_complete(int dir_fd, struct err *err)
             rc = err_set_errno(err, "cannot move %s of the imported store", names[i]);
     close(ready);
     if (!rc && fsync(dir_fd) < 0)
-        rc = err_set_errno(err, "cannot make the imported store durable");
+        rc = err_set_errno(err, "cannot sync the imported store to disk");
     if (!rc)
         rc = dir_remove(dir_fd, "import", err);
     return rc ? rc : dir_remove(dir_fd, READY, err);
@@ -405,14 +404,14 @@ int blockstore_import_finish(struct blockstore_import *import, struct err *err)
     int rc = 0;
     for (size_t i = 0; !rc && i < import->manifest.chunk_count; i++)
         if (!import->has[i])
-            rc = err_set(err, ERR_NOT_FOUND, "chunk %zu of the snapshot is not there", i);
+            rc = err_set(err, ERR_NOT_FOUND, "chunk %zu of the snapshot is missing", i);
     if (!rc) {
         rc = make_store(import, err);
         if (rc == ERR_CORRUPT)
             dir_remove(import->dir_fd, "import", NULL); /* it cannot become right */
     }
     if (!rc && (renameat(import->import_fd, "new", import->dir_fd, READY) < 0 || fsync(import->dir_fd) < 0))
-        rc = err_set_errno(err, "cannot make the imported store durable");
+        rc = err_set_errno(err, "cannot sync the imported store to disk");
     if (!rc)
         rc = import_complete(import->dir_fd, err);
     import_free(import);

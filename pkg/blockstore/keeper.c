@@ -95,8 +95,8 @@ int keeper_check(struct blockstore *store, struct err *err)
 {
     return store->lost
                ? err_set(err, ERR_IO,
-                         "the disk did not take what the state store wrote; check it and restart the "
-                         "node, which makes the state again from its last checkpoint and the block log")
+                         "a write of the state store did not reach the disk; check the disk and restart the "
+                         "node, which rebuilds the state from its last checkpoint and the block log")
                : 0;
 }
 
@@ -110,7 +110,7 @@ static int sync_state(struct blockstore *store, bool gently, struct err *err)
     if (!rc)
         return 0;
     store->lost = true;
-    return lmdb_error(err, rc, "make the state store durable");
+    return lmdb_error(err, rc, "sync the state store to disk");
 }
 
 /* Takes the file's pages out of this process's memory map; they stay in the kernel's cache, and come back

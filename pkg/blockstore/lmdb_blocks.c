@@ -85,13 +85,14 @@ int lmdb_body_get(struct blockstore *store, struct blocklog_pos pos, const uint8
     if (!rc)
         rc = log_record_decode(&record, &found, err);
     if (!rc && record.type != LOG_RECORD_BLOCK && record.type != LOG_RECORD_TENTATIVE)
-        rc = err_set(err, ERR_CORRUPT, "record %llu of the block log is no block",
+        rc = err_set(err, ERR_CORRUPT, "record %llu of the block log is not a block",
                      (unsigned long long)found.seq);
     if (!rc)
         rc = block_decode(out, record.bytes, record.len, err);
     if (!rc && hash && memcmp((*out)->header.hash, hash, HASH_SIZE) != 0) {
         block_free(*out);
-        rc = err_set(err, ERR_CORRUPT, "record %llu of the block log is another block than the index names",
+        rc = err_set(err, ERR_CORRUPT,
+                     "record %llu of the block log is not the block that the index refers to",
                      (unsigned long long)found.seq);
     }
     if (rc < 0)
@@ -112,7 +113,7 @@ int blockstore_block_at(struct blockstore *store, uint64_t height, struct block 
     struct lmdb_block place;
     int rc = lookup_block(store, height, &place, err);
     if (rc == ERR_NOT_FOUND && height && height < first_header(store))
-        return err_set(err, ERR_GONE, "block %llu is older than what is kept here",
+        return err_set(err, ERR_GONE, "block %llu is older than this node's retained history",
                        (unsigned long long)height);
     if (!rc)
         rc = lmdb_body_get(store, place.pos, place.hash, out, err);
@@ -435,7 +436,8 @@ int blockstore_find_id(struct blockstore *store, const char *text, uint8_t out[H
     padded[sizeof(padded) - 1] = '\0';
     memcpy(padded, text, digits < sizeof(padded) - 1 ? digits : sizeof(padded) - 1);
     if (digits < 4 || digits > 2 * HASH_SIZE || !hex_decode(prefix, HASH_SIZE, padded))
-        return err_set(err, ERR_BAD_REQUEST, "\"%s\" is no id: ids are 4 to 64 hexadecimal digits", text);
+        return err_set(err, ERR_BAD_REQUEST, "\"%s\" is not a valid id: ids are 4 to 64 hexadecimal digits",
+                       text);
     lmdb_batch_settle(store, NULL);
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     int matches = 0;
@@ -452,12 +454,11 @@ int blockstore_find_id(struct blockstore *store, const char *text, uint8_t out[H
         return lmdb_error(err, rc, "look up an id");
     uint64_t first = first_header(store);
     if (!matches && first > 1)
-        return err_set(
-            err, ERR_NOT_FOUND,
-            "the chain has no transaction or block %s from block %llu on; older ones are not kept here", text,
-            (unsigned long long)first);
+        return err_set(err, ERR_NOT_FOUND,
+                       "the chain has no transaction or block %s from block %llu on; this node does not "
+                       "retain older ones",
+                       text, (unsigned long long)first);
     if (!matches)
         return err_set(err, ERR_NOT_FOUND, "the chain has no transaction or block %s", text);
-    return matches > 1 ? err_set(err, ERR_BAD_REQUEST, "%s is short for several ids: give more digits", text)
-                       : 0;
+    return matches > 1 ? err_set(err, ERR_BAD_REQUEST, "%s matches several ids: give more digits", text) : 0;
 }

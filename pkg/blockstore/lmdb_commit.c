@@ -416,7 +416,7 @@ int lmdb_writable(struct blockstore *store, struct err *err)
 {
     return store->ahead
                ? err_set(err, ERR_IO,
-                         "the block log could not be made durable; check the disk and restart the node")
+                         "the block log could not be synced to disk; check the disk and restart the node")
                : 0;
 }
 

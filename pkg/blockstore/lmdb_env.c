@@ -26,14 +26,14 @@ int lmdb_error(struct err *err, int rc, const char *what)
     case EDQUOT:
         return err_set(err, ERR_UNAVAILABLE, "the disk is full: cannot %s", what);
     case MDB_MAP_FULL:
-        return err_set(err, ERR_UNAVAILABLE, "the state store has reached its largest size: cannot %s", what);
+        return err_set(err, ERR_UNAVAILABLE, "the state store has reached its maximum size: cannot %s", what);
     case MDB_CORRUPTED:
     case MDB_INVALID:
     case MDB_PAGE_NOTFOUND:
     case MDB_VERSION_MISMATCH:
         return err_set(err, ERR_CORRUPT, "cannot %s: data.mdb is damaged (%s)", what, mdb_strerror(rc));
     case EIO: /* LMDB's word for a page that was written in part */
-        return err_set(err, ERR_IO, "cannot %s: the disk is full or fails", what);
+        return err_set(err, ERR_IO, "cannot %s: the disk is full or failing", what);
     case EACCES:
     case EROFS:
         return err_set(err, ERR_IO, "cannot %s: %s; run as the user who owns the data directory", what,
@@ -78,7 +78,7 @@ static int check_format(struct blockstore *store, MDB_txn *txn, struct err *err)
         return lmdb_error(err, rc, "read the state store's format");
     uint32_t format = value.mv_size == 4 ? bytes_get32(value.mv_data) : 0;
     if (format != BLOCKSTORE_FORMAT)
-        return err_set(err, ERR_CORRUPT, "the state store has format %u, but this katena keeps format %u",
+        return err_set(err, ERR_CORRUPT, "the state store has format %u, but this katena uses format %u",
                        format, BLOCKSTORE_FORMAT);
     return 0;
 }
@@ -149,7 +149,7 @@ int lmdb_open(struct blockstore *store, struct err *err)
     bool read_only = store->options.read_only;
     int rc = mdb_env_create(&store->env);
     if (rc)
-        return lmdb_error(err, rc, "make an environment");
+        return lmdb_error(err, rc, "create the LMDB environment");
     mdb_env_set_maxdbs(store->env, 16);
     mdb_env_set_maxreaders(store->env, READERS_MAX);
     mdb_env_set_mapsize(store->env, MAP_SIZE);

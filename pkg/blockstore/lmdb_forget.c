@@ -201,7 +201,7 @@ static int commit_step(struct step *step, struct err *err)
         mdb_txn_abort(step->txn);
     else if (!rc)
         rc = mdb_txn_commit(step->txn);
-    return rc ? lmdb_error(err, rc, "forget old blocks") : 0;
+    return rc ? lmdb_error(err, rc, "prune old blocks") : 0;
 }
 
 int lmdb_forget_step(struct blockstore *store, struct err *err)
@@ -217,7 +217,7 @@ int lmdb_forget_step(struct blockstore *store, struct err *err)
         return rc;
     }
     if (store->forgetting.stage == FORGET_IDS && step->next.stage != FORGET_IDS)
-        log_info("blockstore", "forgot the headers and ids of old blocks");
+        log_info("blockstore", "pruned the headers and ids of old blocks");
     store->forgetting = step->next;
     if (step->changed)
         keeper_note_commit(store, 0);

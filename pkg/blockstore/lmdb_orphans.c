@@ -262,7 +262,7 @@ static int block_tx(struct blockstore *store, struct blocklog_pos pos, uint32_t 
     }
     if (index >= store->side_block->header.tx_count)
         return err_set(err, ERR_CORRUPT,
-                       "an abandoned block does not have the transaction that the index names");
+                       "an abandoned block does not contain the transaction that the index refers to");
     const struct tx *tx = store->side_block->txs[index];
     return tx_decode(out, tx->encoded, tx->encoded_len, err);
 }
@@ -275,7 +275,8 @@ static int side_tx(struct blockstore *store, const struct abandoned *from, struc
     if (rc < 0 || !memcmp((*out)->id, from->id, TX_ID_SIZE))
         return rc;
     tx_free(*out);
-    return err_set(err, ERR_CORRUPT, "an orphan's place in the block log has another transaction");
+    return err_set(err, ERR_CORRUPT,
+                   "the block log has another transaction at the position of a rolled-back transaction");
 }
 
 static void forget_side_block(struct blockstore *store)
@@ -330,9 +331,9 @@ int blockstore_orphan_next(struct blockstore *store, uint64_t after, uint64_t *n
     lmdb_snapshot_end(snapshot);
     if (rc == MDB_NOTFOUND) {
         forget_side_block(store);
-        return err_set(err, ERR_NOT_FOUND, "there are no more orphans");
+        return err_set(err, ERR_NOT_FOUND, "there are no more rolled-back transactions");
     }
-    return rc ? lmdb_error(err, rc, "read an orphan") : side_tx(store, &found, out, err);
+    return rc ? lmdb_error(err, rc, "read a rolled-back transaction") : side_tx(store, &found, out, err);
 }
 
 uint64_t blockstore_orphan_count(struct blockstore *store)

@@ -18,7 +18,8 @@ struct rewind {
 
 static int corrupt(struct err *err, uint64_t height, const char *what)
 {
-    return err_set(err, ERR_CORRUPT, "block %llu cannot be rewound: %s", (unsigned long long)height, what);
+    return err_set(err, ERR_CORRUPT, "block %llu cannot be rolled back: %s", (unsigned long long)height,
+                   what);
 }
 
 /* The undo record of a block; copied, since writing moves LMDB's pages. */
@@ -29,7 +30,7 @@ static int rollback_get(struct rewind *r, uint64_t height, struct buf *out, stru
     MDB_val key = lmdb_val(height_be, 8), value;
     int rc = mdb_get(r->txn, r->store->dbs.rollback, &key, &value);
     if (rc == MDB_NOTFOUND)
-        return corrupt(err, height, "what undoes it is not kept");
+        return corrupt(err, height, "its undo record is missing");
     if (rc)
         return lmdb_error(err, rc, "read an undo record");
     buf_append(out, value.mv_data, value.mv_size);
@@ -51,7 +52,7 @@ static int apply(struct rewind *r, const struct state_update *update, const stru
     lthash_digest(digest, update->hash);
     if (update->height != parent->height || memcmp(update->block_hash, parent->hash, HASH_SIZE) != 0 ||
         memcmp(digest, parent->state_digest, HASH_SIZE) != 0)
-        return corrupt(err, parent->height + 1, "what undoes it does not lead to the state below it");
+        return corrupt(err, parent->height + 1, "its undo record does not lead to the previous state");
     if (r->store->undone)
         for (size_t i = 0; i < update->change_count; i++)
             r->store->undone(r->store->undone_arg, &update->changes[i]);

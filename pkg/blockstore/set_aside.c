@@ -204,7 +204,8 @@ int set_aside_adopt(struct blockstore *store, struct err *err)
     if (!rc)
         rc = adopt_all(store, &saved, err);
     if (rc == ERR_CORRUPT) {
-        log_warn("blockstore", "%s: what it held of a damaged store is lost", err ? err->message : SAVED);
+        log_warn("blockstore", "%s: the data that it saved from a damaged store is lost",
+                 err ? err->message : SAVED);
         rc = 0;
     }
     if (!rc && (unlinkat(store->dir_fd, SAVED, 0) < 0 || fsync(store->dir_fd) < 0))
@@ -236,7 +237,7 @@ static int move_all(int from, int to, struct err *err)
     for (size_t i = 0; !rc && i < sizeof(rest) / sizeof(rest[0]); i++)
         rc = move(from, to, rest[i], err);
     if (!rc && (fsync(to) < 0 || fsync(from) < 0))
-        rc = err_set_errno(err, "cannot make the move durable");
+        rc = err_set_errno(err, "cannot sync the rename to disk");
     return rc;
 }
 

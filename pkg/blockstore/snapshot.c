@@ -105,7 +105,7 @@ int snapshot_manifest_decode(struct snapshot_manifest *out, const void *bytes, s
     const uint8_t *start = wire_get_raw(&in, sizeof(magic));
     uint32_t version = wire_get_u32(&in);
     if (!start || memcmp(start, magic, sizeof(magic)) != 0)
-        return err_set(err, ERR_CORRUPT, "these bytes are no manifest of a snapshot");
+        return err_set(err, ERR_CORRUPT, "the data is not a snapshot manifest");
     if (version != SNAPSHOT_VERSION)
         return err_set(err, ERR_CORRUPT, "the snapshot has version %u, but this katena reads version %u",
                        version, SNAPSHOT_VERSION);
@@ -151,11 +151,11 @@ int snapshot_manifest_check(const struct snapshot_manifest *m, const uint8_t cha
                             struct err *err)
 {
     if (m->genesis.height || memcmp(m->genesis.hash, chain_id, HASH_SIZE) != 0)
-        return err_set(err, ERR_CORRUPT, "the snapshot is of another chain");
+        return err_set(err, ERR_CORRUPT, "the snapshot belongs to another chain");
     const struct block_header *first = &m->headers[0];
     int rc = signature_check(&m->genesis, err);
     if (!rc && first->height == 0 && memcmp(first->hash, chain_id, HASH_SIZE) != 0)
-        rc = err_set(err, ERR_CORRUPT, "the snapshot's headers are of another chain");
+        rc = err_set(err, ERR_CORRUPT, "the snapshot's headers belong to another chain");
     if (!rc && first->height == 1)
         rc = header_check(first, &m->genesis, err);
     else if (!rc)

@@ -115,14 +115,14 @@ int call_check_left(struct api_call *call)
     const atomic_bool *left = call->request->left;
     if (cel_ration_spent()) /* the edge wants no answer to this try, and makes another on a thread that has
                                time */
-        return err_set(&call->err, ERR_UNAVAILABLE, "its rules cost too much for this thread");
+        return err_set(&call->err, ERR_UNAVAILABLE, "its CEL rules are too expensive for this thread");
     if (call->request->until_us && clock_mono_us() >= call->request->until_us)
         return err_set(&call->err, ERR_TIMEOUT,
                        "Timeout: request did not complete within the allotted timeout");
     if (!left || !atomic_load(left))
         return call->guards.displaced.len ? call_merging(call) : 0;
     return err_set(&call->err, ERR_UNAVAILABLE,
-                   "the request was given up: its client has left, or the server is shutting down");
+                   "the request was cancelled: its client has disconnected, or the server is shutting down");
 }
 
 int call_live_to_delete(struct api_call *call)

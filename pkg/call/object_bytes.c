@@ -264,7 +264,7 @@ static int unseal(struct api_server *server, const struct state_object *state, s
                   struct err *err)
 {
     if (state->content_len < SEAL_NONCE + SEAL_TAG)
-        return err_set(err, ERR_CORRUPT, "sealed object %s is too short", state->key.name);
+        return err_set(err, ERR_CORRUPT, "encrypted object %s is too short", state->key.name);
     buf_auto struct buf bound = BUF_INIT;
     key_encode(&bound, &state->key);
     size_t len = state->content_len - SEAL_NONCE - SEAL_TAG;
@@ -276,7 +276,7 @@ static int unseal(struct api_server *server, const struct state_object *state, s
             state->content_len - SEAL_NONCE, (const unsigned char *)bound.data, bound.len, state->content,
             seal_keys_at(server->seal_keys, i));
     if (!opened)
-        return err_set(err, ERR_CORRUPT, "sealed object %s does not open with this node's key",
+        return err_set(err, ERR_CORRUPT, "encrypted object %s cannot be decrypted with this node's key",
                        state->key.name);
     out->len += len;
     out->data[out->len] = '\0';

@@ -58,9 +58,10 @@ static int load(struct seal_keys *k, struct err *err)
     if (file_read(&text, path, NULL))
         return errno == ENOENT ? 0 : err_set_errno(err, "cannot read %s", path);
     k->later = json_parse(buf_str(&text), text.len, NULL);
-    return read_later(k) ? 0
-                         : err_set(err, ERR_CORRUPT,
-                                   "%s is damaged: copy that of another node, or restore a backup", path);
+    return read_later(k)
+               ? 0
+               : err_set(err, ERR_CORRUPT,
+                         "%s is damaged: copy the file from another node, or restore a backup", path);
 }
 
 int seal_keys_open(struct seal_keys **out, const char *data_dir, const uint8_t first[PKI_SEAL_KEY_SIZE],
@@ -117,8 +118,8 @@ static int take(struct seal_keys *k, const char *digits, bool use, struct err *e
     json_auto_t *later = json_deep_copy(k->later) ?: json_object();
     size_t at = place(k, digits);
     if (at == KEYS_MAX)
-        return err_set(err, ERR_INVALID, "a cluster has up to %d sealing keys, of %d bytes", KEYS_MAX,
-                       PKI_SEAL_KEY_SIZE);
+        return err_set(err, ERR_INVALID, "a cluster can have up to %d encryption keys of %d bytes each",
+                       KEYS_MAX, PKI_SEAL_KEY_SIZE);
     if (at == k->count)
         json_array_append_new(json_array_ensure(later, "keys"), json_string(digits));
     if (use)

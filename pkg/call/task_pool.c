@@ -172,7 +172,7 @@ static void add_thread(struct task_pool *pool)
     int rc = pthread_create(&thread, &attributes, thread_main, pool);
     pthread_attr_destroy(&attributes);
     if (rc)
-        log_warn("api", "no further thread for what costs much: %s", strerror(rc));
+        log_warn("api", "cannot start another thread for expensive requests: %s", strerror(rc));
     else
         pool->threads++;
 }

@@ -57,8 +57,8 @@ static void refused(const char *url, const struct https_answer *answer, struct e
     int len = 0;
     while (len < SAID_MAX && text[len] >= ' ' && text[len] <= '~')
         len++;
-    err_set(err, ERR_UNAVAILABLE, "failed to call webhook: Post \"%s\": the answer has status %d%s%.*s", url,
-            answer->status, len ? ": " : "", len, text);
+    err_set(err, ERR_UNAVAILABLE, "failed to call webhook: Post \"%s\": the response has status %d%s%.*s",
+            url, answer->status, len ? ": " : "", len, text);
 }
 
 static void on_answer(void *arg, struct https_answer *answer, const struct err *why)

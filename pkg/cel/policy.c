@@ -102,7 +102,8 @@ static struct cel_value get_variable(struct cel_lazy *self, struct cel_run *run,
     const struct cel_program *program = trial->policy->parts[CEL_POLICY_VARIABLE][field->number].program;
     if (!known->asked) {
         /* What stays if it reaches a limit, and what it finds if it reads itself through dyn(variables). */
-        *known = (struct known){true, cel__fault(program ? "it comes to no end" : "it does not compile")};
+        *known = (struct known){
+            true, cel__fault(program ? "its evaluation does not finish" : "it does not compile")};
         if (run->cost > CEL_BUDGET)
             cel__cancel(run, CEL_BUDGET_SPENT);
         if (program)

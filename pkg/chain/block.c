@@ -53,7 +53,7 @@ static bool header_is_sane(const struct block_header *h, const uint8_t *bytes)
 int block_header_decode(struct block_header *out, const uint8_t *bytes, size_t len, struct err *err)
 {
     if (len < BLOCK_HEADER_SIZE)
-        return err_set(err, ERR_CORRUPT, "block header: cut off");
+        return err_set(err, ERR_CORRUPT, "block header: truncated");
     out->version = wire_load_u32(bytes);
     out->height = wire_load_u64(bytes + 4);
     memcpy(out->parent, bytes + 12, HASH_SIZE);
@@ -154,14 +154,14 @@ static int txs_decode(struct block *block, struct wire_reader *in, struct err *e
         uint32_t len = wire_get_u32(in);
         const uint8_t *bytes = wire_get_raw(in, len);
         if (!bytes)
-            return err_set(err, ERR_CORRUPT, "block: cut off in transaction %u", i);
+            return err_set(err, ERR_CORRUPT, "block: truncated in transaction %u", i);
         int rc = tx_decode(&block->txs[i], bytes, len, err);
         if (rc)
             return rc;
         outputs += (uint32_t)block->txs[i]->output_count;
     }
     if (!wire_done(in) || outputs != block->header.output_count)
-        return err_set(err, ERR_CORRUPT, "block: the header does not fit the transactions");
+        return err_set(err, ERR_CORRUPT, "block: the header does not match the transactions");
     return 0;
 }
 
@@ -170,7 +170,7 @@ int block_decode(struct block **out, const uint8_t *bytes, size_t len, struct er
     *out = NULL;
     struct block_header header;
     if (len > BLOCK_BYTES_MAX)
-        return err_set(err, ERR_CORRUPT, "block: %zu bytes are more than the limit", len);
+        return err_set(err, ERR_CORRUPT, "block: %zu bytes exceed the limit", len);
     int rc = block_header_decode(&header, bytes, len, err);
     if (rc)
         return rc;

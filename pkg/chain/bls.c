@@ -124,10 +124,9 @@ bool bls_verify(const uint8_t signature[BLS_SIGNATURE_SIZE], const uint8_t *cons
 
 int bls_require(struct err *err)
 {
-    return err_set(
-        err, ERR_INVALID,
-        "this cluster adds up its votes in BLS signatures, for which this program was not built: build it "
-        "with `./hack/build bls`, which makes build/bls/katena");
+    return err_set(err, ERR_INVALID,
+                   "this cluster aggregates its votes with BLS signatures, which this binary does not "
+                   "support: build it with `./hack/build bls`, which creates build/bls/katena");
 }
 
 void bls_identity_make(struct bls_identity *out, const uint8_t secret_key[64])

@@ -241,7 +241,7 @@ static int body_get(struct wire_reader *in, struct tx *tx, bool check, struct er
         if (o->encoding == TX_CONTENT_PLAIN && o->rv_offset &&
             memcmp(o->content + o->rv_offset, TX_RV_PLACEHOLDER, TX_RV_DIGITS) != 0)
             return err_set(err, ERR_CORRUPT,
-                           "transaction: no resourceVersion's place at rv_offset of output %zu", i);
+                           "transaction: invalid resourceVersion position (rv_offset) in output %zu", i);
     }
     tx->intent = wire_get_raw(in, tx->intent_len);
     if (!wire_done(in) || (check && !piece_matches(tx->intent, tx->intent_len, tx->private_->intent_hash)))
@@ -269,7 +269,7 @@ int tx__parse(struct tx *tx, bool pruned, bool check_contents, struct err *err)
     const uint8_t *header = wire_get_raw(&in, header_len);
     const uint8_t *witness = wire_get_raw(&in, witness_len);
     if (!header || !witness)
-        return err_set(err, ERR_CORRUPT, "transaction: cut off");
+        return err_set(err, ERR_CORRUPT, "transaction: truncated");
     struct wire_reader header_in = wire_reader(header, header_len);
     if (!header_get(&header_in, tx))
         return err_set(err, ERR_CORRUPT, "transaction: malformed header");
@@ -288,7 +288,7 @@ static int decode(struct tx **out, const uint8_t *bytes, size_t len, bool pruned
 {
     *out = NULL;
     if (len > TX_BYTES_MAX)
-        return err_set(err, ERR_CORRUPT, "transaction: %zu bytes are more than the limit", len);
+        return err_set(err, ERR_CORRUPT, "transaction: %zu bytes exceed the limit", len);
     struct tx *tx = tx_new();
     tx->encoded = arena_dup(&tx->private_->arena, bytes, len);
     tx->encoded_len = len;

@@ -127,13 +127,13 @@ const char *vote_conflict_text(enum vote_conflict conflict)
 {
     switch (conflict) {
     case VOTE_CONFLICT_TWO_BLOCKS:
-        return "two blocks in one place";
+        return "two blocks for one slot";
     case VOTE_CONFLICT_TWO_HEADS:
         return "two heads in one round";
     case VOTE_CONFLICT_TWO_TARGETS:
         return "two checkpoint votes in one round";
     case VOTE_CONFLICT_SURROUND:
-        return "a checkpoint vote around another";
+        return "a checkpoint vote that surrounds another";
     case VOTE_CONFLICT_NONE:
         break;
     }
@@ -155,7 +155,8 @@ int vote_proof_check(const uint8_t *bytes, size_t len, struct vote *a, struct vo
                      enum vote_conflict *conflict, struct err *err)
 {
     if (len != VOTE_PROOF_SIZE || memcmp(bytes, bytes + VOTE_SIZE, VOTE_SIZE) >= 0)
-        return err_set(err, ERR_CORRUPT, "a proof of equivocation is two different votes in order");
+        return err_set(err, ERR_CORRUPT,
+                       "a proof of equivocation must be two different votes in sorted order");
     int rc = vote_decode(a, bytes, VOTE_SIZE, err);
     if (rc == 0)
         rc = vote_decode(b, bytes + VOTE_SIZE, VOTE_SIZE, err);
@@ -226,7 +227,7 @@ int vote_certificate_decode(struct vote_certificate *out, const uint8_t *bytes, 
     const uint8_t *raw = wire_get_raw(&in, VOTE_STATEMENT_SIZE);
     size_t count = wire_get_u16(&in);
     if (in.bad || count == 0 || count > VOTE_SIGNERS_MAX || wire_left(&in) != count * SIGNER_SIZE)
-        return err_set(err, ERR_CORRUPT, "a certificate of a wrong length");
+        return err_set(err, ERR_CORRUPT, "a certificate has the wrong length");
     struct vote statement = {0};
     int rc = vote_statement_decode(&statement, raw, err);
     if (rc)

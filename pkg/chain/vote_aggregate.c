@@ -38,7 +38,7 @@ int vote_aggregate_decode(struct vote_aggregate *out, const uint8_t *bytes, size
     out->set_size = wire_get_u16(&in);
     if (in.bad || out->set_size == 0 || out->set_size > VOTE_SIGNERS_MAX ||
         wire_left(&in) != bytes_of(out->set_size) + BLS_SIGNATURE_SIZE)
-        return err_set(err, ERR_CORRUPT, "an aggregate of a wrong length");
+        return err_set(err, ERR_CORRUPT, "an aggregate has the wrong length");
     wire_get_copy(&in, out->signers, bytes_of(out->set_size));
     wire_get_copy(&in, out->signature, BLS_SIGNATURE_SIZE);
     if (out->set_size % 8 && out->signers[out->set_size / 8] >> out->set_size % 8)

@@ -226,8 +226,9 @@ static bool judge(struct record *record, bool oom_killed, struct crash_verdict *
                                           suspect->crashed && suspect->grown < MUCH_AFTER_OOM_BYTES};
         return true;
     }
-    log_warn("quarantine", "the last run ended while its %s worked on %s %s", suspect->subject.component,
-             *suspect->subject.resource ? suspect->subject.resource : "the file", suspect->subject.key);
+    log_warn("quarantine", "the previous run crashed while its %s was processing %s %s",
+             suspect->subject.component, *suspect->subject.resource ? suspect->subject.resource : "the file",
+             suspect->subject.key);
     record->suspects[record->suspect_count++ % SUSPECTS_MAX] = suspect->subject;
     return false;
 }

@@ -64,7 +64,7 @@ static int read_pair(const struct entry *entry, const char *name, char **data, c
     const char *encoded = json_str_or_empty(entry->value, data_name);
     const char *path = json_str_or_empty(entry->value, name);
     if (*encoded && !(*data = decode_base64(encoded)))
-        return err_set(err, ERR_BAD_REQUEST, "%s: %s is no base64", entry->path, data_name);
+        return err_set(err, ERR_BAD_REQUEST, "%s: %s is not valid base64", entry->path, data_name);
     if (!*encoded && *path)
         *file = beside(entry->path, path);
     return 0;
@@ -83,7 +83,7 @@ static int read_route(struct kubeconfig *out, const struct entry *cluster, struc
     const char *name = out->tls_server_name = copy_field(cluster, "tls-server-name");
     const char *proxy = out->proxy_url = copy_field(cluster, "proxy-url");
     if (name && name[strspn(name, host)])
-        return err_set(err, ERR_BAD_REQUEST, "%s: tls-server-name \"%s\" is no name of a host", cluster->path,
+        return err_set(err, ERR_BAD_REQUEST, "%s: tls-server-name \"%s\" is not a host name", cluster->path,
                        name);
     if (proxy && strncmp(proxy, "http://", 7) != 0 && strncmp(proxy, "https://", 8) != 0 &&
         strncmp(proxy, "socks5://", 9) != 0)
@@ -96,7 +96,8 @@ static int read_cluster(struct kubeconfig *out, const struct entry *cluster, str
 {
     const char *server = json_str_or_empty(cluster->value, "server");
     if (strncmp(server, "https://", 8) != 0)
-        return err_set(err, ERR_BAD_REQUEST, "%s: the server \"%s\" is no https URL", cluster->path, server);
+        return err_set(err, ERR_BAD_REQUEST, "%s: the server \"%s\" is not an https URL", cluster->path,
+                       server);
     size_t len = strlen(server);
     while (len > 8 && server[len - 1] == '/')
         len--;
@@ -129,14 +130,16 @@ static int read_impersonation(struct kubeconfig *out, const struct entry *user, 
     out->as = copy_field(user, "as");
     for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++)
         if (!add_headers(out->headers, fields[i][1], json_at(user->value, fields[i][0])))
-            return err_set(err, ERR_BAD_REQUEST, "%s: %s takes texts of one line", user->path, fields[i][0]);
+            return err_set(err, ERR_BAD_REQUEST, "%s: %s must not contain line breaks", user->path,
+                           fields[i][0]);
     json_object_foreach(json_at(user->value, "as-user-extra"), key, values)
     {
         buf_auto struct buf name = BUF_INIT;
         buf_puts(&name, "Impersonate-Extra-");
         url_put_encoded(&name, key);
         if (!add_headers(out->headers, name.data, values))
-            return err_set(err, ERR_BAD_REQUEST, "%s: as-user-extra takes texts of one line", user->path);
+            return err_set(err, ERR_BAD_REQUEST, "%s: as-user-extra must not contain line breaks",
+                           user->path);
     }
     if (json_array_size(out->headers) && !out->as)
         return err_set(err, ERR_BAD_REQUEST, "%s: as-uid, as-groups and as-user-extra need a user in `as`",
@@ -174,12 +177,12 @@ static int read_user(struct kubeconfig *out, const struct entry *user, struct er
         return code;
     bool cert = out->cert_data || out->cert_file, key = out->key_data || out->key_file;
     if (cert != key)
-        return err_set(err, ERR_BAD_REQUEST, "%s: a client certificate and its key belong together",
+        return err_set(err, ERR_BAD_REQUEST, "%s: a client certificate and its key must be given together",
                        user->path);
     if (!cert && !out->token && !out->token_file && !read_password(out, user))
         return err_set(err, ERR_BAD_REQUEST,
                        "%s: the user has neither a client certificate nor a token, and exec and "
-                       "auth-provider are not run",
+                       "auth-provider are not supported",
                        user->path);
     return 0;
 }
@@ -194,15 +197,18 @@ static int read_context(struct kubeconfig *out, json_t *const *files, const stru
     if (!*name)
         return err_set(err, ERR_NOT_FOUND, "%s: no current-context is set", count ? sources[0].path : "");
     if (!find_entry(&context, files, sources, count, "contexts", "context", name))
-        return err_set(err, ERR_NOT_FOUND, "the current context \"%s\" is in no kubeconfig", name);
+        return err_set(err, ERR_NOT_FOUND, "the current context \"%s\" is not defined in any kubeconfig",
+                       name);
     const char *cluster_name = json_str_or_empty(context.value, "cluster");
     const char *user_name = json_str_or_empty(context.value, "user");
     if (!find_entry(&cluster, files, sources, count, "clusters", "cluster", cluster_name))
-        return err_set(err, ERR_NOT_FOUND, "%s: context \"%s\" names the cluster \"%s\", which is not there",
-                       context.path, name, cluster_name);
+        return err_set(err, ERR_NOT_FOUND,
+                       "%s: context \"%s\" refers to the cluster \"%s\", which is not defined", context.path,
+                       name, cluster_name);
     if (!find_entry(&user, files, sources, count, "users", "user", user_name))
-        return err_set(err, ERR_NOT_FOUND, "%s: context \"%s\" names the user \"%s\", who is not there",
-                       context.path, name, user_name);
+        return err_set(err, ERR_NOT_FOUND,
+                       "%s: context \"%s\" refers to the user \"%s\", which is not defined", context.path,
+                       name, user_name);
     out->namespace = copy_field(&context, "namespace");
     int code = read_cluster(out, &cluster, err);
     return code ? code : read_user(out, &user, err);

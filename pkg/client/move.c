@@ -41,7 +41,7 @@ static int tied(struct err *err, const char *by, const char *name)
 
 static int unsaved(struct err *err, const char *field)
 {
-    return err_set(err, ERR_INVALID, "the memory of a pod with %s cannot be moved; try mode Files", field);
+    return err_set(err, ERR_INVALID, "the memory of a pod with %s cannot be migrated; try mode Files", field);
 }
 
 static bool travels(const json_t *volume)
@@ -108,7 +108,8 @@ static int check_containers(const json_t *containers, enum move_mode mode, struc
                 return tied(err, "the device ", resource);
         }
         if (mode != MOVE_RESTART && may_lead(container))
-            return err_set(err, ERR_INVALID, "a member of a ComponentNetwork moves only in mode Restart");
+            return err_set(err, ERR_INVALID,
+                           "a member of a ComponentNetwork can only be migrated in mode Restart");
         if (mode == MOVE_MEMORY && (json_bool_at(container, "tty") || json_bool_at(container, "stdin")))
             return unsaved(err, "tty or stdin");
         if (mode == MOVE_MEMORY && json_bool_at(container, "securityContext", "privileged"))
@@ -125,7 +126,7 @@ int move_check_pod(const json_t *pod, enum move_mode mode, struct err *err)
     size_t i;
     if (kube_deleting(pod) || strcmp(json_str_or_empty(pod, "status", "phase"), "Running") != 0)
         return err_set(err, ERR_INVALID, "the pod %s",
-                       kube_deleting(pod) ? "is being deleted" : "does not run");
+                       kube_deleting(pod) ? "is being deleted" : "is not running");
     if (!strcmp(owner, "DaemonSet") || !strcmp(owner, "Node"))
         return tied(err, "its owner, a ", owner);
     if (json_array_size(json_at(spec, "resourceClaims")))
@@ -139,8 +140,9 @@ int move_check_pod(const json_t *pod, enum move_mode mode, struct err *err)
     }
     if (mode != MOVE_RESTART &&
         (*json_str_or_empty(spec, "runtimeClassName") || json_is_false(json_at(spec, "hostUsers"))))
-        return err_set(err, ERR_INVALID,
-                       "a pod with a RuntimeClass or users of its own moves only in mode Restart");
+        return err_set(
+            err, ERR_INVALID,
+            "a pod with a RuntimeClass or its own user namespace can only be migrated in mode Restart");
     for (i = 0; mode == MOVE_MEMORY && i < sizeof(shared) / sizeof(*shared); i++)
         if (json_bool_at(spec, shared[i]))
             return unsaved(err, shared[i]);
@@ -167,7 +169,7 @@ static int check_node(const json_t *node, enum move_mode mode, struct err *err)
     if (!declares(node, MOVE_FEATURE))
         return unfit(
             err, node,
-            "cannot move pods: it runs a release before 0.2.0, or has a container runtime of its own");
+            "cannot migrate pods: it runs a release before 0.2.0, or uses an external container runtime");
     if (strcmp(kube_condition_status(node, "Ready"), "True") != 0)
         return unfit(err, node, "is not ready");
     if (mode == MOVE_MEMORY && !declares(node, MOVE_FEATURE_MEMORY))
@@ -179,7 +181,7 @@ int move_check_target(const json_t *pod, const json_t *from, const json_t *to, e
                       struct err *err)
 {
     if (!strcmp(kube_name(from), kube_name(to)))
-        return unfit(err, to, "has the pod already");
+        return unfit(err, to, "already runs the pod");
     if (json_bool_at(to, "spec", "unschedulable"))
         return unfit(err, to, "is cordoned");
     if (check_node(to, mode, err))
@@ -200,7 +202,7 @@ static int check_all(const json_t *pod, const json_t *from, const json_t *to, en
     if (move_check_pod(pod, mode, err))
         return ERR_INVALID;
     if (!from)
-        return err_set(err, ERR_INVALID, "the pod's node is gone");
+        return err_set(err, ERR_INVALID, "the pod's node no longer exists");
     return check_node(from, mode, err) ?: to ? move_check_target(pod, from, to, mode, err) : 0;
 }
 
@@ -208,11 +210,11 @@ static int check_address(const json_t *pod, const json_t *from, enum move_mode m
 {
     json_auto_t *ports = network_pod_ports(pod);
     if (mode != MOVE_MEMORY)
-        return err_set(err, ERR_INVALID, "connections are kept only in mode Memory");
+        return err_set(err, ERR_INVALID, "connections can only be kept in mode Memory");
     const char *link = kube_annotation(from, NETWORK_LINK) ?: NETWORK_LINK_NONE;
     if (network_pod_ip(pod, IP_V6) || !strncmp(link, NETWORK_LINK_NONE, strlen(NETWORK_LINK_NONE)))
         return err_set(err, ERR_INVALID,
-                       "connections are kept only in katena's own network on Ethernet, without IPv6");
+                       "connections can only be kept in katena's built-in network on Ethernet, without IPv6");
     for (size_t i = 0; i < json_array_size(ports); i++)
         if (json_int_or(0, json_array_get(ports, i), "hostPort"))
             return err_set(err, ERR_INVALID, "the connections of a pod with a hostPort cannot be kept");

@@ -34,10 +34,10 @@ int move_policies_check(const json_t *policies, const json_t *to, struct err *er
     for (size_t i = 0; i < json_array_size(policies); i++) {
         const json_t *policy = json_array_get(policies, i);
         if (move_policy_when(policy) == MOVE_NEVER)
-            return err_set(err, ERR_INVALID, "the MovePolicy %s says that the pod never moves",
+            return err_set(err, ERR_INVALID, "the MovePolicy %s forbids migrating the pod",
                            kube_name(policy));
         if (to && !lets_in(policy, to))
-            return err_set(err, ERR_INVALID, "node %s is in no zone of the MovePolicy %s", kube_name(to),
+            return err_set(err, ERR_INVALID, "node %s is not in a zone of the MovePolicy %s", kube_name(to),
                            kube_name(policy));
     }
     return 0;

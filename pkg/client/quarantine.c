@@ -206,9 +206,11 @@ json_t *quarantine_list(void)
     json_array_foreach(entries, i, entry)
     {
         buf_auto struct buf text = BUF_INIT;
-        buf_printf(&text, "katena repeatedly %s while its %s worked on this%s, and skips it there. ",
-                   json_str_or_empty(entry, "cause"), json_str_or_empty(entry, "component"),
-                   has_text(entry, "family", "") ? "" : " or its replicas");
+        buf_printf(
+            &text,
+            "katena repeatedly %s while its %s was processing this%s, and now skips it in that component. ",
+            json_str_or_empty(entry, "cause"), json_str_or_empty(entry, "component"),
+            has_text(entry, "family", "") ? "" : " or its replicas");
         put_remedy(&text, entry);
         json_object_set_new(entry, "message", json_string_nocheck(buf_str(&text)));
     }

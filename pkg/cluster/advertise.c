@@ -57,7 +57,7 @@ static void refresh(struct api_advertise *a, enum endpoints_rule rule)
     struct err err = {0};
     if (!endpoints_refresh(a->server, rule, &err))
         return;
-    log_warn("api", "the endpoints of the API are not current: %s", err.message);
+    log_warn("api", "cannot update the endpoints of the kubernetes Service: %s", err.message);
     pthread_mutex_lock(&a->lock);
     if (a->look_at_us == NEVER)
         a->look_at_us = clock_mono_us() + LOST_US;

@@ -245,7 +245,7 @@ static int create_rbac(struct batch *batch, struct err *err)
 {
     json_auto_t *data = json_parse(bootstrap_rbac, bootstrap_rbac_len, NULL);
     if (!data)
-        return err_set(err, ERR_INTERNAL, "api/bootstrap/rbac.json is no JSON");
+        return err_set(err, ERR_INTERNAL, "api/bootstrap/rbac.json is not valid JSON");
     add_controllers(data);
     create_roles(batch, json_object_get(data, "clusterRoles"), "clusterroles");
     create_roles(batch, json_object_get(data, "roles"), "roles");
@@ -273,7 +273,7 @@ static void create_dns_service(struct batch *batch, struct client *client)
                    json_pack("{s:o, s:{s:s, s:s, s:o}}", "metadata", metadata, "spec", "type", "ClusterIP",
                              "clusterIP", address, "ports", ports));
     if (write_missing(batch, client, &err))
-        log_info("api", "the cluster's DNS has no Service: %s", err.message);
+        log_info("api", "cannot create the Service of the cluster DNS: %s", err.message);
 }
 
 static void create_api_service(struct batch *batch)

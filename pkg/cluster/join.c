@@ -60,12 +60,13 @@ int join_challenge_decode(uint8_t challenge[JOIN_CHALLENGE_SIZE], const void *te
 {
     json_auto_t *value = json_parse(text, len, err);
     if (!value)
-        return err_set(err, ERR_BAD_REQUEST, "the answer is no JSON");
+        return err_set(err, ERR_BAD_REQUEST, "the response is not JSON");
     if (json_int_or(0, value, "version") != JOIN_VERSION)
-        return err_set(err, ERR_CONFLICT, "it speaks version %d of joining, this program version %d",
+        return err_set(err, ERR_CONFLICT,
+                       "it uses version %d of the join protocol, and this binary uses version %d",
                        (int)json_int_or(0, value, "version"), JOIN_VERSION);
     if (!hex_decode(challenge, JOIN_CHALLENGE_SIZE, json_str_or_empty(value, "challenge")))
-        return err_set(err, ERR_BAD_REQUEST, "the answer has no challenge");
+        return err_set(err, ERR_BAD_REQUEST, "the response has no challenge");
     return 0;
 }
 
@@ -205,8 +206,8 @@ static int read_request(struct join_request *out, const json_t *value, struct er
         return code;
     if (!copy_text(out->name, sizeof(out->name), name) || !name_check_dns_subdomain(&faults, name))
         return err_set(err, ERR_INVALID,
-                       "\"%.64s\" is no name for a node: it has to be of lower case letters, digits, '-' and "
-                       "'.', and begin and end with a letter or digit; see --node-name",
+                       "\"%.64s\" is not a valid node name: it must consist of lower case letters, digits, "
+                       "'-' and '.', and begin and end with a letter or digit; see --node-name",
                        name);
     if (!hex_decode(out->key, sizeof(out->key), json_str_or_empty(value, "key")) ||
         !hex_decode(out->challenge, sizeof(out->challenge), json_str_or_empty(value, "challenge")) ||
@@ -226,7 +227,7 @@ int join_request_decode(struct join_request *out, const void *text, size_t len, 
     *out = (struct join_request){.version = 0};
     json_auto_t *value = json_parse(text, len, err);
     if (!json_is_object(value))
-        return err_set(err, ERR_BAD_REQUEST, "the body is no request to join");
+        return err_set(err, ERR_BAD_REQUEST, "the body is not a join request");
     out->version = (int)json_int_or(0, value, "version");
     copy_shown(out->program, sizeof(out->program), json_str_or_empty(value, "program"));
     int64_t level = json_int_or(0, value, "level");
@@ -323,13 +324,14 @@ int join_answer_decode(struct join_answer *out, const void *text, size_t len, st
     *out = (struct join_answer){.version = 0};
     json_auto_t *value = json_parse(text, len, err);
     if (!value)
-        return err_set(err, ERR_BAD_REQUEST, "the answer is no JSON");
+        return err_set(err, ERR_BAD_REQUEST, "the response is not JSON");
     out->version = (int)json_int_or(0, value, "version");
     if (out->version != JOIN_VERSION)
-        return err_set(err, ERR_CONFLICT, "it speaks version %d of joining, this program version %d",
+        return err_set(err, ERR_CONFLICT,
+                       "it uses version %d of the join protocol, and this binary uses version %d",
                        out->version, JOIN_VERSION);
     if (read_answer(out, value))
         return 0;
     join_answer_free(out);
-    return err_set(err, ERR_BAD_REQUEST, "the answer lacks what a node needs");
+    return err_set(err, ERR_BAD_REQUEST, "the response is incomplete");
 }

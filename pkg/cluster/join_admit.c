@@ -18,7 +18,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NEW_TOKEN "Make a new one with `katena token create`"
+#define NEW_TOKEN "Create a new one with `katena token create`"
 #define CLAIM_TRIES 8
 
 static bool field_is(const json_t *secret, const char *name, const char *value)
@@ -37,13 +37,13 @@ static int check_token(const json_t *secret, bool approved, const struct join_to
     if (!join_secret_is_token(secret) || !join_token_matches(token, digest))
         return err_set(
             err, ERR_UNAUTHORIZED,
-            "this cluster does not know the token %s: it was deleted, or is another one. " NEW_TOKEN,
+            "this cluster does not know the token %s: it was deleted, or was never created here. " NEW_TOKEN,
             token->id);
     if (!approved)
-        return err_set(err, ERR_UNAUTHORIZED,
-                       "who wrote the token %s may not let nodes join, or nobody can tell any more who it "
-                       "was. " NEW_TOKEN,
-                       token->id);
+        return err_set(
+            err, ERR_UNAUTHORIZED,
+            "the creator of the token %s is not allowed to add nodes, or is no longer known. " NEW_TOKEN,
+            token->id);
     if (join_secret_expired(secret, clock_wall_us(), &until))
         return err_set(err, ERR_UNAUTHORIZED, "the token %s expired at %s. " NEW_TOKEN, token->id, until);
     return 0;
@@ -62,7 +62,7 @@ static int claim_token(struct client *client, json_t *secret, const struct join_
         return 0;
     if (*used_by)
         return err_set(err, ERR_UNAUTHORIZED,
-                       "the token %s was for one node, and another one has used it. " NEW_TOKEN,
+                       "the token %s was for one node, and another node has already used it. " NEW_TOKEN,
                        request->token.id);
     join_secret_set_field(secret, JOIN_TOKEN_USED_BY, key);
     return client_update(client, &kube_secrets, NULL, secret, NULL, err);
@@ -126,13 +126,11 @@ static int check_name(const struct join_request *request, const struct registry_
         bool same_name = strcmp(list[i].name, request->name) == 0;
         bool same_key = memcmp(list[i].key, request->key, TX_KEY_SIZE) == 0;
         if (same_name && !same_key)
-            return err_set(
-                err, ERR_EXISTS,
-                "the cluster has a node \"%s\" already, with another key. Choose another name with "
-                "--node-name, or, if that node is gone for good, take its place with --replace, or remove it "
-                "first: katena node "
-                "remove %s",
-                request->name, request->name);
+            return err_set(err, ERR_EXISTS,
+                           "the cluster already has a node \"%s\" with a different key. Choose another name "
+                           "with --node-name, or, if that node is permanently gone, replace it with "
+                           "--replace, or remove it first: katena node remove %s",
+                           request->name, request->name);
         if (same_key && !same_name)
             return err_set(err, ERR_EXISTS,
                            "the cluster knows this node's key under the name \"%s\": start it with "
@@ -168,7 +166,7 @@ static int make_way(struct api_server *server, const struct join_request *reques
     if (nodes_is_running(old))
         return err_set(err, ERR_CONFLICT, "\"%s\" is running: stop it before it is replaced", request->name);
     int code = lost_remove(server, request->name, err);
-    return code ?: err_set(err, ERR_TOO_MANY, "the old key of \"%s\" is being taken out", request->name);
+    return code ?: err_set(err, ERR_TOO_MANY, "the old key of \"%s\" is being removed", request->name);
 }
 
 static int register_node(struct api_server *server, const struct join_request *request, struct err *err)
@@ -191,11 +189,11 @@ static int register_node(struct api_server *server, const struct join_request *r
     if (code != ERR_CONFLICT)
         return code;
     mem_auto char *why = mem_strdup(err->message);
-    return err_set(
-        err, ERR_TOO_MANY, /* whoever asks waits in line */
-        "%s. That one waits until it is here and enough of the voting nodes confirm it (katena node list "
-        "shows who is down), and this one for it. One that never comes is taken out with katena node remove",
-        why);
+    return err_set(err, ERR_TOO_MANY, /* whoever asks waits in line */
+                   "%s. That change finishes when its node is reachable and enough voting nodes confirm it "
+                   "(katena node list shows which are down); this node waits until then. If that node never "
+                   "comes, remove it with katena node remove",
+                   why);
 }
 
 static int check_request(struct api_server *server, const struct join_request *request, struct err *err)
@@ -204,23 +202,24 @@ static int check_request(struct api_server *server, const struct join_request *r
     if (request->version != JOIN_VERSION)
         return err_set(err, ERR_CONFLICT,
                        "this node runs katena/" KATENA_VERSION
-                       " and speaks version %d of joining; yours (%s) "
-                       "speaks version %d. Use the same program on both",
+                       " and uses version %d of the join protocol; yours (%s) uses version %d. Use the same "
+                       "release on both",
                        JOIN_VERSION, *request->program ? request->program : "unnamed", request->version);
     if (request->level < ledger_level(server->ledger))
         return err_set(err, ERR_CONFLICT,
-                       "an upgrade of this cluster was finished that your program (%s) is too old for: use "
-                       "that of this node, katena/" KATENA_VERSION,
+                       "this cluster has finished an upgrade, and your release (%s) is too old for it: use "
+                       "the release of this node, katena/" KATENA_VERSION,
                        *request->program ? request->program : "unnamed");
     int code = pki_ca_hash(hash, pki_ca_cert(server->pki), err);
     if (!code && memcmp(hash, request->token.ca_hash, sizeof(hash)) != 0)
-        code = err_set(err, ERR_UNAUTHORIZED, "the token is another cluster's. " NEW_TOKEN " here");
+        code = err_set(err, ERR_UNAUTHORIZED, "the token belongs to another cluster. " NEW_TOKEN " here");
     if (!code &&
         !join_challenge_holds(request->challenge, pki_seal_key(server->pki), clock_wall_us() / 1000000))
         code = err_set(err, ERR_UNAUTHORIZED,
-                       "the challenge is too old, or another cluster's: set this machine's clock, try again");
+                       "the challenge has expired or belongs to another cluster: correct this machine's "
+                       "clock and try again");
     if (!code && !join_request_verify(request))
-        code = err_set(err, ERR_UNAUTHORIZED, "the request is not signed by the node key that it names");
+        code = err_set(err, ERR_UNAUTHORIZED, "the request is not signed with the node key that it contains");
     return code;
 }
 

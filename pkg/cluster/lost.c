@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#define WAY_OUT "If those who are missing are gone for good: katena server --cluster-reset"
+#define WAY_OUT "If the missing nodes are permanently gone, run: katena server --cluster-reset"
 
 /* How things stand with all but the one. */
 struct rest {
@@ -36,14 +36,15 @@ static int check_rest(struct api_server *server, const struct rest *rest, const 
 {
     if (ledger_is_byzantine(server->ledger))
         return err_set(err, ERR_CONFLICT,
-                       "in a cluster that tolerates liars, only a quorum can take a node out. " WAY_OUT);
+                       "in a Byzantine fault tolerant cluster, only a quorum can remove a node. " WAY_OUT);
     if (2 * rest->present <= rest->voters)
         return err_set(
             err, ERR_CONFLICT,
-            "only %lld of the %lld other voting nodes are there, too few to take \"%s\" out. " WAY_OUT,
+            "only %lld of the %lld other voting nodes are reachable, too few to remove \"%s\". " WAY_OUT,
             (long long)rest->present, (long long)rest->voters, name);
     if (rest->unsure)
-        return err_set(err, ERR_CONFLICT, "\"%s\" is leaving, or joining and away. " WAY_OUT, rest->unsure);
+        return err_set(err, ERR_CONFLICT, "\"%s\" is leaving, or is joining and unreachable. " WAY_OUT,
+                       rest->unsure);
     if (rest->level < PROGRAM_LEVEL_LOST)
         return err_set(err, ERR_CONFLICT, "a release before 0.2.0 runs on %s: upgrade it first",
                        rest->earlier);

@@ -259,7 +259,7 @@ int nodes_remove(struct api_server *server, const char *name, struct err *err)
     if (!found)
         return err_set(err, ERR_NOT_FOUND, "the cluster has no node \"%s\"; see katena node list", name);
     if (!others)
-        return err_set(err, ERR_CONFLICT, "\"%s\" is the only node of the cluster: there is nobody to go on",
+        return err_set(err, ERR_CONFLICT, "\"%s\" is the only node of the cluster, so it cannot be removed",
                        name);
     return ledger_remove_validator(server->ledger, name, err);
 }
@@ -267,11 +267,10 @@ int nodes_remove(struct api_server *server, const char *name, struct err *err)
 int nodes_rotate(struct api_server *server, const char *name, struct err *err)
 {
     if (strcmp(name, server->node_name) != 0)
-        return err_set(
-            err, ERR_BAD_REQUEST,
-            "a node changes its own key: this one is \"%s\". Ask \"%s\" itself, for example on it with "
-            "--data-dir",
-            server->node_name, name);
+        return err_set(err, ERR_BAD_REQUEST,
+                       "a node can only rotate its own key, and this node is \"%s\". Send the request to "
+                       "\"%s\" itself, for example by running the command there with --data-dir",
+                       server->node_name, name);
     pthread_rwlock_rdlock(&server->peers_lock);
     int code = server->rotate ? server->rotate(server->rotate_arg, err)
                               : err_set(err, ERR_UNAVAILABLE, "this node is starting or stopping");
@@ -294,15 +293,17 @@ void nodes_metrics(struct api_server *server, struct buf *out)
               (uint64_t)json_int_or(0, status, "head"));
     put_gauge(out, "katena_chain_final_height", "Height of the newest irreversible block.",
               (uint64_t)json_int_or(0, status, "final"));
-    put_gauge(out, "katena_chain_behind", "Height of blocks that this node knows of and lacks; 0: none.",
+    put_gauge(out, "katena_chain_behind",
+              "Height of the newest block that this node knows of but does not have; 0 if there is none.",
               (uint64_t)json_int_or(0, status, "behind"));
     put_gauge(out, "katena_chain_pending_transactions", "Transactions that wait for a block.",
               (uint64_t)json_int_or(0, status, "pending"));
-    put_gauge(out, "katena_chain_orphans", "Transactions of abandoned blocks that wait for their replay.",
+    put_gauge(out, "katena_chain_orphans", "Rolled-back transactions that wait to be replayed.",
               (uint64_t)json_int_or(0, status, "orphans"));
-    put_gauge(out, "katena_validators", "Nodes that the chain knows.",
+    put_gauge(out, "katena_validators", "Nodes that are members of the cluster.",
               (uint64_t)json_int_or(0, status, "validators"));
-    put_gauge(out, "katena_validators_live", "Of these, nodes that can be reached from here, and this one.",
+    put_gauge(out, "katena_validators_live",
+              "Member nodes that are reachable from this node, including itself.",
               (uint64_t)json_int_or(0, status, "live"));
     quorum_metrics(server, out);
     pthread_rwlock_rdlock(&server->peers_lock);

@@ -87,7 +87,7 @@ static int64_t probe(struct partition_agent *a, const struct partition_state *st
         return sent_us;
     }
     if (!a->half.warned)
-        log_warn("partition", "half of the nodes are out of reach, and so is the witness %s: %s",
+        log_warn("partition", "half of the nodes are unreachable, and so is the witness %s: %s",
                  state->witness, err.message);
     a->half.warned = true;
     struct partition_state now = api_partition_state(a->server);

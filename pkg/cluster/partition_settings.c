@@ -67,25 +67,24 @@ json_t *partition_settings_warnings(const struct partition_config *config, const
              json_sprintf("no partition policy is in force, since an earlier release runs on %s: the cluster "
                           "behaves as under Available",
                           names),
-             "upgrade katena there, or remove a node that is gone for good");
+             "upgrade katena there, or remove the node if it is permanently gone");
     }
     if (!voters || voters % 2)
         return warnings;
     if (safe && !partition_config_witness(config))
-        warn(
-            warnings,
-            json_sprintf(
-                "%zu nodes and no witness%s: under Safe, when half of them are out of reach, the others "
-                "take over no StatefulSets, Jobs, CronJobs, volumes or Leases",
-                voters,
-                strcmp(config->witness, PARTITION_WITNESS_NONE) ? " (they share no subnet and gateway)" : ""),
-            "add a node, or name a host that all nodes reach: katena partition witness IP[:PORT]");
+        warn(warnings,
+             json_sprintf("%zu nodes and no witness%s: under Safe, when half of them are unreachable, the "
+                          "others take over no StatefulSets, Jobs, CronJobs, volumes or Leases",
+                          voters,
+                          strcmp(config->witness, PARTITION_WITNESS_NONE)
+                              ? " (they share no subnet and gateway)"
+                              : ""),
+             "add a node, or name a host that all nodes reach: katena partition witness IP[:PORT]");
     if (strict)
         warn(warnings,
-             json_sprintf(
-                 "%zu nodes under Strict, where no witness counts: when half of them are out of reach, the "
-                 "others refuse writes and stop their stateful pods",
-                 voters),
+             json_sprintf("%zu nodes under Strict, which ignores the witness: when half of them are "
+                          "unreachable, the others refuse writes and stop their stateful pods",
+                          voters),
              "add a node");
     return warnings;
 }
@@ -162,7 +161,7 @@ static int check_request(const json_t *request, struct err *err)
     const char *name = json_str(request, "policy"), *witness = json_str(request, "witness");
     if (!(name || witness) || json_object_size(request) != (size_t)(name != NULL) + (witness != NULL))
         return err_set(err, ERR_BAD_REQUEST,
-                       "the body has to be an object with the strings \"policy\", \"witness\" or both");
+                       "the body must be an object with the strings \"policy\", \"witness\" or both");
     if (name && !partition_policy_parse(&policy, name))
         return err_set(err, ERR_INVALID, "a partition policy is Available, Safe or Strict, not \"%.80s\"",
                        name);
@@ -177,11 +176,10 @@ static int check_members(struct api_server *server, const json_t *request, struc
     mem_auto char *names = join_names(outdated);
     free(state.members);
     if (!state.view.quorum)
-        return err_set(
-            err, ERR_UNAVAILABLE,
-            "a change counts once it is final, and this node reaches only %u of %u voting nodes: ask a "
-            "node that has a quorum",
-            state.view.reachable, state.view.members);
+        return err_set(err, ERR_UNAVAILABLE,
+                       "a change takes effect once it is final, and this node reaches only %u of %u voting "
+                       "nodes: use a node that has a quorum",
+                       state.view.reachable, state.view.members);
     if (json_array_size(outdated) &&
         !strcmp(json_str_or_empty(request, "policy"), partition_policy_name(PARTITION_STRICT)))
         return err_set(err, ERR_CONFLICT,

@@ -62,15 +62,16 @@ static int check_cluster(struct api_server *server, const json_t *nodes, struct 
     size_t i;
     if (ledger_level(server->ledger) < PROGRAM_LEVEL_SEALING)
         return err_set(err, ERR_CONFLICT,
-                       "releases before 0.2.0 could read no Secret then: shut them out first, with `katena "
-                       "upgrade finish`");
+                       "releases before 0.2.0 could not read Secrets after the rotation: exclude them first "
+                       "with `katena upgrade finish`");
     json_array_foreach(json_at(nodes, "items"), i, node)
     {
         bool there = json_bool_at(node, "self") || json_bool_at(node, "live");
         if (!there || nodes_is_leaving(node))
-            return err_set(err, ERR_CONFLICT,
-                           "%s is away or leaving, and every node needs the key: wait for it, or remove it",
-                           json_str_or_empty(node, "name"));
+            return err_set(
+                err, ERR_CONFLICT,
+                "%s is unreachable or leaving, and every node needs the key: wait for it, or remove it",
+                json_str_or_empty(node, "name"));
     }
     return 0;
 }
@@ -83,7 +84,7 @@ static int tell_all(struct api_server *server, json_t *members, const char *key,
     json_object_foreach(members, name, value)
     {
         if (neighbours_ask_json(server->neighbours, name, SERVICE, question, PATIENCE_S, NULL, err))
-            return err_wrap(err, "%s has not taken the key", name);
+            return err_wrap(err, "%s has not stored the key", name);
     }
     return 0;
 }
@@ -103,8 +104,8 @@ static int seal_again(struct client *client, struct err *err)
         int code = client_patch(client, &kube_secrets, NULL, kube_namespace(secret), kube_name(secret),
                                 CLIENT_PATCH_MERGE, patch, NULL, &why);
         if (code && code != ERR_NOT_FOUND)
-            rc = err_set(err, code, "the new key is in use, but not for %s/%s: %s", kube_namespace(secret),
-                         kube_name(secret), why.message);
+            rc = err_set(err, code, "the new key is in use, but Secret %s/%s could not be re-encrypted: %s",
+                         kube_namespace(secret), kube_name(secret), why.message);
     }
     return rc;
 }

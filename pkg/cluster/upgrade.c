@@ -102,9 +102,10 @@ int upgrade_finish(struct api_server *server, struct err *err)
                        *release ? release : "joining");
     }
     if (names.len)
-        return err_set(err, ERR_CONFLICT,
-                       "an earlier release runs on %s: upgrade it, or remove a node that is gone for good",
-                       buf_str(&names));
+        return err_set(
+            err, ERR_CONFLICT,
+            "an earlier release runs on %s: upgrade it, or remove the node if it is permanently gone",
+            buf_str(&names));
     return ledger_finish_upgrade(server->ledger, (uint32_t)json_int_or(0, status, "next"), err);
 }
 

@@ -277,14 +277,14 @@ static int probe_host(const struct target *t, int stop_fd, struct err *err)
         if (fds[2].revents)
             break;
     }
-    return err_set(err, ERR_TIMEOUT, "no answer");
+    return err_set(err, ERR_TIMEOUT, "no response");
 }
 
 int witness_probe(const char *witness, int stop_fd, struct err *err)
 {
     struct target target;
     if (!parse_target(&target, witness))
-        return err_set(err, ERR_INVALID, "it is no address");
+        return err_set(err, ERR_INVALID, "it is not a valid address");
     if (!find_route(&target))
         return err_set(err, ERR_UNAVAILABLE, "there is no route to it");
     return target.port ? probe_port(&target, stop_fd, err) : probe_host(&target, stop_fd, err);

@@ -50,8 +50,8 @@ static int put_service(struct client *client, const json_t *network, const char 
     }
     if (!rc && !kube_controlled_by(service, kube_uid(network)))
         return err_set(err, ERR_INVALID,
-                       "Service %s is somebody else's: name another, or let it select " COMPONENT_LEADER
-                       "=%s",
+                       "Service %s is not managed by this ComponentNetwork: choose another name, or let it "
+                       "select " COMPONENT_LEADER "=%s",
                        name, kube_name(network));
     if (rc || !take_over(ports, json_at(service, "spec", "ports")))
         return rc;
@@ -74,7 +74,7 @@ int belongings_service(struct client *client, const json_t *network, const json_
     if (rc || !*name || !leader)
         return rc;
     if (!json_array_size(ports))
-        return err_set(err, ERR_INVALID, "the leader's containers name no ports for Service %s", name);
+        return err_set(err, ERR_INVALID, "the leader's containers declare no ports for Service %s", name);
     return put_service(client, network, name, ports, err);
 }
 
@@ -87,13 +87,14 @@ static int check_alone(struct client *client, const json_t *network, const json_
     for (size_t i = 0; (other = json_array_get(networks, i)) != network; i++)
         if (!strcmp(kube_namespace(other), kube_namespace(network)) &&
             plan_says(name, other, "spec", "scale"))
-            return err_set(err, ERR_INVALID, "Deployment %s is scaled by network %s", name, kube_name(other));
+            return err_set(err, ERR_INVALID, "Deployment %s is already scaled by network %s", name,
+                           kube_name(other));
     int rc =
         client_list(client, &component_autoscalers, kube_namespace(network), NULL, NULL, &autoscalers, err);
     for (size_t i = 0; (other = json_array_get(autoscalers, i)); i++) {
         const json_t *target = json_at(other, "spec", "scaleTargetRef");
         if (plan_says("Deployment", target, "kind") && plan_says(name, target, "name"))
-            return err_set(err, ERR_INVALID, "Deployment %s is scaled by autoscaler %s", name,
+            return err_set(err, ERR_INVALID, "Deployment %s is already scaled by autoscaler %s", name,
                            kube_name(other));
     }
     return rc;
@@ -113,7 +114,7 @@ int belongings_scale(struct client *client, const json_t *network, const json_t 
     json_auto_t *pod = json_pack("{s{ss sO*}}", "metadata", "namespace", kube_namespace(network), "labels",
                                  json_at(deployment, "spec", "template", "metadata", "labels"));
     if (network_of(networks, pod) != network)
-        return err_set(err, ERR_INVALID, "the pods of Deployment %s are not this network's", name);
+        return err_set(err, ERR_INVALID, "the pods of Deployment %s do not belong to this network", name);
     if (json_int_or(0, deployment, "spec", "replicas") == network_size(network))
         return 0;
     json_auto_t *patch = json_pack("{s{sI}}", "spec", "replicas", (json_int_t)network_size(network));

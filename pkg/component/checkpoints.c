@@ -83,9 +83,10 @@ static int check_limit(struct components *c, const json_t *work, int64_t bytes, 
     int64_t limit = namespace_limit(c);
     if (rc || bytes <= limit)
         return rc;
-    return err_set(err, ERR_TOO_LARGE,
-                   "the checkpoints of namespace %s would exceed the checkpoint-limit of node %s, %lld bytes",
-                   kube_namespace(work), c->o.node_name, (long long)limit);
+    return err_set(
+        err, ERR_TOO_LARGE,
+        "the checkpoints of namespace %s would exceed the checkpoint-limit of node %s (%lld bytes)",
+        kube_namespace(work), c->o.node_name, (long long)limit);
 }
 
 static int64_t bytes_of(const json_t *checkpoints)
@@ -107,7 +108,7 @@ static int restore_one(struct components *c, const char *shelf, const json_t *ch
     const char *type = json_str_or_empty(checkpoint, "type");
     struct blob blob;
     if (!is_type(type) || !blob_of_checkpoint(&blob, checkpoint))
-        return err_set(err, ERR_INVALID, "status.checkpoints[%zu] names no checkpoint", rank);
+        return err_set(err, ERR_INVALID, "status.checkpoints[%zu] does not identify a checkpoint", rank);
     flow_auto_fd int from = -1, to = folder_create(dir, type, "", 0);
     if (to < 0)
         return err_set_errno(err, "write checkpoint %s", type);
@@ -132,7 +133,7 @@ int checkpoints_restore(struct components *c, const json_t *work, int dir, const
             !json_at(nodes, node) ? ERR_NOT_FOUND
             : json_bool_at(nodes, node, "live")
                 ? fetch(c, node, work, checkpoints, NULL, err)
-                : err_set(err, ERR_UNAVAILABLE, "it waits for node %s, which has its checkpoints", node);
+                : err_set(err, ERR_UNAVAILABLE, "waiting for node %s, which has its checkpoints", node);
         rc = said == ERR_NOT_FOUND ? rc : said;
     }
     for (size_t i = 0; !rc && i < json_array_size(checkpoints); i++)
@@ -191,7 +192,7 @@ static int store_one(struct storing *s, const struct found *file, struct err *er
         return err_set_errno(err, "read checkpoint %s", type);
     if (st.st_size > s->max_bytes)
         return err_set(err, ERR_TOO_LARGE,
-                       "checkpoint %s is not kept: it is larger than the network's checkpoints.maxBytes",
+                       "checkpoint %s is not stored: it is larger than the network's checkpoints.maxBytes",
                        type);
     mem_auto char *shelf = shelf_of(s->work);
     mem_auto char *stamp =
@@ -200,7 +201,7 @@ static int store_one(struct storing *s, const struct found *file, struct err *er
     bool here = blob_of_checkpoint(&blob, json_at(s->known, stamp)) && blob_has(s->c->o.blobs, shelf, &blob);
     s->bytes = quantity_sum(s->bytes - file->st.st_size, st.st_size); /* it may have grown since */
     if (!here && check_limit(s->c, s->work, s->bytes, err))
-        return err_wrap(err, "checkpoint %s is not kept", type);
+        return err_wrap(err, "checkpoint %s is not stored", type);
     int rc = here ? 0 : take_in(s->c, shelf, fd, (uint64_t)st.st_size, &blob, err);
     if (rc)
         return rc;
@@ -267,7 +268,8 @@ int checkpoints_answer(void *arg, const json_t *question, struct sink answer, st
     if (!rc &&
         (strcmp(kube_uid(work), kube_uid(theirs)) != 0 || plan_says("Failed", work, "status", "phase") ||
          plan_says("Finished", work, "status", "phase")))
-        return err_set(err, ERR_CONFLICT, "it does not know the Work to be open"); /* and would sweep them */
+        return err_set(err, ERR_CONFLICT,
+                       "on that node the Work is unknown or has already ended"); /* and would sweep them */
     const json_t *checkpoints = json_at(question, "checkpoints");
     rc = rc ?: check_limit(c, work, bytes_of(checkpoints), err);
     return rc ?: fetch(c, json_str_or_empty(question, "node"), theirs, checkpoints, &answer, err);
@@ -304,7 +306,7 @@ int checkpoints_copy(struct components *c, const json_t *work, const json_t *nod
             return 0;
         }
     }
-    return json_array_size(others) ? err_wrap(err, "its checkpoints have no second copy") : 0;
+    return json_array_size(others) ? err_wrap(err, "its checkpoints are not replicated to a second node") : 0;
 }
 
 /* ---- their end ---- */

@@ -18,7 +18,7 @@ int guard_start(struct guard *guard, int file, const char *last_words, int64_t u
     const char *argv[] = {"katena", GUARD_COMMAND, last_words, NULL};
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
-        return err_set_errno(err, "start a guard");
+        return err_set_errno(err, "start a watchdog");
     *guard = (struct guard){.fd = pair[0]};
     int error =
         guard_extend(guard, until_us) ? child_start_detached(&guard->pid, argv, pair[1], file) : errno;
@@ -27,7 +27,7 @@ int guard_start(struct guard *guard, int file, const char *last_words, int64_t u
         return 0;
     close(pair[0]);
     guard->pid = 0;
-    return err_set(err, ERR_UNAVAILABLE, "start a guard: %s", strerror(error));
+    return err_set(err, ERR_UNAVAILABLE, "start a watchdog: %s", strerror(error));
 }
 
 bool guard_extend(const struct guard *guard, int64_t until_us)

@@ -58,7 +58,9 @@ int lease_answer(void *arg, const json_t *question, struct sink answer, struct e
     pthread_mutex_unlock(&c->lock);
     json_object_foreach(json_at(question, "ended"), key, holder)
     {
-        log_info("component", "%s: its leader has stepped down, as that one's katena has ended", key);
+        log_info("component",
+                 "%s: its leader has released the lease, because katena on the leader's node has exited",
+                 key);
     }
     return neighbours_write_json(answer, granted, err);
 }

@@ -82,9 +82,9 @@ static const char *fault_of(const struct roll *r, const json_t *pod, const json_
 {
     const json_t *node = json_at(r->nodes, json_str_or_empty(pod, "spec", "nodeName"));
     if (node && !json_bool_at(node, "live") && !(member && json_bool_at(node, "vouched")))
-        return "is on a node that cannot be reached";
+        return "is on an unreachable node";
     if (!json_bool_at(node, "serves"))
-        return "is on a node that knows no networks";
+        return "is on a node that does not support ComponentNetworks";
     if (kube_pod_terminal(pod) || !kube_pod_ready(pod))
         return "is not ready";
     return member && restarts_of(pod) != json_int_or(0, member, "restarts") ? "has been restarted" : NULL;
@@ -103,9 +103,9 @@ static const char *keep(struct roll *r, json_t *member)
         if (plan_says(kube_uid(json_array_get(r->pods, i)), member, "uid"))
             pod = json_array_get(r->pods, i);
     if (!pod || kube_deleting(pod) || is_full(r))
-        return "has been taken away";
+        return "has been removed";
     if (!plan_says(json_str_or_empty(pod, "spec", "nodeName"), member, "node"))
-        return "has moved";
+        return "has moved to another node";
     const char *fault = fault_of(r, pod, member);
     if (!fault) {
         json_array_append(r->members, member);

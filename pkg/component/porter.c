@@ -40,13 +40,13 @@ static int deliver(struct errand *e, int all, const json_t *work, const char *at
     folder_remove(all, FOLDER_ASIDE);
     flow_auto_fd int dir = folder_make(all, FOLDER_ASIDE);
     if (dir < 0)
-        return err_set_errno(&e->err, "make its folder in " COMPONENT_PATH "/work");
+        return err_set_errno(&e->err, "create its directory in " COMPONENT_PATH "/work");
     int rc = checkpoints_restore(e->c, work, dir, e->nodes, &e->err);
     if (!rc)
         rc = put(dir, "data", buf_str(&text), text.len, &e->err)
                  ?: put(dir, ATTEMPT_FILE, attempt, strlen(attempt), &e->err);
     if (!rc && renameat(all, FOLDER_ASIDE, all, kube_name(work)) != 0)
-        rc = err_set_errno(&e->err, "name its folder");
+        rc = err_set_errno(&e->err, "rename its directory");
     return rc;
 }
 
@@ -107,7 +107,8 @@ static void report(struct errand *e, json_t *work, json_t *status)
         return;
     }
     if (stored && !checkpoints)
-        components_tell(e->c, work, true, "CheckpointsLost", "no node has them any more: it begins anew");
+        components_tell(e->c, work, true, "CheckpointsLost",
+                        "no node has the checkpoints any more: the Work starts from the beginning");
     else if (stored)
         components_tell(
             e->c, work, false, "Checkpointed",

@@ -105,12 +105,13 @@ static struct condition readiness(const json_t *network, const json_t *pods)
 {
     if (!json_array_size(pods))
         return (struct condition){"Ready", false, "NoPods",
-                                  "the selector finds no pod that is not in an older network"};
+                                  "the selector matches no pod that is not already in an older network"};
     if ((int64_t)json_array_size(json_at(network, "status", "members")) <
         json_int_or(0, network, "spec", "minMembers"))
         return (struct condition){"Ready", false, "TooFewMembers",
-                                  "fewer pods than minMembers are ready and can be reached"};
-    return (struct condition){"Ready", true, "EnoughMembers", "it has a leader, and minMembers or more"};
+                                  "fewer pods than minMembers are ready and reachable"};
+    return (struct condition){"Ready", true, "EnoughMembers",
+                              "it has a leader and at least minMembers members"};
 }
 
 static bool write_network(struct round *r, json_t *network, const json_t *next)
@@ -135,7 +136,7 @@ static void overtake_terms(struct round *r, json_t *network)
         return;
     json_auto_t *next = json_deep_copy(network);
     json_set_int(json_at(next, "status"), "term", term);
-    json_set_str(json_at(next, "status"), "reason", "another side of a partition had a leader, too");
+    json_set_str(json_at(next, "status"), "reason", "another side of a partition also had a leader");
     plan_set_time(json_at(next, "status"), "since", r->time.now_us);
     write_network(r, network, next);
 }

@@ -60,7 +60,7 @@ static void review(json_t *status, const json_t *work, const json_t *members, co
     plan_due(time, end_us);
     if (work_is_held(status) && !is_out_of_reach(status, nodes) &&
         !plan_find(members, "uid", json_str_or_empty(status, "componentUID")))
-        work_give_back(status, work, "is no member any more", time->now_us);
+        work_give_back(status, work, "is no longer a member", time->now_us);
 }
 
 /* Who had it last gets it only when nobody else is free. */

@@ -32,7 +32,7 @@ static int load_head(struct consensus *c, struct err *err)
     uint8_t digest[HASH_SIZE];
     lthash_digest(digest, &c->state_hash);
     if (memcmp(digest, c->head.state_digest, HASH_SIZE) != 0)
-        return err_set(err, ERR_CORRUPT, "the state hash is not that of the head block");
+        return err_set(err, ERR_CORRUPT, "the state hash does not match the head block");
     struct state_snapshot *snapshot = c->ops->snapshot_begin(c->store);
     c->policy = rbac_policy_load(c->ops, snapshot);
     c->ops->snapshot_end(snapshot);
@@ -84,7 +84,7 @@ int consensus_new(struct consensus **out, const struct consensus_options *option
 {
     *out = NULL;
     if (options->genesis->height != 0 || options->genesis->tx_count != 0)
-        return err_set(err, ERR_CORRUPT, "the chain does not begin with a genesis");
+        return err_set(err, ERR_CORRUPT, "the chain does not begin with a genesis block");
     int rc = options->genesis->flags & BLOCK_AGGREGATES ? bls_require(err) : 0;
     if (rc)
         return rc;

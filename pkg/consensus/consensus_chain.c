@@ -213,9 +213,9 @@ static const char *fault_of(const struct consensus *c, const struct block_header
 {
     uint32_t producer = node_find(c, header->producer);
     if (header->height != parent->height + 1 || header->time_us <= parent->time_us)
-        return "a block that does not stand on its parent";
+        return "a block that does not follow its parent";
     if (producer == NO_NODE || !set_has(c, parent->tag, producer))
-        return "a block of a producer that is no validator";
+        return "a block whose producer is not a validator";
     return NULL;
 }
 
@@ -252,7 +252,7 @@ void tree_receive(struct consensus *c, struct block *block, uint32_t from)
         return;
     }
     if (block_is_rejected(c, header->parent)) {
-        block_reject(c, header->hash, from, "a block on an invalid one");
+        block_reject(c, header->hash, from, "a block that follows an invalid block");
         block_free(block);
         return;
     }

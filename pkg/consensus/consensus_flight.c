@@ -298,8 +298,8 @@ int flight_persisted(struct consensus *c, struct err *err)
  * and may come back. */
 static void own_block_failed(struct consensus *c, const struct factory_batch *batch)
 {
-    const char *why = c->peers_up ? "the disk is full or failed: only other nodes may have the change"
-                                  : "the disk is full or failed: nothing was written";
+    const char *why = c->peers_up ? "the disk is full or has failed: the change may exist only on other nodes"
+                                  : "the disk is full or has failed: nothing was written";
     for (size_t i = 0; i < batch->count; i++)
         if (batch->items[i].from == 0)
             answer_rejected(c, batch->items[i].token, batch->items[i].tx_id, ERR_UNAVAILABLE, why);

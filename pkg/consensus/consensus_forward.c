@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#define NOT_REGISTERED "this node is no validator of the chain any more"
+#define NOT_REGISTERED "this node is no longer a validator of the chain"
 
 /* ---- what was for another producer ---- */
 
@@ -168,7 +168,7 @@ static bool receive_tx(struct consensus *c, uint32_t from, struct tx **taken)
     uint32_t signer = node_find(c, tx->node_key);
     if (signer == NO_NODE || !node_is_registered(c, signer)) {
         reject_send(c, from, tx->id, ERR_FORBIDDEN,
-                    "the transaction is signed by no validator of this chain");
+                    "the transaction is not signed by a validator of this chain");
         return false;
     }
     /* Clocks differ, and so do views of who produces; but nothing goes round in circles. If this node is

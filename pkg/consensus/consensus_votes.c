@@ -37,7 +37,7 @@ static void equivocated(struct consensus *c, uint32_t node, struct message *proo
     c->liar_due = true;
     message_encode(&n->proof, proof);
     out_send(c, NO_NODE, proof);
-    out_blame(c, node, true, "it contradicted itself");
+    out_blame(c, node, true, "it signed contradicting messages (equivocation)");
     c->head_stale = true;
     if (!c->tree)
         return;

@@ -41,7 +41,7 @@ int membership_next(struct membership *out, const struct membership *parent, uin
         return err_set(err, ERR_INVALID, "there is no validator %u", change->validator);
     if (membership_has(out, change->validator) != (change->type == MEMBERSHIP_REMOVE))
         return err_set(err, ERR_INVALID, "validator %u is %s", change->validator,
-                       change->type == MEMBERSHIP_ADD ? "in the set already" : "not in the set");
+                       change->type == MEMBERSHIP_ADD ? "already in the set" : "not in the set");
     if (change->type == MEMBERSHIP_REMOVE && out->count == 1)
         return err_set(err, ERR_INVALID, "the last validator cannot leave");
     out->pending = *change;

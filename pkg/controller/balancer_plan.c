@@ -271,19 +271,18 @@ static struct condition outcome(bool served, bool waits, const struct buf *clash
         return (struct condition){NETWORK_BALANCED, served, "PortTaken", buf_str(clash)};
     if (served)
         return (struct condition){NETWORK_BALANCED, true, BALANCER_SERVED,
-                                  "the nodes take its traffic at their own addresses"};
+                                  "the nodes accept its traffic at their own addresses"};
     if (waits)
-        return (struct condition){
-            NETWORK_BALANCED, false, "NoEndpoints",
-            "its traffic is to stay on the node that it reaches, and none has an endpoint"};
-    return (struct condition){
-        NETWORK_BALANCED, false, "NoNodes",
-        "no ready node has an address for it: see spec.loadBalancerIP, and the labels of Service and nodes"};
+        return (struct condition){NETWORK_BALANCED, false, "NoEndpoints",
+                                  "its externalTrafficPolicy is Local, and no node has a local endpoint"};
+    return (struct condition){NETWORK_BALANCED, false, "NoNodes",
+                              "no ready node has an address for it: check spec.loadBalancerIP, and the "
+                              "labels of the Service and the nodes"};
 }
 
-static const struct condition too_large = {
-    NETWORK_BALANCED, false, "TooManyRules",
-    "its ports times its nodes are more than a node has rules for: give it fewer ports, or a pool of nodes"};
+static const struct condition too_large = {NETWORK_BALANCED, false, "TooManyRules",
+                                           "its number of ports times its number of nodes exceeds a node's "
+                                           "rule limit: give it fewer ports, or a node pool"};
 
 static void place(const struct plan *plan, json_t *service)
 {

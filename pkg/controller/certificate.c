@@ -57,7 +57,7 @@ static int approve(struct controller *self, json_t *request, const json_t *subje
     if (rc || !json_bool_at(answer, "status", "allowed"))
         return rc;
     add_condition(request, "Approved", "AutoApproved",
-                  "Who asked has the right to this certificate of a kubelet.");
+                  "Automatically approved: the requester is authorized for this kubelet certificate.");
     return client_update(self->client, &requests, "approval", request, NULL, err);
 }
 

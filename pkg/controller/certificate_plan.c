@@ -86,9 +86,11 @@ static bool some_name(const json_t *subject, bool (*holds)(const json_t *name))
 const char *certificate_refusal(const json_t *request, const json_t *subject)
 {
     if (is_for(request, KUBELET_SERVING))
-        return "a server certificate of the cluster's CA would pass for one of its nodes, so none is issued";
+        return "server certificates are not issued, because one signed by the cluster's CA could impersonate "
+               "a node";
     if (!is_for_clients(json_at(request, "spec", "usages")))
-        return "usages must have client auth, and beside it only digital signature and key encipherment";
+        return "usages must include client auth, and may also include only digital signature and key "
+               "encipherment";
     if (json_bool_at(subject, "alternativeNames"))
         return "subjectAltNames are not allowed";
     if (some_name(subject, has_control))
@@ -97,7 +99,7 @@ const char *certificate_refusal(const json_t *request, const json_t *subject)
         return certificate_node(subject) ? NULL
                                          : "the subject must be CN=" NODE_PREFIX "NAME, O=system:nodes";
     if (some_name(subject, is_reserved))
-        return "users and groups that begin with system: are the cluster's own";
+        return "users and groups that begin with system: are reserved for the cluster";
     return *json_str_or_empty(subject, "user") ? NULL : "the subject has no common name";
 }
 

@@ -175,8 +175,8 @@ static int64_t restart_schedule(struct cronjob_plan *out, int64_t ahead_s, int64
 {
     char time[TIMEFMT_MAX];
     timefmt_seconds(time, ahead_s);
-    tell(out, EVENT_WARNING, "ClockWasAhead", "the schedule goes on from now, since a clock has shown ",
-         time);
+    tell(out, EVENT_WARNING, "ClockWasAhead",
+         "the schedule continues from the current time, because a clock was ahead and showed ", time);
     timefmt_seconds(time, now_s);
     json_set_str(out->status, "lastScheduleTime", time);
     return now_s;
@@ -242,7 +242,7 @@ static void follow_schedule(struct cronjob_plan *out, const json_t *cronjob, con
     out->due_us = schedule_next(&schedule, zone, at_s ? at_s : from_s) * SECOND;
     if (!out->due_us)
         tell(out, EVENT_WARNING, "InvalidSchedule",
-             "invalid schedule: its time never comes: ", json_str_or_empty(cronjob, "spec", "schedule"));
+             "invalid schedule: it never matches a date: ", json_str_or_empty(cronjob, "spec", "schedule"));
     if (missed > MISSED_MANY)
         tell(out, EVENT_WARNING, "TooManyMissedTimes",
              "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew",

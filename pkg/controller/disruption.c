@@ -222,8 +222,8 @@ static void tell(struct controller *self, const struct disruption_view *view, si
         controller_record(self, view->budget, EVENT_NORMAL, "NoPods", "No matching pods found");
     if (unmanaged)
         controller_record(self, view->budget, EVENT_WARNING, "UnmanagedPods",
-                          "%zu of the selected pods have no controller, so how many there should be is not "
-                          "known. Give a number as \".spec.minAvailable\" to count them",
+                          "%zu of the selected pods have no controller, so the expected number of pods is "
+                          "unknown. Use an integer for \".spec.minAvailable\" to count them",
                           unmanaged);
 }
 

@@ -374,7 +374,8 @@ static int endpoints_sync(struct controller *self, const struct sync_in *in, int
     json_auto_t *pods = endpoints_limit_pods(service, selected);
     if (json_array_size(pods) < json_array_size(selected))
         controller_record(self, service, EVENT_WARNING, "TooManyEndpoints",
-                          "Only %zu of %zu pods are endpoints: ports times pods may be %d at most",
+                          "Only %zu of %zu pods are endpoints: the number of ports times the number of pods "
+                          "is limited to %d",
                           json_array_size(pods), json_array_size(selected), ENDPOINTS_PAIRS_MAX);
     return write_endpoints(self, service, pods, err) ?: write_slices(self, service, pods, err);
 }

@@ -38,7 +38,7 @@ static int resolve_collision(struct controller *self, json_t *owner, struct revi
     json_t *status = json_object_ensure(owner, "status");
     json_set_int(status, "collisionCount", json_int_or(0, status, "collisionCount") + 1);
     rc = client_update(self->client, &self->own->resource, "status", owner, NULL, err);
-    return rc ? rc : err_set(err, ERR_CONFLICT, "the revision's name is another template's");
+    return rc ? rc : err_set(err, ERR_CONFLICT, "the revision's name collides with that of another template");
 }
 
 static int write_revision(struct controller *self, json_t *owner, struct revision_plan *history,

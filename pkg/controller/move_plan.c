@@ -36,12 +36,12 @@ const char *move_hopeless(const json_t *move, const json_t *first, const json_t 
     if (!pod || (uid && strcmp(uid, kube_uid(pod)) != 0))
         return "the pod was deleted";
     if (move != first)
-        return "another Move of the pod is under way";
+        return "another Move of the pod is in progress";
     /* Once it has begun, only the two nodes know how it ends. */
     if (strcmp(json_str_or_empty(move, "status", "phase"), "Pending") != 0)
         return NULL;
     *due_us = kube_created(move) + move_timeout_us(move) + 1000000;
-    return now_us >= *due_us ? "the pod's node has not begun within spec.timeoutSeconds" : NULL;
+    return now_us >= *due_us ? "the pod's node did not start the migration within spec.timeoutSeconds" : NULL;
 }
 
 static uint64_t version_of(const json_t *move)
@@ -195,7 +195,7 @@ static int check_claims(const struct move_cluster *cluster, const json_t *pod, s
         item->follows = storage_is_kept(item->volume);
         const json_t *other = item->follows ? other_user(cluster->pods, pod, name) : NULL;
         if (other)
-            return err_set(err, ERR_INVALID, "pod %s has the claim %s, too, which can be on one node only",
+            return err_set(err, ERR_INVALID, "pod %s also uses the claim %s, which can only be on one node",
                            kube_name(other), name);
     }
     return 0;

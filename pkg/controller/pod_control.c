@@ -77,11 +77,10 @@ int pods_create(struct controller *self, const json_t *owner, const json_t *want
 
 int pods_held_back(struct controller *self, const json_t *owner, struct err *err)
 {
-    err_set(
-        err, ERR_FORBIDDEN,
-        "too many pods of this %s do not run yet, or they are too large; more are created as these start or "
-        "are deleted",
-        self->own->kind->kind);
+    err_set(err, ERR_FORBIDDEN,
+            "too many pods of this %s are not running yet, or they are too large; more are created as these "
+            "start or are deleted",
+            self->own->kind->kind);
     controller_record(self, owner, EVENT_WARNING, "FailedCreate", "Error creating: %s", err->message);
     return err->code;
 }

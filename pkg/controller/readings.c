@@ -106,7 +106,7 @@ json_t *readings_get(struct readings *r, const char *path, int64_t since_us, con
     else if (json_object_get(r->waiting, path) || ask(r, path))
         json_object_set_new(json_object_ensure(r->waiting, path), key, json_true());
     else
-        answer = json_string("there is no thread to ask for it");
+        answer = json_string("cannot start a thread to fetch the metric");
     pthread_mutex_unlock(&r->lock);
     return answer;
 }

@@ -49,9 +49,9 @@ static int tell(struct controller *self, json_t *range, const struct condition *
 
 static int let_go(struct controller *self, json_t *range, const json_t *all, int64_t now_us, struct err *err)
 {
-    static const struct condition waits = {
-        "Ready", false, "Terminating",
-        "Services still have addresses of it: delete them, or make another ServiceCIDR that covers these"};
+    static const struct condition waits = {"Ready", false, "Terminating",
+                                           "Services still have IP addresses in this range: delete them, or "
+                                           "create another ServiceCIDR that covers them"};
     json_auto_t *services = NULL;
     json_t *finalizers = json_at(range, "metadata", "finalizers"), *service;
     size_t i;

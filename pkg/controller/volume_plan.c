@@ -147,7 +147,7 @@ static void save_from_driver(struct volume_plan *out)
 {
     out->step = VOLUME_SAVE;
     tell(&out->news, EVENT_WARNING, "VolumeKept",
-         mem_strdup("The claim is gone without having been deleted, so its data is kept. Set the reclaim "
+         mem_strdup("The claim has disappeared without being deleted, so its data is kept. Set the reclaim "
                     "policy to Delete again to remove it"));
 }
 
@@ -173,9 +173,8 @@ static void release(struct volume_plan *out, const json_t *volume)
         save_from_driver(out);
     else if (in_doubt && storage_is_built_in(maker))
         tell(&out->news, EVENT_WARNING, "VolumeKept",
-             mem_strdup(
-                 "The claim is gone without having been deleted, so its data is kept. Delete the volume "
-                 "to remove it"));
+             mem_strdup("The claim has disappeared without being deleted, so its data is kept. Delete the "
+                        "volume to remove it"));
 }
 
 /* Two parts of a cut cluster may each have given the claim a volume. What was written to the one that the
@@ -193,8 +192,9 @@ static void part(struct volume_plan *out, const json_t *volume, const json_t *cl
         return;
     out->step = VOLUME_SAVE;
     tell(&out->news, EVENT_WARNING, "VolumeKept",
-         mem_printf("The claim %s/%s has the volume %s, so this one is released, and its data is kept",
-                    kube_namespace(claim), kube_name(claim), json_str_or_empty(claim, "spec", "volumeName")));
+         mem_printf(
+             "The claim %s/%s is bound to the volume %s, so this volume is released, and its data is kept",
+             kube_namespace(claim), kube_name(claim), json_str_or_empty(claim, "spec", "volumeName")));
 }
 
 void volume_decide(struct volume_plan *out, const json_t *volume, const json_t *claim)

@@ -83,7 +83,8 @@ int carry_upper_dir(const char *data_dir, const char *id, char **out, struct err
             *out = mem_strndup(value, strcspn(value, ","));
     }
     endmntent(mounts);
-    return *out ? 0 : err_set(err, ERR_INVALID, "the data directory's file system cannot carry overlays");
+    return *out ? 0
+                : err_set(err, ERR_INVALID, "the data directory's file system does not support overlayfs");
 }
 
 int carry_explain(const char *dir, const char *log, struct err *err)

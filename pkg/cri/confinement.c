@@ -20,8 +20,8 @@
 
 static int beyond(struct err *err, const char *what, const char *which)
 {
-    return err_set(err, ERR_FORBIDDEN, "a process has what the pod's spec does not give it: %s%s", what,
-                   which);
+    return err_set(err, ERR_FORBIDDEN, "a process has something that the pod's spec does not allow: %s%s",
+                   what, which);
 }
 
 static bool has_text(const json_t *list, const char *text)
@@ -161,12 +161,12 @@ static int allow(json_t *allowed, int root, const char *path, const char *source
     struct statx file;
     struct statvfs system;
     if (fd < 0 || statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &file) || fstatvfs(fd, &system))
-        return errno == ENOENT ? 0 : err_set_errno(err, "look at %s of the container", path);
+        return errno == ENOENT ? 0 : err_set_errno(err, "inspect %s of the container", path);
     mem_auto char *opened = mem_printf("/proc/self/fd/%d", fd), *id = mem_printf("%llu", file.stx_mnt_id);
     if (!(file.stx_attributes & STATX_ATTR_MOUNT_ROOT) || (source && !same_file(opened, source)))
         return beyond(err, "other contents at ", path);
     if (read_only && !(system.f_flag & ST_RDONLY))
-        return beyond(err, "the right to write to ", path);
+        return beyond(err, "write access to ", path);
     json_object_set_new(allowed, id, json_true());
     return 0;
 }
@@ -206,7 +206,7 @@ static int check_mounts(const json_t *config, pid_t pid, int root, struct err *e
         const char *line = strsep(&rest, "\n");
         char id[24], part[4096], place[4096], access[3];
         if (sscanf(line, "%23s %*s %*s %4095s %4095s %2s", id, part, place, access) != 4)
-            return err_set(err, ERR_CORRUPT, "%s cannot be understood", path);
+            return err_set(err, ERR_CORRUPT, "%s cannot be parsed", path);
         /* One mount of the configuration stands for all of version 1. */
         bool cgroup = !strncmp(place, CGROUPS, strlen(CGROUPS)) && strstr(line, " - cgroup") &&
                       strstr(part, json_str_or_empty(config, "linux", "cgroupsPath"));
@@ -239,7 +239,7 @@ int confinement_check(const json_t *config, pid_t pid, struct err *err)
     flow_auto_fd int root = open(root_path, O_PATH | O_CLOEXEC);
     DIR *threads = root < 0 ? NULL : opendir(tasks);
     if (!threads)
-        return err_set_errno(err, "look at process %d", pid);
+        return err_set_errno(err, "inspect process %d", pid);
     int rc = check_mounts(config, pid, root, err) ?: check_cgroups(config, pid, err);
     for (const struct dirent *entry; !rc && (entry = readdir(threads));) {
         mem_auto char *dir = mem_printf("%s/%s", tasks, entry->d_name);

@@ -78,7 +78,7 @@ static void child_exec(const struct containerd__paths *paths, char *const *cover
     dup2(log_fd, 2);
     close_range(3, ~0u, 0);
     if (cover && !containerd__cover(cover, paths->results))
-        perror("make /var/lib/cni for containerd alone");
+        perror("mount a private /var/lib/cni for containerd");
     execlp("containerd", "containerd", "--config", paths->config, "--log-level", "warn", (char *)NULL);
     _exit(127);
 }
@@ -141,11 +141,11 @@ static int wait_until_ready(const struct containerd__paths *paths, pid_t pid, st
         if (rc == 0)
             break;
         if (waitpid(pid, NULL, WNOHANG) == pid) {
-            rc = err_set(err, ERR_UNAVAILABLE, "containerd ended at its start, see %s", paths->log);
+            rc = err_set(err, ERR_UNAVAILABLE, "containerd exited during startup, see %s", paths->log);
             break;
         }
         if (clock_mono_us() > deadline) {
-            err_wrap(err, "containerd does not answer");
+            err_wrap(err, "containerd does not respond");
             break;
         }
         sleep_ms(START_LOOK_MS);
@@ -217,7 +217,7 @@ static void *supervise(void *arg)
     struct containerd *c = arg;
     while (wait_for_end(c)) {
         waitpid(c->pid, NULL, WNOHANG);
-        log_warn("containerd", "process %d ended; starting it again", (int)c->pid);
+        log_warn("containerd", "process %d exited; restarting it", (int)c->pid);
         struct err err;
         struct pollfd stop = {.fd = c->stop_fd, .events = POLLIN};
         if (containerd__spawn(&c->paths, &c->pid, &err))
@@ -233,7 +233,7 @@ static int attach_or_spawn(struct containerd *c, pid_t ahead, bool config_change
 {
     c->pid = ahead ?: containerd__running_pid(&c->paths);
     if (c->pid && (config_changed || !containerd__has_same_inputs(&c->paths))) {
-        log_info("containerd", "restarting for a changed %s; containers go on",
+        log_info("containerd", "restarting for a changed %s; containers keep running",
                  config_changed ? "configuration" : "environment, binary or set of trusted CAs");
         containerd__end_process(c->pid, END_GRACE_MS);
         c->pid = 0;

@@ -54,8 +54,8 @@ static void add_own(json_t *handlers, const char *dir)
         if (is_free_name(name) && access(path, X_OK) == 0)
             json_object_set_new(handlers, name, json_pack("{ss}", "program", path));
         else if (*name != '.')
-            log_warn("containerd", "%s is left out: it is no program, or its name cannot be a handler's",
-                     path);
+            log_warn("containerd",
+                     "%s is skipped: it is not an executable, or its name is not a valid handler name", path);
         free(entries[i]);
     }
     free(entries);

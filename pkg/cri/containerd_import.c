@@ -49,7 +49,7 @@ static int import_from(struct archive_reader *reader, const char *endpoint, stru
     int ends[2];
     pthread_t thread;
     if (pipe2(ends, O_CLOEXEC) != 0)
-        return err_set_errno(err, "make a pipe");
+        return err_set_errno(err, "create a pipe");
     struct feeder feeder = {.reader = reader, .fd = ends[1]};
     int rc =
         thread_start(&thread, THREAD("image-import", .signals = THREAD_BLOCK_SIGPIPE), feed, &feeder, err);

@@ -55,7 +55,7 @@ int containerd__prepare_results(const char *data_dir, struct err *err)
         return rc ? rc : share_mounts(data_dir, err);
     return mount(own, CONTAINERD__RESULTS, NULL, MS_BIND, NULL) == 0
                ? 0
-               : err_set_errno(err, "put %s in place of " CONTAINERD__RESULTS, own);
+               : err_set_errno(err, "mount %s over " CONTAINERD__RESULTS, own);
 }
 
 void containerd__release_results(const char *data_dir)

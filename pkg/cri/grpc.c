@@ -200,12 +200,12 @@ static int await(struct exchange *x, int64_t deadline_us, struct err *err)
         if (x->stopped)
             break;
         if (x->bad_frame)
-            return err_set(err, ERR_CORRUPT, "malformed answer");
+            return err_set(err, ERR_CORRUPT, "malformed response");
         if (rc || h2_has_ended(x->h2))
             return rc;
         int64_t now_us = clock_mono_us();
         if (now_us >= deadline_us)
-            return err_set(err, ERR_TIMEOUT, "no answer in time");
+            return err_set(err, ERR_TIMEOUT, "no response in time");
         if (now_us >= tick_us) {
             tick_us = now_us + TICK_US;
             x->stopped = x->fn && !x->fn(x->arg, NULL, 0);
@@ -239,7 +239,7 @@ static int transfer(struct grpc_channel *channel, const char *method, const Prot
     if (x->stopped || x->grpc_status == 0)
         return 0;
     return x->grpc_status > 0 ? err_set(err, status_code(x->grpc_status), "%s", x->message)
-                              : err_set(err, ERR_UNAVAILABLE, "%s: the answer has no grpc-status", method);
+                              : err_set(err, ERR_UNAVAILABLE, "%s: the response has no grpc-status", method);
 }
 
 int grpc_call(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
@@ -254,7 +254,7 @@ int grpc_call(struct grpc_channel *channel, const char *method, const ProtobufCM
                                                   (const uint8_t *)x.body.data + 5)
                       : NULL;
         if (!*out)
-            rc = err_set(err, ERR_CORRUPT, "%s: malformed answer", method);
+            rc = err_set(err, ERR_CORRUPT, "%s: malformed response", method);
     }
     buf_free(&x.body);
     return rc;
@@ -284,5 +284,5 @@ int grpc_call_while(struct grpc_channel *channel, const char *method, const Prot
 {
     bool stopped;
     int rc = transfer_while(channel, method, request, fn, arg, &stopped, err);
-    return rc || !stopped ? rc : err_set(err, ERR_TIMEOUT, "%s: no answer in time", method);
+    return rc || !stopped ? rc : err_set(err, ERR_TIMEOUT, "%s: no response in time", method);
 }

@@ -243,7 +243,7 @@ int h2_advance(struct h2 *h2, int64_t until_us, struct err *err)
     /* Where the other side has left, its answer may still be there to be read. */
     bool can_send = nghttp2_session_send(h2->session) == 0;
     if (!nghttp2_session_want_read(h2->session))
-        return err_set(err, ERR_UNAVAILABLE, "the other side does not go on with HTTP/2");
+        return err_set(err, ERR_UNAVAILABLE, "the other side does not continue with HTTP/2");
     struct pollfd p = {h2->fd, POLLIN | (nghttp2_session_want_write(h2->session) ? POLLOUT : 0), 0};
     int64_t left_us = until_us - clock_mono_us();
     if (can_send && poll(&p, 1, left_us > 0 ? (int)((left_us + 999) / 1000) : 0) <= 0)

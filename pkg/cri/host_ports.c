@@ -86,7 +86,7 @@ static void restore(const char *path, const json_t *note, const char *bridge)
     if (!is_on_bridge(note, bridge) || !has_ports(note) || access(containerd__noted_network(note), F_OK) != 0)
         return;
     if (!run_plugin("ADD", note))
-        log_warn("containerd", "the host's ports of a pod could not be opened again (%s)", path);
+        log_warn("containerd", "cannot reopen the host ports of a pod (%s)", path);
     if (access(path, F_OK) != 0)
         run_plugin("DEL", note);
 }
@@ -104,7 +104,7 @@ static void close_ports(const char *path, const json_t *note, const char *bridge
     if (!is_on_bridge(note, bridge))
         return;
     if (has_ports(note) && !run_plugin("DEL", note))
-        log_warn("containerd", "the host's ports of a pod could not be closed (%s)", path);
+        log_warn("containerd", "cannot close the host ports of a pod (%s)", path);
     else
         unlink(path);
 }

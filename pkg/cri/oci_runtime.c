@@ -49,7 +49,7 @@ int oci_runtime_open(struct buf *json, const uint8_t key[SEALED_KEY_SIZE], const
 {
     json_auto_t *document = json_loadb(json->data, json->len, JSON_ALLOW_NUL, NULL);
     if (!document)
-        return err_set(err, ERR_CORRUPT, "the container's configuration is no JSON");
+        return err_set(err, ERR_CORRUPT, "the container's configuration is not valid JSON");
     int rc = open_process(bundle ? json_object_get(document, "process") : document, key, err);
     if (rc)
         return rc;
@@ -90,14 +90,14 @@ static int memory_file(const struct buf *bytes, struct err *err)
 {
     int fd = memfd_create("config.json", 0);
     if (fd < 0)
-        return err_set_errno(err, "cannot make a file in memory");
+        return err_set_errno(err, "cannot create an in-memory file");
     for (size_t done = 0; done < bytes->len;) {
         ssize_t n = write(fd, bytes->data + done, bytes->len - done);
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0) {
             close(fd);
-            return err_set_errno(err, "cannot write a file in memory");
+            return err_set_errno(err, "cannot write an in-memory file");
         }
         done += (size_t)n;
     }
@@ -124,7 +124,7 @@ static int point_bundle(char **bundle, const struct buf *json, struct err *err)
     mem_auto char *target = mem_printf("/proc/self/fd/%d", fd);
     unlink(link);
     if ((mkdir(dir, 0700) && errno != EEXIST) || symlink(target, link))
-        return err_set_errno(err, "cannot make %s", link);
+        return err_set_errno(err, "cannot create %s", link);
     *bundle = dir;
     return 0;
 }

@@ -54,7 +54,7 @@ int cri_pull(struct grpc_channel *channel, const ProtobufCMessage *request, int6
     struct pull pull = {
         .channel = channel, .patience_us = patience_us, .moved_us = now_us, .looked_us = now_us};
     int rc = grpc_call_while(channel, "/runtime.v1.ImageService/PullImage", request, goes_on, &pull, err);
-    return pull.stalled ? err_set(err, rc, "nothing of the image has arrived for %lld s",
+    return pull.stalled ? err_set(err, rc, "the image pull has made no progress for %lld s",
                                   (long long)(patience_us / 1000000))
                         : rc;
 }

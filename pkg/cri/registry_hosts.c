@@ -122,7 +122,7 @@ static int check_file(const char *dir, const char *path, const struct stat *st, 
 {
     buf_auto struct buf text = BUF_INIT;
     if (!S_ISREG(st->st_mode) || st->st_size > FILE_BYTES_MAX)
-        return err_set(err, ERR_INVALID, "it is no regular file of up to 1 MiB");
+        return err_set(err, ERR_INVALID, "it is not a regular file of at most 1 MiB");
     if (file_read(&text, path, err))
         return err->code;
     json_auto_t *document = toml_parse(buf_str(&text), err);
@@ -147,7 +147,7 @@ static int check_directory(const char *dir, struct err *err)
     for (int i = 0; i < count; i++) {
         const char *name = entries[i]->d_name;
         if (!rc && fnmatch("*.@(crt|cert|key)", name, FNM_EXTMATCH) != 0)
-            rc = err_set(err, ERR_INVALID, "%s/%s is not read: it has to be named " HOSTS_FILE, dir, name);
+            rc = err_set(err, ERR_INVALID, "%s/%s is ignored: it has to be named " HOSTS_FILE, dir, name);
         free(entries[i]);
     }
     free(entries);
@@ -181,7 +181,8 @@ static int check_entry(const char *root, const char *name, struct err *err)
         return check_directory(path, err);
     if (fnmatch("*.@(toml|yaml|yml|json)", name, FNM_EXTMATCH) != 0)
         return 0; /* such as a certificate that several of them name */
-    return err_set(err, ERR_INVALID, "%s is not read: the place is %s/REGISTRY/" HOSTS_FILE, path, root);
+    return err_set(err, ERR_INVALID, "%s is ignored: the expected location is %s/REGISTRY/" HOSTS_FILE, path,
+                   root);
 }
 
 static void add_mistakes(json_t *mistakes, const char *root)

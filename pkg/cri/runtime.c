@@ -333,7 +333,7 @@ static int rt_view_image(struct cri_runtime *rt, const struct cri_view *view,
         return CALL(rt, SNAPSHOTS "Mounts", &request, snapshot_response, TIMEOUT_MS, out, err);
     json_auto_t *info = image_info(image);
     if (!json_str(info, "chainID"))
-        return err_set(err, ERR_INTERNAL, "the runtime does not tell the layers of the image");
+        return err_set(err, ERR_INTERNAL, "the runtime does not report the layers of the image");
     Cri__Pair kept = CRI__PAIR__INIT, *labels = &kept;
     kept.key = field("containerd.io/gc.root");
     kept.value = field("katena");

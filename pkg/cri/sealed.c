@@ -40,7 +40,7 @@ bool sealed_is(const char *text)
 
 static int not_sealed(struct err *err)
 {
-    return err_set(err, ERR_CORRUPT, "a sealed text of a container's configuration cannot be opened");
+    return err_set(err, ERR_CORRUPT, "an encrypted value in a container's configuration cannot be decrypted");
 }
 
 int sealed_open(struct buf *out, const uint8_t key[SEALED_KEY_SIZE], const char *text, struct err *err)

@@ -105,7 +105,7 @@ static int listen_somewhere(struct dns *dns, const char *data_dir, struct err *e
     for (uint32_t i = 0; i < PORT_TRIES; i++)
         if (listen_beside(dns, open_socket(dns, SOCK_DGRAM, PORT_FIRST + (int)((h + i) % PORT_COUNT))))
             return 0;
-    return err_set_errno(err, "cannot listen for questions of pods for names");
+    return err_set_errno(err, "cannot listen for DNS queries from pods");
 }
 
 /* ---- the thread ---- */
@@ -187,7 +187,7 @@ int dns_start(struct dns **out, const struct dns_options *options, struct err *e
     dns->watches[0] = client_watch_start(options->client, &kube_services, NULL, NULL, service_event, dns);
     dns->watches[1] = client_watch_start(options->client, &kube_endpointslices, NULL, NULL, slice_event, dns);
     dns->watches[2] = client_watch_start(options->client, &kube_pods, NULL, NULL, pod_event, dns);
-    log_info("dns", "names of the cluster are answered at %s, from port %d", dns->address, dns->port);
+    log_info("dns", "serving cluster DNS at %s, from port %d", dns->address, dns->port);
     *out = dns;
     return 0;
 }

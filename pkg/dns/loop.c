@@ -16,7 +16,7 @@ int loop_open(struct loop *l, struct err *err)
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = NULL};
     if (l->epoll_fd >= 0 && l->wake_fd >= 0 && !epoll_ctl(l->epoll_fd, EPOLL_CTL_ADD, l->wake_fd, &event))
         return 0;
-    err_set_errno(err, "cannot wait for questions");
+    err_set_errno(err, "cannot wait for DNS queries");
     loop_close(l);
     return err->code;
 }

@@ -184,18 +184,19 @@ static int64_t carry_out(struct turn *t, const struct helm_plan *plan)
         return pause_us > others_us ? pause_us : others_us;
     mem_auto char *program = tool_find("helm");
     if (!program) {
-        mem_auto char *message = mem_printf(
-            "node %s has no program `helm`: katena's package brings it, or put it on the PATH", t->h->node);
+        mem_auto char *message = mem_printf("node %s has no `helm` binary: install katena's package, which "
+                                            "includes it, or put it on the PATH",
+                                            t->h->node);
         report(t, NO_HELM, message, NULL);
         return LOOK_US;
     }
-    if ((plan && !hold(t, true)) || !report(t, HELM_AT_WORK, "Helm is at work", NULL))
+    if ((plan && !hold(t, true)) || !report(t, HELM_AT_WORK, "Helm is running", NULL))
         return RETRY_MIN_US;
     helm_records_migrate(t->h->client, t->chart);
     int rc = helm_release(program, &t->in, plan, t->h->worker.stop_fd, &err);
     if (rc && !t->h->worker.stopping)
         report(t, plan ? "InstallFailed" : "UninstallFailed", err.message, NULL);
-    bool done = !rc && (plan ? report(t, HELM_DEPLOYED, "the release is as the chart says", plan->digest)
+    bool done = !rc && (plan ? report(t, HELM_DEPLOYED, "the release matches the HelmChart", plan->digest)
                              : hold(t, false));
     return done ? WORKER_NEVER : note_failure(t);
 }

@@ -230,7 +230,7 @@ static int add_repository(struct planning *p)
                                  "insecure_skip_tls_verify", json_bool_at(p->spec, "insecureSkipTLSVerify"),
                                  "pass_credentials_all", json_bool_at(p->spec, "authPassCredentials"));
     if (!all)
-        return err_set(p->err, ERR_INVALID, "the login in Secret %s is not UTF-8", kube_name(secret));
+        return err_set(p->err, ERR_INVALID, "the credentials in Secret %s are not UTF-8", kube_name(secret));
     json_dump_buf(&text, all);
     add_file(p, HELM_REPOSITORIES, &text);
     return 0;
@@ -250,7 +250,7 @@ static int add_static_chart(struct planning *p, const char *path)
         buf_putc(&file, (char)c);
     }
     if (strlen(file.data) != file.len || strstr(file.data, "/../") || !utf8_is_valid(file.data, file.len))
-        return err_set(p->err, ERR_INVALID, "chart names no file in the folder static");
+        return err_set(p->err, ERR_INVALID, "chart does not refer to a file in the directory static");
     add_argument(p, "%s/static%s", p->in->data_dir, file.data);
     return 0;
 }

@@ -78,7 +78,8 @@ static int repair(const struct release *r)
     case HELM_ROLL_BACK:
         return run(r, json_pack("[sss]", "rollback", "--no-hooks", r->name), NULL);
     case HELM_LEAVE:
-        return err_set(r->err, ERR_CONFLICT, "failurePolicy leaves the release as it has failed: %s",
+        return err_set(r->err, ERR_CONFLICT,
+                       "the failed release is left unchanged because of failurePolicy: %s",
                        json_str_or_empty(last, "description"));
     default:
         return 0;
@@ -112,7 +113,7 @@ static int prepare(const struct release *r)
     static const char *const groups[] = {"system:masters"};
     buf_auto struct buf kubeconfig = BUF_INIT;
     if (tree_remove(r->dir) != 0 || mkdir(r->dir, 0700) != 0)
-        return err_set_errno(r->err, "cannot make %s", r->dir);
+        return err_set_errno(r->err, "cannot create %s", r->dir);
     int rc = pki_user_kubeconfig(r->in->data_dir, HELM_USER, groups, 1, RUNS_MAX * (r->timeout_us / 1000000),
                                  &kubeconfig, r->err);
     return rc ?: write_file(r, "kubeconfig", kubeconfig.data, kubeconfig.len);

@@ -82,7 +82,7 @@ static int add_option(struct chain_args *args, size_t option, const char *value,
         break;
     default:
         if (!is_plain_text(value))
-            return err_set(err, ERR_BAD_REQUEST, "%s takes a text of 1 to %d characters", name,
+            return err_set(err, ERR_BAD_REQUEST, "%s takes a string of 1 to %d characters", name,
                            CHAIN_ARGS_VALUE_MAX);
     }
     add(args, mem_printf("--%s=%s", name, value));
@@ -127,7 +127,7 @@ int chain_args_make(struct chain_args *out, const char *subcommand, const char *
             return err_set(err, ERR_BAD_REQUEST, "\"chain %s\" takes at most %d arguments", subcommand,
                            WORDS_MAX);
         if (!query[i].value || !is_plain_text(query[i].value))
-            return err_set(err, ERR_BAD_REQUEST, "arg takes a text of 1 to %d characters",
+            return err_set(err, ERR_BAD_REQUEST, "arg takes a string of 1 to %d characters",
                            CHAIN_ARGS_VALUE_MAX);
         words[word_count++] = query[i].value;
     }

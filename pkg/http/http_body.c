@@ -31,11 +31,11 @@ static enum MHD_Result note_framing(void *cls, enum MHD_ValueKind kind, const ch
     (void)kind;
     if (value && !strcasecmp(name, "Content-Length")) {
         if (framing->length && strcmp(framing->length, value) != 0)
-            framing->fault = "the request names more than one length of its body";
+            framing->fault = "the request has more than one Content-Length";
         framing->length = value;
     } else if (value && !strcasecmp(name, "Transfer-Encoding")) {
         if (framing->chunked || strcasecmp(value, "chunked") != 0)
-            framing->fault = "the only transfer encoding is chunked, once";
+            framing->fault = "the only supported Transfer-Encoding is a single chunked";
         framing->chunked = true;
     }
     return MHD_YES;

@@ -97,7 +97,7 @@ static int await_output(struct http_chain *chain, struct err *err)
         if (fds[0].revents)
             break;
         if (fds[1].revents)
-            return err_set(err, ERR_TIMEOUT, "the client has gone");
+            return err_set(err, ERR_TIMEOUT, "the client has disconnected");
         if (atomic_load(&chain->http->stopping))
             return err_set(err, ERR_UNAVAILABLE, "the server is shutting down");
     }
@@ -201,7 +201,7 @@ static ssize_t read_output(void *cls, uint64_t position, char *out, size_t max)
     if (status == 0)
         return MHD_CONTENT_READER_END_OF_STREAM;
     child_error(status, chain->errors, &err);
-    log_warn("http", "katena chain broke off: %s", err.message);
+    log_warn("http", "katena chain was interrupted: %s", err.message);
     return MHD_CONTENT_READER_END_WITH_ERROR;
 }
 

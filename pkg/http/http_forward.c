@@ -91,8 +91,8 @@ int http_forward_new(struct http_forward **out, struct http_request *request, co
     const char *by = http_header(request, FORWARDED_BY);
     if (by)
         return err_set(&request->err, ERR_UNAVAILABLE,
-                       "node %.253s takes this node for that of pod %s, which is node %s", by,
-                       request->route.name, node);
+                       "node %.253s forwarded the request for pod %s to this node, but the pod is on node %s",
+                       by, request->route.name, node);
     if (http_check_identity(request->who, &request->err))
         return request->err.code;
     struct http_forward *f = mem_zalloc(sizeof(*f));

@@ -44,8 +44,7 @@ static const char *failure(const struct api_http *http, const struct check *chec
         return NULL;
     ledger_state(http->server->ledger, &state);
     return state.stuck || state.needs_snapshot || state.outrun
-               ? "the disk of this node is full or fails, or it was away for too long: it is behind the "
-                 "others"
+               ? "this node is behind the others: its disk is full or failing, or it was offline for too long"
                : NULL;
 }
 
@@ -158,7 +157,7 @@ void http_health_metrics(struct api_http *http, struct buf *out)
                            checks[i].name, outcomes[failed], probes[probe],
                            atomic_load(&http->metrics.checks[probe][i][failed]));
         }
-    buf_puts(out, "# HELP kubernetes_healthchecks_total How often a check was run, by its outcome.\n"
+    buf_puts(out, "# HELP kubernetes_healthchecks_total Number of health check runs, by result.\n"
                   "# TYPE kubernetes_healthchecks_total counter\n");
     buf_append(out, counts.data, counts.len);
 }

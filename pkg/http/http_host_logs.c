@@ -80,7 +80,8 @@ static void make_index(struct http_request *request, struct buf *body)
         buf_printf(body, "<a href=\"%s\">%s</a>\n", names[i], names[i]);
         free(names[i]);
     }
-    buf_printf(body, "%s</pre>\n", count > NAMES_MAX ? "(there may be more: ask for them by name)\n" : "");
+    buf_printf(body, "%s</pre>\n",
+               count > NAMES_MAX ? "(there may be more files: request them by name)\n" : "");
 }
 
 /* The links of an index are relative to its directory. */
@@ -109,7 +110,8 @@ enum MHD_Result http_host_logs_run(struct http_request *request)
 {
     struct stat st;
     if (http_argument(request, "query")) {
-        err_set(&request->err, ERR_BAD_REQUEST, "logs cannot be queried: ask for a file below " PREFIX "/");
+        err_set(&request->err, ERR_BAD_REQUEST,
+                "log queries are not supported: request a file below " PREFIX "/");
         return http_reply_err(request);
     }
     int fd = open_below(request->path, &st);

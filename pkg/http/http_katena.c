@@ -112,7 +112,7 @@ static int remove_node(struct http_work *work)
     struct http_request *request = work->request;
     const char *force = http_argument(request, "force");
     if (force && strcmp(force, "true") != 0 && strcmp(force, "false") != 0)
-        return err_set(&request->err, ERR_BAD_REQUEST, "force is true or false");
+        return err_set(&request->err, ERR_BAD_REQUEST, "force must be true or false");
     int code = force && *force == 't'
                    ? lost_remove(request->http->server, request->route.name, &request->err)
                    : nodes_remove(request->http->server, request->route.name, &request->err);
@@ -208,7 +208,7 @@ static int find_by_object(struct http_request *request, uint8_t out[TX_ID_SIZE],
                                argument_or_empty(request, "namespace"), argument_or_empty(request, "name")};
     if (!*key.resource || !*key.name)
         return err_set(&request->err, ERR_BAD_REQUEST,
-                       "name a transaction, or an object by group, resource, namespace and name");
+                       "specify a transaction, or an object by group, resource, namespace and name");
     const struct state_store_ops *ops = ledger_store_ops(server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
     struct state_object object;
@@ -302,7 +302,7 @@ static enum MHD_Result run_tx(struct http_request *request)
                                     : find_by_object(request, request->tx_id, &request->object_rv);
     if (!code && timeout &&
         (!timefmt_duration(timeout, &timeout_us) || timeout_us > QUERY_COMMIT_TIMEOUT_MAX_US))
-        code = err_set(&request->err, ERR_BAD_REQUEST, "timeout is no duration of one hour at most");
+        code = err_set(&request->err, ERR_BAD_REQUEST, "timeout must be a duration of at most one hour");
     if (!code && *wait && strcmp(wait, "irreversible") != 0)
         code = err_set(&request->err, ERR_BAD_REQUEST, "wait takes \"irreversible\"");
     if (code)

@@ -141,7 +141,7 @@ static int measure(struct http_work *work)
 enum MHD_Result http_kubelet_run(struct http_request *request)
 {
     if (strcmp(request->method, "GET") != 0)
-        err_set(&request->err, ERR_METHOD, "%s takes GET", request->path);
+        err_set(&request->err, ERR_METHOD, "%s supports only GET", request->path);
     if (request->err.code)
         return http_reply_err(request);
     if (http_host_logs_has(request->path))

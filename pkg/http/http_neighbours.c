@@ -41,7 +41,7 @@ static int refusal(int status, const char *node, const char *service, struct err
     if (status == MHD_HTTP_NOT_FOUND || status == MHD_HTTP_METHOD_NOT_ALLOWED)
         return err_set(err, ERR_METHOD, "node %s does not offer \"%s\"", node, service);
     return err_set(err, status == MHD_HTTP_TOO_MANY_REQUESTS ? ERR_TOO_MANY : ERR_UNAVAILABLE,
-                   "node %s answers with status %d", node, status);
+                   "node %s responded with status %d", node, status);
 }
 
 static int find_address(char out[NODE_LINK_ADDRESS_MAX], struct api_server *server, const char *node,

@@ -89,9 +89,9 @@ json_t *http_session_link(struct http_request *request)
     if (http_header(request, "Impersonate-User") ||
         (!by_certificate &&
          (!token || is_of_session(token) || json_object_set_new(credential, "token", json_string(token))))) {
-        err_set(
-            &request->err, ERR_FORBIDDEN,
-            "a link takes a certificate or a token of the user's own: neither a session nor impersonation");
+        err_set(&request->err, ERR_FORBIDDEN,
+                "creating a sign-in link requires the user's own certificate or token, not a session or "
+                "impersonation");
         return NULL;
     }
     mem_auto char *secret =

@@ -108,7 +108,7 @@ enum MHD_Result http_watches_run(struct http_request *request)
     while (all->count < WATCHES_MAX && argument(all, "path", all->count))
         all->count++;
     if (!all->count || argument(all, "path", WATCHES_MAX))
-        err_set(&request->err, ERR_BAD_REQUEST, "name from 1 to %d collections, as path0, path1 and so on",
+        err_set(&request->err, ERR_BAD_REQUEST, "specify 1 to %d collections, as path0, path1 and so on",
                 WATCHES_MAX);
     if (request->err.code || !http_aside_begin(request, open_all, false))
         return http_reply_err(request);

@@ -153,7 +153,8 @@ static int log_options(struct http_job *job)
         code = invalid_option(request,
                               ": Forbidden: at most one of `sinceTime` or `sinceSeconds` may be specified");
     if (!code && since && !timefmt_parse(since, &log->since_time_us))
-        code = err_set(&request->err, ERR_BAD_REQUEST, "parsing time \"%.200s\": no RFC 3339 time", since);
+        code =
+            err_set(&request->err, ERR_BAD_REQUEST, "parsing time \"%.200s\": not an RFC 3339 time", since);
     if (!code && since_s)
         log->since_time_us = clock_wall_us() - since_s * 1000000;
     const char *upgrade = http_header(request, "Upgrade");
@@ -205,7 +206,7 @@ static int stream_options(struct http_job *job)
     if (job->code)
         return job->code;
     if (job->command_count > COMMAND_MAX)
-        return err_set(&request->err, ERR_BAD_REQUEST, "the command has more than %d words", COMMAND_MAX);
+        return err_set(&request->err, ERR_BAD_REQUEST, "the command has more than %d arguments", COMMAND_MAX);
     if (job->kind == JOB_EXEC && !job->command_count)
         return err_set(&request->err, ERR_BAD_REQUEST,
                        "you must specify at least one command for the container");
@@ -376,7 +377,7 @@ static void *job_main(void *arg)
     else
         job->code = ask_kubelet(job);
     if (job->code && !job->request->err.code)
-        err_set(&job->request->err, job->code, "the kubelet does not offer this");
+        err_set(&job->request->err, job->code, "the kubelet does not support this request");
     http_meet_done(job->request); /* from here on the job may be gone */
     return NULL;
 }

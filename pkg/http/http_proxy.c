@@ -238,7 +238,7 @@ static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
     bool logs = http_host_logs_has(path);
     if (!target)
         err_set(err, ERR_NOT_FOUND,
-                "the kubelet answers GET for /healthz, /logs/, /metrics, /metrics/resource, /metrics/slis, "
+                "the kubelet serves GET for /healthz, /logs/, /metrics, /metrics/resource, /metrics/slis, "
                 "/metrics/volumes, /pods, /runningpods and /stats/summary");
     if (!target || (logs && authorize_logs(p)) || node_link_address(address, server, p->name, err) ||
         node_link_certificate(server, &cert, &key, err))

@@ -67,8 +67,8 @@ int http_check_identity(const struct api_identity *who, struct err *err)
         fine &= arrives_as_it_is(who->groups[i]);
     return fine ? 0
                 : err_set(err, ERR_FORBIDDEN,
-                          "the request cannot be passed on: the name of its user or of a group has control "
-                          "characters, or spaces at an end");
+                          "the request cannot be proxied: the name of its user or of a group has control "
+                          "characters, or leading or trailing spaces");
 }
 
 static bool is_visible(char c)
@@ -157,7 +157,7 @@ static void *ask_main(void *arg)
     if (!rc && relay->status != MHD_HTTP_SWITCHING_PROTOCOLS)
         rc = read_page(relay, &err);
     else if (!rc && !relay->upgrade)
-        rc = err_set(&err, ERR_UNAVAILABLE, "it switches protocols unasked");
+        rc = err_set(&err, ERR_UNAVAILABLE, "it switched protocols without an upgrade request");
     if (rc && relay->until_us && clock_mono_us() >= relay->until_us)
         err_set(&relay->request->err, ERR_TIMEOUT,
                 "Timeout: request did not complete within the allotted timeout");

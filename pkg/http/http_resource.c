@@ -187,14 +187,14 @@ static enum MHD_Result reply_not_final(struct http_request *request)
     hex_encode(id, request->tx_id, TX_ID_SIZE);
     snprintf(why, sizeof(why), "%.500s", request->err.message);
     if (request->final_code == ERR_TIMEOUT)
-        err_set(
-            &request->err, ERR_TIMEOUT,
-            "the change is included in block %llu, but was not final within %lld ms: not enough nodes have "
-            "confirmed it yet. It may become final later; ask with: katena chain status %s",
-            (unsigned long long)request->tx_height, (long long)request->query.commit_timeout_us / 1000, id);
+        err_set(&request->err, ERR_TIMEOUT,
+                "the change is included in block %llu, but was not final within %lld ms: not enough nodes "
+                "have confirmed it yet. It may become final later; check with: katena chain status %s",
+                (unsigned long long)request->tx_height, (long long)request->query.commit_timeout_us / 1000,
+                id);
     else
         err_set(&request->err, request->final_code,
-                "the change did not become final: %s. Ask with: katena chain status %s", why, id);
+                "the change did not become final: %s. Check with: katena chain status %s", why, id);
     return http_reply_err(request);
 }
 

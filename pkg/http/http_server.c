@@ -167,7 +167,7 @@ static int listen_on(struct api_http *http, const char *address, int port, struc
     struct addrinfo *info = NULL;
     snprintf(service, sizeof(service), "%d", port);
     if (getaddrinfo(address, service, &hints, &info) != 0)
-        return err_set(err, ERR_BAD_REQUEST, "bind address \"%s\" is no IP address", address);
+        return err_set(err, ERR_BAD_REQUEST, "bind address \"%s\" is not an IP address", address);
     int code = 0;
     const int one = 1, zero = 0;
     int fd = socket(info->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -240,7 +240,7 @@ static int daemon_start(struct api_http *http, struct err *err)
         MHD_OPTION_HTTPS_MEM_CERT, pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_ca_cert(pki),
         MHD_OPTION_HTTPS_PRIORITIES, TLS_PRIORITIES, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
         MHD_OPTION_END);
-    return http->daemon ? 0 : err_set(err, ERR_INTERNAL, "the HTTP server does not start");
+    return http->daemon ? 0 : err_set(err, ERR_INTERNAL, "cannot start the HTTP server");
 }
 
 static void http_free(struct api_http *http)
@@ -330,7 +330,8 @@ static void wait_until_idle(struct api_http *http)
     }
     if (atomic_load(&http->waiting) > 0 && ms >= STOP_WAIT_MS) {
         /* Nothing can be freed under them. What was acknowledged is on disk. */
-        log_error("http", "%u requests do not finish: exiting without them", atomic_load(&http->waiting));
+        log_error("http", "%u requests have not finished: exiting without waiting for them",
+                  atomic_load(&http->waiting));
         _exit(1);
     }
     for (ms = 0; ms < STOP_ANSWER_MS && (atomic_load(&http->active) > 0 || open_streams(http) > 0); ms += 2) {

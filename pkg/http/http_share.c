@@ -13,8 +13,8 @@ static const struct {
 } pools[HTTP_POOLS] = {
     [HTTP_POOL_CONNECTIONS] = {0, "connections"}, /* http->connections_max */
     [HTTP_POOL_BODIES] = {64 << 20, "large requests"},
-    [HTTP_POOL_ANSWERS] = {128 << 20, "unread large answers"},
-    [HTTP_POOL_PAGES] = {64 << 20, "pages that wait to be read"},
+    [HTTP_POOL_ANSWERS] = {128 << 20, "unread large responses"},
+    [HTTP_POOL_PAGES] = {64 << 20, "unread pages of lists"},
     [HTTP_POOL_LISTS] = {512, "long lists"},
     [HTTP_POOL_RELAYS] = {512, "requests that wait for another server"},
     [HTTP_POOL_WORKERS] = {256, "requests in progress"},

@@ -230,7 +230,7 @@ enum MHD_Result http_upgrade_reply(struct http_request *request, const struct ht
 {
     struct upgraded *u = upgraded_new(request);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, u->pair) != 0) {
-        err_set_errno(&request->err, "join the stream");
+        err_set_errno(&request->err, "connect the stream");
         free(u);
         return http_reply_err(request);
     }

@@ -71,7 +71,7 @@ static void ask(void *questions, size_t i)
     int rc = strcmp(q->node, q->server->node_name) ? usage_elsewhere(q, &q->usage, &err)
                                                    : own_usage(q->server, &q->usage, &err);
     if (rc)
-        log_info("http", "what node %s uses is not known: %s", q->node, err.message);
+        log_info("http", "cannot get the metrics of node %s: %s", q->node, err.message);
 }
 
 /* A question for each node that is ready; the caller's. */

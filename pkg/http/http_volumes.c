@@ -31,8 +31,8 @@ int http_volumes_diff(struct http_work *work)
     int rc = neighbours_ask_json(server->neighbours, node, STORAGE_DIFF_SERVICE, question, PATIENCE_S,
                                  &answer, &request->err);
     if (rc == ERR_METHOD)
-        return err_set(&request->err, ERR_BAD_REQUEST, "node %s runs an earlier release, or no storage",
-                       node);
+        return err_set(&request->err, ERR_BAD_REQUEST,
+                       "node %s runs an earlier release, or has storage disabled", node);
     if (!rc)
         json_dump_buf(&work->body, answer);
     return rc;

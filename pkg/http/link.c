@@ -132,7 +132,7 @@ static int judge_server(struct link *link, const struct link_to *to, struct err 
     struct belief_terms terms = {to->ca_pem, to->server_name, clock_wall_us() / 1000000};
     if (!belief_check_server(shown, shown ? count : 0, &terms, err))
         return 0;
-    return err_wrap(err, "what answers at %s has no certificate of %s", to->address, to->server_name);
+    return err_wrap(err, "the server at %s does not have a certificate of %s", to->address, to->server_name);
 }
 
 static int shake_hands(struct link *link, const struct link_to *to, struct err *err)
@@ -297,7 +297,7 @@ int link_detach(struct link **link, int *fd, struct err *err)
 {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
-        return err_set_errno(err, "join the stream");
+        return err_set_errno(err, "connect the stream");
     (*link)->pair_fd = pair[1];
     int rc = thread_start(NULL, THREAD("http-relay"), carry_main, *link, err);
     if (rc) {

@@ -23,7 +23,7 @@ void metrics_count(struct metrics *metrics, unsigned verb, int status, int64_t d
 
 static void write_requests(const struct metrics *metrics, struct buf *out)
 {
-    buf_puts(out, "# HELP apiserver_request_total Requests answered, by verb and class of status.\n"
+    buf_puts(out, "# HELP apiserver_request_total Number of completed requests, by verb and status class.\n"
                   "# TYPE apiserver_request_total counter\n");
     for (unsigned v = 0; v < METRICS_VERBS; v++)
         for (unsigned c = 1; c < METRICS_CLASSES; c++) {
@@ -38,7 +38,7 @@ static void write_durations(const struct metrics *metrics, struct buf *out)
 {
     buf_puts(
         out,
-        "# HELP apiserver_request_duration_seconds Time from a request's header to the end of its answer.\n"
+        "# HELP apiserver_request_duration_seconds Time from a request's header to the end of its response.\n"
         "# TYPE apiserver_request_duration_seconds histogram\n");
     for (unsigned v = 0; v < METRICS_VERBS; v++) {
         unsigned long long total = 0;
@@ -71,7 +71,7 @@ void metrics_write(const struct metrics *metrics, struct buf *out, unsigned watc
 {
     write_requests(metrics, out);
     write_durations(metrics, out);
-    write_gauge(out, "apiserver_registered_watchers", "Streams that wait for events.", watchers);
+    write_gauge(out, "apiserver_registered_watchers", "Open watches.", watchers);
     write_gauge(out, "katena_api_connections", "Open connections.", connections);
     write_gauge(out, "katena_chain_head_resource_version", "resourceVersion of the newest block.", head_rv);
 }

@@ -71,13 +71,13 @@ static void write_files(struct buf *out)
         write_metric(out, "process_open_fds", "gauge", "Open file descriptors.", open);
     }
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-        write_metric(out, "process_max_fds", "gauge", "Most file descriptors that may be open.",
+        write_metric(out, "process_max_fds", "gauge", "Maximum number of open file descriptors.",
                      (double)limit.rlim_cur);
 }
 
 void metrics_process(struct buf *out)
 {
-    write_metric(out, "process_cpu_seconds_total", "counter", "Processor time spent.",
+    write_metric(out, "process_cpu_seconds_total", "counter", "CPU time spent.",
                  seconds(CLOCK_PROCESS_CPUTIME_ID));
     write_memory(out);
     metrics_process_start(out);

@@ -45,7 +45,7 @@ int node_link_address(char out[NODE_LINK_ADDRESS_MAX], struct api_server *server
     else if (*node_link_ip(object) && port > 0)
         snprintf(out, NODE_LINK_ADDRESS_MAX, "%s:%lld", node_link_ip(object), (long long)port);
     else
-        return err_set(err, ERR_UNAVAILABLE, "node %s does not say at which address its API is", node);
+        return err_set(err, ERR_UNAVAILABLE, "node %s has not published the address of its API", node);
     return 0;
 }
 

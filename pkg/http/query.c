@@ -140,8 +140,8 @@ static int put_commit_timeout(struct query *query, const char *value, struct err
     int64_t us;
     if (!timefmt_duration(value, &us) || us > QUERY_COMMIT_TIMEOUT_MAX_US)
         return err_set(err, ERR_BAD_REQUEST,
-                       "commitTimeout: Invalid value: \"%.200s\": must be a duration such as \"30s\", of one "
-                       "hour at most",
+                       "commitTimeout: Invalid value: \"%.200s\": must be a duration such as \"30s\", of at "
+                       "most one hour",
                        value);
     query->commit_timeout_us = us;
     return 0;

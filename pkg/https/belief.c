@@ -155,7 +155,7 @@ static bool has_path(struct search *s)
 static int judge(struct search *s, struct err *err)
 {
     if (!s->shown.count || s->shown.count > SHOWN_MAX)
-        return err_set(err, ERR_UNAVAILABLE, "the server shows %zu certificates", s->shown.count);
+        return err_set(err, ERR_UNAVAILABLE, "the server presents %zu certificates", s->shown.count);
     const struct certificate *own = &s->shown.items[0];
     const char *fault = own_fault(own, s->terms->now_s);
     if (!certificate_has_usual_key(own))

@@ -281,7 +281,7 @@ static int tell_failure(const struct transfer *transfer, CURLcode code, struct e
     if (transfer->disbelief.code)
         return err_set(err, ERR_UNAVAILABLE, "%s", transfer->disbelief.message);
     if (transfer->too_large)
-        return err_set(err, ERR_TOO_LARGE, "the answer is longer than %zu bytes", transfer->answer_max);
+        return err_set(err, ERR_TOO_LARGE, "the response is longer than %zu bytes", transfer->answer_max);
     switch (code) {
     case CURLE_OPERATION_TIMEDOUT:
         return err_set(err, ERR_TIMEOUT, "context deadline exceeded");

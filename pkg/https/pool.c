@@ -265,7 +265,7 @@ int https_pool_send_for(struct https_pool *pool, const char *tenant, const struc
         rc = stopped(err);
     else if (!lane || !has_room(&lane->count, tenant, HTTPS_LANE_REQUESTS_MAX) ||
              !has_room(&lane->bytes, tenant, HTTPS_LANE_BYTES_MAX))
-        rc = err_set(err, ERR_TOO_MANY, "too many requests are waiting for an answer");
+        rc = err_set(err, ERR_TOO_MANY, "too many requests are waiting for a response");
     else
         put(lane, tenant, *request, done, arg);
     pthread_mutex_unlock(&pool->lock);

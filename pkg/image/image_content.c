@@ -239,7 +239,7 @@ int image_stage(struct images *images, const char *shelf, const json_t *offer, u
     {
         if (i == IMAGE_BLOBS_MAX || !described(&missing[count], descriptor) ||
             missing[count].size > IMAGE_TAR_FILE_MAX)
-            return err_set(err, ERR_INVALID, "it has a layer that cannot be passed on");
+            return err_set(err, ERR_INVALID, "it has a layer that cannot be shared with other nodes");
         if (size_here(images, &missing[count]) < 0)
             *bytes += missing[count++].size;
     }

@@ -13,7 +13,7 @@ int image_offer_serve(void *arg, const json_t *question, struct sink answer, str
     json_auto_t *pull = image_record_find(images, json_str_or_empty(question, "name"));
     json_auto_t *content = image_content(images, json_str_or_empty(pull, "digest"));
     if (!content || strcmp(json_str_or_empty(question, "machine"), images->machine) != 0)
-        return err_set(err, ERR_NOT_FOUND, "the image is not here");
+        return err_set(err, ERR_NOT_FOUND, "the image is not on this node");
     json_object_del(pull, "unasked");
     json_auto_t *offer = json_pack("{sO sO}", "pull", pull, "content", content);
     return neighbours_write_json(answer, offer, err);

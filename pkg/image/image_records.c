@@ -43,7 +43,7 @@ static json_t *open_records(struct images *images)
     if (!images->pulls && !file_read(&text, images->records_file, NULL)) {
         images->pulls = json_parse(buf_str(&text), text.len, NULL);
         if (!json_is_array(images->pulls))
-            log_warn("images", "%s is damaged: all pods may use the images that are here",
+            log_warn("images", "%s is damaged: all pods may use the images on this node",
                      images->records_file);
     }
     if (!json_is_array(images->pulls)) {

@@ -93,9 +93,10 @@ static int carry_out(struct import *im, struct err *err)
         json_set_int(o->result, "imported", (int64_t)im->created);
         json_set_int(o->result, "existing", (int64_t)im->found);
     }
-    fprintf(o->report, "%zu objects %s imported, %zu are here already.\n", im->created,
+    fprintf(o->report, "%zu objects %s imported, %zu already exist.\n", im->created,
             o->dry_run ? "would be" : "were", im->found);
-    return im->failed ? err_set(err, ERR_INVALID, "%zu refused: mend that, and import again", im->failed) : 0;
+    return im->failed ? err_set(err, ERR_INVALID, "%zu refused: fix the errors and import again", im->failed)
+                      : 0;
 }
 
 int import_run(const struct import_options *options, struct err *err)

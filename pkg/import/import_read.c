@@ -27,7 +27,7 @@ static int list_all(struct import *im, const char *path, const char *plural, jso
         if (!next.len)
             return 0;
     }
-    return err_set(err, ERR_TOO_LARGE, "the list of %s has no end", plural);
+    return err_set(err, ERR_TOO_LARGE, "the list of %s does not end", plural);
 }
 
 /* member NULL: it is a list of texts. */

@@ -68,7 +68,7 @@ static int copy_once(const char *from, const char *to, struct err *err)
     int ends[2];
     pthread_t thread;
     if (tree_remove(to) != 0 || volume_make_dirs(to, 0700, err) || pipe2(ends, O_CLOEXEC) != 0)
-        return err_set_errno(err, "cannot make %s", to);
+        return err_set_errno(err, "cannot create %s", to);
     struct packer packer = {.folder = from, .fd = ends[1]};
     int rc = thread_start(&thread, THREAD("import-pack"), pack, &packer, err);
     if (rc) {
@@ -92,7 +92,7 @@ static int copy_at_rest(char *from, const char *to, struct err *err)
         if (rc || stamp_of(from) == before)
             return rc;
     }
-    return err_set(err, ERR_CONFLICT, "%s changes all the time: stop the pod that writes to it", from);
+    return err_set(err, ERR_CONFLICT, "%s keeps changing: stop the pod that writes to it", from);
 }
 
 static const char *own_node(const struct import *im)
@@ -114,20 +114,21 @@ static int bring(struct import *im, struct item *item, const char *node, json_t 
     const char *old = local_volume_path(item->object);
     /* Or whoever may write volumes there would get any folder of this host. */
     if (!local_volume_has_own_directory(item->object))
-        return err_set(err, ERR_INVALID, "%s is not named after its volume, as local-path does it", old);
+        return err_set(err, ERR_INVALID, "%s is not named after its volume, as local-path would name it",
+                       old);
     const char *name = strrchr(old, '/') + 1;
     mem_auto char *to = mem_printf("%s/storage/%s", o->data_dir, name);
     bool elsewhere = json_is_false(json_at(im->nodes, node));
     import_volume_place(item->wanted, elsewhere ? node : own_node(im), to, elsewhere);
     if (elsewhere)
-        import_tell(im, "differs", item, "its pods wait until the import is run on its own node, too");
+        import_tell(im, "differs", item, "its pods wait until the import is also run on its own node");
     if (elsewhere || !access(to, F_OK))
         return 0;
     mem_auto char *named = o->volumes_from ? mem_printf("%s/%s", o->volumes_from, name) : mem_strdup(old);
     mem_auto char *from = realpath(named, NULL),
                   *beside = mem_printf("%s/storage/.import/%s", o->data_dir, name);
     if (!from)
-        return err_set_errno(err, "copy or mount the storage of %s, and name it with --volumes-from: %s",
+        return err_set_errno(err, "copy or mount the storage of %s, and pass it with --volumes-from: %s",
                              node, named);
     import_tell(im, "data", item, from);
     if (o->dry_run)
@@ -152,7 +153,7 @@ void import_volumes(struct import *im)
     json_object_foreach(staged, beside, to)
     {
         if (!im->failed && (rename(beside, json_or_empty_(to)) != 0 || !flow_sync(storage))) {
-            err_set_errno(&err, "cannot make %s", json_or_empty_(to));
+            err_set_errno(&err, "cannot create %s", json_or_empty_(to));
             import_failed(im, &(struct item){.resource = "persistentvolumes"}, &err);
         }
         tree_remove(beside);

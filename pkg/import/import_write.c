@@ -124,7 +124,7 @@ static int create(struct import *im, const struct item *item, json_t **out, stru
     }
     if (rc == ERR_INVALID && !strcmp(item->resource, "services") && strstr(err->message, "spec.clusterIP")) {
         import_tell(im, "differs", item,
-                    "it gets another address, since its own is taken or of another network");
+                    "it gets a new cluster IP, because its own is in use or outside the service CIDR");
         json_object_del(json_at(item->wanted, "spec"), "clusterIP");
         json_object_del(json_at(item->wanted, "spec"), "clusterIPs");
         rc = post(im, item, "Ignore", out, err);
@@ -144,7 +144,7 @@ static void keep(struct import *im, struct item *item, const json_t *found)
     if (completed && !im->options->dry_run)
         update(im, item, "", add_missing);
     if (!completed && !import_same(item->wanted, found))
-        import_tell(im, "differs", item, "it is here already, and stays as it is");
+        import_tell(im, "differs", item, "it already exists, and is left unchanged");
 }
 
 void import_create(struct import *im, struct item *item)

@@ -43,7 +43,7 @@ static void change_pod(json_t *pod, json_t *notes)
 
 static void change_job(json_t *job, json_t *notes)
 {
-    note(notes, "it begins again");
+    note(notes, "it starts from the beginning");
     if (json_bool_at(job, "spec", "manualSelector"))
         return;
     drop(json_at(job, "spec"), "selector");
@@ -79,7 +79,8 @@ static void change_volume(json_t *volume, json_t *notes)
     if (!copied || !bound)
         json_set_str(spec, "persistentVolumeReclaimPolicy", "Retain");
     if (!copied)
-        note(notes, "its data is not copied, and both clusters name it: its policy here is Retain");
+        note(notes,
+             "its data is not copied, and both clusters refer to it: its reclaim policy here is Retain");
 }
 
 static void change_ingress(json_t *ingress, json_t *notes)
@@ -90,7 +91,7 @@ static void change_ingress(json_t *ingress, json_t *notes)
     size_t i;
     ingress_annotations_read(&asks, ingress);
     json_object_foreach(asks.unmet, name, value)
-        note(notes, "katena's ingress closes its paths: %s %s", name, json_or_empty_(value));
+        note(notes, "katena's ingress blocks its paths: %s %s", name, json_or_empty_(value));
     json_array_foreach(asks.ignored, i, value)
         note(notes, "%s has no effect without its own controller", json_or_empty_(value));
     ingress_annotations_free(&asks);
@@ -100,7 +101,7 @@ static void change_service(json_t *service, json_t *notes)
 {
     const char *name = ingress_service_restriction(service);
     if (name)
-        note(notes, "katena's ingress closes the paths to it: %s may restrict access", name);
+        note(notes, "katena's ingress blocks the paths to it: %s may restrict access", name);
 }
 
 static void change_chart(json_t *chart, json_t *notes)
@@ -112,7 +113,7 @@ static void change_chart(json_t *chart, json_t *notes)
 static void change_webhooks(json_t *configuration, json_t *notes)
 {
     (void)configuration;
-    note(notes, "it comes last, so restart the pods that it is to change");
+    note(notes, "it is imported last, so restart the pods that it should mutate");
 }
 
 static const struct {
@@ -137,7 +138,7 @@ static void note_hosts(const json_t *object, const json_t *nodes, json_t *notes)
     const char *node = json_str(spec, "nodeName") ?: json_str(spec, "nodeSelector", HOSTNAME);
     size_t i;
     if (node && !json_object_get(nodes, node))
-        note(notes, "it wants the node %s, which this cluster does not have", node);
+        note(notes, "it requires the node %s, which this cluster does not have", node);
     json_array_foreach(json_at(spec, "volumes"), i, volume)
     {
         if (json_at(volume, "hostPath"))

@@ -117,16 +117,16 @@ static bool has_own_labels(const json_t *node)
 const char *import_leaves(const char *resource, const json_t *object, const json_t *source)
 {
     if (!strcmp(resource, "nodes"))
-        return has_own_labels(object) ? "give its labels and taints to a node here" : "";
+        return has_own_labels(object) ? "apply its labels and taints to a node of this cluster" : "";
     if (kube_annotation(object, "kubernetes.io/config.mirror"))
         return "it is a static pod: put its file into pod-manifests";
     if (is_of_kubernetes(resource, object) || is_made_again(resource, object, source))
         return "";
     if (is_of_k3s(object))
-        return matches(resource, "@(deployments|daemonsets).apps") ? "katena does its work itself" : "";
+        return matches(resource, "@(deployments|daemonsets).apps") ? "katena has this function built in" : "";
     if (kube_deleting(object))
         return "it is being deleted";
     bool ended = kube_pod_terminal(object) || matches(kube_condition_status(object, "Complete"), "True") ||
                  matches(kube_condition_status(object, "Failed"), "True");
-    return ended && matches(resource, "@(pods|jobs.batch)") ? "it has ended, and would run again" : NULL;
+    return ended && matches(resource, "@(pods|jobs.batch)") ? "it has finished, and would run again" : NULL;
 }

@@ -250,7 +250,7 @@ void ingress_annotations_read(struct ingress_annotations *out, const json_t *ing
     }
     if (!out->http && !out->https)
         set_unmet(out, TRAEFIK "router.entrypoints",
-                  "names no entry point that there is: web without TLS, websecure with it");
+                  "does not name an existing entry point: use web without TLS, or websecure with TLS");
 }
 
 void ingress_annotations_free(struct ingress_annotations *annotations)

@@ -63,7 +63,7 @@ static bool copy_chain(SSL_CTX *trial, const json_t *secret, BIO *out, struct er
                         "tls.crt has more than %d certificates: keep only the host's chain",
                         INGRESS_CHAIN_MAX);
     if (!good || !count || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-        return refused("tls.crt is no usable certificate", err);
+        return refused("tls.crt is not a usable certificate", err);
     ERR_clear_error();
     return true;
 }
@@ -156,7 +156,7 @@ char *ingress_certificate_default(struct err *err)
                 PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL);
     char *pem = good ? text_of(out) : NULL;
     if (!good)
-        refused("cannot make a certificate", err);
+        refused("cannot create a certificate", err);
     BIO_free(out);
     X509_free(made);
     EVP_PKEY_free(key);

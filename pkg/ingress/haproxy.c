@@ -30,7 +30,7 @@ static int exchange(int fd, const char *command, struct buf *answer, struct err 
     ssize_t n = send(fd, line, strlen(line), MSG_NOSIGNAL);
     while (n > 0 && (n = recv(fd, block, sizeof(block), 0)) > 0)
         buf_append(answer, block, (size_t)n);
-    return n < 0 ? err_set_errno(err, "haproxy does not answer") : 0;
+    return n < 0 ? err_set_errno(err, "haproxy does not respond") : 0;
 }
 
 /* ERR_NOT_FOUND: nobody is there. */
@@ -47,7 +47,7 @@ static int ask(const char *dir, const char *command, struct buf *answer, struct 
     if (connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
         rc = exchange(fd, command, answer, err);
     else if (errno == ENOENT || errno == ECONNREFUSED)
-        rc = err_set(err, ERR_NOT_FOUND, "haproxy has ended");
+        rc = err_set(err, ERR_NOT_FOUND, "haproxy has exited");
     else
         rc = err_set_errno(err, "cannot reach haproxy");
     close(fd);
@@ -60,7 +60,7 @@ int haproxy_look(const char *dir, struct haproxy_info *out, struct err *err)
     *out = (struct haproxy_info){.pid = 0};
     int rc = ask(dir, "show info", &answer, err);
     if (!rc && !haproxy_config_info(out, buf_str(&answer)))
-        return err_set(err, ERR_UNAVAILABLE, "haproxy does not tell what it runs with");
+        return err_set(err, ERR_UNAVAILABLE, "haproxy does not report its running configuration");
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -93,7 +93,7 @@ static int prepare(const char *dir, struct err *err)
     mem_auto char *root = mem_printf("%s/" HAPROXY_ROOT, dir),
                   *path = mem_printf("%s/" HAPROXY_DEFAULT_PEM, dir);
     if ((mkdir(dir, 0700) && errno != EEXIST) || (mkdir(root, 0711) && errno != EEXIST) || chmod(root, 0711))
-        return err_set_errno(err, "cannot make %s", root);
+        return err_set_errno(err, "cannot create %s", root);
     if (access(path, F_OK) == 0)
         return 0;
     mem_auto char *pem = ingress_certificate_default(err);

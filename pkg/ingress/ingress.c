@@ -64,7 +64,7 @@ static bool can_have(struct pass *p, int port, bool has_it)
     }
     if (!taker)
         return true;
-    mem_auto char *message = mem_printf("port %d is taken by %s", port, taker);
+    mem_auto char *message = mem_printf("port %d is in use by %s", port, taker);
     hindered(p, "PortTaken", message);
     return false;
 }
@@ -92,7 +92,7 @@ static int update(struct pass *p, const struct haproxy_setup *setup, struct err 
     in->next_start_us = clock_mono_us() + START_GAP_US;
     rc = haproxy_look(in->dir, &p->running, err);
     p->again |= !p->running.pid;
-    log_info("ingress", "haproxy is process %d now", p->running.pid);
+    log_info("ingress", "haproxy is running as process %d", p->running.pid);
     return rc;
 }
 

@@ -101,7 +101,7 @@ static void read_annotations(struct planning *p)
     ingress_annotations_read(&p->asks, p->ingress);
     p->closed = json_object_size(p->asks.unmet);
     json_object_foreach(p->asks.unmet, name, reason)
-        planning_fault(p, "Refused", "its paths are closed: %s %s", name, json_or_empty_(reason));
+        planning_fault(p, "Refused", "its paths are blocked: %s %s", name, json_or_empty_(reason));
     *p->clients_digest = '\0';
     if (p->asks.clients) {
         json_dump_buf(&text, p->asks.clients);
@@ -124,9 +124,9 @@ static void refuse_as_too_large(struct planning *p, int64_t routes_cost)
     bool closes = planning_charge(p, "closed", routes_cost, p->limit / 4);
     p->closed = true;
     planning_fault(p, "TooLarge",
-                   "%s: its rules, pods and certificates do not fit into the %lld KiB that the Ingresses of "
-                   "a namespace may take together",
-                   closes ? "its paths are closed" : "its hosts are closed for its namespace",
+                   "%s: its rules, endpoints and certificates exceed the limit of %lld KiB for all Ingresses "
+                   "of a namespace",
+                   closes ? "its paths are blocked" : "its hosts are blocked for its namespace",
                    (long long)(p->limit >> 10));
     if (closes) {
         planning_add_routes(p);

@@ -92,8 +92,8 @@ static void report_unresolved(struct planning *p, const json_t *backend, const s
         planning_fault(p, "BadBackend", "Service %s is an ExternalName: use one with an EndpointSlice", name);
     else if (t->port)
         planning_fault(p, "Refused",
-                       "the paths to Service %s are closed: its annotation %s may restrict access, and needs "
-                       "its own controller",
+                       "the paths to Service %s are blocked: its annotation %s may restrict access, and "
+                       "needs its own controller",
                        name, json_str(t->index, "restriction"));
     else if (number)
         planning_fault(p, "BadBackend", "Service %s has no TCP port %d", name, number);

@@ -145,13 +145,13 @@ static void secure_host(struct planning *p, const char *host, const char *secret
     const char *other =
         before ? json_str(p->plan->claims.of[CLAIM_CERTIFICATE], host) : planning_certificate_rival(p, host);
     if (other) {
-        planning_fault(p, "Conflict", "%s has the certificate of Ingress %s", host, other);
+        planning_fault(p, "Conflict", "%s uses the certificate of Ingress %s", host, other);
         return;
     }
     json_auto_t *exceptions = exceptions_of(p, host, secret);
     if (!exceptions)
         planning_fault(p, "Conflict",
-                       "%s stands for too many hosts that have the certificates of other Ingresses", host);
+                       "%s matches too many hosts that use the certificates of other Ingresses", host);
     if (!exceptions || !planning_claim_host(p, host))
         return;
     planning_claim(p, CLAIM_CERTIFICATE, host);
@@ -181,7 +181,7 @@ void planning_add_certificates(struct planning *p)
             planning_keep_claims(p, CLAIM_HOST);
             planning_keep_claims(p, CLAIM_CERTIFICATE);
             planning_fault(p, "BadCertificate", "Secret %s: %s", name,
-                           json_str(found, "fault") ?: "it is not there");
+                           json_str(found, "fault") ?: "it does not exist");
         }
     }
 }

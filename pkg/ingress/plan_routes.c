@@ -81,7 +81,7 @@ static void close_beginning(struct planning *p, const char *host, const char *pa
     }
     close_place(p, place.data);
     planning_fault(p, "BadPath",
-                   "a restricted path is a pattern or too long, so paths that begin with %.200s are closed",
+                   "a restricted path is a pattern or too long, so paths that begin with %.200s are blocked",
                    place.data);
 }
 
@@ -108,7 +108,7 @@ static void add_path(struct planning *p, const char *host, const json_t *rule)
         if (rival && guarded)
             note_displaced(p, place.data);
         if (other)
-            planning_fault(p, "Conflict", "%.*s goes where Ingress %s has said before", len < 300 ? len : 300,
+            planning_fault(p, "Conflict", "%.*s is already routed by Ingress %s", len < 300 ? len : 300,
                            place.data, other);
     }
     if (guarded && (path[literal] || len > INGRESS_ROUTE_MAX))
@@ -146,7 +146,7 @@ void planning_add_routes(struct planning *p)
     }
     const char *other = has_default && planning_claim_host(p, "") ? add_default_backend(p, "") : NULL;
     if (other && !json_array_size(rules))
-        planning_fault(p, "Conflict", "the default backend is that of Ingress %s", other);
+        planning_fault(p, "Conflict", "the default backend is already set by Ingress %s", other);
 }
 
 /* ---- after the last Ingress ---- */

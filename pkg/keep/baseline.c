@@ -27,7 +27,7 @@ struct scan {
 int progress_check(struct progress *progress, struct err *err)
 {
     if (progress->stopping && *progress->stopping)
-        return err_set(err, ERR_UNAVAILABLE, "the node stops");
+        return err_set(err, ERR_UNAVAILABLE, "the node is stopping");
     if (!progress->waiting || clock_mono_us() < progress->signalled_us + SIGNAL_US)
         return 0;
     progress->signalled_us = clock_mono_us();

@@ -269,8 +269,9 @@ static int consult_siblings(struct kept_pass *p, json_t *siblings, struct lineup
         *leader = json_object_get(siblings, names[0]);
         if (gather(p, json_object_get(siblings, names[0]), &f, err))
             return err->code;
-        return json_array_size(f.replicas) > (f.holder ? 1 : 0) ? err_set(err, ERR_STALE, "it has to wait")
-                                                                : 0;
+        return json_array_size(f.replicas) > (f.holder ? 1 : 0)
+                   ? err_set(err, ERR_STALE, "waiting for the other replicas to be compared")
+                   : 0;
     }
     for (size_t i = 0; i < count; i++)
         if (add_changes_of(p, json_object_get(siblings, names[i]), own, err))
@@ -318,7 +319,8 @@ static void announce(struct kept_pass *p, const json_t *replicas, const json_t *
     buf_auto struct buf text = BUF_INIT;
     const json_t *replica;
     size_t i;
-    buf_printf(&text, "The replica on node %s stays. Bytes changed since the last common copy:",
+    buf_printf(&text,
+               "The replica on node %s is kept as the volume. Bytes changed since the last common copy:",
                json_str_or_empty(winner, "node"));
     json_array_foreach(replicas, i, replica)
     {

@@ -109,7 +109,7 @@ static int check_room(const struct restoring *r, struct err *err)
 {
     if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || !room_lacking(r->folder, 0))
         return 0;
-    return err_set(err, ERR_TOO_LARGE, "the disk has no room for the volume");
+    return err_set(err, ERR_TOO_LARGE, "not enough disk space for the volume");
 }
 
 static int load(const struct copy_place *at, const struct copy_piece *piece, char *out, size_t *len,
@@ -117,10 +117,12 @@ static int load(const struct copy_place *at, const struct copy_piece *piece, cha
 {
     buf_auto struct buf stored = BUF_INIT;
     struct blob blob = copy_piece_blob(piece);
-    int rc = *at->stopping ? err_set(err, ERR_UNAVAILABLE, "the node stops")
+    int rc = *at->stopping ? err_set(err, ERR_UNAVAILABLE, "the node is stopping")
                            : blob_read(at->blobs, at->shelf, &blob, &stored, err);
     *len = rc ? 0 : ZSTD_decompress(out, PACK_PIECE, buf_str(&stored), stored.len);
-    return ZSTD_isError(*len) ? err_set(err, ERR_CORRUPT, "blob %s is no piece of a copy", blob.digest) : rc;
+    return ZSTD_isError(*len)
+               ? err_set(err, ERR_CORRUPT, "blob %s is not a chunk of a volume copy", blob.digest)
+               : rc;
 }
 
 static int get_file(void *arg, int fd, const struct buf *note, struct err *err)
@@ -139,7 +141,7 @@ static int next_of_pack(struct restoring *r, struct err *err)
 {
     struct copy_piece piece;
     if (!r->pieces_left--)
-        return err_set(err, ERR_CORRUPT, "the copy ends early");
+        return err_set(err, ERR_CORRUPT, "the copy is truncated");
     r->unread.data = r->pack_piece;
     int rc = check_room(r, err) ?: r->index.read(r->index.arg, &piece, sizeof(piece), err);
     return rc ?: load(r->at, &piece, r->pack_piece, &r->unread.len, err);

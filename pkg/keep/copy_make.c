@@ -33,9 +33,9 @@ struct making {
 static int check_time(const struct copy_place *at, struct err *err)
 {
     if (*at->stopping)
-        return err_set(err, ERR_UNAVAILABLE, "the node stops");
+        return err_set(err, ERR_UNAVAILABLE, "the node is stopping");
     return at->deadline_us && clock_mono_us() > at->deadline_us
-               ? err_set(err, ERR_TIMEOUT, "the time is over")
+               ? err_set(err, ERR_TIMEOUT, "the time limit was exceeded")
                : 0;
 }
 

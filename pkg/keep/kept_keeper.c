@@ -14,7 +14,7 @@ static int take_copy(struct keep *k, const struct copy_place *at, const json_t *
     const char *holder = json_str_or_empty(question, "holder"), *id = json_str(question, "id");
     struct blob index;
     if (!copy_named(&index, id))
-        return err_set(err, ERR_BAD_REQUEST, "that is no copy");
+        return err_set(err, ERR_BAD_REQUEST, "the request does not describe a volume copy");
     json_auto_t *old = json_pack("[s* s*]", json_str(state, "on", k->node, "id"),
                                  json_str(question, "state", "on", k->node, "id"));
     json_auto_t *all = json_pack("[s]", id);
@@ -36,7 +36,8 @@ static int read_volume(struct keep *k, const json_t *question, json_t **volume, 
     if (rc ||
         (storage_is_kept(*volume) && local_volume_is_here(*volume, json_str_or_empty(question, "holder"))))
         return rc;
-    return err_set(err, ERR_CONFLICT, "it knows the volume to be on node %s", local_volume_node(*volume));
+    return err_set(err, ERR_CONFLICT, "according to that node, the volume is on node %s",
+                   local_volume_node(*volume));
 }
 
 /* After a partition two holders may ask each other, each with its own shelf taken. */
@@ -64,7 +65,7 @@ int kept_serve(void *arg, const json_t *question, struct sink answer, struct err
     json_auto_t *state = kept_state(volume);
     const json_t *note = json_at(question, "note"); /* its sender may not have caught up with the chain */
     if (!rc && note && kept_lineage_is_stale(note, local_volume_path(volume), state))
-        rc = err_set(err, ERR_CONFLICT, "it knows of a newer copy than the directory has had");
+        rc = err_set(err, ERR_CONFLICT, "that node knows of a copy that is newer than the directory");
     rc =
         rc
             ?: take_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},

@@ -295,7 +295,7 @@ json_t *kept_condition(const struct kept_view *v, const char *trouble)
         buf_printf(&text, "%s %s (%s)", reached++ ? "," : ", copied to", name,
                    json_str_or_empty(v->state, "on", name, "time"));
     }
-    buf_printf(&text, "%s%s%s", reached ? "" : " alone", trouble ? ": " : "", trouble ?: "");
+    buf_printf(&text, "%s%s%s", reached ? "" : " only", trouble ? ": " : "", trouble ?: "");
     return json_pack("{ss ss ss ss}", "type", "Kept", "status", reached && !trouble ? "True" : "False",
                      "reason",
                      trouble   ? "CopyFailed"

@@ -90,7 +90,8 @@ static int adopt(struct kept_pass *p, const json_t *before, struct err *err)
 {
     json_auto_t *note = before ? json_deep_copy(before) : kept_note(p->view.volume, NULL, true);
     if (before &&
-        announce(p, NULL, "No member has that copy, so the volume continues with the older data", err))
+        announce(p, NULL, "No node of the cluster has that copy, so the volume continues with the older data",
+                 err))
         return err->code;
     kept_lineage_adopt(note, p->view.state);
     p->due_us = clock_mono_us();
@@ -137,7 +138,7 @@ static int restore_in_place(struct kept_pass *p, const char *path, struct err *e
     if (kept_restore(p, sources, restored, &copy, err))
         return err->code;
     if (is_in_use(p, path))
-        return err_set(err, ERR_CONFLICT, "a container has the stale directory");
+        return err_set(err, ERR_CONFLICT, "a container has mounted the stale directory");
     if (make_stray(p, path, err))
         return err->code;
     if (rename(restored, path) != 0 || !flow_sync(p->keep->root))
@@ -145,8 +146,8 @@ static int restore_in_place(struct kept_pass *p, const char *path, struct err *e
     unlink(restored_note);
     json_auto_t *note = kept_note(p->view.volume, json_str(copy, "id"), true);
     kept_lineage_adopt(note, p->view.state);
-    mem_auto char *text = mem_printf("The volume is restored on node %s from the copy of %s. What only the "
-                                     "stale directory had becomes a claim of its own",
+    mem_auto char *text = mem_printf("The volume is restored on node %s from the copy of %s. Data that only "
+                                     "the stale directory had is retained in a separate claim",
                                      p->keep->node, json_str_or_empty(copy, "time"));
     int rc = kept_note_write(path, note, err);
     if (!rc)

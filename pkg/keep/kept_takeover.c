@@ -60,7 +60,7 @@ char *kept_new_path(const struct kept_pass *p)
 int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
                  struct err *err)
 {
-    int rc = err_set(err, ERR_NOT_FOUND, "no node in reach has a copy to go on with");
+    int rc = err_set(err, ERR_NOT_FOUND, "no reachable node has a replica to fail over to");
     for (size_t i = 0; (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) && i < json_array_size(sources); i++) {
         const char *node = json_string_value(json_array_get(sources, i));
         *copy = json_at(p->view.state, "on", node);
@@ -93,11 +93,11 @@ static char *loss_text(const struct kept_pass *p, const json_t *copy)
     int64_t missing_s = ((end_us ?: clock_wall_us()) - kube_time(made)) / KEEP_SECOND;
     char missing[TIMEFMT_MAX];
     timefmt_age(missing, missing_s < 0 ? 0 : missing_s);
-    return mem_printf(
-        "Node %s %s. The volume goes on at node %s from the copy of %s: what was written in at most %s is "
-        "missing. Should the old directory come back, the replica with more changes stays, and the other is "
-        "retained",
-        holder, lost ? "is lost" : "has lost the volume's directory", p->keep->node, made, missing);
+    return mem_printf("Node %s %s. The volume fails over to node %s from the copy of %s: the writes of at "
+                      "most %s are missing. If the old directory comes back, the replica with more changes "
+                      "becomes the volume, and the other is retained",
+                      holder, lost ? "is lost" : "has lost the volume's directory", p->keep->node, made,
+                      missing);
 }
 
 /* Restoring takes time. */

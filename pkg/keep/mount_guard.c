@@ -327,7 +327,7 @@ static int judge(struct round *r, const json_t *record, struct err *err)
         mount_guard_cascades(k, claim, &v.cascades, err))
         return err->code;
     if (keep_members(k).last_return_us != r->members.last_return_us)
-        return err_set(err, ERR_CONFLICT, "another member has returned");
+        return err_set(err, ERR_CONFLICT, "another node has returned");
     return act(r, &v, record, err);
 }
 

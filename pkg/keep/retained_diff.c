@@ -17,7 +17,7 @@ int retained_serve_listing(void *arg, const json_t *question, struct sink answer
     if (client_get(k->client, &keep_volumes, NULL, name, &volume, err))
         return err->code;
     if (!local_volume_is_here(volume, k->node) || !local_volume_has_own_directory(volume))
-        return err_set(err, ERR_BAD_REQUEST, "%s is no local volume of node %s", name, k->node);
+        return err_set(err, ERR_BAD_REQUEST, "%s is not a local volume of node %s", name, k->node);
     if (json_bool_at(question, "probe"))
         return answer.write(answer.arg, &(uint64_t){0}, sizeof(uint64_t), err);
     struct progress progress = {.stopping = &k->stopping, .waiting = &answer};
@@ -31,7 +31,7 @@ static int ask_listing(struct keep *k, const json_t *volume, bool probe, struct 
     json_auto_t *question = json_pack("{ss sb}", "volume", kube_name(volume), "probe", probe);
     if (!local_volume_is_here(volume, node))
         return err_set(err, ERR_BAD_REQUEST,
-                       "%s is no local volume of katena: mount it in a pod to see its files",
+                       "%s is not a local volume of katena: mount it in a pod to see its files",
                        kube_name(volume));
     int rc = neighbours_ask(k->neighbours, node, KEEP_LISTING_SERVICE, question, PATIENCE_S, call, err);
     if (rc == ERR_METHOD)

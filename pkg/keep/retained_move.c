@@ -63,7 +63,7 @@ static int download(struct kept_pass *p, const char *folder, struct err *err)
                                    question, PATIENCE_S, &call, err);
     rc = rc ?: flow_read_number(neighbours_source(call), &bytes, err);
     if (!rc && room_lacking(folder, bytes))
-        rc = err_set(err, ERR_TOO_LARGE, "the disk of node %s has no room for it", p->keep->node);
+        rc = err_set(err, ERR_TOO_LARGE, "the disk of node %s has not enough space for it", p->keep->node);
     rc = rc ?: pack_unpack(folder, neighbours_source(call), &(struct pack_options){.durable = true}, err);
     rc = rc ?: neighbours_finish(call, err);
     neighbours_hang_up(call);

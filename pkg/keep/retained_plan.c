@@ -152,13 +152,13 @@ json_t *retained_claim_ref(const json_t *claim)
 const char *retained_explanation(const json_t *record)
 {
     static const char *const texts[][2] = {
-        {RETAINED_DIVERGED,
-         "The volume was written on two nodes that could not reach each other, and the other replica stays"},
+        {RETAINED_DIVERGED, "The volume was written on two nodes that could not reach each other, and the "
+                            "other replica became the volume"},
         {RETAINED_STALE, "The directory was older than the volume's copies, and was replaced"},
         {RETAINED_CLAIM_DELETED,
          "The claim was deleted on another side of a partition while this volume was in use"},
         {RETAINED_CLAIM_REBOUND,
-         "After a partition the claim has another volume than this one, which was in use"},
+         "After a partition, the claim is bound to a different volume than this one, which was in use"},
     };
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++)
         if (!strcmp(json_str_or_empty(record, "reason"), texts[i][0]))
@@ -194,7 +194,7 @@ json_t *retained_conflict(const json_t *volume, const char *namespace)
 int retained_check_movable(const json_t *volume, struct err *err)
 {
     if (!local_volume_is_here(volume, local_volume_node(volume)) || !local_volume_has_own_directory(volume))
-        return err_set(err, ERR_INVALID, "%s is no local volume of katena", kube_name(volume));
+        return err_set(err, ERR_INVALID, "%s is not a local volume of katena", kube_name(volume));
     if (kube_annotation(volume, STORAGE_LIMITED_BY))
         return err_set(err, ERR_INVALID, "%s has a size limit, which is tied to its directory",
                        kube_name(volume));

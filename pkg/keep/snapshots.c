@@ -198,12 +198,12 @@ int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct er
         return rc ?: err_set(err, ERR_UNAVAILABLE, "the snapshot %s is not ready to use", name);
     json_auto_t *size = json_pack("{sO*}", "storage", json_at(snapshot, "status", "restoreSize"));
     if (storage_size(json_at(claim, "spec", "resources", "requests")) < storage_size(size))
-        return err_set(err, ERR_INVALID, "the claim asks for less than the %s of the snapshot %s",
+        return err_set(err, ERR_INVALID, "the claim requests less than the %s of the snapshot %s",
                        json_str_or_empty(size, "storage"), name);
     mem_auto char *shelf = shelf_of(snapshot);
     const struct copy_place at = {.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping};
     if (!keep_take_shelf(k, shelf))
-        return err_set(err, ERR_CONFLICT, "another snapshot of its volume is being made");
+        return err_set(err, ERR_CONFLICT, "another snapshot of its volume is being created");
     rc = copy_fetch(&at, json_str_or_empty(snapshot, "status", "node"), &index, NULL, err);
     rc = rc ?: copy_restore(&at, &index, folder, err);
     keep_leave_shelf(k, shelf);

@@ -26,7 +26,7 @@ static void check_json_key(struct field_errors *errors, const struct where *at, 
     if (json_is_object(value))
         return;
     const char *detail = !size   ? "unexpected end of JSON input"
-                         : value ? "the value is no object"
+                         : value ? "the value is not an object"
                                  : error.text;
     error_invalid_text(errors, AT_KEY(at, key), "<secret contents redacted>", detail);
 }

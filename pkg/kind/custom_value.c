@@ -399,5 +399,5 @@ void custom_check_value(struct field_errors *errors, const struct where *at, con
     check(&(struct checking){errors, at, &work}, at, node, value, old);
     if (work.steps <= 0)
         error_forbidden(errors, at ? at : AT(NULL, "<nil>"),
-                        "holding the value against its schema takes too long");
+                        "validating the value against its schema takes too long");
 }

@@ -15,7 +15,8 @@ static bool is_named(const json_t *object, const char *name)
 
 static const char *immortal(const json_t *object)
 {
-    return is_named(object, "exempt") || is_named(object, "catch-all") ? "every cluster must have it" : NULL;
+    return is_named(object, "exempt") || is_named(object, "catch-all") ? "it is mandatory in every cluster"
+                                                                       : NULL;
 }
 
 static void check_fixed(struct field_errors *errors, const json_t *object, const json_t *old)

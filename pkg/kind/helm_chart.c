@@ -40,7 +40,7 @@ static void check_source(struct field_errors *errors, const struct where *at, co
     if (*repo && !is_web(repo))
         error_invalid_text(errors, AT(at, "repo"), repo, "must be an http or https URL");
     if (!*chart)
-        error_required(errors, AT(at, "chart"), "unless there is chartContent");
+        error_required(errors, AT(at, "chart"), "unless chartContent is set");
     else if (!named && !strncmp(chart, "stable/", 7))
         error_required(errors, AT(at, "repo"), "there is no built-in repository `stable`: give its URL");
     else if (!named && !is_web(chart) && strncmp(chart, "oci://", 6) != 0)
@@ -50,7 +50,7 @@ static void check_source(struct field_errors *errors, const struct where *at, co
         error_invalid_text(errors, AT(at, "chart"), chart, "must not contain '..'");
     if (!named && json_at(spec, "authSecret"))
         error_forbidden(errors, AT(at, "authSecret"),
-                        "is for a name in `repo`; a registry takes dockerRegistrySecret");
+                        "applies to a chart in `repo`; for an OCI registry, use dockerRegistrySecret");
 }
 
 /* One that is stored may stay, or the chart's finalizer could not be removed. */

@@ -7,11 +7,10 @@
 static void create(json_t *object, int64_t now_us)
 {
     (void)now_us;
-    json_object_set_new(
-        object, "status",
-        json_pack(
-            "{sb ss}", "readyToUse", false, "message",
-            "not taken yet: the claim has to be bound to a local-path or kept volume whose node is there"));
+    json_object_set_new(object, "status",
+                        json_pack("{sb ss}", "readyToUse", false, "message",
+                                  "not taken yet: the claim has to be bound to a local-path or kept volume "
+                                  "whose node is reachable"));
 }
 
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)

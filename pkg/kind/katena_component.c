@@ -32,7 +32,7 @@ static void validate_network(struct field_errors *errors, const json_t *network,
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, selector ?: json_null());
     if (strstr(buf_str(&text), "\"katena.io/leader\""))
-        error_forbidden(errors, AT(at, "selector"), "must not depend on who leads");
+        error_forbidden(errors, AT(at, "selector"), "must not select on the label katena.io/leader");
     check_range(errors, AT(at, "minMembers"), int_at(spec, "minMembers"), 1, MEMBERS_MAX);
     check_range(errors, AT(at, "maxMembers"), int_at(spec, "maxMembers"), 1, MEMBERS_MAX);
     if (int_at(spec, "minMembers") > int_at(spec, "maxMembers"))

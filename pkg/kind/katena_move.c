@@ -71,7 +71,7 @@ static void validate_policy(struct field_errors *errors, const json_t *object, c
     check_label_selector(errors, AT(at, "selector"), json_at(spec, "selector"));
     check_zones(errors, AT(at, "zones"), json_at(spec, "zones"));
     if (!strcmp(text_at(spec, "connections"), "Keep") && (!strcmp(mode, "Files") || !strcmp(mode, "Restart")))
-        error_forbidden(errors, AT(at, "connections"), "connections are kept only in mode Memory");
+        error_forbidden(errors, AT(at, "connections"), "connections can only be kept in mode Memory");
     if (!timefmt_duration(pause, &pause_us))
         error_invalid_text(errors, AT(at, "notMoreOftenThan"), pause,
                            "must be a duration such as 10m or 1h30m");

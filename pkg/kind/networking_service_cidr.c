@@ -54,7 +54,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
 static const char *immortal(const json_t *object)
 {
     bool first = !strcmp(json_str_or_empty(object, "metadata", "name"), "kubernetes");
-    return first ? "it has the networks that the cluster was made with" : NULL;
+    return first ? "it holds the service CIDRs that the cluster was created with" : NULL;
 }
 
 static json_t *cell_networks(const struct table__call *call)

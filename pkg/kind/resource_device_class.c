@@ -14,7 +14,7 @@ static void warn(json_t *out, const json_t *class, const json_t *old)
     (void)old;
     if (json_at(class, "spec", "extendedResourceName"))
         warn_at(out, AT(AT(NULL, "spec"), "extendedResourceName"),
-                "has no effect: pods get these devices by resourceClaims");
+                "has no effect: pods request these devices with resourceClaims");
 }
 
 KIND_RULES(resource_device_class) = {

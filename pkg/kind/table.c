@@ -89,14 +89,14 @@ static json_t *evaluate(const struct schema_kind *kind, const char *expression, 
 static const struct schema_column default_columns[] = {
     {"Name", "string", "name", "The name, unique among the objects of its kind in its namespace.", 0,
      ".metadata.name"},
-    {"Created At", "date", "", "When the object was made.", 0, "time(.metadata.creationTimestamp)"},
+    {"Created At", "date", "", "When the object was created.", 0, "time(.metadata.creationTimestamp)"},
 };
 
 static const struct schema_column scale_columns[] = {
-    {"Name", "string", "", "The name of what is scaled.", 0, ".metadata.name"},
-    {"Desired", "integer", "", "How many pods are wanted.", 0, ".spec.replicas"},
-    {"Available", "integer", "", "How many pods there are.", 0, ".status.replicas"},
-    {"Age", "string", "", "How long ago it was made.", 0, "age(.metadata.creationTimestamp)"},
+    {"Name", "string", "", "The name of the scaled object.", 0, ".metadata.name"},
+    {"Desired", "integer", "", "The desired number of pods.", 0, ".spec.replicas"},
+    {"Available", "integer", "", "The current number of pods.", 0, ".status.replicas"},
+    {"Age", "string", "", "How long ago it was created.", 0, "age(.metadata.creationTimestamp)"},
 };
 
 const struct schema_kind table_scale_kind = {

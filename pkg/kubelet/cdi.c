@@ -56,7 +56,9 @@ static const char *add_mount(json_t *allocation, const json_t *mount)
                           json_pack("{ss ss sb}", "container_path", json_str_or_empty(mount, "containerPath"),
                                     "host_path", json_str_or_empty(mount, "hostPath"), "read_only",
                                     csi_lists(json_at(mount, "options"), "ro")));
-    return *type && strcmp(type, "bind") != 0 && strcmp(type, "none") != 0 ? "a mount that is no bind" : NULL;
+    return *type && strcmp(type, "bind") != 0 && strcmp(type, "none") != 0
+               ? "a mount that is not a bind mount"
+               : NULL;
 }
 
 static const char *add_edits(json_t *allocation, json_t *edits)

@@ -122,7 +122,7 @@ static int setup_local(const struct volume_context *context, const struct volume
                        "PV \"%s\": %s is older than the volume's copies, and is being restored",
                        kube_name(source->volume), path);
     if (block ? !S_ISBLK(st.st_mode) : !S_ISDIR(st.st_mode))
-        return err_set(err, ERR_INVALID, "PV \"%s\": %s is no %s", kube_name(source->volume), path,
+        return err_set(err, ERR_INVALID, "PV \"%s\": %s is not a %s", kube_name(source->volume), path,
                        block ? "block device" : "directory");
     if (block || json_bool_at(source->entry, "persistentVolumeClaim", "readOnly"))
         return 0;

@@ -107,7 +107,7 @@ static void tell(struct look *look, const char *socket, const char *refusal)
     plugin_call(look->calls, socket, &notify, verdict, NULL, NULL);
     look->failed |= refusal != NULL;
     if (refusal)
-        log_warn("kubelet", "the plug-in at %s is refused: %s", socket, refusal);
+        log_warn("kubelet", "the plugin at %s is refused: %s", socket, refusal);
     else
         log_info("kubelet", "the driver at %s has registered", socket);
 }

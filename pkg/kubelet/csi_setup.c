@@ -48,7 +48,7 @@ static int add_secret(json_t *secrets, const char *key, const json_t *encoded, s
     buf_auto struct buf text = BUF_INIT;
     if (!base64_decode(&text, json_or_empty_(encoded)) || strlen(buf_str(&text)) != text.len ||
         json_object_set_new(secrets, key, json_string(buf_str(&text))) != 0)
-        return err_set(err, ERR_INVALID, "the key \"%s\" of the driver's secret is no text", key);
+        return err_set(err, ERR_INVALID, "the key \"%s\" of the driver's secret is not text", key);
     return 0;
 }
 

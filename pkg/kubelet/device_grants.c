@@ -147,7 +147,7 @@ static int grant_new(const struct wish *w, json_t **out, struct err *err)
     if (!rc)
         rc = ask(w, &allocate, request, &answer, err);
     if (rc || !first_of(answer))
-        return rc ? rc : err_set(err, ERR_CORRUPT, "the plugin's answer is empty");
+        return rc ? rc : err_set(err, ERR_CORRUPT, "the plugin's response is empty");
     *out = json_pack("{ss ss ss ss sO sO sb}", "pod", w->c->pod->uid, "sandbox", w->c->pod->sandbox_id,
                      "container", w->c->name, "resource", w->resource, "ids", ids, "allocation",
                      first_of(answer), "pre_start", json_bool_at(options, "pre_start_required"));
@@ -182,7 +182,7 @@ static int fulfil(struct wish w, json_t *allocations, struct err *err)
     if (!look_up(&w, &socket, &grant))
         return 0;
     if (!socket && (!grant || json_bool_at(grant, "pre_start")))
-        return err_set(err, ERR_UNAVAILABLE, "its plugin is away");
+        return err_set(err, ERR_UNAVAILABLE, "its device plugin is not connected");
     w.socket = socket;
     if (!grant) {
         pthread_mutex_lock(&w.d->choosing);

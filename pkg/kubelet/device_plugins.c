@@ -73,7 +73,7 @@ static int64_t listen_to(struct task *task)
         d->kubelet->stopping)
         return POOL_NEVER;
     if (!plugin->failures++)
-        log_warn("kubelet", "the plugin of %s is away: %s", plugin->resource, err.message);
+        log_warn("kubelet", "the device plugin of %s has disconnected: %s", plugin->resource, err.message);
     set_health(plugin, NULL);
     return plugin->failures < RETRIES_MAX ? clock_mono_us() + RETRY_US : POOL_NEVER;
 }
@@ -239,7 +239,7 @@ static void listener_start(struct device_listener *listener, const char *below)
     remove_sockets(dir);
     if (volume_make_dirs(dir, 0750, &err) || grpc_server_listen(&listener->fd, socket, &err) ||
         wakeups_on_connection(k->wakeups, listener->fd, &listener->task, &err))
-        log_warn("kubelet", "plug-ins get no answers: %s", err.message);
+        log_warn("kubelet", "cannot listen for plugins: %s", err.message);
 }
 
 void devices_start(struct devices *d)

@@ -29,12 +29,12 @@ static int format_if_blank(int fd, const struct device_volume *volume, int cance
     if (rc || signatures.len)
         return rc;
     if (!volume->writes)
-        return err_set(err, ERR_INVALID, "%s has no file system, and gets none from a pod that only reads",
+        return err_set(err, ERR_INVALID, "%s has no file system, and is not formatted for a read-only mount",
                        device);
     if (volume->foreign && (len < START_BYTES || !sodium_is_zero(start, START_BYTES)))
-        return err_set(err, ERR_INVALID,
-                       "%s has no file system, and is not empty; if its data may go, make one there by hand",
-                       device);
+        return err_set(
+            err, ERR_INVALID,
+            "%s has no file system, and is not empty; if its data is not needed, format it by hand", device);
     mem_auto char *program = mem_printf("mkfs.%s", *volume->fs_type ? volume->fs_type : "ext4");
     const char *make[] = {program, device, NULL};
     return host_program_run(make, 0, err); /* to its end: half a file system would count as somebody's */

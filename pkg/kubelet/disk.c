@@ -101,7 +101,8 @@ static void evict_worst(struct kubelet *k, const struct disk_state *state)
     struct disk_usage *usages;
     size_t count;
     if (disk_usage_measure(k, false, &usages, &count, &err)) {
-        log_warn("kubelet", "the disk is full, and what the pods take is not known: %s", err.message);
+        log_warn("kubelet", "the disk is full, and the disk usage of pods cannot be measured: %s",
+                 err.message);
         return;
     }
     const struct disk_usage *worst = disk_usage_worst(usages, count);

@@ -169,7 +169,7 @@ static int64_t sweep(struct task *task)
         return due_us;
     if (!withdraw_slices(dra, &err) && !rc)
         return POOL_NEVER;
-    log_warn("kubelet", "drivers of devices: %s", err.message);
+    log_warn("kubelet", "DRA drivers: %s", err.message);
     return clock_mono_us() + SWEEP_US;
 }
 

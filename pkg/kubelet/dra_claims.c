@@ -140,9 +140,11 @@ int64_t dra_check(struct kubelet_pod *pod, const json_t *object)
     int64_t left_us = pod->claim_lost_us + LOST_US - clock_mono_us();
     if (left_us > 0)
         return clock_wall_us() + left_us;
-    kubelet_evict(k, object,
-                  mem_printf("The ResourceClaim %s no longer has the devices that the pod came here for.",
-                             dra_claim_name(object, lost)));
+    kubelet_evict(
+        k, object,
+        mem_printf(
+            "The ResourceClaim %s no longer has the devices for which the pod was scheduled to this node.",
+            dra_claim_name(object, lost)));
     return INT64_MAX;
 }
 

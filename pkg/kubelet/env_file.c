@@ -45,7 +45,7 @@ int env_file_find(struct buf *out, const char *text, const char *key, struct err
             return refuse(text, at, "has no value between single quotes", err);
         at = end + 1 + strspn(end + 1, BLANKS);
         if (!strchr("#\n", *at))
-            return refuse(text, at, "goes on after its value", err);
+            return refuse(text, at, "has text after its value", err);
         if (wanted) {
             buf_append(out, value + 1, (size_t)(end - value - 1));
             return 0;
@@ -67,8 +67,8 @@ static int open_plain(int *fd, const char *dir, const char *path, struct err *er
     if (found < 0 && errno == ENOENT)
         rc = err_set(err, ERR_NOT_FOUND, "couldn't parse env file: there is no \"%s\"", path);
     else if (found >= 0 && (fstat(found, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size > FILE_MAX))
-        rc = err_set(err, ERR_INVALID, "couldn't parse env file: \"%s\" is no plain file of at most 1 MiB",
-                     path);
+        rc = err_set(err, ERR_INVALID,
+                     "couldn't parse env file: \"%s\" is not a regular file of at most 1 MiB", path);
     else if (found < 0 || (*fd = open(again, O_RDONLY | O_NONBLOCK | O_CLOEXEC)) < 0)
         rc = err_set_errno(err, "open env file \"%s\"", path);
     if (found >= 0)

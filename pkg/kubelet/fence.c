@@ -315,7 +315,8 @@ static void report_stop(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
     event_record(pod->kubelet->events, turn->object, EVENT_WARNING, POD_REASON_FENCED, FENCE_MESSAGE);
-    log_warn("fencing", "stopping pod %s/%s: this node is without the majority", pod->namespace, pod->name);
+    log_warn("fencing", "stopping pod %s/%s: this node has lost contact with the majority", pod->namespace,
+             pod->name);
     if (restart_policy_of(turn->object) == POD_RESTART_ALWAYS)
         return;
     pod->ended = pod->fence.ended = true;

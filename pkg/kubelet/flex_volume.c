@@ -70,7 +70,7 @@ static int call(const char **argv, int cancel_fd, json_t **capabilities, struct 
     const char *status = json_string_value(member(answer, "status"));
     if (!status)
         return rc ? err_wrap(err, "%s %s", argv[0], argv[1])
-                  : err_set(err, ERR_INVALID, "%s %s: the answer has no status", argv[0], argv[1]);
+                  : err_set(err, ERR_INVALID, "%s %s: the response has no status", argv[0], argv[1]);
     if (strcmp(status, "Success") != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s %s: %s %s", argv[0], argv[1], status,
                        json_or_empty_(member(answer, "message")));
@@ -144,8 +144,8 @@ static int publish(const struct volume_context *context, const struct volume_ori
     if (call((const char *[]){program, "init", NULL}, context->cancel_fd, &capabilities, err))
         return err->code;
     if (can(capabilities, "attach"))
-        return err_set(err, ERR_INVALID, "%s attaches its volumes, which only a CSI driver can here",
-                       program);
+        return err_set(err, ERR_INVALID,
+                       "%s attaches its volumes, which katena supports only for CSI drivers", program);
     json_auto_t *record = json_pack("{s{ss ss ss} ss ss sO}", "pod", "uid", kube_uid(pod), "namespace",
                                     kube_namespace(pod), "name", kube_name(pod), "target_path", path,
                                     "program", program, "capabilities", capabilities);
@@ -170,7 +170,7 @@ int flex_volume_setup(const struct volume_context *context, const struct volume_
     if (json_bool_at(records, *path, "published"))
         return 0;
     if (!strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block"))
-        return err_set(err, ERR_INVALID, "a flexVolume is no block device");
+        return err_set(err, ERR_INVALID, "a flexVolume is not a block device");
     return find_program(&program, context->records->kubelet->plugin_dir,
                         json_str_or_empty(settings_of(source), "driver"), err)
                ?: publish(context, source, program, *path, err);

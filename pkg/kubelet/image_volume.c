@@ -81,7 +81,7 @@ static int mount_labelled(const char *folder, const char *path, const char *labe
 static int mount_view(const Cri__SnapshotResponse *view, const char *path, const char *label, struct err *err)
 {
     if (view->n_mounts != 1)
-        return err_set(err, ERR_INVALID, "the runtime's snapshotter takes %zu mounts for it", view->n_mounts);
+        return err_set(err, ERR_INVALID, "the runtime's snapshotter needs %zu mounts for it", view->n_mounts);
     const Cri__SnapshotMount *how = view->mounts[0];
     if (strcmp(how->type, "bind") != 0)
         return mounts_has(path) ? 0 : mount_file_system(how, path, label, err);

@@ -260,7 +260,7 @@ static char *choose_plugin_dir(const struct kubelet_options *options)
     if (usual && !grpc_server_is_at(PLUGIN_DIR DEVICES_SOCKET))
         return mem_strdup(PLUGIN_DIR);
     if (usual)
-        log_warn("kubelet", "another kubelet has " PLUGIN_DIR ": plug-ins are expected in %s/kubelet",
+        log_warn("kubelet", "another kubelet uses " PLUGIN_DIR ": plugins are expected in %s/kubelet",
                  options->data_dir);
     return mem_printf("%s/kubelet", options->data_dir);
 }

@@ -148,7 +148,7 @@ static int64_t review_task(struct task *task)
     struct err err;
     pthread_mutex_lock(&loans->lock);
     if (review(loans, &err))
-        log_warn("kubelet", "lent addresses: %s", err.message);
+        log_warn("kubelet", "IP addresses of migrated pods: %s", err.message);
     pthread_mutex_unlock(&loans->lock);
     loans->pause_us = worker_backoff(loans->pause_us, REVIEW_MIN_US, REVIEW_US);
     return loans->any ? clock_mono_us() + loans->pause_us : POOL_NEVER;
@@ -181,7 +181,7 @@ static bool reserve_all(const struct loans *loans)
         return false;
     for (const struct dirent *entry; (entry = readdir(dir));)
         if (ip_parse(&address, entry->d_name) && reserve(loans, entry->d_name, &err))
-            log_warn("kubelet", "lent addresses: %s", err.message);
+            log_warn("kubelet", "IP addresses of migrated pods: %s", err.message);
     closedir(dir);
     return true;
 }

@@ -40,14 +40,14 @@ int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct
     const char *failover = kube_annotation(volume, KEEPING "failoverAfter") ?: "5m";
     const char *freeze = kube_annotation(volume, KEEPING "freezeAtMost") ?: "15s";
     if (*copies < '1' || *copies > '9' || copies[1])
-        return err_set(err, ERR_INVALID, "copies \"%s\" is no number from 1 to 9", copies);
+        return err_set(err, ERR_INVALID, "copies \"%s\" is not a number from 1 to 9", copies);
     out->copies = (size_t)(*copies - '0');
     if (!timefmt_duration(every, &out->every_us) || out->every_us < 1000000)
-        return err_set(err, ERR_INVALID, "every \"%s\" is no duration of 1s or more", every);
+        return err_set(err, ERR_INVALID, "every \"%s\" is not a duration of 1s or more", every);
     if (!timefmt_duration(failover, &out->failover_us))
-        return err_set(err, ERR_INVALID, "failoverAfter \"%s\" is no duration", failover);
+        return err_set(err, ERR_INVALID, "failoverAfter \"%s\" is not a duration", failover);
     if (!timefmt_duration(freeze, &out->freeze_us) || out->freeze_us <= 0)
-        return err_set(err, ERR_INVALID, "freezeAtMost \"%s\" is no duration above zero", freeze);
+        return err_set(err, ERR_INVALID, "freezeAtMost \"%s\" is not a duration above zero", freeze);
     return 0;
 }
 
@@ -86,7 +86,7 @@ static int check_limit(const char *wish, struct err *err)
         !strcmp(wish, LOCAL_LIMIT_NEVER))
         return 0;
     return err_set(err, ERR_INVALID,
-                   "sizeLimit \"%s\" is none of " LOCAL_LIMIT_IF_POSSIBLE ", " LOCAL_LIMIT_ALWAYS
+                   "sizeLimit \"%s\" is not one of " LOCAL_LIMIT_IF_POSSIBLE ", " LOCAL_LIMIT_ALWAYS
                    " and " LOCAL_LIMIT_NEVER,
                    wish);
 }

@@ -147,8 +147,8 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
         strcmp(local_volume_limit(class), LOCAL_LIMIT_IF_POSSIBLE) == 0)
         event_record_kind(
             l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "SizeNotEnforced",
-            "Nothing keeps pods from writing more than the claim asks for: the file system on node %s has "
-            "no quotas. A StorageClass with the parameter sizeLimit: Always enforces sizes anywhere",
+            "The size of the claim is not enforced: the file system on node %s has no quotas. A StorageClass "
+            "with the parameter sizeLimit: Always enforces sizes on any file system",
             l->node);
     return check_claim(l, claim, volume, err);
 }
@@ -197,7 +197,7 @@ static int remove_data(struct local_volumes *l, const json_t *volume, struct err
 {
     const char *path = local_volume_path(volume);
     if (!local_volume_has_own_directory(volume))
-        return err_set(err, ERR_INVALID, "%s is no directory of this volume", path);
+        return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
     if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT)
         return 0; /* it was removed before */
     if (claim_volume_used(l->data_dir, path))

@@ -205,7 +205,7 @@ static struct move_step decide(struct kubelet_pod *pod)
     if (pod->kubelet->stopping || pod->kubelet->halt_us[HALT_ORDINARY])
         fail(pod, "katena was stopped");
     else if ((move_lets_run(state) || state == MOVE_SAVED) && move_called_off(pod))
-        fail(pod, "the move was called off");
+        fail(pod, "the migration was cancelled");
     const struct move_view view = {.own = move_side_of(move->record),
                                    .other = move_side_of(move->heard),
                                    .heard = move->heard != NULL,
@@ -253,7 +253,7 @@ static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move
         mem_trim();
     if (!rc)
         return true;
-    log_warn("kubelet", "moving %s/%s: %s", pod->namespace, pod->name, err.message);
+    log_warn("kubelet", "migrating %s/%s: %s", pod->namespace, pod->name, err.message);
     fail(pod, err.message);
     return !move_at_rest(step.next);
 }

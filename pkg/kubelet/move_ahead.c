@@ -27,7 +27,7 @@ int move_do_without_ahead(const struct kubelet_container *c, const char *dir, st
 {
     if (carry_under_way(dir))
         return err->code;
-    log_warn("kubelet", "moving %s/%s: container %s does without a copy ahead: %s", c->pod->namespace,
+    log_warn("kubelet", "migrating %s/%s: memory pre-copy of container %s failed: %s", c->pod->namespace,
              c->pod->name, c->name, err->message);
     json_object_del(json_at(c->pod->move->record, "ahead"), c->name);
     return tree_remove(dir) ? err_set_errno(err, "remove %s", dir) : 0;

@@ -68,7 +68,7 @@ static int tell_end(struct kubelet_pod *pod, const json_t *object, struct err *e
     struct kubelet *k = pod->kubelet;
     json_t *status = move_status(pod);
     const char *other = json_str_or_empty(pod->move->record, "other");
-    const char *reason = json_str(pod->move->record, "reason") ?: "the other node gave up";
+    const char *reason = json_str(pod->move->record, "reason") ?: "the other node aborted the migration";
     bool arrived = !strcmp(json_str_or_empty(status, "to"), k->node_name);
     if (arrived && !json_at(status, "awayMillis") && pod->move->heard) { /* its containers had yet to start */
         json_set_int(status, "resumedMillis", (clock_mono_us() - pod->move->heard_us) / 1000);
@@ -78,11 +78,11 @@ static int tell_end(struct kubelet_pod *pod, const json_t *object, struct err *e
     int rc = write_status(pod, err);
     if (!rc && arrived)
         event_record(k->events, object, EVENT_NORMAL, "Moved",
-                     "Moved from %s to %s in mode %s; open connections that were closed: %lld", other,
+                     "Migrated from %s to %s in mode %s; open connections that were closed: %lld", other,
                      k->node_name, move_mode_name(move_mode(pod)),
                      (long long)json_int_or(0, status, "closedConnections"));
     else if (!rc)
-        event_record(k->events, object, EVENT_WARNING, "FailedMove", "Not moved to %s: %s", other, reason);
+        event_record(k->events, object, EVENT_WARNING, "FailedMove", "Not migrated to %s: %s", other, reason);
     return rc;
 }
 
@@ -131,7 +131,7 @@ void move_notice(struct kubelet_pod *pod, const json_t *object, int64_t *due_us)
     if (!rc)
         rc = follow(pod, object, &err);
     if (rc)
-        log_warn("kubelet", "moving %s/%s: %s", pod->namespace, pod->name, err.message);
+        log_warn("kubelet", "migrating %s/%s: %s", pod->namespace, pod->name, err.message);
     int64_t again_us = clock_wall_us() + 2 * MOVE_SECOND;
     if ((rc || astray) && again_us < *due_us)
         *due_us = again_us;

@@ -13,7 +13,8 @@
 
 static int no_room(struct err *err)
 {
-    return err_set(err, ERR_IO, "no room to take the pod's files and leave %d %% of the disk free",
+    return err_set(err, ERR_IO,
+                   "not enough disk space to receive the pod's files and leave %d %% of the disk free",
                    ROOM_SPARE_PERCENT);
 }
 
@@ -87,7 +88,7 @@ static int take_growth(struct fetch *f, struct err *err)
     if (flow_read_text(f->from, &name, CONTAINER_NAME_MAX, err) || flow_read_number(f->from, &number, err))
         return err->code;
     if (!has_container(f->pod, buf_str(&name)) || (number && move_mode(f->pod) != MOVE_MEMORY))
-        return err_set(err, ERR_CORRUPT, "the source sends what the pod has not");
+        return err_set(err, ERR_CORRUPT, "the source sent data that does not belong to the pod");
     mem_auto char *place = move_path(f->pod, number ? "memory" : "layers", buf_str(&name));
     mem_auto char *path = number ? carry_pages(place, number) : mem_strdup(place);
     if (number && volume_make_dirs(place, 0700, err))
@@ -120,7 +121,7 @@ static int take_stream(struct fetch *f, struct err *err)
         else if (part == MOVE_PART_GROWTH)
             rc = take_growth(f, err);
         else if (part != MOVE_PART_NONE)
-            rc = err_set(err, ERR_CORRUPT, "the source sends what this program does not know");
+            rc = err_set(err, ERR_CORRUPT, "the source sent data that this release does not understand");
     }
     return rc ?: take_record(f, err) ?: take_folders(f, growing, true, err);
 }
@@ -146,7 +147,7 @@ int move_fetch_ahead(struct kubelet_pod *pod, const json_t *object, struct err *
     json_auto_t *folders = json_array();
     (void)object;
     int rc = move_add_memory(pod, "ahead", folders, err) ?: fetch_folders(pod, folders, "bytesAhead", err);
-    return rc ? err_wrap(err, "fetch the pod's memory ahead") : 0;
+    return rc ? err_wrap(err, "pre-copy the pod's memory") : 0;
 }
 
 int move_fetch(struct kubelet_pod *pod, const json_t *object, struct err *err)

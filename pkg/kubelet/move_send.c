@@ -14,7 +14,7 @@ static const struct pack_options compressed = {.compress = true};
 
 static int taken_back(struct err *err)
 {
-    return err_set(err, ERR_GONE, "the source has taken the pod back");
+    return err_set(err, ERR_GONE, "the source has cancelled the migration");
 }
 
 /* The pod may go on meanwhile, and change its files. Then it is never given, and they are of no use. */

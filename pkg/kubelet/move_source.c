@@ -35,7 +35,7 @@ static int describe_running(struct kubelet_container *c, json_t *facts, struct e
     if (move_mode(c->pod) == MOVE_RESTART)
         return 0;
     if (!runs)
-        return err_set(err, ERR_CONFLICT, "container %s does not run", c->name);
+        return err_set(err, ERR_CONFLICT, "container %s is not running", c->name);
     mem_auto char *upper = NULL;
     Cri__ImageStatusResponse *image = NULL;
     if (carry_upper_dir(k->data_dir, c->now.id, &upper, err) ||
@@ -47,8 +47,7 @@ static int describe_running(struct kubelet_container *c, json_t *facts, struct e
     json_set_str(facts, "upper", upper);
     return same || move_mode(c->pod) != MOVE_MEMORY
                ? 0
-               : err_set(err, ERR_CONFLICT, "the image of container %s is another one on the target",
-                         c->name);
+               : err_set(err, ERR_CONFLICT, "the target has a different image for container %s", c->name);
 }
 
 static int describe(struct kubelet_container *c, json_t *facts, struct err *err)
@@ -58,7 +57,7 @@ static int describe(struct kubelet_container *c, json_t *facts, struct err *err)
     if (move_carries(c))
         return describe_running(c, facts, err);
     if (c->now.state != POD_STATE_EXITED)
-        return err_set(err, ERR_CONFLICT, "container %s has to end first", c->name);
+        return err_set(err, ERR_CONFLICT, "container %s has to exit first", c->name);
     if (c->kind == POD_CONTAINER_EPHEMERAL || move_mode(c->pod) != MOVE_RESTART)
         json_object_set_new(facts, "ended",
                             json_pack("{si sI sI}", "code", c->now.exit_code, "from",
@@ -82,16 +81,16 @@ static int count_connections(struct kubelet_pod *pod, const json_t *object, stru
 static int lend_address(struct kubelet_pod *pod, struct err *err)
 {
     if (!pod->ips || strcmp(pod->ips, json_str_or_empty(pod->move->heard, "guest", "address")) != 0)
-        return err_set(err, ERR_CONFLICT, "the pod has another address than its status says");
+        return err_set(err, ERR_CONFLICT, "the pod's IP address differs from the one in its status");
     return loans_grant(pod->kubelet->moves->loans, pod, err);
 }
 
 static int no_room(uint64_t lacking, int spare_percent, struct err *err)
 {
-    return err_set(
-        err, ERR_IO,
-        "no room to copy the pod's writable layers and leave %d %% of the disk free: free at least %ju MiB",
-        spare_percent, (uintmax_t)(lacking >> 20) + 1);
+    return err_set(err, ERR_IO,
+                   "not enough disk space to copy the pod's writable layers and leave %d %% of the disk "
+                   "free: free at least %ju MiB",
+                   spare_percent, (uintmax_t)(lacking >> 20) + 1);
 }
 
 /* Reservations do not count: two pods that are stopped would wait for each other's. */
@@ -156,7 +155,8 @@ static int measure_volumes(struct kubelet_pod *pod, struct err *err)
     for (size_t i = 0; i < json_array_size(paths); i++) {
         const char *path = json_or_empty_(json_array_get(paths, i));
         if (!claim_volume_used(pod->kubelet->data_dir, path))
-            return err_set(err, ERR_CONFLICT, "the target knows a kept volume to be elsewhere");
+            return err_set(err, ERR_CONFLICT,
+                           "according to the target, a replicated volume is on another node");
         bytes += disk_usage_below(path, &pod->kubelet->stopping);
     }
     json_set_int(pod->move->record, "followBytes", bytes);
@@ -168,7 +168,7 @@ int move_survey(struct kubelet_pod *pod, const json_t *object, struct err *err)
     json_auto_t *containers = json_object();
     mem_auto char *layers = move_path(pod, "layers", "");
     if (pod->ended || pod->sandbox != POD_SANDBOX_READY)
-        return err_set(err, ERR_CONFLICT, "the pod does not run");
+        return err_set(err, ERR_CONFLICT, "the pod is not running");
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
         if (!c->now.id)
@@ -267,7 +267,7 @@ int move_give(struct kubelet_pod *pod, const json_t *object, struct err *err)
     (void)object;
     int rc = move_bind(pod, json_str_or_empty(pod->move->record, "other"), err);
     if (!rc && clock_mono_us() - pod->move->heard_us > FRESH_US && move_reach(pod, err))
-        rc = err_wrap(err, "the target does not answer at the handover");
+        rc = err_wrap(err, "the target did not respond during the handover");
     return rc;
 }
 
@@ -322,7 +322,8 @@ static int renew(struct kubelet_container *c, const json_t *object, struct err *
     if (rc == ERR_IO) /* room can be made */
         return rc;
     if (rc)
-        container_event(c, object, EVENT_WARNING, "FailedMove", "Starts without its files: %s", err->message);
+        container_event(c, object, EVENT_WARNING, "FailedMove", "Starting without its files: %s",
+                        err->message);
     const char *const ids[] = {c->last.id, c->now.id};
     for (size_t i = 0; i < 2; i++)
         if (ids[i] && k->rt->ops->remove_container(k->rt, ids[i], err) && err->code != ERR_NOT_FOUND)

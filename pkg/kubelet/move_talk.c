@@ -45,7 +45,7 @@ static int consider_offer(struct moves *moves, const char *uid, const json_t *of
                           struct err *err)
 {
     if (!*uid || strpbrk(uid, "./"))
-        return err_set(err, ERR_BAD_REQUEST, "that is no uid of a pod");
+        return err_set(err, ERR_BAD_REQUEST, "invalid pod uid");
     for (int waited_ms = 0; waited_ms < 1000; waited_ms += OFFER_PAUSE_MS) {
         pthread_mutex_lock(&moves->offer_lock);
         bool taken = take_offer(moves, uid, offer);
@@ -55,7 +55,7 @@ static int consider_offer(struct moves *moves, const char *uid, const json_t *of
         if (neighbours_linger(answer, OFFER_PAUSE_MS, err))
             return err->code;
     }
-    return err_set(err, ERR_UNAVAILABLE, "this node cannot take the pod yet");
+    return err_set(err, ERR_UNAVAILABLE, "this node cannot accept the pod yet");
 }
 
 static int answer_state(void *arg, const json_t *question, struct sink answer, struct err *err)

@@ -73,7 +73,7 @@ int move_prepare(struct kubelet_pod *pod, const json_t *object, struct err *err)
         json_set_str(json_object_ensure(pod->move->record, "guest"), "address",
                      json_str_or_empty(object, "status", "podIP"));
     if (!pod_prepare(pod, object))
-        return err_set(err, ERR_UNAVAILABLE, "the pod's %s cannot be made",
+        return err_set(err, ERR_UNAVAILABLE, "the pod's %s cannot be created",
                        pod->volume_failures ? "volumes" : "sandbox");
     return move_mode(pod) == MOVE_MEMORY ? sandbox_net_shut(object, pod->sandbox_id, true, err) : 0;
 }
@@ -169,7 +169,7 @@ int move_guard(struct kubelet_pod *pod, const json_t *object, struct err *err)
     if (pod->move->deleted)
         return 0;
     if (!pod->ips && pod->sandbox_id && pod_sandbox_refresh(pod))
-        return err_set(err, ERR_UNAVAILABLE, "the container runtime does not answer");
+        return err_set(err, ERR_UNAVAILABLE, "the container runtime does not respond");
     return pod->ips ? pod_ask_guard(pod, object, err) : 0;
 }
 
@@ -245,7 +245,7 @@ int move_clear(struct kubelet_pod *pod, const json_t *object, struct err *err)
             return err->code;
     }
     if (pod_remove_all(pod, NULL))
-        return err_set(err, ERR_UNAVAILABLE, "what is left of the pod cannot be removed yet");
+        return err_set(err, ERR_UNAVAILABLE, "the previous instance of the pod cannot be removed yet");
     for (size_t i = 0; i < pod->container_count; i++)
         if (move_carries(pod->containers[i]) && pod->containers[i]->now.id)
             carry_order_remove(pod->kubelet->data_dir, pod->containers[i]->now.id);

@@ -25,13 +25,13 @@ struct variables {
 
 static int too_long(const char *what, const char *name, struct err *err)
 {
-    return err_set(err, ERR_TOO_LARGE, "%s%.100s is longer than %zu KiB, which no process can be given", what,
-                   name, FIELDS_TEXT_MAX >> 10);
+    return err_set(err, ERR_TOO_LARGE, "%s%.100s is longer than %zu KiB, the limit for a process", what, name,
+                   FIELDS_TEXT_MAX >> 10);
 }
 
 static int too_large(const char *what, const char *advice, struct err *err)
 {
-    return err_set(err, ERR_TOO_LARGE, "%s take more than %zu MiB, which no process can be given%s", what,
+    return err_set(err, ERR_TOO_LARGE, "%s take more than %zu MiB, the limit for a process%s", what,
                    EXEC_BYTES_MAX >> 20, advice);
 }
 
@@ -271,7 +271,7 @@ static int refuse_nul(const json_t *value, const char *what, const char *name, s
 {
     if (!json_has_nul(value))
         return 0;
-    return err_set(err, ERR_INVALID, "%s%s has a NUL byte, which no process can be given", what, name);
+    return err_set(err, ERR_INVALID, "%s%s has a NUL byte, which cannot be passed to a process", what, name);
 }
 
 static int check_texts(const json_t *env, const json_t *container, struct err *err)

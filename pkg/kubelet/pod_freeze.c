@@ -53,7 +53,7 @@ int pod_freezer_halt(const char *cgroup, struct err *err)
         if (strstr(buf_str(&state), f->frozen))
             return 0;
     }
-    return err_set(err, ERR_TIMEOUT, "the processes of the cgroup %s do not come to rest", cgroup);
+    return err_set(err, ERR_TIMEOUT, "the processes of the cgroup %s did not freeze in time", cgroup);
 }
 
 static void add_cgroups(json_t *cgroups, const json_t *pod, const char *statuses)

@@ -99,7 +99,7 @@ static int pull(struct kubelet *k, const json_t *pod, const char *image, struct 
     timefmt_seconds(then, outcome.unasked_us / 1000000);
     if (!rc && outcome.unasked_us)
         event_record(k->events, pod, EVENT_WARNING, "RegistryUnreachable",
-                     "Using image \"%s\" as node %s has it from %s: %.600s", image, outcome.from, then,
+                     "Using image \"%s\", which node %s pulled at %s: %.600s", image, outcome.from, then,
                      err->message);
     else if (!rc && outcome.bytes)
         event_record(k->events, pod, EVENT_NORMAL, "PulledFromNode",
@@ -193,7 +193,7 @@ int pod_image_ensure(struct kubelet_container *c, const json_t *object, const ch
     int rc = ensure(c, object, image, policy, status);
     if (rc == 0 && !(*status)->image) {
         container_start_failed(c, object, "ImageInspectError",
-                               "the image was removed as soon as it was there",
+                               "the image was removed immediately after it was pulled",
                                retry_time_us(1, RETRY_MIN_US, RETRY_MAX_US));
         return ERR_NOT_FOUND;
     }

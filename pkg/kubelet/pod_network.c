@@ -43,7 +43,8 @@ static int parse_cluster(struct claim *claim, const char *cidr, struct err *err)
         claim->count = i && claim->count < count ? claim->count : count;
     }
     return claim->count ? 0
-                        : err_set(err, ERR_INVALID, "\"%s\" is no network with room for a node's pods", cidr);
+                        : err_set(err, ERR_INVALID,
+                                  "\"%s\" is not a CIDR that is large enough for a node's pods", cidr);
 }
 
 /* That of the first family, which stands for both. */
@@ -173,8 +174,7 @@ static int take_first_free(const struct claim *claim, char out[POD_NETWORK_MAX],
         if (outcome == CLAIM_FAILED)
             rc = err->code;
     }
-    return rc ? rc
-              : err_set(err, ERR_UNAVAILABLE, "no network is left for the pods of node %s", claim->node_name);
+    return rc ? rc : err_set(err, ERR_UNAVAILABLE, "no pod CIDR is left for node %s", claim->node_name);
 }
 
 static int write_network(struct claim *claim, const char *networks, struct err *err)
@@ -210,11 +210,13 @@ static int keep_or_leave(struct claim *claim, char network[POD_NETWORK_MAX], boo
         return outcome == CLAIM_OURS ? 0 : err->code;
     int rc = has_pods(claim, &pods, err);
     if (rc || pods) {
-        log_warn("node", "the pods' network %s is also another node's; it is changed at a start without pods",
+        log_warn("node",
+                 "the pod CIDR %s is also assigned to another node; it is changed when this node starts "
+                 "without pods",
                  network);
         return rc;
     }
-    log_info("node", "the pods' network %s has become another node's; taking a new one", network);
+    log_info("node", "the pod CIDR %s now belongs to another node; allocating a new one", network);
     json_auto_t *options = json_pack("{s:{s:s}}", "preconditions", "uid", kube_uid(claim->node));
     rc = client_delete(claim->client, &kube_nodes, NULL, claim->node_name, options, err);
     json_decref(claim->node);
@@ -258,5 +260,5 @@ int pod_network_claim(char out[POD_NETWORK_MAX], struct client *client, const ch
         if (rc != ERR_CONFLICT && rc != ERR_EXISTS && rc != ERR_NOT_FOUND)
             break;
     }
-    return rc ? err_wrap(err, "find a network for the pods of node %s", node_name) : 0;
+    return rc ? err_wrap(err, "allocate a pod CIDR for node %s", node_name) : 0;
 }

@@ -553,8 +553,8 @@ static void tell_unapplied(struct kubelet_container *c, const json_t *object, co
                         "The container runs without its SELinux level: the node has no support for SELinux");
     if (huge_pages_wanted(object) && !pod_cgroup_has("hugetlb"))
         container_event(c, object, EVENT_WARNING, "HugePagesNotLimited",
-                        "The container can take more huge pages than it has asked for: the node has no "
-                        "cgroup controller hugetlb");
+                        "The container can use more huge pages than it requested: the node has no hugetlb "
+                        "cgroup controller");
 }
 
 void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c)

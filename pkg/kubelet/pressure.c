@@ -110,7 +110,8 @@ static void evict_worst(struct kubelet *k, enum pressure_kind kind, const struct
     json_auto_t *memory = NULL;
     struct err err;
     if (kind == PRESSURE_MEMORY && usage_memory(k, &memory, &err)) {
-        log_warn("kubelet", "memory is short, and what the pods take is not known: %s", err.message);
+        log_warn("kubelet", "memory is low, and the memory usage of pods cannot be measured: %s",
+                 err.message);
         return;
     }
     json_auto_t *worst = find_worst(k, memory);

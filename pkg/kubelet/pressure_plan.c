@@ -41,7 +41,8 @@ int pressure_parse(struct pressure_threshold out[PRESSURE_KINDS], const char *te
     out[PRESSURE_PIDS] = (struct pressure_threshold){INT64_MAX, 5000};
     for (const char *item = strtok_r(items, ",", &rest); item; item = strtok_r(NULL, ",", &rest))
         if (!parse_item(out, item))
-            return err_set(err, ERR_INVALID, "\"%s\" is not like memory.available<100Mi or pid.available<5%%",
+            return err_set(err, ERR_INVALID,
+                           "\"%s\" is not a threshold such as memory.available<100Mi or pid.available<5%%",
                            item);
     return 0;
 }

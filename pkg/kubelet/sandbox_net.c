@@ -47,7 +47,7 @@ static int within(const json_t *pod, const char *id, int (*fn)(const char *, str
     flow_auto_fd int host = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     flow_auto_fd int sandbox = open(path, O_RDONLY | O_CLOEXEC);
     if (host < 0 || sandbox < 0 || setns(sandbox, CLONE_NEWNET))
-        return err_set_errno(err, "enter the pod's network");
+        return err_set_errno(err, "enter the pod's network namespace");
     int rc = fn(arg, err);
     if (setns(host, CLONE_NEWNET))
         abort();
@@ -58,7 +58,7 @@ static int run_nft(const char *commands, struct err *err)
 {
     mem_auto char *nft = tool_find("nft");
     if (!nft)
-        return err_set(err, ERR_NOT_FOUND, "the program nft is not installed");
+        return err_set(err, ERR_NOT_FOUND, "the command nft is not installed");
     const char *const argv[] = {nft, commands, NULL};
     return tool_run(&(struct tool_call){.argv = argv, .timeout_us = TOOL_US}, NULL, err);
 }
@@ -72,10 +72,10 @@ static int run_ip(const char *commands, struct err *err)
 {
     mem_auto char *ip = tool_find("ip");
     if (!ip)
-        return err_set(err, ERR_NOT_FOUND, "the program ip is not installed");
+        return err_set(err, ERR_NOT_FOUND, "the command ip is not installed");
     flow_auto_fd int input = memfd_create("commands", MFD_CLOEXEC);
     if (input < 0 || pwrite(input, commands, strlen(commands), 0) < 0)
-        return err_set_errno(err, "write a file in memory");
+        return err_set_errno(err, "write an in-memory file");
     const char *const argv[] = {ip, "-4", "-batch", "-", NULL};
     return tool_run(&(struct tool_call){.argv = argv, .input_fd = input, .timeout_us = TOOL_US}, NULL, err);
 }

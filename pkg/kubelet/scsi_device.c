@@ -122,9 +122,10 @@ int scsi_device_await(char **device, json_t *(*paths_of)(const json_t *disk), co
         if (poll(&(struct pollfd){cancel_fd ?: -1, POLLIN, 0}, 1, LOOK_MS) > 0)
             break;
     }
-    return err_set(err, ERR_UNAVAILABLE,
-                   "the disk %s does not show: see to it that the storage has it, and offers it to this node",
-                   json_str_or_empty(disk, "name"));
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "the disk %s does not appear: check that the storage system has it and exports it to this node",
+        json_str_or_empty(disk, "name"));
 }
 
 int scsi_device_remove(const json_t *paths, int cancel_fd, struct err *err)

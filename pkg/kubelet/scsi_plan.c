@@ -85,7 +85,7 @@ static int add_secret(json_t *iscsi, const json_t *settings, const char *namespa
     if (!json_bool_at(settings, "chapAuthSession"))
         return 0;
     if (!*name)
-        return err_set(err, ERR_INVALID, "chapAuthSession takes a secretRef");
+        return err_set(err, ERR_INVALID, "chapAuthSession requires a secretRef");
     json_object_set_new(iscsi, "secret",
                         json_pack("{ss ss}", "namespace", *named ? named : namespace, "name", name));
     return 0;
@@ -229,8 +229,8 @@ int scsi_put_chap(struct buf *out, const json_t *secret, struct err *err)
         }
         if (!fits_record(&value))
             return err_set(err, ERR_INVALID,
-                           "%s of the Secret \"%s\" must be at most %d bytes, with no line break, and no "
-                           "blank at an end",
+                           "%s of the Secret \"%s\" must be at most %d bytes, with no line break and no "
+                           "leading or trailing space",
                            keys[i].key, kube_name(secret), VALUE_MAX);
         buf_printf(out, "%s = %s\n", keys[i].key, buf_str(&value));
     }

@@ -123,11 +123,10 @@ static int check_other_nodes(const struct setup *s, struct err *err)
     const char *holder = scsi_holder(s->plan.disk, nodes, s->context->node);
     if (!holder)
         return rc;
-    return err_set(
-        err, ERR_CONFLICT,
-        "Multi-Attach error: the node %s has the disk for itself. End the pod there; if that node is "
-        "off, taint it node.kubernetes.io/out-of-service",
-        holder);
+    return err_set(err, ERR_CONFLICT,
+                   "Multi-Attach error: the node %s uses the disk exclusively. Stop the pod there; if that "
+                   "node is shut down, taint it with node.kubernetes.io/out-of-service",
+                   holder);
 }
 
 /* The first look spares who has to wait two writes at each attempt. noted: it has a record from before. */
@@ -169,7 +168,7 @@ static int find_device(const struct setup *s, const json_t *mounted, char **devi
     const json_t *iscsi = json_object_get(s->plan.disk, "iscsi");
     if (mounted && strcmp(iface_of(mounted), iface_of(s->record)) != 0)
         return err_set(err, ERR_CONFLICT,
-                       "a pod of this node has the disk with another initiator, interface or Secret");
+                       "a pod of this node uses the disk with another initiator, interface or Secret");
     if (mounted) {
         *device = mem_strdup(json_str_or_empty(mounted, "device"));
         return 0;

@@ -15,7 +15,7 @@
 #define KERNEL "/sys/fs/selinux"
 #define ATTRIBUTE "security.selinux"
 #define LABEL_MAX 4096
-#define WAY_OUT ", or do without --selinux"
+#define WAY_OUT ", or run without --selinux"
 
 /* ---- the host ---- */
 
@@ -42,7 +42,7 @@ static int read_label(char **out, const char *name, struct err *err)
     *out = setting_in("/usr/share/containers/selinux/contexts", name) ?: setting_in(file, name);
     if (*out && is_in_policy(*out))
         return 0;
-    return err_set(err, ERR_INVALID, "the policy of SELinux lacks %s: install one for containers" WAY_OUT,
+    return err_set(err, ERR_INVALID, "the SELinux policy lacks %s: install a policy for containers" WAY_OUT,
                    *out ?: file);
 }
 

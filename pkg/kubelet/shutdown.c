@@ -104,5 +104,5 @@ void kubelet_halt_pods(struct kubelet *k, int64_t grace_us)
     }
     size_t left = count_halting(k);
     if (left)
-        log_warn("kubelet", "%zu pods have not ended in time", left);
+        log_warn("kubelet", "%zu pods did not terminate in time", left);
 }

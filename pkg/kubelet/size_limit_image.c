@@ -41,11 +41,11 @@ static int allocate(const char *image, int64_t bytes, struct err *err)
         return err_set_errno(err, "open %s", image);
     bytes = bytes < IMAGE_MIN ? IMAGE_MIN : bytes;
     if (fstat(fd, &st) != 0 || fstatvfs(fd, &fs) != 0)
-        rc = err_set_errno(err, "look at %s", image);
+        rc = err_set_errno(err, "stat %s", image);
     else if (bytes > st.st_size &&
              (uint64_t)(bytes - st.st_size) + space_share(&fs, SPARE_PERCENT) > space_free(&fs))
-        rc =
-            err_set(err, ERR_TOO_LARGE, "the disk of %s has no room for %lld bytes", image, (long long)bytes);
+        rc = err_set(err, ERR_TOO_LARGE, "the disk of %s has no space for %lld bytes", image,
+                     (long long)bytes);
     else if (fallocate(fd, 0, 0, bytes) != 0 || fsync(fd) != 0)
         rc = err_set_errno(err, "allocate %s", image);
     close(fd);

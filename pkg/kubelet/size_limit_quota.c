@@ -68,7 +68,7 @@ static int project_grow(const struct size_limit_place *place, int64_t bytes, str
                              .dqb_valid = QIF_BLIMITS};
     int error = control(place->path, FS_IOC_FSGETXATTR, &attributes);
     if (!error && attributes.fsx_projid < PROJECT_FIRST)
-        return err_set(err, ERR_INVALID, "%s has lost its project", place->path);
+        return err_set(err, ERR_INVALID, "%s has lost its quota project ID", place->path);
     return outcome(error ? error : project_control(place->path, Q_SETQUOTA, attributes.fsx_projid, &quota),
                    place, err);
 }

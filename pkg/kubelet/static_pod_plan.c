@@ -67,7 +67,7 @@ json_t *static_pod_new(const char *file, const char *text, size_t len, const jso
     json_t *pod = json_array_get(documents, 0);
     if (json_array_size(documents) != 1 || strcmp(json_str_or_empty(pod, "kind"), "Pod") != 0 ||
         !*kube_name(pod) || !json_is_object(json_object_get(pod, "spec"))) {
-        err_set(err, ERR_INVALID, "it has to hold one Pod, with a name and a spec");
+        err_set(err, ERR_INVALID, "it must contain one Pod, with a name and a spec");
         return NULL;
     }
     pod = json_deep_copy(pod); /* aliases of YAML may share values */

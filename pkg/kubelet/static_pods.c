@@ -64,8 +64,8 @@ static void read_file(struct pass *p, const char *name)
         return;
     if (!is_manifest(name)) {
         if (!json_object_get(p->s->told, name))
-            log_info("kubelet", "%s is not read: the names of static pods' files end in .yaml, .yml or .json",
-                     path);
+            log_info("kubelet",
+                     "%s is ignored: the names of static pod files must end in .yaml, .yml or .json", path);
         json_object_set_new_nocheck(p->told, name, json_true());
         return;
     }

@@ -59,7 +59,7 @@ static int make_place(const char *place, int fd, struct err *err)
     char *parent mem_auto = mem_strndup(place, (size_t)(strrchr(place, '/') - place));
     umount2(place, MNT_DETACH | UMOUNT_NOFOLLOW); /* of the container's former run */
     if (fstat(fd, &st) != 0)
-        return err_set_errno(err, "look at a part of a volume");
+        return err_set_errno(err, "stat a path in a volume");
     if (S_ISDIR(st.st_mode)) {
         unlink(place);
         return volume_make_dirs(place, 0755, err);

@@ -58,7 +58,7 @@ static char *sandbox_owner(const Cri__PodSandbox *s)
 static bool is_removed(int rc, const struct err *err)
 {
     if (rc && rc != ERR_NOT_FOUND && rc != ERR_UNAVAILABLE)
-        log_warn("kubelet", "removing what pods have left behind: %s", err->message);
+        log_warn("kubelet", "cleaning up after removed pods: %s", err->message);
     return !rc || rc == ERR_NOT_FOUND;
 }
 

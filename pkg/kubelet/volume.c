@@ -348,10 +348,10 @@ static int add_mount(struct pod_mounts *mounts, const json_t *pod, const json_t 
     const json_t *volume = volume_named(pod, name);
     enum volume_kind kind = volume ? kind_of(volume) : UNKNOWN;
     if (kind == UNKNOWN)
-        return err_set(err, ERR_INVALID, "volume \"%s\" is not there", name);
+        return err_set(err, ERR_INVALID, "volume \"%s\" does not exist", name);
     char *path = contents_path(pod_dir, kind, volume);
     if (!path)
-        return err_set(err, ERR_INVALID, "volume \"%s\" is not there", name);
+        return err_set(err, ERR_INVALID, "volume \"%s\" does not exist", name);
     if ((kind == CLAIM || kind == OWN_CLAIM) && claim_volume_is_device(path)) {
         free(path);
         return err_set(err, ERR_INVALID, "volume \"%s\" is a block device, but is specified in volumeMounts",
@@ -405,7 +405,7 @@ static int add_devices(struct pod_mounts *mounts, const json_t *pod, const json_
         mem_auto char *path = contents_path(pod_dir, CLAIM, volume);
         if (!path || !claim_volume_is_device(path))
             return err_set(err, ERR_INVALID,
-                           "volume \"%s\" is specified in volumeDevices, but is no block device", name);
+                           "volume \"%s\" is specified in volumeDevices, but is not a block device", name);
         bool read_only =
             json_bool_at(volume, "persistentVolumeClaim", "readOnly") || claim_volume_is_read_only(path);
         pod_mounts_add_device(mounts, path, json_str_or_empty(device, "devicePath"), read_only ? "r" : "mrw");

@@ -179,7 +179,7 @@ static int request_token(const struct volume_context *context, const json_t *sou
         return rc;
     const char *text = json_str(issued, "token");
     if (!text)
-        return err_set(err, ERR_INTERNAL, "failed to fetch token: the answer has none");
+        return err_set(err, ERR_INTERNAL, "failed to fetch token: the response contains none");
     *token = mem_strdup(text);
     *due_us = context->now_us + token_span_us(source);
     return 0;

@@ -51,7 +51,7 @@ static int check_genesis(struct verify *v, struct err *err)
     bool has_parent = memcmp(header->parent, zeros, HASH_SIZE) != 0;
     v->report->carried = header->flags & BLOCK_CARRIES;
     if (header->height || header->tx_count || has_parent != v->report->carried)
-        return fault(err, 0, "it is no genesis");
+        return fault(err, 0, "it is not a genesis block");
     if (!v->report->carried && memcmp(header->state_digest, digest, HASH_SIZE) != 0)
         return fault(err, 0, "its state is not empty");
     return block_verify_signature(header, err) < 0 ? fault_wrap(err, ERR_CORRUPT, 0) : 0;
@@ -116,7 +116,7 @@ static int replay(struct verify *v, const struct block *block, struct err *err)
 static int check_header(struct verify *v, const struct block_header *header, struct err *err)
 {
     if (header->height != v->parent.height + 1 || memcmp(header->parent, v->parent.hash, HASH_SIZE) != 0)
-        return fault(err, header->height, "it does not stand on its parent");
+        return fault(err, header->height, "it does not follow its parent");
     if (header->time_us <= v->parent.time_us)
         return fault(err, header->height, "its time is not later than its parent's");
     return block_verify_signature(header, err);
@@ -128,7 +128,7 @@ static int check_body(const struct block *block, struct err *err)
     uint8_t root[HASH_SIZE];
     block_tx_root(root, block->txs, block->header.tx_count);
     if (memcmp(root, block->header.tx_root, HASH_SIZE) != 0)
-        return fault(err, block->header.height, "its Merkle root is another");
+        return fault(err, block->header.height, "its Merkle root does not match");
     if (!order_is_canonical(block->txs, block->header.tx_count))
         return fault(err, block->header.height, "its transactions are not in order");
     struct tx_batches batches = {0};
@@ -261,8 +261,7 @@ int chain_verify(struct blockstore *store, chain_verify_progress_fn progress, vo
         uint64_t height = v.parent.height + 1;
         rc = recover(&v, check_block(&v, height, stats.oldest_body, err), height, err);
         if (rc && branch_changed(&v))
-            rc = err_set(err, ERR_UNAVAILABLE,
-                         "the node went over to another branch while it was checked: check again");
+            rc = err_set(err, ERR_UNAVAILABLE, "a reorg happened during the check: check again");
         if (progress && !rc)
             progress(arg, height, report->head.height);
     }

@@ -38,7 +38,7 @@ static int open_key(struct ledger *ledger, const char *dir, bool fresh, struct e
     if (rc == ERR_NOT_FOUND)
         return err_set(
             err, rc,
-            "%s is missing, and without it this node cannot go on with its chain: restore it from a backup",
+            "%s is missing, and without it this node cannot continue its chain: restore it from a backup",
             key_path);
     return rc < 0 ? err_set(err, rc, "%s", missing.message) : 0;
 }
@@ -61,7 +61,7 @@ static int open_chain(struct ledger *ledger, const struct ledger_options *option
     if (rc < 0)
         return rc;
     if (options->chain_id && memcmp(genesis.hash, options->chain_id, TX_ID_SIZE) != 0)
-        return err_set(err, ERR_CONFLICT, "%s has the chain of another cluster", dir);
+        return err_set(err, ERR_CONFLICT, "%s contains the chain of another cluster", dir);
     memcpy(ledger->chain_id, genesis.hash, TX_ID_SIZE);
     ledger->aggregates = genesis.flags & BLOCK_AGGREGATES;
     ledger->byzantine = genesis.flags & BLOCK_BYZANTINE;

@@ -33,7 +33,7 @@ void ledger_note_lack(struct ledger *ledger, const struct message *message)
         return;
     if (now - ledger->lacked_us < LACK_US)
         return;
-    log_warn("ledger", "the blocks after %llu are no longer kept by others: this node needs a snapshot",
+    log_warn("ledger", "the other nodes have pruned the blocks after %llu: this node needs a snapshot",
              (unsigned long long)head->height);
     atomic_store(&ledger->needs_snapshot, true);
     /* First: who is answered may be about to end, and with it those who listen. */

@@ -41,7 +41,7 @@ void ledger_clock_stepped(struct ledger *ledger)
     if (!lead_us)
         log_info("ledger", "the clock is no longer behind the chain");
     else if (!before_us)
-        log_warn("ledger", "the clock is %lld s behind the chain, whose time goes on from where it is",
+        log_warn("ledger", "the clock is %lld s behind the chain; block times continue from the chain's time",
                  (long long)((ledger_clock_us(ledger) - ledger_wall_us(ledger)) / 1000000));
 }
 

@@ -245,7 +245,7 @@ static int find_position(struct ledger *ledger, uint64_t since, const struct blo
     if (!rc && (header.time_us != time_us || since > block_head_rv(&header)))
         rc = ERR_NOT_FOUND;
     if (rc == ERR_NOT_FOUND)
-        return err_set(err, ERR_EXPIRED, "resourceVersion %llu is no position of this chain",
+        return err_set(err, ERR_EXPIRED, "resourceVersion %llu is not a position in this chain",
                        (unsigned long long)since);
     if (!rc && *height < head->height && time_us < blockstore_horizon_us(ledger->store))
         return err_set(err, ERR_EXPIRED, "resourceVersion %llu is older than the retained history",
@@ -279,7 +279,7 @@ static int read_history(struct ledger *ledger, bool folds, uint64_t since, uint6
     history_free(&history);
     /* What was read may be of two branches, and an error may come from that. */
     if (!same_chain(branch, ledger_branch(ledger)))
-        return err_set(err, ERR_EXPIRED, "the chain was exchanged for another branch");
+        return err_set(err, ERR_EXPIRED, "the chain was replaced by another branch");
     return rc;
 }
 

@@ -157,7 +157,8 @@ static enum change decide_register(struct ledger *ledger, const struct wanted *w
     (void)count;
     const struct registry_validator *v = wanted->validator;
     if (before && memcmp(before->key, v->key, TX_KEY_SIZE) != 0) {
-        err_set(err, ERR_EXISTS, "a node with the name \"%s\" and another key is a member already", v->name);
+        err_set(err, ERR_EXISTS, "a node with the name \"%s\" and a different key is already a member",
+                v->name);
         return CHANGE_REFUSED;
     }
     if (before && same_addresses(before, v))
@@ -251,7 +252,7 @@ int ledger_lose_validator(struct ledger *ledger, const char *name, struct err *e
 {
     struct wanted wanted = {decide_lose, NULL, name, false};
     if (ledger_level(ledger) < PROGRAM_LEVEL_LOST)
-        return err_set(err, ERR_CONFLICT, "that takes level %d of the cluster", PROGRAM_LEVEL_LOST);
+        return err_set(err, ERR_CONFLICT, "that requires feature level %d", PROGRAM_LEVEL_LOST);
     return make_change(ledger, &wanted, err);
 }
 
@@ -300,7 +301,7 @@ int ledger_ensure_registered(struct ledger *ledger, const struct registry_valida
         return rc;
     /* A full disk keeps no node from starting. Others hear from itself where it is, too. */
     if (make_change(ledger, &said, &unsaid))
-        log_warn("ledger", "the chain does not have yet where this node is and what its program can: %s",
+        log_warn("ledger", "cannot record this node's addresses and feature level in the chain yet: %s",
                  unsaid.message);
     struct program program = self->program;
     ledger_call(ledger, keep_program, &program);
@@ -322,6 +323,6 @@ int ledger_finish_upgrade(struct ledger *ledger, uint32_t level, struct err *err
     uint32_t from = upgrade_level(ops, snapshot, before);
     ops->snapshot_end(snapshot);
     if (from >= level)
-        return err_set(err, ERR_CONFLICT, "the cluster has level %u already", from);
+        return err_set(err, ERR_CONFLICT, "the cluster already has feature level %u", from);
     return submit(ledger, upgrade_tx(level, from, before), err);
 }

@@ -58,7 +58,7 @@ static int append_durably(const char *path, const struct buf *bytes, struct err 
     off_t before = lseek(fd, 0, SEEK_END);
     int rc = 0;
     if (write(fd, bytes->data, bytes->len) != (ssize_t)bytes->len || fdatasync(fd) != 0)
-        rc = err_set(err, ERR_UNAVAILABLE, "cannot write %s: the disk is full or fails", path);
+        rc = err_set(err, ERR_UNAVAILABLE, "cannot write %s: the disk is full or failing", path);
     if (rc && ftruncate(fd, before) != 0)
         rc = err_set_errno(err, "cannot write %s", path);
     close(fd);
@@ -78,7 +78,7 @@ void ledger_shown_save_marks(struct ledger *ledger)
 static void cut_marks(const struct ledger *ledger, size_t len)
 {
     if (truncate(ledger->marks_path, (off_t)len) != 0)
-        log_debug("ledger", "%s is not cut", ledger->marks_path);
+        log_debug("ledger", "cannot truncate %s", ledger->marks_path);
 }
 
 void ledger_shown_drop_marks(struct ledger *ledger)

@@ -303,8 +303,7 @@ static void orphan_settled(struct ledger *ledger, const struct tx *tx)
     ledger_orphan_settled(ledger, tx->id);
     if (!memcmp(tx->node_key, ledger_node_public(ledger), TX_KEY_SIZE) &&
         ledger_place_of_tx(ledger->store, tx->id, &height, &index, NULL) == ERR_NOT_FOUND)
-        ledger_finals_reject(ledger, tx->id, ERR_CONFLICT,
-                             "when histories were merged there was nothing left of it to be done");
+        ledger_finals_reject(ledger, tx->id, ERR_CONFLICT, "it had no effect after the partition was merged");
 }
 
 static void on_orphan_done(struct ledger *ledger, void *arg)
@@ -319,7 +318,7 @@ static void on_orphan_done(struct ledger *ledger, void *arg)
 static void on_orphan_superseded(struct ledger *ledger, void *arg)
 {
     const struct work *work = arg;
-    struct loss loss = {work->tx->id, "superseded: its object was deleted before histories were merged",
+    struct loss loss = {work->tx->id, "superseded: its object was deleted before the partition was merged",
                         false};
     uint64_t height;
     uint32_t index;

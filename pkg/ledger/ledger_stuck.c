@@ -49,7 +49,8 @@ void ledger_stuck_note(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bo
         return;
     ledger->members_changed = true;
     if (stuck) {
-        log_warn("ledger", "the disk of %s is full or fails: it counts as down until it follows again",
+        log_warn("ledger",
+                 "the disk of %s is full or failing: the node counts as down until it has caught up",
                  name_of(ledger, key));
         buf_append(keys, key, TX_KEY_SIZE);
     } else {

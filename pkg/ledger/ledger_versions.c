@@ -248,7 +248,8 @@ static bool ask_for(struct ledger *ledger, struct mark *mark, int64_t now_us)
         mark->asked_us = now_us;
     if (now_us - mark->asked_us < PATIENCE_US)
         return true;
-    log_warn("ledger", "an object cannot be written again: clients may see an older version than before");
+    log_warn("ledger",
+             "cannot rewrite an object after a reorg: clients may see an older version than before");
     pthread_mutex_lock(&ledger->told_lock);
     marks_set(&ledger->marks, mark, MARK_STAYS);
     pthread_mutex_unlock(&ledger->told_lock);

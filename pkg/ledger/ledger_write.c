@@ -114,7 +114,7 @@ static void note_disorder(struct ledger *ledger)
     bool early = counts[MARK_RETURNING] || counts[MARK_BACKWARD];
     bool unsettled = !is_settled(ledger) || ledger_any_backward(ledger);
     if (unsettled)
-        log_info("ledger", "a chain switch is told before all is in place: some reads have to wait");
+        log_info("ledger", "publishing a reorg before the replay has finished: some reads have to wait");
     if (early)
         atomic_store(&ledger->early_branch, ledger_branch(ledger));
     if (early || unsettled || counts[MARK_STAYS])
@@ -141,7 +141,7 @@ static void hold_end(struct ledger *ledger)
     if (!rc)
         rc = fold_difference(hold.fold, ops, snapshot, ledger->told_rv, on_difference, &d, &err);
     if (rc < 0) {
-        log_error("ledger", "cannot tell what a chain switch changed: %s", err.message);
+        log_error("ledger", "cannot determine what a reorg changed: %s", err.message);
         notify(ledger, d.height, d.head_rv, NULL, 0);
     }
     ops->snapshot_end(snapshot);
@@ -262,7 +262,7 @@ static void drop_refused_orphan(struct ledger *ledger, const struct work *submis
 {
     struct err err = {0};
     if (blockstore_orphan_done(ledger->store, submission->orphan, &err) < 0)
-        log_warn("ledger", "an orphan is not put away: %s", err.message);
+        log_warn("ledger", "cannot mark a rolled-back transaction as done: %s", err.message);
     ledger_orphan_settled(ledger, submission->id);
 }
 
@@ -321,10 +321,10 @@ static const struct ledger_result *ignorance(struct ledger *ledger)
 {
     static const struct ledger_result outdated = {
         .code = ERR_UNAVAILABLE,
-        .message = "this node was away for too long and has to fetch the state anew"};
-    static const struct ledger_result stuck = {
-        .code = ERR_UNAVAILABLE,
-        .message = "the disk of this node is full or fails, so it cannot follow the others: ask one of them"};
+        .message = "this node was offline for too long and has to fetch a snapshot of the state"};
+    static const struct ledger_result stuck = {.code = ERR_UNAVAILABLE,
+                                               .message = "the disk of this node is full or failing, so it "
+                                                          "cannot keep up with the others: use another node"};
     if (atomic_load(&ledger->leaving))
         return &stopping;
     if (atomic_load(&ledger->needs_snapshot))
@@ -453,7 +453,7 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
     rc = blockstore_rewind(ledger->store, height, err);
     ledger_shown_save_marks(ledger);
     if (rc < 0)
-        return err_wrap(err, "the chain was not rewound to block %llu", (unsigned long long)height);
+        return err_wrap(err, "the chain was not rolled back to block %llu", (unsigned long long)height);
     ledger_note_orphans(ledger);
     struct abandoned abandoned = {block_head_rv(&fork), block_head_rv(&head.header), ledger->orphan_newest};
     ledger_note_abandoned(ledger, &abandoned);
@@ -502,7 +502,7 @@ void ledger_write_final(struct ledger *ledger, uint64_t final_height)
     assert(final_height > atomic_load(&ledger->final_height) && final_height >= ledger->finalized_height);
     bool late = final_height != ledger->finalized_height;
     if (late && blockstore_finalize(ledger->store, final_height, &err) < 0)
-        log_error("ledger", "cannot note that block %llu is final: %s", (unsigned long long)final_height,
+        log_error("ledger", "cannot record that block %llu is final: %s", (unsigned long long)final_height,
                   err.message);
     ledger->finalized_height = final_height;
     atomic_store(&ledger->final_height, final_height);

@@ -54,10 +54,10 @@ int node_key_save(const uint8_t key[NODE_KEY_SIZE], const char *path, struct err
     unlink(temporary);
     int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
-        return err_set_errno(err, "cannot make the node key %s", path);
+        return err_set_errno(err, "cannot create the node key %s", path);
     int rc = 0;
     if (write(fd, key, NODE_KEY_SIZE) != NODE_KEY_SIZE || fsync(fd) < 0 || link(temporary, path) < 0)
-        rc = err_set_errno(err, "cannot make the node key %s", path);
+        rc = err_set_errno(err, "cannot create the node key %s", path);
     close(fd);
     unlink(temporary);
     return rc ? rc : dir_sync_parent(path, err);

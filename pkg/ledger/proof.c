@@ -54,7 +54,7 @@ static int add_headers_to_head(json_t *headers, struct blockstore *store, uint64
     struct blockstore_head head;
     int rc = blockstore_head(store, &head, err);
     if (!rc && head.header.height - height >= HEADERS_MAX)
-        return err_set(err, ERR_TOO_LARGE, "the head is %llu blocks away: a proof takes at most %d",
+        return err_set(err, ERR_TOO_LARGE, "the head is %llu blocks away: a proof can span at most %d",
                        (unsigned long long)(head.header.height - height), HEADERS_MAX);
     for (height++; !rc && height <= head.header.height; height++) {
         struct block_header header;
@@ -99,7 +99,7 @@ int proof_make(struct buf *out, struct blockstore *store, const uint8_t tx_id[TX
 
 static int no_proof(struct err *err, const char *what)
 {
-    return err_set(err, ERR_CORRUPT, "the proof does not hold: %s", what);
+    return err_set(err, ERR_CORRUPT, "the proof is not valid: %s", what);
 }
 
 /* Bytes of a base64 member; false when it is none. */
@@ -137,11 +137,11 @@ static int check_tx(struct proof_result *out, const json_t *proof, struct err *e
     if (!rc)
         rc = tx_verify_signatures(out->tx, NULL, err);
     if (rc < 0)
-        return err_wrap(err, "the proof does not hold");
+        return err_wrap(err, "the proof is not valid");
     if (memcmp(id, out->tx->id, TX_ID_SIZE) != 0)
-        return no_proof(err, "its transaction has another id");
+        return no_proof(err, "its transaction has a different id");
     return memcmp(out->tx->chain_id, out->chain_id, TX_ID_SIZE)
-               ? no_proof(err, "its transaction is of another chain")
+               ? no_proof(err, "its transaction belongs to another chain")
                : 0;
 }
 
@@ -154,7 +154,7 @@ static int check_merkle(const struct proof_result *out, const json_t *proof, str
     merkle.node_count = json_array_size(path);
     if (merkle.node_count > MERKLE_PROOF_MAX || merkle.count != out->header.tx_count ||
         merkle.index >= merkle.count)
-        return no_proof(err, "its Merkle path does not fit its block");
+        return no_proof(err, "its Merkle path does not match its block");
     for (size_t i = 0; i < merkle.node_count; i++)
         if (!hash_get(merkle.nodes[i], json_array_get(path, i)))
             return no_proof(err, "its Merkle path is damaged");
@@ -183,16 +183,14 @@ static int check_headers(struct proof_result *out, const json_t *proof, const st
             (memcmp(header.parent, out->last.hash, HASH_SIZE) != 0 || header.height != out->last.height + 1))
             return no_proof(err, "its block headers do not follow each other");
         if (trust->producer && memcmp(header.producer, trust->producer, TX_KEY_SIZE) != 0)
-            return err_set(err, ERR_FORBIDDEN,
-                           "block %llu was produced by another key than the one that is trusted",
+            return err_set(err, ERR_FORBIDDEN, "block %llu was not produced by the trusted key",
                            (unsigned long long)header.height);
         if (!i)
             out->header = header;
         out->last = header;
     }
     if (trust->block_hash && memcmp(out->last.hash, trust->block_hash, HASH_SIZE) != 0)
-        return err_set(err, ERR_FORBIDDEN,
-                       "the last block of the proof, %llu, is not the one that is trusted",
+        return err_set(err, ERR_FORBIDDEN, "the last block of the proof, %llu, is not the trusted block",
                        (unsigned long long)out->last.height);
     return 0;
 }
@@ -205,9 +203,9 @@ int proof_check(struct proof_result *out, const void *text, size_t len, const st
         return err_set(err, ERR_INTERNAL, "libsodium cannot be used on this machine");
     json_auto_t *proof = json_parse(text, len, err);
     if (!proof)
-        return err_set(err, ERR_CORRUPT, "this is no proof: it is not JSON");
+        return err_set(err, ERR_CORRUPT, "this is not a proof: it is not JSON");
     if (json_int_or(0, proof, "katenaProof") != 1 || !hash_get(out->chain_id, json_at(proof, "chain")))
-        return err_set(err, ERR_CORRUPT, "this is no proof of a version that this katena knows");
+        return err_set(err, ERR_CORRUPT, "this is not a proof of a version that this katena supports");
     int rc = check_headers(out, proof, trust, err);
     if (!rc)
         rc = check_tx(out, proof, err);

@@ -95,7 +95,7 @@ static bool fits(const json_t *cluster, const char *node, const struct restored_
 
 static void describe(struct buf *out, int64_t at_us)
 {
-    char time[TIMEFMT_MAX] = "the newest moment";
+    char time[TIMEFMT_MAX] = "the latest state";
     if (at_us != RESTORED_NEWEST)
         timefmt_micro(time, at_us);
     buf_puts(out, time);
@@ -119,13 +119,13 @@ int restored_check(const json_t *cluster, const char *node, const struct restore
     bool went_back = wanted_us != RESTORED_NEWEST;
     buf_puts(&text, cluster ? "the cluster was restored to " : "the cluster is at ");
     describe(&text, wanted_us);
-    buf_printf(&text, ", but the data of %s is of ", node);
+    buf_printf(&text, ", but the data of %s is from ", node);
     describe(&text, data->at_us);
     buf_puts(&text,
              data->source == RESTORED_LEFT_OVER ? ". Move its data directory away, and run `" : ". Run `");
     restored_put_command(&text, node, wanted_us);
-    return err_set(err, ERR_CONFLICT, "%s%s`; or go on with that data by --" RESTORED_OVERRIDE, text.data,
-                   went_back || !*data->follows ? "" : " --" RESTORED_OVERRIDE);
+    return err_set(err, ERR_CONFLICT, "%s%s`; or continue with that data by passing --" RESTORED_OVERRIDE,
+                   text.data, went_back || !*data->follows ? "" : " --" RESTORED_OVERRIDE);
 }
 
 /* ---- the file ---- */

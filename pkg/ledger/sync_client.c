@@ -245,7 +245,7 @@ static void on_manifest(struct ledger_sync *sync, struct source *source, const s
         other = false;
     }
     if (right && !sync->import && begin_import(sync, frame, &err) < 0) {
-        log_warn("ledger", "a snapshot that a peer offers is of no use: %s", err.message);
+        log_warn("ledger", "a snapshot that a peer offers cannot be used: %s", err.message);
         right = false;
     }
     /* Who offers another one is asked again later, when ours may be lost. */
@@ -267,7 +267,7 @@ static void on_chunk(struct ledger_sync *sync, struct source *source, const stru
     if (chunk->have)
         return;
     if (blockstore_import_chunk(sync->import, frame->index, frame->bytes, frame->len, &err) < 0) {
-        log_warn("ledger", "a part of a snapshot is not right: %s", err.message);
+        log_warn("ledger", "a chunk of a snapshot is invalid: %s", err.message);
         pass_over(sync, source, now_us);
         return;
     }
@@ -383,7 +383,7 @@ static int finish(struct ledger_sync *sync, struct err *err)
     sync->finished = true;
     sync->import = NULL;
     int rc = blockstore_import_finish(import, err);
-    return rc < 0 ? err_wrap(err, "the snapshot is whole but not right") : 0;
+    return rc < 0 ? err_wrap(err, "the snapshot is complete but invalid") : 0;
 }
 
 int ledger_sync_wait(struct ledger_sync *sync, int64_t timeout_us, struct err *err)

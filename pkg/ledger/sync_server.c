@@ -138,7 +138,7 @@ static void answer_manifest(struct sync_server *server, const uint8_t key[TX_KEY
     struct err err;
     struct sync_frame frame = {.type = SYNC_LACK};
     if (ensure_export(server, &err) < 0) {
-        log_warn("ledger", "no snapshot for a node that asks for one: %s", err.message);
+        log_warn("ledger", "cannot create a snapshot for a node that requests one: %s", err.message);
     } else {
         frame.type = SYNC_MANIFEST;
         memcpy(frame.id, server->id, HASH_SIZE);
@@ -156,7 +156,7 @@ static void answer_chunk(struct sync_server *server, const struct request *reque
     bool have = server->export && !memcmp(frame.id, server->id, HASH_SIZE) &&
                 frame.index < blockstore_export_chunks(server->export);
     if (have && blockstore_export_chunk(server->export, frame.index, &chunk, &err) < 0) {
-        log_warn("ledger", "a part of a snapshot could not be read: %s", err.message);
+        log_warn("ledger", "a chunk of a snapshot could not be read: %s", err.message);
         have = false;
     }
     if (have && !server->fetched[frame.index]) {

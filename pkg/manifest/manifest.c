@@ -53,7 +53,7 @@ static struct event_recorder *events(struct manifests *m)
 static void tell_conflict(struct manifests *m, const json_t *object, const json_t *newer, const json_t *older)
 {
     mem_auto char *text =
-        mem_printf("%s of node %s counts, since it is newer than %s of node %s, which differs",
+        mem_printf("%s of node %s is applied, because it is newer than %s of node %s, which differs",
                    json_str_or_empty(newer, "file"), json_str_or_empty(newer, "node"),
                    json_str_or_empty(older, "file"), json_str_or_empty(older, "node"));
     log_warn("manifests", "%s %s: %s", json_str_or_empty(object, "kind"), kube_name(object), text);
@@ -73,7 +73,7 @@ static int apply_as(struct manifests *m, const struct schema_kind *kind, const j
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
     if (kube_deleting(live))
-        return err_set(err, ERR_UNAVAILABLE, "one of that name is still being deleted");
+        return err_set(err, ERR_UNAVAILABLE, "an object of that name is still being deleted");
     json_auto_t *ours = manifest_mark(object), *theirs = manifest_mark(live);
     enum manifest_verdict verdict = manifest_judge(ours, theirs);
     if (review && verdict != MANIFEST_WINS)
@@ -128,7 +128,7 @@ static json_t *read_objects(const struct manifests *m, const FTSENT *entry, cons
     const struct timespec *time = &entry->fts_statp->st_mtim;
     buf_auto struct buf text = BUF_INIT;
     int rc = entry->fts_statp->st_size > FILE_MAX_MIB << 20
-                 ? err_set(err, ERR_TOO_LARGE, "it has more than %d MiB", FILE_MAX_MIB)
+                 ? err_set(err, ERR_TOO_LARGE, "it is larger than %d MiB", FILE_MAX_MIB)
                  : file_read(&text, entry->fts_path, err);
     return rc ? NULL
               : manifest_objects(&text, m->node, name, (int64_t)time->tv_sec * 1000000 + time->tv_nsec / 1000,
@@ -264,7 +264,7 @@ struct manifests *manifests_start(const struct manifests_options *options)
     m->dir = mem_printf("%s/" MANIFEST_FOLDER, options->data_dir);
     m->node = mem_strdup(options->node_name);
     if (mkdir(m->dir, 0700) != 0 && errno != EEXIST)
-        log_warn("manifests", "cannot make %s: %s", m->dir, strerror(errno));
+        log_warn("manifests", "cannot create %s: %s", m->dir, strerror(errno));
     worker_init(&m->worker, run_pass, m);
     m->worker.fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
     inotify_add_watch(m->worker.fd, options->data_dir, IN_CREATE | IN_MOVED_TO); /* for a new folder */

@@ -15,7 +15,7 @@ static const char *what_is_wrong(const json_t *object)
         return "needs apiVersion, kind and metadata.name";
     if ((labels && !json_is_null(labels) && !json_is_object(labels)) ||
         (notes && !json_is_null(notes) && !json_is_object(notes)))
-        return "has labels or annotations that are no map";
+        return "has labels or annotations that are not a map";
     return NULL;
 }
 

@@ -49,7 +49,7 @@ static void put_away(struct api_orphans *o, uint64_t number,
     struct err err = {0};
     int rc = how(o->server->ledger, number, &err);
     if (rc && rc != ERR_NOT_FOUND)
-        log_warn("replay", "an orphan is not put away: %s", err.message);
+        log_warn("replay", "cannot mark a rolled-back transaction as done: %s", err.message);
     ledger_merge_progress(o->server->ledger);
 }
 
@@ -150,7 +150,7 @@ static bool survey(struct api_orphans *o)
         return false;
     if (!orphans_survey(o->server, &o->aliases, &o->surveyed, &err))
         return true;
-    log_warn("replay", "orphans are tried again later: %s", err.message);
+    log_warn("replay", "the replay of rolled-back transactions is retried later: %s", err.message);
     return false;
 }
 

@@ -19,7 +19,7 @@
 #define VERSIONS_MAX 64 /* of a namespace on an abandoned branch that are read back */
 
 static const char lost_namespace[] = "its namespace was deleted";
-static const char lost_owner[] = "what it belongs to was deleted";
+static const char lost_owner[] = "its owner was deleted";
 
 static bool is_namespace(const struct resource_key *key)
 {

@@ -223,8 +223,9 @@ int orphan_tx_at(struct api_server *server, uint64_t height, uint32_t index, str
                   : blockstore_block_at(ledger_store(server->ledger), height, &block, err);
     if (rc)
         return rc;
-    rc = index < block->header.tx_count ? copy_tx(block->txs[index], out, err)
-                                        : err_set(err, ERR_UNAVAILABLE, "the chain was switched meanwhile");
+    rc = index < block->header.tx_count
+             ? copy_tx(block->txs[index], out, err)
+             : err_set(err, ERR_UNAVAILABLE, "another reorg happened in the meantime");
     if (!kept)
         block_free(block);
     return rc;

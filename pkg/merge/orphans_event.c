@@ -17,7 +17,7 @@
 #include <stdio.h>
 
 #define MESSAGE_MAX 1024 /* as the API has it */
-#define HINT ". All of it: katena chain conflicts"
+#define HINT ". For details, run: katena chain conflicts"
 
 int orphan_reason_summary_len(const char *reason)
 {
@@ -30,7 +30,7 @@ static void put_first_loss(struct buf *out, const json_t *loss, const char *sepa
 {
     const char *path = json_str_or_empty(loss, "path");
     size_t len = strcspn(path, "[");
-    buf_printf(out, "%s%s%.*s stays as it is", separator, path[len] ? "an item of " : "", (int)len, path);
+    buf_printf(out, "%s%s%.*s keeps its value", separator, path[len] ? "an item of " : "", (int)len, path);
 }
 
 static void write_message(struct buf *out, const json_t *conflict)
@@ -40,7 +40,7 @@ static void write_message(struct buf *out, const json_t *conflict)
     const json_t *losses = json_object_get(conflict, "losses");
     size_t count = json_array_size(losses);
     bool merged = !strcmp(json_str_or_empty(conflict, "outcome"), "Merged");
-    buf_printf(out, "A change by %s (%s) met others when histories were merged: ",
+    buf_printf(out, "A change by %s (%s) conflicted with others when a partition was merged: ",
                json_str_or_empty(conflict, "user"), json_str_or_empty(conflict, "verb"));
     if (!merged)
         buf_printf(out, "nothing of it was kept: %.*s", reason_len, reason);

@@ -39,11 +39,13 @@ void orphan_misfits_note(json_t **noted, const struct orphan_part *part, uint64_
 static char *misfit(const struct crd *crd, json_t *object)
 {
     if (!crd)
-        return mem_strdup("its definition was deleted; it is kept, and is served when that is there again");
+        return mem_strdup(
+            "its definition was deleted; it is kept, and is served when the definition is created again");
     if (atomic_load(&crd->terminating))
-        return mem_strdup("its definition is being deleted, and it goes with that");
+        return mem_strdup("its definition is being deleted, and it is deleted with it");
     if (crd->storage->kind.namespaced == !*json_str_or_empty(object, "metadata", "namespace"))
-        return mem_strdup("its definition has the other scope; it is kept until there is one with its own");
+        return mem_strdup(
+            "its definition has a different scope; it is kept until there is a definition with its scope");
     struct crd_version *version = crd_version_of(crd, object);
     if (!version)
         return mem_strdup("it is kept, but in a version that its definition no longer has");
@@ -57,7 +59,7 @@ static char *misfit(const struct crd *crd, json_t *object)
         text = mem_printf("it is kept, but its schema would refuse it now: %s: %s", errors.items[0].field,
                           errors.items[0].message);
     else if (json_array_size(unknown))
-        text = mem_printf("it is kept, but its schema leaves something out now: %s",
+        text = mem_printf("it is kept, but its schema now prunes a field: %s",
                           json_string_value(json_array_get(unknown, 0)));
     field_errors_free(&errors);
     return text;

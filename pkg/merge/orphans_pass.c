@@ -128,7 +128,7 @@ static uint64_t read_orphans(struct pass *pass)
     }
     o->unreadable = rc && rc != ERR_NOT_FOUND;
     if (o->unreadable)
-        log_error("replay", "an orphan cannot be read: %s", err.message);
+        log_error("replay", "a rolled-back transaction cannot be read: %s", err.message);
     return last;
 }
 
@@ -216,7 +216,7 @@ static void log_plan(const struct merge_plan *plan)
         undone += plan->steps[i].role != MERGE_REPLAY;
     if (plan->step_count)
         log_info("replay",
-                 "%u change%s of an abandoned branch to bring back or replay: %zu superseded, %u batch%s",
+                 "%u change%s of an abandoned branch to resubmit or replay: %zu superseded, %u batch%s",
                  plan->step_count, plan->step_count == 1 ? "" : "s", undone, plan->batch_count,
                  plan->batch_count == 1 ? "" : "es");
 }

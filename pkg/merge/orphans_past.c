@@ -32,7 +32,7 @@ static int read_rebased(struct api_server *server, const uint8_t id[TX_ID_SIZE],
     if (!memcmp(out->tx->original, id, TX_ID_SIZE))
         return 0;
     orphan_past_close(out);
-    return err_set(err, ERR_UNAVAILABLE, "the chain was switched meanwhile");
+    return err_set(err, ERR_UNAVAILABLE, "another reorg happened in the meantime");
 }
 
 int orphan_past_find(struct api_server *server, const struct tx *tx, struct orphan_past *out, struct err *err)

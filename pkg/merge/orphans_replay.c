@@ -389,7 +389,7 @@ static void replay_part(struct orphan_attempt *a, size_t index)
     if (o->goes && !o->current)
         return;
     if (o->current && a->call.live_state.lock_len) {
-        lose(o, "the object is locked, and only who holds the key can change it");
+        lose(o, "the object is locked, and only the holder of its key can change it");
         return;
     }
     decide(a, o);
@@ -409,7 +409,7 @@ static bool submitter_hears(const struct orphan_attempt *a, const struct outcome
 {
     const char *why = o->reason;
     if (!why && o->decision.outcome == REPLAY_NOTHING && o->decision.loss_count > 0)
-        why = "others had changed the same fields, and their values stay";
+        why = "others had changed the same fields, and their values were kept";
     return why && (a->count == 1 || orphan_takes_quota(a->original)) &&
            ledger_orphan_lost(a->server->ledger, a->original->id, why);
 }
@@ -429,7 +429,7 @@ static void tell(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
             orphan_conflict_tell(conflicts, &o->part, &o->decision, o->current, o->reason, a->note);
         else if (o->reason || (o->part.policy != ORPHAN_MERGE && o->decision.outcome == REPLAY_NOTHING))
             log_write(o->reason || o->part.policy == ORPHAN_BIND ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG, "replay",
-                      "%s of %s%s%s %s/%s by %s was let go%s%.*s", a->original->verb, key->resource,
+                      "%s of %s%s%s %s/%s by %s was dropped%s%.*s", a->original->verb, key->resource,
                       *a->request.subresource ? "/" : "", a->request.subresource, key->namespace, key->name,
                       a->original->user, o->reason ? ": " : "", orphan_reason_summary_len(o->reason ?: ""),
                       o->reason ?: "");
@@ -507,7 +507,7 @@ int orphan_replay(struct api_server *server, struct orphan_aliases *aliases,
             return decided ? 0 : rc;
         usleep((useconds_t)(i + 1) * PAUSE_US); /* whoever makes the blocks may be ahead of this node */
     }
-    return err_set(err, ERR_UNAVAILABLE, "the object changes all the time");
+    return err_set(err, ERR_UNAVAILABLE, "the object keeps changing");
 }
 
 /* ---- what is in the chain already ---- */
@@ -538,7 +538,7 @@ static void look_back_at(struct orphan_attempt *a, struct outcome *o, const stru
     }
     o->current = orphan_content(a->server, made);
     if (!o->current) {
-        lost(o, "what was made of it cannot be read on this node");
+        lost(o, "the result of its replay cannot be read on this node");
         return;
     }
     decide_against(a, o, rebased->id, false); /* had it failed as strict, it would not be in the chain */
@@ -556,7 +556,7 @@ static void look_at_now(struct orphan_attempt *a, struct outcome *o, const struc
     bool missing = o->decision.outcome == REPLAY_PUT || o->decision.outcome == REPLAY_REMOVE;
     if (!missing || marked)
         return;
-    lose(o, "it did not hold when the histories were merged");
+    lose(o, "it was no longer valid when the partition was merged");
     if (!past->tx && o->part.verb != REPLAY_DELETE) {
         free(o->reason); /* nobody knows how much of it was kept */
         o->reason = NULL;
@@ -569,8 +569,8 @@ void orphan_tell_past(struct api_server *server, struct orphan_aliases *aliases,
     struct orphan_attempt a = {.server = server, .aliases = aliases, .original = tx};
     attempt_begin(&a, conflicts);
     if (!past->tx)
-        a.note =
-            "how it was merged is not known any more: this is how it differs from what stood there later";
+        a.note = "the result of its merge is no longer known, so it is compared with a later version of the "
+                 "object";
     for (size_t i = 0; i < a.count; i++) {
         struct outcome *o = &a.outcomes[i];
         const struct tx_output *made = orphan_past_output(past, &tx->outputs[i].key);

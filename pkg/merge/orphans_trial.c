@@ -186,7 +186,7 @@ void orphans_resolve(struct api_orphans *o, struct trial *trial, int64_t since_u
     else
         orphans_put_off(o, trial, since_us);
     if (!done && *err.message)
-        log_warn("replay", "an orphan is tried again later: %s", err.message);
+        log_warn("replay", "the replay of a rolled-back transaction is retried later: %s", err.message);
 }
 
 void orphans_put_off_unseen(struct api_orphans *o, uint64_t number, int64_t since_us)

@@ -164,7 +164,8 @@ static void put_kept(struct buf *text, const json_t *kept)
     json_object_foreach((json_t *)kept, uid, name)
     {
         if (count < KEPT_NAMED)
-            buf_printf(text, "%s%s", count ? ", " : ", but for what may hold data (", json_or_empty_(name));
+            buf_printf(text, "%s%s", count ? ", " : ", except for objects that may hold data (",
+                       json_or_empty_(name));
         count++;
     }
     if (count > KEPT_NAMED)
@@ -176,14 +177,14 @@ static void put_kept(struct buf *text, const json_t *kept)
 static char *reason_of(const struct release_unit *unit)
 {
     struct buf text = BUF_INIT;
-    buf_printf(&text, "Helm release %s/%s was changed on two sides: %s stays; %s is dropped with all that",
+    buf_printf(&text, "Helm release %s/%s was changed on two sides: %s is kept; %s is dropped with all that",
                unit->namespace, unit->release, unit->rival, unit->result ?: "the removal of its history");
     buf_puts(&text, " Helm did to the release on that side");
     put_kept(&text, unit->kept);
     buf_printf(&text, ". To apply it: %s", unit->command);
     if (unit->copied) {
         mem_auto char *command = release_copy_command(unit);
-        buf_printf(&text, ", which this prints while the Conflict exists: %s", command);
+        buf_printf(&text, ", which this command prints while the Conflict exists: %s", command);
     }
     return buf_steal(&text);
 }
@@ -264,7 +265,7 @@ static int remove_orphans(const struct dropping *d, bool records, struct err *er
 static int check_branch(struct api_server *server, uint64_t switches, struct err *err)
 {
     bool same = switches && switches == ledger_switches(server->ledger);
-    return same ? 0 : err_set(err, ERR_UNAVAILABLE, "the chain is being switched");
+    return same ? 0 : err_set(err, ERR_UNAVAILABLE, "a reorg is in progress");
 }
 
 static int settle(struct dropping *d, uint64_t until, struct err *err)

@@ -51,7 +51,7 @@ static void set_sysctl(const char *path, const char *value, bool protect)
     if (!strcmp(old, value))
         return;
     if (protect) {
-        log_info("node", "%s stays %s (protect-kernel-defaults); Kubernetes sets %s", path, old, value);
+        log_info("node", "%s remains %s (protect-kernel-defaults); Kubernetes sets %s", path, old, value);
         return;
     }
     flow_auto_fd int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);

@@ -208,11 +208,10 @@ static int start_own_containerd(struct node *node, struct err *err)
     node_bridge_name(bridge, node->data_dir);
     char interface[IFNAMSIZ];
     if (node_network_taken(interface, own_network(node), bridge))
-        return err_set(
-            err, ERR_CONFLICT,
-            "the pods' network %s is taken: interface %s has an address in it. Choose another with "
-            "--cluster-cidr, or remove the interface",
-            node->pod_cidr, interface);
+        return err_set(err, ERR_CONFLICT,
+                       "the pod CIDR %s is in use: interface %s has an address in it. Choose another with "
+                       "--cluster-cidr, or remove the interface",
+                       node->pod_cidr, interface);
     char *seal_key_file mem_auto = seal_key_path(node);
     const struct containerd_options options = containerd_wanted(node, bridge, seal_key_file);
     node->containerd_ahead = 0;
@@ -472,7 +471,7 @@ static int judge_start(struct node *node, int rc, struct err *err)
         ledger_state(node->ledger, &state);
     if (!state.needs_snapshot || rc == ERR_EXPIRED || !node_await_outcome(node))
         return rc;
-    return err_set(err, ERR_EXPIRED, "the blocks after %llu are no longer kept by others",
+    return err_set(err, ERR_EXPIRED, "the other nodes have pruned the blocks after %llu",
                    (unsigned long long)state.head_height);
 }
 

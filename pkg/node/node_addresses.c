@@ -70,11 +70,11 @@ static int choose_networks(struct ip_pair *out, const struct choice *c, const st
     for (size_t i = 0; i < families->count; i++)
         ip_parse_network(&out->items[i], c->defaults[families->items[i].family]);
     if (c->given && *c->known && strcmp(c->given, c->known) != 0)
-        return err_set(err, ERR_CONFLICT, "the cluster's %s is %s, not %s: leave the option out", c->flag,
+        return err_set(err, ERR_CONFLICT, "the cluster's %s is %s, not %s: omit the option", c->flag,
                        c->known, c->given);
     if ((c->given || *text) && (strlen(text) >= NODE_CIDR_MAX || !ip_pair_parse_networks(out, text)))
         return err_set(err, ERR_INVALID,
-                       "%s takes a network, or one of each family, such as %s,%s, not \"%s\"", c->flag,
+                       "%s takes a CIDR, or one for each IP family, such as %s,%s, not \"%s\"", c->flag,
                        c->defaults[IP_V4], c->defaults[IP_V6], text);
     return same_families(out, families)
                ? 0
@@ -114,7 +114,8 @@ static int parse_addresses(struct ip_pair *out, const char *flag, const char *te
 {
     if (!ip_pair_parse(out, text) && text)
         return err_set(err, ERR_INVALID,
-                       "%s takes an address, or one of each family with a comma, not \"%s\"", flag, text);
+                       "%s takes an address, or one for each IP family separated by a comma, not \"%s\"",
+                       flag, text);
     for (size_t i = 0; i < out->count; i++)
         if (!ip_pair_find(families, out->items[i].family))
             return err_set(err, ERR_INVALID, "%s names an %s address, and the cluster has no such network",
@@ -133,10 +134,10 @@ static void add_second_ip(struct node *node, struct ip_pair *own, const struct i
     else if (node_find_address(found, family))
         ip_parse(&own->items[own->count++], found);
     else
-        log_warn(
-            "node",
-            "this host has no %s address: until it has, other nodes reach its pods only by the other family",
-            ip_family_name(family));
+        log_warn("node",
+                 "this host has no %s address: until it has one, other nodes reach its pods only over the "
+                 "other IP family",
+                 ip_family_name(family));
 }
 
 static int resolve_node_ips(struct node *node, const struct ip_pair *families, struct err *err)
@@ -150,7 +151,7 @@ static int resolve_node_ips(struct node *node, const struct ip_pair *families, s
         return rc;
     if (!ip_parse(&own.items[0], node->address) || own.items[0].family != primary)
         return err_set(err, ERR_INVALID,
-                       "the API needs an %s address, as the cluster's first network has, not \"%s\": see "
+                       "the API needs an %s address, like the cluster's primary network, not \"%s\": see "
                        "--advertise-address and --bind-address",
                        ip_family_name(primary), node->address);
     const struct ip *named = ip_pair_find(&given, primary);
@@ -183,7 +184,7 @@ int node_resolve_networks(struct node *node, struct err *err)
     node_service_address(node->service_address, node->service_cidr, 1);
     bool answers = !o->cluster_dns && !(o->disabled & NODE_DNS);
     if (answers && !node_service_address(node->dns_address, node->service_cidr, DNS_ADDRESS))
-        log_warn("node", "the cluster has no DNS: its network for services, %s, has no tenth address",
+        log_warn("node", "the cluster has no DNS: its service CIDR, %s, has no tenth address",
                  node->service_cidr);
     if (ip_pair_find(&families, IP_V6) && ip_is_any(o->bind_address))
         o->bind_address = "::";

@@ -123,7 +123,8 @@ static bool is_replaced(const char *address, enum ip_family family, bool bridges
     char found[NODE_ADDRESS_MAX];
     if (!node_find_address(found, family) || !strcmp(found, address) || node_address_lasts(address, bridges))
         return false;
-    log_info("node", "this host's address is %s now, and was %s: starting again with it", found, address);
+    log_info("node", "this host's address changed to %s from %s: restarting with the new address", found,
+             address);
     return true;
 }
 
@@ -152,12 +153,12 @@ static bool is_outdated(struct node *node)
 {
     eventfd_t lost;
     if (eventfd_read(node->watch_lost_fd, &lost) == 0) {
-        log_warn("node", "a component may have missed deletions: starting again");
+        log_warn("node", "a component may have missed deletions: restarting");
         return true;
     }
     if (!check_certificates(node))
         return has_moved(node);
-    log_info("node", "starting again with new certificates");
+    log_info("node", "restarting with new certificates");
     return true;
 }
 

@@ -60,7 +60,7 @@ static int interrupted(struct node_peers *p, struct err *err)
     ledger_state(p->ledger, &state);
     if (!state.needs_snapshot)
         return 0;
-    return err_set(err, ERR_EXPIRED, "the blocks after %llu are no longer kept by others",
+    return err_set(err, ERR_EXPIRED, "the other nodes have pruned the blocks after %llu",
                    (unsigned long long)state.head_height);
 }
 
@@ -127,7 +127,7 @@ static void tell_progress(void *arg, const struct ledger_sync_progress *progress
         return;
     p->told_us = now_us;
     p->told_height = progress->height;
-    log_info("sync", "%zu of %zu parts of the state at block %llu, from %zu node%s", progress->have,
+    log_info("sync", "%zu of %zu chunks of the snapshot at block %llu, from %zu node%s", progress->have,
              progress->chunks, (unsigned long long)progress->height, progress->peers,
              progress->peers == 1 ? "" : "s");
 }
@@ -199,6 +199,6 @@ int node_peers_fetch(struct node_peers *p, const char *into, int64_t patience_us
     set_sync(p, NULL);
     ledger_sync_stop(sync);
     if (!code)
-        log_info("sync", "the state is here after %lld ms", (long long)(clock_mono_us() - begin_us) / 1000);
+        log_info("sync", "fetched the snapshot in %lld ms", (long long)(clock_mono_us() - begin_us) / 1000);
     return code;
 }

@@ -110,7 +110,7 @@ static void heal(struct node *node)
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
     int rc = blockstore_forget_state(dir, &err);
     if (!rc)
-        log_info("node", "the state is made again from the block log");
+        log_info("node", "rebuilding the state from the block log");
     else if (node->has_others)
         rc = fetch_beside(node, &err);
     node->record.damaged = rc != 0;
@@ -130,11 +130,11 @@ static bool on_damaged(void *arg, const char *why)
     if (!has_log && !node->has_others) {
         log_error("node",
                   "%s. The block log does not go back to the beginning, and there are no other nodes to get "
-                  "it from: restore a backup, or write again what is wrong",
+                  "it from: restore a backup, or rewrite the damaged objects",
                   why);
         return false;
     }
-    log_error("node", "%s. The node starts again, and replaces it", why);
+    log_error("node", "%s. The node restarts and replaces it", why);
     node_peers_end_damaged(node->peers);
     return true;
 }
@@ -165,8 +165,8 @@ int node_open_chain(struct node *node, struct err *err)
     if (record->has_chain && others && !node->found_chain)
         return fetch_chain(node, err);
     if (record->outdated && others) {
-        log_warn("node",
-                 "this node was away for longer than the others keep blocks: it fetches the state anew");
+        log_warn("node", "this node was offline for longer than the others retain blocks: fetching a "
+                         "snapshot of the state");
         return replace_chain(node, err);
     }
     if (record->damaged)
@@ -174,7 +174,7 @@ int node_open_chain(struct node *node, struct err *err)
     int rc = open_ledger(node, err);
     if (rc != ERR_CORRUPT || !others)
         return rc;
-    log_error("node", "the chain of this node is damaged: %s. It is fetched anew from the other nodes",
+    log_error("node", "the chain of this node is damaged: %s. Fetching it again from the other nodes",
               err->message);
     return replace_chain(node, err);
 }

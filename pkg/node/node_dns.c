@@ -37,7 +37,7 @@ void node_reserve_dns_service(struct node *node)
     int rc = reserve(client, node->dns_address, &err);
     if (rc && rc != ERR_NOT_FOUND)
         log_warn("node",
-                 "a network plugin may keep pods from the cluster's DNS until the Service " SERVICE
+                 "a network plugin may block pods from the cluster DNS until the Service " SERVICE
                  " has the label " NETWORK_PROXY_NAME "=" NETWORK_OWN_PROXY ": %s",
                  err.message);
     api_local_client_free(client);

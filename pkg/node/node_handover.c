@@ -61,7 +61,7 @@ static int post(struct handover *h, const struct buf *body)
     if (answer.status == 200)
         return 0;
     return err_set(&h->err, answer.status == 413 ? ERR_TOO_LARGE : ERR_UNAVAILABLE,
-                   "%s answers with status %d", url, answer.status);
+                   "%s responded with status %d", url, answer.status);
 }
 
 static void flush(struct handover *h)

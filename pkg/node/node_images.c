@@ -20,9 +20,10 @@ static void import_file(const char *endpoint, const char *store, const char *dir
     struct err err;
     bool imported;
     if (!archive_is_named(name))
-        log_warn("node", "%s is not imported: the names of image archives end in " ARCHIVE_SUFFIXES, path);
+        log_warn("node", "%s is not imported: the names of image archives must end in " ARCHIVE_SUFFIXES,
+                 path);
     else if (archive_import_if_new(endpoint, store, path, &imported, &err))
-        log_warn("node", "image archive %s is left out: %s", path, err.message);
+        log_warn("node", "image archive %s is skipped: %s", path, err.message);
     else if (imported)
         log_info("node", "imported %s", path);
 }
@@ -41,7 +42,7 @@ static void link_sample(const char *dir)
         return;
     mkdir(dir, 0700);
     if (symlink(sample, link) != 0 && errno != EEXIST)
-        log_warn("node", "cannot make %s: %s", link, strerror(errno));
+        log_warn("node", "cannot create %s: %s", link, strerror(errno));
 }
 
 void node_import_images(const char *endpoint, const char *data_dir)

@@ -63,7 +63,7 @@ static int refusal(const struct joiner *joiner, const struct server *server, str
     if (status == 404 || !value)
         return err_set(
             err, ERR_BAD_REQUEST,
-            "https://%s:%s answers with status %d: it is no katena, or one that is too old to be joined",
+            "https://%s:%s responded with status %d: it is not a katena node, or it is too old to be joined",
             server->host, server->port, status);
     return err_set(err, code, "https://%s:%s: %s", server->host, server->port,
                    *message ? message : "refused without a reason");
@@ -113,13 +113,14 @@ static int pin_ca(struct joiner *joiner, const struct server *server, struct err
     if (code)
         return code;
     if (pki_ca_hash(hash, buf_str(&joiner->heard.body), NULL))
-        return err_set(err, ERR_BAD_REQUEST, "https://%s:%s answers, but not with the CA of a katena cluster",
-                       server->host, server->port);
+        return err_set(err, ERR_BAD_REQUEST,
+                       "https://%s:%s responded, but not with the CA of a katena cluster", server->host,
+                       server->port);
     if (memcmp(hash, joiner->token.ca_hash, sizeof(hash)) != 0)
         return err_set(
             err, ERR_CONFLICT,
-            "https://%s:%s is not of the cluster that the token is for: its CA is another one. Check the "
-            "address; if the cluster was set up anew, make a new token there",
+            "https://%s:%s does not belong to the cluster that the token is for: it has a different CA. "
+            "Check the address; if the cluster was recreated, create a new token there",
             server->host, server->port);
     return trust(joiner, buf_str(&joiner->heard.body), err);
 }
@@ -167,7 +168,7 @@ static int join_at(struct joiner *joiner, const struct server *server, struct er
     if (!code)
         code = ask(joiner, server, JOIN_PATH, NULL, err);
     if (!code && (code = fill_request(joiner, request, joiner->options->addresses, err)) != 0)
-        return err_wrap(err, "https://%s:%s: use the same program on both", server->host, server->port);
+        return err_wrap(err, "https://%s:%s: use the same release on both", server->host, server->port);
     if (code)
         return code;
     join_request_encode(&text, request);
@@ -203,8 +204,8 @@ static int parse_server(struct server *out, const char *text, struct err *err)
     if (strstr(text, "://") && p == text)
         return err_set(err, ERR_INVALID, "--join takes https://HOST:PORT, not \"%s\"", text);
     if (!host || host >= sizeof(out->host) || !port_fine || strcmp(rest, "/") > 0)
-        return err_set(err, ERR_INVALID, "--join takes https://HOST:PORT, several with commas, not \"%s\"",
-                       text);
+        return err_set(err, ERR_INVALID,
+                       "--join takes https://HOST:PORT, or several separated by commas, not \"%s\"", text);
     memcpy(out->host, p, host);
     return 0;
 }
@@ -325,11 +326,10 @@ int node_join_check(const char *data_dir, const char *token, struct err *err)
     if (!code)
         code = pki_ca_hash_of(hash, data_dir, err);
     if (!code && memcmp(hash, parsed.ca_hash, sizeof(hash)) != 0)
-        code = err_set(
-            err, ERR_CONFLICT,
-            "the data in %s belongs to another cluster than the token. Name another --data-dir, or move "
-            "that one away",
-            data_dir);
+        code = err_set(err, ERR_CONFLICT,
+                       "the data in %s belongs to a different cluster than the token. Choose another "
+                       "--data-dir, or move that directory away",
+                       data_dir);
     explicit_bzero(&parsed, sizeof(parsed));
     return code;
 }

@@ -50,7 +50,7 @@ static int open_directory(struct node *node, struct err *err)
 {
     const char *path = node->options.data_dir;
     if (access(path, F_OK) != 0 && make_directory(path, err))
-        return err_wrap(err, "cannot make the data directory %s", path);
+        return err_wrap(err, "cannot create the data directory %s", path);
     node->data_dir = realpath(path, NULL);
     if (!node->data_dir)
         return err_set_errno(err, "cannot use the data directory %s", path);
@@ -68,8 +68,8 @@ static int read_name(char out[NODE_NAME_MAX], const char *given, struct err *err
     if (len < NODE_NAME_MAX && name_check_dns_subdomain(&faults, out))
         return 0;
     return err_set(err, ERR_INVALID,
-                   "--node-name \"%s\" can be no node's: a name has up to 253 small letters, digits, '-' and "
-                   "'.', and begins and ends with a letter or digit, such as node-1.example",
+                   "--node-name \"%s\" is not a valid node name: a name has up to 253 lower case letters, "
+                   "digits, '-' and '.', and begins and ends with a letter or digit, such as node-1.example",
                    given);
 }
 
@@ -85,10 +85,10 @@ static int resolve_name(struct node *node, struct err *err)
         given = name;
     }
     if (given && *known && strcmp(given, known) != 0)
-        return err_set(
-            err, ERR_CONFLICT,
-            "the node in %s is \"%s\" and keeps that name: start it without --node-name, or with this one",
-            node->data_dir, known);
+        return err_set(err, ERR_CONFLICT,
+                       "the node in %s is named \"%s\" and cannot be renamed: start it without --node-name, "
+                       "or with this name",
+                       node->data_dir, known);
     if (given || *known)
         snprintf(node->name, sizeof(node->name), "%s", given ? given : known);
     else
@@ -141,14 +141,13 @@ static int join(struct node *node, struct err *err)
         if (rc)
             return rc;
         snprintf(node->record.servers, sizeof(node->record.servers), "%s", options->join);
-        log_info("node", "%s has joined its cluster before: --join is not needed", node->name);
+        log_info("node", "%s has already joined its cluster: --join is not needed", node->name);
         return 0;
     }
     if (!options->token)
-        return err_set(
-            err, ERR_INVALID,
-            "--join needs a token: make one with `katena token create` on a node of the cluster and give it "
-            "by --token, --token-file or KATENA_TOKEN");
+        return err_set(err, ERR_INVALID,
+                       "--join needs a token: create one with `katena token create` on a node of the cluster "
+                       "and pass it with --token, --token-file or KATENA_TOKEN");
     struct node_join_options request = {.data_dir = node->data_dir,
                                         .servers = options->join,
                                         .token = options->token,
@@ -172,7 +171,7 @@ static int join_with_new_key(struct node *node, struct err *err)
     mem_auto char *key = mem_printf("%s/chain/node.key", node->data_dir);
     mem_auto char *old = mem_printf("%s.old", key);
     if (access(old, F_OK) != 0 && rename(key, old) != 0 && errno != ENOENT)
-        return err_set_errno(err, "cannot put the old key aside as %s", old);
+        return err_set_errno(err, "cannot rename the old key to %s", old);
     struct node_join_options request = {.data_dir = node->data_dir,
                                         .servers = rotation.servers,
                                         .token = rotation.token,
@@ -229,7 +228,7 @@ bool node_renew_certificates(struct node *node)
     if (!pki_renewal_due(node->pki, clock_wall_us() / 1000000))
         return o->tls_cert_file && own_cert_replaced(node->pki, o->tls_cert_file, o->tls_key_file);
     if (open_pki(node, &renewed, &err)) {
-        log_warn("node", "certificates end soon, and cannot be renewed: %s", err.message);
+        log_warn("node", "certificates expire soon, and cannot be renewed: %s", err.message);
         return false;
     }
     pki_close(renewed);
@@ -319,11 +318,10 @@ static int check_removed(struct node *node, struct err *err)
     node->record.removed = count > 1;
     node->options.control_plane_only |= node->record.removed;
     if (node->record.removed)
-        log_warn(
-            "node",
-            "%s was refused by its cluster: it asks again, and runs no pods until a peer accepts it. If the "
-            "other nodes are gone for good: katena server --cluster-reset",
-            node->name);
+        log_warn("node",
+                 "%s was refused by its cluster: it keeps retrying, and runs no pods until a peer accepts "
+                 "it. If the other nodes are permanently gone, run: katena server --cluster-reset",
+                 node->name);
     return 0;
 }
 
@@ -334,8 +332,8 @@ static int check_level(const struct node *node, struct err *err)
     if (level <= PROGRAM_LEVEL)
         return 0;
     return err_set(err, ERR_CONFLICT,
-                   "an upgrade of this cluster was finished that this program, katena " KATENA_VERSION
-                   ", is too old for (level %u; it can %d): start the later program again",
+                   "this cluster has finished an upgrade, and this binary, katena " KATENA_VERSION
+                   ", is too old for it (feature level %u; it supports %d): start the newer binary again",
                    level, PROGRAM_LEVEL);
 }
 
@@ -366,7 +364,7 @@ static int connect_chain(struct node *node, bool fresh, struct err *err)
     rc = node_peers_catch_up(node->peers, patience_us, err);
     /* The members' thread records a removal, or finds that it is part of a change of keys. */
     if (rc == ERR_GONE && node_await_outcome(node) && node_outcome(node) == NODE_AGAIN)
-        rc = err_set(err, ERR_EXPIRED, "the node has to start again");
+        rc = err_set(err, ERR_EXPIRED, "the node has to restart");
     if (!rc)
         rc = node_check_refusal(node, err) ?: node_await_check(node, err);
     if (!rc)

@@ -22,8 +22,8 @@ static void warn_if_different(const char *setting, const char *given, const char
 {
     if (given && strcmp(given, stored) != 0)
         log_warn("node",
-                 "--partition-%s %s has no effect: it counts when a cluster is created, and this one has %s. "
-                 "To change it: katena partition %s %s",
+                 "--partition-%s %s has no effect: it applies only when a cluster is created, and this one "
+                 "has %s. To change it: katena partition %s %s",
                  setting, given, stored, setting, given);
 }
 

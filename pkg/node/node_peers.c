@@ -18,13 +18,12 @@
 
 int node_removed_err(struct err *err, const char *data_dir)
 {
-    return err_set(
-        err, ERR_GONE,
-        NODE_REMOVED_TEXT
-        ". Its pods and its ingress are stopped. To make it a member again, move %s away and start it with "
-        "--join and a new "
-        "token. The data of its volumes, and what else only this node had, stays in that directory",
-        data_dir);
+    return err_set(err, ERR_GONE,
+                   NODE_REMOVED_TEXT
+                   ". Its pods and its ingress are stopped. To make it a member again, move %s away and "
+                   "start it with --join and a new token. The data of its volumes, and anything else that "
+                   "only this node had, stays in that directory",
+                   data_dir);
 }
 
 int node_peers_cloned_err(struct node_peers *p, struct err *err)
@@ -394,9 +393,9 @@ static void end_node(struct node_peers *p, enum node_end why)
         node_peers_cloned_err(p, &err);
         log_error("node", "%s", err.message);
     } else if (why == NODE_END_ACCEPTED) {
-        log_info("node", "a peer accepts this node as a member: starting again, with pods");
+        log_info("node", "a peer accepts this node as a member: restarting with pods");
     } else if (why == NODE_END_ROTATES) {
-        log_info("node", "the old key is out of the cluster: joining again with a new one");
+        log_info("node", "the old key was removed from the cluster: joining again with a new one");
     }
     p->options.ended(p->options.arg, why);
 }
@@ -515,7 +514,7 @@ int node_peers_rotate(struct node_peers *p, const struct join_token *token, cons
     pthread_rwlock_unlock(&p->target_lock);
     if (!connected)
         return err_set(err, ERR_CONFLICT,
-                       "no other node is connected, so nobody could admit this one again with its new key");
+                       "no other node is connected, so none could admit this node again with its new key");
     pthread_mutex_lock(&p->members_lock);
     for (size_t i = 0; i < port_count; i++)
         collect_servers(p, &servers, api_ports[i]);

@@ -14,10 +14,11 @@ static int check_orphans(const struct node_record *record, const struct ledger_r
 {
     if (!chain->orphans || record->outdated || record->removed)
         return 0;
-    return err_set(err, ERR_CONFLICT,
-                   "%llu changes of this node wait to be replayed, and would be lost: start it once without "
-                   "--cluster-reset until `katena chain status` tells of no orphans any more, then try again",
-                   (unsigned long long)chain->orphans);
+    return err_set(
+        err, ERR_CONFLICT,
+        "%llu changes of this node wait to be replayed, and would be lost: start it once without "
+        "--cluster-reset until `katena chain status` shows no more transactions to replay, then try again",
+        (unsigned long long)chain->orphans);
 }
 
 /* What was true of the old cluster. Without a chain in the record, a node goes on with the one that is in its

@@ -24,7 +24,9 @@ bool node_host_goes_down(void)
     const char *const argv[] = {systemctl, "show", "--property=SystemState", "--value", NULL};
     struct err err;
     if (systemctl && tool_run(&(struct tool_call){.argv = argv, .timeout_us = ASK_US}, &state, &err))
-        log_warn("node", "systemd does not say whether the host goes down, so pods go on: %s", err.message);
+        log_warn("node",
+                 "systemd does not report whether the host is shutting down, so pods keep running: %s",
+                 err.message);
     return !strcmp(buf_str(&state), "stopping\n");
 }
 
@@ -39,8 +41,9 @@ void node_shut_down(struct node *node)
         ingress_cleanup(node->data_dir);
     }
     if (runs_pods) {
-        log_info("node", "%s: ending its pods",
-                 node_outcome(node) == NODE_REMOVED ? "the node leaves the cluster" : "the host goes down");
+        log_info("node", "%s: terminating its pods",
+                 node_outcome(node) == NODE_REMOVED ? "the node is leaving the cluster"
+                                                    : "the host is shutting down");
         kubelet_halt_pods(node->kubelet, node->options.shutdown_grace_us ?: GRACE_US);
     }
     node_stop(node);

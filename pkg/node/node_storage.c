@@ -76,7 +76,8 @@ static int put_away(struct client *client, struct err *err)
     if (!rc || rc == ERR_EXISTS)
         rc = client_delete(client, &classes, NULL, STORAGE_LOCAL_CLASS, options, err);
     if (!rc)
-        log_info("node", "no node makes volumes, so the class " STORAGE_LOCAL_CLASS " is put away");
+        log_info("node",
+                 "no node provisions volumes, so the StorageClass " STORAGE_LOCAL_CLASS " was removed");
     return rc;
 }
 
@@ -99,7 +100,8 @@ void node_settle_storage_class(struct node *node)
     struct err err;
     int rc = node->options.disabled & NODE_STORAGE ? put_away(client, &err) : bring_back(client, &err);
     if (rc && rc != ERR_NOT_FOUND)
-        log_warn("node", "the class " STORAGE_LOCAL_CLASS " stays as it is until the next start: %s",
+        log_warn("node",
+                 "the StorageClass " STORAGE_LOCAL_CLASS " is left unchanged until the next start: %s",
                  err.message);
     api_local_client_free(client);
 }

@@ -31,7 +31,7 @@ static bool is_damage(const struct state_check *check, int status, struct err *e
 {
     if (WIFSIGNALED(status)) {
         int signal = WTERMSIG(status);
-        err_set(err, ERR_CORRUPT, "data.mdb is damaged: reading it ends with the signal \"%s\"",
+        err_set(err, ERR_CORRUPT, "data.mdb is damaged: reading it crashes with the signal \"%s\"",
                 strsignal(signal));
         return signal == SIGSEGV || signal == SIGBUS || signal == SIGABRT;
     }

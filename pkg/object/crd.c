@@ -66,7 +66,7 @@ static void take_columns(struct crd_version *version, const json_t *list)
     columns[0] =
         (struct schema_column){"Name", "string", "name", "The name of the object.", 0, ".metadata.name"};
     columns[1] = (struct schema_column){
-        "Age", "date", "", "How long ago it was made.", 0, ".metadata.creationTimestamp"};
+        "Age", "date", "", "How long ago it was created.", 0, ".metadata.creationTimestamp"};
     json_array_foreach(list, i, facts)
     {
         columns[i + 1] = (struct schema_column){.name = keep(crd, facts, "name"),

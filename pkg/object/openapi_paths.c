@@ -19,35 +19,36 @@ struct parameter {
 };
 
 static const struct parameter write_parameters[] = {
-    {"dryRun", "string", "All: check the request and answer it, but keep nothing."},
-    {"fieldManager", "string", "The name under which the fields that change are owned."},
+    {"dryRun", "string", "All: validate the request and respond to it, but store nothing."},
+    {"fieldManager", "string", "The name of the field manager that owns the changed fields."},
     {"fieldValidation", "string", "What to do about unknown and duplicate fields: Ignore, Warn or Strict."},
     {NULL, NULL, NULL},
 };
 static const struct parameter patch_parameters[] = {
-    {"dryRun", "string", "All: check the request and answer it, but keep nothing."},
-    {"fieldManager", "string", "The name under which the fields that change are owned; apply needs one."},
+    {"dryRun", "string", "All: validate the request and respond to it, but store nothing."},
+    {"fieldManager", "string",
+     "The name of the field manager that owns the changed fields; required for apply."},
     {"fieldValidation", "string", "What to do about unknown and duplicate fields: Ignore, Warn or Strict."},
     {"force", "boolean", "Take fields over from other managers when applying."},
     {NULL, NULL, NULL},
 };
 static const struct parameter delete_parameters[] = {
-    {"dryRun", "string", "All: check the request and answer it, but keep nothing."},
-    {"gracePeriodSeconds", "integer", "How long the object may take to end; 0 deletes at once."},
-    {"orphanDependents", "boolean", "The older way to say propagationPolicy Orphan."},
-    {"propagationPolicy", "string", "What becomes of dependents: Orphan, Background or Foreground."},
+    {"dryRun", "string", "All: validate the request and respond to it, but store nothing."},
+    {"gracePeriodSeconds", "integer", "The grace period of the deletion in seconds; 0 deletes immediately."},
+    {"orphanDependents", "boolean", "Deprecated: use propagationPolicy Orphan."},
+    {"propagationPolicy", "string", "How dependents are deleted: Orphan, Background or Foreground."},
     {NULL, NULL, NULL},
 };
 static const struct parameter list_parameters[] = {
     {"allowWatchBookmarks", "boolean", "Send BOOKMARK events, which carry just a resourceVersion."},
-    {"continue", "string", "The token of the list before, for its next part."},
+    {"continue", "string", "The continue token of the previous page of the list."},
     {"fieldSelector", "string", "Only objects whose fields match."},
     {"labelSelector", "string", "Only objects whose labels match."},
-    {"limit", "integer", "At most that many objects in one answer."},
-    {"resourceVersion", "string", "The state to list, or the one behind which to watch."},
-    {"resourceVersionMatch", "string", "How resourceVersion is meant: Exact or NotOlderThan."},
-    {"sendInitialEvents", "boolean", "Begin a watch with what exists."},
-    {"timeoutSeconds", "integer", "End the request after that time."},
+    {"limit", "integer", "The maximum number of objects in one response."},
+    {"resourceVersion", "string", "The version to list, or the version after which to watch."},
+    {"resourceVersionMatch", "string", "How resourceVersion is applied: Exact or NotOlderThan."},
+    {"sendInitialEvents", "boolean", "Begin a watch with events for the existing objects."},
+    {"timeoutSeconds", "integer", "End the request after this many seconds."},
     {"watch", "boolean", "Stream changes instead of listing."},
     {NULL, NULL, NULL},
 };
@@ -229,7 +230,7 @@ static json_t *path_parameters(const char *path, enum openapi__dialect dialect)
 {
     static const struct parameter name = {"name", "string", "The name of the object."};
     static const struct parameter namespace = {"namespace", "string", "The namespace of the object."};
-    static const struct parameter pretty = {"pretty", "string", "true: indent the answer."};
+    static const struct parameter pretty = {"pretty", "string", "If true, the response is indented."};
     json_t *out = json_array();
     if (strstr(path, "{name}"))
         json_array_append_new(out, make_parameter("path", &name, dialect));

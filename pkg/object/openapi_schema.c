@@ -16,15 +16,15 @@ static const struct special {
     const char *format;
     const char *description;
 } specials[] = {
-    {META "Time", "string", "date-time", "A point in time, by the second, as RFC 3339 text."},
-    {META "MicroTime", "string", "date-time", "A point in time, by the microsecond, as RFC 3339 text."},
-    {META "Duration", "string", "", "A span of time, such as 1h30m."},
+    {META "Time", "string", "date-time", "An RFC 3339 timestamp with a precision of seconds."},
+    {META "MicroTime", "string", "date-time", "An RFC 3339 timestamp with a precision of microseconds."},
+    {META "Duration", "string", "", "A duration, such as 1h30m."},
     {META "FieldsV1", "object", "", "A set of fields, as a tree of f:, k:, v: and i: keys."},
-    {META "Patch", "object", "", "A change of an object; the content type says of which form."},
+    {META "Patch", "object", "", "A patch for an object; the content type gives its format."},
     {"io.k8s.apimachinery.pkg.api.resource.Quantity", "", "",
      "An amount such as 2, 500m or 1Gi: a number with an optional decimal or binary unit."},
     {"io.k8s.apimachinery.pkg.util.intstr.IntOrString", "", "int-or-string",
-     "A whole number, or a text such as a port's name or a percentage."},
+     "An integer, or a string such as a port's name or a percentage."},
     {"io.k8s.apimachinery.pkg.runtime.RawExtension", "object", "", "Any object."},
 };
 #define SPECIAL_COUNT (sizeof(specials) / sizeof(specials[0]))

@@ -39,7 +39,7 @@ static json_t *make_text(const struct schema_field *field, const struct pbwire_f
     utf8_append_mended(&mended, text, wire->len);
     if (is_told(field))
         return json_stringn_nocheck(mended.data, mended.len);
-    err_set(err, NO_UTF8, ": the text \"%.64s\" is no UTF-8", buf_str(&mended));
+    err_set(err, NO_UTF8, ": the text \"%.64s\" is not UTF-8", buf_str(&mended));
     return NULL;
 }
 

@@ -77,7 +77,7 @@ int entry_read(struct entry *e, struct source from, struct err *err)
     rc = rc ?: flow_read_text(from, &e->name, NAME_MAX, err);
     rc = rc ?: flow_read_text(from, &e->attributes, PACK_ATTRIBUTES_MAX, err);
     rc = rc ?: flow_read_text(from, &e->text, text_max, err);
-    return rc || is_sound(e) ? rc : err_set(err, ERR_CORRUPT, "the pack has a damaged entry");
+    return rc || is_sound(e) ? rc : err_set(err, ERR_CORRUPT, "the archive has a damaged entry");
 }
 
 void entry_free(struct entry *e)

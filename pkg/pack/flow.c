@@ -34,7 +34,7 @@ static int read_fd(void *arg, void *out, size_t len, struct err *err)
     for (size_t done = 0; done < len;) {
         ssize_t n = read(*(int *)arg, (char *)out + done, len - done);
         if (n == 0)
-            return err_set(err, ERR_CORRUPT, "the data ends early");
+            return err_set(err, ERR_CORRUPT, "the data is truncated");
         if (n < 0 && errno != EINTR)
             return err_set_errno(err, "read");
         done += n > 0 ? (size_t)n : 0;
@@ -46,7 +46,7 @@ static int read_bytes(void *arg, void *out, size_t len, struct err *err)
 {
     struct source_bytes *bytes = arg;
     if (len > bytes->len)
-        return err_set(err, ERR_CORRUPT, "the data ends early");
+        return err_set(err, ERR_CORRUPT, "the data is truncated");
     if (len) {
         memcpy(out, bytes->data, len);
         *bytes = (struct source_bytes){bytes->data + len, bytes->len - len};
@@ -112,7 +112,9 @@ int flow_read_text(struct source from, struct buf *out, size_t max, struct err *
     int rc = flow_read_number(from, &len, err);
     buf_clear(out);
     if (rc || len > max)
-        return rc ?: err_set(err, ERR_CORRUPT, "%llu bytes where %zu may be", (unsigned long long)len, max);
+        return rc
+                   ?: err_set(err, ERR_CORRUPT, "%llu bytes exceed the limit of %zu", (unsigned long long)len,
+                              max);
     buf_reserve(out, (size_t)len + 1);
     rc = from.read(from.arg, out->data, (size_t)len, err);
     out->len = rc ? 0 : (size_t)len;

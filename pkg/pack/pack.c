@@ -141,7 +141,7 @@ int pack__by_name(const struct dirent **a, const struct dirent **b)
 static int put_directory(struct packing *p, int dir, int depth, struct err *err)
 {
     if (depth > PACK_DEPTH_MAX)
-        return err_set(err, ERR_TOO_LARGE, "more than %d directories in each other", PACK_DEPTH_MAX);
+        return err_set(err, ERR_TOO_LARGE, "more than %d nested directories", PACK_DEPTH_MAX);
     struct dirent **names = NULL;
     int count = scandirat(dir, ".", &names, NULL, pack__by_name);
     int rc = count < 0 && errno != ENOENT ? err_set_errno(err, "list") : 0;

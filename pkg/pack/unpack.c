@@ -28,7 +28,8 @@ static int count(struct unpacking *u, uint64_t bytes, struct err *err)
     u->bytes += bytes;
     if (!u->options.max_bytes || u->bytes <= u->options.max_bytes)
         return 0;
-    return err_set(err, ERR_TOO_LARGE, "the pack has more than %ju bytes", (uintmax_t)u->options.max_bytes);
+    return err_set(err, ERR_TOO_LARGE, "the archive has more than %ju bytes",
+                   (uintmax_t)u->options.max_bytes);
 }
 
 static int take_piece(struct unpacking *u, int fd, uint64_t size, uint64_t len, struct err *err)
@@ -36,7 +37,7 @@ static int take_piece(struct unpacking *u, int fd, uint64_t size, uint64_t len, 
     uint64_t offset;
     int rc = flow_read_number(u->from, &offset, err);
     if (!rc && (len > PACK_PIECE || offset > size || len > size - offset))
-        rc = err_set(err, ERR_CORRUPT, "the pack has contents outside of their file");
+        rc = err_set(err, ERR_CORRUPT, "the archive has contents outside of their file");
     rc = rc ?: count(u, len, err);
     rc = rc ?: flow_read_text(u->from, &u->stored, len, err);
     if (rc || u->stored.len == len)
@@ -46,7 +47,7 @@ static int take_piece(struct unpacking *u, int fd, uint64_t size, uint64_t len, 
         u->piece = mem_alloc(PACK_PIECE);
     }
     if (!u->zstd || ZSTD_decompressDCtx(u->zstd, u->piece, len, u->stored.data, u->stored.len) != len)
-        return err_set(err, ERR_CORRUPT, "the pack has damaged contents");
+        return err_set(err, ERR_CORRUPT, "the archive has damaged contents");
     return pack_write_piece(fd, offset, u->piece, len, err);
 }
 
@@ -67,7 +68,7 @@ static int take_contents(struct unpacking *u, int fd, const struct entry *e, str
     const struct pack_elsewhere *elsewhere = u->options.elsewhere;
     if (e->kind == ENTRY_NOTED)
         return elsewhere ? elsewhere->get(elsewhere->arg, fd, &e->text, err)
-                         : err_set(err, ERR_CORRUPT, "its contents are not in the pack");
+                         : err_set(err, ERR_CORRUPT, "its contents are not in the archive");
     return take_pieces(u, fd, e->size, err);
 }
 
@@ -126,7 +127,7 @@ static int fill_directory(struct unpacking *u, int dir, const struct entry *own,
 static int take_entry(struct unpacking *u, int dir, const struct entry *e, int depth, struct err *err)
 {
     if (!pack__is_step(buf_str(&e->name)))
-        return err_set(err, ERR_CORRUPT, "that is no name of a file");
+        return err_set(err, ERR_CORRUPT, "invalid file name");
     int rc = count(u, ENTRY_COST + e->attributes.len, err) ?: make_room(dir, e, err);
     if (rc || (u->options.layer && entry_is_whiteout(e)))
         return rc;
@@ -139,7 +140,7 @@ static int take_entry(struct unpacking *u, int dir, const struct entry *e, int d
     if (fd < 0)
         return err_set_errno(err, "create");
     if ((st.st_mode & S_IFMT) != (e->mode & S_IFMT))
-        return err_set(err, ERR_CONFLICT, "something else has taken its place");
+        return err_set(err, ERR_CONFLICT, "it was replaced by another file");
     return S_ISDIR(e->mode) ? fill_directory(u, fd, e, depth + 1, err) : entry_apply(e, fd, err);
 }
 
@@ -147,7 +148,7 @@ static int take_entry(struct unpacking *u, int dir, const struct entry *e, int d
 static int fill_directory(struct unpacking *u, int dir, const struct entry *own, int depth, struct err *err)
 {
     if (depth > PACK_DEPTH_MAX)
-        return err_set(err, ERR_CORRUPT, "the pack is too deep");
+        return err_set(err, ERR_CORRUPT, "the archive is nested too deeply");
     for (;;) {
         entry_auto struct entry e = {0};
         int rc = entry_read(&e, u->from, err);
@@ -171,7 +172,7 @@ static int take_top(struct unpacking *u, struct err *err)
     if (!rc && !strcmp(magic, PACK_MAGIC))
         rc = entry_read(&e, u->from, err);
     if (!rc && !S_ISDIR(e.mode))
-        rc = err_set(err, ERR_CORRUPT, "it is no pack that this program knows");
+        rc = err_set(err, ERR_CORRUPT, "it is not an archive format that this release supports");
     return rc ?: fill_directory(u, u->top, &e, 0, err);
 }
 
@@ -191,7 +192,7 @@ int pack_unpack_range(int fd, struct source from, const struct pack_options *opt
     if (rc)
         return rc;
     if (fstat(fd, &st) != 0 || first > (uint64_t)st.st_size || first > end || end > INT64_MAX)
-        return err_set(err, ERR_CORRUPT, "the range does not follow on what the file has");
+        return err_set(err, ERR_CORRUPT, "the range does not continue at the end of the file");
     if ((first < (uint64_t)st.st_size && ftruncate(fd, (off_t)first) != 0) || ftruncate(fd, (off_t)end) != 0)
         return err_set_errno(err, "write");
     rc = take_pieces(&u, fd, end, err);

@@ -30,7 +30,7 @@ static int walk_entry(const struct walk *w, int dir, const char *above, const ch
 static int walk_directory(const struct walk *w, int dir, const char *above, int depth, struct err *err)
 {
     if (depth > PACK_DEPTH_MAX)
-        return err_set(err, ERR_TOO_LARGE, "more than %d directories in each other", PACK_DEPTH_MAX);
+        return err_set(err, ERR_TOO_LARGE, "more than %d nested directories", PACK_DEPTH_MAX);
     struct dirent **names = NULL;
     int count = scandirat(dir, ".", &names, NULL, pack__by_name);
     int rc = count < 0 && errno != ENOENT ? err_set_errno(err, "list a directory") : 0;

@@ -135,7 +135,9 @@ char *sessions_link(struct sessions *sessions, const json_t *credential, int64_t
         sessions->newest = session;
         secret = draw_secret(session, now_s);
     } else {
-        err_set(err, ERR_TOO_MANY, "%d are signed in at this node: ask another one, or later", SESSIONS_MAX);
+        err_set(err, ERR_TOO_MANY,
+                "this node already has %d dashboard sessions: use another node, or try again later",
+                SESSIONS_MAX);
     }
     pthread_mutex_unlock(&sessions->lock);
     return secret;

@@ -104,13 +104,15 @@ static int find_start(struct walk *walk, const struct sight *sight, const char *
 {
     /* A watch that begins in the past shows the same versions. */
     if (!sight_may(sight, "get", walk->key) || !sight_may(sight, "watch", walk->key))
-        return err_set(err, ERR_FORBIDDEN, "the history of an object is for those who may get and watch it");
+        return err_set(err, ERR_FORBIDDEN,
+                       "the history of an object requires permission to get and watch it");
     if (*from && !walk->names_users)
-        return err_set(err, ERR_FORBIDDEN, "what is gone is for those who may get " VIEW_CHAIN_RIGHT);
+        return err_set(err, ERR_FORBIDDEN,
+                       "the history of a deleted object requires permission to get " VIEW_CHAIN_RIGHT);
     if (*from)
         return hex_decode(walk->next, TX_ID_SIZE, from)
                    ? 0
-                   : err_set(err, ERR_BAD_REQUEST, "from is no id of a transaction");
+                   : err_set(err, ERR_BAD_REQUEST, "from is not a transaction id");
     const struct state_store_ops *ops = ledger_store_ops(sight->server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(sight->server->ledger));
     struct state_object object;
@@ -164,7 +166,7 @@ json_t *view_chain(const struct sight *sight, struct err *err)
 {
     if (!sight_may_get_path(sight, VIEW_CHAIN_RIGHT) || !sight_may_get_path(sight, VIEW_NODES_RIGHT)) {
         err_set(err, ERR_FORBIDDEN,
-                "the chain is for those who may get " VIEW_CHAIN_RIGHT " and " VIEW_NODES_RIGHT);
+                "viewing the chain requires permission to get " VIEW_CHAIN_RIGHT " and " VIEW_NODES_RIGHT);
         return NULL;
     }
     json_auto_t *nodes = nodes_list(sight->server);

@@ -162,7 +162,7 @@ void conn_fault(struct conn *conn, const char *format, ...)
     if (conn->contact)
         score_fault(&conn->contact->score, SCORE_GROSS_FAULT, clock_mono_us());
     peers_unlock(peers);
-    peers_warn(peers, "%s at %s broke the protocol: %s",
+    peers_warn(peers, "%s at %s violated the protocol: %s",
                conn->contact ? contact_label(conn->contact) : "a peer", conn->remote, reason);
     conn_tell(conn, REFUSAL_BLAMED, reason);
 }
@@ -175,7 +175,7 @@ static void conn_frame(struct conn *conn, const struct frame *frame)
     if (frame->channel == PEER_CHANNEL_CONTROL) {
         double per_s = 20 + 4e6 / (double)peers->heartbeat_us;
         if (!bucket_take(&conn->control_bucket, per_s, CONTROL_BURST_S * per_s, clock_mono_us()))
-            conn_fault(conn, "it floods with control frames");
+            conn_fault(conn, "it sends too many control frames");
         else
             session_control(conn, frame->bytes, frame->len);
     } else if (frame->channel == PEER_CHANNEL_NOTES) {
@@ -207,7 +207,7 @@ static bool conn_next(struct conn *conn, const uint8_t **bytes, size_t *len)
         return false;
     bool whole = frame_reader_next(&conn->reader, bytes, len, &frame);
     if (!conn->reader.known && (conn->unproved_bytes += before - *len) > UNPROVED_BYTES_MAX) {
-        conn_fault(conn, "it sends much without proving who it is");
+        conn_fault(conn, "it sends too much data before authenticating");
         return false;
     }
     if (whole && conn->state != CONN_CLOSING)
@@ -306,7 +306,7 @@ static int64_t conn_tick_up(struct conn *conn, int64_t now_us)
          * which is read as a whole, takes seconds to come in. */
         int64_t silent_us = net_silence_us(conn);
         if (silent_us >= silence) {
-            conn_close(conn, "it was silent for %.1f s", (double)(now_us - conn->last_in_us) / 1e6);
+            conn_close(conn, "it sent nothing for %.1f s", (double)(now_us - conn->last_in_us) / 1e6);
             return INT64_MAX;
         }
         silent_at = now_us + (silence - silent_us > heartbeat / 4 ? silence - silent_us : heartbeat / 4);
@@ -333,7 +333,7 @@ int64_t conn_tick(struct conn *conn, int64_t now_us)
     if (now_us < due)
         return due;
     if (connecting)
-        conn_close(conn, "no answer");
+        conn_close(conn, "no response");
     else
         conn_close(conn, "the handshake took longer than %d s", (int)((now_us - conn->created_us) / 1000000));
     return INT64_MAX;

@@ -104,7 +104,7 @@ void dial_hurry(struct peers *peers)
     for (struct route *route = peers->routes; route; route = route->next) {
         struct conn *conn = route->conn;
         if (conn && conn->state == CONN_OPENING && !conn->reached && now - conn->created_us > HURRY_SYN_US)
-            conn_close(conn, "no answer");
+            conn_close(conn, "no response");
         if (!route->conn && route->due_us > now)
             route->due_us = now;
     }
@@ -177,7 +177,7 @@ static int64_t route_try(struct peers *peers, struct route *route, int64_t now_u
     if (route->resolved.count)
         return route_try(peers, route, now_us);
     char text[CONTROL_REASON_MAX];
-    snprintf(text, sizeof(text), "its name is not known: %.120s", route->resolved.error);
+    snprintf(text, sizeof(text), "its name cannot be resolved: %.120s", route->resolved.error);
     route_note(peers, route, text);
     route_pause(route, 0);
     return route->due_us;

@@ -114,7 +114,7 @@ static void accept_failed(struct peers *peers, int error)
 {
     if (error != EMFILE && error != ENFILE && error != ENOBUFS && error != ENOMEM)
         return;
-    peers_warn(peers, "cannot take in a connection: %s", strerror(error));
+    peers_warn(peers, "cannot accept a connection: %s", strerror(error));
     usleep(ACCEPT_PAUSE_US);
 }
 

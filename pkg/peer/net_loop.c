@@ -38,9 +38,9 @@ static void conn_lost(struct conn *conn)
     if (conn->state >= CONN_UP)
         conn_close(conn, "the other side closed the connection");
     else if (conn->open)
-        conn_close(conn, "it ended during the handshake");
+        conn_close(conn, "it closed during the handshake");
     else if (conn->dialed && !conn->reached)
-        conn_close(conn, "nobody answers there");
+        conn_close(conn, "no response at that address");
     else
         conn_close(conn, "TLS or the upgrade failed");
 }
@@ -212,7 +212,7 @@ void net_adopt(struct conn *conn, int fd)
     };
     conn->accepted_fd = fd;
     conn->setting_up = true;
-    conn_set_up(conn, lws_adopt_descriptor_vhost_via_info(&info), "cannot be taken in");
+    conn_set_up(conn, lws_adopt_descriptor_vhost_via_info(&info), "cannot be accepted");
     net_rearm(peers);
 }
 
@@ -393,7 +393,7 @@ static void context_close(struct peers *peers)
     search_end(peers);
     for (struct conn *conn = peers->conns; conn; conn = conn->next)
         if (conn->state == CONN_UP) /* with what it carries */
-            conn_close(conn, "this node ends");
+            conn_close(conn, "this node is shutting down");
     relay_sweep(peers);
     lws_sul_cancel(&peers->timer);
     lws_context_destroy(peers->context);

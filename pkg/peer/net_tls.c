@@ -27,13 +27,13 @@ bool net_tls_export(const struct conn *conn, uint8_t out[32], const char **why)
     bool verified = cert && SSL_get_verify_result(ssl) == X509_V_OK &&
                     (X509_get_extended_key_usage(cert) & XKU_SSL_SERVER);
     X509_free(cert);
-    *why = "its certificate is not of this cluster";
+    *why = "its certificate does not belong to this cluster";
     if (!verified)
         return false;
-    *why = "it does not speak TLS 1.3";
+    *why = "it does not support TLS 1.3";
     if (SSL_version(ssl) != TLS1_3_VERSION)
         return false;
-    *why = "the TLS session cannot be named";
+    *why = "cannot get the channel binding of the TLS session";
     return SSL_export_keying_material(ssl, out, 32, label, sizeof(label) - 1, NULL, 0, 0) == 1;
 }
 
@@ -77,9 +77,9 @@ int net_tls_open(struct peers *peers, struct err *err)
     peers->client_tls = context;
     ERR_clear_error();
     if (!context)
-        return tls_error(err, "make a TLS context", "");
+        return tls_error(err, "create a TLS context", "");
     if (SSL_CTX_load_verify_locations(context, peers->ca_file, NULL) != 1)
-        return tls_error(err, "read the authority's certificate", peers->ca_file);
+        return tls_error(err, "read the CA certificate", peers->ca_file);
     if (SSL_CTX_use_certificate_chain_file(context, peers->cert_file) != 1)
         return tls_error(err, "read the peer certificate", peers->cert_file);
     if (!use_key(context, peers->key_file))
@@ -98,8 +98,8 @@ void net_tls_verdict(struct conn *conn, X509_STORE_CTX *store)
     if (conn->state >= CONN_UP)
         return;
     if (!conn->dialed)
-        peers_warn(conn->peers, "the certificate of a peer at %s does not hold: %s", conn->remote, text);
-    conn_close(conn, "its certificate does not hold: %.100s", text);
+        peers_warn(conn->peers, "the certificate of a peer at %s is not valid: %s", conn->remote, text);
+    conn_close(conn, "its certificate is not valid: %.100s", text);
 }
 
 /* On the server's side, too, without libwebsockets' global. */

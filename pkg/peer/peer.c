@@ -52,7 +52,7 @@ void peers_warn(struct peers *peers, const char *format, ...)
         return;
     }
     if (peers->log_dropped)
-        log_warn("peer", "%s (%llu warnings before it were left out)", text,
+        log_warn("peer", "%s (%llu earlier warnings were suppressed)", text,
                  (unsigned long long)peers->log_dropped);
     else
         log_warn("peer", "%s", text);
@@ -99,7 +99,7 @@ static void command_blame(struct peers *peers, const struct command *command)
         score_refuse(&contact->score, now);
     snprintf(contact->last_error, sizeof(contact->last_error), "%s", command->reason);
     peers_unlock(peers);
-    peers_warn(peers, "%s is blamed%s: %s", contact_label(contact), command->proof ? " with proof" : "",
+    peers_warn(peers, "%s misbehaved%s: %s", contact_label(contact), command->proof ? " (with proof)" : "",
                command->reason);
     if ((refuse || command->proof) && contact->conn)
         conn_refuse(contact->conn, REFUSAL_BLAMED, "%s", command->reason);
@@ -323,14 +323,14 @@ static int take_addresses(struct peers *peers, const struct peers_options *optio
     struct address address;
     for (size_t i = 0; options->advertise && options->advertise[i]; i++) {
         if (!address_parse(&address, options->advertise[i]))
-            return err_set(err, ERR_INVALID, "\"%s\" is no HOST:PORT address", options->advertise[i]);
+            return err_set(err, ERR_INVALID, "\"%s\" is not a HOST:PORT address", options->advertise[i]);
         if (peers->self.address_count == CONTROL_ADDRESSES_MAX)
             return err_set(err, ERR_INVALID, "a node has at most %d addresses", CONTROL_ADDRESSES_MAX);
         address_format(peers->self.addresses[peers->self.address_count++], &address);
     }
     for (size_t i = 0; options->seeds && options->seeds[i]; i++) {
         if (!address_parse(&address, options->seeds[i]))
-            return err_set(err, ERR_INVALID, "\"%s\" is no HOST:PORT address", options->seeds[i]);
+            return err_set(err, ERR_INVALID, "\"%s\" is not a HOST:PORT address", options->seeds[i]);
         route_add(peers, options->seeds[i], NULL, ROUTE_SEED);
     }
     for (size_t i = 0; options->hints && options->hints[i]; i++)

@@ -36,7 +36,7 @@ static void close_through(const struct conn *hub, const uint8_t *key)
         if (!conn->relay || conn->relay->hub != hub ||
             (key && memcmp(conn->relay->key, key, PEER_KEY_SIZE) != 0))
             continue;
-        conn_close(conn, "the way through %.100s has ended", contact_label(hub->contact));
+        conn_close(conn, "the relay through %.100s has closed", contact_label(hub->contact));
         relay_conn_kill(conn);
     }
 }

@@ -160,15 +160,15 @@ static double value_refused(const struct contact *contact)
 
 static const struct metric per_peer[] = {
     {"up", "gauge", "Whether the peer is connected.", value_up},
-    {"received_bytes", "counter", "Bytes of frames that came from the peer.", value_received},
-    {"sent_bytes", "counter", "Bytes of frames that went to the peer.", value_sent},
-    {"received_frames", "counter", "Frames that came from the peer.", value_frames_received},
-    {"sent_frames", "counter", "Frames that went to the peer.", value_frames_sent},
-    {"round_trip_seconds", "gauge", "Fastest of the latest round trips.", value_round_trip},
+    {"received_bytes", "counter", "Bytes of frames received from the peer.", value_received},
+    {"sent_bytes", "counter", "Bytes of frames sent to the peer.", value_sent},
+    {"received_frames", "counter", "Frames received from the peer.", value_frames_received},
+    {"sent_frames", "counter", "Frames sent to the peer.", value_frames_sent},
+    {"round_trip_seconds", "gauge", "Minimum of the recent round-trip times.", value_round_trip},
     {"clock_offset_seconds", "gauge", "The peer's clock minus this node's.", value_clock_offset},
-    {"connections", "counter", "How often the peer was connected.", value_connections},
-    {"faults", "counter", "Rules that the peer broke.", value_faults},
-    {"refused", "gauge", "Whether the peer is refused for what it did.", value_refused},
+    {"connections", "counter", "Number of connections established with the peer.", value_connections},
+    {"faults", "counter", "Protocol violations by the peer.", value_faults},
+    {"refused", "gauge", "Whether the peer is banned for protocol violations.", value_refused},
 };
 
 static void metric_head(struct buf *out, const char *name, const char *type, const char *help)
@@ -220,9 +220,9 @@ void peers_metrics(struct peers *peers, struct buf *out)
     metric_refusals(peers, out);
     metric_total(out, "dials", "Attempts to reach a peer.", peers->dials);
     metric_total(out, "dials_failed", "Attempts to reach a peer that failed.", peers->dials_failed);
-    metric_total(out, "accepted", "Connections from others that were taken in.", peers->accepted);
-    metric_total(out, "turned_away", "Connections from others beyond the limits.", peers->turned_away);
-    metric_total(out, "all_faults", "Rules that peers broke.", peers->faults);
+    metric_total(out, "accepted", "Incoming connections that were accepted.", peers->accepted);
+    metric_total(out, "turned_away", "Incoming connections that exceeded the limits.", peers->turned_away);
+    metric_total(out, "all_faults", "Protocol violations by all peers.", peers->faults);
     metric_total(out, "overflows", "Connections closed because their queue was full.", peers->overflows);
     peers_unlock(peers);
 }

@@ -92,7 +92,7 @@ static void session_prove(struct conn *conn)
         conn->state = CONN_PROVING;
         session_send(conn, &auth);
     } else {
-        conn_close(conn, "the TLS session cannot be named");
+        conn_close(conn, "cannot get the channel binding of the TLS session");
     }
     buf_free(&statement);
 }
@@ -156,7 +156,7 @@ static void drop_attempts(const struct conn *chosen)
                                       : conn->route ? conn->route->contact
                                                     : NULL;
         if (conn != chosen && conn->dialed && conn->state < CONN_UP && meant == chosen->contact)
-            conn_refuse(conn, REFUSAL_DUPLICATE, "another connection was faster");
+            conn_refuse(conn, REFUSAL_DUPLICATE, "another connection was established first");
     }
 }
 
@@ -183,7 +183,7 @@ static void session_up(struct conn *conn)
     struct peers *peers = conn->peers;
     struct contact *contact = conn->contact;
     if (contact->conn)
-        conn_refuse(contact->conn, REFUSAL_DUPLICATE, "a newer connection takes its place");
+        conn_refuse(contact->conn, REFUSAL_DUPLICATE, "a newer connection replaces it");
     if (conn->state == CONN_CLOSING) /* it went by way of that one */
         return;
     conn->reader.known = true;
@@ -242,7 +242,8 @@ static bool session_clock_refused(struct conn *conn)
     int64_t apart = offset < 0 ? -offset : offset;
     apart -= round_trip / 2; /* as far as it is certain */
     if (apart > CLOCK_REFUSED * peers->clock_tolerance_us) {
-        conn_refuse(conn, REFUSAL_CLOCK, "the clocks differ by %.1f s: set them right", (double)apart / 1e6);
+        conn_refuse(conn, REFUSAL_CLOCK, "the clocks differ by %.1f s: synchronize them",
+                    (double)apart / 1e6);
         return true;
     }
     int64_t now = clock_mono_us();
@@ -286,7 +287,7 @@ static void session_admit(struct conn *conn, const struct control_node *self)
     conn->contact = contact;
     dial_answered(conn);
     if (score_refused(&contact->score, clock_mono_us())) {
-        conn_refuse(conn, REFUSAL_BLAMED, "it broke rules and is refused for a while");
+        conn_refuse(conn, REFUSAL_BLAMED, "it violated the protocol and is temporarily banned");
         return;
     }
     if (session_program_refused(conn) || session_clock_refused(conn) || clone_refused(conn))
@@ -307,7 +308,7 @@ static void on_ready(struct conn *conn)
         session_ready(conn);
         session_up(conn);
     } else {
-        conn_refuse(conn, REFUSAL_DUPLICATE, "there is another connection between us");
+        conn_refuse(conn, REFUSAL_DUPLICATE, "the nodes already have another connection");
     }
 }
 
@@ -327,7 +328,7 @@ static void on_hello(struct conn *conn, const struct control *hello, const uint8
     struct peers *peers = conn->peers;
     char ours[17], theirs[17];
     if (hello->version != CONTROL_VERSION) {
-        conn_refuse(conn, REFUSAL_VERSION, "it speaks version %u of the protocol, this node %u",
+        conn_refuse(conn, REFUSAL_VERSION, "it uses version %u of the protocol, and this node uses %u",
                     hello->version, CONTROL_VERSION);
         return;
     }
@@ -339,8 +340,8 @@ static void on_hello(struct conn *conn, const struct control *hello, const uint8
     if (memcmp(hello->chain_id, peers->chain_id, sizeof(peers->chain_id)) != 0) {
         hex_encode(ours, peers->chain_id, 8);
         hex_encode(theirs, hello->chain_id, 8);
-        conn_refuse(conn, REFUSAL_CHAIN, "it is of another cluster: it has chain %s, this node %s", theirs,
-                    ours);
+        conn_refuse(conn, REFUSAL_CHAIN, "it belongs to another cluster: it has chain %s, this node %s",
+                    theirs, ours);
         return;
     }
     buf_append(&conn->hello_theirs, bytes, len);
@@ -461,7 +462,7 @@ void session_control(struct conn *conn, const uint8_t *bytes, size_t len)
         return;
     }
     if (!session_expects(conn, control.type)) {
-        conn_fault(conn, "a control frame of type %d is out of place", (int)control.type);
+        conn_fault(conn, "unexpected control frame of type %d", (int)control.type);
     } else {
         switch (control.type) {
         case CONTROL_HELLO:

@@ -68,7 +68,7 @@ static void set_way(struct conn *conn, enum peer_way way)
     if (conn->contact->way == way)
         return;
     if (way == PEER_WAY_TUNNEL)
-        log_info("peer", "%s is no neighbour: its pods and its API are reached through the tunnel",
+        log_info("peer", "%s is not on the same subnet: its pods and its API are reached through the tunnel",
                  contact_label(conn->contact));
     peers_lock(conn->peers);
     conn->contact->way = way;
@@ -140,7 +140,7 @@ void tunnel_received(struct conn *conn, const struct frame *outer)
     else if (frame.hop == TUNNEL_HERE && frame.type >= TUNNEL_OPEN)
         stream_received(conn, &frame);
     else if (conn->relay)
-        conn_fault(conn, "a frame of the tunnel is out of place");
+        conn_fault(conn, "unexpected frame in the tunnel");
     else if (frame.type == TUNNEL_PLACE)
         on_place(conn, &frame);
     else if (frame.type == TUNNEL_VERDICT)

@@ -168,7 +168,7 @@ void stream_received(struct conn *conn, const struct tunnel_frame *frame)
     if (s && take(s, frame)) {
         pump(&s->source);
     } else if (s) {
-        conn_fault(conn, "it breaks the rules of a stream");
+        conn_fault(conn, "it violates the stream protocol");
     } else if (frame->type == TUNNEL_OPEN) {
         int fd = connect_to_api(&conn->peers->api);
         if (fd < 0 || !stream_add(conn, frame->stream, fd))

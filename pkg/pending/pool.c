@@ -103,7 +103,7 @@ int pending_add_item(struct pending *p, const struct pending_item *item, struct 
     if (p->count >= PENDING_COUNT_MAX || p->bytes + tx->encoded_len > PENDING_BYTES_MAX)
         return err_set(err, ERR_TOO_MANY, "too many transactions are waiting for a block");
     if (bytemap_get(&p->ids, tx->id, TX_ID_SIZE) != BYTEMAP_NONE)
-        return err_set(err, ERR_CONFLICT, "the transaction is waiting for a block already");
+        return err_set(err, ERR_CONFLICT, "the transaction is already waiting for a block");
     if (p->used == p->capacity && p->count < p->capacity / 2)
         ring_compact(p);
     else if (p->used == p->capacity)

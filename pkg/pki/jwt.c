@@ -108,5 +108,5 @@ int jwt_verify(const char *token, const json_t *set, const char *algorithms, str
         tried = true;
     }
     return err_set(err, tried && *id ? ERR_UNAUTHORIZED : ERR_NOT_FOUND,
-                   "no key of its issuer has signed the token");
+                   "the token is not signed by any key of its issuer");
 }

@@ -50,8 +50,9 @@ static int take_pair(struct pki_own *own, const struct buf *cert, const struct b
         return err_set(err, ERR_INVALID, "%s", gnutls_strerror(rc));
     rc = pki_cert_import(&own->cert, cert, err);
     if (!rc && !has_name(own->cert))
-        return err_set(err, ERR_INVALID,
-                       "it has no DNS name among its alternative names, and is chosen by these");
+        return err_set(
+            err, ERR_INVALID,
+            "it has no DNS name in its subject alternative names, by which certificates are selected");
     return rc;
 }
 

@@ -27,13 +27,13 @@ int pki_key_make(gnutls_x509_privkey_t *out, struct err *err)
 {
     int rc = gnutls_x509_privkey_init(out);
     if (rc < 0)
-        return pki_gnutls_error(err, "make a key", rc);
+        return pki_gnutls_error(err, "generate a key", rc);
     rc = gnutls_x509_privkey_generate(*out, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1),
                                       0);
     if (rc < 0) {
         gnutls_x509_privkey_deinit(*out);
         *out = NULL;
-        return pki_gnutls_error(err, "make a key", rc);
+        return pki_gnutls_error(err, "generate a key", rc);
     }
     return 0;
 }
@@ -165,7 +165,7 @@ static int make_ca(gnutls_x509_crt_t *out, const char *name, gnutls_x509_privkey
     gnutls_x509_crt_t cert;
     int rc = gnutls_x509_crt_init(&cert);
     if (rc < 0)
-        return pki_gnutls_error(err, "make the CA", rc);
+        return pki_gnutls_error(err, "create the CA", rc);
     rc = set_common(cert, valid);
     if (rc >= 0)
         rc = gnutls_x509_crt_set_key(cert, key);
@@ -185,7 +185,7 @@ static int make_ca(gnutls_x509_crt_t *out, const char *name, gnutls_x509_privkey
         rc = sign(cert, cert, key, GNUTLS_PRIVKEY_FLAG_REPRODUCIBLE);
     if (rc < 0) {
         gnutls_x509_crt_deinit(cert);
-        return pki_gnutls_error(err, "make the CA", rc);
+        return pki_gnutls_error(err, "create the CA", rc);
     }
     /* Only a parsed certificate can be verified against: a made one has no encoded names yet. */
     mem_auto char *pem = NULL;
@@ -253,7 +253,7 @@ int pki_cert_make_for(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_pubk
     gnutls_x509_crt_t cert;
     int rc = gnutls_x509_crt_init(&cert);
     if (rc < 0)
-        return pki_gnutls_error(err, "make a certificate", rc);
+        return pki_gnutls_error(err, "create a certificate", rc);
     uint8_t serial[SERIAL_SIZE];
     rand_bytes(serial, sizeof(serial));
     rc = set_common(cert, valid);
@@ -277,7 +277,7 @@ int pki_cert_make_for(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_pubk
         rc = sign(cert, pki->ca, pki->ca_key, 0);
     if (rc < 0) {
         gnutls_x509_crt_deinit(cert);
-        return pki_gnutls_error(err, "make a certificate", rc);
+        return pki_gnutls_error(err, "create a certificate", rc);
     }
     *out = cert;
     return 0;
@@ -297,7 +297,7 @@ int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_pri
     if (rc >= 0)
         rc = gnutls_pubkey_import_privkey(half, whole, 0, 0);
     const struct pki_period valid = pki_period_from(now_s, lifetime_s);
-    rc = rc < 0 ? pki_gnutls_error(err, "make a certificate", rc)
+    rc = rc < 0 ? pki_gnutls_error(err, "create a certificate", rc)
                 : pki_cert_make_for(pki, out, half, purpose, subject, &valid, err);
     gnutls_pubkey_deinit(half);
     gnutls_privkey_deinit(whole);

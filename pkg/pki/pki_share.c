@@ -62,7 +62,8 @@ static int store_file(const char *dir, const char *name, const void *bytes, size
     bool same = old.len == len && memcmp(old.data, bytes, len) == 0;
     explicit_bzero(old.data, old.len);
     return same ? 0
-                : err_set(err, ERR_CONFLICT, "%s/%s is there already, and is another cluster's", dir, name);
+                : err_set(err, ERR_CONFLICT, "%s/%s already exists, and belongs to another cluster", dir,
+                          name);
 }
 
 static int check_shared(const struct pki_shared *shared, struct err *err)

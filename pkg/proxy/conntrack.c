@@ -111,7 +111,8 @@ static int send_request(int fd, const struct request *request, struct err *err)
 {
     struct sockaddr_nl kernel = {.nl_family = AF_NETLINK};
     ssize_t n = sendto(fd, request, request->head.nlmsg_len, 0, (struct sockaddr *)&kernel, sizeof(kernel));
-    return n == (ssize_t)request->head.nlmsg_len ? 0 : err_set_errno(err, "ask the kernel about flows");
+    return n == (ssize_t)request->head.nlmsg_len ? 0
+                                                 : err_set_errno(err, "query the kernel's conntrack table");
 }
 
 static struct request request_for(enum ip_family family, unsigned type, unsigned flags)
@@ -178,7 +179,7 @@ int conntrack_visit(enum ip_family family, conntrack_fn *fn, void *arg, struct e
     mem_auto char *bytes = mem_alloc(ANSWER_SIZE);
     err->code = 0;
     if (fds[0] < 0 || fds[1] < 0)
-        err_set_errno(err, "look for flows");
+        err_set_errno(err, "list conntrack entries");
     else
         send_request(fds[0], &request, err);
     while (!err->code) {
@@ -186,7 +187,7 @@ int conntrack_visit(enum ip_family family, conntrack_fn *fn, void *arg, struct e
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0)
-            err_set_errno(err, "read the flows");
+            err_set_errno(err, "read conntrack entries");
         else if (!read_packet(&visit, bytes, (size_t)n, err))
             break;
     }

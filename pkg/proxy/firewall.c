@@ -148,7 +148,7 @@ static int open_chain(const json_t *chain, const struct firewall_hook *hook,
     if (commands.len)
         rc = nft_run(buf_str(&commands), err);
     if (closed && !rc)
-        log_info("proxy", "the table \"%s\" of the host's firewall lets pods through now (chain %s)",
+        log_info("proxy", "the table \"%s\" of the host's firewall now allows pod traffic (chain %s)",
                  buf_str(&table), own);
     return rc;
 }

@@ -86,8 +86,8 @@ static int list_rules(json_t **rules, enum ip_family family, struct err *err)
     }
     return pclose(list) == 0 ? 0
                              : err_set(err, ERR_IO,
-                                       "the host's firewall may keep pods from the network: it is made of "
-                                       "ip_tables, and iptables-legacy does not work here");
+                                       "the host's firewall may block pod traffic: it uses ip_tables, and "
+                                       "iptables-legacy does not work on this host");
 }
 
 /* Lines of iptables-restore, in force together or not at all. */
@@ -139,7 +139,7 @@ static int open_family(enum ip_family family, const char *cidr, const struct fir
         else if (closed)
             buf_printf(&lines, "-A %s -j %s\n", place.chain, own);
         if (closed)
-            log_info("proxy", "the host's ip_tables let pods through now (chain %s)", own);
+            log_info("proxy", "the host's ip_tables now allow pod traffic (chain %s)", own);
     }
     return !rc && lines.len ? restore(&lines, family, err) : rc;
 }

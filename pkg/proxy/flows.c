@@ -46,7 +46,7 @@ int flows_forget(enum ip_family family, const json_t *before, const json_t *now,
     if (before ? json_equal(before, now) : json_object_size(json_at(now, "destinations")) == 0)
         return 0;
     if (getifaddrs(&search.here))
-        return err_set_errno(err, "look for flows");
+        return err_set_errno(err, "list conntrack entries");
     int rc = conntrack_visit(family, judge, &search, err);
     freeifaddrs(search.here);
     return rc;

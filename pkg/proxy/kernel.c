@@ -133,7 +133,7 @@ static void tell_too_large(struct kernel *k)
     json_object_foreach(rules_too_large(k->rules), name, value)
     {
         if (!text.len)
-            buf_puts(&text, "this node has no room for the rules of these NetworkPolicies, which allow "
+            buf_puts(&text, "the rules of these NetworkPolicies exceed this node's limit, so they allow "
                             "nothing until they are smaller or fewer:");
         if (text.len < TOLD_MAX)
             buf_printf(&text, " %s", name);
@@ -219,8 +219,8 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
     }
     if (k->ruleset.bridge_bypasses && json_object_size(m->policies))
         tell(k, BRIDGE,
-             "NetworkPolicies do not hold between pods of this node: the kernel's module "
-             "br_netfilter is missing. Load it, and restart katena");
+             "NetworkPolicies are not enforced between pods of this node: the kernel module br_netfilter is "
+             "missing. Load it, and restart katena");
     json_decref(k->health_plan);
     k->health_plan = health_plan(m, k->options->node_name);
     json_decref(k->ports);
@@ -294,7 +294,7 @@ int64_t kernel_sweep(struct kernel *k, int64_t now_us)
     struct err err = {0};
     int64_t due_us = dead_flows_sweep(k->dead_flows, now_us, &err);
     if (err.code)
-        err_wrap(&err, "connections to endpoints that are gone cannot be reset");
+        err_wrap(&err, "cannot reset connections to removed endpoints");
     tell(k, FLOWS, err.code ? err.message : NULL);
     return due_us;
 }
@@ -311,7 +311,7 @@ static void open_firewall(struct kernel *k, bool nftables)
     struct err err = {0};
     int rc = (nftables ? firewall_open : firewall_legacy_open)(&k->firewall, &err);
     if (rc)
-        err_wrap(&err, "the host's firewall may keep pods from the network");
+        err_wrap(&err, "the host's firewall may block pod traffic");
     tell(k, FIREWALL, rc ? err.message : NULL);
     k->firewall.renew &= rc != 0;
 }
@@ -344,9 +344,10 @@ static void tell_of_hidden(struct kernel *k)
         mem_auto char *key = mem_printf("tcp . %d", port);
         mem_auto char *who = json_at(listeners, key) && text.len < TOLD_MAX ? listener_of(port) : NULL;
         if (who)
-            buf_printf(&text,
-                       "%sport %d of this node leads to the Service %s, and not to %s, which listens there",
-                       text.len ? "; " : "", port, json_str_or_empty(item, "service"), who);
+            buf_printf(
+                &text,
+                "%sport %d of this node is routed to the Service %s, and not to %s, which listens on it",
+                text.len ? "; " : "", port, json_str_or_empty(item, "service"), who);
     }
     tell(k, HIDDEN, text.len ? buf_str(&text) : NULL);
 }
@@ -368,7 +369,7 @@ bool kernel_mend(struct kernel *k)
 {
     bool look = may_differ(k), lost = look && rules_lost(k->rules);
     if (lost)
-        log_info("proxy", "the rules of services were removed by somebody else and are put back");
+        log_info("proxy", "the Service rules were removed by another process and are being restored");
     if (lost || has_failed(k))
         kernel_apply(k);
     open_firewall(k, look);
@@ -407,7 +408,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
 {
     struct ip_pair clusters;
     if (!ip_pair_parse_networks(&clusters, options->cluster_cidr))
-        return err_set(err, ERR_INVALID, "\"%s\" is no network", options->cluster_cidr);
+        return err_set(err, ERR_INVALID, "\"%s\" is not a CIDR", options->cluster_cidr);
     struct kernel *k = mem_zalloc(sizeof(*k));
     k->options = options;
     proxy_table_name(k->table, options->data_dir);

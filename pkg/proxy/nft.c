@@ -57,7 +57,7 @@ int nft_run(const char *commands, struct err *err)
 {
     struct nft_ctx *ctx = nft_ctx_new(NFT_CTX_DEFAULT);
     if (!ctx)
-        return err_set(err, ERR_IO, "cannot make an nftables context");
+        return err_set(err, ERR_IO, "cannot create an nftables context");
     int fd = open_kernel();
     uint32_t before = generation(fd);
     int rc = run(ctx, commands, err);
@@ -72,14 +72,14 @@ int nft_list(json_t **out, const char *command, struct err *err)
 {
     struct nft_ctx *ctx = nft_ctx_new(NFT_CTX_DEFAULT);
     if (!ctx)
-        return err_set(err, ERR_IO, "cannot make an nftables context");
+        return err_set(err, ERR_IO, "cannot create an nftables context");
     nft_ctx_output_set_flags(ctx, NFT_CTX_OUTPUT_JSON);
     int rc = run(ctx, command, err);
     if (!rc) {
         json_auto_t *answer = json_loads(nft_ctx_get_output_buffer(ctx), 0, NULL);
         *out = json_incref(json_object_get(answer, "nftables"));
         if (!*out)
-            rc = err_set(err, ERR_IO, "nftables: no answer to \"%s\"", command);
+            rc = err_set(err, ERR_IO, "nftables: no response to \"%s\"", command);
     }
     nft_ctx_free(ctx);
     return rc;

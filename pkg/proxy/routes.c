@@ -35,7 +35,7 @@ struct request {
 static int send_request(const struct netlink *nl, const struct request *request, struct err *err)
 {
     ssize_t n = send(nl->fd, request, request->head.nlmsg_len, 0);
-    return n == (ssize_t)request->head.nlmsg_len ? 0 : err_set_errno(err, "ask the kernel about routes");
+    return n == (ssize_t)request->head.nlmsg_len ? 0 : err_set_errno(err, "query the kernel's routes");
 }
 
 /* ---- changes ---- */
@@ -142,7 +142,7 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
     if (rc)
         return rc;
     if (recv(nl->fd, &reply, sizeof(reply), 0) < (ssize_t)sizeof(reply))
-        return err_set(err, ERR_IO, "the kernel does not answer about routes");
+        return err_set(err, ERR_IO, "the kernel does not respond to a route query");
     ip_print(gateway, &route->gateway);
     errno = -reply.answer.error;
     if (!errno || (!add && (errno == ESRCH || errno == ENOENT)))
@@ -152,8 +152,8 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
     if (route->kind == ROUTE_LAST || route->kind == ROUTE_LAST_RULE)
         return err_set_errno(err, "change the route to Services, on the loopback interface");
     return is_rule(route)
-               ? err_set_errno(err, "change a rule for the answers of pods")
-               : err_set_errno(err, "route to the pods of the node at %s, which must be a neighbour",
+               ? err_set_errno(err, "change a routing rule for replies from pods")
+               : err_set_errno(err, "route to the pods of the node at %s, which must be on the same subnet",
                                gateway);
 }
 

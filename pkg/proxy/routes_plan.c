@@ -178,10 +178,9 @@ char *routes_clash(const struct proxy_model *m, const char *node_name)
         int64_t other = json_int_or(0, node, "created");
         bool earlier = other < created || (other == created && strcmp(name, node_name) < 0);
         if (cidr && earlier && same_pods(node, own))
-            return mem_printf(
-                "the pods' network %s of this node is also that of node %s, which had it first: "
-                "they cannot reach each other's pods. Drain this node and restart katena on it",
-                cidr, name);
+            return mem_printf("the pod CIDR %s of this node is also that of node %s, which had it first: "
+                              "they cannot reach each other's pods. Drain this node and restart katena on it",
+                              cidr, name);
     }
     return NULL;
 }

@@ -211,7 +211,7 @@ static int apply_family(struct family *f, struct err *err)
 {
     struct err why;
     if (f->applied.table && send_changes(f, f->applied.table, &why)) {
-        log_info("proxy", "the table %s is not as it was left, and is written anew: %.300s", f->name,
+        log_info("proxy", "the table %s was modified by another process, and is rewritten: %.300s", f->name,
                  why.message);
         forget_applied(f);
     }

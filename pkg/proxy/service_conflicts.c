@@ -201,7 +201,7 @@ static char *address_use(const struct check *s, const char *address)
         return mem_strdup("a loopback, link-local or unspecified address");
     const struct ip *pods = ip_pair_find(&c->pods, ip.family);
     if (pods && ip_within(&ip, pods))
-        return mem_strdup("in the pods' network");
+        return mem_strdup("in the pod CIDR");
     if (owner)
         return strcmp(owner, s->name) ? mem_printf("the cluster IP of the Service %s", owner) : NULL;
     return dns && !strcmp(dns, address) ? mem_strdup("the address of the cluster's DNS") : NULL;
@@ -227,7 +227,7 @@ static void check_port(struct check *s, const char *address, const char *protoco
     mem_auto char *holder = holder_of(s, address, destination(key, address, protocol, port), external);
     if (holder)
         close_key(s, key, "PortTaken",
-                  json_sprintf("port %d/%s of %s is taken by %s, and does not lead to this Service", port,
+                  json_sprintf("port %d/%s of %s is in use by %s, and is not routed to this Service", port,
                                protocol, *address ? address : "the node", holder));
 }
 
@@ -241,7 +241,7 @@ static void check_addresses(struct check *s, const char *member, bool external)
         mem_auto char *use = address_use(s, address);
         if (use)
             close_key(s, address, "AddressTaken",
-                      json_sprintf("%s is %s, and does not lead to this Service", address, use));
+                      json_sprintf("%s is %s, and is not routed to this Service", address, use));
         json_array_foreach(use ? NULL : json_at(s->service, "ports"), k, port)
         {
             if (external || !json_bool_at(port, "withheld"))
@@ -263,11 +263,10 @@ static void check_host_ports(struct check *s, const json_t *port)
     check_port(s, SERVICE_CONFLICTS_HOST, protocol, node_port, false);
     destination(key, SERVICE_CONFLICTS_LOOPBACK, protocol, node_port);
     if (json_bool_at(s->claims->host->listeners, port_of(key)))
-        close_key(
-            s, key, "PortTaken",
-            json_sprintf("a program of the node listens at port %d/%s: at the node's loopback addresses "
-                         "that port does not lead to this Service",
-                         node_port, protocol));
+        close_key(s, key, "PortTaken",
+                  json_sprintf("a process on the node listens on port %d/%s: at the node's loopback "
+                               "addresses, that port is not routed to this Service",
+                               node_port, protocol));
 }
 
 /* A new member of m->conflicts; NULL: there is none. */

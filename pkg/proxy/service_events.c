@@ -37,7 +37,7 @@ json_t *service_events_plan(const struct proxy_model *m)
     {
         if (json_at(item, "badSource"))
             add(plan, m, name, "InvalidSourceRange",
-                json_sprintf("the source range \"%s\" lets no client in: write it like 192.0.2.0/24",
+                json_sprintf("the source range \"%s\" matches no client: write it like 192.0.2.0/24",
                              json_str_or_empty(item, "badSource")));
     }
     return plan;

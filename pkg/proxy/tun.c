@@ -176,8 +176,7 @@ static int open_interface(struct tun *tun, uint32_t number, struct err *err)
         return 0;
     int fd = attach(routes_interface(name, tun->name, number), true);
     if (fd < 0)
-        return err_set_errno(err,
-                             "pods of nodes that are no neighbours are out of reach without /dev/net/tun");
+        return err_set_errno(err, "pods of nodes on other subnets are unreachable without /dev/net/tun");
     if (epoll_ctl(tun->poller, EPOLL_CTL_ADD, fd,
                   &(struct epoll_event){.events = EPOLLIN, .data.u32 = number})) {
         int rc = err_set_errno(err, "wait for packets of %s", name);

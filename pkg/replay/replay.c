@@ -9,9 +9,10 @@
 #include <string.h>
 
 static const char lost_deleted[] = "the object was deleted";
-static const char lost_replaced[] = "the object was deleted, and another one has its name";
-static const char lost_strict[] = "the change named a resourceVersion, and the object was changed";
-static const char lost_unknown[] = "the version that it was built on is not known any more";
+static const char lost_replaced[] = "the object was deleted, and a new object has the same name";
+static const char lost_strict[] =
+    "the change required a specific resourceVersion, and the object has changed";
+static const char lost_unknown[] = "the version that it was based on is no longer known";
 
 static const char *uid_of(const json_t *object)
 {

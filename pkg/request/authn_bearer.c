@@ -103,13 +103,13 @@ static int read_tokens(json_t *listed, const char *path, struct err *err)
         if (fields && !used)
             continue;
         if (json_array_size(fields) >= 3 && !*field_at(fields, 0)) { /* as kube-apiserver does */
-            log_warn("authn", "%s, line %d has no token, and is left out", path, number);
+            log_warn("authn", "%s, line %d has no token, and is skipped", path, number);
             continue;
         }
         if (json_array_size(fields) < 3 || used > 4 || !*field_at(fields, 1))
             return err_set(err, ERR_BAD_REQUEST,
-                           "%s, line %d: expected TOKEN,USER,UID and perhaps \"GROUP,GROUP\", in UTF-8", path,
-                           number);
+                           "%s, line %d: expected TOKEN,USER,UID and optionally \"GROUP,GROUP\", in UTF-8",
+                           path, number);
         if (json_object_get(listed, digest(key, field_at(fields, 0))))
             return err_set(err, ERR_BAD_REQUEST, "%s, line %d: an earlier line has the same token", path,
                            number);

@@ -8,7 +8,8 @@ static json_t *component(const char *name, bool healthy)
 {
     return json_pack("{ss ss s{ss} s[{ss ss ss}]}", "kind", "ComponentStatus", "apiVersion", "v1", "metadata",
                      "name", name, "conditions", "type", "Healthy", "status", healthy ? "True" : "False",
-                     healthy ? "message" : "error", healthy ? "ok" : "this node cannot follow the chain");
+                     healthy ? "message" : "error",
+                     healthy ? "ok" : "this node cannot keep up with the chain");
 }
 
 static int select_components(struct api_call *call, json_t *items)

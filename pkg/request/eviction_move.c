@@ -23,9 +23,9 @@ static bool is_cordoned(struct api_call *call, const char *name)
 
 static int stays(struct api_call *call, const char *why)
 {
-    return err_set(&call->err, ERR_TOO_MANY, "Cannot move the pod: %s. Without its %s it is evicted.", why,
-                   kube_annotation(call->live, MOVE_ANNOTATION) ? "annotation " MOVE_ANNOTATION
-                                                                : "MovePolicy");
+    return err_set(
+        &call->err, ERR_TOO_MANY, "Cannot migrate the pod: %s. Remove its %s to evict it instead.", why,
+        kube_annotation(call->live, MOVE_ANNOTATION) ? "annotation " MOVE_ANNOTATION : "MovePolicy");
 }
 
 /* What a Move of the pod has to say to an eviction; 0: nothing. */
@@ -35,7 +35,8 @@ static int judge(struct api_call *call, const json_t *move, bool cordoned)
     const char *from = json_str_or_empty(status, "from");
     if (!move_ended(move)) {
         call->retry_after_s = 1;
-        return err_set(&call->err, ERR_TOO_MANY, "The pod is being moved by the Move %s.", kube_name(move));
+        return err_set(&call->err, ERR_TOO_MANY, "The pod is being migrated by the Move %s.",
+                       kube_name(move));
     }
     bool recent = call->now_us < kube_time(json_str(status, "completionTime")) + AGAIN_US;
     if (!strcmp(json_str_or_empty(status, "phase"), "Failed"))
@@ -44,7 +45,7 @@ static int judge(struct api_call *call, const json_t *move, bool cordoned)
                    : 0;
     if (cordoned || !(recent || is_cordoned(call, from)))
         return 0;
-    return err_set(&call->err, ERR_NOT_FOUND, "pod %s has moved away from node %s", kube_name(call->live),
+    return err_set(&call->err, ERR_NOT_FOUND, "pod %s was migrated away from node %s", kube_name(call->live),
                    from);
 }
 
@@ -74,7 +75,7 @@ int eviction_move_plan(struct api_call *call, json_t **move)
         return stays(call, "the modes are Auto, Memory, Files and Restart");
     const char *connections = terms.connections;
     if (!schema_has_text((const char *const[]){"Close", "Keep", "Refuse", NULL}, connections))
-        return stays(call, MOVE_CONNECTIONS " is one of Close, Keep and Refuse");
+        return stays(call, MOVE_CONNECTIONS " must be one of Close, Keep and Refuse");
     struct err err;
     *move = json_pack("{ss ss s{ss+ ss s{ss}} s{ss ss}}", "apiVersion", "katena.io/v1alpha1", "kind", "Move",
                       "metadata", "generateName", kube_name(pod), "-", "namespace", kube_namespace(pod),

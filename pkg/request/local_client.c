@@ -260,7 +260,7 @@ static int read_answer(const struct api_request *request, struct api_response *r
         return 0;
     *out = response->list ? read_list(request->kind, response->list, asked)
                           : read_object(&response->body, asked->extent);
-    return *out ? 0 : err_set(err, ERR_INTERNAL, "the answer is no JSON");
+    return *out ? 0 : err_set(err, ERR_INTERNAL, "the response is not JSON");
 }
 
 static int local_request(struct client *base, const struct client_request *request, json_t **out,

@@ -70,7 +70,7 @@ static void look_again(struct local_watch *watch, int64_t later_us)
 static void give_up(struct local_watch *watch, const struct api_watch_event *error)
 {
     struct api_server *server = watch->client->server;
-    log_warn("api", "in-process watch of %s begins anew: %.*s", watch->plural, (int)error->json_len,
+    log_warn("api", "in-process watch of %s restarts: %.*s", watch->plural, (int)error->json_len,
              error->json);
     api_watch_close(watch->watch);
     watch->watch = NULL;

@@ -78,7 +78,7 @@ static void on_answer(void *arg, struct https_answer *answer, const struct err *
     } else {
         mem_auto char *why = err->code
                                  ? mem_printf("%s: %s", o->fetch.url, err->message)
-                                 : mem_printf("%s answers with status %d%s", o->fetch.url, answer->status,
+                                 : mem_printf("%s responded with status %d%s", o->fetch.url, answer->status,
                                               answer->location ? ", after too many redirects" : "");
         end_fetch(o, NULL, why);
     }
@@ -96,7 +96,7 @@ static void on_keys(struct oidc *o, json_t *keys)
     buf_auto struct buf text = BUF_INIT;
     struct err failure;
     if (!json_is_array(json_object_get(keys, "keys"))) {
-        end_fetch(o, NULL, "its jwks_uri answers with no set of keys");
+        end_fetch(o, NULL, "its jwks_uri does not return a key set");
         return;
     }
     json_set_str(keys, "issuer", o->options.issuer_url);
@@ -112,7 +112,7 @@ static void on_configuration(struct oidc *o, json_t *configuration)
     if (!strcmp(json_str_or_empty(configuration, "issuer"), o->options.issuer_url))
         fetch(o, json_str_or_empty(configuration, "jwks_uri"), on_keys);
     else
-        end_fetch(o, NULL, "it has no configuration that names it as issuer");
+        end_fetch(o, NULL, "it has no discovery document that names it as issuer");
 }
 
 /* Whether keys are being fetched now. */
@@ -241,14 +241,15 @@ int oidc_identify(struct oidc *o, const char *token, int64_t now_s, struct api_i
 static int check_options(const struct oidc_options *options, struct err *err)
 {
     if (!options->issuer_url || !options->client_id || !*options->client_id)
-        return err_set(err, ERR_BAD_REQUEST, "OpenID Connect takes both oidc-issuer-url and oidc-client-id");
+        return err_set(err, ERR_BAD_REQUEST,
+                       "OpenID Connect requires both oidc-issuer-url and oidc-client-id");
     if (strncmp(options->issuer_url, "https://", 8) != 0 || strpbrk(options->issuer_url, "?#@") ||
         !strcmp(options->issuer_url, API_TOKEN_ISSUER))
-        return err_set(err, ERR_BAD_REQUEST, "oidc-issuer-url: %s is no plain https URL of a provider",
+        return err_set(err, ERR_BAD_REQUEST, "oidc-issuer-url: %s is not a plain https URL of a provider",
                        options->issuer_url);
     if (options->signing_algs && !jwt_knows(options->signing_algs))
         return err_set(err, ERR_BAD_REQUEST,
-                       "oidc-signing-algs: known are RS, PS and ES with 256, 384 or 512");
+                       "oidc-signing-algs: the supported algorithms are RS, PS and ES with 256, 384 or 512");
     if (options->required_claims && !strchr(options->required_claims, '='))
         return err_set(err, ERR_BAD_REQUEST, "oidc-required-claim takes NAME=VALUE");
     return 0;

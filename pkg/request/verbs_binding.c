@@ -58,7 +58,7 @@ static int check_binding(struct api_call *call, const json_t *binding)
     if (!*json_str_or_empty(binding, "target", "name"))
         return call_invalid_field(call, name, "FieldValueRequired", "target.name", "Required value");
     if (*uid && strcmp(uid, json_str_or_empty(call->live, "metadata", "uid")) != 0)
-        return refuse_binding(call, "pod %s has another UID than the binding's %s", name, uid);
+        return refuse_binding(call, "pod %s has a different UID than the binding's %s", name, uid);
     if (json_at(call->live, "metadata", "deletionTimestamp"))
         return refuse_binding(call, "pod %s is being deleted, cannot be assigned to a host%s", name, "");
     if (json_array_size(json_at(call->live, "spec", "schedulingGates")))

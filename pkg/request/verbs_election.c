@@ -172,15 +172,16 @@ static int answer(struct api_call *call, enum election_verdict verdict, const st
                        call->server->node_name, view->reachable, view->members,
                        partition_policy_name(view->policy), name);
     case ELECTION_HOLDER_AWAY:
-        return err_set(
-            &call->err, ERR_UNAVAILABLE,
-            "the Lease %s is held through the autonomous node %s, which is unreachable. If that is "
-            "down for good, taint it with " PARTITION_OUT_OF_SERVICE,
-            name, live_term(call, PIN_TERM));
+        return err_set(&call->err, ERR_UNAVAILABLE,
+                       "the Lease %s is held through the autonomous node %s, which is unreachable. If that "
+                       "node is permanently down, taint it with " PARTITION_OUT_OF_SERVICE,
+                       name, live_term(call, PIN_TERM));
     case ELECTION_TOO_EARLY:
         call->retry_after_s = 1;
-        return err_set(&call->err, ERR_TOO_MANY,
-                       "the Lease %s may have been renewed beyond a partition, please try again later", name);
+        return err_set(
+            &call->err, ERR_TOO_MANY,
+            "the Lease %s may have been renewed on another side of a partition, please try again later",
+            name);
     }
     return 0;
 }

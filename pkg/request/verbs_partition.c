@@ -40,8 +40,9 @@ static int refuse(struct api_call *call, const struct partition_view *view)
     call->warnings = NULL;
     call->retry_after_s = 1;
     return err_set(&call->err, ERR_UNAVAILABLE,
-                   "%s reaches %u of %u nodes, and " MINORITY_REFUSAL ". Ask a node of the majority, or, if "
-                   "the others are down for good, taint them with " PARTITION_OUT_OF_SERVICE,
+                   "%s reaches %u of %u nodes, and " MINORITY_REFUSAL
+                   ". Use a node of the majority, or, if the others are permanently down, taint them "
+                   "with " PARTITION_OUT_OF_SERVICE,
                    call->server->node_name, view->reachable, view->members);
 }
 

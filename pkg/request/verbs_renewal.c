@@ -60,7 +60,7 @@ static int close_version(struct api_call *call, bool harmless)
         return 0;
     call->retry_after_s = 1;
     return err_set(&call->err, ERR_TOO_MANY,
-                   "this node cannot tell yet when %s was renewed last, please try again later",
+                   "this node does not know yet when %s was last renewed, please try again later",
                    call->live_state.key.name);
 }
 
@@ -74,7 +74,7 @@ static int check_awake(struct api_call *call)
         return 0;
     call->retry_after_s = 1;
     return err_set(&call->err, ERR_TOO_MANY,
-                   "this node has stood still and may not know who holds %s, please try again later",
+                   "this node was stalled and may not know who holds %s, please try again later",
                    call->live_state.key.name);
 }
 

@@ -85,7 +85,7 @@ static int narrow(struct sched__wish *wish, const json_t *expression, struct cel
                                  &matches, err))
             rc = err_wrap(err, "CEL runtime error on device %s", json_str_or_empty(offer->device, "name"));
         else if (++run->cost > CEL_BUDGET)
-            rc = err_set(err, ERR_INVALID, "the selectors cost too much");
+            rc = err_set(err, ERR_INVALID, "the selectors exceed the cost limit");
         else if (matches)
             wish->offers[kept++] = offer;
     }

@@ -120,8 +120,8 @@ static bool is_pinned(const json_t *pod)
 /* What its controller would make; the outcome goes by the name that the user knows. */
 static void replace(struct trial *t, const json_t *old, const char *note)
 {
-    const char *reason = !kube_controller(old) ? "no controller makes it again"
-                         : is_pinned(old)      ? "its template names its node"
+    const char *reason = !kube_controller(old) ? "it has no controller to recreate it"
+                         : is_pinned(old)      ? "its template sets nodeName"
                                                : NULL;
     json_t *outcome = add_outcome(t, old, reason, note);
     if (reason)
@@ -273,7 +273,7 @@ static void lose_pod(struct trial *t, const json_t *pod)
     if (!strcmp(maker, "DaemonSet") || !strcmp(maker, "Node"))
         return;
     if (forecast_stays(pod)) {
-        add_outcome(t, pod, "it tolerates an unreachable node for ever", NULL);
+        add_outcome(t, pod, "it tolerates an unreachable node indefinitely", NULL);
     } else if (forced || away_matters(pod)) {
         remove_pod(t, pod);
         const char *waits = "once the node is removed or tainted out-of-service, or the pod deleted by force";

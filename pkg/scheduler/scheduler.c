@@ -522,8 +522,7 @@ static void carry_out(struct scheduler *s, const char *key, const json_t *pod, c
         if (!evict(s, json_string_value(victim), pod, o->nominated, &err))
             continue;
         stays = true;
-        log_warn("scheduler", "%s does not make room for %s: %s", json_string_value(victim), key,
-                 err.message);
+        log_warn("scheduler", "cannot preempt %s for %s: %s", json_string_value(victim), key, err.message);
     }
     report_unschedulable(s, key, pod, o->message, o->nominated, stays);
 }

@@ -244,7 +244,7 @@ static int output_apply(struct state_view *view, const struct tx *tx, size_t ind
     }
     if (o->op == TX_OUTPUT_DELETE) {
         if (!slot->present)
-            return err_set(err, ERR_CORRUPT, "a transaction deletes what is not there");
+            return err_set(err, ERR_CORRUPT, "a transaction deletes an object that does not exist");
         change->type = STATE_DELETED;
         deleted_make(&change->object, &slot->object);
         slot->present = false;
@@ -315,7 +315,7 @@ int state_view_apply_block(struct state_view *view, const struct block *block, s
     uint8_t digest[HASH_SIZE];
     state_view_digest(view, digest);
     if (memcmp(digest, block->header.state_digest, HASH_SIZE) != 0)
-        return err_set(err, ERR_CORRUPT, "block %llu does not lead to the state that its header names",
+        return err_set(err, ERR_CORRUPT, "block %llu does not lead to the state hash in its header",
                        (unsigned long long)block->header.height);
     return 0;
 }

@@ -199,7 +199,7 @@ static int start(struct stream__attachment *a, const atomic_bool *stop, struct e
 {
     int fds[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0)
-        return err_set_errno(err, "join an attachment");
+        return err_set_errno(err, "join an attach session");
     stream__end_init(&a->ends[CLIENT], fds[0]);
     a->ends[CLIENT].stop = stop;
     spdy_init_server(&a->spdy[CLIENT]);

@@ -120,7 +120,7 @@ static int read_answer(int fd, struct buf *answer, struct err *err)
         buf_reserve(answer, 4096);
         ssize_t n = recv(fd, answer->data + answer->len, 4096, 0);
         if (n <= 0 || answer->len > 64 * 1024)
-            return err_set(err, ERR_UNAVAILABLE, "the runtime's streaming server does not answer");
+            return err_set(err, ERR_UNAVAILABLE, "the runtime's streaming server does not respond");
         answer->len += (size_t)n;
         answer->data[answer->len] = '\0';
     }

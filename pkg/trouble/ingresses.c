@@ -116,9 +116,9 @@ bool trouble_judge_ingress(json_t *troubles, const json_t *ingress, const json_t
     bool closed = ours && !json_array_size(json_at(ingress, "status", "loadBalancer", "ingress"));
     if (kube_deleting(ingress) || (!dead && !closed))
         return true;
-    mem_auto char *detail = dead
-                                ? mem_printf("Service %s is missing, or has no ready pod at that port.", dead)
-                                : mem_strdup("It is not served. Its Events say why.");
-    trouble_of_object(troubles, TROUBLE_INGRESS_UNAVAILABLE, ingress, "answers 503", detail);
+    mem_auto char *detail =
+        dead ? mem_printf("Service %s does not exist, or has no ready pod for that port.", dead)
+             : mem_strdup("It is not served. See its Events for the reason.");
+    trouble_of_object(troubles, TROUBLE_INGRESS_UNAVAILABLE, ingress, "responds with 503", detail);
     return false;
 }

@@ -10,7 +10,7 @@
 
 #define SUFFIX "OnTime"
 #define REASON_MISSED "DeadlineMissed"
-#define MESSAGE_MISSED "No run has finished in time. The node's log may say why."
+#define MESSAGE_MISSED "No run has finished in time. See the node's log for the reason."
 
 static void note_late(void *tasks, const struct deadline_state *state)
 {
@@ -78,7 +78,7 @@ static void add_troubles(json_t *troubles, json_t *tasks, const char *node_name,
     {
         mem_auto char *subject = mem_printf("%s/%s", node_name, task);
         json_t *trouble = trouble_add(added, TROUBLE_TASK_LATE, subject, MESSAGE_MISSED,
-                                      "Node %s is late with its task %s", node_name, task);
+                                      "Node %s has an overdue task: %s", node_name, task);
         if (local)
             json_set_str(trouble, "node", node_name);
     }

@@ -167,7 +167,8 @@ static char *describe_absence(struct api_server *server, const char *name)
     struct buf text = BUF_INIT;
     struct partition_view view;
     api_partition_view(server, NULL, &view);
-    buf_printf(&text, "%s cannot reach it. If it runs, its changes are merged when it is back.",
+    buf_printf(&text,
+               "%s cannot reach it. If it is still running, its changes are merged when it reconnects.",
                server->node_name);
     if (!partition_may_take_over(&view))
         buf_printf(&text, " This side is not the majority, so it %s.",
@@ -176,11 +177,10 @@ static char *describe_absence(struct api_server *server, const char *name)
     if (is_out_of_service(server, name))
         buf_puts(&text, " It is tainted as out of service.");
     else
-        buf_printf(
-            &text,
-            " If it is switched off, carry on without it: kubectl taint node %s " PARTITION_OUT_OF_SERVICE
-            "=nodeshutdown:NoExecute",
-            name);
+        buf_printf(&text,
+                   " If it is shut down, fail over its workloads with: kubectl taint node "
+                   "%s " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute",
+                   name);
     return buf_steal(&text);
 }
 
@@ -196,7 +196,7 @@ static void look_at_members(struct api_server *server, json_t *troubles)
         if (json_bool_at(node, "live") || strcmp(json_str_or_empty(node, "phase"), "Acting") != 0)
             continue;
         mem_auto char *detail = describe_absence(server, name);
-        json_t *trouble = trouble_add(troubles, TROUBLE_NODE_AWAY, name, "", "Node %s is away", name);
+        json_t *trouble = trouble_add(troubles, TROUBLE_NODE_AWAY, name, "", "Node %s is unreachable", name);
         json_set_str(trouble, "detail", detail); /* also where its Node has shown it */
         json_set_int(trouble, "count", 1);
     }
@@ -210,21 +210,21 @@ static void look_at_disk(struct api_server *server, json_t *troubles)
     if (!statvfs(server->data_dir, &fs) && (space_free(&fs) < space_share(&fs, FREE_MIN_PERCENT) ||
                                             fs.f_favail < fs.f_files / 100 * FREE_MIN_PERCENT)) {
         mem_auto char *detail =
-            mem_printf("%llu MiB and %llu inodes are free. `katena check` tells what takes the room.",
+            mem_printf("%llu MiB and %llu inodes are free. `katena check` shows what uses the space.",
                        (unsigned long long)space_free(&fs) >> 20, (unsigned long long)fs.f_favail);
-        json_set_str(
-            trouble_add(troubles, TROUBLE_DISK_FILLS, name, detail, "The disk of node %s fills up", name),
-            "node", name);
+        json_set_str(trouble_add(troubles, TROUBLE_DISK_FILLS, name, detail,
+                                 "The disk of node %s is almost full", name),
+                     "node", name);
     }
     find_files(&damaged, server, "chain.damaged*");
     if (damaged.gl_pathc) {
-        mem_auto char *detail = mem_printf("It gave back something else than was written. Replace it, then "
-                                           "move %s out of the data directory: "
-                                           "what only this node had may be in there.",
-                                           damaged.gl_pathv[0]);
-        json_set_str(
-            trouble_add(troubles, TROUBLE_DISK_FORGETS, name, detail, "The disk of node %s forgets", name),
-            "node", name);
+        mem_auto char *detail =
+            mem_printf("It returned different data than was written. Replace it, then move %s out of the "
+                       "data directory: it may contain changes that only this node had.",
+                       damaged.gl_pathv[0]);
+        json_set_str(trouble_add(troubles, TROUBLE_DISK_FORGETS, name, detail,
+                                 "The disk of node %s corrupts data", name),
+                     "node", name);
     }
 }
 
@@ -291,12 +291,12 @@ void survey_node_metrics(struct api_server *server, struct buf *out)
     if (!statvfs(server->data_dir, &fs)) {
         put_head(out, "katena_disk_size_bytes", "Size of the file system of the data directory.");
         buf_printf(out, "katena_disk_size_bytes %llu\n", (unsigned long long)space_whole(&fs));
-        put_head(out, "katena_disk_free_bytes", "What is free of it.");
+        put_head(out, "katena_disk_free_bytes", "Free space on that file system.");
         buf_printf(out, "katena_disk_free_bytes %llu\n", (unsigned long long)space_free(&fs));
     }
     late_metrics(out);
     put_head(out, "katena_certificate_end_time_seconds",
-             "When a certificate of the node ends, in Unix time.");
+             "When a certificate of the node expires, in Unix time.");
     for (const char *const *name = certificates; *name; name++)
         if (read_certificate(&lifetime, server, *name))
             buf_printf(out, "katena_certificate_end_time_seconds{certificate=\"%s\"} %lld\n", *name,
@@ -308,7 +308,7 @@ void survey_trouble_metrics(struct api_server *server, struct buf *out)
     json_auto_t *troubles = json_object();
     survey_objects(&(struct sight){server, NULL}, "", troubles, NULL);
     survey_node(server, troubles);
-    put_head(out, "katena_troubles", "What is wrong now, as this node sees it.");
+    put_head(out, "katena_troubles", "Current problems by reason, as this node sees them.");
     for (enum trouble_reason reason = 0; reason < TROUBLE_REASONS; reason++) {
         const char *name = trouble_reason_name(reason), *key;
         const json_t *trouble;

@@ -141,12 +141,12 @@ static bool judge_node(json_t *troubles, const json_t *node, int64_t now_us)
         const char *type, *status, *what;
         enum trouble_reason reason;
     } signs[] = {
-        {"Ready", "Unknown", "is away", TROUBLE_NODE_AWAY},
+        {"Ready", "Unknown", "is unreachable", TROUBLE_NODE_AWAY},
         {"Ready", "False", "is not ready", TROUBLE_NODE_AWAY},
-        {"DiskPressure", "True", "evicts pods, since its disk is full", TROUBLE_NODE_PRESSURE},
-        {"MemoryPressure", "True", "is short of memory", TROUBLE_NODE_PRESSURE},
+        {"DiskPressure", "True", "is evicting pods because its disk is full", TROUBLE_NODE_PRESSURE},
+        {"MemoryPressure", "True", "is low on memory", TROUBLE_NODE_PRESSURE},
         {"PIDPressure", "True", "has too many processes", TROUBLE_NODE_PRESSURE},
-        {"BackupLate", "True", "is late with its backup", TROUBLE_BACKUP_LATE},
+        {"BackupLate", "True", "has an overdue backup", TROUBLE_BACKUP_LATE},
     };
     (void)now_us;
     for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++) {
@@ -166,7 +166,9 @@ static bool judge_update(json_t *troubles, const json_t *map, int64_t now_us)
     (void)now_us;
     if (!*failed || strcmp(kube_namespace(map), "kube-system") != 0)
         return true;
-    refer(trouble_add(troubles, TROUBLE_UPDATE_FAILED, "", failed, "The update of katena has failed"), map);
+    refer(trouble_add(troubles, TROUBLE_UPDATE_FAILED, "", failed,
+                      "The automatic upgrade of katena has failed"),
+          map);
     return false;
 }
 
@@ -181,7 +183,7 @@ static char *container_fault(const json_t *status, int64_t now_us)
     long long restarts = json_int_or(0, status, "restartCount"), code = json_int_or(0, end, "exitCode");
     bool lately = now_us - kube_time(json_str_or_empty(end, "finishedAt")) < RECOVERED_US;
     if (!strcmp(waits, "CrashLoopBackOff") || (restarts >= RESTARTS_MANY && code && lately))
-        return mem_printf("Container %s ended with status %lld (%s). Restarts so far: %lld.", name, code,
+        return mem_printf("Container %s exited with status %lld (%s). Restarts so far: %lld.", name, code,
                           json_str(end, "reason") ?: "no reason is known", restarts);
     if (strstr(waits, "Err") || strstr(waits, "BackOff") || strstr(waits, "Invalid"))
         return mem_printf("Container %s: %s", name, json_str(status, "state", "waiting", "message") ?: waits);
@@ -212,7 +214,7 @@ static bool judge_pod(json_t *troubles, const json_t *pod, int64_t now_us)
         return true;
     const char *unplaced = condition_says(pod, "PodScheduled", "False");
     if (unplaced)
-        return unwell(troubles, TROUBLE_POD_WAITING, pod, "has no node", unplaced);
+        return unwell(troubles, TROUBLE_POD_WAITING, pod, "cannot be scheduled", unplaced);
     if (now_us - kube_created(pod) < STARTING_US)
         return false;
     return unwell(troubles, TROUBLE_POD_WAITING, pod, "is not ready",
@@ -230,7 +232,8 @@ static bool judge_workload(json_t *troubles, const json_t *set, int64_t now_us)
     int64_t ready = json_int_or(json_int_or(0, status, "numberReady"), status, "readyReplicas");
     const char *refused = condition_says(set, "ReplicaFailure", "True");
     if (refused || (made < wanted && made == ready && now_us - kube_created(set) >= STARTING_US))
-        return unwell(troubles, TROUBLE_WORKLOAD_SHORT, set, "lacks pods", refused ?: "Its events tell why.");
+        return unwell(troubles, TROUBLE_WORKLOAD_SHORT, set, "has too few pods",
+                      refused ?: "See its Events for the reason.");
     return ready >= wanted;
 }
 
@@ -257,7 +260,8 @@ static bool judge_service(json_t *troubles, const json_t *service, int64_t now_u
         json_array_size(json_at(service, "status", "loadBalancer", "ingress")))
         return true;
     return unwell(troubles, TROUBLE_LOAD_BALANCER_PENDING, service, "has no load balancer address",
-                  condition_says(service, NETWORK_BALANCED, "False") ?: "No load balancer has given it one.");
+                  condition_says(service, NETWORK_BALANCED, "False")
+                      ?: "No load balancer has assigned an address to it.");
 }
 
 /* The restore may take only seconds, so the trouble lasts for a while after it. */
@@ -281,7 +285,7 @@ static bool judge_volume(json_t *troubles, const json_t *volume, int64_t now_us)
         return true;
     refer(trouble_add(troubles, TROUBLE_VOLUME_STALE, kube_name(volume),
                       "Its disk is an older image, or the directory was restored or emptied. The claim's "
-                      "events say which data the volume has.",
+                      "Events show which data the volume has.",
                       "Node %s had stale data for the claim %s/%s", json_str_or_empty(stale, "node"),
                       json_str_or_empty(claim, "namespace"), json_str_or_empty(claim, "name")),
           volume);
@@ -294,8 +298,8 @@ static bool judge_conflict(json_t *troubles, const json_t *conflict, int64_t now
     if (!strncmp(kube_name(conflict), STORAGE_CONFLICT_PREFIX, strlen(STORAGE_CONFLICT_PREFIX)))
         return false; /* its volume is the trouble */
     refer(trouble_add(troubles, TROUBLE_CONFLICT, kube_namespace(conflict),
-                      "Nodes that were cut off from each other changed the same thing.",
-                      "A change of %s %s lost in a merge", json_str_or_empty(conflict, "object", "kind"),
+                      "Two sides of a network partition changed the same object.",
+                      "A change of %s %s was lost in a merge", json_str_or_empty(conflict, "object", "kind"),
                       json_str_or_empty(conflict, "object", "name")),
           conflict);
     return false;
@@ -326,8 +330,8 @@ json_t *trouble_of_certificate(json_t *troubles, const char *subject, const stru
         left_s > (lifetime->until_s - lifetime->from_s) / CERTIFICATE_LAST_PART)
         return NULL;
     timefmt_seconds(end, lifetime->until_s);
-    return trouble_add(troubles, TROUBLE_CERTIFICATE_ENDS, subject, "Clients refuse it from then on.",
-                       "The certificate %s %s on %.10s", subject, left_s > 0 ? "ends" : "ended", end);
+    return trouble_add(troubles, TROUBLE_CERTIFICATE_ENDS, subject, "Clients reject an expired certificate.",
+                       "The certificate %s %s on %.10s", subject, left_s > 0 ? "expires" : "expired", end);
 }
 
 static bool judge_secret(json_t *troubles, const json_t *secret, int64_t now_us)

@@ -74,7 +74,7 @@ int programs_offer(const char *data_dir, const struct buf *program, json_t *tria
 static void fail(const char *data_dir, json_t *state, const char *why)
 {
     struct err err;
-    log_error("update", "the new program %s: the one before goes on", why);
+    log_error("update", "the new binary %s: continuing with the previous version", why);
     json_object_set_new(
         state, "failed",
         json_pack("{ss ss}", "order", json_str_or_empty(state, "trial", "order"), "why", why));
@@ -124,14 +124,14 @@ char *programs_choose(const char *data_dir, bool starts)
     if (!json_equal(installed, json_at(state, "installed"))) {
         json_object_clear(state);
         if (starts && !save(data_dir, state, NULL))
-            log_info("update", "another program was installed, which takes the place of the updated one");
+            log_info("update", "another binary was installed, and replaces the automatically upgraded one");
         return NULL;
     }
     mem_auto char *trial = json_at(state, "trial", "begun") ? NULL : whole_program(data_dir, state, "trial");
     if (trial && (!starts || begin_trial(data_dir, state)))
         return mem_strdup(trial);
     if (starts && json_at(state, "trial"))
-        fail(data_dir, state, "did not come up, or did not last");
+        fail(data_dir, state, "did not start, or did not keep running");
     char *current = whole_program(data_dir, state, "current");
     if (starts && !current && !json_object_del(state, "current"))
         save(data_dir, state, NULL);

@@ -74,7 +74,7 @@ static int check(struct step *s, const json_t *state, struct err *err)
     if (!s->release)
         return err->code;
     if (!release_program(&s->program, s->release, release_own_architecture))
-        return err_set(err, ERR_NOT_FOUND, "it has no program for %s", release_own_architecture);
+        return err_set(err, ERR_NOT_FOUND, "it has no binary for %s", release_own_architecture);
     int rc = release_check_later(s->release, KATENA_VERSION, json_int_or(0, state, "current", "signed"), err);
     return rc ? rc : order_read_times(&s->times, s->data, err);
 }
@@ -124,7 +124,7 @@ static int time_of_day_s(void)
 
 static int64_t give_up(const struct step *s, const char *why)
 {
-    json_object_set_new(s->data, "failed", json_sprintf("on %s, the new program %s", s->u->o.node_name, why));
+    json_object_set_new(s->data, "failed", json_sprintf("on %s, the new binary %s", s->u->o.node_name, why));
     return rest(s, "went back", WORKER_NEVER);
 }
 
@@ -140,7 +140,7 @@ static int64_t begin(const struct step *s)
                                    "peers", live_among(s->u, s->others));
     if (blob_read(o->blobs, ORDER_SHELF, &s->program, &program, &err) ||
         programs_offer(o->data_dir, &program, trial, &err)) {
-        err_wrap(&err, "could not be laid down");
+        err_wrap(&err, "could not be installed");
         return give_up(s, err.message);
     }
     kill(getpid(), SIGUSR2); /* as a user asks for the next program */

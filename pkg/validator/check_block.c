@@ -15,13 +15,13 @@ static int check_header(struct validator *v, const struct block_header *parent, 
 {
     const struct block_header *header = &block->header;
     if (header->height != parent->height + 1 || memcmp(header->parent, parent->hash, HASH_SIZE) != 0)
-        return refuse(err, block, "it does not stand on its parent");
+        return refuse(err, block, "it does not follow its parent");
     if (header->time_us <= parent->time_us)
         return refuse(err, block, "its time is not later than its parent's");
     if (header->tx_count == 0)
         return refuse(err, block, "it has no transactions");
     if (!validator_is_registered(v->chain, header->producer))
-        return refuse(err, block, "its producer is no validator");
+        return refuse(err, block, "its producer is not a validator");
     return block->trusted ? 0 : block_verify_signature(header, err);
 }
 
@@ -30,7 +30,7 @@ static int check_content(const struct block *block, struct err *err)
     uint8_t root[HASH_SIZE];
     block_tx_root(root, block->txs, block->header.tx_count);
     if (memcmp(root, block->header.tx_root, HASH_SIZE) != 0)
-        return refuse(err, block, "its Merkle root is another");
+        return refuse(err, block, "its Merkle root does not match");
     if (!order_is_canonical(block->txs, block->header.tx_count))
         return refuse(err, block, "its transactions are not in order");
     return 0;
@@ -69,6 +69,6 @@ int validator_check_block(struct validator *v, const struct block_header *parent
     uint8_t digest[HASH_SIZE];
     state_view_digest(v->view, digest);
     if (memcmp(digest, block->header.state_digest, HASH_SIZE) != 0)
-        return refuse(err, block, "it does not lead to the state that its header names");
+        return refuse(err, block, "it does not lead to the state hash in its header");
     return 0;
 }

@@ -27,11 +27,11 @@ int validator_check_plan(struct validator *v, const struct tx *tx, const struct 
         return rc;
     /* To earlier programs it is an object like any other, and all have to agree on a block. */
     if (level < PLAN_LEVEL)
-        return v->checks_block ? 0 : err_set(err, ERR_INVALID, "plans begin with level %d", PLAN_LEVEL);
+        return v->checks_block ? 0 : err_set(err, ERR_INVALID, "plans require feature level %d", PLAN_LEVEL);
     if (tx->output_count != 1 || output->op != TX_OUTPUT_PUT || output->lock_len || output->claim.node ||
         output->term_count || output->encoding != TX_CONTENT_PLAIN)
-        return err_set(err, ERR_INVALID, "a plan is a plain object that stands alone in its transaction");
+        return err_set(err, ERR_INVALID, "a plan must be a plain object and the only one in its transaction");
     if (strcmp(tx->user, REGISTRY_USER) != 0)
-        return err_set(err, ERR_FORBIDDEN, "plans are made by %s only", REGISTRY_USER);
+        return err_set(err, ERR_FORBIDDEN, "only %s may create plans", REGISTRY_USER);
     return check_content(v->chain, output, old, err);
 }

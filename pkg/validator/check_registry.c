@@ -32,7 +32,7 @@ static int check_no_change(const struct validator_chain *chain, struct err *err)
     for (size_t i = 0; i < chain->registry_count; i++)
         if (chain->registry[i].phase != REGISTRY_ACTING)
             return err_set(err, ERR_CONFLICT,
-                           "validator \"%s\" is %s: one change of the validators at a time",
+                           "validator \"%s\" is %s: only one membership change at a time is allowed",
                            chain->registry[i].name,
                            chain->registry[i].phase == REGISTRY_JOINING ? "joining" : "leaving");
     return 0;
@@ -96,7 +96,7 @@ static int check_aggregate(const struct validator_chain *chain, const struct buf
         if (acts(&chain->registry[i]))
             keys[acting++] = chain->registry[i].bls.key;
     if (aggregate.set_size != acting)
-        return err_set(err, ERR_INVALID, "the certificate is of %zu validators, and %zu act",
+        return err_set(err, ERR_INVALID, "the certificate is for %zu validators, but %zu are voting",
                        aggregate.set_size, acting);
     int rc = check_votes(chain, &aggregate.statement, vote_aggregate_count(&aggregate), changed, err);
     if (!rc && !vote_aggregate_verify(&aggregate, keys))
@@ -115,7 +115,7 @@ static int check_certificate(const struct validator_chain *chain, const struct t
 {
     buf_auto struct buf bytes = BUF_INIT;
     if (!registry_certificate(tx, &bytes))
-        return err_set(err, ERR_INVALID, "a certificate that the change is final is missing");
+        return err_set(err, ERR_INVALID, "a certificate that proves the change final is missing");
     return validator_wants_aggregate(chain) ? check_aggregate(chain, &bytes, changed, err)
                                             : check_list(chain, &bytes, changed, err);
 }
@@ -128,10 +128,10 @@ static int check_bls(const struct validator_chain *chain, const struct registry_
         return 0;
     if (!validator->has_bls)
         return err_set(err, ERR_INVALID,
-                       "the validators of this cluster have BLS keys: build the program of the new one with "
+                       "the validators of this cluster have BLS keys: build the new node's binary with "
                        "`./hack/build bls`");
     if (!bls_identity_check(&validator->bls, validator->key))
-        return err_set(err, ERR_INVALID, "the BLS key of \"%s\" does not hold", validator->name);
+        return err_set(err, ERR_INVALID, "the BLS key of \"%s\" is not valid", validator->name);
     return 0;
 }
 
@@ -141,13 +141,14 @@ static int check_new(const struct validator_chain *chain, const struct tx *tx,
     if (chain->registry_count == 0) {
         if (memcmp(validator->key, chain->producer, TX_KEY_SIZE) != 0 ||
             memcmp(tx->node_key, chain->producer, TX_KEY_SIZE) != 0 || validator->phase != REGISTRY_ACTING)
-            return err_set(err, ERR_INVALID, "the first validator is the producer of the genesis, acting");
+            return err_set(err, ERR_INVALID,
+                           "the first validator must be the producer of the genesis block, in phase Acting");
         return check_bls(chain, validator, err);
     }
     if (validator->phase != REGISTRY_JOINING)
         return err_set(err, ERR_INVALID, "a new validator begins as Joining");
     if (chain->registry_count >= REGISTRY_MAX)
-        return err_set(err, ERR_CONFLICT, "there are %d validators already", REGISTRY_MAX);
+        return err_set(err, ERR_CONFLICT, "there are already %d validators", REGISTRY_MAX);
     if (registry_find(chain->registry, chain->registry_count, validator->key))
         return err_set(err, ERR_CONFLICT, "another validator has this key");
     int rc = check_no_change(chain, err);
@@ -161,7 +162,7 @@ static int check_none_from(const struct validator_chain *chain, const struct reg
     for (size_t i = 0; i < chain->registry_count; i++)
         if (&chain->registry[i] != this && chain->registry[i].phase >= phase)
             return err_set(err, ERR_CONFLICT,
-                           "validator \"%s\" is leaving: one change of the validators at a time",
+                           "validator \"%s\" is leaving: only one membership change at a time is allowed",
                            chain->registry[i].name);
     return 0;
 }
@@ -172,7 +173,7 @@ static int check_lost(const struct validator_chain *chain, const struct registry
 {
     if (chain->byzantine)
         return err_set(err, ERR_INVALID,
-                       "in a cluster that tolerates liars, only a quorum can take a node out");
+                       "in a Byzantine fault tolerant cluster, only a quorum can remove a node");
     if (acting_count(chain) < 2)
         return err_set(err, ERR_INVALID, "the last validator cannot leave");
     return check_none_from(chain, old, REGISTRY_LEAVING, err);
@@ -183,10 +184,10 @@ static int check_phase(const struct validator_chain *chain, const struct tx *tx,
                        struct err *err)
 {
     if (memcmp(validator->key, old->key, TX_KEY_SIZE) != 0)
-        return err_set(err, ERR_INVALID, "the key of a validator does not change");
+        return err_set(err, ERR_INVALID, "the key of a validator cannot be changed");
     if (chain->aggregates &&
         (!validator->has_bls || memcmp(&validator->bls, &old->bls, sizeof(old->bls)) != 0))
-        return err_set(err, ERR_INVALID, "the BLS key of a validator does not change");
+        return err_set(err, ERR_INVALID, "the BLS key of a validator cannot be changed");
     if (validator->phase == old->phase)
         return 0;
     if (old->phase == REGISTRY_JOINING && validator->phase == REGISTRY_ACTING)
@@ -205,7 +206,7 @@ static int check_removal(const struct validator_chain *chain, const struct tx *t
                          const struct registry_validator *old, struct err *err)
 {
     if (old->phase == REGISTRY_ACTING)
-        return err_set(err, ERR_INVALID, "a validator is Leaving before it is removed");
+        return err_set(err, ERR_INVALID, "a validator must be Leaving before it is removed");
     return check_certificate(chain, tx, old, err);
 }
 
@@ -222,7 +223,7 @@ static int check_validator(struct validator *v, const struct tx *tx, const struc
 {
     const struct registry_validator *old = find_name(v->chain, output->key.name);
     if (v->registry_changed)
-        return err_set(err, ERR_CONFLICT, "a block holds one change of the validators");
+        return err_set(err, ERR_CONFLICT, "a block may contain only one membership change");
     if (output->op == TX_OUTPUT_DELETE)
         return old ? check_removal(v->chain, tx, old, err)
                    : err_set(err, ERR_NOT_FOUND, "there is no validator \"%s\"", output->key.name);
@@ -246,8 +247,8 @@ int validator_check_registry(struct validator *v, const struct tx *tx, struct er
     if (!registry_is_key(&output->key))
         return validator_check_seed(v, tx, output, err);
     if (tx->output_count != 1 || output->lock_len || output->claim.node)
-        return err_set(err, ERR_INVALID, "a change of a validator stands alone in its transaction");
+        return err_set(err, ERR_INVALID, "a change of a validator must be the only one in its transaction");
     if (strcmp(tx->user, REGISTRY_USER) != 0)
-        return err_set(err, ERR_FORBIDDEN, "validators are changed by %s only", REGISTRY_USER);
+        return err_set(err, ERR_FORBIDDEN, "only %s may change validators", REGISTRY_USER);
     return check_validator(v, tx, output, err);
 }

@@ -26,10 +26,10 @@ static int check_proof(const struct validator_chain *chain, const struct registr
     memcpy(proof.output, seed->proof, VDF_ELEMENT_SIZE);
     memcpy(proof.proof, seed->proof + VDF_ELEMENT_SIZE, VDF_ELEMENT_SIZE);
     if (seed->epoch <= before->epoch)
-        return err_set(err, ERR_CONFLICT, "the seed is of an older epoch than the one before");
+        return err_set(err, ERR_CONFLICT, "the seed is from an older epoch than the previous one");
     if (memcmp(given, seed->seed, VDF_SEED_SIZE) != 0 ||
         !vdf_verify(challenge, REGISTRY_SEED_DIFFICULTY, &proof))
-        return err_set(err, ERR_INVALID, "the seed is not what the delay function gives");
+        return err_set(err, ERR_INVALID, "the seed does not match the output of the delay function");
     return 0;
 }
 
@@ -40,9 +40,10 @@ int validator_check_seed(struct validator *v, const struct tx *tx, const struct 
     if (tx->output_count != 1 || output->op != TX_OUTPUT_PUT || output->lock_len || output->claim.node ||
         output->encoding != TX_CONTENT_PLAIN || *output->key.namespace ||
         strcmp(output->key.name, REGISTRY_SEED_NAME) != 0)
-        return err_set(err, ERR_INVALID, "there is one seed, which stands alone in its transaction");
+        return err_set(err, ERR_INVALID,
+                       "there is only one seed, and it must be the only object in its transaction");
     if (strcmp(tx->user, REGISTRY_USER) != 0)
-        return err_set(err, ERR_FORBIDDEN, "the seed is changed by %s only", REGISTRY_USER);
+        return err_set(err, ERR_FORBIDDEN, "only %s may change the seed", REGISTRY_USER);
     int rc = registry_parse_seed(&seed, output->content, output->content_len, err);
     if (!rc)
         rc = load_before(v, output, &before, err);

@@ -43,7 +43,7 @@ static int check_origin(const struct validator *v, const struct tx *tx, struct e
     if (memcmp(tx->chain_id, v->chain->id, TX_ID_SIZE) != 0)
         return err_set(err, ERR_FORBIDDEN, "the transaction belongs to another chain");
     if (!validator_is_registered(v->chain, tx->node_key))
-        return err_set(err, ERR_FORBIDDEN, "the transaction is signed by no validator of this chain");
+        return err_set(err, ERR_FORBIDDEN, "the transaction is not signed by a validator of this chain");
     return tx_verify_signatures(tx, NULL, err);
 }
 
@@ -72,7 +72,7 @@ static int check_shape(const struct tx *tx, struct err *err)
     for (size_t i = 0; i < tx->output_count; i++)
         for (size_t k = 0; k < i; k++)
             if (key_compare(&tx->outputs[i].key, &tx->outputs[k].key) == 0)
-                return err_set(err, ERR_INVALID, "two outputs of the transaction have one key");
+                return err_set(err, ERR_INVALID, "two outputs of the transaction have the same key");
     for (size_t i = 0; i < tx->input_count; i++) {
         const struct tx_input *input = &tx->inputs[i];
         bool used = input->kind == TX_INPUT_INDIRECT;
@@ -82,7 +82,7 @@ static int check_shape(const struct tx *tx, struct err *err)
             return err_set(err, ERR_INVALID, "no output of the transaction has its direct input's key");
         for (size_t k = 0; k < i; k++)
             if (tx->inputs[k].kind == input->kind && key_compare(&input->key, &tx->inputs[k].key) == 0)
-                return err_set(err, ERR_INVALID, "two inputs of the transaction have one key");
+                return err_set(err, ERR_INVALID, "two inputs of the transaction have the same key");
     }
     return 0;
 }
@@ -180,8 +180,10 @@ static int check_create(struct validator *v, const struct tx *tx, size_t index, 
     struct resource_key parent;
     if (key_parent(&parent, &output->key) && !made_before(tx, index, &parent)) {
         if (!input_find(tx, TX_INPUT_INDIRECT, &parent))
-            return err_set(err, ERR_INVALID,
-                           "the transaction creates in namespace \"%s\" without an input of it", parent.name);
+            return err_set(
+                err, ERR_INVALID,
+                "the transaction creates an object in namespace \"%s\" without that namespace as an input",
+                parent.name);
         int rc = check_alive(v, &parent, err);
         if (rc)
             return rc;
@@ -350,10 +352,9 @@ static int check_fresh(struct validator *v, const struct tx *tx, struct err *err
 {
     bool ask = v->chain->registry_count > 1 || !consumes(tx);
     if (ask && is_in_chain(v, tx->id))
-        return err_set(err, ERR_INCLUDED, "the transaction is in the chain already");
+        return err_set(err, ERR_INCLUDED, "the transaction is already in the chain");
     if (!sodium_is_zero(tx->original, TX_ID_SIZE) && is_in_chain(v, tx->original))
-        return err_set(err, ERR_INCLUDED,
-                       "what the transaction is a rebased form of is in the chain already");
+        return err_set(err, ERR_INCLUDED, "the original of this rebased transaction is already in the chain");
     return 0;
 }
 

@@ -106,7 +106,7 @@ int plan_report_read(struct plan_report *out, const struct plan_round *round, co
     const struct plan_amount max = {PLAN_AMOUNT_MAX, PLAN_AMOUNT_MAX};
     *out = (struct plan_report){.place = plan_place(round, json_str_or_empty(value, "node"))};
     if (out->place == round->count)
-        return err_set(err, ERR_INVALID, "a report is of no acting validator");
+        return err_set(err, ERR_INVALID, "a report is not from a voting validator");
     const struct registry_validator *node = round->nodes[out->place];
     if (!read_amount(&out->has, json_at(value, "has"), max) ||
         !read_amount(&out->uses, json_at(value, "uses"), max) ||

@@ -56,7 +56,7 @@ int registry_parse(struct registry_validator *out, const char *name, const void 
 {
     memset(out, 0, sizeof(*out));
     if (!name_is_sane(name))
-        return err_set(err, ERR_INVALID, "the name is none of a node");
+        return err_set(err, ERR_INVALID, "the name is not a valid node name");
     memcpy(out->name, name, strlen(name) + 1);
     struct err detail = {0};
     json_auto_t *object = json_parse_without_nul(content, len, &detail);

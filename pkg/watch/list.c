@@ -600,8 +600,8 @@ static int expired(struct api_call *call, const struct api_list *list, uint64_t 
     call->continue_token = make_token(list, head, list->token_start, -1);
     return err_set(&call->err, ERR_EXPIRED,
                    "The provided continue parameter is too old to display a consistent list result. You can "
-                   "start a new list without the continue parameter, or go on with the token of this answer: "
-                   "the rest then shows a later state than the pages before.");
+                   "start a new list without the continue parameter, or continue with the token of this "
+                   "response: the remaining pages then show a later state than the earlier ones.");
 }
 
 /* resourceVersion and resourceVersionMatch (API concepts: "Semantics for get and list"). *exact: the list

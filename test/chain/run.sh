@@ -59,12 +59,12 @@ expect 'The proof holds' "$katena" chain verify --proof "$dir/proof"
 producer=$(chain status | sed -n 's/^first validator: *//p')
 head=$(chain status | sed -n 's/^head: *//p')
 expect 'The proof holds' "$katena" chain verify --proof "$dir/proof" --producer "$producer"
-expect_failure 'another key' "$katena" chain verify --proof "$dir/proof" --producer "$head"
-expect_failure 'not the one that is trusted' "$katena" chain verify --proof "$dir/proof" --head "$head"
+expect_failure 'not produced by the trusted key' "$katena" chain verify --proof "$dir/proof" --producer "$head"
+expect_failure 'is not the trusted block' "$katena" chain verify --proof "$dir/proof" --head "$head"
 chain prove "$id" --to-head --without-content -o "$dir/proof"
 expect 'The proof holds' "$katena" chain verify --proof "$dir/proof" --head "$head"
 sed 's/"index":0/"index":1/' "$dir/proof" >"$dir/forged"
-expect_failure 'does not hold' "$katena" chain verify --proof "$dir/forged"
+expect_failure 'the proof is not valid' "$katena" chain verify --proof "$dir/forged"
 
 # Beside a node that runs.
 expect '7 blocks and 6 transactions hold' "$2" "$dir/running" "$katena chain verify --data-dir $dir/running"

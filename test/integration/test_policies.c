@@ -132,7 +132,7 @@ static void test_errors_go_by_the_failure_policy(void **state)
     enforce(POLICY("variables: [{name: k, expression: dyn(variables).k}], validations: [{expression: "
                    "variables.k == 1}]"),
             BINDING(DENY));
-    try_account("a", 422, "it comes to no end");
+    try_account("a", 422, "its evaluation does not finish");
     enforce(POLICY("paramKind: {apiVersion: a.b/v1, kind: C}, validations: [{expression: 'true'}]"),
             BINDING(DENY));
     try_account("a", 422, "failed to find resource referenced by paramKind: 'a.b/v1, Kind=C'");

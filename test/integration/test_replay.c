@@ -69,7 +69,7 @@ static void test_the_same_field_is_a_conflict(void **state)
     assert_string_equal(json_str_or_empty(event, "reason"), "ReplayConflict");
     assert_string_equal(json_str_or_empty(event, "type"), "Warning");
     assert_text("c", event, "involvedObject", "name");
-    assert_non_null(strstr(json_str_or_empty(event, "message"), ".data.a stays as it is. "));
+    assert_non_null(strstr(json_str_or_empty(event, "message"), ".data.a keeps its value. "));
     end();
 }
 

@@ -363,7 +363,7 @@ static void make_dependent(struct api_fixture *f)
 static void assert_dependent_is_told(void)
 {
     json_auto_t *list = await_conflicts(1);
-    assert_told(json_array_get(list, 0), "new", "what it belongs to was deleted");
+    assert_told(json_array_get(list, 0), "new", "its owner was deleted");
 }
 
 static void test_the_loser_deleted_the_owner(void **state)
@@ -500,8 +500,9 @@ static void test_one_side_deleted_the_definition(void **state)
         json_decref(ask_crate(other, CLIENT_CREATE, "{'metadata':{'name':'box'}}"));
         heal();
         json_auto_t *list = await_conflicts(1);
-        assert_told(json_array_get(list, 0), "box",
-                    "its definition was deleted; it is kept, and is served when that is there again");
+        assert_told(
+            json_array_get(list, 0), "box",
+            "its definition was deleted; it is kept, and is served when the definition is created again");
         define_crates(&s.winner);
         json_decref(ask_crate(&s.winner, CLIENT_GET, NULL));
         end();

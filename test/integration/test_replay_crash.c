@@ -255,7 +255,7 @@ static void test_what_was_made_of_it_is_not_known(void **state)
         json_auto_t *list = await_conflicts(1);
         const json_t *conflict = json_array_get(list, 0);
         assert_string_equal(json_str_or_empty(conflict, "outcome"), "Merged");
-        assert_non_null(strstr(json_str_or_empty(conflict, "reason"), "not known any more"));
+        assert_non_null(strstr(json_str_or_empty(conflict, "reason"), "no longer known"));
         assert_lost_a(conflict, "l");
     }
     block_free(block);

@@ -175,7 +175,7 @@ static const char *forge(json_t *plan, int way)
         return "repeated";
     case 5:
         json_set_str(report, "node", "stranger");
-        return "no acting validator";
+        return "not from a voting validator";
     default:
         return NULL;
     }

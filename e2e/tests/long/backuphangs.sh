@@ -34,9 +34,9 @@ wait_equal 120 True late
 echo "a reload ends, and the commands answer"
 kill -USR2 "$(member_pid 1)"
 wait_equal 60 2 starts
-check_fails "does not answer" mkatena 1 backup status &
+check_fails "not respond" mkatena 1 backup status &
 status=$!
-check_fails "does not answer" mkatena 1 backup now
+check_fails "not respond" mkatena 1 backup now
 wait "$status"
 
 echo "so do a stop and a start"
@@ -53,5 +53,5 @@ hang "$(member_dir 1)/registries/mirror"
 member_end 1 TERM
 member_start 1 --backup-data-every 1s
 wait_equal 120 True late
-check_contains "$(mk 1 get node member-1 -o json)" "is not finished in time"
+check_contains "$(mk 1 get node member-1 -o json)" "has not finished in time"
 member_end 1 TERM

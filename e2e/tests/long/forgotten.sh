@@ -20,20 +20,20 @@ has_forgotten() {
     day=$((day + 1))
     ages_write 2 "$day" "$day" 100
     for i in 2 3; do
-        grep -q 'forgot the headers and ids' "$(member_log "$i")" && [ "$(ages_status "$i" headers)" -gt 2500 ] || return 1
+        grep -q 'pruned the headers and ids' "$(member_log "$i")" && [ "$(ages_status "$i" headers)" -gt 2500 ] || return 1
     done
 }
 wait_for 300 has_forgotten
 any() { mk "$1" --insecure-skip-tls-verify --request-timeout 20s "${@:2}"; } # kubectl has the real clock
 check_contains "$(mkatena 2 chain verify)" "Headers were checked from block $(ages_status 2 headers) on"
-check_fails "block 50 is older than what is kept here" mkatena 2 chain show 50
+check_fails "block 50 is older than this node's retained history" mkatena 2 chain show 50
 check_contains "$(any 2 get --raw "/api/v1/namespaces/default/configmaps?resourceVersion=$old_version&watch=1" 2>&1)" \
     "too old resource version"
 any 2 get --raw "/api/v1/namespaces/default/configmaps/busy?resourceVersion=$old_version" >/dev/null
 
 echo "who was away comes back"
 member_spawn 1
-wait_for 120 grep -q 'sync: the state is here' "$(member_log 1)"
+wait_for 120 grep -q 'sync: fetched the snapshot' "$(member_log 1)"
 wait_for 120 any 1 create configmap back
 no_orphans() { ! mkatena 1 chain status | grep -q '^orphans'; }
 wait_for 120 no_orphans

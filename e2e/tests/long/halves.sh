@@ -77,6 +77,6 @@ probe() { in_net 1 "$KATENA" check --control-plane-only --data-dir "$TEST_DIR/ne
 wait_contains 60 "the witness fd99::254 answers" probe fd99::254
 nft add rule bridge "$NET_SWITCH" gateway icmpv6 type echo-request drop
 check_contains "$(probe fd99::254)" "the witness fd99::254 answers"
-check_contains "$(probe fd99::253)" "the witness fd99::253: no answer"
+check_contains "$(probe fd99::253)" "the witness fd99::253: no response"
 nft add rule bridge "$NET_SWITCH" gateway arp operation request drop
 check_contains "$(probe 10.99.0.254)" "the witness 10.99.0.254 answers"

@@ -39,7 +39,7 @@ done
 wait_equal 30 fd00:42::2 n exec web -- wget -qO- http://web.default:8002/
 check_equal "$(n get --raw /api/v1/namespaces/default/services/web:8002/proxy/)" fd00:42::2
 check_contains "$(n exec web -- env)" 'KUBERNETES_PORT=tcp://[fd00:43::1]:443'
-wait_for 30 grep "port 8002 of this node leads to the Service default/web, and not to python" node1.log
+wait_for 30 grep "port 8002 of this node is routed to the Service default/web, and not to python" node1.log
 kill "$hidden"
 
 echo "the host reaches Services without a default route, too"

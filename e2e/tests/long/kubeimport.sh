@@ -52,7 +52,7 @@ foretold=$(import --dry-run) || fail "$foretold"
 report=$(import) || fail "$report"
 echo "$report"
 check_equal "${foretold%$'\n'*}" "${report%$'\n'*}"
-check_contains "$report" "nodes barn: give its labels"
+check_contains "$report" "nodes barn: apply its labels"
 check_contains "$report" "middlewares.traefik.io shop/login: this cluster does not serve its kind"
 check_contains "$report" "helmcharts.helm.cattle.io kube-system/own: copy its archive"
 check_lacks "$report" ingresses

@@ -64,7 +64,7 @@ touch observing
 observe >twice 2>/dev/null &
 
 echo "the guard of a strict leader whose node is killed frees the others of their promises"
-farewell_heard() { grep -q "default/strict: its leader has stepped down" node?.log; }
+farewell_heard() { grep -q "default/strict: its leader has released the lease" node?.log; }
 for _ in 1 2 3 4; do # on a busy machine it may have just stepped down by itself
     wait_for 60 find_leader strict
     term=$(highest strict) began=$(date +%s%3N)

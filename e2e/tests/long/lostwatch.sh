@@ -29,7 +29,7 @@ head -c 1000000 /dev/zero | tr '\0' x >ballast
 for n in $(seq 72); do nk 1 create configmap "ballast-$n" --from-file=ballast >/dev/null; done
 net_heal
 
-wait_for 120 grep -q "a component may have missed deletions: starting again" "$TEST_DIR/node3.log"
+wait_for 120 grep -q "a component may have missed deletions: restarting" "$TEST_DIR/node3.log"
 wait_equal 120 "" process "$goes"
 net_alive 3 || fail "node 3 has ended"
 check_equal "$(process "$stays")" "$before"

@@ -62,7 +62,7 @@ all_hear at-home by-service far
 check_counts one
 
 echo "the address is free again when the pod has another"
-check_fails "only in mode Memory" move pod/one --mode files --connections keep
+check_fails "can only be kept in mode Memory" move pod/one --mode files --connections keep
 move pod/one --to node3
 wait_equal 60 "$born" life one
 kill_source 1

@@ -31,8 +31,8 @@ nk 1 uncordon node2
 wait_equal 60 2 nodes_open
 
 check_fails "tied to its node by the claim plain" move pod/tied --dry-run
-check_fails "a claim or NFS cannot be moved" move pod/one --mode memory
-check_fails "pod second has the claim own, too" move pod/one
+check_fails "a claim or NFS cannot be migrated" move pod/one --mode memory
+check_fails "pod second also uses the claim own" move pod/one
 nk 1 delete pod tied second
 check_fails "PersistentVolume's node affinity" move pod/one
 nk 1 label node node2 shelf=yes

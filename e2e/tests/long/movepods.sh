@@ -34,7 +34,7 @@ move pod/one --mode memory
 
 echo "a layer that cannot be packed is found before the pod is stopped"
 in_pod "mkdir -p /tmp/deep$(printf '/d%.0s' {1..260})"
-check_fails "directories in each other" move pod/one --mode files
+check_fails "nested directories" move pod/one --mode files
 wait_equal 60 "$born" life one
 in_pod 'rm -r /tmp/deep'
 
@@ -46,7 +46,7 @@ wait_equal 60 "$born" life one
 echo "nobody gains by a Move"
 nk 1 create role mover --verb '*' --resource moves,pods/binding
 nk 1 create rolebinding mover --role mover --user jo
-check_fails "only who may delete pod one" nk 1 --as jo create -f - <<<'{"apiVersion": "katena.io/v1alpha1", "kind": "Move", "metadata": {"name": "m"}, "spec": {"pod": "one"}}'
+check_fails "migrating pod one requires permission to delete it" nk 1 --as jo create -f - <<<'{"apiVersion": "katena.io/v1alpha1", "kind": "Move", "metadata": {"name": "m"}, "spec": {"pod": "one"}}'
 check_fails "already assigned" nk 1 --as system:katena:moves create --raw /api/v1/namespaces/default/pods/one/binding -f - <<<'{"apiVersion": "v1", "kind": "Binding", "metadata": {"name": "one"}, "target": {"name": "node1"}}'
 nk 1 taint node node1 own=yes:NoSchedule
 check_fails "has a taint" move pod/one --to node1

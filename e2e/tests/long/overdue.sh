@@ -26,7 +26,7 @@ wait_for 60 grep "data-db-0 is not replicated" mails
 echo "the other node alerts that the sender hangs"
 nk 2 wait --for=condition=AlertDeliveryOnTime=false node/node1 --timeout=120s
 overdue 1 AlertDelivery
-wait_for 60 grep "AlertDelivery of receiver 1 is late" node1.log
+wait_for 60 grep "AlertDelivery of receiver 1 is overdue" node1.log
 wait_equal 180 firing posted TaskLate
 
 echo "both recover, and no mail has come twice"
@@ -34,5 +34,5 @@ rm slow-mails
 nk 2 wait --for=condition=AlertDeliveryOnTime node/node1 --timeout=120s
 nk 1 annotate pv --all --overwrite kept.katena.io/every=2s
 nk 1 wait --for=condition=Kept pvc/data-db-0 --timeout=60s
-wait_for 60 grep "^Over: .*data-db-0 is not replicated" mails
+wait_for 60 grep "^Resolved: .*data-db-0 is not replicated" mails
 check_equal "$(grep -c "^PersistentVolumeClaim default/data-db-0 is not replicated.*no check" mails)" 1

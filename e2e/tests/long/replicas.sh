@@ -10,7 +10,7 @@ held_back() { k get events --field-selector "involvedObject.name=$1,reason=Faile
 crowd() {
     jq -n --arg api "$1" --arg kind "$2" '{apiVersion: $api, kind: $kind, metadata: {name: "crowd"}, spec: ({template: {
         metadata: {labels: {a: "b"}}, spec: {nodeSelector: {no: "such"}, containers: [{name: "c", image: "x"}]}}} * '"$3"')}' | k create -f -
-    wait_contains 600 "do not run yet" held_back crowd
+    wait_contains 600 "are not running yet" held_back crowd
     "$KUBECTL" -n "$NS-other" create deployment web --image katena.local/busybox:1 -- sleep 999
     "$KUBECTL" -n "$NS-other" rollout status deployment web --timeout 120s
     local pods

@@ -59,7 +59,7 @@ for ending in 'kill -KILL $$' 'exec sleep 9999'; do
     printf '#!/bin/sh\n[ "$1" != server ] || %s\n' "$ending" >"$program"
     offer ours --timeout 1s
     wait_for 60 restart_ended
-    wait_for 60 stopped "did not come up"
+    wait_for 60 stopped "did not start"
     runs 1 later
     runs 2 later
 done

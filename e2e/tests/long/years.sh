@@ -19,7 +19,7 @@ day() {
     python3 -c 'import struct, sys; open("ahead", "r+b").write(struct.pack("q", int(sys.argv[1]) * 86400 * 1000000))' "$1"
     ip route add unreachable 198.51.100.1 && ip route del 198.51.100.1
 }
-renewals() { grep -c "starting again with new certificates" "$(member_log 1)"; }
+renewals() { grep -c "restarting with new certificates" "$(member_log 1)"; }
 any() { mk "$1" --insecure-skip-tls-verify --request-timeout 10s "${@:2}"; } # kubectl has the real clock
 comes_back() {
     wait_for 60 any 1 create configmap "$1"

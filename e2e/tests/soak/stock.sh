@@ -93,7 +93,7 @@ slowly replicated writing
 "$KATENA" backup verify --node-name "node$old" | tee backup.txt
 check_contains "$(cat backup.txt)" "volumes 1,"
 check_equal "$(alerts) $(kept_since)" " $since"
-check_lacks "$(cat node?.log)" " is late"
+check_lacks "$(cat node?.log)" " is overdue"
 sleep 20
 written=$(wc -l <"$(records "$other")")
 lost_at=$(date +%s)

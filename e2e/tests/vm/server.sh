@@ -86,7 +86,7 @@ server_selinux() {
     vm katena kubectl create -f /server/labelled.yaml
     told labelled "support SELinux"
     vm 'echo "selinux: true" >>/etc/katena/config.yaml; systemctl restart katena'
-    vm_wait 'journalctl --unit=katena | grep "policy of SELinux lacks system_u:system_r:container_t"'
+    vm_wait 'journalctl --unit=katena | grep "SELinux policy lacks system_u:system_r:container_t"'
     vm "cp /server/after/* $POLICY/; load_policy; echo 1 >/sys/fs/selinux/enforce"
     local file=system_u:object_r:container_file_t
     check_equal "$(said labelled)" "system_u:system_r:other_container_t:s0:c1,c2 wrote: empty claim alone hosts read: secret image"

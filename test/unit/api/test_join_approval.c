@@ -84,7 +84,7 @@ static void test_a_right_of_its_own(void **state)
     become_editor();
     api_fails(&f, 403,
               "secrets \"" NAME
-              "\" is forbidden: it lets nodes join the cluster, who get its keys: User \"editor\" "
+              "\" is forbidden: it allows nodes to join the cluster and receive its keys: User \"editor\" "
               "cannot post path \"/katena/v1/tokens\"",
               API_CREATE, "secrets", NAMESPACE, "", secret);
     api_do(&f, 201, API_CREATE, "secrets", NAMESPACE, "",

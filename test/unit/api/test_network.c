@@ -141,15 +141,15 @@ static void test_requests_that_do_not_hold(void **state)
     assert_refused(j, 401, "challenge");
     j->request.challenge[9] ^= 1;
     j->request.key[0] ^= 1;
-    assert_refused(j, 401, "not signed by the node key");
+    assert_refused(j, 401, "not signed with the node key");
     j->request.key[0] ^= 1;
     j->request.version = JOIN_VERSION + 1;
-    assert_refused(j, 409, "Use the same program on both");
+    assert_refused(j, 409, "Use the same release on both");
     j->request.version = JOIN_VERSION;
     snprintf(j->request.name, sizeof(j->request.name), "Bad_Name");
-    assert_refused(j, 422, "no name for a node");
+    assert_refused(j, 422, "not a valid node name");
     snprintf(j->request.name, sizeof(j->request.name), "first");
-    assert_refused(j, 409, "another key");
+    assert_refused(j, 409, "a different key");
     free(j);
 }
 
@@ -243,7 +243,7 @@ static void test_a_node_is_admitted(void **state)
     assert_int_equal(answer.peer_count, 2);
     join_answer_free(&answer);
     assert_int_equal(ask(j, NULL), 200); /* the same node may ask again */
-    assert_refused(other, 401, "another one has used it");
+    assert_refused(other, 401, "another node has already used it");
     json_auto_t *node = http_json(&f, 200, "GET", "/katena/v1/nodes/second", NULL, NULL);
     assert_string_equal(json_string_value(json_array_get(json_at(node, "addresses"), 0)), "10.0.0.2:6444");
     /* Known before it votes, or it would suspend the partition policy as a node of 0.1.0. */

@@ -568,7 +568,7 @@ static void test_a_node_shows_who_it_is(void **state)
     (void)state;
     put_node("liar", far.port);
     put_pod(&f, "liar", "{\"nodeName\":\"liar\",\"containers\":[{\"name\":\"a\",\"image\":\"i\"}]}");
-    expect_gateway_error(502, PODS "/liar/log", "has no certificate of liar");
+    expect_gateway_error(502, PODS "/liar/log", "does not have a certificate of liar");
 }
 
 /* Two nodes that take each other for the pod's do not pass a request to and fro. */
@@ -577,8 +577,9 @@ static void test_a_request_is_passed_on_once(void **state)
     (void)state;
     put_pod(&f, "lost", "{\"nodeName\":\"node\",\"containers\":[{\"name\":\"a\",\"image\":\"i\"}]}");
     put_pod(&far, "lost", "{\"nodeName\":\"near\",\"containers\":[{\"name\":\"a\",\"image\":\"i\"}]}");
-    http_expect_status(http_json(&f, 503, "GET", PODS "/lost/log", NULL, NULL), "ServiceUnavailable",
-                       "node near takes this node for that of pod lost, which is node near");
+    http_expect_status(
+        http_json(&f, 503, "GET", PODS "/lost/log", NULL, NULL), "ServiceUnavailable",
+        "node near forwarded the request for pod lost to this node, but the pod is on node near");
 }
 
 /* The other node authorizes the user who asked, not the node that passed it on. */

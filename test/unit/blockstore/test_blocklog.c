@@ -379,7 +379,7 @@ static void test_missing_and_exchanged_segments(void **state)
                      0);
     assert_int_equal(rename(scratch_file(&dir, "aside"), scratch_file(&dir, "log-00000001.seg")), 0);
     assert_int_equal(open_and_recover(&log, dir.path, &seen, &err), ERR_CORRUPT);
-    assert_non_null(strstr(err.message, "exchanged"));
+    assert_non_null(strstr(err.message, "swapped"));
     scratch_remove(&dir);
 }
 

@@ -89,31 +89,31 @@ static void expect_damage(const char *db, enum damage damage, const char *text)
 static void test_content(void **state)
 {
     (void)state;
-    expect_damage("objects", FLIP, "pods default/b is not what the chain says");
+    expect_damage("objects", FLIP, "pods default/b does not match the chain");
 }
 
 static void test_missing_object(void **state)
 {
     (void)state;
-    expect_damage("objects", FORGET, "the state in data.mdb does not have the hash that block 5 names");
+    expect_damage("objects", FORGET, "the state in data.mdb does not match the state hash of block 5");
 }
 
 static void test_missing_term(void **state)
 {
     (void)state;
-    expect_damage("terms", FORGET, "the index of objects does not fit them");
+    expect_damage("terms", FORGET, "the object index does not match the objects");
 }
 
 static void test_wrong_claim(void **state)
 {
     (void)state;
-    expect_damage("claims", FLIP, "is not the sum of what they ask for");
+    expect_damage("claims", FLIP, "is not the sum of its pods' requests");
 }
 
 static void test_missing_claim(void **state)
 {
     (void)state;
-    expect_damage("claims", FORGET, "what a node's pods take is missing");
+    expect_damage("claims", FORGET, "a node's recorded resource total is missing");
 }
 
 /* Who checks a block against this state must not take it for the block's fault. */

@@ -318,7 +318,7 @@ static void test_lost_state(void **state)
             assert_int_equal(truncate(scratch_file(&other, "checkpoint"), 100), 0);
         for (int round = 0; round < 2; round++) {
             assert_int_equal(blockstore_open(&found, &options, &err), ERR_CORRUPT);
-            assert_non_null(strstr(err.message, "join anew"));
+            assert_non_null(strstr(err.message, "rejoin the node"));
         }
         if (i / 2)
             assert_int_equal(access(scratch_file(&other, "data.mdb"), F_OK), 0);

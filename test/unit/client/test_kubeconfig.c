@@ -82,21 +82,21 @@ static void test_what_cannot_be_used_is_told(void **state)
     (void)state;
     check_refused(ERR_NOT_FOUND, "no current-context is set", "");
     check_refused(ERR_NOT_FOUND, "no current-context is set", CLUSTER USER);
-    check_refused(ERR_NOT_FOUND, "the current context \"z\" is in no kubeconfig",
+    check_refused(ERR_NOT_FOUND, "the current context \"z\" is not defined in any kubeconfig",
                   "current-context: z\n" CLUSTER);
-    check_refused(ERR_NOT_FOUND, "names the cluster \"c\", which is not there", CONTEXT USER);
-    check_refused(ERR_NOT_FOUND, "names the user \"u\", who is not there", CONTEXT CLUSTER);
-    check_refused(ERR_BAD_REQUEST, "is no https URL",
+    check_refused(ERR_NOT_FOUND, "refers to the cluster \"c\", which is not defined", CONTEXT USER);
+    check_refused(ERR_NOT_FOUND, "refers to the user \"u\", which is not defined", CONTEXT CLUSTER);
+    check_refused(ERR_BAD_REQUEST, "is not an https URL",
                   CONTEXT USER "clusters: [{name: c, cluster: {server: 'http://h'}}]\n");
     check_refused(ERR_BAD_REQUEST, "neither a client certificate nor a token",
                   CONTEXT CLUSTER "users: [{name: u, user: {exec: {command: login}}}]\n");
-    check_refused(ERR_BAD_REQUEST, "belong together",
+    check_refused(ERR_BAD_REQUEST, "must be given together",
                   CONTEXT CLUSTER "users: [{name: u, user: {client-certificate: a}}]\n");
-    check_refused(ERR_BAD_REQUEST, "client-key-data is no base64",
+    check_refused(ERR_BAD_REQUEST, "client-key-data is not valid base64",
                   CONTEXT CLUSTER "users: [{name: u, user: {client-key-data: '%%'}}]\n");
     check_refused(ERR_BAD_REQUEST, "/a/first: error converting YAML", "a: [\n");
     check_refused(ERR_NOT_FOUND, "no current-context is set", "[1, 2]\n");
-    check_refused(ERR_NOT_FOUND, "is in no kubeconfig", "current-context: x\ncontexts: 7\n");
+    check_refused(ERR_NOT_FOUND, "is not defined in any kubeconfig", "current-context: x\ncontexts: 7\n");
 }
 
 static void test_each_field_is_heeded_or_refused(void **state)
@@ -121,7 +121,7 @@ static void test_each_field_is_heeded_or_refused(void **state)
                   "clusters: [{name: c, cluster: {server: 'https://h', proxy-url: 'ftp://p'}}]\n");
     check_refused(ERR_BAD_REQUEST, "need a user in",
                   CONTEXT CLUSTER "users: [{name: u, user: {token: t, as-groups: [g]}}]\n");
-    check_refused(ERR_BAD_REQUEST, "as takes texts of one line",
+    check_refused(ERR_BAD_REQUEST, "as must not contain line breaks",
                   CONTEXT CLUSTER "users: [{name: u, user: {token: t, as: \"a\\nb\"}}]\n");
 }
 

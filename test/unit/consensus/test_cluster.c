@@ -1374,7 +1374,7 @@ static void contradict(struct cluster *c)
                          .type = CONSENSUS_MESSAGE, .peer = c->nodes[2].public_key, .message = &message});
     }
     assert_int_equal(c->nodes[0].proved, 1);
-    assert_string_equal(c->nodes[0].blame, "it contradicted itself");
+    assert_string_equal(c->nodes[0].blame, "it signed contradicting messages (equivocation)");
 }
 
 /* The proof goes round, and the liar has to leave. */

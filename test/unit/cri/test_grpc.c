@@ -163,11 +163,11 @@ static void test_a_server_that_has_left_is_dialed_anew(void **state)
 static void test_no_failure_reaches_the_next_call(void **state)
 {
     (void)state;
-    expect("", 50, ERR_TIMEOUT, "/S/M: no answer in time");
+    expect("", 50, ERR_TIMEOUT, "/S/M: no response in time");
     expect("", 0, ERR_UNAVAILABLE, "/S/M: the request was dropped: CANCEL");
     expect("", 0, ERR_UNAVAILABLE, "/S/M: Connection reset");
-    expect("", 0, ERR_UNAVAILABLE, "/S/M: the other side does not go on with HTTP/2");
-    expect("", 0, ERR_CORRUPT, "/S/M: malformed answer");
+    expect("", 0, ERR_UNAVAILABLE, "/S/M: the other side does not continue with HTTP/2");
+    expect("", 0, ERR_CORRUPT, "/S/M: malformed response");
     expect("", 0, 0, "");
 }
 

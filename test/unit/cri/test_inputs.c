@@ -125,8 +125,8 @@ static void test_mistakes_in_hosts_files(void **state)
                      0);
     put("registries/registries.yaml", "", 0);
     json_auto_t *mistakes = registry_hosts_mistakes(dir.path);
-    assert_non_null(strstr(json_or_empty_(json_array_get(mistakes, 0)), "host.toml is not read"));
-    assert_non_null(strstr(json_or_empty_(json_array_get(mistakes, 1)), "registries.yaml is not read"));
+    assert_non_null(strstr(json_or_empty_(json_array_get(mistakes, 0)), "host.toml is ignored"));
+    assert_non_null(strstr(json_or_empty_(json_array_get(mistakes, 1)), "registries.yaml is ignored"));
 }
 
 /* ---- what containerd reads once ---- */

@@ -81,7 +81,7 @@ static void a_pull_that_stands_still_ends(void **state)
     struct pulling p = {.patience_us = SECOND_US};
     pull_main(&p);
     assert_int_equal(p.rc, ERR_TIMEOUT);
-    assert_string_equal(p.err.message, "nothing of the image has arrived for 1 s");
+    assert_string_equal(p.err.message, "the image pull has made no progress for 1 s");
 }
 
 static int open_registry(void)

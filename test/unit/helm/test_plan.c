@@ -41,7 +41,7 @@ static void test_arguments(void **state)
     assert_told("'chart':'https://%{KUBERNETES_API}%/static/a-1%2Bb.tgz?x'", NULL,
                 "-- r /data/static/a-1+b.tgz");
     assert_told("'chart':'https://%{KUBERNETES_API}%/static/%2e%2e/a'", NULL,
-                "chart names no file in the folder static");
+                "chart does not refer to a file in the directory static");
     assert_told("'chartContent':'?'", NULL, "chartContent is not base64");
     assert_told("'valuesSecrets':[{'name':'s','keys':['k']}]", NULL, "secrets s not found");
     assert_told("'valuesSecrets':[{'name':'s','keys':['k']}]", login, "Secret s has no key k");

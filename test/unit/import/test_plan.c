@@ -20,11 +20,11 @@ static void test_annotations_that_close_a_route_are_reported(void **state)
         notes_of("ingresses.networking.k8s.io", "'nginx.ingress.kubernetes.io/auth-url':'http://login',"
                                                 "'traefik.ingress.kubernetes.io/router.middlewares':'login',"
                                                 "'nginx.ingress.kubernetes.io/rewrite-target':'/'");
-    assert_non_null(strstr(ingress, "closes its paths: nginx.ingress.kubernetes.io/auth-url"));
-    assert_non_null(strstr(ingress, "closes its paths: traefik.ingress.kubernetes.io/router.middlewares"));
+    assert_non_null(strstr(ingress, "blocks its paths: nginx.ingress.kubernetes.io/auth-url"));
+    assert_non_null(strstr(ingress, "blocks its paths: traefik.ingress.kubernetes.io/router.middlewares"));
     assert_non_null(strstr(ingress, "rewrite-target has no effect"));
     mem_auto char *service = notes_of("services", "'konghq.com/plugins':'key'");
-    assert_non_null(strstr(service, "closes the paths to it: konghq.com/plugins"));
+    assert_non_null(strstr(service, "blocks the paths to it: konghq.com/plugins"));
 }
 
 static void test_annotations_that_are_honoured_are_not_reported(void **state)

@@ -172,7 +172,7 @@ static void test_the_older_rule_counts_and_rules_before_defaults(void **state)
     assert_routes(
         "https:h/ n_web_80_http\nhttps:/ n_web_8443_https\nhttp:h/ n_web_80_http\nhttp:/ n_web_8443_https\n");
     assert_string_equal(first_fault("ingress"), "n/a");
-    assert_string_equal(first_fault("message"), "h/ goes where Ingress n/b has said before");
+    assert_string_equal(first_fault("message"), "h/ is already routed by Ingress n/b");
 }
 
 static void test_a_path_stays_one_word(void **state)

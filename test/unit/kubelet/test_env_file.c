@@ -28,7 +28,7 @@ static void test_lines(void **state)
         {"K=v", "", "line 1 has no value between single quotes"},
         {"K=", "", "line 1 has no value between single quotes"},
         {"K='v", "", "line 1 has no value between single quotes"},
-        {"K='a\nb' c", "", "line 2 goes on after its value"},
+        {"K='a\nb' c", "", "line 2 has text after its value"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         buf_auto struct buf value = BUF_INIT;

@@ -67,13 +67,14 @@ static void test_processes_do_not(void **state)
 {
     (void)state;
     expect_refused("{\"envFrom\":[{\"configMapRef\":{\"name\":\"c\"}}]}",
-                   "environment variable f has a NUL byte, which no process can be given");
+                   "environment variable f has a NUL byte, which cannot be passed to a process");
     expect_refused(
         "{\"env\":[{\"name\":\"E\",\"valueFrom\":{\"configMapKeyRef\":{\"name\":\"c\",\"key\":\"f\"}}}]}",
-        "environment variable E has a NUL byte, which no process can be given");
+        "environment variable E has a NUL byte, which cannot be passed to a process");
     expect_refused("{\"env\":[{\"name\":\"E\",\"value\":\"x\\u0000\"}]}",
-                   "environment variable E has a NUL byte, which no process can be given");
-    expect_refused("{\"args\":[\"x\\u0000\"]}", "an argument has a NUL byte, which no process can be given");
+                   "environment variable E has a NUL byte, which cannot be passed to a process");
+    expect_refused("{\"args\":[\"x\\u0000\"]}",
+                   "an argument has a NUL byte, which cannot be passed to a process");
 }
 
 static void test_output_of_probes_goes_on_behind_it(void **state)

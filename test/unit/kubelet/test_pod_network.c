@@ -118,9 +118,7 @@ static void test_no_network_is_left(void **state)
     claims("a", "10.42.6.0/23", "10.42.6.0/24");
     claims("b", "10.42.6.0/23", "10.42.7.0/24");
     assert_int_equal(pod_network_claim(network, &api->base, "c", "10.42.6.0/23", &err), ERR_UNAVAILABLE);
-    assert_string_equal(err.message,
-                        "find a network for the pods of node c: no network is left for the pods of "
-                        "node c");
+    assert_string_equal(err.message, "allocate a pod CIDR for node c: no pod CIDR is left for node c");
     static const char *const bad[] = {"10.42.0.0/25", "10.42.0.0", "x", "10.42.0.0/16x", "300.0.0.0/8"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         assert_int_equal(pod_network_claim(network, &api->base, "c", bad[i], &err), ERR_INVALID);

@@ -140,7 +140,7 @@ static void test_chap(void **state)
     expect_chap("YSBi", "CHAP\nnode.session.auth.username = u\nnode.session.auth.password = a b\n");
     expect_chap("", "lacks node.session.auth.password");
     expect_chap("YWIK", "no line break"); /* as echo leaves one */
-    expect_chap("YWIg", "no blank at an end");
+    expect_chap("YWIg", "no leading or trailing space");
 }
 
 static void test_settings_of_an_interface(void **state)

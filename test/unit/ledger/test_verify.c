@@ -164,7 +164,7 @@ static void test_foreign_producer(void **state)
     uint8_t key[64];
     foreign_key(key);
     force_block(c, make_tx(c, "n", "admin", c->key), key, false);
-    expect_fault(c, "block 8: its producer is no validator");
+    expect_fault(c, "block 8: its producer is not a validator");
 }
 
 static void test_foreign_transaction(void **state)
@@ -194,7 +194,7 @@ static void test_state_that_was_changed(void **state)
 {
     struct chain *c = *state;
     force_block(c, make_tx(c, "n", "admin", c->key), c->key, true);
-    expect_fault(c, "data.mdb is damaged: configmaps " FIXTURE_NAMESPACE "/n is not what the chain says");
+    expect_fault(c, "data.mdb is damaged: configmaps " FIXTURE_NAMESPACE "/n does not match the chain");
 }
 
 static void make_proof(struct chain *c, struct buf *out, bool without_content, bool to_head)

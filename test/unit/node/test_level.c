@@ -66,7 +66,7 @@ static void test_a_program_that_is_too_old(void **state)
     assert_int_equal(node_outcome(node), NODE_AGAIN);
     node_stop(node);
     assert_int_equal(start(&node, &err), ERR_CONFLICT);
-    assert_non_null(strstr(err.message, "start the later program again"));
+    assert_non_null(strstr(err.message, "start the newer binary again"));
 }
 
 static const struct CMUnitTest tests[] = {

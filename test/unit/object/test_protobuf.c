@@ -159,7 +159,7 @@ static void test_texts(void **state)
     json_auto_t *nul = config_map("a\0b", 3, &err);
     assert_int_equal(json_string_length(json_at(nul, "data", "k")), 3);
     assert_null(config_map("M\xfcller", 6, &err));
-    assert_string_equal(err.message, "data[k]: the text \"M\xef\xbf\xbdller\" is no UTF-8");
+    assert_string_equal(err.message, "data[k]: the text \"M\xef\xbf\xbdller\" is not UTF-8");
 }
 
 /* An Event {metadata {}, message = 4} whose message was cut in the middle of a character. */

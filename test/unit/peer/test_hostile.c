@@ -122,7 +122,7 @@ static void test_garbage(void **state)
     expect_refusal(&raw, REFUSAL_BLAMED, "too large");
     open_raw(&raw);
     peer_raw_say(&raw, &(struct control){.type = CONTROL_READY});
-    expect_refusal(&raw, REFUSAL_BLAMED, "out of place");
+    expect_refusal(&raw, REFUSAL_BLAMED, "unexpected control frame");
     assert_string_equal(peer_node_events(&node), "");
 }
 
@@ -238,7 +238,7 @@ static void test_control_flood(void **state)
         if (!peer_raw_say(&raw, &beat))
             break;
     assert_true(peer_node_wait_events(&node, "+-", PEER_PATIENCE_MS));
-    expect_refusal(&raw, REFUSAL_BLAMED, "flood");
+    expect_refusal(&raw, REFUSAL_BLAMED, "too many control frames");
 }
 
 static void test_silence(void **state)
@@ -251,7 +251,7 @@ static void test_silence(void **state)
     assert_true(peer_node_wait_events(&node, "+-", PEER_PATIENCE_MS));
     assert_in_range(clock_mono_us() - since, 200000, 5000000); /* three heartbeats of 100 ms */
     assert_true(peer_node_info(&node, raw.public_key, &info));
-    assert_non_null(strstr(info.last_error, "silent"));
+    assert_non_null(strstr(info.last_error, "sent nothing"));
     peer_raw_close(&raw);
 }
 

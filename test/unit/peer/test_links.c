@@ -262,7 +262,7 @@ static void test_other_authority(void **state)
     peer_node_init(&b, "b");
     start(&a, NULL);
     assert_int_equal(peer_node_start(&b, &other, &(struct peer_node_options){.seeds = {a.address}}, &err), 0);
-    assert_true(PEER_WAIT(error_says(&b, NULL, "certificate does not hold"), PEER_PATIENCE_MS));
+    assert_true(PEER_WAIT(error_says(&b, NULL, "certificate is not valid"), PEER_PATIENCE_MS));
     assert_string_equal(peer_node_events(&a), "");
     free_pair(&a, &b);
     peer_authority_free(&other);
@@ -331,7 +331,7 @@ static void test_learned_address(void **state)
     start(&a, NULL);
     start(&b, NULL);
     peers_learn(b.peers, a.public_key, "alpha", &wrong, 1);
-    assert_true(PEER_WAIT(error_says(&b, a.public_key, "nobody answers"), PEER_PATIENCE_MS));
+    assert_true(PEER_WAIT(error_says(&b, a.public_key, "no response at that address"), PEER_PATIENCE_MS));
     assert_true(peer_node_info(&b, a.public_key, &info));
     assert_string_equal(info.name, "alpha");
     assert_string_equal(info.address, wrong);
@@ -347,7 +347,7 @@ static void test_name_unknown(void **state)
     struct peer_node a;
     peer_node_init(&a, "a");
     start(&a, &(struct peer_node_options){.seeds = {"no-such-host.invalid:6444"}});
-    assert_true(PEER_WAIT(error_says(&a, NULL, "name is not known"), 20000));
+    assert_true(PEER_WAIT(error_says(&a, NULL, "name cannot be resolved"), 20000));
     peer_node_stop(&a);
     for (int i = 0; i < 5; i++) { /* nobody waits for a look-up */
         start(&a, &(struct peer_node_options){.seeds = {"no-such-host.invalid:6444"}});

@@ -182,7 +182,7 @@ static void loopback(void)
     close(own);
     if (hosts.family == IP_V6) /* no node port is at ::1 */
         return;
-    await_event("PortTaken", "listens at port 30080/tcp");
+    await_event("PortTaken", "listens on port 30080/tcp");
     for (int listens = 0; listens <= 1; listens++) {
         host_enter(NODE_A);
         own = listens ? net_listen(address, 30080) : tenant;

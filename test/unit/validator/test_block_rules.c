@@ -66,7 +66,7 @@ static void test_header(void **state)
     struct block *block = block_make();
     block->header.height = 2;
     assert_int_equal(check(block), ERR_CORRUPT);
-    assert_string_equal(err.message, "block 2: it does not stand on its parent");
+    assert_string_equal(err.message, "block 2: it does not follow its parent");
     block = block_make();
     block->header.parent[0] ^= 1;
     assert_int_equal(check(block), ERR_CORRUPT);
@@ -77,7 +77,7 @@ static void test_header(void **state)
     block = block_make();
     block->header.state_digest[0] ^= 1;
     assert_int_equal(check(block), ERR_CORRUPT);
-    assert_string_equal(err.message, "block 1: it does not lead to the state that its header names");
+    assert_string_equal(err.message, "block 1: it does not lead to the state hash in its header");
 }
 
 static void test_producer(void **state)
@@ -88,7 +88,7 @@ static void test_producer(void **state)
     struct block *block = block_make();
     block_seal(block, secret_key);
     assert_int_equal(check(block), ERR_CORRUPT);
-    assert_string_equal(err.message, "block 1: its producer is no validator");
+    assert_string_equal(err.message, "block 1: its producer is not a validator");
     block = block_make();
     block_seal(block, f.tx.secret_key);
     block->header.signature[0] ^= 1;
@@ -115,7 +115,7 @@ static void test_merkle_root(void **state)
     tx_free(block->txs[2]);
     block->txs[2] = other;
     assert_int_equal(check(block), ERR_CORRUPT);
-    assert_string_equal(err.message, "block 1: its Merkle root is another");
+    assert_string_equal(err.message, "block 1: its Merkle root does not match");
 }
 
 static void test_empty(void **state)
@@ -189,7 +189,7 @@ static void test_repeats(void **state)
     validator_fixture_commit(&f);
     go_on_to(VALIDATOR_REPEAT_DEPTH);
     assert_int_equal(check_alone(copy), ERR_CORRUPT);
-    assert_string_equal(err.message, "block 257: transaction 0: the transaction is in the chain already");
+    assert_string_equal(err.message, "block 257: transaction 0: the transaction is already in the chain");
     go_on_to(VALIDATOR_REPEAT_DEPTH + 1);
     assert_int_equal(validator_check(f.v, copy, &err), ERR_INCLUDED);
     assert_int_equal(check_alone(copy), 0);

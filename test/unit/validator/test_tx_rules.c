@@ -55,7 +55,7 @@ static void test_origin(void **state)
     tx = tx_fixture_new(&f.tx, "create");
     tx_fixture_put(tx, tx_fixture_key_of("nodes", "", "n"), "{}");
     assert_int_equal(tx_sign(tx, secret_key, NULL), 0);
-    check(tx, ERR_FORBIDDEN, "the transaction is signed by no validator of this chain");
+    check(tx, ERR_FORBIDDEN, "the transaction is not signed by a validator of this chain");
 
     tx = tx_fixture_create(&f.tx, tx_fixture_key_of("nodes", "", "n"), "{}");
     tx->trusted = false;
@@ -78,7 +78,8 @@ static void test_create(void **state)
     struct tx *tx = tx_fixture_new(&f.tx, "create");
     tx_fixture_put(tx, CM("b"), "{}");
     tx_fixture_sign(&f.tx, tx);
-    check(tx, ERR_INVALID, "the transaction creates in namespace \"default\" without an input of it");
+    check(tx, ERR_INVALID,
+          "the transaction creates an object in namespace \"default\" without that namespace as an input");
 }
 
 static void test_change(void **state)
@@ -116,7 +117,7 @@ static void test_shape(void **state)
     tx_fixture_put(tx, tx_fixture_key_of("nodes", "", "n"), "{}");
     tx_fixture_put(tx, tx_fixture_key_of("nodes", "", "n"), "{}");
     tx_fixture_sign(&f.tx, tx);
-    check(tx, ERR_INVALID, "two outputs of the transaction have one key");
+    check(tx, ERR_INVALID, "two outputs of the transaction have the same key");
 
     tx = tx_fixture_new(&f.tx, "update");
     tx_fixture_input(tx, TX_INPUT_DIRECT, CM("other"), ns_id);
@@ -129,7 +130,7 @@ static void test_shape(void **state)
     tx_fixture_input(tx, TX_INPUT_INDIRECT, tx_fixture_key_of("namespaces", "", "default"), ns_id);
     tx_fixture_put(tx, CM("a"), "{}");
     tx_fixture_sign(&f.tx, tx);
-    check(tx, ERR_INVALID, "two inputs of the transaction have one key");
+    check(tx, ERR_INVALID, "two inputs of the transaction have the same key");
 
     /* A create of what is there is no update in disguise. */
     check(tx_fixture_create(&f.tx, CM("a"), "{}"), 0, NULL);
