@@ -30,7 +30,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: "object"
-        description: "The data of a local or kept volume at one moment. A new claim names it in dataSourceRef."
+        description: "A point-in-time snapshot of a local or replicated volume. A new claim refers to it in dataSourceRef."
         required: ["spec"]
         properties:
           kind:
@@ -43,7 +43,7 @@ spec:
             type: "object"
           spec:
             type: "object"
-            description: "What is wanted."
+            description: "The desired state."
             required: ["claim"]
             properties:
               claim:
@@ -51,27 +51,27 @@ spec:
                 description: "A PersistentVolumeClaim in the same namespace."
           status:
             type: "object"
-            description: "What is, as the cluster sees it."
+            description: "The observed state."
             properties:
               readyToUse:
                 type: "boolean"
-                description: "Whether a claim can be made from it."
+                description: "Whether a claim can be created from the snapshot."
               message:
                 type: "string"
-                description: "Why it is not ready."
+                description: "Why the snapshot is not ready."
               creationTime:
                 type: "string"
                 format: "date-time"
-                description: "When it was taken."
+                description: "When the snapshot was taken."
               restoreSize:
                 x-kubernetes-int-or-string: true
-                description: "What a claim that is made from it has to ask for at least."
+                description: "The minimum size that a claim created from the snapshot must request."
               node:
                 type: "string"
-                description: "The node on whose disk it lies."
+                description: "The node whose disk stores the snapshot."
               volume:
                 type: "string"
-                description: "The PersistentVolume that it was taken of."
+                description: "The PersistentVolume that the snapshot was taken of."
               copy:
                 type: "string"
-                description: "Its name on that node, which follows from its contents."
+                description: "The snapshot's name on that node, derived from its contents."

@@ -24,7 +24,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: "object"
-        description: "Pods of which one leads while the others stand by."
+        description: "A group of pods with leader election: one pod leads while the others stand by."
         properties:
           kind:
             type: "string"
@@ -36,12 +36,12 @@ spec:
             type: "object"
           spec:
             type: "object"
-            description: "What is wanted."
+            description: "The desired state."
             required: ["selector"]
             properties:
               selector:
                 type: "object"
-                description: "Its pods. One that several networks select is in the oldest."
+                description: "Selects the pods. A pod that several networks select belongs to the oldest one."
                 x-kubernetes-map-type: "atomic"
                 properties:
                   matchLabels:
@@ -73,88 +73,88 @@ spec:
               minMembers:
                 type: "integer"
                 format: "int32"
-                description: "With fewer members it is not Ready, but has a leader all the same."
+                description: "With fewer members the network is not Ready, but it still has a leader."
                 default: 1
               maxMembers:
                 type: "integer"
                 format: "int32"
-                description: "Further pods wait outside. 100 at most."
+                description: "The maximum number of members, at most 100. Additional pods wait until there is a vacancy."
                 default: 100
               churnWindowSeconds:
                 type: "integer"
                 format: "int32"
-                description: "How long the loss of a member is remembered."
+                description: "How long a lost member is counted, in seconds."
                 default: 600
               leaderService:
                 type: "string"
-                description: "The name of a Service to make, which leads to the ports of the leader alone."
+                description: "The name of a Service to create, which routes only to the leader's ports."
               scale:
                 type: "string"
-                description: "A Deployment that gets minMembers replicas, and one more for each pod that was lost within the window."
+                description: "A Deployment that is scaled to minMembers replicas, plus one for each pod that was lost within churnWindowSeconds."
               partition:
                 type: "string"
                 enum: ["Available", "Strict"]
-                description: "Available: each side of a partition has a leader. Strict: only one with more than half of the voting nodes. It cannot be changed."
+                description: "Available: each side of a partition has a leader. Strict: only a side with more than half of the voting nodes has one. Cannot be changed."
                 default: "Available"
               checkpoints:
                 type: "object"
-                description: "What is kept for each Work."
+                description: "Limits for the checkpoints of each Work."
                 properties:
                   keep:
                     type: "integer"
                     format: "int32"
-                    description: "So many of the newest files are kept; 16 at most."
+                    description: "How many of the newest checkpoint files are kept, at most 16."
                     default: 3
                   maxBytes:
                     x-kubernetes-int-or-string: true
-                    description: "How large one may be; 1Gi at most."
+                    description: "The maximum size of one checkpoint file, at most 1Gi."
                     default: "64Mi"
           status:
             type: "object"
-            description: "What is, as the cluster sees it."
+            description: "The observed state."
             properties:
               leader:
                 type: "string"
-                description: "The pod that is to lead."
+                description: "The pod that is elected leader."
               term:
                 type: "integer"
                 format: "int64"
-                description: "Grows with each leader: a fencing token."
+                description: "Increases with each new leader, and can be used as a fencing token."
               since:
                 type: "string"
                 format: "date-time"
                 description: "When the term began."
               reason:
                 type: "string"
-                description: "Why the term before has ended."
+                description: "Why the previous term ended."
               members:
                 type: "array"
                 x-kubernetes-list-type: "atomic"
                 items:
                   type: "object"
-                  description: "A pod that is ready and can be reached."
+                  description: "A pod that is ready and reachable."
                   properties:
                     pod:
                       type: "string"
-                      description: "Its name."
+                      description: "The name of the pod."
                     uid:
                       type: "string"
-                      description: "That of the pod."
+                      description: "The uid of the pod."
                     node:
                       type: "string"
-                      description: "Where it runs."
+                      description: "The node that runs the pod."
                     since:
                       type: "string"
                       format: "date-time"
-                      description: "When it has joined."
+                      description: "When the pod joined."
                     restarts:
                       type: "integer"
                       format: "int64"
-                      description: "How often its containers had been restarted then."
+                      description: "The restart count of its containers when it joined."
                     takesWork:
                       type: "boolean"
-                      description: "Whether it has an emptyDir at /var/run/katena."
-                description: "In the order in which they have joined. The first leads."
+                      description: "Whether the pod has an emptyDir at /var/run/katena, which it needs to receive Works."
+                description: "The members, in the order in which they joined. The first is the leader."
               left:
                 type: "array"
                 x-kubernetes-list-type: "atomic"
@@ -164,22 +164,22 @@ spec:
                   properties:
                     pod:
                       type: "string"
-                      description: "Its name."
+                      description: "The name of the pod."
                     uid:
                       type: "string"
-                      description: "That of the pod."
+                      description: "The uid of the pod."
                     time:
                       type: "string"
                       format: "date-time"
-                      description: "When that was noticed."
+                      description: "When the failure was noticed."
                     reason:
                       type: "string"
-                      description: "What was wrong with it."
-                description: "Members that were lost within the window."
+                      description: "Why the member was lost."
+                description: "Members that were lost within churnWindowSeconds."
               work:
                 type: "integer"
                 format: "int32"
-                description: "How many of its Works have not ended."
+                description: "The number of its unfinished Works."
               conditions:
                 type: "array"
                 x-kubernetes-list-type: "atomic"
@@ -197,15 +197,15 @@ spec:
                     observedGeneration:
                       type: "integer"
                       format: "int64"
-                      description: "The generation of the wish that this status is about."
+                      description: "The generation of the object that this status describes."
                     lastTransitionTime:
                       type: "string"
                       format: "date-time"
                       description: "When the status last changed."
                     reason:
                       type: "string"
-                      description: "Why, in one word for machines."
+                      description: "A machine-readable reason."
                     message:
                       type: "string"
-                      description: "What it is about, in words for people."
-                description: "Ready; and Degraded, where leaderService or scale cannot be followed."
+                      description: "A human-readable message."
+                description: "Ready; and Degraded if leaderService or scale cannot be applied."

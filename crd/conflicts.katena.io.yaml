@@ -41,7 +41,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: "object"
-        description: "A change that lost against others when two histories of the cluster were merged: what it wanted, and what stays."
+        description: "A change that was lost, wholly or in part, when the sides of a network partition were merged, with its values and the values that were kept."
         properties:
           kind:
             type: "string"
@@ -67,7 +67,7 @@ spec:
                 description: "The name."
               uid:
                 type: "string"
-                description: "A name that no other object ever has; set by the cluster."
+                description: "A unique identifier of the object; set by the cluster."
               apiVersion:
                 type: "string"
                 description: "APIVersion defines in which group and version of the API this object is written."
@@ -79,13 +79,13 @@ spec:
                 description: "The part of the object, such as spec.containers{web}."
           transaction:
             type: "string"
-            description: "The id of the transaction that lost. katena chain status tells which one took its place, where part of it was kept."
+            description: "The id of the transaction that was lost. If part of it was kept, katena chain status shows the transaction that replaced it."
           user:
             type: "string"
             description: "Who made the change."
           verb:
             type: "string"
-            description: "What was done: create, update, patch, apply, delete."
+            description: "The verb of the request: create, update, patch, apply or delete."
           subresource:
             type: "string"
             description: "The part of the object that it changed, such as scale."
@@ -96,24 +96,24 @@ spec:
           outcome:
             type: "string"
             enum: ["Lost", "Merged"]
-            description: "Merged: the rest of the change was kept. Lost: nothing of it was."
+            description: "Merged: the rest of the change was kept. Lost: the whole change was lost."
           reason:
             type: "string"
-            description: "Why nothing of it could be kept."
+            description: "Why the whole change was lost."
           losses:
             type: "array"
             x-kubernetes-list-type: "atomic"
             items:
               type: "object"
-              description: "One field in which the change lost."
+              description: "One field in which the change was lost."
               properties:
                 path:
                   type: "string"
                   description: "The field."
                 winner:
                   type: "string"
-                  description: "The value that stays, as JSON. Left out where there is none."
+                  description: "The value that was kept, as JSON. Absent if the field is not set."
                 loser:
                   type: "string"
-                  description: "The value that the change set, as JSON. Left out where it removed the field."
-            description: "The fields in which it lost. What else it changed was kept, where the outcome says so."
+                  description: "The value that the change set, as JSON. Absent if it removed the field."
+            description: "The fields in which the change was lost. If the outcome is Merged, its other fields were kept."

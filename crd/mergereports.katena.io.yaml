@@ -21,7 +21,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: "object"
-        description: "What happened when the sides of a network partition were merged. katena chain merges prints it, with what needs a decision."
+        description: "What happened when the sides of a network partition were merged. katena chain merges prints it, with the items that need a decision."
         properties:
           kind:
             type: "string"
@@ -54,7 +54,7 @@ spec:
                   description: "The names of its nodes."
                 prevailed:
                   type: "boolean"
-                  description: "Its branch of the chain stayed; the others' writes were replayed on it."
+                  description: "Whether its branch of the chain was kept. The other sides' writes were replayed on it."
                 byWitness:
                   type: "boolean"
                   description: "It acted as the majority because it reached the witness. Two such sides behaved as under the policy Available."
@@ -70,7 +70,7 @@ spec:
             x-kubernetes-list-type: "atomic"
             items:
               type: "object"
-              description: "What became of the writes that one node accepted on a side that did not prevail."
+              description: "The outcome of the writes that one node accepted on a side that did not prevail."
               properties:
                 node:
                   type: "string"
@@ -92,7 +92,7 @@ spec:
                         type: "integer"
                         format: "int64"
                         description: "How many."
-                  description: "How many objects have writes that were merged. Events and Leases are left out."
+                  description: "How many objects have writes that were merged. Events and Leases are not counted."
                 mergedOmitted:
                   type: "integer"
                   format: "int64"
@@ -115,7 +115,7 @@ spec:
                         description: "The object's name."
                       verb:
                         type: "string"
-                        description: "What was done: create, update, patch, apply, delete."
+                        description: "The verb of the request: create, update, patch, apply or delete."
                       subresource:
                         type: "string"
                         description: "The part of the object that it changed, such as scale."
@@ -129,10 +129,10 @@ spec:
                       outcome:
                         type: "string"
                         enum: ["Dropped", "Lost", "PartlyLost", "Superseded"]
-                        description: "Lost or PartlyLost: against another side. Superseded: by a later write of its own side. Dropped: it has no effect after the merge."
+                        description: "Lost or PartlyLost: it conflicted with another side. Superseded: a later write of its own side replaced it. Dropped: it has no effect after the merge."
                       reason:
                         type: "string"
-                        description: "Why, without any value of the object."
+                        description: "Why it was not replayed. Contains no values of the object."
                   description: "Users' writes that were not replayed, the lost ones first."
                 notReplayedOmitted:
                   type: "integer"
@@ -167,7 +167,7 @@ spec:
                 what:
                   type: "string"
                   enum: ["CronJob", "Job", "Lease", "Replicas", "StatefulSetPod"]
-                  description: "Job: pods of a Job. CronJob: scheduled runs. StatefulSetPod: two pods of one name. Replicas: replicas and their replacements. Lease: two holders."
+                  description: "Job: pods of a Job. CronJob: scheduled runs. StatefulSetPod: two pods with the same name. Replicas: replicas and their replacements. Lease: two holders."
                 namespace:
                   type: "string"
                   description: "The workload's namespace."
@@ -184,7 +184,7 @@ spec:
                   type: "integer"
                   format: "int64"
                   description: "How many of those there are."
-            description: "What ran on two sides."
+            description: "The workloads that ran on two sides."
           ranTwiceOmitted:
             type: "integer"
             format: "int64"

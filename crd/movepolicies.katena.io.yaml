@@ -30,7 +30,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: "object"
-        description: "Says which pods may move, when and where. Of several for one pod the strictest counts."
+        description: "Controls which pods may be migrated, when and where to. If several policies select a pod, the strictest applies."
         required: ["spec"]
         properties:
           kind:
@@ -43,12 +43,12 @@ spec:
             type: "object"
           spec:
             type: "object"
-            description: "What is wanted."
+            description: "The desired state."
             required: ["selector"]
             properties:
               selector:
                 type: "object"
-                description: "Pods of the policy's namespace. An empty one selects all."
+                description: "Selects pods of the policy's namespace. An empty selector selects all."
                 x-kubernetes-map-type: "atomic"
                 properties:
                   matchLabels:
@@ -80,28 +80,28 @@ spec:
               when:
                 type: "string"
                 enum: ["Balance", "Never", "OnDrain"]
-                description: "Never: Moves are refused. OnDrain: a drain moves the pods instead of evicting them. Balance: they also move from busy nodes to idle ones."
+                description: "Never: Moves are refused. OnDrain: a drain migrates the pods instead of evicting them. Balance: they are also migrated from busy nodes to idle ones."
                 default: "OnDrain"
               mode:
                 type: "string"
                 enum: ["Auto", "Files", "Memory", "Restart"]
-                description: "What goes along, as in a Move."
+                description: "What is migrated with the pod, as in a Move."
                 default: "Auto"
               connections:
                 type: "string"
                 enum: ["Close", "Keep", "Refuse"]
-                description: "What becomes of open TCP connections, as in a Move."
+                description: "How open TCP connections are handled, as in a Move."
                 default: "Close"
               zones:
                 type: "array"
                 x-kubernetes-list-type: "atomic"
                 items:
                   type: "string"
-                description: "Any Move goes only to nodes whose label topology.kubernetes.io/zone is one of these. Left out: to all."
+                description: "Every Move goes only to nodes whose label topology.kubernetes.io/zone is one of these. Default: all nodes."
               notMoreOftenThan:
                 type: "string"
-                description: "How long a pod stays on a node before it may be balanced, such as 10m."
+                description: "How long a pod stays on a node before it may be rebalanced, such as 10m."
                 default: "10m"
               hours:
                 type: "string"
-                description: "When pods may be balanced, in UTC, such as 22:00-05:30. Left out: always."
+                description: "When pods may be rebalanced, in UTC, such as 22:00-05:30. Default: always."

@@ -33,7 +33,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: "object"
-        description: "Takes a running pod to another node, with its memory or its files."
+        description: "A live migration of a running pod to another node, with its memory or its files."
         required: ["spec"]
         properties:
           kind:
@@ -46,7 +46,7 @@ spec:
             type: "object"
           spec:
             type: "object"
-            description: "What is wanted."
+            description: "The desired state."
             required: ["pod"]
             properties:
               pod:
@@ -54,79 +54,79 @@ spec:
                 description: "The pod, in the Move's namespace."
               node:
                 type: "string"
-                description: "Where it is to go. Left out: the best node that fits."
+                description: "The target node. Default: the best node that fits."
               mode:
                 type: "string"
                 enum: ["Auto", "Files", "Memory", "Restart"]
-                description: "What goes along. Memory: the running programs and their files. Files: writable layers and emptyDir volumes. Restart: nothing. Auto: Memory where pod and nodes allow it, else Files."
+                description: "What is migrated. Memory: the running processes and their files. Files: writable layers and emptyDir volumes. Restart: nothing. Auto: Memory if the pod and the nodes allow it, otherwise Files."
                 default: "Auto"
               connections:
                 type: "string"
                 enum: ["Close", "Keep", "Refuse"]
-                description: "Close: open TCP connections end. Keep: they go along, and so does the address; in mode Memory. Refuse: a pod that has some stays."
+                description: "Close: open TCP connections are closed. Keep: they are migrated with the pod's IP address; only in mode Memory. Refuse: a pod with open connections is not migrated."
                 default: "Close"
               timeoutSeconds:
                 type: "integer"
                 format: "int32"
-                description: "After so long the pod stays where it is, unless it has been handed over."
+                description: "After this many seconds the migration is cancelled, unless the pod has already been handed over."
                 default: 120
           status:
             type: "object"
-            description: "What is, as the cluster sees it."
+            description: "The observed state."
             properties:
               phase:
                 type: "string"
                 enum: ["Failed", "Pending", "Preparing", "Resuming", "Saving", "Sending", "Succeeded"]
-                description: "How far it is."
+                description: "The current phase."
               reason:
                 type: "string"
-                description: "Why it has failed."
+                description: "Why the migration failed."
               podUID:
                 type: "string"
-                description: "Which pod of that name it is about."
+                description: "The uid of the migrated pod."
               from:
                 type: "string"
-                description: "The node that the pod leaves."
+                description: "The node that the pod is migrated from."
               to:
                 type: "string"
-                description: "The node that it goes to."
+                description: "The target node."
               mode:
                 type: "string"
                 enum: ["Files", "Memory", "Restart"]
-                description: "What goes along."
+                description: "What is migrated with the pod."
               savedMillis:
                 type: "integer"
                 format: "int64"
-                description: "How long it took to halt and save the pod."
+                description: "How long it took to freeze and checkpoint the pod."
               sentMillis:
                 type: "integer"
                 format: "int64"
-                description: "How much longer it took until the target had all of that. Sending begins while the pod is saved."
+                description: "How much longer it took until the target had received everything. Sending begins during the checkpoint."
               resumedMillis:
                 type: "integer"
                 format: "int64"
-                description: "How long it took to bring the containers back."
+                description: "How long it took to restore the containers."
               awayMillis:
                 type: "integer"
                 format: "int64"
-                description: "How long the pod did not run."
+                description: "The pod's downtime in milliseconds."
               bytes:
                 type: "integer"
                 format: "int64"
-                description: "How much was sent, compressed."
+                description: "The number of bytes that were sent, after compression."
               closedConnections:
                 type: "integer"
                 format: "int32"
-                description: "How many TCP connections were open, and ended by the move."
+                description: "The number of open TCP connections that the migration closed."
               keptConnections:
                 type: "integer"
                 format: "int32"
-                description: "How many TCP sockets were connected, and went along."
+                description: "The number of connected TCP sockets that were migrated."
               completionTime:
                 type: "string"
                 format: "date-time"
-                description: "When it ended. It is deleted an hour later, or when it has succeeded and 20 later Moves of its pod have, too."
+                description: "When the migration ended. The Move is deleted an hour later, or once it and 20 later Moves of its pod have succeeded."
               bytesAhead:
                 type: "integer"
                 format: "int64"
-                description: "How much memory was sent while the pod still ran. Absent where the source's kernel does not track written pages."
+                description: "The bytes of memory that were pre-copied while the pod was running. Absent if the source's kernel does not track dirty pages."

@@ -29,7 +29,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: "object"
-        description: "A task for one member of a ComponentNetwork, which another goes on with when that one fails."
+        description: "A task for one member of a ComponentNetwork. If that member fails, another one continues it."
         properties:
           kind:
             type: "string"
@@ -41,48 +41,48 @@ spec:
             type: "object"
           spec:
             type: "object"
-            description: "What is wanted."
+            description: "The desired state."
             required: ["network"]
             properties:
               network:
                 type: "string"
-                description: "A ComponentNetwork of the same namespace. It cannot be changed."
+                description: "A ComponentNetwork in the same namespace. Cannot be changed."
               data:
                 x-kubernetes-preserve-unknown-fields: true
-                description: "What the member finds in the file data: a text as it is, anything else as JSON. It cannot be changed."
+                description: "The contents of the member's file data: a string unchanged, anything else as JSON. Cannot be changed."
               retries:
                 type: "integer"
                 format: "int32"
-                description: "How often it is given out again."
+                description: "How many times it may be reassigned."
                 default: 3
               deadlineSeconds:
                 type: "integer"
                 format: "int32"
-                description: "How long all attempts together may take, from the first on."
+                description: "The time limit for all attempts together, counted from the first."
           status:
             type: "object"
-            description: "What is, as the cluster sees it."
+            description: "The observed state."
             properties:
               phase:
                 type: "string"
                 enum: ["Assigned", "Failed", "Finished", "Pending", "Running"]
-                description: "Assigned: a member is chosen. Running: it has the folder."
+                description: "Assigned: a member was chosen. Running: the member has received the directory."
               component:
                 type: "string"
-                description: "The pod that has it, or had it last."
+                description: "The pod that it is, or was last, assigned to."
               componentUID:
                 type: "string"
-                description: "That of the pod."
+                description: "The uid of the pod."
               attempts:
                 type: "integer"
                 format: "int32"
-                description: "How often it has been given out."
+                description: "How many times it has been assigned."
               checkpoints:
                 type: "array"
                 x-kubernetes-list-type: "atomic"
                 items:
                   type: "object"
-                  description: "A file that a member has put into the folder of its Work."
+                  description: "A file that a member has put into the directory of its Work."
                   properties:
                     type:
                       type: "string"
@@ -100,25 +100,25 @@ spec:
                       description: "When it was stored."
                     by:
                       type: "string"
-                      description: "The pod that has written it."
-                description: "What the next member would find, the newest last."
+                      description: "The pod that wrote it."
+                description: "The checkpoints that the next member would receive, the newest last."
               copies:
                 type: "array"
                 x-kubernetes-list-type: "atomic"
                 items:
                   type: "string"
-                description: "The nodes that have the checkpoints."
+                description: "The nodes that store the checkpoints."
               message:
                 type: "string"
-                description: "What has gone wrong, or what it waits for."
+                description: "The last error, or what the Work is waiting for."
               result:
                 type: "string"
                 description: "The first 4 KiB of the file finished."
               startTime:
                 type: "string"
                 format: "date-time"
-                description: "When it was first given out."
+                description: "When it was first assigned."
               completionTime:
                 type: "string"
                 format: "date-time"
-                description: "When it has ended."
+                description: "When it finished or failed."
