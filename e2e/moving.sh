@@ -49,7 +49,7 @@ while True:
 
 moving_finish() {
     # shellcheck disable=SC2181 # of the test
-    [ $? = 0 ] || grep -E 'migrati(on of|ng) ' node*.log | sort -t: -k2 | tail -30 || true
+    [ $? = 0 ] || grep -E '(move|migrating) ' node*.log | sort -t: -k2 | tail -30 || true
     kill "$WITNESS"
     net_finish
 }

@@ -115,7 +115,7 @@ int move_record_put(struct moves *moves, const char *uid, json_t *record, enum m
         log_warn("kubelet", "%s", err->message);
     }
     json_set_str(record, "state", move_state_name(state));
-    log_info("kubelet", "migration of %s/%s: %s", json_str_or_empty(record, "namespace"),
+    log_info("kubelet", "move %s/%s: %s", json_str_or_empty(record, "namespace"),
              json_str_or_empty(record, "move"), move_state_name(state));
     move_record_share(moves, uid, record);
     return 0;

@@ -130,7 +130,7 @@ static void test_nodes_balance(void **state)
     assert_true(change("a", "'ports':[{'port':443}]"));
     eventually(has("a", "taken by katena itself (ingress)"));
     assert_true(change("a", "'ports':[{'port':80}]")); /* though it is the older one */
-    eventually(has_event("PortTaken", "port 80/TCP of node x is in use by the Service default/b"));
+    eventually(has_event("PortTaken", "port 80/TCP of node x is taken by the Service default/b"));
     assert_true(change("b", "'loadBalancerIP':'::FFFF:192.0.2.2'"));
     eventually(has("a", "'ip':'192.0.2.1'") && !has("b", "192.0.2.1"));
     assert_true(change("b", "'type':'ClusterIP'"));

@@ -336,7 +336,8 @@ static void test_an_event_shows_no_values(void **state)
                                "'losses':[{'path':'.spec.hosts[=hush].a','winner':'hush','loser':'hush'}]}");
     json_auto_t *event = orphan_event(conflict, conflict, api_kind("configmaps"), "node");
     assert_null(strstr(json_str(event, "message"), "hush"));
-    assert_non_null(strstr(json_str(event, "message"), "X is invalid; an item of .spec.hosts stays"));
+    assert_non_null(
+        strstr(json_str(event, "message"), "X is invalid; an item of .spec.hosts keeps its value"));
 }
 
 /* ---- owners ---- */

@@ -177,7 +177,7 @@ static void test_a_path_is_found_in_any_order(void **state)
     REFUSED("has expired", upper, leaf, old);
     REFUSED(UNKNOWN, root, leaf, lower);
     REFUSED(UNKNOWN, CA("root"), leaf, lower, upper, root);
-    judged("shows 0", HOST, PEM(root), SHOWN(NULL));
+    judged("presents 0", HOST, PEM(root), SHOWN(NULL));
 }
 
 static void test_an_issuer_has_to_be_one(void **state)
