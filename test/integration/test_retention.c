@@ -211,7 +211,7 @@ static void test_the_claim_is_made_anew(void **state)
     create_claim("");
     t.merging = false;
     assert_retained_with_claim();
-    assert_true(has_event("VolumeKept", "the claim is bound to a different volume"));
+    eventually(has_event("VolumeKept", "the claim is bound to a different volume"));
 }
 
 static void test_a_lost_object_is_created_again(void **state)
