@@ -6,6 +6,8 @@ foreach(component ${components})
 endforeach()
 add_test(NAME doors COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/lib/doors.py)
 set_tests_properties(doors PROPERTIES LABELS unit)
+add_test(NAME lint_members COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_members.py)
+set_tests_properties(lint_members PROPERTIES LABELS unit)
 # Only these: a compiler's cache does not know what was compiled with another folder's name.
 foreach(program unit_cel_language unit_kind_cases unit_object_golden)
   target_compile_definitions(${program} PRIVATE KATENA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

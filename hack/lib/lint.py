@@ -18,6 +18,7 @@ from functools import cache
 from pathlib import Path
 
 from links import lint_links
+from members import lint_members
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build"
@@ -246,6 +247,7 @@ def main() -> None:
         print(f"{arguments.release} is not in this clone's history: all of pkg/ and cmd/ is read", file=sys.stderr)
     clean = lint_kinds()
     clean &= lint_links()
+    clean &= lint_members()
     clean &= lint_scripts(changes)
     clean &= lint_c(changes, arguments.all or not changes.known)
     sys.exit(not clean)
