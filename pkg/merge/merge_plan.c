@@ -252,16 +252,21 @@ static enum merge_class class_of(const struct merge_plan *plan, const struct mer
  * again while what it allowed comes in. Returns whether there is anything of the kind. */
 static bool find_sequence(struct merge_plan *plan)
 {
-    bool rights = false, restricted = false;
+    bool rights = false, restricted = false, revokes_everywhere = false;
     for (uint32_t i = 0; i < plan->step_count; i++) {
-        rights |= class_of(plan, &plan->steps[i]) == MERGE_RIGHTS;
+        const struct merge_output *output = plan->steps[i].outputs;
+        const struct merge_object *object = &plan->objects[output->object];
+        rights |= object->class == MERGE_RIGHTS;
+        revokes_everywhere |= object->class == MERGE_RIGHTS && output->input && !*object->scope;
         restricted |= plan->steps[i].restricted;
     }
-    /* A namespace has its own place in a block (chain/order.h). */
     for (uint32_t i = 0; rights && restricted && i < plan->step_count; i++) {
         struct merge_step *step = &plan->steps[i];
         enum merge_class class = class_of(plan, step);
-        step->in_sequence = class == MERGE_RIGHTS || (step->restricted && class != MERGE_NAMESPACE);
+        /* A block has the change of a namespace before all writes in it (chain/order.h), so keeping its place
+         * may take a further block. Only cluster-wide permissions apply to it. */
+        bool keeps_place = class != MERGE_NAMESPACE || !step->outputs[0].input || revokes_everywhere;
+        step->in_sequence = class == MERGE_RIGHTS || (step->restricted && keeps_place);
     }
     return rights && restricted;
 }

@@ -5,9 +5,12 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "chain/arena.h"
+#include "chain/predecessor.h"
 #include "ledger/merging.h"
 #include "merge/orphans_internal.h"
 #include "state/entry.h"
+#include "validator/rbac_policy.h"
+#include "validator/rbac_tx.h"
 
 #include <assert.h>
 #include <sodium.h>
@@ -21,6 +24,7 @@ struct entry {
     struct draft *draft;
     struct tx *tx;     /* NULL once it is submitted */
     uint32_t previous; /* of its first output's object */
+    uint32_t previous_in_sequence;
     struct draft_result result;
 };
 
@@ -29,6 +33,8 @@ struct draft {
     struct entry *entries;
     uint32_t count, cap;
     uint32_t sequence_end;
+    struct rbac_policy *policy; /* after the first policy_count entries; NULL: it was not needed yet */
+    uint32_t policy_count;
     size_t outputs, bytes;
     struct arena arena;
     struct bytemap by_key, by_id;
@@ -60,6 +66,9 @@ static void forget_state(struct draft *draft)
     bytemap_free(&draft->by_id);
     arena_free(&draft->arena);
     draft->by_key = draft->by_id = (struct bytemap)BYTEMAP_INIT;
+    rbac_policy_release(draft->policy);
+    draft->policy = NULL;
+    draft->policy_count = 0;
 }
 
 void draft_reset(struct draft *draft)
@@ -115,6 +124,46 @@ bool draft_has_room(const struct draft *draft, size_t outputs, size_t bytes)
     /* Rebased forms are a little larger than what was planned with. */
     return !draft->count || (draft->outputs + outputs <= DRAFT_OUTPUTS_MAX + 32 &&
                              draft->bytes + bytes <= DRAFT_BYTES_MAX + DRAFT_BYTES_MAX / 8);
+}
+
+bool draft_writes_in(const struct draft *draft, const char *namespace)
+{
+    for (uint32_t i = 0; i < draft->count; i++)
+        if (!strcmp(draft->entries[i].tx->outputs[0].key.namespace, namespace))
+            return true;
+    return false;
+}
+
+/* ---- permissions ---- */
+
+static void policy_apply(struct draft *draft, const struct tx *tx)
+{
+    if (!rbac_is_policy_key(&tx->outputs[0].key) || !rbac_allows_tx(draft->policy, tx))
+        return;
+    mem_auto struct rbac_change *changes = mem_calloc(tx->output_count, sizeof(*changes));
+    size_t count = 0;
+    for (const struct tx_output *output = tx->outputs; output < tx->outputs + tx->output_count; output++) {
+        bool grants = output->op == TX_OUTPUT_PUT && output->encoding == TX_CONTENT_PLAIN;
+        if (rbac_is_policy_key(&output->key))
+            changes[count++] = (struct rbac_change){output->key, grants ? output->content : NULL,
+                                                    grants ? output->content_len : 0};
+    }
+    struct rbac_policy *changed = rbac_policy_change(draft->policy, changes, count);
+    rbac_policy_release(draft->policy);
+    draft->policy = changed;
+}
+
+bool draft_permits(struct draft *draft, const struct tx *tx)
+{
+    if (!draft->policy) { /* ledger_policy may be a block behind the store, which the steps are decided by */
+        const struct state_store_ops *ops = ledger_store_ops(draft->server->ledger);
+        struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(draft->server->ledger));
+        draft->policy = rbac_policy_load(ops, snapshot);
+        ops->snapshot_end(snapshot);
+    }
+    while (draft->policy_count < draft->count)
+        policy_apply(draft, draft->entries[draft->policy_count++].tx);
+    return rbac_allows_tx(draft->policy, tx);
 }
 
 /* ---- reading ---- */
@@ -271,42 +320,61 @@ int orphan_tx_read(struct api_server *server, const uint8_t id[TX_ID_SIZE], stru
 
 /* ---- the order in the block ---- */
 
-static bool has_input(const struct tx *tx, const uint8_t id[TX_ID_SIZE])
+/* Whether the producer includes it only after the transaction with this id. */
+static bool follows(const struct tx *tx, const uint8_t id[TX_ID_SIZE])
 {
-    for (size_t i = 0; i < tx->input_count; i++)
-        if (!memcmp(tx->inputs[i].tx_id, id, TX_ID_SIZE))
+    for (const struct tx_input *input = tx->inputs; input < tx->inputs + tx->input_count; input++)
+        if (!memcmp(input->tx_id, id, TX_ID_SIZE) &&
+            (input->kind == TX_INPUT_DIRECT || predecessor_is_input(tx, input)))
             return true;
     return false;
 }
 
-/* The entry that a transaction has to follow, and whose id none of its inputs has; DRAFT_NONE: none. A
+/* A transaction that the chain is going to refuse must not take the rest of the sequence along. */
+static bool joins_sequence(struct draft *draft, const struct tx *tx, bool in_sequence)
+{
+    return in_sequence && draft_permits(draft, tx);
+}
+
+/* The entry that a transaction has to follow, and that its inputs do not make it follow; DRAFT_NONE: none. A
  * creation has no input that would tie it to the removal which freed its name. */
 static uint32_t missing_predecessor(const struct draft *draft, const struct tx *tx, bool in_sequence)
 {
     const uint32_t entries[] = {draft_last(draft, &tx->outputs[0].key),
                                 in_sequence ? draft->sequence_end : DRAFT_NONE};
     for (size_t i = 0; i < sizeof(entries) / sizeof(*entries); i++)
-        if (entries[i] != DRAFT_NONE && !has_input(tx, draft->entries[entries[i]].tx->id))
+        if (entries[i] != DRAFT_NONE && !follows(tx, draft->entries[entries[i]].tx->id))
             return entries[i];
     return DRAFT_NONE;
 }
 
-/* A block has each transaction after those that its inputs name (chain/order.h), and an indirect input holds
- * while its object is there, whichever id it has. These namespaces always are. */
 static void add_order(const struct draft *draft, struct tx *tx, bool in_sequence)
 {
-    static const char *const immortal[] = {"kube-public", "kube-system", "default"};
-    for (size_t i = 0; i < sizeof(immortal) / sizeof(*immortal); i++) {
+    for (size_t i = 0; i < PREDECESSOR_KEYS; i++) {
         uint32_t entry = missing_predecessor(draft, tx, in_sequence);
-        struct tx_input input = {.kind = TX_INPUT_INDIRECT, .key = {"", "namespaces", "", immortal[i]}};
-        bool taken = entry == DRAFT_NONE || !orphan_exists(draft->server, &input.key, NULL);
-        for (size_t k = 0; !taken && k < tx->input_count; k++)
-            taken = !key_compare(&tx->inputs[k].key, &input.key);
-        if (taken)
+        struct tx_input input = {.kind = TX_INPUT_INDIRECT, .key = predecessor_keys[i]};
+        if (entry == DRAFT_NONE)
+            return;
+        if (!predecessor_is_input(tx, &input) || !orphan_exists(draft->server, &input.key, NULL))
             continue;
         memcpy(input.tx_id, draft->entries[entry].tx->id, TX_ID_SIZE);
         tx_add_input(tx, &input);
     }
+}
+
+/* A rebased form that was abandoned in turn names its predecessors of the earlier merge. */
+static bool has_lost_predecessor(const struct draft *draft, const struct tx *tx)
+{
+    struct blockstore *store = ledger_store(draft->server->ledger);
+    for (const struct tx_input *input = tx->inputs; input < tx->inputs + tx->input_count; input++) {
+        uint32_t entry = bytemap_get(&draft->by_id, input->tx_id, TX_ID_SIZE), index;
+        uint64_t height;
+        bool drafted = entry != DRAFT_NONE && !memcmp(draft->entries[entry].tx->id, input->tx_id, TX_ID_SIZE);
+        if (predecessor_is_input(tx, input) && !drafted &&
+            blockstore_height_of_tx(store, input->tx_id, &height, &index, NULL))
+            return true;
+    }
+    return false;
 }
 
 /* ---- whether a transaction holds ---- */
@@ -336,12 +404,14 @@ static enum draft_fit fit_of_output(const struct draft *draft, struct state_snap
     return has_same_content(draft->server, input, &now) ? DRAFT_SAME : DRAFT_STALE;
 }
 
-enum draft_fit draft_fit(const struct draft *draft, const struct tx *tx, bool in_sequence)
+enum draft_fit draft_fit(struct draft *draft, const struct tx *tx, bool in_sequence)
 {
+    bool in_order = missing_predecessor(draft, tx, joins_sequence(draft, tx, in_sequence)) == DRAFT_NONE &&
+                    !has_lost_predecessor(draft, tx);
     const struct state_store_ops *ops = ledger_store_ops(draft->server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(draft->server->ledger));
     struct state_object parent;
-    enum draft_fit fit = missing_predecessor(draft, tx, in_sequence) == DRAFT_NONE ? DRAFT_HOLDS : DRAFT_SAME;
+    enum draft_fit fit = in_order ? DRAFT_HOLDS : DRAFT_SAME;
     for (size_t i = 0; fit != DRAFT_STALE && i < tx->input_count; i++)
         if (tx->inputs[i].kind == TX_INPUT_INDIRECT &&
             !orphan_state(draft->server, snapshot, &tx->inputs[i].key, &parent))
@@ -364,7 +434,10 @@ static uint32_t append(struct draft *draft, struct tx *tx, bool in_sequence)
         draft->entries = mem_reallocarray(draft->entries, draft->cap, sizeof(*draft->entries));
     }
     draft->entries[index] =
-        (struct entry){.draft = draft, .tx = tx, .previous = draft_last(draft, &tx->outputs[0].key)};
+        (struct entry){.draft = draft,
+                       .tx = tx,
+                       .previous = draft_last(draft, &tx->outputs[0].key),
+                       .previous_in_sequence = in_sequence ? draft->sequence_end : DRAFT_NONE};
     for (size_t i = 0; i < tx->output_count; i++) {
         buf_auto struct buf key = BUF_INIT;
         key_encode(&key, &tx->outputs[i].key);
@@ -386,11 +459,12 @@ uint32_t draft_add_as_is(struct draft *draft, const struct tx *tx, bool in_seque
     if (copy_tx(tx, &copy, NULL))
         return DRAFT_NONE;
     copy->trusted = true; /* it was checked with its block */
-    return append(draft, copy, in_sequence);
+    return append(draft, copy, joins_sequence(draft, copy, in_sequence));
 }
 
 uint32_t draft_add(struct draft *draft, struct tx *tx, bool in_sequence, struct err *err)
 {
+    in_sequence = joins_sequence(draft, tx, in_sequence);
     add_order(draft, tx, in_sequence);
     if (!ledger_encode(draft->server->ledger, tx, err))
         return append(draft, tx, in_sequence);
@@ -425,6 +499,11 @@ static bool await_answers(struct draft *draft, int64_t until_us)
     return all;
 }
 
+static bool is_refused(const struct draft *draft, uint32_t entry)
+{
+    return entry != DRAFT_NONE && draft->entries[entry].result.code != 0;
+}
+
 void draft_commit(struct draft *draft)
 {
     mem_auto struct ledger_again *list = mem_calloc(draft->count + 1, sizeof(*list));
@@ -441,7 +520,7 @@ void draft_commit(struct draft *draft)
             ledger_merge_progress(draft->server->ledger);
     for (struct entry *entry = draft->entries; entry && entry < draft->entries + draft->count; entry++)
         entry->result.follows_refused =
-            entry->previous != DRAFT_NONE && draft->entries[entry->previous].result.code != 0;
+            is_refused(draft, entry->previous) || is_refused(draft, entry->previous_in_sequence);
 }
 
 const struct draft_result *draft_result(const struct draft *draft, uint32_t entry)

@@ -28,14 +28,20 @@ bool draft_has(const struct draft *draft, const uint8_t id[TX_ID_SIZE]);
 /* An empty one has room for anything. */
 bool draft_has_room(const struct draft *draft, size_t outputs, size_t bytes);
 
+/* Whether it changes an object in that namespace. */
+bool draft_writes_in(const struct draft *draft, const char *namespace);
+/* Whether RBAC allows a transaction after the entries so far. */
+bool draft_permits(struct draft *draft, const struct tx *tx);
+
 enum draft_fit {
     DRAFT_STALE,
     DRAFT_SAME, /* what it builds on is there with the same content, or it needs a place in the block's order
                  */
     DRAFT_HOLDS
 };
-/* in_sequence, here and below: it has to follow the last one that was added so. */
-enum draft_fit draft_fit(const struct draft *draft, const struct tx *tx, bool in_sequence);
+/* in_sequence, here and below: it has to follow the last one that was added so, and is refused if that one
+ * is. One that RBAC forbids stays out of the sequence. */
+enum draft_fit draft_fit(struct draft *draft, const struct tx *tx, bool in_sequence);
 
 /* Adds a copy of one that holds. Returns its entry. */
 uint32_t draft_add_as_is(struct draft *draft, const struct tx *tx, bool in_sequence);
@@ -46,7 +52,7 @@ uint32_t draft_add(struct draft *draft, struct tx *tx, bool in_sequence, struct 
 struct draft_result {
     int code;
     char *message;
-    bool follows_refused; /* it builds on one that was refused */
+    bool follows_refused; /* it builds on one that was refused, or has to follow one */
 };
 
 /* Submits all, and waits. Afterwards reads show the chain, and results stay until the next reset. */

@@ -4,6 +4,7 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
+#include "chain/predecessor.h"
 #include "merge/orphans_draft.h"
 
 #include <sodium.h>
@@ -115,7 +116,7 @@ struct tx *orphan_copy(struct api_server *server, const struct tx *from)
         tx_add_output(tx, &from->outputs[i]);
     }
     for (size_t i = 0; i < from->input_count; i++)
-        if (from->inputs[i].kind == TX_INPUT_INDIRECT)
+        if (from->inputs[i].kind == TX_INPUT_INDIRECT && !predecessor_is_input(from, &from->inputs[i]))
             tx_add_input(tx, &from->inputs[i]);
     return tx;
 }

@@ -180,6 +180,17 @@ static const uint8_t *find_awaited_input(struct round *r, const struct tx *tx, b
     return NULL;
 }
 
+/* Whether it may revoke a permission that a deferred step needs, or lacks one that such a step may grant. */
+static bool awaits_rights(struct round *r, const struct move *m)
+{
+    const struct trial *trial = m->trial;
+    bool follows = orphans_awaits_rights(r->o, trial);
+    for (const struct move *earlier = r->moves; !follows && r->pass->blockers && earlier < m; earlier++)
+        follows =
+            earlier->action == ACTION_PUT_OFF && rights_must_follow(&trial->rights, &earlier->trial->rights);
+    return follows && (trial->rights.revokes || !draft_permits(r->pass->draft, trial->tx));
+}
+
 /* ---- transient objects ---- */
 
 static const struct merge_life *life_of(const struct round *r, const struct move *m)
@@ -197,7 +208,7 @@ static bool is_alive(const struct round *r, const struct move *m)
     return orphan_exists(r->server, key_of(r, m), life_of(r, m)->uid);
 }
 
-static void draft_creation(struct round *r, const struct tx *tx)
+static void draft_creation(struct round *r, const struct tx *tx, bool in_sequence)
 {
     struct draft *draft = r->pass->draft;
     const struct resource_key *key = &tx->outputs[0].key;
@@ -205,19 +216,24 @@ static void draft_creation(struct round *r, const struct tx *tx)
     if (orphans_is_included(r->o, orphan_root(tx)) || !orphan_can_be_copied(tx) || tx->outputs[0].lock_len ||
         orphan_exists(r->server, key, NULL))
         return;
-    if (tx->output_count == 1 && draft_fit(draft, tx, false) == DRAFT_HOLDS)
-        draft_add_as_is(draft, tx, false);
+    if (tx->output_count == 1 && draft_fit(draft, tx, in_sequence) == DRAFT_HOLDS)
+        draft_add_as_is(draft, tx, in_sequence);
     else if (!key_parent(&parent, key) || orphan_exists(r->server, &parent, NULL))
-        draft_add(draft, orphan_copy(r->server, tx), false, NULL);
+        draft_add(draft, orphan_copy(r->server, tx), in_sequence, NULL);
 }
 
-/* On behalf of who removed it on its branch, unless the chain has refused that. */
+/* On behalf of who removed it on its branch, unless the chain has refused that or is going to. */
 static void draft_removal(struct round *r, struct move *m)
 {
     const struct merge_step *step = &r->pass->plan.steps[life_of(r, m)->removal];
     struct tx *by = NULL;
     if (m->progress->tries || orphan_tx_read(r->server, step->id, &by))
         by = NULL;
+    if (by && step->restricted && !draft_permits(r->pass->draft, by)) {
+        tx_free(by);
+        by = NULL;
+    }
+    bool in_sequence = by && step->in_sequence;
     struct tx *tx = orphan_removal(r->server, key_of(r, m), life_of(r, m)->uid, by);
     orphan_set_transient(tx);
     if (by && step->output_count == 1 && !orphans_is_included(r->o, orphan_root(by)))
@@ -225,7 +241,7 @@ static void draft_removal(struct round *r, struct move *m)
     else
         orphan_set_cause(tx, step->id);
     tx_free(by);
-    m->entry = draft_add(r->pass->draft, tx, false, NULL);
+    m->entry = draft_add(r->pass->draft, tx, in_sequence, NULL);
     m->writes = m->entry != DRAFT_NONE;
 }
 
@@ -236,7 +252,7 @@ static void draft_transient(struct round *r, struct move *m)
 {
     m->action = ACTION_TRANSIENT;
     if (m->trial->tx && !m->progress->tries)
-        draft_creation(r, m->trial->tx);
+        draft_creation(r, m->trial->tx, m->step->in_sequence);
     if (is_alive(r, m))
         draft_removal(r, m);
 }
@@ -395,7 +411,7 @@ static bool draft_step(struct round *r, struct move *m)
     const uint8_t *after = find_blocker(r->pass, m->step) ?: find_awaited_input(r, trial->tx, false);
     if (m->progress->included && !trial->awaited) {
         note_included(r, m);
-    } else if (after || trial->awaited || m->progress->tries >= TRIES_MAX) {
+    } else if (after || trial->awaited || m->progress->tries >= TRIES_MAX || awaits_rights(r, m)) {
         put_off(r, m, after);
     } else if (is_superseded(r, m)) {
         m->action = ACTION_SUPERSEDED;
@@ -413,6 +429,14 @@ static bool draft_step(struct round *r, struct move *m)
     return true;
 }
 
+/* A block would have it before the writes in its namespace that it has to follow. */
+static bool needs_next_block(const struct round *r, const struct move *m)
+{
+    const struct resource_key *key = key_of(r, m);
+    return m->step->in_sequence && merge_class_of(key) == MERGE_NAMESPACE && !m->step->outputs[0].removes &&
+           draft_writes_in(r->pass->draft, key->name);
+}
+
 static bool draft_move(struct round *r, struct move *m)
 {
     struct draft *draft = r->pass->draft;
@@ -422,7 +446,7 @@ static bool draft_move(struct round *r, struct move *m)
         m->action = ACTION_SUPERSEDED;
     else if (!m->trial->tx && m->step->role == MERGE_REPLAY)
         m->action = ACTION_FINISHED;
-    else if (!draft_has_room(draft, m->step->weight, m->step->bytes))
+    else if (!draft_has_room(draft, m->step->weight, m->step->bytes) || needs_next_block(r, m))
         return false;
     else if (m->trial->tx && draft_has(draft, orphan_root(m->trial->tx)))
         m->action = ACTION_AGAIN;

@@ -10,6 +10,7 @@
 #define KATENA_MERGE_ORPHANS_THREAD_H
 
 #include "merge/orphans_internal.h"
+#include "merge/orphans_rights.h"
 
 #define ORPHANS_UNTOLD_MAX 1024
 
@@ -23,6 +24,7 @@ struct waiting {
     int64_t time_us;            /* of the transaction */
     int64_t accepted_us;        /* see struct orphan_writer */
     uint8_t after[TX_ID_SIZE];  /* the orphan that it waits for; zeros: none */
+    struct rights_use rights;
     bool own, awaited;
     bool refused;     /* as it is, for what it was built on */
     bool merged;      /* a rebased form is in the chain: only what it lost may have to be told */
@@ -51,6 +53,7 @@ struct trial {
     bool takes;         /* … and there are some at the moment */
     uint64_t fork_rv;   /* see ledger_orphan_fork */
     struct orphan_writer writer;
+    struct rights_use rights;
 };
 
 struct api_orphans {
@@ -125,6 +128,8 @@ bool orphans_is_to_come(struct api_orphans *o, const uint8_t id[TX_ID_SIZE]);
  * object. They set trial->after. */
 bool orphans_depends(struct api_orphans *o, struct trial *trial);
 bool orphans_overtakes(struct api_orphans *o, struct trial *trial);
+/* Whether it has to follow an earlier one that is put off (rights_must_follow). */
+bool orphans_awaits_rights(struct api_orphans *o, const struct trial *trial);
 void orphans_put_off(struct api_orphans *o, const struct trial *trial, int64_t since_us);
 
 enum turn { TURN_LATER, TURN_NOW, TURN_DONE };

@@ -23,6 +23,7 @@ void orphans_sort_out(struct api_orphans *o, struct trial *trial)
     trial->lets_go = true;
     trial->skip_as_is = trial->goes = trial->term_in_draft = trial->takes = false;
     orphan_writer_of(&trial->writer, trial->tx);
+    trial->rights = rights_use_of(trial->tx);
     trial->fork_rv = ledger_orphan_fork(o->server->ledger, trial->number, trial->tx->time_us);
     for (size_t i = 0; i < trial->tx->output_count; i++) {
         struct orphan_part part;

@@ -45,6 +45,7 @@ void orphans_put_off(struct api_orphans *o, const struct trial *trial, int64_t s
     struct waiting item = {.number = trial->number,
                            .time_us = trial->tx->time_us,
                            .accepted_us = trial->writer.time_us,
+                           .rights = trial->rights,
                            .own = orphans_is_own(o, trial),
                            .awaited = trial->awaited,
                            .refused = is_refusal(trial->code),
@@ -110,6 +111,26 @@ bool orphans_overtakes(struct api_orphans *o, struct trial *trial)
             return true;
     }
     return false;
+}
+
+static bool awaits_rights(struct api_orphans *o, const struct waiting *later)
+{
+    size_t count = later->rights.needs || later->rights.revokes ? o->waiting_count : 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct waiting *item = &o->waiting[i];
+        if (item->accepted_us < later->accepted_us && rights_must_follow(&later->rights, &item->rights) &&
+            memcmp(item->after, later->id, TX_ID_SIZE) != 0 &&
+            clock_mono_us() - item->since_us < IN_ORDER_US && orphans_is_to_come(o, item->id))
+            return true;
+    }
+    return false;
+}
+
+bool orphans_awaits_rights(struct api_orphans *o, const struct trial *trial)
+{
+    struct waiting item = {.accepted_us = trial->writer.time_us, .rights = trial->rights};
+    memcpy(item.id, trial->tx->id, TX_ID_SIZE);
+    return awaits_rights(o, &item);
 }
 
 void orphans_announce(struct api_orphans *o, struct buf *scopes)
@@ -194,7 +215,8 @@ static enum turn turn_of(struct api_orphans *o, const struct waiting *item, cons
     if (orphans_is_included(o, item->id))
         return TURN_NOW;
     enum turn turn = item->own ? TURN_NOW : turn_for(o, item->signer, age_us, members);
-    bool waits = turn == TURN_NOW && age_us < IN_ORDER_US && orphans_is_to_come(o, item->after);
+    bool waits = turn == TURN_NOW && age_us < IN_ORDER_US &&
+                 (orphans_is_to_come(o, item->after) || awaits_rights(o, item));
     return waits ? TURN_LATER : turn;
 }
 

@@ -2,8 +2,10 @@
  * numbers them. */
 #include "validator/validator_internal.h"
 
+#include "chain/predecessor.h"
 #include "chain/script.h"
 #include "state/counter.h"
+#include "validator/rbac_tx.h"
 #include "validator/upgrade.h"
 #include "chain/tx_batch.h"
 
@@ -118,7 +120,7 @@ static int check_indirect_inputs(struct validator *v, const struct tx *tx, struc
 }
 
 struct rbac_question {
-    struct validator *v;
+    const struct rbac_policy *policy;
     const struct tx *tx;
     const struct resource_key *key;
     bool creates;
@@ -140,7 +142,7 @@ static bool rbac_ask(const struct rbac_question *q, const char *verb, const char
     /* As in the API, the name of what is being created is not known to the rules. */
     if (strcmp(verb, "create") == 0 && !*subresource)
         attributes.name = "";
-    return rbac_allows(validator_policy(q->v), &attributes, NULL);
+    return rbac_allows(q->policy, &attributes, NULL);
 }
 
 /* SCRIPT_RBAC: whether the user may do to this output what the transaction does. */
@@ -153,6 +155,17 @@ static bool rbac_permits(void *arg)
     /* An update or patch of what is not there makes it, which takes the right to create, too. */
     bool is_create = strcmp(verb, "create") == 0 && !*q->tx->subresource;
     return !q->creates || is_create || rbac_ask(q, "create", "");
+}
+
+bool rbac_allows_tx(const struct rbac_policy *policy, const struct tx *tx)
+{
+    for (size_t i = 0; i < tx->output_count; i++) {
+        const struct resource_key *key = &tx->outputs[i].key;
+        struct rbac_question question = {policy, tx, key, !input_find(tx, TX_INPUT_DIRECT, key)};
+        if (!rbac_permits(&question))
+            return false;
+    }
+    return true;
 }
 
 static int forbidden(const struct rbac_question *q, struct err *err)
@@ -188,7 +201,7 @@ static int check_create(struct validator *v, const struct tx *tx, size_t index, 
         if (rc)
             return rc;
     }
-    struct rbac_question question = {v, tx, &output->key, true};
+    struct rbac_question question = {validator_policy(v), tx, &output->key, true};
     return rbac_permits(&question) ? 0 : forbidden(&question, err);
 }
 
@@ -199,7 +212,7 @@ static int check_change(struct validator *v, const struct tx *tx, const struct t
         return stale(tx, &output->key, err);
     if (strcmp(tx->verb, "create") == 0 && !*tx->subresource)
         return err_set(err, ERR_INVALID, "a create cannot have a direct input");
-    struct rbac_question question = {v, tx, &output->key, false};
+    struct rbac_question question = {validator_policy(v), tx, &output->key, false};
     if (!old->lock_len)
         return rbac_permits(&question) && !input->unlock_len ? 0 : forbidden(&question, err);
     uint8_t message[TX_SIGNED_SIZE];
@@ -358,6 +371,16 @@ static int check_fresh(struct validator *v, const struct tx *tx, struct err *err
     return 0;
 }
 
+/* Only for this node's own blocks: how far back a node's index reaches is its own affair, and earlier
+ * releases do not know the rule. */
+static int check_predecessors(struct validator *v, const struct tx *tx, struct err *err)
+{
+    for (size_t i = 0; !v->checks_block && i < tx->input_count; i++)
+        if (predecessor_is_input(tx, &tx->inputs[i]) && !is_in_chain(v, tx->inputs[i].tx_id))
+            return err_set(err, ERR_STALE, "the transaction has to follow one that is not in the chain");
+    return 0;
+}
+
 int validator_check(struct validator *v, const struct tx *tx, struct err *err)
 {
     if (tx->pruned)
@@ -369,6 +392,8 @@ int validator_check(struct validator *v, const struct tx *tx, struct err *err)
         rc = check_locks(tx, err);
     if (!rc)
         rc = check_fresh(v, tx, err);
+    if (!rc)
+        rc = check_predecessors(v, tx, err);
     if (!rc)
         rc = check_indirect_inputs(v, tx, err);
     for (size_t i = 0; i < tx->output_count && !rc; i++)

@@ -479,25 +479,6 @@ static void test_new_objects_take_the_names_of_old_ones(void **state)
     assert_conflict(NULL, NULL);
 }
 
-static void test_what_a_transient_binding_allowed_stays(void **state)
-{
-    (void)state;
-    cut();
-    create(LOSER, "rolebindings", "shop",
-           "{'metadata':{'name':'hook'},'roleRef':{'kind':'ClusterRole','name':'cluster-admin'},"
-           "'subjects':[{'kind':'User','name':'hook'}]}");
-    act_as(LOSER, "hook", NULL, 0);
-    for (int i = 0; i < 8; i++)
-        create(LOSER, "configmaps", "shop", "{'metadata':{'generateName':'made-'}}");
-    act_as_admin(LOSER);
-    delete (LOSER, "rolebindings", "shop", "hook");
-    heal();
-    json_auto_t *list = ask(WINNER, 200, API_LIST, "configmaps", "shop", "", NULL);
-    assert_int_equal(json_array_size(json_object_get(list, "items")), 9);
-    assert_absent("rolebindings", "shop", "hook");
-    assert_conflict(NULL, NULL);
-}
-
 static void test_a_merge_that_exceeds_a_block(void **state)
 {
     (void)state;
@@ -514,6 +495,135 @@ static void test_a_merge_that_exceeds_a_block(void **state)
     json_auto_t *prices = get(WINNER, "configmaps", "shop", "prices");
     assert_int_equal(json_array_size(json_object_get(list, "items")), COUNT + 1);
     assert_int_equal(strtol(json_str(prices, "data", "a"), NULL, 10), COUNT);
+    assert_conflict(NULL, NULL);
+}
+
+/* ---- permissions that the losing branch revoked later ---- */
+
+static const char *bindings_in(const char *namespace)
+{
+    return *namespace ? "rolebindings" : "clusterrolebindings";
+}
+
+/* namespace "": in the whole cluster. */
+static void grant(size_t node, const char *namespace, const char *user)
+{
+    mem_auto char *text =
+        mem_printf("{'metadata':{'name':'%s'},'roleRef':{'kind':'ClusterRole','name':'cluster-admin'},"
+                   "'subjects':[{'kind':'User','name':'%s'}]}",
+                   user, user);
+    create(node, bindings_in(namespace), namespace, text);
+}
+
+static void revoke_from(size_t node, const char *namespace, const char *user)
+{
+    act_as_admin(node);
+    delete (node, bindings_in(namespace), namespace, user);
+}
+
+static void create_configs_as(size_t node, const char *user, const char *namespace, int count)
+{
+    act_as(node, user, NULL, 0);
+    for (int i = 0; i < count; i++)
+        create(node, "configmaps", namespace, "{'metadata':{'generateName':'made-'}}");
+}
+
+static size_t count_of(const char *resource, const char *namespace)
+{
+    json_auto_t *list = ask(WINNER, 200, API_LIST, resource, namespace, "", NULL);
+    return json_array_size(json_object_get(list, "items"));
+}
+
+/* How many blocks the ConfigMaps that create_configs_as made are spread over. */
+static size_t blocks_of_configs(const char *namespace)
+{
+    json_auto_t *list = ask(WINNER, 200, API_LIST, "configmaps", namespace, "", NULL),
+                *blocks = json_object();
+    size_t i;
+    json_t *item;
+    json_array_foreach(json_object_get(list, "items"), i, item)
+    {
+        uint64_t rv = strtoull(json_str(item, "metadata", "resourceVersion"), NULL, 10);
+        mem_auto char *block = mem_printf("%lld", (long long)block_time_of_rv(rv));
+        if (json_str(item, "metadata", "generateName"))
+            json_object_set_new(blocks, block, json_true());
+    }
+    return json_object_size(blocks);
+}
+
+static void test_what_a_transient_binding_allowed_stays(void **state)
+{
+    (void)state;
+    cut();
+    grant(LOSER, "shop", "hook");
+    create_configs_as(LOSER, "hook", "shop", 8);
+    revoke_from(LOSER, "shop", "hook");
+    heal();
+    assert_int_equal(count_of("configmaps", "shop"), 9);
+    assert_absent("rolebindings", "shop", "hook");
+    assert_conflict(NULL, NULL);
+}
+
+static void test_forbidden_steps_do_not_break_the_order_of_others(void **state)
+{
+    (void)state;
+    grant(WINNER, "default", "fired");
+    cut();
+    revoke_from(WINNER, "default", "fired");
+    grant(LOSER, "shop", "hook");
+    for (int i = 0; i < 12; i++) {
+        create_configs_as(LOSER, "hook", "shop", 1);
+        create_configs_as(LOSER, "fired", "default", 1);
+    }
+    revoke_from(LOSER, "shop", "hook");
+    heal();
+    assert_int_equal(count_of("configmaps", "shop"), 13);
+    assert_int_equal(blocks_of_configs("shop"), 1);
+    assert_int_equal(count_of("configmaps", "default"), 1);
+    assert_int_equal(count_of("conflicts", "default"), 12);
+    assert_absent("rolebindings", "shop", "hook");
+}
+
+static void test_namespaces_that_a_transient_binding_allowed_stay(void **state)
+{
+    (void)state;
+    cut();
+    grant(LOSER, "", "installer");
+    for (int i = 0; i < 8; i++) {
+        mem_auto char *text = mem_printf("{'metadata':{'name':'tenant-%d'}}", i);
+        act_as(LOSER, "installer", NULL, 0);
+        create(LOSER, "namespaces", "", text);
+    }
+    create_configs_as(LOSER, "installer", "shop", 1);
+    patch(LOSER, "namespaces", "", "shop", "{'metadata':{'labels':{'installed':'yes'}}}");
+    revoke_from(LOSER, "", "installer");
+    size_t before = count_of("namespaces", "");
+    heal();
+    json_auto_t *shop = get(WINNER, "namespaces", "", "shop");
+    assert_int_equal(count_of("namespaces", ""), before + 8);
+    assert_string_equal(json_str_or_empty(shop, "metadata", "labels", "installed"), "yes");
+    assert_int_equal(count_of("configmaps", "shop"), 2);
+    assert_absent("clusterrolebindings", "", "installer");
+    assert_conflict(NULL, NULL);
+}
+
+/* The patch has to be rebased, and is deferred because its node does not come back. */
+static void test_a_revocation_waits_for_a_deferred_step(void **state)
+{
+    (void)state;
+    grant(WINNER, "shop", "hook");
+    cut();
+    patch(WINNER, "configmaps", "shop", "prices", "{'data':{'w':'w'}}");
+    act_as(OTHER_LOSER, "hook", NULL, 0);
+    patch(OTHER_LOSER, "configmaps", "shop", "prices", "{'data':{'a':'new'}}");
+    assert_true(cluster_wait(losers_agree, cluster, NULL));
+    revoke_from(LOSER, "shop", "hook");
+    cluster_link(cluster, LOSER, OTHER_LOSER, false);
+    link_to_winners(LOSER, true);
+    await_rest();
+    json_auto_t *prices = get(WINNER, "configmaps", "shop", "prices");
+    assert_string_equal(json_str(prices, "data", "a"), "new");
+    assert_absent("rolebindings", "shop", "hook");
     assert_conflict(NULL, NULL);
 }
 
@@ -587,8 +697,11 @@ static const struct CMUnitTest tests[] = {
     CASE(test_the_winner_created_a_definition_again),
     CASE(test_both_created_a_definition_again),
     CASE(test_new_objects_take_the_names_of_old_ones),
-    CASE(test_what_a_transient_binding_allowed_stays),
     CASE(test_a_merge_that_exceeds_a_block),
+    CASE(test_what_a_transient_binding_allowed_stays),
+    CASE(test_forbidden_steps_do_not_break_the_order_of_others),
+    CASE(test_namespaces_that_a_transient_binding_allowed_stay),
+    CASE(test_a_revocation_waits_for_a_deferred_step),
     CASE(test_components_wait_for_what_a_peer_announces),
     CASE(test_others_do_the_work_of_a_busy_node),
 };

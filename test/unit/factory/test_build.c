@@ -141,6 +141,69 @@ static void test_order_without_the_rejected(void **state)
     factory_batch_free(&batch);
 }
 
+static void create_system_namespace(void)
+{
+    assert_int_equal(validator_fixture_run(&f, tx_fixture_create(&f.tx, ns_key("kube-public"), "{}"), &err),
+                     0);
+    validator_fixture_commit(&f);
+    f.tx.genesis->header.time_us = f.tx.now_us - 1;
+}
+
+/* One node's rebased form of a step of a merge. It is to follow the transaction previous; NULL: none. */
+static struct tx *rebased_step(uint8_t step, const uint8_t *previous)
+{
+    char name[32];
+    snprintf(name, sizeof(name), "step%u", step);
+    struct tx *tx = tx_fixture_new(&f.tx, "create");
+    tx_fixture_put(tx, ns_key(name), "{}");
+    if (previous)
+        tx_fixture_input(tx, TX_INPUT_INDIRECT, ns_key("kube-public"), previous);
+    tx->original[0] = step;
+    tx_fixture_sign(&f.tx, tx);
+    return tx;
+}
+
+static void replay_on_two_nodes(void)
+{
+    enum { STEPS = 10 };
+    for (size_t node = 0; node < 2; node++) {
+        struct tx *previous = NULL;
+        for (uint8_t step = 1; step <= STEPS; step++) {
+            previous = rebased_step(step, previous ? previous->id : NULL);
+            add(previous, node * STEPS + step);
+        }
+    }
+    struct factory_batch batch;
+    build(&batch);
+    assert_int_equal(batch.block->header.tx_count, STEPS);
+    for (size_t i = 0; i < STEPS; i++)
+        assert_int_equal(batch.block->txs[i]->original[0], i + 1);
+    check_block(&batch);
+    factory_batch_free(&batch);
+}
+
+/* Which node's form of a step comes first depends on the IDs, which differ in each round. */
+static void test_steps_that_two_nodes_replay_keep_their_order(void **state)
+{
+    (void)state;
+    create_system_namespace();
+    for (int round = 0; round < 20; round++)
+        replay_on_two_nodes();
+}
+
+static void test_a_step_is_stale_without_its_predecessor(void **state)
+{
+    (void)state;
+    const uint8_t missing[TX_ID_SIZE] = {1};
+    create_system_namespace();
+    add(rebased_step(1, missing), 1);
+    struct factory_batch batch;
+    build(&batch);
+    assert_null(batch.block);
+    assert_int_equal(item_of(&batch, 1)->code, ERR_STALE);
+    factory_batch_free(&batch);
+}
+
 static void test_block_is_bounded(void **state)
 {
     (void)state;
@@ -197,6 +260,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_rejected_are_left_out, setup, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_holds, setup, teardown),
     cmocka_unit_test_setup_teardown(test_order_without_the_rejected, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_steps_that_two_nodes_replay_keep_their_order, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_step_is_stale_without_its_predecessor, setup, teardown),
     cmocka_unit_test_setup_teardown(test_block_is_bounded, setup, teardown),
     cmocka_unit_test_setup_teardown(test_store_error_loses_nothing, setup, teardown),
 };
