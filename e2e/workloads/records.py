@@ -97,8 +97,10 @@ class History:
         return [run for run in self.runs if run.app == app]
 
     def is_alive(self, run):
+        if run.app == "leader":  # a client of its node, which outlives a short power cut
+            return self.now - run.last < 1
         powered = run.start > self.round.power_cuts.get(run.node, 0)
-        return not run.end and powered and self.now - run.last < (1 if run.app == "leader" else SILENCE)
+        return not run.end and powered and self.now - run.last < SILENCE
 
     def alive(self, app, side=None):
         return [run for run in self.of(app) if self.is_alive(run) and (side is None or run.node in side)]
