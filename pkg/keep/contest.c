@@ -159,7 +159,7 @@ static void add_replicas(struct lineup *f, const json_t *found)
                      !strcmp(path, local_volume_path(f->volume));
         if (named)
             f->holder = replica;
-        if (named || contest_is_open(&view, path, json_at(replica, "note")))
+        if (named || kept_is_undecided(&view, path, json_at(replica, "note")))
             json_array_append(f->replicas, replica);
         else if (json_bool_at(replica, "baselineOnly") &&
                  kept_went_on_with(f->state, json_str_or_empty(replica, "note", "origin", "id")))

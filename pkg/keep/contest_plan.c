@@ -8,14 +8,6 @@
 
 #define DISPLACED_MAX 32 /* a node withdraws its entries, unless it never returns */
 
-bool contest_is_open(const struct kept_view *v, const char *path, const json_t *note)
-{
-    const json_t *from = json_at(v->state, "from");
-    bool handed_over = !json_bool_at(from, "lost") && !strcmp(json_str_or_empty(from, "path"), path);
-    return json_bool_at(note, "held") && !json_bool_at(note, "stale") && !handed_over &&
-           !json_at(v->state, "displaced", path);
-}
-
 /* Of the copy that it was restored from; -1 for a directory that the volume began with. */
 static int64_t generation(const json_t *replica)
 {
@@ -98,8 +90,7 @@ const json_t *contest_winner(const json_t *replicas, const json_t *holder, const
 /* The copies are of the loser's data: no failover is to use them, and no directory is spare by them. */
 static void change_holder(struct kept_view *v, const json_t *winner)
 {
-    json_set_int(v->state, "number", kept_last_number(v));
-    json_object_set_new(v->state, "on", json_object());
+    kept_set_copies(v, json_object());
     json_object_del(v->state, "from");
     json_object_del(v->state, "last");
     json_object_del(json_object_get(v->state, "stale"), "path");

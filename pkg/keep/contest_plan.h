@@ -12,9 +12,6 @@
 
 #include "keep/kept_plan.h"
 
-/* Whether a directory that the volume does not name has to be compared before it is set aside. */
-bool contest_is_open(const struct kept_view *v, const char *path, const json_t *note);
-
 /* The replica whose origin is the last copy that most have in common, the holder's among them; NULL: none.
  * baselines (may be NULL) are like replicas without a directory. One is taken if more have its origin. */
 const json_t *contest_base(const json_t *replicas, const json_t *baselines, const json_t *holder);

@@ -95,7 +95,9 @@ static int check_copy(struct kept_pass *p, const char *id, struct err *err)
     }
     if (!json_object_get(p->view.live, local_volume_node(p->view.volume)))
         return 0;
-    json_object_del(json_object_get(p->view.state, "on"), p->keep->node);
+    json_t *others = json_copy(json_object_get(p->view.state, "on"));
+    json_object_del(others, p->keep->node);
+    kept_set_copies(&p->view, others);
     return kept_write(p, err);
 }
 

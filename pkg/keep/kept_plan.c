@@ -103,7 +103,18 @@ json_t *kept_newest_copy(const struct kept_view *v)
 
 int64_t kept_last_number(const struct kept_view *v)
 {
-    return json_int_or(json_int_or(0, v->state, "number"), kept_newest_copy(v), "number") & (INT64_MAX >> 1);
+    int64_t listed = json_int_or(0, kept_newest_copy(v), "number") & (INT64_MAX >> 1);
+    int64_t dropped = json_int_or(0, v->state, "number") & (INT64_MAX >> 1);
+    return listed > dropped ? listed : dropped;
+}
+
+/* The numbers never begin again: a comparison tells by them which replica descends from which copy. */
+void kept_set_copies(struct kept_view *v, json_t *on)
+{
+    int64_t last = kept_last_number(v);
+    json_object_set_new(v->state, "on", on);
+    if (kept_last_number(v) < last)
+        json_set_int(v->state, "number", last);
 }
 
 /* Copies are numbered, since clocks jump. One that is known keeps its time. */
@@ -115,7 +126,8 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
     bool known = says(newest, "id", json_str_or_empty(copy, "id"));
     json_auto_t *made = json_deep_copy(known ? newest : copy);
     json_t *on = json_object();
-    json_set_int(made, "number", kept_last_number(v) + !known);
+    if (!known)
+        json_set_int(made, "number", kept_last_number(v) + 1);
     for (size_t i = 0; i < json_array_size(nodes); i++)
         json_object_set(on, json_or_empty_(json_array_get(nodes, i)), made);
     for (size_t i = 0; i < json_array_size(order) && json_object_size(on) < wanted; i++) {
@@ -124,7 +136,7 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
             strcmp(name, local_volume_node(v->volume)) != 0)
             json_object_set(on, name, json_object_get(old, name));
     }
-    json_object_set_new(v->state, "on", on);
+    kept_set_copies(v, on);
 }
 
 /* ---- going on elsewhere ---- */
@@ -232,7 +244,7 @@ json_t *kept_sources(const struct kept_view *v)
 void kept_note_leaving(struct kept_view *v, const char *id)
 {
     const char *holder = local_volume_node(v->volume), *before = json_str(v->state, "from", "id");
-    if (before && !kept_lists(json_at(v->state, "had"), before))
+    if (before && *before && !kept_lists(json_at(v->state, "had"), before))
         json_array_append_new(json_array_ensure(v->state, "had"), json_string(before));
     while (json_array_size(json_at(v->state, "had")) > HAD_MAX)
         json_array_remove(json_at(v->state, "had"), 0);
@@ -249,6 +261,14 @@ bool kept_went_on_with(const json_t *state, const char *id)
 
 /* ---- directories ---- */
 
+bool kept_is_undecided(const struct kept_view *v, const char *path, const json_t *note)
+{
+    const json_t *from = json_at(v->state, "from");
+    bool handed_over = !json_bool_at(from, "lost") && says(from, "path", path);
+    return json_bool_at(note, "held") && !json_bool_at(note, "stale") && !handed_over &&
+           !json_at(v->state, "displaced", path);
+}
+
 bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note)
 {
     json_auto_t *sources = kept_sources(v);
@@ -257,6 +277,8 @@ bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *no
         return false;
     if (!kept_node_lost(v, local_volume_node(v->volume)))
         return !json_bool_at(note, "held") && says(copy, "id", json_str_or_empty(note, "base"));
+    if (!copy)
+        return kept_is_undecided(v, path, note) && !json_bool_at(note, "lineage", "reverted");
     return says(copy, "of", path) || says(copy, "id", json_str_or_empty(note, "base"));
 }
 

@@ -6,12 +6,12 @@
  *
  *     "on"    {NODE: copy}, where a copy is {"id", "number", "time", "of": the path of the directory}
  *     "last"  the id of the copy with which a holder that is drained gives the volume away
- *     "from"  {"node", "path", "id", "lost"}: who held it before, and with which copy it went on
+ *     "from"  {"node", "path", "id", "lost"}: who held it before, and with which copy it went on ("": none)
  *     "had"   the ids of the copies with which it went on the last times before that
  *     "stale" {"node", "time", "path": until that is replaced}: the last directory that was found stale
  *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
- * lost a comparison (contest_plan.h), until their nodes have set them aside "number" of the last copy before
- * a comparison emptied "on"
+ *             lost a comparison (contest_plan.h), until their nodes have set them aside
+ *     "number"  of the newest copy that "on" has lost
  *
  * Beside each directory lies a note: {"volume", "spec", "base": the id that it was restored from, "held": the
  * volume has named it, "stale": it was replaced for that}. kubelet/kept_lineage.h and contest_plan.h describe
@@ -45,6 +45,8 @@ json_t *kept_keepers(const struct kept_view *v);
 /* Borrowed; NULL: there is none. */
 json_t *kept_newest_copy(const struct kept_view *v);
 int64_t kept_last_number(const struct kept_view *v); /* of a copy; 0: there has been none */
+/* Replaces "on", which it takes. */
+void kept_set_copies(struct kept_view *v, json_t *on);
 /* Notes that these nodes have a copy. Older ones elsewhere count for as long as there are too few. */
 void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted);
 
@@ -68,7 +70,10 @@ void kept_note_leaving(struct kept_view *v, const char *id);
 /* Whether it has gone on with this copy, the last time or one of those before. */
 bool kept_went_on_with(const json_t *state, const char *id);
 
-/* Whether a directory has all that the newest copy in reach has, or what became of that. */
+/* Whether a directory that the volume does not name is a replica that no comparison has decided on. */
+bool kept_is_undecided(const struct kept_view *v, const char *path, const json_t *note);
+/* Whether a directory has all that the newest copy in reach has, or what became of that. With the holder lost
+ * and no copy in reach, every undecided replica has. */
 bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note);
 /* Whether a directory whose contents have this id holds nothing that the volume has not had. */
 bool kept_is_spare(const struct kept_view *v, const char *path, const json_t *note, const char *id);

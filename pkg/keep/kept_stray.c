@@ -99,18 +99,30 @@ static int settle(struct kept_pass *p, const char *path, const json_t *note, str
     return gone ? 0 : err_set_errno(err, "remove %s", path);
 }
 
-/* They would write on where nobody reads, or wait for ever. Their owners make others where the volume is. */
-int kept_end_pods_here(struct kept_pass *p, struct err *err)
+static int end_pods_among(struct kept_pass *p, const json_t *pods, struct err *err)
 {
     int rc = 0;
     size_t i;
     json_t *pod;
-    json_array_foreach(p->view.pods, i, pod)
+    json_array_foreach(pods, i, pod)
     {
         if (!rc && !strcmp(json_str_or_empty(pod, "spec", "nodeName"), p->keep->node))
             rc = kept_delete_pod(p->keep, pod, err);
     }
     return rc;
+}
+
+/* They would write on where nobody reads, or wait for ever. Their owners make others where the volume is. */
+int kept_end_pods_here(struct kept_pass *p, struct err *err)
+{
+    return end_pods_among(p, p->view.pods, err);
+}
+
+/* For a node that has the volume's directory too, whose pods run on. */
+static int end_pods_at(struct kept_pass *p, const char *path, struct err *err)
+{
+    json_auto_t *pods = NULL;
+    return keep_pods_at(p->keep, p->view.volume, path, &pods, err) ?: end_pods_among(p, pods, err);
 }
 
 /* The Event of this node's failover says that the volume is here. */
@@ -138,7 +150,7 @@ static int mind_stray(struct kept_pass *p, const char *path, const json_t *note,
     bool used = keep_in_use(p->keep, p->view.volume, path);
     bool served = local_volume_is_here(p->view.volume, p->keep->node) ||
                   !strcmp(kept_follows_to(&p->view) ?: "", p->keep->node);
-    int rc = used || !served ? kept_end_pods_here(p, err) : 0;
+    int rc = !served ? kept_end_pods_here(p, err) : used ? end_pods_at(p, path, err) : 0;
     if (rc || used) {
         kept_waited(p, &(int64_t){0}, LOOK_US);
         return rc;
@@ -174,7 +186,7 @@ static bool needs_comparison(const struct kept_pass *p, const json_t *strays)
     json_t *note;
     json_object_foreach((json_t *)strays, path, note)
     {
-        if (contest_is_open(&p->view, path, note) && access(path, F_OK) == 0)
+        if (kept_is_undecided(&p->view, path, note) && access(path, F_OK) == 0)
             return storage_is_kept(p->view.volume) && !kept_is_over(p->view.volume);
     }
     return false;

@@ -100,6 +100,21 @@ static char *loss_text(const struct kept_pass *p, const json_t *copy)
                       missing);
 }
 
+/* copy: NULL where none is reachable, and the volume goes on with a directory of this node. */
+static char *event_text(const struct kept_pass *p, const json_t *copy, bool whole)
+{
+    const char *holder = local_volume_node(p->view.volume), *node = p->keep->node;
+    if (whole)
+        return mem_printf("The volume has moved from node %s to node %s, with all its data", holder, node);
+    if (copy)
+        return loss_text(p, copy);
+    return mem_printf(
+        "Node %s is lost, and no copy is reachable. The volume fails over to the replica that "
+        "node %s has from an earlier time, without what only node %s has. If that node returns, "
+        "the replica with more changes stays, and the other is retained",
+        holder, node, holder);
+}
+
 /* Restoring takes time. */
 static int check_still_lost(const struct kept_pass *p, struct err *err)
 {
@@ -128,10 +143,7 @@ static int go_on(struct kept_pass *p, struct err *err)
     if (kept_node_lost(v, holder) && check_still_lost(p, err))
         return err->code;
     bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
-    mem_auto char *text = whole
-                              ? mem_printf("The volume has moved from node %s to node %s, with all its data",
-                                           holder, p->keep->node)
-                              : loss_text(p, copy);
+    mem_auto char *text = event_text(p, copy, whole);
     kept_note_leaving(v, json_str_or_empty(copy, "id"));
     json_object_del(json_object_get(v->state, "stale"), "path");
     json_object_del(json_object_get(v->state, "displaced"), path);

@@ -157,7 +157,7 @@ static void the_verdict_is_in_the_volume(void **state)
     struct kept_view v = {.volume = volume, .state = copies};
     local_volume_place(volume, "b", "/b/v_x");
     store(&v);
-    assert_true(contest_is_open(&v, "/a/v_0", json_at(original, "note")));
+    assert_true(kept_is_undecided(&v, "/a/v_0", json_at(original, "note")));
     assert_int_equal(replica_verdict(volume, "a"), REPLICA_UNDECIDED);
 
     contest_record(&v, replicas, original, twin);
@@ -165,7 +165,7 @@ static void the_verdict_is_in_the_volume(void **state)
     assert_string_equal(local_volume_path(volume), "/a/v_0");
     assert_int_equal(replica_verdict(volume, "a"), REPLICA_STAYS);
     assert_int_equal(replica_verdict(volume, "b"), REPLICA_SET_ASIDE);
-    assert_false(contest_is_open(&v, "/b/v_x", json_at(twin, "note")));
+    assert_false(kept_is_undecided(&v, "/b/v_x", json_at(twin, "note")));
     assert_null(kept_newest_copy(&v));
     assert_int_equal(kept_last_number(&v), 9);
     assert_false(kept_is_spare(&v, "/b/v_x", json_at(twin, "note"), "of-b"));

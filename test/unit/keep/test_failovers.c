@@ -218,6 +218,12 @@ static bool is_retained(size_t bytes)
     return false;
 }
 
+static bool is_held(const json_t *volume)
+{
+    json_auto_t *note = kept_note_read(local_volume_path(volume));
+    return json_bool_at(note, "held");
+}
+
 static void assert_holds(const struct node *node, size_t bytes)
 {
     json_auto_t *volume = volume_now();
@@ -277,9 +283,33 @@ static void an_original_with_fewer_changes_is_retained(void **state)
     await(access(baselines, F_OK) != 0);
 }
 
+static void without_a_copy_the_volume_returns_to_the_original(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a"), *b = node_named("b");
+    json_auto_t *original = volume_now();
+    write_and_copy('0', 100);
+    stop(node_named("c"));
+    stop(a);
+    append(local_volume_path(original), 'a', 50);
+    await(holder() == b);
+    json_auto_t *replacement = volume_now();
+    append(local_volume_path(replacement), 'b', 500);
+    await(is_held(replacement));
+    stop(b);
+    start(a);
+    await(holder() == a);
+    assert_holds(a, 150);
+
+    start(b);
+    await(is_retained(150) || is_retained(600));
+    assert_holds(b, 600);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     TEST(an_original_with_more_changes_stays),
     TEST(an_original_with_fewer_changes_is_retained),
+    TEST(without_a_copy_the_volume_returns_to_the_original),
 };
 UNIT_MAIN(tests)

@@ -155,6 +155,38 @@ static void an_own_directory_counts_unless_a_copy_is_newer(void **state)
     assert_true(kept_is_ahead(&v, "/c/v_x", earlier));
 }
 
+static void without_a_copy_an_undecided_replica_counts(void **state)
+{
+    (void)state;
+    json_auto_t *held = jq("{'held':true}"), *unused = jq("{}"), *stale = jq("{'held':true,'stale':true}");
+    json_auto_t *reverted = jq("{'held':true,'lineage':{'reverted':true}}");
+    assert_false(kept_is_ahead(&v, "/c/v_y", held));
+    kept_set_copies(&v, json_object());
+    assert_true(kept_is_ahead(&v, "/c/v_y", held));
+    assert_false(kept_is_ahead(&v, "/c/v_y", unused));
+    assert_false(kept_is_ahead(&v, "/c/v_y", stale));
+    assert_false(kept_is_ahead(&v, "/c/v_y", reverted));
+    json_object_set_new(v.state, "displaced", jq("{'/c/v_y':{'node':'c'}}"));
+    assert_false(kept_is_ahead(&v, "/c/v_y", held));
+}
+
+/* After a failover the only copy is on the holder, and the first attempt at another fails. */
+static void the_numbers_of_copies_never_begin_again(void **state)
+{
+    (void)state;
+    json_auto_t *nobody = json_array(), *a = jq("['a']"), *copy = jq("{'id':'next'}");
+    json_object_del(json_object_get(v.state, "on"), "c");
+    local_volume_place(v.volume, "b", "/b/v_x");
+    kept_note_copies(&v, nobody, copy, 2);
+    assert_null(kept_newest_copy(&v));
+    for (int repeats = 0; repeats < 2; repeats++) {
+        kept_note_copies(&v, a, copy, 2);
+        assert_int_equal(json_int_or(0, v.state, "on", "a", "number"), 11);
+    }
+    kept_set_copies(&v, jq("{'c':{'id':'old','number':9}}"));
+    assert_int_equal(kept_last_number(&v), 11);
+}
+
 static void only_what_the_volume_has_had_is_spare(void **state)
 {
     (void)state;
@@ -223,6 +255,8 @@ static const struct CMUnitTest tests[] = {
     TEST(the_policy_says_which_side_fails_over),
     TEST(under_strict_a_pod_counts_until_it_is_gone),
     TEST(an_own_directory_counts_unless_a_copy_is_newer),
+    TEST(without_a_copy_an_undecided_replica_counts),
+    TEST(the_numbers_of_copies_never_begin_again),
     TEST(only_what_the_volume_has_had_is_spare),
     TEST(an_older_copy_counts_until_there_are_enough),
     cmocka_unit_test(bad_parameters_are_refused),
