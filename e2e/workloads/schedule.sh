@@ -5,6 +5,7 @@
 #   SEED=N        draws the schedule again that printed this seed
 #   STOCK=1       leaves all timers as they are, so a round takes some eight minutes
 #   FAULTS=...    of dead-switch, power-cut and slow-link, those that may be drawn; all by default
+#   OUTAGE=N      keeps the power off for so many seconds; with 15 the other nodes take the pods and volumes over
 #   ELECTOR=PATH  the program of test/elector, of which each node gets one
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/workloads/manifests.sh"
@@ -195,6 +196,7 @@ cut_power() {
     record power-cut "node$1"
     net_end "$1" KILL
     in_net "$1" "$KATENA" server --cleanup --data-dir "$(net_dir "$1")" >>"node$1.log" 2>&1
+    sleep "${OUTAGE:-0}"
     record power-on "node$1"
     net_node_start "$1"
 }
