@@ -60,10 +60,16 @@ static bool is_last_step(const json_t *first)
     return atoi(json_str_or_empty(first, "data", "step")) == SERIES_STEPS;
 }
 
+/* A node that was off has no branch of its own. It follows the others' history, with each step. */
+static bool sees_merge(void)
+{
+    return series_space && !world.partitioned && !world.episode->off[node_here()->index];
+}
+
 static void on_configmap(void *arg, enum client_event event, const json_t *object)
 {
     struct observer *o = arg;
-    if (!series_space || world.partitioned || (event != CLIENT_ADDED && event != CLIENT_MODIFIED))
+    if (!sees_merge() || (event != CLIENT_ADDED && event != CLIENT_MODIFIED))
         return;
     const char *node = node_here()->name;
     if (!strcmp(kube_name(object), SERIES_SCRATCH))
