@@ -13,6 +13,7 @@
 #include "call/rv.h"
 #include "client/partition_rule.h"
 #include "codec/json.h"
+#include "ledger/catch_up.h"
 #include "ledger/returns.h"
 #include "ledger/roster.h"
 
@@ -411,12 +412,29 @@ void api_partition_attach(struct api_server *server, const struct partition_link
     ledger_with_core(server->ledger, attach, &attachment);
 }
 
+/* It has counted as the majority since the peer connected, but none of its components has run yet. */
+static void begin_catch_up(struct api_partition *p)
+{
+    p->catching_up = true;
+    p->strict.minority_since_us = p->strict.heard_us;
+    p->lenient.minority_since_us = p->lenient.heard_us;
+    decide(p);
+}
+
 void api_partition_on_change(struct api_server *server, void (*fn)(void *arg), void *arg)
 {
     struct api_partition *p = server->partition;
     pthread_mutex_lock(&p->lock);
     p->on_change = fn;
     p->on_change_arg = arg;
+    pthread_mutex_unlock(&p->lock);
+
+    /* From here on, refresh notes a peer that connects. One may have connected while this node started. */
+    struct ledger_state chain;
+    ledger_state(server->ledger, &chain);
+    pthread_mutex_lock(&p->lock);
+    if (fn && p->strict.reachable > 1 && !ledger_is_caught_up(&chain))
+        begin_catch_up(p);
     call_on_change(p);
     pthread_mutex_unlock(&p->lock);
 }

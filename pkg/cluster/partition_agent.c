@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "ledger/catch_up.h"
 #include "base/mem.h"
 #include "base/worker.h"
 #include "call/partition_state.h"
@@ -20,7 +21,6 @@
 #define RECORD_USE_US (3 * 1000 * 1000) /* a peer that restarts is back before */
 #define CATCH_UP_LOOK_US (10 * 1000)
 #define CATCH_UP_DOUBT_US (10 * 1000 * 1000)
-#define CLOSE_BLOCKS 4 /* under load some are always on their way */
 #define TAINT_RETRY_US (200 * 1000)
 #define RETRY_US (10 * 1000 * 1000)
 
@@ -194,7 +194,7 @@ static int64_t follow_catch_up(struct partition_agent *a, const struct partition
         a->final_height = chain.final_height;
     }
     bool busy = chain.switching || ledger_branch(a->server->ledger) % 2 ||
-                chain.behind > chain.head_height + CLOSE_BLOCKS;
+                chain.behind > chain.head_height + LEDGER_CLOSE_BLOCKS;
     bool rests = !chain.behind && (chain.final_height == chain.head_height || !state->view.quorum);
     bool sure = chain.heard && (rests || chain.final_height > a->final_height);
     if (busy || !(sure || clock_mono_us() - a->catching_up_us > CATCH_UP_DOUBT_US))

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "ledger/catch_up.h"
 #include "base/mem.h"
 
 #include <signal.h>
@@ -12,8 +13,6 @@
 #define FETCH_LOOK_US 200000
 #define CATCH_UP_LOOK_US 10000
 #define CATCH_UP_MAX_US 30000000
-#define CLOSE_BLOCKS 4
-#define LACK_US 8000000 /* as long as it takes to find out that others do not keep what is missing here */
 #define FETCH_TELL_US 2000000
 #define SENDS_BYTES 4096 /* more than heartbeats in the time in which an answer is due */
 
@@ -35,12 +34,6 @@ static bool is_member(struct node_peers *p)
     pthread_mutex_unlock(&p->members_lock);
     pthread_rwlock_unlock(&p->target_lock);
     return member;
-}
-
-/* Under load there is always a block on its way. */
-static bool is_close(const struct ledger_state *state)
-{
-    return state->heard && !state->switching && state->behind <= state->head_height + CLOSE_BLOCKS;
 }
 
 static void tell_catching_up(struct node_peers *p, const struct ledger_state *state)
@@ -84,14 +77,12 @@ int node_peers_catch_up(struct node_peers *p, int64_t timeout_us, struct err *er
         height = state.head_height;
         if (node_is_interrupted())
             return interrupted(p, err);
-        /* With orphans it has stopped in a merge, and may have only the beginning of the winning branch. */
-        bool lacks = connected ? !is_close(&state) : state.orphans > 0;
-        int64_t wait_us = lacks && timeout_us < LACK_US ? LACK_US : timeout_us;
+        int64_t wait_us = ledger_catch_up_timeout_us(&state, connected, timeout_us);
         bool over = now_us - moved_us > wait_us || now_us - begin_us > CATCH_UP_MAX_US;
         bool refused = denial || (!connected && node_peers_clone_verdict(p) >= CLONE_DISPUTED);
         if (!node_peers_have_others(p) || (over && !state.needs_snapshot && !refused))
             return 0;
-        if (connected && is_close(&state) && now_us - begin_us > FETCH_LOOK_US && is_member(p))
+        if (connected && ledger_is_caught_up(&state) && now_us - begin_us > FETCH_LOOK_US && is_member(p))
             return 0;
         tell_catching_up(p, &state);
     }

@@ -1,6 +1,7 @@
 /* The partition policy on three real ledgers: what counts on which side, and from when. */
 #include "api_partition.h"
 
+#include "cluster/partition_agent.h"
 #include "kind/kind.h"
 
 #define LABEL(policy) "\"labels\":{\"" PARTITION_POLICY_LABEL "\":" policy "}"
@@ -276,6 +277,29 @@ static void test_what_was_created_on_this_side(void **state)
     assert_false(api_created_on_this_side(api[LONE].server, merged));
 }
 
+static bool is_majority(struct cluster *unused, void *arg)
+{
+    (void)unused, (void)arg;
+    return view_of(LONE, NULL).majority;
+}
+
+static void test_a_node_that_connects_while_it_starts_catches_up_first(void **state)
+{
+    (void)state;
+    restart(LONE);
+    json_decref(create_config(0, "missed"));
+    cluster_post(&cluster->nodes[LONE], PARCEL_UP, cluster->nodes[0].key, NULL, 0); /* nothing follows */
+    assert_true(cluster_wait(reaches, cluster, &(uint32_t){2}));
+    struct partition_agent *agent = partition_agent_start(api[LONE].server);
+    assert_false(view_of(LONE, NULL).majority);
+
+    cluster_post(&cluster->nodes[LONE], PARCEL_DOWN, cluster->nodes[0].key, NULL, 0);
+    cluster_link_all(cluster, LONE, true);
+    assert_true(cluster_wait(is_majority, cluster, NULL));
+    json_decref(api_ok(&api[LONE], 200, API_GET, "configmaps", "default", "missed", NULL));
+    partition_agent_stop(agent);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     TEST(test_a_change_counts_once_it_is_final),
@@ -286,5 +310,6 @@ static const struct CMUnitTest tests[] = {
     TEST(test_the_last_survivor_is_the_majority),
     TEST(test_an_object_created_before_the_silence_is_noticed),
     TEST(test_what_was_created_on_this_side),
+    TEST(test_a_node_that_connects_while_it_starts_catches_up_first),
 };
 UNIT_MAIN(tests)
