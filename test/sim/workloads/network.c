@@ -121,6 +121,13 @@ void network_update(void)
     }
 }
 
+bool network_is_connected(const struct sim_node *node)
+{
+    bool connected = false;
+    each_node(from) connected |= links[from->index][node->index].connected;
+    return connected;
+}
+
 /* ---- receiving ---- */
 
 static void deliver(const struct sim_node *from, struct sim_node *to, const struct frame *frame)

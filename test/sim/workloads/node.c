@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/tree_remove.h"
 #include "kubelet/volume.h"
+#include "ledger/catch_up.h"
 #include "node/node_internal.h"
 #include "object/registry.h"
 #include "proxy/proxy.h"
@@ -78,12 +79,27 @@ static struct registry_validator *validator_of(const struct sim_node *node)
     return v;
 }
 
-static void catch_up(const struct sim_node *node, int64_t patience_us)
+static void await_chain(const struct sim_node *node)
 {
-    for (int64_t until_us = now_us() + patience_us; now_us() < until_us; fiber_sleep(LOOK_US)) {
+    for (int64_t until_us = now_us() + FOUNDING_US; now_us() < until_us; fiber_sleep(LOOK_US)) {
         struct ledger_state state;
         ledger_state(node->ledger, &state);
         if (state.heard && !state.switching && state.behind <= state.head_height)
+            return;
+    }
+}
+
+/* As node_peers_catch_up. */
+static void catch_up(const struct sim_node *node)
+{
+    uint64_t height = 0;
+    for (int64_t moved_us = now_us();; fiber_sleep(LOOK_US)) {
+        struct ledger_state state;
+        ledger_state(node->ledger, &state);
+        moved_us = state.head_height != height ? now_us() : moved_us;
+        height = state.head_height;
+        if (ledger_is_caught_up(&state) ||
+            now_us() - moved_us > ledger_catch_up_timeout_us(&state, network_is_connected(node), CATCH_UP_US))
             return;
     }
 }
@@ -97,7 +113,7 @@ static void join(struct sim_node *node)
     snprintf(place.dir.path, sizeof(place.dir.path), "%s", node->dir);
     cluster_make_store(&place, founder);
     open_ledger(node);
-    catch_up(node, FOUNDING_US);
+    await_chain(node);
     mem_auto struct registry_validator *v = validator_of(node);
     fiber_move_to(&world.nodes[0].process); /* the call may start threads of that node */
     must(ledger_register_validator(founder, v, &err), &err);
@@ -113,7 +129,7 @@ WRAP(int, node_join_network, struct node *product, struct err *err)
     else
         join(node);
     if (node->has_joined)
-        catch_up(node, CATCH_UP_US);
+        catch_up(node);
     node->has_joined = true;
     memcpy(chain_id, ledger_chain_id(node->ledger), TX_ID_SIZE);
     product->ledger = node->ledger;

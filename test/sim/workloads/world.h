@@ -172,6 +172,7 @@ struct sim_node *node_here(void); /* on which the calling fiber runs; NULL: on n
 void network_attach(struct sim_node *node); /* its ledger */
 /* Opens and closes links, after a change of sides or of the nodes that run. */
 void network_update(void);
+bool network_is_connected(const struct sim_node *node); /* to any other, as it believes */
 
 /* ---- runtime.c ---- */
 
