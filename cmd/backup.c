@@ -118,8 +118,8 @@ static void print_description(const json_t *backup)
     printf("node %s: objects %lld, volumes %zu, images %lld\n", json_str_or_empty(backup, "node"),
            (long long)json_int_or(0, backup, "objects"), json_array_size(json_at(backup, "volumes")),
            (long long)json_int_or(0, backup, "images"));
-    printf("%s  oldest moment\n", json_str_or_empty(backup, "oldest"));
-    printf("%s  last change of objects\n", json_str_or_empty(backup, "lastChange"));
+    printf("%s  oldest restore point\n", json_str_or_empty(backup, "oldest"));
+    printf("%s  latest change of objects\n", json_str_or_empty(backup, "lastChange"));
     json_array_foreach(json_at(backup, "volumes"), i, volume)
         printf("%s  volume of %s\n", json_str_or_empty(volume, "time"), json_str_or_empty(volume, "claim"));
 }
@@ -149,7 +149,7 @@ static int verify(struct vault *vault, int64_t at_us, const json_t *settings, st
     if (point_verify(vault, point, err))
         return err->code;
     json_object_set_new(backup, "verified", json_true());
-    output_result(json_incref(backup), "All of it can be read.");
+    output_result(json_incref(backup), "All data of the backup can be read.");
     return 0;
 }
 
@@ -190,7 +190,8 @@ static void print_result(const struct restore *r, const json_t *settings)
     const char *node = r->vault->node;
     json_t *result = json_pack("{so sb}", "node", output_string(node), "dataOnly", r->joins);
     if (r->joins) {
-        output_result(result, "The data of %s is restored. Start it with --join, a token and --replace %s.",
+        output_result(result,
+                      "The data of %s is restored. Start the node with --join, a token and --replace %s.",
                       node, node);
         return;
     }
@@ -198,12 +199,13 @@ static void print_result(const struct restore *r, const json_t *settings)
     json_object_set(result, "time", time);
     json_object_set(result, "otherNodes", others);
     output_result(result,
-                  "%s is restored as the only member of its cluster, with the objects of %s. Start it; other "
-                  "nodes join anew.",
+                  "%s is restored as the only member of its cluster, with the objects as of %s. Start it "
+                  "now; the other nodes must join again.",
                   node, json_string_value(time));
     if (output_is_json() || !json_array_size(others))
         return;
-    puts("Before they join, bring their data back into empty data directories, with their backup options:");
+    puts("Before they join, restore their data into empty data directories. Run on each node, with its "
+         "backup options:");
     for (size_t i = 0; i < json_array_size(others); i++)
         printf("    %s\n", json_str_or_empty(json_array_get(others, i), "command"));
 }
@@ -262,7 +264,7 @@ static char *find_node(struct vault *vault, const json_t *settings, struct err *
     if (json_object_size(names) == 1)
         return buf_steal(&all);
     if (all.len)
-        err_set(err, ERR_INVALID, "say with --node-name whose backup is meant: %s", all.data);
+        err_set(err, ERR_INVALID, "the backup has several nodes; choose one with --node-name: %s", all.data);
     else
         err_set(err, ERR_NOT_FOUND, "there is no backup in %s", settings_last(settings, "backup"));
     return NULL;
@@ -288,11 +290,11 @@ static int with_backup(const json_t *settings, backup_fn fn, struct err *err)
                        at);
     mem_auto char *named = named_node(settings);
     if (named && (!*named || *named == '.' || strchr(named, '/')))
-        return err_set(err, ERR_INVALID, "\"%s\" is no name of a node", named);
+        return err_set(err, ERR_INVALID, "\"%s\" is not a valid node name", named);
     if (server_take_backup(&options, settings, err))
         return err->code;
     if (!options.target)
-        return err_set(err, ERR_INVALID, "no backup is configured: name its place with --backup");
+        return err_set(err, ERR_INVALID, "no backup is configured: specify its location with --backup");
     vault_open(&vault, &options, NULL, NULL);
     mem_auto char *node = mem_strdup(named) ?: find_node(&vault, settings, err);
     vault.node = node;
@@ -306,7 +308,7 @@ static int back_up_now(const json_t *settings, struct err *err)
     progress_show("Waiting for the node to back up its volumes and images");
     int rc = backup_now(data_dir_of(settings), err);
     if (!rc)
-        output_result(json_pack("{sb}", "upToDate", true), "The backup has everything up to now.");
+        output_result(json_pack("{sb}", "upToDate", true), "The backup is up to date.");
     return rc;
 }
 
@@ -331,7 +333,7 @@ static int print_key(void)
     char digits[2 * sizeof(key) + 1];
     rand_bytes(key, sizeof(key));
     hex_encode(digits, key, sizeof(key));
-    fputs("Keep this key elsewhere, too: without it nobody can read the backup.\n", stderr);
+    fputs("Store a copy of this key outside the cluster: the backup cannot be read without it.\n", stderr);
     output_result(json_pack("{ss}", "key", digits), "%s", digits);
     return fflush(stdout) != 0;
 }

@@ -57,8 +57,9 @@ static int add_named(json_t *losses, const struct snapshot *world, const char *l
         if (!snapshot_get(world, "nodes", NULL, json_or_empty_(json_array_get(names, i))))
             return err_set(err, ERR_NOT_FOUND, "there is no node \"%s\"",
                            json_or_empty_(json_array_get(names, i)));
-    return json_array_size(names) ? 0
-                                  : err_set(err, ERR_INVALID, "--without takes a number, or names of nodes");
+    return json_array_size(names)
+               ? 0
+               : err_set(err, ERR_INVALID, "--without takes a number or a list of node names");
 }
 
 /* Lists of the names of nodes that go together. */
@@ -74,8 +75,9 @@ static int find_losses(json_t *losses, const struct snapshot *world, const char 
     if (count)
         combine(losses, nodes, chosen, 0, count);
     return json_array_size(losses) > CASES_MAX
-               ? err_set(err, ERR_TOO_LARGE, "--without %s makes more than %d cases: name the nodes", without,
-                         CASES_MAX)
+               ? err_set(err, ERR_TOO_LARGE,
+                         "--without %s gives more than %d combinations: list the nodes by name instead",
+                         without, CASES_MAX)
                : 0;
 }
 
@@ -151,7 +153,7 @@ static void print_case(const json_t *without, const json_t *outcomes)
         output_colored(count_left(outcomes) ? COLOR_BAD : COLOR_GOOD, "%zu of %zu pods fit",
                        all - count_left(outcomes), all);
     else
-        fputs("no pod needs a place", stdout);
+        fputs("no pod needs to be scheduled", stdout);
     json_object_foreach(nodes, key, item) printf(", %lld on %s", (long long)json_integer_value(item), key);
     json_object_foreach(remarks, key, item)
     {
@@ -193,7 +195,7 @@ static int take_option(void *arguments, int option)
     struct capacity_arguments *a = arguments;
     const char **value = option == 'w' ? &a->without : option == 'f' ? &a->file : &a->namespace;
     if (*value)
-        return refuse("an option is given twice");
+        return refuse("each option may be given only once");
     *value = optarg;
     return -1;
 }

@@ -111,7 +111,7 @@ static int add_pods(const struct reading *r, const char *namespace, const json_t
     json_auto_t *pods =
         forecast_pods_of(r->world, workload ?: sample, sample, PODS_MAX - json_array_size(r->pods));
     if (json_array_extend(r->pods, pods))
-        return err_set(err, ERR_TOO_LARGE, "that makes more than %d pods", PODS_MAX);
+        return err_set(err, ERR_TOO_LARGE, "the manifest would create more than %d pods", PODS_MAX);
     return 0;
 }
 
@@ -159,9 +159,9 @@ static int add_all(const struct reading *r, const json_t *documents, struct err 
         const struct schema_kind *kind = registry_by_kind(group, slash ? slash + 1 : version, name);
         const json_t *items = json_at(object, "items");
         if (!*name || !*version)
-            return err_set(err, ERR_INVALID, "object %zu lacks apiVersion or kind", i + 1);
+            return err_set(err, ERR_INVALID, "object %zu has no apiVersion or no kind", i + 1);
         if (!kind && !items)
-            output_error("%s %s (%s) is not built in: pods that come of it are not counted", name,
+            output_error("%s %s (%s) is not built in: pods that it creates are not counted", name,
                          kube_name(object), version);
         else if (kind ? add_object(r, kind, object, err) : add_all(r, items, err))
             return err_wrap(err, "%s %s", name, kube_name(object));

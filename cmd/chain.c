@@ -281,7 +281,7 @@ bool chain_filter_parse(struct chain_filter *out, struct blockstore *store, cons
     if (slash)
         *slash = '\0';
     if (!resolve_resource(out, store, resource) || (need_name && !*name)) {
-        output_error("name an object, such as deploy/web or deployments.apps web");
+        output_error("specify an object, such as deploy/web or deployments.apps web");
         return false;
     }
     snprintf(out->name, sizeof(out->name), "%s", name);
@@ -324,7 +324,9 @@ static int run_here(size_t command, const struct chain_arguments *a)
     if (blockstore_open(&store, &options, &err) < 0) {
         chain_fail(&err);
         if (err.code == ERR_NOT_FOUND)
-            fputs("Name the node's data with --data-dir, or point KUBECONFIG at the node.\n", stderr);
+            fputs("Specify the node's data directory with --data-dir, or set KUBECONFIG to the node's "
+                  "kubeconfig.\n",
+                  stderr);
         return 1;
     }
     int status = subcommands[command].run(store, a);

@@ -202,7 +202,7 @@ static void print_version(const struct version *version, bool boundary)
 static void print_blame(const struct blame *blame)
 {
     if (blame->sealed) {
-        puts("The content is sealed (a Secret), so only whole versions can be told, newest first:");
+        puts("This Secret is encrypted at rest, so only whole versions are listed, newest first:");
         for (size_t i = 0; i < blame->version_count; i++) {
             print_version(&blame->versions[i], false);
             putchar('\n');
@@ -219,7 +219,7 @@ static void print_blame(const struct blame *blame)
         printf(" %s\n", buf_str(&text));
     }
     if (blame->cut)
-        puts("(older versions were pruned: what is marked with ^ may be older)");
+        puts("(older versions were pruned: fields marked with ^ may have been set earlier)");
 }
 
 /* version NULL: the transaction is pruned. */
@@ -271,7 +271,7 @@ static int blame_object(struct blame *blame, const struct state_object *object, 
     if (!blame->sealed) {
         json_auto_t *content = json_parse_stored(object->content, object->content_len, err);
         if (!content)
-            return err_wrap(err, "the object's content");
+            return err_wrap(err, "cannot parse the object");
         flatten(&blame->fields, "", content);
     }
     uint8_t tx_id[TX_ID_SIZE];
@@ -296,14 +296,14 @@ int chain_blame(struct blockstore *store, const struct chain_arguments *a)
     struct state_snapshot *snapshot = blockstore_ops()->snapshot_begin(store);
     int rc = find_object(snapshot, &filter, &object, &err);
     if (rc == ERR_NOT_FOUND)
-        err_set(&err, rc, "there is no %s \"%s\"%s%s (katena chain log finds what was deleted)",
+        err_set(&err, rc, "there is no %s \"%s\"%s%s (use `katena chain log` to find deleted objects)",
                 filter.resource, filter.name, *filter.namespace ? " in namespace " : "", filter.namespace);
     if (!rc)
         rc = blame_object(&blame, &object, &err);
     if (!rc && output_is_json())
         print_json(&blame);
     else if (!rc && !blame.version_count)
-        puts("The version that made this object was pruned; only its state is kept.");
+        puts("The transaction that wrote this object was pruned; only its current state is stored.");
     else if (!rc)
         print_blame(&blame);
     blockstore_ops()->snapshot_end(snapshot);

@@ -25,7 +25,7 @@ static void print_loss(const json_t *loss)
     const char *winner = json_str(loss, "winner");
     const char *loser = json_str(loss, "loser");
     print_line("    ", json_str_or_empty(loss, "path"));
-    print_line("        stays  ", winner ? winner : "(absent)");
+    print_line("        kept   ", winner ? winner : "(absent)");
     print_line("        lost   ", loser ? loser : "(removed)");
 }
 
@@ -48,8 +48,8 @@ static void print_conflict(const json_t *conflict)
     printf("    %s%s%s by %s, transaction %.*s: %s\n", json_str_or_empty(conflict, "verb"),
            *subresource ? " of " : "", subresource, buf_str(&user), CHAIN_SHORT_ID,
            json_str_or_empty(conflict, "transaction"),
-           strcmp(json_str_or_empty(conflict, "outcome"), "Merged") != 0 ? "nothing of it was kept"
-           : json_object_get(conflict, "losses")                         ? "merged, but for"
+           strcmp(json_str_or_empty(conflict, "outcome"), "Merged") != 0 ? "the whole change was dropped"
+           : json_object_get(conflict, "losses")                         ? "merged, except for these fields"
                                                                          : "merged");
     mem_auto char *why = mem_printf("(%s)", reason);
     if (*reason)

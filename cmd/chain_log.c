@@ -94,7 +94,7 @@ static int finish(const struct log_walk *walk, uint64_t pruned)
         printf("%s],\n  \"prunedHeight\": %llu\n}\n", walk->printed ? "\n  " : "{\n  \"items\": [",
                (unsigned long long)pruned);
     else if (pruned)
-        printf("(the contents of block %llu and older ones were pruned)\n", (unsigned long long)pruned);
+        printf("(the transactions of block %llu and older blocks were pruned)\n", (unsigned long long)pruned);
     return 0;
 }
 

@@ -132,7 +132,8 @@ static void print_sides(const json_t *report)
         mem_auto char *nodes = joined(json_at(side, "nodes"));
         witnessed += json_bool_at(side, "byWitness");
         print_line("    %s: %s%s", *nodes ? nodes : "other nodes", role_of(report, side),
-                   json_bool_at(side, "byWitness") ? "; acted as the majority by the witness" : "");
+                   json_bool_at(side, "byWitness") ? "; acted as the majority because it reached the witness"
+                                                   : "");
     }
     if (witnessed > 1)
         puts("    Both sides reached the witness, so both behaved as under the policy Available.");
@@ -286,7 +287,7 @@ int chain_merges(struct blockstore *store, const struct chain_arguments *a)
 {
     struct err err;
     if (a->word_count > 1 || a->namespace) {
-        err_set(&err, ERR_BAD_REQUEST, "chain merges takes the name of one report, and no namespace");
+        err_set(&err, ERR_BAD_REQUEST, "chain merges takes at most one report name, and no namespace");
         return chain_fail(&err);
     }
     json_auto_t *reports = chain_records(store, "mergereports", NULL, "start");

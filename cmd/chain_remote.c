@@ -84,7 +84,7 @@ static int ask(struct remote *remote, const char *subcommand, const struct chain
     if (!code && to_file)
         code = write_file(&proof, a->output, err);
     if (fflush(stdout) != 0 && !code)
-        code = err_set_errno(err, "cannot write");
+        code = err_set_errno(err, "cannot write to standard output");
     return code;
 }
 

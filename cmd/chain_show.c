@@ -86,7 +86,8 @@ static void show_output(const struct tx_output *output, uint64_t rv)
     if (output->lock_len)
         printf("    locked by a script of %zu bytes\n", output->lock_len);
     if (output->encoding == TX_CONTENT_SEALED)
-        printf("    %zu sealed bytes (a Secret: only the API server opens it)\n", output->content_len);
+        printf("    %zu bytes, encrypted at rest (only the API server can decrypt a Secret)\n",
+               output->content_len);
     else if (output->content_len)
         show_json(output->content, output->content_len);
 }
@@ -120,7 +121,7 @@ static void show_tx(const struct block *block, uint32_t index)
     timefmt_micro(accepted, tx->time_us);
     timefmt_micro(included, block->header.time_us);
     chain_print_hex(stdout, "transaction ", tx->id, TX_ID_SIZE);
-    printf("Block:     %llu, place %u\n", (unsigned long long)block->header.height, index);
+    printf("Block:     %llu, index %u\n", (unsigned long long)block->header.height, index);
     printf("Accepted:  %s\n", accepted);
     printf("Included:  %s\n", included);
     buf_auto struct buf user = BUF_INIT;
@@ -166,7 +167,7 @@ static int find_tx(struct blockstore *store, const uint8_t *id, uint64_t *height
 int chain_show(struct blockstore *store, const struct chain_arguments *a)
 {
     if (a->word_count != 1) {
-        output_error("name one transaction or block: katena chain show ID|HEIGHT");
+        output_error("specify one transaction or block: katena chain show ID|HEIGHT");
         return 2;
     }
     struct blockstore_head head;

@@ -23,9 +23,9 @@ static void print_text(const char *data_dir, const struct block_header *genesis,
     timefmt_micro(newest, head->header.time_us);
     printf("data:            %s\n", data_dir);
     chain_print_hex(stdout, "chain:           ", genesis->hash, HASH_SIZE);
-    printf("made:            %s\n", made);
+    printf("created:         %s\n", made);
     if (genesis->flags & BLOCK_CARRIES)
-        chain_print_hex(stdout, "carried over:    ", genesis->parent, HASH_SIZE);
+        chain_print_hex(stdout, "previous chain:  ", genesis->parent, HASH_SIZE);
     printf("height:          %llu\n", (unsigned long long)head->header.height);
     printf("final:           %llu\n", (unsigned long long)stats->final_height);
     chain_print_hex(stdout, "head:            ", head->header.hash, HASH_SIZE);
@@ -36,8 +36,8 @@ static void print_text(const char *data_dir, const struct block_header *genesis,
     printf("transactions:    %llu\n", (unsigned long long)stats->transactions);
     printf("objects:         %llu\n", (unsigned long long)stats->objects);
     if (stats->orphans)
-        printf("orphans:         %llu\n", (unsigned long long)stats->orphans);
-    printf("block log:       %llu KiB, contents from block %llu on\n",
+        printf("awaiting replay: %llu\n", (unsigned long long)stats->orphans);
+    printf("block log:       %llu KiB, with transactions from block %llu on\n",
            (unsigned long long)(stats->log_bytes >> 10), (unsigned long long)stats->oldest_body);
     if (stats->first_header > 1)
         printf("headers:         from block %llu on\n", (unsigned long long)stats->first_header);
@@ -90,16 +90,16 @@ int chain_status(struct blockstore *store, const struct chain_arguments *a)
 static void print_node(const json_t *value)
 {
     long long validators = json_int_or(1, value, "validators"), live = json_int_or(1, value, "live");
-    printf("asked:           %s\n", json_str_or_empty(value, "node"));
+    printf("node:            %s\n", json_str_or_empty(value, "node"));
     printf("pending:         %lld\n", (long long)json_int_or(0, value, "pending"));
     if (validators > 1) {
-        printf("orphans:         %lld\n", (long long)json_int_or(0, value, "orphans"));
-        printf("validators:      %lld, of which %lld can be reached\n", validators, live);
+        printf("awaiting replay: %lld\n", (long long)json_int_or(0, value, "orphans"));
+        printf("validators:      %lld, of which %lld are reachable\n", validators, live);
     }
     if (json_int_or(0, value, "behind"))
-        printf("behind:          up to block %lld\n", (long long)json_int_or(0, value, "behind"));
+        printf("behind:          catching up to block %lld\n", (long long)json_int_or(0, value, "behind"));
     if (json_bool_at(value, "switching"))
-        puts("switching:       to another branch");
+        puts("reorg:           in progress");
 }
 
 int chain_status_live(const struct remote_options *options, const struct chain_arguments *a)
@@ -167,11 +167,11 @@ void status_print(const json_t *status)
     static const struct {
         const char *level, *meaning;
     } meanings[] = {
-        {"unknown", "this node has never heard of it, or its record is pruned"},
-        {"accepted", "it waits for a block, or to be replayed after the chain was switched"},
+        {"unknown", "this node has not received it, or has pruned it"},
+        {"accepted", "it is waiting to be included in a block, or to be replayed after a reorg"},
         {"included", "it is in a durable block, but not final yet"},
-        {"irreversible", "nothing can undo it"},
-        {"rejected", "it did not hold"},
+        {"irreversible", "it is final, and can never be rolled back"},
+        {"rejected", "it was not applied"},
     };
     if (output_is_json()) {
         output_json(status);
@@ -183,7 +183,7 @@ void status_print(const json_t *status)
             meaning = meanings[i].meaning;
     print_member(status, "transaction:", "transaction");
     printf("%-17s%s: %s\n", "level:", level, meaning);
-    print_member(status, "why:", "reason");
+    print_member(status, "reason:", "reason");
     if (json_at(status, "height"))
         printf("%-17s%lld\n", "height:", (long long)json_int_or(0, status, "height"));
     print_member(status, "block:", "block");

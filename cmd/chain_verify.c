@@ -32,7 +32,7 @@ static int verify_state(struct blockstore *store)
         return chain_fail(&err);
     output_result(json_pack("{sb sI sI}", "valid", true, "objects", (json_int_t)checked.objects,
                             "stateHeight", (json_int_t)checked.height),
-                  "The %llu objects of the state have the hash that block %llu names.",
+                  "The %llu objects of the state match the state hash of block %llu.",
                   (unsigned long long)checked.objects, (unsigned long long)checked.height);
     return 0;
 }
@@ -59,35 +59,36 @@ int chain_verify_command(struct blockstore *store, const struct chain_arguments 
     struct err err;
     int64_t start = clock_mono_us();
     if (chain_verify(store, show_progress, NULL, &report, &err) < 0) {
-        output_error("the chain %s: %s", err.code == ERR_CORRUPT ? "does not hold" : "cannot be checked",
+        output_error("the chain %s: %s", err.code == ERR_CORRUPT ? "is invalid" : "cannot be verified",
                      err.message);
         return 1;
     }
     progress_end();
     if (output_is_json())
         return print_report_json(&report);
-    printf("%llu blocks and %llu transactions hold, checked in %.1f s.\n", (unsigned long long)report.blocks,
-           (unsigned long long)report.transactions, (double)(clock_mono_us() - start) / 1e6);
+    printf("%llu blocks and %llu transactions are valid (verified in %.1f s).\n",
+           (unsigned long long)report.blocks, (unsigned long long)report.transactions,
+           (double)(clock_mono_us() - start) / 1e6);
     if (report.replayed_from == 0)
-        puts("Signatures, order, Merkle roots, scripts, permissions, and the state hash of every block are "
-             "right.");
+        puts("The signatures, order, Merkle roots, scripts, permissions and state hash of every block are "
+             "correct.");
     else if (report.snapshot)
-        printf("The chain begins here with the state of block %llu: contents of %llu blocks behind it were "
-               "checked, and older ones by their headers, as far as those are here.\n",
+        printf("This node started from a snapshot of block %llu. The transactions of %llu later blocks were "
+               "verified, and the headers of older blocks as far as they are stored.\n",
                (unsigned long long)report.snapshot, (unsigned long long)report.bodies);
     else if (report.carried)
-        printf("The chain begins with the state that a cluster reset carried over: contents of %llu blocks "
-               "since then were checked.\n",
+        printf("The chain begins with the state that a cluster reset carried over. The transactions of %llu "
+               "blocks since then were verified.\n",
                (unsigned long long)report.bodies);
     else
-        printf("Older contents were pruned: contents of %llu blocks were checked, and the rest by their "
-               "headers.\n",
+        printf("Older transactions were pruned. The transactions of %llu blocks were verified, and the "
+               "headers of the others.\n",
                (unsigned long long)report.bodies);
     if (report.first_header)
-        printf(
-            "Headers were checked from block %llu on: those between the genesis and it are not kept here.\n",
-            (unsigned long long)report.first_header);
-    printf("The %llu objects of the state have the hash that block %llu names.\n",
+        printf("Headers were verified from block %llu on; this node does not store older ones, except the "
+               "genesis block.\n",
+               (unsigned long long)report.first_header);
+    printf("The %llu objects of the state match the state hash of block %llu.\n",
            (unsigned long long)report.objects, (unsigned long long)report.state_height);
     chain_print_hex(stdout, "head: ", report.head.hash, HASH_SIZE);
     return 0;
@@ -122,7 +123,7 @@ static void print_proven(const struct proof_result *result, const struct chain_a
 {
     char when[TIMEFMT_MAX];
     timefmt_micro(when, result->header.time_us);
-    puts("The proof holds.");
+    puts("The proof is valid.");
     chain_print_hex(stdout, "transaction: ", result->tx->id, TX_ID_SIZE);
     printf("by:          %s, %s\n", result->tx->user, result->tx->verb);
     for (size_t i = 0; i < result->tx->output_count; i++) {
@@ -135,8 +136,8 @@ static void print_proven(const struct proof_result *result, const struct chain_a
     chain_print_hex(stdout, "chain:       ", result->chain_id, TX_ID_SIZE);
     chain_print_hex(stdout, "signed by:   ", result->header.producer, TX_KEY_SIZE);
     if (!a->head && !a->producer)
-        puts("Whether that key is the cluster's validator, or that block in its chain, is for you to know: "
-             "--producer and --head check it.");
+        puts("This does not show that the key or the block belongs to your cluster. To check that, add "
+             "--producer or --head.");
 }
 
 static void print_proven_json(const struct proof_result *result, const struct chain_arguments *a)
@@ -194,7 +195,7 @@ static int write_proof(const struct buf *proof, const char *path)
 int chain_prove(struct blockstore *store, const struct chain_arguments *a)
 {
     if (a->word_count != 1) {
-        output_error("name one transaction: katena chain prove ID");
+        output_error("specify one transaction: katena chain prove ID");
         return 2;
     }
     buf_auto struct buf proof = BUF_INIT;
@@ -205,7 +206,8 @@ int chain_prove(struct blockstore *store, const struct chain_arguments *a)
     if (blockstore_find_id(store, a->words[0], id, &is_block, &err) < 0)
         return chain_fail(&err);
     if (is_block) {
-        err_set(&err, ERR_BAD_REQUEST, "%s is a block, and a proof is of a transaction", a->words[0]);
+        err_set(&err, ERR_BAD_REQUEST, "%s is a block; a proof requires the ID of a transaction",
+                a->words[0]);
         return chain_fail(&err);
     }
     if (proof_make(&proof, store, id, &options, &err) < 0)

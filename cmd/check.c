@@ -84,7 +84,7 @@ __attribute__((format(printf, 5, 6))) static void tell(struct check *c, bool goo
 static void check_program(struct check *c, const char *name, enum weight weight, const char *remedy)
 {
     mem_auto char *path = tool_find(name);
-    tell(c, path, weight, remedy, "program %s", name);
+    tell(c, path, weight, remedy, "binary %s", name);
 }
 
 static void check_programs(struct check *c)
@@ -93,7 +93,7 @@ static void check_programs(struct check *c)
         check_program(c, "containerd", NEEDED, "apt install containerd");
         check_program(c, "runc", NEEDED, "apt install runc");
         tell(c, access("/usr/lib/cni/bridge", X_OK) == 0, NEEDED, "apt install containernetworking-plugins",
-             "plugins for the pods' network");
+             "CNI plugins");
     }
     check_program(c, "mkfs.ext4", WANTED, "for volumes of a fixed size: apt install e2fsprogs");
     if (!(c->node->disabled & NODE_INGRESS))
@@ -106,7 +106,7 @@ static void check_registries(struct check *c)
 {
     json_auto_t *mistakes = registry_hosts_mistakes(c->node->data_dir);
     for (size_t i = 0; i < json_array_size(mistakes); i++)
-        tell(c, false, WANTED, "correct it: until then, pulls go past the mirror or fail", "%s",
+        tell(c, false, WANTED, "fix the file: until then, image pulls bypass the mirror or fail", "%s",
              json_string_value(json_array_get(mistakes, i)));
 }
 
@@ -119,7 +119,7 @@ static enum tree_step check_seccomp_profile(void *check, int dir, const char *na
         return TREE_GO_ON;
     json_auto_t *profile = file_read(&text, path, &err) ? NULL : json_parse(buf_str(&text), text.len, &err);
     if (!json_str(profile, "defaultAction"))
-        tell(check, false, WANTED, "correct it: containers that name it do not start",
+        tell(check, false, WANTED, "fix the file: containers that use this profile cannot start",
              "seccomp profile %s: %s", name, profile ? "it has no defaultAction" : err.message);
     return TREE_GO_ON;
 }
@@ -179,8 +179,8 @@ static void check_network(struct check *c)
         int rc = tool_run(&(struct tool_call){.argv = argv, .env = env, .timeout_us = TRIAL_TIMEOUT_US}, NULL,
                           &err);
         tell(c, !rc, NEEDED,
-             "it takes iproute2, nftables, and the modules of the kernel that runs: reboot if that was "
-             "upgraded",
+             "this requires iproute2, nftables and the modules of the running kernel; reboot if the kernel "
+             "was upgraded",
              "%s%s%s", trials[i][0], rc ? ": " : "", err.message);
     }
 }
@@ -191,14 +191,14 @@ static void check_port(struct check *c, int port, const char *ours, enum weight 
 {
     mem_auto char *who = listener_of(port);
     tell(c, !who || !strncmp(who, ours, strlen(ours)), weight, remedy, "port %d is %s%s", port,
-         who ? "taken by " : "free", who ?: "");
+         who ? "in use by " : "free", who ?: "");
 }
 
 static void check_ports(struct check *c)
 {
-    static const char for_ingress[] = "for Ingresses, end that program; or --disable ingress";
-    check_port(c, c->node->port, "katena", NEEDED, "end that program, or set --https-listen-port");
-    check_port(c, c->node->peer_port ?: PEER_PORT, "katena", NEEDED, "end that program, or set --peer-port");
+    static const char for_ingress[] = "to serve Ingresses, stop that process; or set --disable ingress";
+    check_port(c, c->node->port, "katena", NEEDED, "stop that process, or set --https-listen-port");
+    check_port(c, c->node->peer_port ?: PEER_PORT, "katena", NEEDED, "stop that process, or set --peer-port");
     if (c->node->control_plane_only || (c->node->disabled & NODE_INGRESS))
         return;
     check_port(c, 80, "haproxy", WANTED, for_ingress);
@@ -207,20 +207,20 @@ static void check_ports(struct check *c)
 
 static void check_disk(struct check *c)
 {
-    static const char elsewhere[] = "choose a --data-dir on a local disk that can be written to";
+    static const char elsewhere[] = "choose a --data-dir on a writable local disk";
     mem_auto char *copy = mem_strdup(c->node->data_dir);
     char *there = copy; /* the directory, or that in which it would be made */
     struct statfs fs = {0};
     while (statfs(there, &fs) != 0 && strlen(there) > 1)
         there = dirname(there);
     long long room = (long long)((uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize >> 20);
-    tell(c, access(there, W_OK | X_OK) == 0, NEEDED, elsewhere, "writing to %s", c->node->data_dir);
-    tell(c, fs.f_type != TMPFS_MAGIC, WANTED, elsewhere, "a file system that outlives a boot");
+    tell(c, access(there, W_OK | X_OK) == 0, NEEDED, elsewhere, "write access to %s", c->node->data_dir);
+    tell(c, fs.f_type != TMPFS_MAGIC, WANTED, elsewhere, "persistent file system");
     if (!c->node->control_plane_only && !c->node->container_runtime_endpoint)
         tell(c, fs.f_type != OVERLAYFS_SUPER_MAGIC && fs.f_type != NFS_SUPER_MAGIC, WANTED, elsewhere,
-             "a file system for the layers of images");
-    tell(c, room >= ROOM_MIN_MIB, WANTED, "make room: pods are evicted from a disk that fills up",
-         "%lld MiB are free", room);
+             "file system that supports image layers");
+    tell(c, room >= ROOM_MIN_MIB, WANTED, "free some disk space: pods are evicted under disk pressure",
+         "%lld MiB of free disk space", room);
 }
 
 static void check_policy(struct check *c)
@@ -240,8 +240,9 @@ static bool run_checks(struct check *c)
     struct err err;
     tell(c, !deferred_check(deferred_functions, &err), NEEDED, err.message, "shared libraries");
     if (!node->control_plane_only) {
-        tell(c, geteuid() == 0, NEEDED, "pods take root, and so does this check; or --control-plane-only",
-             "root");
+        tell(c, geteuid() == 0, NEEDED,
+             "running pods requires root, and so does this check; or set --control-plane-only",
+             "root privileges");
         if (c->failures)
             return false;
         check_programs(c);
@@ -255,8 +256,8 @@ static bool run_checks(struct check *c)
     check_disk(c);
     int clock_state = adjtimex(&(struct timex){.modes = 0});
     tell(c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
-         "nodes refuse a clock that is 10 s off: apt install systemd-timesyncd",
-         "a clock that is kept right");
+         "nodes refuse a peer whose clock is off by more than 10 s: apt install systemd-timesyncd",
+         "clock synchronization");
     check_policy(c);
     return true;
 }

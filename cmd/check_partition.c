@@ -18,12 +18,11 @@ static void check_witness(json_t *findings, const char *witness)
 {
     struct err err;
     if (!witness_probe(witness, -1, &err))
-        add(findings, json_sprintf("the witness %s answers", witness), NULL);
+        add(findings, json_sprintf("the witness %s responds", witness), NULL);
     else
         add(findings, json_sprintf("the witness %s: %s", witness, err.message),
-            json_string(
-                "without it, half of the nodes take nothing over. Name another: katena partition witness "
-                "IP[:PORT]"));
+            json_string("without a witness, exactly half of the nodes cannot take over workloads. To set "
+                        "another one, run: katena partition witness IP[:PORT]"));
 }
 
 static void check_option(json_t *findings, const char *setting, const char *given, const char *stored)
@@ -31,7 +30,7 @@ static void check_option(json_t *findings, const char *setting, const char *give
     if (given && strcmp(given, stored) != 0)
         add(findings,
             json_sprintf("--partition-%s %s has no effect: the cluster has %s", setting, given, stored),
-            json_sprintf("remove the option, or: katena partition %s %s", setting, given));
+            json_sprintf("remove the option, or run: katena partition %s %s", setting, given));
 }
 
 static void check_cluster(json_t *findings, const struct node_options *node,
@@ -74,7 +73,7 @@ json_t *check_partition(const struct node_options *node)
     if (blockstore_open(&store, &(struct blockstore_options){.dir = dir, .read_only = true}, &err) ||
         partition_config_load(&config, store, BLOCKSTORE_AT_HEAD, &err))
         add(findings, json_sprintf("the partition policy cannot be read: %s", err.message),
-            json_string("ask a node that runs: katena partition status"));
+            json_string("run this against a running node: katena partition status"));
     else
         check_cluster(findings, node, &config);
     partition_config_free(&config);

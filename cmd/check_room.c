@@ -51,18 +51,21 @@ static int64_t bytes_below(const char *dir, const char *folders)
 static const struct {
     const char *folder, *what, *bound;
 } parts[] = {
-    {"chain", "chain, indexes, Events", "changes go after twice --retention, then their headers and ids"},
-    {"chain.*", "chains set aside", "yours to remove; of those that were too old only the last stays"},
-    {"containerd", "images and containers", "unused images go when less than 15 % is free"},
-    {"pods-logs", "logs", "five files of 10 MiB for each of a container's last two runs"},
-    {"pods", "pods' own files", "they go with their pods"},
-    {"images", "archives of images", "yours to remove, also those of a restore"},
-    {"storage", "volumes", "what pods write; the claim's size where that is enforced"},
-    {"blobs/volume-*", "copies of kept volumes", "the last two of each, compressed"},
-    {"blobs/snapshots-*", "snapshots", "they go with their ClaimSnapshots"},
-    {"blobs/work-*", "checkpoints", "they go with their Works"},
-    {"blobs/image-*", "images on their way", "they go when the image is there"},
-    {"blobs/update", "an update", "the programs of one release"},
+    {"chain", "chain, indexes, Events",
+     "changes are pruned after twice --retention, their headers and IDs later"},
+    {"chain.*", "old chains",
+     "remove them manually; of chains that fell too far behind, only the last is kept"},
+    {"containerd", "images and containers",
+     "unused images are removed when less than 15 % of the disk is free"},
+    {"pods-logs", "logs", "up to five files of 10 MiB for each of a container's last two runs"},
+    {"pods", "pod directories", "removed with their pods"},
+    {"images", "image archives", "remove them manually, including those of a restore"},
+    {"storage", "volumes", "limited by the size of the claim, where that is enforced"},
+    {"blobs/volume-*", "volume replicas", "the last two versions of each volume, compressed"},
+    {"blobs/snapshots-*", "snapshots", "removed with their ClaimSnapshots"},
+    {"blobs/work-*", "checkpoints", "removed with their Works"},
+    {"blobs/image-*", "images in transfer", "removed when the transfer is complete"},
+    {"blobs/update", "automatic upgrade", "the binaries of one release"},
 };
 #define PARTS (sizeof(parts) / sizeof(*parts))
 
@@ -79,17 +82,17 @@ static json_t *measure(const char *dir)
 static void print_usage(const json_t *usage)
 {
     int64_t rest = json_int_or(0, usage, "bytes");
-    printf("\nThe node keeps %lld MiB:\n", mib(rest));
+    printf("\nThe node uses %lld MiB of disk space:\n", mib(rest));
     for (size_t i = 0; i < PARTS; i++) {
         int64_t bytes = json_int_or(0, json_array_get(json_at(usage, "parts"), i), "bytes");
         printf("%8lld %-24s %s\n", mib(bytes), parts[i].what, parts[i].bound);
         rest -= bytes;
     }
-    printf("%8lld all else\n", mib(rest > 0 ? rest : 0));
-    printf("Copies, snapshots and other blobs do not grow with time, and take nothing of the last %d %% of "
-           "the disk.\n"
-           "While a backup sends, it also holds one image, the objects, or what has just changed in a pod's "
-           "volumes.\n",
+    printf("%8lld other\n", mib(rest > 0 ? rest : 0));
+    printf("Replicas, snapshots and other blobs do not grow over time, and never use the last %d %% of the "
+           "disk.\n"
+           "A running backup also needs temporary space for one image, the objects, or the recent changes to "
+           "one pod's volumes.\n",
            ROOM_SPARE_PERCENT);
 }
 
@@ -155,7 +158,7 @@ static json_t *forecast(struct blockstore *store, const char *dir, int64_t reten
     return json_pack("{sI sI sI sb sI}", "changesLastDay", (json_int_t)day.changes, "blocksLastDay",
                      (json_int_t)day.blocks, "bytesPerYear",
                      (json_int_t)year_adds(&day, &stats, retention_us, stalled), "pruningStalled", stalled,
-                     "freeBytes", (json_int_t)((uint64_t)fs.f_bavail * fs.f_frsize));
+                     "freeBytes", (json_int_t)fs.f_bavail * (json_int_t)fs.f_frsize);
 }
 
 static void print_forecast(const json_t *growth)
@@ -163,17 +166,19 @@ static void print_forecast(const json_t *growth)
     long long year = mib(json_int_or(0, growth, "bytesPerYear")),
               room = json_int_or(0, growth, "freeBytes") >> 20;
     if (json_at(growth, "error")) {
-        printf("What a year will add cannot be told: %s\n", json_str_or_empty(growth, "error"));
+        printf("The growth per year cannot be estimated: %s\n", json_str_or_empty(growth, "error"));
         return;
     }
-    printf("The last 24 hours had %lld changes in %lld blocks. A year of such days adds about %lld MiB to "
-           "the chain and its indexes.\n",
+    printf("The last 24 hours had %lld changes in %lld blocks. At this rate, the chain and its indexes grow "
+           "by about %lld MiB in a year.\n",
            (long long)json_int_or(0, growth, "changesLastDay"),
            (long long)json_int_or(0, growth, "blocksLastDay"), year);
     if (json_bool_at(growth, "pruningStalled"))
         puts("Nothing is pruned while blocks do not become final: see `katena node list`.");
     if (year > room)
-        printf("That is more than the %lld MiB that are free: `katena chain log` shows who writes.\n", room);
+        printf(
+            "That is more than the %lld MiB of free disk space. `katena chain log` shows who is writing.\n",
+            room);
 }
 
 json_t *check_room(const char *data_dir, int64_t retention_us)

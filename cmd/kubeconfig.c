@@ -67,7 +67,8 @@ static int print(const struct arguments *a)
     if (rc || (output_is_json() && !value)) {
         output_error("%s", err.message);
         if (rc == ERR_NOT_FOUND)
-            fputs("Start the node first (katena server), or name its data with --data-dir.\n", stderr);
+            fputs("Start the node first (katena server), or specify its data directory with --data-dir.\n",
+                  stderr);
         return 1;
     }
     if (value)
@@ -94,7 +95,7 @@ static int take(struct arguments *a, int option)
         return 0;
     case 'g':
         if (a->group_count == GROUPS_MAX) {
-            output_error("more than %d groups", GROUPS_MAX);
+            output_error("--group may be given at most %d times", GROUPS_MAX);
             return 2;
         }
         a->groups[a->group_count++] = optarg;
@@ -130,7 +131,7 @@ int cmd_kubeconfig(int argc, char **argv)
         return 2;
     }
     if (!a.user && a.group_count) {
-        output_error("--group is for a new kubeconfig: name its --user");
+        output_error("--group requires --user");
         return 2;
     }
     if (a.user && !*a.user) {

@@ -159,7 +159,8 @@ static int delete_file(struct remote *remote, const void *arguments, const char 
     mem_auto char *folder = mem_printf("%s/" MANIFEST_FOLDER, a->remote.data_dir);
     const char *name = name_in(folder, word ?: "");
     if (!name || a->remote.kubeconfig)
-        return err_set(err, ERR_INVALID, "name a file in %s, and its node by --data-dir alone", folder);
+        return err_set(err, ERR_INVALID,
+                       "specify a file in %s; this command takes --data-dir, but not --kubeconfig", folder);
     json_auto_t *groups = NULL, *found = json_object();
     int rc = remote_ask(remote, "GET", "/apis", NULL, ASK_TIMEOUT_S, &groups, err);
     if (rc)
@@ -179,9 +180,10 @@ static int delete_file(struct remote *remote, const void *arguments, const char 
     if (output_is_json())
         output_json(result);
     if (s.uncertain)
-        return err_set(err, ERR_UNAVAILABLE, "objects of %s may be left: run this again", name);
+        return err_set(err, ERR_UNAVAILABLE,
+                       "some objects of %s may not have been deleted: run this command again", name);
     if (!there && !json_object_size(found))
-        return err_set(err, ERR_NOT_FOUND, "there is no file %s, and no object is from it", path);
+        return err_set(err, ERR_NOT_FOUND, "there is no file %s, and no object was created from it", path);
     return 0;
 }
 

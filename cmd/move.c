@@ -80,7 +80,7 @@ static int take_option(void *arguments, int option)
         return -1;
     default: /* --timeout */
         if (!timefmt_duration(optarg, &timeout_us)) {
-            output_error("--timeout takes a duration, not \"%s\"", optarg);
+            output_error("--timeout takes a duration such as 2m, not \"%s\"", optarg);
             return 2;
         }
         json_set_int(a->spec, "timeoutSeconds", timeout_us / 1000000);
@@ -101,14 +101,14 @@ static void print_result(const json_t *move)
            json_str_or_empty(status, "from"), json_str_or_empty(status, "to"),
            json_str_or_empty(status, "mode"));
     if (json_at(status, "bytesAhead"))
-        printf("ahead               %.1f MiB\n", (double)json_int_or(0, status, "bytesAhead") / (1 << 20));
+        printf("pre-copy            %.1f MiB\n", (double)json_int_or(0, status, "bytesAhead") / (1 << 20));
     printf("saved    %6.2f s\n", seconds(status, "savedMillis"));
     printf("sent     %6.2f s   %.1f MiB\n", seconds(status, "sentMillis"),
            (double)json_int_or(0, status, "bytes") / (1 << 20));
     printf("resumed  %6.2f s\n", seconds(status, "resumedMillis"));
-    printf("away     %6.2f s\n", seconds(status, "awayMillis"));
+    printf("downtime %6.2f s\n", seconds(status, "awayMillis"));
     if (move_keeps_address(move))
-        printf("it has kept its address, and open connections: %lld\n",
+        printf("The pod has kept its IP address. Open connections kept: %lld\n",
                (long long)json_int_or(0, status, "keptConnections"));
     if (closed)
         printf("%lld open %s closed\n", closed, closed == 1 ? "connection was" : "connections were");
@@ -121,7 +121,7 @@ static int follow(struct remote *remote, const char *moves, const json_t *made, 
     for (; clock_mono_us() < until_us; usleep(LOOK_US)) {
         json_auto_t *move = NULL;
         if (remote_ask(remote, "GET", path, NULL, ASK_TIMEOUT_S, &move, err))
-            return err_wrap(err, "follow the Move %s", kube_name(made));
+            return err_wrap(err, "cannot get the status of the Move %s", kube_name(made));
         const char *phase = json_str(move, "status", "phase") ?: "Pending";
         progress_show("Migrating %s: %s", json_str_or_empty(move, "spec", "pod"), phase);
         if (move_ended(move) && output_is_json())
@@ -136,7 +136,8 @@ static int follow(struct remote *remote, const char *moves, const json_t *made, 
             return 0;
         }
     }
-    return err_set(err, ERR_TIMEOUT, "the Move %s waits for a node that does not answer", kube_name(made));
+    return err_set(err, ERR_TIMEOUT, "the Move %s is waiting for a node that does not respond",
+                   kube_name(made));
 }
 
 static int run(const struct arguments *a, const char *pod, struct err *err)
@@ -153,7 +154,7 @@ static int run(const struct arguments *a, const char *pod, struct err *err)
     mem_auto char *path = mem_printf("%s%s", moves, a->dry_run ? "?dryRun=All" : "");
     int rc = remote_ask(&remote, "POST", path, move, ASK_TIMEOUT_S, &made, err);
     if (!rc && a->dry_run)
-        output_result(json_incref(made), "%s may move, if there is room for it (dry run)", pod);
+        output_result(json_incref(made), "%s can be moved if a node has enough capacity (dry run)", pod);
     else if (!rc)
         rc = follow(&remote, moves, made, err);
     remote_close(&remote);

@@ -26,14 +26,15 @@ const struct help node_help = {
          "Rotate the key of the node that you connect to, and wait until the new key is in use."},
         {"rotate-sealing-key",
          "Rotate the key for encryption at rest on all nodes, and encrypt all Secrets with the new key."}),
-    .sections = {{"Phases",
-                  HELP_LIST({"Joining", "The node does not vote yet."}, {"Acting", "The node votes."},
-                            {"Leaving, Lost", "The node is being removed."})},
-                 {"States",
-                  HELP_LIST({"here", "This is the node that you are connected to."},
-                            {"live", "The node is reachable."}, {"down", "The node is unreachable."},
-                            {"refused", "Connections to the node are refused; -o wide shows the reason."},
-                            {"lied", "The node has signed contradicting blocks or votes (equivocation)."})}},
+    .sections =
+        {{"Phases", HELP_LIST({"Joining", "The node does not vote yet."}, {"Acting", "The node votes."},
+                              {"Leaving, Lost", "The node is being removed."})},
+         {"States",
+          HELP_LIST({"here", "This is the node that you are connected to."},
+                    {"live", "The node is reachable."}, {"down", "The node is unreachable."},
+                    {"refused",
+                     "The node is refused for a while, because it has violated the peer protocol too often."},
+                    {"lied", "The node has signed contradicting blocks or votes (equivocation)."})}},
     .options = HELP_LIST(
         {"-o, --output json|wide", "Print the result as JSON. For list, wide adds more columns."},
         {"--force",
@@ -144,21 +145,23 @@ static void tell_held_back(struct remote *remote, const json_t *answer)
     if (!quorum)
         return;
     fflush(stdout);
-    fprintf(stderr, "\nMissing: %s. Votes: %zu of %zu, %zu needed.\n", buf_str(&names), voting - down, voting,
-            quorum);
+    fprintf(stderr, "\nUnreachable: %s. Votes: %zu of %zu, %zu needed.\n", buf_str(&names), voting - down,
+            voting, quorum);
     if (voting - down >= quorum)
-        fputs("Nothing is held back. If a node is gone for good: katena node remove NAME\n", stderr);
+        fputs("The cluster still has a quorum. If a node is permanently lost, run: katena node remove NAME\n",
+              stderr);
     else
-        fprintf(stderr,
-                "Writes go on, except under the partition policy Strict, but nothing becomes irreversible\n"
-                "(blocks that wait: %lld). Until then no node gains or loses its vote, and these blocks are\n"
-                "not pruned, so the disk fills.\n"
-                "What that means for workloads, and how to carry on: katena partition status\n"
-                "If %s\n",
-                (long long)(json_int_or(0, status, "head") - json_int_or(0, status, "final")),
-                2 * down == voting && quorum == down + 1
-                    ? "a node is gone for good: katena node remove --force NAME"
-                    : "the missing nodes are gone for good: katena server --cluster-reset");
+        fprintf(
+            stderr,
+            "There is no quorum. Writes are still accepted, except under the partition policy Strict, but\n"
+            "nothing becomes irreversible (blocks that wait: %lld). Until the quorum returns, no node gains\n"
+            "or loses its vote, and these blocks are not pruned, so disk usage grows.\n"
+            "For the effect on workloads, and what you can do, run: katena partition status\n"
+            "If %s\n",
+            (long long)(json_int_or(0, status, "head") - json_int_or(0, status, "final")),
+            2 * down == voting && quorum == down + 1
+                ? "a node is permanently lost, run: katena node remove --force NAME"
+                : "the unreachable nodes are permanently lost, run: katena server --cluster-reset");
 }
 
 static int list_nodes(struct remote *remote, const void *arguments, const char *word, struct err *err)
@@ -207,11 +210,8 @@ static void tell_waiting(const json_t *answer, const char *name)
     if (progress_show("Waiting for a quorum to confirm: %zu of %zu voting nodes are reachable", voting - down,
                       voting))
         return;
-    fprintf(
-        stderr,
-        "%s is leaving: waiting until that is final, which more than half of the %zu voting nodes have to "
-        "confirm%s%s%s\n",
-        name, voting, down ? " (not there: " : "", buf_str(&names), down ? ")" : "");
+    fprintf(stderr, "%s is leaving: waiting for a quorum of the %zu voting nodes to confirm that%s%s%s\n",
+            name, voting, down ? " (unreachable: " : "", buf_str(&names), down ? ")" : "");
 }
 
 /* A node that removes itself ends as soon as that acts: then it cannot be asked any more. */
@@ -228,11 +228,11 @@ static int wait_until_gone(struct remote *remote, const char *name, bool itself,
             return 0;
         int64_t now_us = clock_mono_us();
         if (now_us - begin_us > timeout_us)
-            return err_set(
-                err, ERR_TIMEOUT,
-                "\"%s\" is leaving, but not enough nodes have confirmed it yet. It goes on by itself as "
-                "soon as they do; if it is dead, add --force. See katena node list",
-                name);
+            return err_set(err, ERR_TIMEOUT,
+                           "\"%s\" is leaving, but not enough nodes have confirmed it yet. The removal "
+                           "completes automatically when they do. If the node is permanently down, add "
+                           "--force. See `katena node list`",
+                           name);
         if (now_us - told_us > TELL_US) {
             tell_waiting(answer, name);
             told_us = now_us;
@@ -263,7 +263,7 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
     const struct node_arguments *a = arguments;
     json_auto_t *status = NULL;
     if (!word || !*word)
-        return err_set(err, ERR_INVALID, "name the node to remove, as katena node list shows it");
+        return err_set(err, ERR_INVALID, "specify the node to remove; `katena node list` shows the names");
     mem_auto char *segment = remote_segment(word);
     mem_auto char *path = mem_printf("/katena/v1/nodes/%s%s", segment, a->force ? "?force=true" : "");
     int code = remote_ask(remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &status, err);
@@ -281,12 +281,11 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
     if (!code && !itself)
         code = delete_object(remote, word, err);
     if (!code)
-        output_result(
-            json_pack("{so sb}", "node", output_string(word), "removed", true),
-            "%s is removed from the cluster. It stops its pods and its ingress when it learns of that, and "
-            "keeps the data of its volumes. To make it a member again, move its data directory away and "
-            "join with a new token.",
-            word);
+        output_result(json_pack("{so sb}", "node", output_string(word), "removed", true),
+                      "%s is removed from the cluster. When it learns of that, it stops its pods and its "
+                      "ingress controller, and keeps the data of its volumes. To add it again, move its data "
+                      "directory away and join with a new token.",
+                      word);
     return code;
 }
 
@@ -308,17 +307,16 @@ static int wait_for_key(struct remote *remote, const char *name, const char *old
         }
         int64_t now_us = clock_mono_us();
         if (now_us - begin_us > timeout_us)
-            return err_set(
-                err, ERR_TIMEOUT,
-                "\"%s\" is changing its key, but is not done yet: it goes on by itself as soon as enough "
-                "nodes confirm it; see katena node list, and the log of that node",
-                name);
+            return err_set(err, ERR_TIMEOUT,
+                           "the key rotation of \"%s\" is not complete yet. It completes automatically when "
+                           "enough nodes confirm it; see `katena node list` and the log of that node",
+                           name);
         if (now_us - told_us > TELL_US) {
             told_us = now_us;
             if (!asked && node && !strcmp(key, old_key))
                 tell_waiting(answer, name);
             else if (!progress_show("Waiting for %s to rejoin with its new key", name))
-                fprintf(stderr, "%s joins again with its new key\n", name);
+                fprintf(stderr, "%s is rejoining with its new key\n", name);
         }
         usleep(LOOK_US);
     }
@@ -350,12 +348,12 @@ static int rotate_sealing_key(struct remote *remote, const void *arguments, cons
     json_auto_t *nothing = json_object();
     (void)arguments;
     if (word)
-        return err_set(err, ERR_INVALID, "the sealing key is that of all nodes: name none");
+        return err_set(err, ERR_INVALID, "rotate-sealing-key applies to all nodes, and takes no node name");
     progress_show("Encrypting all Secrets with a new key");
     int code =
         remote_ask(remote, "POST", "/katena/v1/nodes?action=rotate-sealing-key", nothing, 0, NULL, err);
     if (!code)
-        output_result(json_pack("{sb}", "rotated", true), "All Secrets are sealed with a new key.");
+        output_result(json_pack("{sb}", "rotated", true), "All Secrets are encrypted with a new key.");
     return code;
 }
 

@@ -83,13 +83,14 @@ static const char *need_of(const struct cluster *c, const json_t *volume)
         copied |= json_at(c->running, node) && json_equal(json_at(copy, "id"), newest);
     }
     if (here && !copied)
-        return "kept volume whose newest copy is on no other running node";
+        return "replicated volume whose latest replica is on no other running node";
     if (here)
-        return c->leaving_runs && copying_fails(c, volume) ? "kept volume whose copies are out of date"
-                                                           : NULL;
+        return c->leaving_runs && copying_fails(c, volume)
+                   ? "replicated volume whose replicas are out of date"
+                   : NULL;
     bool last = !copied && !json_at(c->running, local_volume_node(volume)) &&
                 json_equal(json_at(state, "on", c->leaving, "id"), newest);
-    return last ? "last reachable copy of a kept volume" : NULL;
+    return last ? "last reachable replica of a replicated volume" : NULL;
 }
 
 static void note_members(struct cluster *c, const json_t *members)
@@ -129,10 +130,9 @@ int node_volumes_check(struct remote *remote, const json_t *members, const char 
     }
     if (!count)
         return 0;
-    return err_set(
-        err, ERR_CONFLICT,
-        "\"%s\" has the only copy of %zu volume%s, and is not removed. Move the data or delete the "
-        "claims first; a kept volume moves when its node is drained. To remove the node anyway, add "
-        "--allow-data-loss: the data stays on its disk",
-        node, count, count == 1 ? "" : "s");
+    return err_set(err, ERR_CONFLICT,
+                   "\"%s\" has the only copy of %zu volume%s, so it was not removed. Move the data or delete "
+                   "the claims first; a replicated volume moves when its node is drained. To remove the node "
+                   "anyway, add --allow-data-loss: the data stays on its disk",
+                   node, count, count == 1 ? "" : "s");
 }

@@ -22,10 +22,12 @@ static bool read_key(uint8_t key[SEALED_KEY_SIZE], const char *path)
 int cmd_oci_runtime(int argc, char **argv)
 {
     if (argc < 4) {
-        fputs("usage: katena oci-runtime RUNC SEAL-KEY-FILE ARGUMENT...\n"
-              "It stands between containerd and runc, looks after the streams of programs with a stdin, and\n"
-              "opens the variables that katena has sealed, if SEAL-KEY-FILE is not empty.\n",
-              stderr);
+        fputs(
+            "usage: katena oci-runtime RUNC SEAL-KEY-FILE ARGUMENT...\n"
+            "containerd calls this wrapper instead of runc. It manages the streams of processes that have a\n"
+            "stdin and, if SEAL-KEY-FILE is not empty, decrypts the environment variables that katena "
+            "encrypted.\n",
+            stderr);
         return 2;
     }
     uint8_t key[SEALED_KEY_SIZE];

@@ -72,7 +72,7 @@ static void print_side(const json_t *status)
     const json_t *node;
     fputs("This side: ", stdout);
     output_colored(json_bool_at(status, "majority") ? COLOR_GOOD : COLOR_BAD, "%s",
-                   json_bool_at(status, "byWitness")  ? "the majority by the witness"
+                   json_bool_at(status, "byWitness")  ? "the majority because it reaches the witness"
                    : json_bool_at(status, "majority") ? "the majority"
                                                       : "not the majority");
     printf(", %s\n\n", json_bool_at(status, "quorum") ? "with a quorum" : "without a quorum");
@@ -93,9 +93,9 @@ static void print_minority_advice(const json_t *status)
     bool labels = json_object_size(json_at(status, "namespaces"));
     if (json_bool_at(status, "majority") || (!labels && !strcmp(policy, "Available")))
         return;
-    puts("\nUnder Safe this side takes over no StatefulSets, Jobs, CronJobs, volumes or Leases.\n"
-         "Under Strict it also refuses writes and stops its stateful pods.\n"
-         "To carry on without a node, make sure that it is switched off, and run:\n"
+    puts("\nUnder Safe, this side does not take over StatefulSets, Jobs, CronJobs, volumes or Leases.\n"
+         "Under Strict, it also refuses writes and stops its stateful pods.\n"
+         "To continue without a node, make sure that it is powered off, and run:\n"
          "  kubectl taint node NAME " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute");
 }
 
@@ -128,7 +128,7 @@ static int change(struct remote *remote, const char *setting, const char *value,
 {
     json_auto_t *request = value ? json_pack("{s:s}", setting, value) : NULL, *answer = NULL;
     if (!request)
-        return err_set(err, ERR_INVALID, "name the %s; see katena partition --help", setting);
+        return err_set(err, ERR_INVALID, "specify the %s; see `katena help partition`", setting);
     progress_show("Waiting until the change is final");
     int code = ask(remote, "POST", request, NULL, err)
                    ?: remote_ask(remote, "GET", FINAL_PATH, NULL, TIMEOUT_S, &answer, err);
@@ -136,7 +136,7 @@ static int change(struct remote *remote, const char *setting, const char *value,
     if (code || !strcmp(json_str_or_empty(answer, "level"), "irreversible"))
         return code;
     return err_set(err, ERR_TIMEOUT,
-                   "the change is not final yet, and counts once it is: see katena partition status");
+                   "the change is not final yet, and takes effect when it is: see `katena partition status`");
 }
 
 static int set_policy(struct remote *remote, const void *arguments, const char *word, struct err *err)

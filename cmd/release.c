@@ -29,7 +29,7 @@ static int read_key(struct buf *secret, const char *path, struct err *err)
     int rc = file_read(secret, path, err);
     return rc || secret->len == RELEASE_KEY_SIZE
                ? rc
-               : err_set(err, ERR_INVALID, "%s is no key of `katena release key`", path);
+               : err_set(err, ERR_INVALID, "%s is not a key from `katena release key`", path);
 }
 
 static int show_key(const char *path, struct err *err)
@@ -70,7 +70,8 @@ static int sign(const char *key_file, const char *version, const char *dir, stru
         json_pack("{ss sI s{}}", "version", version, "signed", (json_int_t)clock_wall_us(), "programs");
     char signature[RELEASE_SIGNATURE_MAX];
     if (!release || !isdigit((unsigned char)*version))
-        return err_set(err, ERR_INVALID, "a version is such as " KATENA_VERSION ", not \"%s\"", version);
+        return err_set(err, ERR_INVALID, "the version must look like " KATENA_VERSION ", not \"%s\"",
+                       version);
     int rc = read_key(&secret, key_file, err);
     for (size_t i = 0; !rc && i < RELEASE_ARCHITECTURES; i++)
         rc = add_program(json_at(release, "programs"), dir, release_architectures[i], err);

@@ -84,7 +84,7 @@ static int set_token(struct kubeconfig *config, struct err *err)
     char *rest = text.data;
     const char *token = trim_next_line(&rest, NULL);
     if (token && json_array_append_new(config->headers, json_sprintf("Authorization: Bearer %s", token)))
-        return err_set(err, ERR_BAD_REQUEST, "%s is no text in UTF-8", config->token_file ?: "the token");
+        return err_set(err, ERR_BAD_REQUEST, "%s is not valid UTF-8", config->token_file ?: "the token");
     return 0;
 }
 
@@ -129,7 +129,7 @@ static int open_client(struct remote *q, struct err *err)
     const struct kubeconfig *config = &q->config;
     mem_auto char *host = https_url_host(config->server);
     if (!host)
-        return err_set(err, ERR_BAD_REQUEST, "the server \"%s\" is no URL", config->server);
+        return err_set(err, ERR_BAD_REQUEST, "the server \"%s\" is not a valid URL", config->server);
     /* As for kubectl, a SOCKS proxy looks the name up. */
     bool socks = config->proxy_url && *config->proxy_url == 's';
     mem_auto char *proxy =
@@ -159,7 +159,7 @@ int remote_open(struct remote *out, const char *paths, bool one, struct err *err
 static int offer_data_dir(struct err *err)
 {
     mem_auto char *message = mem_strdup(err->message);
-    return err_set(err, err->code, "%s\nTo ask this host's node instead, add --data-dir %s.", message,
+    return err_set(err, err->code, "%s\nTo connect to the local node instead, add --data-dir %s.", message,
                    settings_data_dir());
 }
 
@@ -174,11 +174,10 @@ int remote_open_options(struct remote *out, const struct remote_options *options
     free(out->source);
     out->source = NULL;
     if (code && access(path, F_OK) != 0 && errno == ENOENT)
-        return err_set(
-            err, ERR_NOT_FOUND,
-            "there is no node to ask: %s does not exist. Name the node\'s data with --data-dir, or point "
-            "KUBECONFIG at a node",
-            path);
+        return err_set(err, ERR_NOT_FOUND,
+                       "no node was found: %s does not exist. Specify the node's data directory with "
+                       "--data-dir, or set KUBECONFIG to the kubeconfig of a node",
+                       path);
     return code;
 }
 
@@ -213,18 +212,19 @@ static int transport_error(const struct remote *remote, struct err *err)
     const char *server = remote->config.server;
     mem_auto char *detail = mem_strdup(err->message);
     if (err->code == ERR_IO)
-        return err_set_errno(err, "cannot write");
+        return err_set_errno(err, "cannot write to standard output");
     if (err->code == ERR_CORRUPT)
-        return err_set(err, ERR_UNAVAILABLE, "%s broke its answer off, which is not whole (%s)", server,
-                       detail);
+        return err_set(err, ERR_UNAVAILABLE, "the response from %s is incomplete (%s)", server, detail);
     if (remote->source && !remote->known)
-        return err_set(err, ERR_UNAVAILABLE, "cannot ask %s, the server of %s: %s\nIs the node running?",
+        return err_set(err, ERR_UNAVAILABLE,
+                       "cannot connect to %s, the server in %s: %s\n"
+                       "Is the node running?",
                        server, remote->source, detail);
-    return err_set(
-        err, ERR_UNAVAILABLE,
-        "cannot ask %s: %s\nIs the node running? On the node itself, --data-dir DIR reads its data "
-        "without it.",
-        server, detail);
+    return err_set(err, ERR_UNAVAILABLE,
+                   "cannot connect to %s: %s\n"
+                   "Is the node running? On the node itself, `katena chain --data-dir DIR` also works while "
+                   "it is stopped.",
+                   server, detail);
 }
 
 static int code_of_status(int status)
@@ -243,7 +243,8 @@ static int refusal(const char *server, const struct https_answer *answer, struct
     const char *message = json_str_or_empty(status, "message");
     if (*message)
         return err_set(err, code_of_status(answer->status), "%s", message);
-    return err_set(err, code_of_status(answer->status), "%s answers with status %d", server, answer->status);
+    return err_set(err, code_of_status(answer->status), "%s responded with status %d", server,
+                   answer->status);
 }
 
 static int send_request(struct remote *remote, const json_t *own_headers, struct https_request request,
@@ -278,8 +279,9 @@ static int check_katena(struct remote *remote, struct err *err)
     remote->known = answer.status == 200 && strstr(buf_str(&answer.body), "BEGIN CERTIFICATE");
     if (remote->known || busy)
         return 0;
-    err_set(err, ERR_BAD_REQUEST, "%s points at %s, which is no katena (it answers %s with status %d)",
-            remote->source, remote->config.server, JOIN_CA_PATH, answer.status);
+    err_set(err, ERR_BAD_REQUEST,
+            "%s points to %s, which is not a katena cluster (GET %s returned status %d)", remote->source,
+            remote->config.server, JOIN_CA_PATH, answer.status);
     return offer_data_dir(err);
 }
 

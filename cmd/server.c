@@ -211,7 +211,7 @@ static int parse_partition_witness(struct node_options *node, const char *text)
 static int add_option(const char **list, size_t *count, size_t max, const char *name, const char *text)
 {
     if (*count == max) {
-        output_error("%s may be given %zu times", name, max);
+        output_error("%s may be given at most %zu times", name, max);
         return 2;
     }
     list[(*count)++] = text;
@@ -239,7 +239,7 @@ static int parse_retention(struct node_options *node, const char *text)
 {
     if (timefmt_duration(text, &node->retention_us) && node->retention_us >= RETENTION_MIN_US)
         return -1;
-    output_error("--retention takes a duration of a second at least, such as 24h or 7d, not \"%s\"", text);
+    output_error("--retention takes a duration of at least one second, such as 24h or 7d, not \"%s\"", text);
     return 2;
 }
 
@@ -249,7 +249,7 @@ static int parse_release_key(struct node_options *node, const char *text)
     node->release_key = text;
     if (hex_decode(key, sizeof(key), text))
         return -1;
-    output_error("--release-key takes the 64 digits that `katena release key` prints");
+    output_error("--release-key takes the 64 hexadecimal digits that `katena release key` prints");
     return 2;
 }
 
@@ -257,7 +257,7 @@ static int parse_grace(int64_t *out_us, const char *name, const char *text)
 {
     if (timefmt_duration(text, out_us) && *out_us >= GRACE_MIN_US)
         return -1;
-    output_error("%s takes a duration of a second at least, such as 40s, not \"%s\"", name, text);
+    output_error("%s takes a duration of at least one second, such as 40s, not \"%s\"", name, text);
     return 2;
 }
 
@@ -270,7 +270,7 @@ static int parse_cluster_dns(struct node_options *node, const char *text)
         snprintf(one, sizeof(one), "%.*s", (int)strcspn(p, ","), p);
         if (strcspn(p, ",") < sizeof(one) && ip_parse(&address, one))
             continue;
-        output_error("--cluster-dns takes addresses, such as 10.43.0.10, not \"%s\"", text);
+        output_error("--cluster-dns takes IP addresses, such as 10.43.0.10, not \"%s\"", text);
         return 2;
     }
     return -1;
@@ -303,7 +303,7 @@ static int parse_disable(struct node_options *node, const char *name)
             return -1;
         }
     }
-    fprintf(stderr, "katena: --disable does not know \"%s\"; it takes, with commas:", name);
+    fprintf(stderr, "katena: --disable: unknown component \"%s\"; the components are:", name);
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
         fprintf(stderr, " %s", parts[i].name);
     fputc('\n', stderr);
@@ -378,7 +378,7 @@ static bool own_cert_fits(const struct node_options *node)
 {
     struct err err;
     if (!node->tls_cert_file != !node->tls_key_file)
-        err_set(&err, ERR_INVALID, "--tls-cert-file and --tls-private-key-file go together");
+        err_set(&err, ERR_INVALID, "--tls-cert-file and --tls-private-key-file must be set together");
     else if (!node->tls_cert_file || !own_cert_check(node->tls_cert_file, node->tls_key_file, &err))
         return true;
     output_error("%s", err.message);
@@ -443,7 +443,7 @@ static int parse_option(struct arguments *arguments, int option)
         node->plugin_dir = optarg;
         if (*optarg == '/' && optarg[strlen(optarg) - 1] != '/')
             return -1;
-        output_error("--kubelet-root-dir takes an absolute path without a slash at its end");
+        output_error("--kubelet-root-dir takes an absolute path without a trailing slash");
         return 2;
     case OPT_EVICTION:
         node->eviction = optarg;
@@ -531,7 +531,8 @@ static int take_replaced(struct node_options *node, const char *name, struct err
     if (!name)
         return 0;
     if (!node->join || (node->name && strcmp(node->name, name) != 0))
-        return err_set(err, ERR_INVALID, "--replace needs --join, and no other --node-name");
+        return err_set(err, ERR_INVALID,
+                       "--replace requires --join, and cannot be combined with a different --node-name");
     node->name = name;
     node->replaces = true;
     return 0;
@@ -560,12 +561,13 @@ static int parse_arguments(struct arguments *arguments, int argc, char **argv)
     if (status >= 0)
         return status;
     if (arguments->cluster_reset && (arguments->cleanup || arguments->node.join)) {
-        output_error("--cluster-reset and --%s exclude each other", arguments->cleanup ? "cleanup" : "join");
+        output_error("--cluster-reset and --%s cannot be used together",
+                     arguments->cleanup ? "cleanup" : "join");
         return 2;
     }
     /* It would begin a cluster of its own, which no other lets in later. */
     if (arguments->node.token && !arguments->node.join) {
-        output_error("a token is for joining a cluster: name one of its nodes with --join https://HOST:6443");
+        output_error("a token requires --join: specify a node of the cluster with --join https://HOST:6443");
         return 2;
     }
     struct err err;
@@ -629,7 +631,8 @@ static enum server_next find_next(const struct arguments *arguments)
     json_auto_t *now = next ? server_settings_read(long_options, arguments->argc, arguments->argv) : NULL;
     next = now ? server_settings_allow(next, arguments->settings, now) : SERVER_NEXT_NONE;
     if (!next)
-        programs_withdraw(arguments->node.data_dir, "does not run here, or not with this configuration");
+        programs_withdraw(arguments->node.data_dir,
+                          "does not run on this host, or not with this configuration");
     return next;
 }
 
@@ -644,7 +647,7 @@ static struct ending await_end(struct node *node, const struct arguments *argume
                 continue;
         }
         if (end.outcome == NODE_RUNS)
-            log_info("server", "%s: stopping", end.next ? "another program takes over" : strsignal(caught));
+            log_info("server", "%s: stopping", end.next ? "reload requested" : strsignal(caught));
         end.with_host =
             caught == SIGPWR || (caught == SIGTERM && end.outcome == NODE_RUNS && node_host_goes_down());
         return end;
@@ -724,7 +727,7 @@ int cmd_server(int argc, char **argv)
     if (arguments.cleanup)
         return node_cleanup(arguments.node.data_dir, &err) ? report(&err) : 0;
     if (!arguments.node.control_plane_only && geteuid() != 0) {
-        output_error("running pods needs root. Run as root, or with --control-plane-only.");
+        output_error("running pods requires root. Run as root, or with --control-plane-only.");
         return 1;
     }
     if (deferred_check(deferred_functions, &err))

@@ -60,7 +60,7 @@ int server_take_api_arg(struct node_options *node, const char *text)
             return -1;
         }
         if (*known[i].value) {
-            output_error("--kube-apiserver-arg %s may be given once", known[i].name);
+            output_error("--kube-apiserver-arg %s may be given only once", known[i].name);
             return 2;
         }
         *known[i].value = name + len + 1;

@@ -126,9 +126,11 @@ enum server_next server_find_next(int argc, char **argv)
     if (status == 0 || status == UNKNOWN_COMMAND)
         return status ? SERVER_NEXT_LISTENS : SERVER_NEXT_TAKES_PORT;
     if (status == MISCONFIGURED)
-        log_error("server", "the configuration has a mistake, so the node goes on as it is");
+        log_error("server",
+                  "the configuration is invalid, so the reload is refused and the node keeps running");
     else
-        log_error("server", "%s does not run, so this program goes on", child_installed());
+        log_error("server", "%s cannot be run, so the reload is refused and the node keeps running",
+                  child_installed());
     return SERVER_NEXT_NONE;
 }
 

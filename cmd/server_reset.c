@@ -18,7 +18,7 @@ static void print_chain(const char *what, const uint8_t id[HASH_SIZE], const cha
 
 static void print_dropped(const struct ledger_reset_report *chain)
 {
-    puts("Dropped members:");
+    puts("Removed members:");
     for (size_t i = 0; i < chain->dropped_count; i++) {
         const struct registry_validator *v = &chain->dropped[i];
         printf("  %s", v->name);
@@ -30,13 +30,12 @@ static void print_dropped(const struct ledger_reset_report *chain)
 
 static void print_next(const struct ledger_reset_report *chain)
 {
-    puts(
-        "\nWhat to do now:\n"
-        "  1. Start the server without --cluster-reset.\n"
-        "  2. On each dropped node that still exists: stop katena, move its data directory away, and let it\n"
-        "     join anew with a token (katena token create). With its old data it is refused.\n"
-        "  3. Of those that do not come back: kubectl delete node NAME.");
-    printf("  4. Remove the old chain once nothing in it is needed: %s\n", chain->aside);
+    puts("\nNext steps:\n"
+         "  1. Start the server without --cluster-reset.\n"
+         "  2. On each removed node that still exists: stop katena, move its data directory away, and join\n"
+         "     again with a new token (katena token create). A node with its old data is refused.\n"
+         "  3. For each node that will not return, run: kubectl delete node NAME");
+    printf("  4. When you no longer need the old chain, delete it: %s\n", chain->aside);
 }
 
 int server_cluster_reset(const char *data_dir)
@@ -56,7 +55,7 @@ int server_cluster_reset(const char *data_dir)
            (unsigned long long)chain->head.height, made);
     print_dropped(chain);
     if (chain->orphans)
-        printf("%llu changes that waited to be replayed are in the old chain only.\n",
+        printf("%llu rolled-back changes had not been replayed yet. They exist only in the old chain.\n",
                (unsigned long long)chain->orphans);
     print_chain("New chain:", chain->new_chain, "");
     print_chain("Old chain:", chain->old_chain, ", kept in");

@@ -28,7 +28,24 @@ static bool is_among(const char *text, const char *const *list)
 
 /* ---- reading ---- */
 
-static bool read_command_line(json_t *given, const struct option *table, int argc, char **argv)
+/* Abbreviations that earlier releases accepted, and that options of later ones have made ambiguous. */
+static const struct {
+    const char *longest, *name;
+    size_t shortest;
+} abbreviations[] = {
+    {"de", "debug", 2}, {"re", "retention", 1}, {"se", "service-cidr", 1}, {"tls-", "tls-san", 2}};
+
+/* The word with such an abbreviation written out. The caller frees it. */
+static char *written_out(const char *word)
+{
+    size_t len = strncmp(word, "--", 2) != 0 ? 0 : strcspn(word + 2, "=");
+    for (size_t i = 0; i < sizeof(abbreviations) / sizeof(*abbreviations); i++)
+        if (len >= abbreviations[i].shortest && !strncmp(word + 2, abbreviations[i].longest, len))
+            return mem_printf("--%s%s", abbreviations[i].name, word + 2 + len);
+    return mem_strdup(word);
+}
+
+static bool read_words(json_t *given, const struct option *table, int argc, char **argv)
 {
     optind = 0;
     for (int c, index = 0; (c = getopt_long(argc, argv, "", table, &index)) != -1;) {
@@ -41,6 +58,17 @@ static bool read_command_line(json_t *given, const struct option *table, int arg
     if (optind < argc)
         output_error("unexpected argument \"%s\"", argv[optind]);
     return optind == argc;
+}
+
+static bool read_command_line(json_t *given, const struct option *table, int argc, char **argv)
+{
+    mem_auto char **words = mem_calloc((size_t)argc + 1, sizeof(*words));
+    for (int i = 0; i < argc; i++)
+        words[i] = written_out(argv[i]);
+    bool valid = read_words(given, table, argc, words);
+    for (int i = 0; i < argc; i++)
+        free(words[i]);
+    return valid;
 }
 
 static void read_environment(json_t *settings, const struct option *table, const json_t *given)
@@ -109,7 +137,7 @@ static int take_values(const struct option *option, const json_t *values, const 
 {
     const json_t *first = json_array_get(values, 0);
     if (json_str(first, "where") && is_among(option->name, commands))
-        return refuse(first, option->name, "is for the command line only");
+        return refuse(first, option->name, "can be set only on the command line");
     if (json_str(first, "where") && json_array_size(values) > 1 && server_form_is_single(option->name))
         return refuse(json_array_get(values, 1), option->name, "takes one value, not a list");
     int status = -1;
@@ -131,7 +159,7 @@ int server_settings_take(json_t *settings, const struct option *table, server_ta
             option++;
         int status = option->name ? take_values(option, values, &taker)
                                   : refuse(json_array_get(values, 0), name,
-                                           "is no option; `katena server --help` lists them");
+                                           "is not a known option; `katena server --help` lists the options");
         if (status >= 0)
             return status;
     }
@@ -165,7 +193,7 @@ enum server_next server_settings_allow(enum server_next next, const json_t *befo
 {
     const char *name = first_changed(before, now, lasting);
     if (name) {
-        log_error("server", "%s cannot be changed while the node runs, so it goes on as it is", name);
+        log_error("server", "%s cannot be changed while the node runs, so the reload is refused", name);
         return SERVER_NEXT_NONE;
     }
     return first_changed(before, now, of_the_port) ? SERVER_NEXT_LISTENS : next;

@@ -138,7 +138,7 @@ static int take_pair(struct reading *r, const yaml_node_pair_t *pair)
     const yaml_node_t *value = yaml_document_get_node(&r->document, pair->value);
     mem_auto char *name = mem_strdup(text_of(key));
     if (!name || !*name)
-        return mistake(r, key, "this", "is no name of an option");
+        return mistake(r, key, "this", "is not an option name");
     if (json_object_get(r->seen, name))
         return mistake(r, key, name, "is set twice");
     json_object_set_new(r->seen, name, json_true());
@@ -161,7 +161,7 @@ static int take_document(struct reading *r, const yaml_node_t *root)
     if (is_unset(root))
         return 0;
     if (root->type != YAML_MAPPING_NODE)
-        return mistake(r, root, "a setting", "is written as `name: value`");
+        return mistake(r, root, "a setting", "must be written as `name: value`");
     int rc = 0;
     for (const yaml_node_pair_t *p = root->data.mapping.pairs.start; !rc && p < root->data.mapping.pairs.top;
          p++)
@@ -175,7 +175,7 @@ static int take_documents(struct reading *r, yaml_parser_t *parser)
     for (bool more = true; more && !rc; yaml_document_delete(&r->document)) {
         if (!yaml_parser_load(parser, &r->document))
             return err_set(r->err, ERR_INVALID, "%s:%zu: %s", r->path, parser->problem_mark.line + 1,
-                           parser->problem ?: "this is no YAML");
+                           parser->problem ?: "invalid YAML");
         const yaml_node_t *root = yaml_document_get_root_node(&r->document);
         more = root != NULL;
         rc = root ? take_document(r, root) : 0;

@@ -165,9 +165,9 @@ static int write_bundle(struct bundle *bundle, const struct remote_options *wher
     mem_auto char *dir = mem_printf("%s/katena-support.XXXXXX", getenv("TMPDIR") ?: "/tmp");
     json_auto_t *secrets = json_object();
     if (access(bundle->output, F_OK) == 0)
-        return err_set(err, ERR_EXISTS, "%s is there already: name another file with -o", bundle->output);
+        return err_set(err, ERR_EXISTS, "%s already exists: specify another file with -o", bundle->output);
     if (!mkdtemp(dir))
-        return err_set_errno(err, "make %s", dir);
+        return err_set_errno(err, "cannot create %s", dir);
     bundle->dir = dir;
     bundle->secrets = secrets;
     put_settings(bundle);
@@ -177,7 +177,10 @@ static int write_bundle(struct bundle *bundle, const struct remote_options *wher
     progress_end();
     if (bundle->missing.len) {
         put_text(bundle, "missing.txt", &bundle->missing);
-        fprintf(stderr, "It lacks:\n%s", buf_str(&bundle->missing));
+        fprintf(stderr,
+                "These parts could not be collected:\n"
+                "%s",
+                buf_str(&bundle->missing));
     }
     buf_free(&bundle->missing);
     int rc = run_script("set -C; umask 077; tar -cz -C \"$0\" --transform 's,^\\.,katena-support,' . >\"$1\"",
@@ -217,7 +220,7 @@ int cmd_support_bundle(int argc, char **argv)
         output_error("%s", err.message);
         return 1;
     }
-    printf("Wrote %s. It has names, addresses and messages: look through it before you pass it on.\n",
+    printf("Wrote %s. It contains names, addresses and log messages: review it before you share it.\n",
            bundle.output);
     return 0;
 }

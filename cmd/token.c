@@ -86,8 +86,8 @@ static void print_created(const struct join_token *token, const struct arguments
         output_json(result);
         return;
     }
-    printf("The token %s lets %s join %s%s. On the new node:\n\n", token->id,
-           a->single_use ? "one node" : "nodes", *expiration ? "until " : "for ever", expiration);
+    printf("The token %s lets %s join %s%s. Run this on the new node:\n\n", token->id,
+           a->single_use ? "one node" : "nodes", *expiration ? "until " : "at any time", expiration);
     printf("  katena server --join %s --token TOKEN\n\nThe token:\n%s\n", server, text);
 }
 
@@ -103,7 +103,8 @@ static int create_token(struct remote *remote, const void *arguments, const char
     if (code)
         return code;
     if (!hex_decode(ca_hash, sizeof(ca_hash), json_str_or_empty(status, "caHash")))
-        return err_set(err, ERR_UNAVAILABLE, "%s does not tell the hash of its CA", remote->config.server);
+        return err_set(err, ERR_UNAVAILABLE, "%s did not report the hash of its CA certificate",
+                       remote->config.server);
     delete_expired(remote);
     join_token_make(&token, ca_hash);
     int64_t expires_s = a->ttl_us ? (clock_wall_us() + a->ttl_us) / 1000000 : 0;
@@ -180,14 +181,14 @@ static int delete_token(struct remote *remote, const void *arguments, const char
     if (join_token_parse(&token, id, NULL) == 0)
         id = token.id;
     if (!join_token_id_valid(id))
-        return err_set(err, ERR_INVALID, "name a token by its id, as `katena token list` shows it");
+        return err_set(err, ERR_INVALID, "specify the ID of a token; `katena token list` shows the IDs");
     mem_auto char *path = mem_printf(SECRETS_PATH "/" JOIN_TOKEN_NAME_PREFIX "%s", id);
     int code = remote_ask(remote, "DELETE", path, NULL, ASK_TIMEOUT_S, NULL, err);
     if (code == ERR_NOT_FOUND)
         return err_set(err, code, "there is no token %s; see katena token list", id);
     if (!code)
         output_result(json_pack("{ss sb}", "id", id, "deleted", true),
-                      "The token %s is deleted. Nodes that joined by it stay.", id);
+                      "The token %s is deleted. Nodes that have joined with it stay in the cluster.", id);
     return code;
 }
 

@@ -26,22 +26,22 @@ static int print_link(struct remote *remote, struct err *err)
     json_auto_t *link = NULL, *nothing = json_object();
     int rc = remote_ask(remote, "POST", "/katena/v1/ui/link", nothing, TIMEOUT_S, &link, err);
     if (rc)
-        return rc == ERR_NOT_FOUND ? err_set(err, rc, "that node's program has no page yet") : rc;
+        return rc == ERR_NOT_FOUND ? err_set(err, rc, "the node runs a release without the dashboard") : rc;
     /* Who has logged in to a box has the browser elsewhere. */
     mem_auto char *server = strncmp(remote->config.server, loopback, strlen(loopback)) != 0
                                 ? mem_strdup(remote->config.server)
                                 : mem_printf("https://%s", json_str_or_empty(link, "address"));
     mem_auto char *url = mem_printf("%s/ui/#%s", server, json_str_or_empty(link, "secret"));
     const char *user = json_str_or_empty(link, "user");
-    fprintf(stderr, "Open this within %d minutes. It signs you in as %s, once:\n\n", SESSIONS_LINK_S / 60,
-            user);
+    fprintf(stderr, "Open this link within %d minutes. It works once, and signs you in as %s:\n\n",
+            SESSIONS_LINK_S / 60, user);
     output_result(
         json_pack("{so ss si}", "url", output_string(url), "user", user, "validSeconds", SESSIONS_LINK_S),
         "%s", url);
     fflush(stdout);
-    fputs(
-        "\nA browser warns of the certificate until it is given the cluster's CA, pki/ca.crt on any node.\n",
-        stderr);
+    fputs("\nYour browser shows a certificate warning until it trusts the cluster's CA, which is pki/ca.crt "
+          "in the data directory of any node.\n",
+          stderr);
     return 0;
 }
 

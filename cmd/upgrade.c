@@ -82,23 +82,23 @@ static void print_verdict(const json_t *status)
     const json_t *update = json_at(status, "update");
     bool open = json_int_or(0, status, "level") < json_int_or(0, status, "next");
     if (json_array_size(waits)) {
-        fputs("\nThe upgrade is under way. It waits for ", stdout);
+        fputs("\nThe upgrade is in progress. It is waiting for ", stdout);
         print_names(waits, "");
-        puts(": upgrade katena there. Until it is finished, nodes may go back to an earlier release.");
+        puts(": upgrade katena there. Until the upgrade is finished, nodes can be rolled back to an earlier "
+             "release.");
     } else if (update && !upgrade_order_done(update, nodes)) {
-        puts("\nNot all nodes have taken the update.");
+        puts("\nNot all nodes have been upgraded.");
     } else if (programs_differ(nodes)) {
         puts("\nThe nodes run different releases.");
     } else if (!open) {
         puts("\nThe upgrade is finished.");
     } else if (update) {
-        puts("\nAll nodes have taken the update. `katena upgrade finish` ends the upgrade, which cannot be "
-             "undone; "
-             "until then they may go back to the release before.");
+        puts("\nAll nodes have been upgraded. `katena upgrade finish` ends the upgrade, which cannot be "
+             "undone; until then, nodes can be rolled back to the previous release.");
     } else {
-        printf("\nAll nodes run %s, and nothing has to be done. Earlier releases are still admitted, so what "
-               "they "
-               "cannot read is not used;\n`katena upgrade --help` tells how to end that for good.\n",
+        printf("\nAll nodes run %s, and no action is needed. Nodes of earlier releases can still join, so "
+               "features that they do not support stay disabled.\n"
+               "`katena help upgrade` explains how to enable them permanently.\n",
                program_of(json_array_get(nodes, 0)));
     }
 }
@@ -119,8 +119,8 @@ static int show_status(struct remote *remote, const void *arguments, const char 
         output_json(status);
         return 0;
     }
-    output_colored(COLOR_BOLD, "%-20s  %-5s  %-13s  %5s %s\n", "NAME", "STATE", "PROGRAM", "LEVEL",
-                   "KINDS THAT IT LACKS");
+    output_colored(COLOR_BOLD, "%-20s  %-5s  %-13s  %5s %s\n", "NAME", "STATE", "VERSION", "LEVEL",
+                   "UNSUPPORTED KINDS");
     json_array_foreach(json_object_get(status, "nodes"), i, node) print_node(node);
     print_verdict(status);
     if (json_at(status, "update"))
@@ -138,8 +138,9 @@ static int finish(struct remote *remote, const void *arguments, const char *word
         upgrade_check_no_trial(remote, err)
             ?: remote_ask(remote, "POST", PATH "?action=finish", nothing, UPGRADE_TIMEOUT_S, NULL, err);
     if (!code)
-        output_result(json_pack("{sb}", "finished", true),
-                      "The upgrade is finished. Releases of a lower level are refused from now on.");
+        output_result(
+            json_pack("{sb}", "finished", true),
+            "The upgrade is finished. Releases with a lower feature level are refused from now on.");
     return code;
 }
 

@@ -45,15 +45,16 @@ void upgrade_print_order(const json_t *data, const json_t *nodes)
     json_auto_t *release = release_of(data), *states = order_others(data, "");
     const json_t *node;
     size_t i;
-    printf("\nThe update to %s, window %s:\n", json_str_or_empty(release, "version"),
-           json_str(data, "window") ?: "always");
+    printf("\nAutomatic upgrade to %s (maintenance window: %s):\n", json_str_or_empty(release, "version"),
+           json_str(data, "window") ?: "any time");
     json_array_foreach(nodes, i, node)
     {
         const char *name = json_str_or_empty(node, "name"), *state = json_str_or_empty(states, name);
-        printf("  %s: %s\n", name, *state ? state : "no word yet; without a release-key it takes no part");
+        printf("  %s: %s\n", name,
+               *state ? state : "no status yet; a node without a release-key is not upgraded");
     }
     if (json_at(data, "failed"))
-        printf("It has stopped: %s.\n", json_str_or_empty(data, "failed"));
+        printf("The upgrade has stopped: %s.\n", json_str_or_empty(data, "failed"));
 }
 
 int upgrade_check_no_trial(struct remote *remote, struct err *err)
@@ -65,8 +66,8 @@ int upgrade_check_no_trial(struct remote *remote, struct err *err)
     {
         if (!strcmp(json_or_empty_(state), ORDER_TRYING))
             return err_set(err, ERR_CONFLICT,
-                           "%s is trying a program, and may have to go back: wait for it, or, if it is gone, "
-                           "run `katena upgrade stop`",
+                           "%s is still in its trial of a new release, and may have to roll back: wait for "
+                           "it or, if the node is lost, run `katena upgrade stop`",
                            name);
     }
     return 0;
@@ -84,7 +85,7 @@ int upgrade_stop(struct remote *remote, const void *arguments, const char *word,
     int rc = word ? err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word) : delete_order(remote, err);
     if (!rc)
         output_result(json_pack("{sb}", "stopped", true),
-                      "No further node is updated. Those that are keep their program.");
+                      "The upgrade is stopped. Nodes that are already upgraded keep the new release.");
     return rc;
 }
 
@@ -97,7 +98,7 @@ static int stage(struct blobs *blobs, const char *path, const struct blob *named
     if (file_read(&bytes, path, err))
         return err->code;
     if (strcmp(blob_of(buf_str(&bytes), bytes.len).digest, named->digest) != 0)
-        return err_set(err, ERR_CORRUPT, "%s is not the program that was signed", path);
+        return err_set(err, ERR_CORRUPT, "%s is not the binary that was signed", path);
     return blob_stage(blobs, ORDER_SHELF, buf_str(&bytes), bytes.len, &staged, err);
 }
 
@@ -114,7 +115,7 @@ static int shelve(const char *data_dir, const char *dir, const json_t *release, 
     }
     if (!rc)
         rc = count ? blob_commit(blobs, ORDER_SHELF, all, count, err)
-                   : err_set(err, ERR_INVALID, RELEASE_FILE " names no program", dir);
+                   : err_set(err, ERR_INVALID, RELEASE_FILE " lists no binary", dir);
     if (!rc)
         blob_keep_only(blobs, ORDER_SHELF, all, count);
     blobs_free(blobs);
@@ -139,10 +140,9 @@ static int check_release_key(struct remote *remote, struct err *err)
     int rc = remote_ask(remote, "GET", "/katena/v1/upgrade", NULL, UPGRADE_TIMEOUT_S, &status, err);
     if (rc || !json_is_false(json_at(status, "hasReleaseKey")))
         return rc;
-    return err_set(
-        err, ERR_INVALID,
-        "this node has no release-key, so it takes no update: put what `katena release key` prints into "
-        "the configuration of each node, and reload them");
+    return err_set(err, ERR_INVALID,
+                   "this node has no release-key, so it cannot verify a release: set release-key to the "
+                   "output of `katena release key` in the configuration of each node, and reload the nodes");
 }
 
 int upgrade_start(struct remote *remote, const void *arguments, const char *dir, struct err *err)
@@ -151,12 +151,12 @@ int upgrade_start(struct remote *remote, const void *arguments, const char *dir,
     const struct remote_options here = {.data_dir = a->remote.data_dir ?: settings_data_dir()};
     if (!dir || a->remote.kubeconfig)
         return err_set(err, ERR_INVALID,
-                       "run this on a node, with the folder of a release: katena upgrade start DIR");
+                       "run this on a node, with the directory of a release: katena upgrade start DIR");
     mem_auto char *path = mem_printf(RELEASE_FILE, dir);
     buf_auto struct buf text = BUF_INIT;
     struct order_times times;
     if (file_read(&text, path, err))
-        return err_wrap(err, "sign it with `katena release sign`");
+        return err_wrap(err, "the release must be signed with `katena release sign` first");
     json_auto_t *file = json_parse(buf_str(&text), text.len, NULL), *release = release_of(file);
     json_auto_t *data = json_pack("{ss ss ss* ss* ss*}", "release", json_str_or_empty(file, "release"),
                                   "signature", json_str_or_empty(file, "signature"), "window", a->window,
@@ -166,8 +166,8 @@ int upgrade_start(struct remote *remote, const void *arguments, const char *dir,
         check_release_key(remote, err) || upgrade_check_no_trial(remote, err) ||
         shelve(here.data_dir, dir, release, err) || place_order(remote, data, err))
         return err->code;
-    output_result(
-        json_pack("{sb ss}", "started", true, "version", json_str_or_empty(release, "version")),
-        "The nodes check the signature, and take it one after the other: see `katena upgrade status`.");
+    output_result(json_pack("{sb ss}", "started", true, "version", json_str_or_empty(release, "version")),
+                  "The upgrade has started. The nodes verify the signature and upgrade one at a time: see "
+                  "`katena upgrade status`.");
     return 0;
 }

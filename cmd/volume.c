@@ -52,7 +52,7 @@ static int take_option(void *arguments, int option)
     if (option == 'n') {
         a->namespace = optarg;
     } else if (!timefmt_duration(optarg, &a->timeout_us)) {
-        output_error("--timeout takes a duration, not \"%s\"", optarg);
+        output_error("--timeout takes a duration such as 10m, not \"%s\"", optarg);
         return 2;
     }
     return -1;
@@ -71,7 +71,7 @@ int volume_compare(struct remote *remote, const json_t *retained, bool probe, js
         mem_printf("/katena/v1/volumes/%s?node=%s%s", kube_name(retained), node, probe ? "&probe=true" : "");
     if (!local_volume_is_here(retained, local_volume_node(retained)))
         return err_set(err, ERR_INVALID,
-                       "%s is no local volume of katena: mount it in a pod to see its files",
+                       "%s is not one of katena's local volumes: mount it in a pod to see its files",
                        kube_name(retained));
     return remote_ask(remote, "GET", path, NULL, probe ? VOLUME_ASK_TIMEOUT_S : 0, out, err);
 }
@@ -112,8 +112,9 @@ static int choose(const json_t *volumes, const char *namespace, const char *name
         return err_set(err, ERR_NOT_FOUND, "\"%s\" is not retained in namespace %s: see `katena volume list`",
                        name, namespace);
     if (count > 1 || !by_origin)
-        return err_set(err, ERR_INVALID, "\"%s\" is not a retained volume. Name what is retained of it: %s",
-                       name, buf_str(&names));
+        return err_set(err, ERR_INVALID,
+                       "\"%s\" is not a retained volume. Specify one of its retained volumes: %s", name,
+                       buf_str(&names));
     *out = json_incref(of_claim);
     return 0;
 }
@@ -123,7 +124,7 @@ int volume_find(struct remote *remote, const struct volume_arguments *a, const c
 {
     json_auto_t *all = NULL;
     if (!word)
-        return err_set(err, ERR_INVALID, "name a retained volume: see `katena volume list`");
+        return err_set(err, ERR_INVALID, "specify a retained volume: see `katena volume list`");
     const char *slash = strchr(word, '/');
     mem_auto char *before = slash ? mem_strndup(word, (size_t)(slash - word)) : NULL;
     bool is_kind = before && (!strcmp(before, "pvc") || !strcmp(before, "pv"));

@@ -72,7 +72,8 @@ static int update_volume(struct remote *remote, const json_t *known,
         if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
             return err->code;
         if (!retained_is(volume) || strcmp(kube_uid(volume), kube_uid(known)) != 0)
-            return err_set(err, ERR_CONFLICT, "somebody else has decided on %s", kube_name(known));
+            return err_set(err, ERR_CONFLICT, "%s was swapped, discarded or deleted by someone else",
+                           kube_name(known));
         change(volume, with);
         rc = remote_ask(remote, "PUT", path, volume, VOLUME_ASK_TIMEOUT_S, NULL, err);
     }
@@ -112,7 +113,7 @@ static int check_pods(struct remote *remote, const json_t *volume, bool for_swap
             continue;
         if (!for_swap)
             return err_set(err, ERR_CONFLICT,
-                           "the retained volume is in use by the pod %s/%s: stop that first",
+                           "the retained volume is in use by the pod %s/%s: stop that pod first",
                            kube_namespace(pod), kube_name(pod));
         if (!kube_controller(pod) && !kube_deleting(pod) && json_str(pod, "spec", "nodeName"))
             return err_set(err, ERR_CONFLICT,
@@ -219,8 +220,9 @@ static int give_back(struct remote *remote, const json_t *volume, json_t *existi
     if (update_volume(remote, volume, set_given_back, with, err) || delete_own_claim(remote, volume, err) ||
         delete_conflict(remote, volume, err))
         return err->code;
-    output_result(swap_result("Recreated", volume, claim), "the claim %s/%s is back, with the retained data",
-                  kube_namespace(claim), kube_name(claim));
+    output_result(swap_result("Recreated", volume, claim),
+                  "the claim %s/%s was created again with the retained data", kube_namespace(claim),
+                  kube_name(claim));
     return 0;
 }
 
@@ -240,11 +242,11 @@ static int request_swap(struct remote *remote, const json_t *retained, const jso
     json_auto_t *volume = NULL;
     char text[REQUEST_LEN + 1];
     if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
-        return err_wrap(err, "the volume of the claim %s", kube_name(claim));
+        return err_wrap(err, "cannot get the volume of the claim %s", kube_name(claim));
     if (retained_check_movable(retained, err) || retained_check_movable(volume, err))
         return err_wrap(err,
-                        "cannot exchange the data. Delete the claim %s, and repeat this command to give the "
-                        "retained volume its name; or copy files in a pod that mounts both",
+                        "cannot exchange the data. Delete the claim %s and repeat this command to create it "
+                        "again with the retained volume, or copy the files in a pod that mounts both",
                         kube_name(claim));
     if (check_pods(remote, retained, true, err) || volume_compare(remote, retained, true, NULL, err))
         return err->code;
@@ -260,13 +262,15 @@ static int await_swap(struct remote *remote, const json_t *retained, int64_t tim
     for (int64_t until_us = clock_mono_us() + timeout_us;; usleep(LOOK_US)) {
         json_auto_t *volume = NULL;
         if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
-            return err_wrap(err, "the swap continues (see `katena volume list`), but cannot be followed");
+            return err_wrap(err,
+                            "the swap continues (see `katena volume list`), but its status cannot be read");
         const char *failure = kube_annotation(volume, RETAINED_SWAP_ERROR);
         if (!kube_annotation(volume, RETAINED_SWAP))
             return failure ? err_set(err, ERR_CONFLICT, "nothing was swapped: %s", failure) : 0;
         if (clock_mono_us() > until_us)
-            return err_set(err, ERR_TIMEOUT,
-                           "the swap continues: see `katena volume list`, and the events of the claims");
+            return err_set(
+                err, ERR_TIMEOUT,
+                "timed out, but the swap continues: see `katena volume list` and the Events of the claims");
     }
 }
 
@@ -295,7 +299,7 @@ int volume_swap(struct remote *remote, const void *arguments, const char *word, 
         await_swap(remote, volume, a->timeout_us, err))
         return err->code;
     output_result(swap_result("Swapped", volume, claim),
-                  "the claim %s/%s has the retained data; what it had is retained in %s",
+                  "the claim %s/%s has the retained data; its previous data is retained in %s",
                   kube_namespace(claim), kube_name(claim),
                   retained_has_claim(volume) ? json_str_or_empty(volume, "spec", "claimRef", "name")
                                              : kube_name(volume));

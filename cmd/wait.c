@@ -86,14 +86,14 @@ static int judge(const struct arguments *a, const json_t *status, struct err *er
     if (reached(a, level))
         return 0;
     if (!strcmp(level, "rejected"))
-        return err_set(err, ERR_CONFLICT, "it was rejected: %s", json_str_or_empty(status, "reason"));
+        return err_set(err, ERR_CONFLICT, "the transaction was rejected: %s",
+                       json_str_or_empty(status, "reason"));
     if (!strcmp(level, "unknown"))
         return err_set(err, ERR_NOT_FOUND, "the node does not know this transaction");
-    return err_set(
-        err, ERR_TIMEOUT,
-        "it is %s, and was not %s in time: not enough nodes have confirmed it yet. It may still become so; "
-        "ask again with katena chain status",
-        level, a->included ? "included" : "irreversible");
+    return err_set(err, ERR_TIMEOUT,
+                   "the transaction is %s, and did not become %s before the timeout: not enough nodes have "
+                   "confirmed it yet. They may still do so; check with `katena chain status`",
+                   level, a->included ? "included" : "irreversible");
 }
 
 static int run(const struct arguments *a)
@@ -133,7 +133,7 @@ static int take_option(void *arguments, int option)
     default: /* --timeout */
         if (timefmt_duration(optarg, &a->timeout_us) && a->timeout_us <= 3600000000LL)
             return -1;
-        output_error("--timeout takes a duration of one hour at most, not \"%s\"", optarg);
+        output_error("--timeout takes a duration of at most one hour, not \"%s\"", optarg);
         return 2;
     }
 }

@@ -7,7 +7,7 @@ set_price() { mk 1 patch configmap prices -p "{\"data\": {\"tea\": \"$1\"}}"; }
 identities() { mk 1 get secret/till service/shop -o json | jq -c '[.items[] | [.metadata.uid, .data, .spec.clusterIP]]'; }
 late() { mk 1 get node member-1 -o 'jsonpath={.status.conditions[?(@.type=="BackupLate")].status}'; }
 now() { date -u +%FT%T.%6NZ; }
-has_changes_since() { [[ $("$KATENA" backup status | awk '/last change/ {print $1}') > $1 ]]; }
+has_changes_since() { [[ $("$KATENA" backup status | awk '/latest change/ {print $1}') > $1 ]]; }
 
 check_fails "requires backup-key" mkatena 1 server --control-plane-only --backup "$disk"
 export KATENA_CONFIG=$TEST_DIR/config.yaml
@@ -19,7 +19,7 @@ mk 1 create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "
 wait_equal 60 True late
 check_fails "mount its disk" mkatena 1 backup now
 mkdir "$disk"
-mkatena 1 backup now
+check_equal "$(mkatena 1 backup now -o json | jq .upToDate)" true
 check_equal "$(late)" False
 
 pulls='[{"name": "shop.example/private:1"}]'
@@ -55,7 +55,8 @@ check_fails "image-pulls.json" mkatena 1 restore
 rmdir "$(member_dir 1)/image-pulls.json.new"
 install -D /dev/stdin "$(member_dir 1)/manifests/own" <<<precious
 check_fails "another katena process is using" flock "$(member_dir 1)" "$KATENA" restore --data-dir "$(member_dir 1)"
-check_contains "$(mkatena 1 restore)" "manifests.before-restore-"
+check_equal "$(mkatena 1 restore -o json 2>notes | jq -r .node)" member-1
+check_contains "$(cat notes)" "manifests.before-restore-"
 check_equal "$(cat "$(member_dir 1)"/manifests*/own)" precious
 check_equal "$(cat "$(member_dir 1)/image-pulls.json")" "$pulls"
 member_start 1

@@ -47,7 +47,7 @@ check_equal "$(remote conflicts -n "$NS" -o json)" "$(chain conflicts -n "$NS" -
 check_contains "$(remote conflicts -n kube-public)" "No conflicts"
 k delete conflict told
 check_contains "$(remote status)" "height"
-check_contains "$(remote verify)" "hold, checked in"
+check_contains "$(remote verify)" "transactions are valid"
 remote prove "$id" -o remote.json
 cmp proof.json remote.json
 "$KATENA" chain verify --proof remote.json

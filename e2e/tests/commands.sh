@@ -4,7 +4,7 @@ export PATH=$TEST_DIR:$PATH KATENA_DATA_DIR=$DATA_DIR
 check_equal "$(KUBECONFIG='' "$KATENA" kubectl get namespace "$NS" -o name)" "namespace/$NS"
 
 report=$("$KATENA" check --https-listen-port "$E2E_PORT") || fail "$report"
-check_contains "$report" "ok       port $E2E_PORT is taken by katena (process $(node_pid))"
+check_contains "$report" "ok       port $E2E_PORT is in use by katena (process $(node_pid))"
 check_fails "apt install containerd" env PATH=/nowhere "$KATENA" check
 
 # shellcheck source=/dev/null

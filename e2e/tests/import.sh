@@ -21,6 +21,8 @@ report=$(import --volumes-from mounted --dry-run) || fail "$report"
 check_contains "$report" "deployments.apps kube-system/traefik: katena has this function built in"
 check_contains "$report" "jobs.batch shop/done: it has finished"
 check_contains "$report" "services shop/far: it gets a new cluster IP"
+outcome='.findings[] | select(.resource == "jobs.batch" and .name == "done") | .outcome'
+check_equal "$(import --volumes-from mounted --dry-run -o json | jq -r "$outcome")" left
 check_fails NotFound mk 2 get namespace shop
 [ ! -e "$(member_dir 2)/storage" ] || fail "a dry run has copied data"
 

@@ -69,7 +69,7 @@ refused() { # TEXT OPTION...
 }
 url=https://127.0.0.1:$MEMBER_PORT
 refused "needs a token" --join "$url"
-refused "name one of its nodes with --join" --token "$token"
+refused "a token requires --join" --token "$token"
 check_fails 'unexpected argument "member-3"' mkatena 1 node remove member-2 member-3
 refused "katena token create" --join "$url" --token nonsense
 other=K1$(printf '%064d' 0)${token:66}
@@ -92,7 +92,7 @@ wait_equal 20 4 acting 1
 # ---- a new key ----
 key() { mkatena "$1" node list -o json | jq -r '.items[] | select(.name == "member-3") | .key'; }
 old=$(key 1)
-mkatena 3 node rotate-keys
+check_equal "$(mkatena 3 node rotate-keys -o json | jq -r .node)" member-3
 [ "$(key 1)" != "$old" ] || fail "member-3 still has the key $old"
 wait_equal 20 4 acting 1
 check_fails "a node can only rotate its own key" mkatena 1 node rotate-keys member-3

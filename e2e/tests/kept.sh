@@ -12,7 +12,7 @@ wait_for 60 copied "$other" 2 "$before"
 nk 1 wait --for=condition=Kept pvc/data-db-0 --timeout=60s
 
 "$KATENA" check --data-dir "$(net_dir "$other")" >check.txt || true # this host may lack something
-check_contains "$(cat check.txt)" " 1 copies of kept volumes"
+check_contains "$(cat check.txt)" " 1 volume replicas"
 foretold=$("$KATENA" capacity --data-dir "$(net_dir 1)" --without "node$old" -o json | jq -r '.cases[].pods[].node')
 net_end "$old" KILL
 echo late >"$(nk "$other" get pv -o 'jsonpath={..local.path}')/more"

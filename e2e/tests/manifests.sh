@@ -72,9 +72,10 @@ check_equal "$(mk 1 -n shop get deployment web -o 'jsonpath={.metadata.generatio
 
 echo "deleting"
 check_equal "$(mkatena 2 manifest delete b.yaml --dry-run)" "ConfigMap shop/prices would be deleted"
+check_equal "$(mkatena 2 manifest delete b.yaml --dry-run -o json | jq -r '.items[].name')" prices
 check_equal "$(mkatena 2 manifest delete b.yaml)" "ConfigMap shop/prices deleted"
-check_fails "no object is from it" mkatena 2 manifest delete b.yaml
-check_fails "name a file in" mkatena 1 manifest delete ../node.json
+check_fails "no object was created from it" mkatena 2 manifest delete b.yaml
+check_fails "specify a file in" mkatena 1 manifest delete ../node.json
 check_equal "$(mkatena 1 manifest delete "$one/more/shop.yml" | xargs)" \
     "Secret shop/key deleted Service shop/web deleted Namespace shop deleted"
 check_equal "$(ls "$one/more")" shop.yml.deleted

@@ -27,6 +27,6 @@ check_counts one
 nk 1 uncordon node2
 nk 1 exec one -- touch /volume/old
 wait_equal 60 2 nodes_open
-check_contains "$(move pod/one --mode restart)" "one moved from node1 to node2 in mode Restart"
+check_equal "$(move pod/one --mode restart -o json | jq -r '.status | "\(.from) \(.to) \(.mode)"')" "node1 node2 Restart"
 wait_equal 60 counts nk 1 exec one -- ls /volume
 wait_equal 60 1 counters

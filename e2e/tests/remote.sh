@@ -32,7 +32,7 @@ echo "another cluster"
 configure set-cluster katena --server https://127.0.0.1:13129
 for command in "token list" "node list" "chain log" "upgrade status" ui capacity "move pod"; do
     read -ra words <<<"$command"
-    check_fails "$HOME/.kube/config points at https://127.0.0.1:13129, which is no katena" "$KATENA" "${words[@]}"
+    check_fails "$HOME/.kube/config points to https://127.0.0.1:13129, which is not a katena cluster" "$KATENA" "${words[@]}"
 done
 check_fails "add --data-dir" "$KATENA" token create
 

@@ -85,7 +85,7 @@ KATENA=$TEST_DIR/katena member_start 1
 put() { cp "$1" new && mv new katena; }
 printf 'broken' >broken && chmod +x broken && put broken
 kill -USR2 "$(member_pid 1)"
-wait_for 10 grep -q "does not run, so this program goes on" "$(member_log 1)"
+wait_for 10 grep -q "cannot be run, so the reload is refused" "$(member_log 1)"
 mk 1 create configmap one >/dev/null
 put "$(release_build)"
 kill -USR2 "$(member_pid 1)"

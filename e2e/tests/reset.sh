@@ -49,7 +49,7 @@ cp -a "$(member_dir 2)" lost
 member_wipe 2
 mk 1 -n reset create configmap not-final --from-literal=c=3
 held_back=$(mkatena 1 node list 2>&1)
-check_contains "$held_back" "Missing: member-2. Votes: 1 of 2, 2 needed."
+check_contains "$held_back" "Unreachable: member-2. Votes: 1 of 2, 2 needed."
 check_contains "$held_back" "nothing becomes irreversible"
 check_equal "$(post 1 '{"metadata": {"name": "waits"}}' 'commit=irreversible&commitTimeout=1s')" 504
 mkatena 1 node remove member-2 --timeout 2s >removal 2>&1 || true
@@ -63,7 +63,7 @@ old_chain=$(mkatena 1 chain status | awk '/^chain:/ {print $2}')
 echo "the reset"
 check_fails "is in use by another katena" reset 1
 check_fails "there is no data directory" "$KATENA" server --cluster-reset --data-dir "$TEST_DIR/nothing"
-check_fails "exclude each other" "$KATENA" server --cluster-reset --join https://127.0.0.1 --data-dir "$(member_dir 1)"
+check_fails "cannot be used together" "$KATENA" server --cluster-reset --join https://127.0.0.1 --data-dir "$(member_dir 1)"
 mkdir empty
 check_fails "there is no chain" "$KATENA" server --cluster-reset --data-dir empty
 check_equal "$(ls empty)" ""
@@ -91,7 +91,7 @@ check_equal "$(curl -ks -H "Authorization: Bearer $robot" "https://127.0.0.1:$ME
 [ "$(head_rv 1)" -gt "$last_rv" ] || fail "resourceVersions went back: $(head_rv 1), and $last_rv before"
 said=$(mkatena 1 wait configmap/by-second -n reset --timeout 5s)
 check_contains "$said" irreversible
-check_contains "$(mkatena 1 chain blame configmap/by-second -n reset)" "only its state is kept"
+check_contains "$(mkatena 1 chain blame configmap/by-second -n reset)" "only its current state is stored"
 too_old 1 "$first_rv"
 too_old 1 "$last_rv"
 new_rv=$(head_rv 1)

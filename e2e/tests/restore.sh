@@ -26,6 +26,7 @@ member_join 2 1
 write good
 wait_for 60 mkatena 1 backup now
 check_contains "$(mkatena 2 backup verify)" "node member-2:"
+check_equal "$(mkatena 2 backup verify -o json | jq -c '[.node, .verified, .objects > 0]')" '["member-2",true,true]'
 moment=$(date -u +%FT%T.%6NZ)
 write damaged
 lose 2

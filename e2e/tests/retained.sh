@@ -38,7 +38,7 @@ check_contains "$(volume "$a" list)" "  $left"
 check_equal "$(volume "$a" diff data-db-0 | awk '{print $1, $2, $4, $NF}' | sed -n 2,3p | xargs)" "changed 1892 2 orders added - 2 pid"
 
 echo "the deleted claim comes back, and the retained replica is mounted beside the volume"
-volume "$b" swap files
+check_contains "$(volume "$b" swap files -o json | jq -r .claim)" files
 run_with "$a" reader "cat /files/letter /$left/orders; wc -l </data-db-0/orders" files "$left" data-db-0
 check_equal "$(nk "$a" logs reader | xargs)" "draft 1 500"
 

@@ -43,8 +43,8 @@ tar xf bundle.tar.gz
 check_equal "$(grep -r 'hush\|PRIVATE KEY' katena-support)" ""
 check_contains "$(jq -r '.troubles[].detail' katena-support/troubles.json)" 'Container till: no "(hidden)"'
 check_equal "$(jq -r '.items[].spec.containers[].env[].name' katena-support/pods.json)" PIN
-check_contains "$(cat katena-support/check.txt)" "A year of such days adds about"
-check_fails "is there already" mkatena 1 support-bundle -o bundle.tar.gz
+check_contains "$(cat katena-support/check.txt)" "the chain and its indexes grow by about"
+check_fails "already exists" mkatena 1 support-bundle -o bundle.tar.gz
 
 mk 1 delete pod till
 wait_equal 60 "firing resolved" told "Pod default/till keeps failing"

@@ -16,7 +16,7 @@ for i in 1 2; do
     wait_equal 60 "Safe 10.99.0.254 2" status "$i" '"\(.inForce) \(.witnessAddress) \(.nodes | map(select(.voting)) | length)"'
     nk 1 create -f - >/dev/null <<<"{apiVersion: v1, kind: Node, metadata: {name: node$i}}"
 done
-check_contains "$(check)" "ok       the witness 10.99.0.254 answers"
+check_contains "$(check)" "ok       the witness 10.99.0.254 responds"
 
 echo "one survives the other, also where the gateway drops ping"
 nft add rule bridge "$NET_SWITCH" gateway icmp type echo-request drop

@@ -12,8 +12,9 @@ void import_tell(const struct import *im, const char *word, const struct item *i
     fprintf(im->options->report, "%-8s %s %s: %s\n", word, item->resource, key, text);
     if (im->options->result)
         json_array_append_new(json_array_ensure(im->options->result, "findings"),
-                              json_pack("{ss ss ss ss ss}", "outcome", word, "resource", item->resource,
-                                        "namespace", kube_namespace(item->object), "name",
+                              json_pack("{ss ss ss ss ss}", "outcome",
+                                        strcmp(word, "REFUSED") != 0 ? word : "refused", "resource",
+                                        item->resource, "namespace", kube_namespace(item->object), "name",
                                         kube_name(item->object), "message", text));
 }
 

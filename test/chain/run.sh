@@ -48,26 +48,26 @@ expect "$id" chain blame cm/web
 expect 'data.value: "2"' chain blame configmap web -n default
 first=$(chain log --oneline cm/web | tail -1 | cut -d' ' -f1)
 expect "$first" chain blame cm/web
-expect 'sealed' chain blame secret/token
+expect 'encrypted at rest' chain blame secret/token
 expect_failure 'there is no configmaps "other"' chain blame cm other
-expect '7 blocks and 6 transactions hold' chain verify
+expect '7 blocks and 6 transactions are valid' chain verify
 expect 'The 3 objects' chain verify
 expect 'No conflicts' chain conflicts
 
 chain prove "$id" -o "$dir/proof"
-expect 'The proof holds' "$katena" chain verify --proof "$dir/proof"
+expect 'The proof is valid' "$katena" chain verify --proof "$dir/proof"
 producer=$(chain status | sed -n 's/^first validator: *//p')
 head=$(chain status | sed -n 's/^head: *//p')
-expect 'The proof holds' "$katena" chain verify --proof "$dir/proof" --producer "$producer"
+expect 'The proof is valid' "$katena" chain verify --proof "$dir/proof" --producer "$producer"
 expect_failure 'not produced by the trusted key' "$katena" chain verify --proof "$dir/proof" --producer "$head"
 expect_failure 'is not the trusted block' "$katena" chain verify --proof "$dir/proof" --head "$head"
 chain prove "$id" --to-head --without-content -o "$dir/proof"
-expect 'The proof holds' "$katena" chain verify --proof "$dir/proof" --head "$head"
+expect 'The proof is valid' "$katena" chain verify --proof "$dir/proof" --head "$head"
 sed 's/"index":0/"index":1/' "$dir/proof" >"$dir/forged"
 expect_failure 'the proof is not valid' "$katena" chain verify --proof "$dir/forged"
 
 # Beside a node that runs.
-expect '7 blocks and 6 transactions hold' "$2" "$dir/running" "$katena chain verify --data-dir $dir/running"
+expect '7 blocks and 6 transactions are valid' "$2" "$dir/running" "$katena chain verify --data-dir $dir/running"
 
 expect_failure 'there is no chain' "$katena" chain status --data-dir "$dir/nowhere"
 expect_failure 'unknown command' "$katena" chain dance --data-dir "$dir"

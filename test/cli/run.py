@@ -90,6 +90,10 @@ class Help(unittest.TestCase):
             self.assertIn("--write-kubeconfig-name takes", katena("takes-port", option, "a=b").stderr)
         self.assertEqual(katena("takes-port", "--write-kubeconfig", "a=b").returncode, 0)
 
+    def test_abbreviations_of_earlier_releases(self) -> None:
+        self.assertEqual(katena("takes-port", "--de", "--r=7d", "--se", "10.9.0.0/16", "--tls", "a.example").returncode, 0)
+        self.assertIn("--retention takes", katena("takes-port", "--re", "soon").stderr)
+
 
 class Completion(unittest.TestCase):
     CASES = (

@@ -20,7 +20,7 @@ each=$((($(ages_status 1 'block log') + $(ages_status 1 'state store')) * 1024 /
 [ "$each" -lt 5000 ] || fail "a change takes $each bytes"
 told=$(mkatena 1 check --control-plane-only || true)
 check_contains "$told" "Nothing is pruned while blocks do not become final"
-foretold=$(grep -o 'adds about [0-9]*' <<<"$told" | tr -dc 0-9)
+foretold=$(grep -o 'grow by about [0-9]*' <<<"$told" | tr -dc 0-9)
 added=$((each * 365 * a_day >> 20))
 echo "a change takes $each bytes, the year $added MiB; katena check foretells $foretold MiB"
 ((foretold > added / 2 && foretold < added * 2)) || fail "that is far off"

@@ -36,7 +36,7 @@ for i in 1 2; do
     "$KATENA" backup now --data-dir "$(net_dir "$i")"
     check_restored "$merged" "node$i"
 done
-check_fails "whose backup is meant" mkatena 1 restore "${backup[@]}"
+check_fails "choose one with --node-name" mkatena 1 restore "${backup[@]}"
 check_restored "gone=MA== one=MQ== " node1 --at "$moment"
 check_restored "two=Mg== " node2 --at "$moment"
 

@@ -12,7 +12,7 @@ backup-s3-access-key: shop
 backup-s3-secret-key: opensesame
 YAML
 stale() { curl -sf http://127.0.0.1:19000/stale; }
-oldest() { mkatena 1 backup status | awk '/oldest moment/ {print $1}'; }
+oldest() { mkatena 1 backup status | awk '/oldest restore point/ {print $1}'; }
 wait_for 30 stale
 
 member_start 1

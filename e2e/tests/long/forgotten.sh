@@ -25,7 +25,7 @@ has_forgotten() {
 }
 wait_for 300 has_forgotten
 any() { mk "$1" --insecure-skip-tls-verify --request-timeout 20s "${@:2}"; } # kubectl has the real clock
-check_contains "$(mkatena 2 chain verify)" "Headers were checked from block $(ages_status 2 headers) on"
+check_contains "$(mkatena 2 chain verify)" "Headers were verified from block $(ages_status 2 headers) on"
 check_fails "block 50 is older than this node's retained history" mkatena 2 chain show 50
 check_contains "$(any 2 get --raw "/api/v1/namespaces/default/configmaps?resourceVersion=$old_version&watch=1" 2>&1)" \
     "too old resource version"
@@ -35,7 +35,7 @@ echo "who was away comes back"
 member_spawn 1
 wait_for 120 grep -q 'sync: fetched the snapshot' "$(member_log 1)"
 wait_for 120 any 1 create configmap back
-no_orphans() { ! mkatena 1 chain status | grep -q '^orphans'; }
+no_orphans() { ! mkatena 1 chain status | grep -q '^awaiting replay'; }
 wait_for 120 no_orphans
 check_equal "$(grep -c 'of an abandoned branch' "$(member_log 1)" || true)" 0
 check_fails NotFound any 1 get configmap once

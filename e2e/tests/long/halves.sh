@@ -74,9 +74,9 @@ echo "a witness of IPv6 answers ping, or at least a neighbour solicitation"
 ip addr add fd99::254/64 dev "$NET_SWITCH" nodad
 ip -n "$NET_SWITCH-1" addr add fd99::1/64 dev eth0 nodad
 probe() { in_net 1 "$KATENA" check --control-plane-only --data-dir "$TEST_DIR/new" --partition-witness "$1" || true; }
-wait_contains 60 "the witness fd99::254 answers" probe fd99::254
+wait_contains 60 "the witness fd99::254 responds" probe fd99::254
 nft add rule bridge "$NET_SWITCH" gateway icmpv6 type echo-request drop
-check_contains "$(probe fd99::254)" "the witness fd99::254 answers"
+check_contains "$(probe fd99::254)" "the witness fd99::254 responds"
 check_contains "$(probe fd99::253)" "the witness fd99::253: no response"
 nft add rule bridge "$NET_SWITCH" gateway arp operation request drop
-check_contains "$(probe 10.99.0.254)" "the witness 10.99.0.254 answers"
+check_contains "$(probe 10.99.0.254)" "the witness 10.99.0.254 responds"

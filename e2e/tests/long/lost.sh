@@ -143,7 +143,7 @@ check_equal "$(sql "attach '/till/till.db' as t; select count(*) - (select sold 
 nk 1 get configmap meanwhile
 
 echo "what is older than backup-keep goes"
-oldest() { katena backup status | awk '/oldest moment/ {print $1}'; }
+oldest() { katena backup status | awk '/oldest restore point/ {print $1}'; }
 starts() { grep -c "server: ready" node1.log; }
 echo "backup-keep: 1s" >>"$KATENA_CONFIG"
 until [[ $(oldest) > $moment ]]; do

@@ -42,7 +42,7 @@ outside_hears
 
 for node in 2 3 1; do
     echo "to node $node"
-    check_contains "$(move pod/one --to node$node --connections keep)" "open connections: 4"
+    check_contains "$(move pod/one --to node$node --connections keep)" "Open connections kept: 4"
     all_hear at-home by-service far
     outside_hears
     check_equal "$(pod_field one .status.podIP) $(life one)" "$address $born"

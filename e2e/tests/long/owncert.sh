@@ -9,7 +9,7 @@ certify own 'DNS:*.shop.test,DNS:localhost,DNS:member-1,DNS:kubernetes.default.s
 certify next DNS:api.shop.test
 certify nameless IP:127.0.0.1
 server=("$KATENA" server --control-plane-only --data-dir unused)
-check_fails "go together" "${server[@]}" --tls-cert-file own.crt
+check_fails "must be set together" "${server[@]}" --tls-cert-file own.crt
 check_fails "do not match" "${server[@]}" --tls-cert-file own.crt --tls-private-key-file next.key
 check_fails "no DNS name" "${server[@]}" --tls-cert-file nameless.crt --tls-private-key-file nameless.key
 
@@ -29,7 +29,7 @@ echo "half of a new pair is not taken, the whole is"
 cp own.crt before.crt
 cp next.crt own.crt
 kill -USR2 "$(member_pid 1)"
-wait_for 30 grep -q "goes on as it is" "$(member_log 1)"
+wait_for 30 grep -q "the reload is refused" "$(member_log 1)"
 trusted api.shop.test before.crt
 cp next.key own.key
 ip route add unreachable 198.51.100.1 && ip route del 198.51.100.1 # the node looks now, and not in ten minutes

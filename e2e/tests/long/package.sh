@@ -17,13 +17,16 @@ in_root --install "$deb"
 katena=$TEST_DIR/root/usr/bin/katena
 test -L root/etc/systemd/system/multi-user.target.wants/katena.service
 check_contains "$(zcat root/usr/share/man/man1/katena-server.1.gz)" 'tls\-san'
+for file in bash-completion/completions/katena zsh/vendor-completions/_katena fish/vendor_completions.d/katena.fish; do
+    check_contains "$(cat "root/usr/share/$file")" __complete
+done
 
 echo "what comes along"
 export KATENA_DATA_DIR=$DATA_DIR
 check_contains "$("$katena" demo)" "Hello from a pod"
 "$katena" demo --delete >/dev/null
 check_fails NotFound k get namespace katena-demo
-check_contains "$("$katena" check)" "ok       program helm"
+check_contains "$("$katena" check)" "ok       binary helm"
 
 echo "removal"
 mkdir -p root/var/lib/katena

@@ -13,7 +13,7 @@ net_node_start 2 --control-plane-only
 program=release/katena-$(dpkg --print-architecture)
 upgrade() { "$KATENA" upgrade "$@" --data-dir "$(net_dir 1)"; }
 states() { upgrade status -o json | jq -r '.update | [.["node.node1"], .["node.node2"]] | unique | join(", ")'; }
-stopped() { upgrade status | grep "It has stopped: .*$1"; }
+stopped() { upgrade status | grep "The upgrade has stopped: .*$1"; }
 runs() { cmp "/proc/$(net_pid "$1")/exe" "$2"; }
 container() { nk 1 get pod stays -o 'jsonpath={.status.containerStatuses[0].containerID}'; }
 offer() { # KEY OPTION...
@@ -50,7 +50,7 @@ runs 2 later
 cmp katena "$KATENA"
 
 echo "no program" >"$program"
-check_fails "not the program that was signed" upgrade start release
+check_fails "not the binary that was signed" upgrade start release
 offer ours
 wait_for 60 stopped "does not run"
 for ending in 'kill -KILL $$' 'exec sleep 9999'; do
