@@ -1,5 +1,5 @@
-/* Tells somebody when a trouble begins, and when it is over (docs/operations/monitoring.md). It has threads
- * of its own. */
+/* Sends an alert when a problem begins, and when it is resolved (docs/operations/monitoring.md). It has
+ * threads of its own. */
 #ifndef KATENA_ALERT_ALERTS_H
 #define KATENA_ALERT_ALERTS_H
 

@@ -1,5 +1,5 @@
 /*
- * Finality: which blocks no chain switch can undo any more (docs/internals/consensus.md argues why).
+ * Finality: which blocks no reorg can undo any more (docs/internals/consensus.md argues why).
  *
  * A checkpoint is a block in a round. A checkpoint vote goes from a source, the latest justified checkpoint
  * that the voter knows, to a target of a later round on a block that descends from the source's.

@@ -9,7 +9,7 @@ static void create(json_t *object, int64_t now_us)
     (void)now_us;
     json_object_set_new(object, "status",
                         json_pack("{sb ss}", "readyToUse", false, "message",
-                                  "not taken yet: the claim has to be bound to a local-path or kept volume "
+                                  "not taken yet: the claim has to be bound to a local or replicated volume "
                                   "whose node is reachable"));
 }
 

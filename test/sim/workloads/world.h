@@ -1,7 +1,7 @@
 /*
  * The workload simulator (docs/internals/testing.md). Each node is the product: ledger, API, replay,
- * controllers, scheduler, kubelet, local and kept volumes. Each seed has a process of its own, and one world
- * in it.
+ * controllers, scheduler, kubelet, local and replicated volumes. Each seed has a process of its own, and one
+ * world in it.
  *
  *     fiber.h, system.h  what makes the product deterministic
  *     node.c             starts nodes, and cuts their power
