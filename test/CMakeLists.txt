@@ -288,6 +288,10 @@ set_tests_properties(docs_reference PROPERTIES LABELS unit TIMEOUT 60)
 add_test(NAME ci_flaky COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/flaky.sh)
 set_tests_properties(ci_flaky PROPERTIES LABELS unit TIMEOUT 60)
 
+# The lint for retired words.
+add_test(NAME ci_words COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/ci/test_words.py)
+set_tests_properties(ci_words PROPERTIES LABELS unit TIMEOUT 60)
+
 # What a durable commit costs; run by hand.
 add_executable(bench_commit commit/bench_commit.c)
 target_include_directories(bench_commit PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)

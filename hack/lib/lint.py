@@ -19,6 +19,7 @@ from pathlib import Path
 
 from links import lint_links
 from members import lint_members
+from words import lint_words
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build"
@@ -248,6 +249,7 @@ def main() -> None:
     clean = lint_kinds()
     clean &= lint_links()
     clean &= lint_members()
+    clean &= lint_words(changes.files(), changes.has)
     clean &= lint_scripts(changes)
     clean &= lint_c(changes, arguments.all or not changes.known)
     sys.exit(not clean)
