@@ -63,7 +63,7 @@ for _ in $(seq 17); do
     curl -sk -H "$bearer" "$url/unfinished" >>"$said" &
     readers+=($!)
 done
-wait_for 60 grep -q "too many pages" "$said"
+wait_for 60 grep -q "too many unread pages" "$said"
 kill "${readers[@]}" 2>/dev/null || true
 
 pose 127.0.0.1
