@@ -159,6 +159,7 @@ set_tests_properties(clustersim_mutate_early-level PROPERTIES LABELS sim TIMEOUT
 # The workload simulator: whole nodes on fibers, which sanitizers cannot follow.
 if(NOT KATENA_SANITIZE)
   add_subdirectory(sim/workloads)
+  add_subdirectory(sim/pool)
 endif()
 
 # Clusters that add up votes, and what else needs the library for it.

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "call/backend.h"
 #include "call/object_bytes.h"
-#include "client/crew.h"
+#include "client/worker_group.h"
 #include "codec/base64.h"
 
 #define TIMEOUT_MS 10000
@@ -158,7 +158,7 @@ int aggregator__ask(struct api_server *server, const json_t *spec, const struct 
     if (rc) /* ERR_NOT_FOUND would say that what is asked for is gone */
         rc = err->code = ERR_UNAVAILABLE;
     q.request.give_up = give_up;
-    crew_waits();
+    worker_group_begin_wait();
     if (!rc)
         rc = https_open(&client, &q.options, err);
     if (!rc)

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/rand.h"
-#include "client/crew.h"
+#include "client/worker_group.h"
 
 #include <sodium.h>
 
@@ -114,7 +114,7 @@ int call_wait(struct api_call *call)
     asked->arg = call->arg;
     asked->open = 1; /* until all have gone out */
     call_free(call);
-    crew_waits();
+    worker_group_begin_wait();
     for (struct inquiry **at = &asked->inquiries, *inquiry; (inquiry = *at);) {
         if (!inquiry->wanted) {
             drop(at);

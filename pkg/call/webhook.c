@@ -6,7 +6,7 @@
 #include "call/backend.h"
 #include "call/object_bytes.h"
 #include "call/tenant.h"
-#include "client/crew.h"
+#include "client/worker_group.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "https/pool.h"
@@ -153,7 +153,7 @@ int webhook_call(struct api_server *server, const struct webhook_question *quest
     struct waiter waiter = {.response = NULL};
     sem_init(&waiter.answered, 0, 0);
     webhook_send(server, question, wake, &waiter);
-    crew_waits();
+    worker_group_begin_wait();
     while (sem_wait(&waiter.answered))
         ; /* a signal */
     sem_destroy(&waiter.answered);

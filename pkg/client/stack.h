@@ -6,6 +6,8 @@
 #ifndef KATENA_CLIENT_STACK_H
 #define KATENA_CLIENT_STACK_H
 
-#define CLIENT_STACK_SIZE (1024 * 1024)
+#include <stddef.h>
+
+#define CLIENT_STACK_SIZE ((size_t)1024 * 1024)
 
 #endif

@@ -6,10 +6,10 @@
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "client/crew.h"
 #include "client/minority.h"
 #include "client/partition.h"
 #include "client/quarantine.h"
+#include "client/worker_group.h"
 #include "controller/watched.h"
 #include "controller/workqueue.h"
 #include "object/crd.h"
@@ -53,7 +53,7 @@ struct manager {
     pthread_mutex_t watched_lock; /* for changing and copying: */
     struct watched_list watched;
     struct kinds_follower follower;
-    struct crew *workers;
+    struct worker_group *workers;
     struct deadline *deadline; /* of the most urgent key, such as a sweep of garbage or Events */
     pthread_mutex_t lock;      /* everything below */
     pthread_cond_t wake;       /* work, or the end */
@@ -406,7 +406,7 @@ static struct controller *whose_turn(const struct manager *m, int64_t *due_us)
 /* The next key that is due; NULL at the end. The lock is held, and is released meanwhile. */
 static struct work_item *next_item(struct manager *m)
 {
-    while (!m->stopping && !crew_relieved()) {
+    while (!m->stopping && !worker_group_replaced()) {
         int64_t due, now = clock_mono_us(), again = m->again_runs || m->following ? NEVER : m->again_due_us;
         struct controller *c = whose_turn(m, &due);
         if (m->other_kinds && !m->following)
@@ -577,10 +577,11 @@ int manager_start(struct manager **out, const struct manager_options *options, s
     client_on_members(options->client, members_changed, m);
     if (options->other_servers)
         options->other_servers->follow(options->other_servers, event_elsewhere, m);
-    m->workers = crew_start(options->workers > 0 ? options->workers : WORKERS_DEFAULT, work, m);
+    m->workers = worker_group_start("controllers", options->workers > 0 ? options->workers : WORKERS_DEFAULT,
+                                    work, m, err);
     if (!m->workers) {
         manager_stop(m);
-        return err_set(err, ERR_INTERNAL, "cannot start a controller thread");
+        return ERR_UNAVAILABLE;
     }
     *out = m;
     return 0;
@@ -597,7 +598,7 @@ void manager_stop(struct manager *m)
     pthread_cond_broadcast(&m->wake);
     pthread_cond_broadcast(&m->idle);
     pthread_mutex_unlock(&m->lock);
-    crew_join(m->workers);
+    worker_group_join(m->workers);
     if (m->options.other_servers) /* only now: a worker must not find their kinds gone */
         m->options.other_servers->follow(m->options.other_servers, NULL, NULL);
     watched_list_free(&m->watched);

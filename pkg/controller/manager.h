@@ -6,8 +6,8 @@
  * reconcile. Keys, not objects, are kept: a reconciler reads what it needs through the client. Nothing runs
  * while nothing changes: there is no polling, and a timer exists only while something is due.
  *
- * Controllers do not share one fate. A thread that waits for a webhook is relieved (client/crew.h), and a
- * kind that cannot be read stops only those that need it.
+ * Controllers do not share one fate. A thread that waits for a webhook is replaced (client/worker_group.h),
+ * and a kind that cannot be read stops only those that need it.
  *
  * The managers of several nodes divide the keys among themselves (client_owns). Each manager sees all events
  * and keeps what it needs to know of them, and leaves out the work of keys that are another's. When a node

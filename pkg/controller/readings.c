@@ -3,63 +3,75 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/thread_pool.h"
 #include "codec/json.h"
 
-#include <pthread.h>
+#include <sys/queue.h>
 
 #define THREADS_MAX 8
+
+/* One that is queued, or being taken. */
+struct reading {
+    struct task task;
+    struct readings *readings;
+    char *path;
+    LIST_ENTRY(reading) link;
+};
 
 struct readings {
     struct metrics_source source;
     void (*ready)(void *arg, const char *key);
     void *arg;
-    pthread_mutex_t lock;
-    pthread_cond_t idle;
-    unsigned threads;
-    json_t *taken;   /* path -> {"at", "answer"} */
-    json_t *waiting; /* path -> the keys that wait for it, as a set */
-    json_t *queue;   /* paths that no thread is at yet */
+    struct pool *pool;
+    pthread_mutex_t lock; /* taken before the pool's */
+    json_t *taken;        /* path -> {"at", "answer"} */
+    json_t *waiting;      /* path -> the keys that wait for it, as a set */
+    LIST_HEAD(, reading) pending;
 };
+
+static void reading_free(struct task *task)
+{
+    struct reading *reading = (struct reading *)task; /* its first member */
+    free(reading->path);
+    free(reading);
+}
 
 struct readings *readings_new(const struct metrics_source *source, void (*ready)(void *arg, const char *key),
                               void *arg)
 {
+    static const struct pool_options options = {.thread.name = "readings", .threads_max = THREADS_MAX};
     struct readings *r = mem_alloc(sizeof(*r));
     *r = (struct readings){.source = *source,
                            .ready = ready,
                            .arg = arg,
+                           .pool = pool_new(&options),
                            .taken = json_object(),
-                           .waiting = json_object(),
-                           .queue = json_array()};
+                           .waiting = json_object()};
     pthread_mutex_init(&r->lock, NULL);
-    pthread_cond_init(&r->idle, NULL);
     return r;
 }
 
 void readings_free(struct readings *r)
 {
-    pthread_mutex_lock(&r->lock);
-    json_array_clear(r->queue);
-    while (r->threads)
-        pthread_cond_wait(&r->idle, &r->lock);
-    pthread_mutex_unlock(&r->lock);
+    pool_free(r->pool);
+    for (struct reading *reading = LIST_FIRST(&r->pending), *next; reading; reading = next) {
+        next = LIST_NEXT(reading, link);
+        reading_free(&reading->task);
+    }
     json_decref(r->taken);
     json_decref(r->waiting);
-    json_decref(r->queue);
-    pthread_cond_destroy(&r->idle);
     pthread_mutex_destroy(&r->lock);
     free(r);
 }
 
-/* The lock is held, and is released meanwhile. */
-static void take_next(struct readings *r)
+static int64_t take(struct task *task)
 {
-    mem_auto char *path = mem_strdup(json_string_value(json_array_get(r->queue, 0)));
+    struct reading *reading = (struct reading *)task;
+    struct readings *r = reading->readings;
+    const char *path = reading->path;
     struct err err = {0};
     json_t *answer = NULL, *unused;
     const char *key;
-    json_array_remove(r->queue, 0);
-    pthread_mutex_unlock(&r->lock);
     if (r->source.get(r->source.arg, path, &answer, &err))
         answer = json_string(err.message) ?: json_string(err_reason(err.code));
     pthread_mutex_lock(&r->lock);
@@ -67,32 +79,24 @@ static void take_next(struct readings *r)
                         json_pack("{sI so}", "at", (json_int_t)clock_mono_us(), "answer", answer));
     json_object_foreach(json_object_get(r->waiting, path), key, unused) r->ready(r->arg, key);
     json_object_del(r->waiting, path);
-}
-
-static void *reader_main(void *arg)
-{
-    struct readings *r = arg;
-    pthread_setname_np(pthread_self(), "readings");
-    pthread_mutex_lock(&r->lock);
-    while (json_array_size(r->queue))
-        take_next(r);
-    r->threads--;
-    pthread_cond_signal(&r->idle);
+    LIST_REMOVE(reading, link);
     pthread_mutex_unlock(&r->lock);
-    return NULL;
+    return POOL_RELEASE;
 }
 
 /* False: there is no thread for it. The lock is held. */
 static bool ask(struct readings *r, const char *path)
 {
-    pthread_t thread;
-    if (r->threads < THREADS_MAX && !pthread_create(&thread, NULL, reader_main, r)) {
-        pthread_detach(thread);
-        r->threads++;
+    struct reading *reading = mem_alloc(sizeof(*reading));
+    *reading = (struct reading){.readings = r, .path = mem_strdup(path)};
+    task_init(&reading->task, take, reading_free);
+    if (pool_schedule(r->pool, &reading->task, 0)) {
+        LIST_INSERT_HEAD(&r->pending, reading, link);
+        return true;
     }
-    if (r->threads)
-        json_array_append_new(r->queue, json_string(path));
-    return r->threads;
+    pool_cancel(r->pool, &reading->task);
+    reading_free(&reading->task);
+    return false;
 }
 
 json_t *readings_get(struct readings *r, const char *path, int64_t since_us, const char *key)

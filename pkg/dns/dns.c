@@ -178,6 +178,7 @@ int dns_start(struct dns **out, const struct dns_options *options, struct err *e
     init_zone(dns, options);
     if (!options->datagrams_fd || !listen_beside(dns, options->datagrams_fd))
         rc = listen_somewhere(dns, options->data_dir, err);
+    thread_owner_release(&dns->loop.owner);
     if (!rc)
         rc = thread_start(&dns->thread, THREAD("dns", .stack_size = THREAD_STACK), dns_thread, dns, err);
     if (rc) {

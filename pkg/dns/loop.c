@@ -11,6 +11,7 @@ int loop_open(struct loop *l, struct err *err)
 {
     TAILQ_INIT(&l->sources);
     l->ending = false;
+    thread_owner_release(&l->owner);
     l->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     l->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = NULL};
@@ -31,6 +32,7 @@ void loop_close(struct loop *l)
 
 void loop_add(struct loop *l, struct loop_source *source, int fd, uint32_t events)
 {
+    THREAD_ASSERT_OWNER(&l->owner);
     struct epoll_event event = {.events = events, .data.ptr = source};
     source->fd = fd;
     TAILQ_INSERT_TAIL(&l->sources, source, link);
@@ -39,12 +41,14 @@ void loop_add(struct loop *l, struct loop_source *source, int fd, uint32_t event
 
 void loop_expect(struct loop *l, struct loop_source *source, uint32_t events)
 {
+    THREAD_ASSERT_OWNER(&l->owner);
     struct epoll_event event = {.events = events, .data.ptr = source};
     epoll_ctl(l->epoll_fd, EPOLL_CTL_MOD, source->fd, &event);
 }
 
 void loop_remove(struct loop *l, struct loop_source *source)
 {
+    THREAD_ASSERT_OWNER(&l->owner);
     TAILQ_REMOVE(&l->sources, source, link);
     close(source->fd);
     source->fd = -1;
@@ -64,6 +68,7 @@ static struct loop_source *find_next(const struct loop *l)
 
 void loop_run(struct loop *l)
 {
+    THREAD_ASSERT_OWNER(&l->owner);
     while (!atomic_load(&l->ending)) {
         struct loop_source *next = find_next(l);
         int64_t left_us = next ? next->due_us - clock_mono_us() : 0;
@@ -80,6 +85,7 @@ void loop_run(struct loop *l)
             source->ready(source);
         }
     }
+    thread_owner_release(&l->owner);
 }
 
 void loop_end(struct loop *l)

@@ -1,11 +1,13 @@
 /*
  * The event loop of the DNS thread: sockets that can be read or written, and moments that pass. Everything
- * but loop_wake is for that thread alone. A callback may remove any source, its own too.
+ * but loop_end is for one thread, its owner: the one that sets it up releases it, and so does loop_run as it
+ * returns. A callback may remove any source, its own too.
  */
 #ifndef KATENA_DNS_LOOP_H
 #define KATENA_DNS_LOOP_H
 
 #include "base/err.h"
+#include "base/thread.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -27,6 +29,7 @@ struct loop_source {
 struct loop {
     int epoll_fd, wake_fd;
     atomic_bool ending;
+    struct thread_owner owner;
     TAILQ_HEAD(, loop_source) sources;
 };
 

@@ -15,7 +15,7 @@
 #define OBJECT_COSTS (32 * 1024)
 
 struct http_aside {
-    struct task task;
+    struct fair_job job;
     struct http_request *request;
     void (*fn)(struct http_request *request);
     struct http_stream stream; /* notices that the client hangs up */
@@ -67,9 +67,9 @@ bool http_call_costs(struct http_request *request)
 
 /* ---- computing it ---- */
 
-static void run(struct task *task)
+static void run(struct fair_job *job)
 {
-    struct http_aside *aside = (struct http_aside *)task; /* its first member */
+    struct http_aside *aside = (struct http_aside *)job; /* its first member */
     struct api_http *http = aside->request->http;
     if (http->on_aside)
         http->on_aside(http->on_aside_arg);
@@ -79,14 +79,14 @@ static void run(struct task *task)
 bool http_aside_begin(struct http_request *request, void (*fn)(struct http_request *request), bool is_rest)
 {
     struct http_aside *aside = mem_zalloc(sizeof(*aside));
-    aside->task.fn = run;
+    aside->job.fn = run;
     aside->request = request;
     aside->fn = fn;
     aside->stream.in_work = true;
     http_stream_open(&aside->stream, request, 0);
     request->aside = aside;
     request->api.left = &aside->stream.ended;
-    if (task_pool_put(request->http->tasks, &aside->task, request->who->name, is_rest))
+    if (fair_queue_put(request->http->costly, &aside->job, request->who->name, is_rest))
         return true;
     http_aside_end(request);
     err_set(&request->err, ERR_TOO_MANY, "Too many requests, please try again later.");

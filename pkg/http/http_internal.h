@@ -40,7 +40,7 @@
 #define KATENA_HTTP_INTERNAL_H
 
 #include "base/share.h"
-#include "call/task_pool.h"
+#include "call/fair_queue.h"
 #include "http/http_send.h"
 #include "http/metrics.h"
 #include "http/query.h"
@@ -195,7 +195,7 @@ struct http_upgraded {
 struct api_http {
     struct api_server *server;
     struct MHD_Daemon *daemon;
-    struct task_pool *tasks;
+    struct fair_queue *costly;
     struct http_fairness *fairness;
     struct sessions *sessions; /* of the page */
     struct cuts *cuts;

@@ -33,7 +33,7 @@ struct batch {
 };
 
 struct http_measure {
-    struct task help;
+    struct fair_job help;
     atomic_uint holders; /* the help may get its turn when the list is long gone */
     struct http_measure_source source;
     struct byte_queue own, helper;
@@ -126,20 +126,20 @@ static void batch_free(struct batch *batch)
     protobuf_memo_free(&batch->memo);
 }
 
-/* The same holds for the lock: a pool that can have no thread does a task at once. */
+/* The same holds for the lock: a pool that can have no thread does a job at once. */
 static void invite(struct http_measure *m)
 {
     atomic_fetch_add(&m->holders, 1);
     pthread_mutex_unlock(&m->lock);
-    if (!task_pool_put(m->source.http->tasks, &m->help, m->source.user, false))
+    if (!fair_queue_put(m->source.http->costly, &m->help, m->source.user, false))
         atomic_fetch_sub(&m->holders, 1);
     pthread_mutex_lock(&m->lock);
 }
 
-/* For a turn, after which the user's other tasks have theirs. */
-static void help(struct task *task)
+/* For a turn, after which the user's other jobs have theirs. */
+static void help(struct fair_job *job)
 {
-    struct http_measure *m = (struct http_measure *)task; /* its first member */
+    struct http_measure *m = (struct http_measure *)job; /* its first member */
     struct batch batch = {0};
     pthread_mutex_lock(&m->lock);
     m->helping++;

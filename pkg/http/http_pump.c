@@ -3,7 +3,7 @@
  * there are two blocks of each answer at a time, whatever its length, and a client that does not read costs
  * no thread.
  *
- * The connection's thread has `front`, and the pool's has `back` and the source from the moment its task is
+ * The connection's thread has `front`, and the pool's has `back` and the source from the moment its job is
  * put in until `meeting` is DONE. The pump belongs to both: who is last frees it.
  */
 #include "http/http_internal.h"
@@ -26,7 +26,7 @@ struct block {
 };
 
 struct http_pump {
-    struct task task;
+    struct fair_job job;
     struct api_http *http;
     struct MHD_Connection *mhd;
     struct http_sender *sender; /* the connection's */
@@ -52,9 +52,9 @@ static void release(struct http_pump *pump)
     free(pump);
 }
 
-static void make_block(struct task *task)
+static void make_block(struct fair_job *job)
 {
-    struct http_pump *pump = (struct http_pump *)task; /* its first member */
+    struct http_pump *pump = (struct http_pump *)job; /* its first member */
     struct block *block = &pump->back;
     int64_t until_us = clock_mono_us() + pump->budget_us;
     http_stream_limit(&pump->stream, until_us);
@@ -78,7 +78,7 @@ static void begin_block(struct http_pump *pump)
 {
     atomic_store(&pump->meeting, HTTP_RUNNING);
     atomic_fetch_add(&pump->holders, 1);
-    task_pool_put(pump->http->tasks, &pump->task, pump->user, true);
+    fair_queue_put(pump->http->costly, &pump->job, pump->user, true);
 }
 
 /* What the source only has to copy needs no other thread. 0: there is no more of it, and a block is begun. */
@@ -147,7 +147,7 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
 {
     struct http_pump *pump = mem_zalloc(sizeof(*pump));
     bool packed = http_reads_gzip(request);
-    pump->task.fn = make_block;
+    pump->job.fn = make_block;
     pump->http = request->http;
     pump->mhd = request->mhd;
     pump->sender = &request->connection->sender;

@@ -247,7 +247,7 @@ static void http_free(struct api_http *http)
 {
     if (http->listen_fd >= 0)
         close(http->listen_fd);
-    task_pool_free(http->tasks);
+    fair_queue_free(http->costly);
     http_fairness_free(http->fairness);
     sessions_free(http->sessions);
     cuts_stop(http->cuts);
@@ -265,7 +265,7 @@ int api_http_start(struct api_server *server, struct err *err)
     set_connection_limits(http);
     http->strangers_max = STRANGERS_MAX;
     pthread_mutex_init(&http->lock, NULL);
-    http->tasks = task_pool_new();
+    http->costly = fair_queue_new();
     http->fairness = http_fairness_new();
     http->sessions = sessions_new();
     http->cuts = cuts_start(server);

@@ -4,10 +4,10 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/share.h"
+#include "base/thread_pool.h"
 #include "https/https_internal.h"
 
 #include <assert.h>
-#include <pthread.h>
 
 #define IDLE_US (60 * 1000 * 1000LL)
 
@@ -42,10 +42,11 @@ struct lane {
 };
 
 struct https_pool {
-    pthread_mutex_t lock;
-    pthread_cond_t ended; /* a thread has, or the last request */
+    struct pool *threads; /* one for each lane */
+    pthread_mutex_t lock; /* taken before that pool's */
+    pthread_cond_t ended; /* the last request has */
     struct lane *lanes;
-    unsigned threads;
+    unsigned lane_count;
     size_t requests; /* of all lanes, until their `done` has returned, which may send the next */
     bool stopping;
 };
@@ -160,26 +161,20 @@ static bool take_arrived(struct lane *lane, bool *stopping)
         while (*at != lane)
             at = &(*at)->next;
         *at = lane->next;
+        pool->lane_count--;
     }
     pthread_mutex_unlock(&pool->lock);
     return stays;
 }
 
-static void *lane_main(void *arg)
+static void run_lane(void *arg)
 {
     struct lane *lane = arg;
-    struct https_pool *pool = lane->pool;
-    pthread_setname_np(pthread_self(), "https");
     for (bool stopping; take_arrived(lane, &stopping);) {
         move_bytes(lane);
         curl_multi_poll(lane->multi, NULL, 0, advance(lane, stopping), NULL);
     }
     lane_free(lane);
-    pthread_mutex_lock(&pool->lock);
-    pool->threads--;
-    pthread_cond_broadcast(&pool->ended);
-    pthread_mutex_unlock(&pool->lock);
-    return NULL;
 }
 
 /* ---- the pool ---- */
@@ -203,7 +198,7 @@ static struct lane *find_lane(struct https_pool *pool, const struct https_option
         if (!strcmp(lane->key, key))
             return lane;
     struct https_client *client;
-    if (pool->threads == HTTPS_POOL_LANES_MAX || https_open(&client, options, NULL))
+    if (pool->lane_count == HTTPS_POOL_LANES_MAX || https_open(&client, options, NULL))
         return NULL;
     struct lane *lane = mem_alloc(sizeof(*lane));
     *lane = (struct lane){.pool = pool,
@@ -212,14 +207,12 @@ static struct lane *find_lane(struct https_pool *pool, const struct https_option
                           .multi = curl_multi_init(),
                           .next = pool->lanes};
     curl_multi_setopt(lane->multi, CURLMOPT_MAXCONNECTS, (long)HTTPS_LANE_CONNECTIONS_MAX);
-    pthread_t thread;
-    if (!lane->multi || pthread_create(&thread, NULL, lane_main, lane)) {
+    if (!lane->multi || pool_spawn(pool->threads, run_lane, lane, NULL)) {
         lane_free(lane);
         return NULL;
     }
-    pthread_detach(thread);
     pool->lanes = lane;
-    pool->threads++;
+    pool->lane_count++;
     return lane;
 }
 
@@ -274,7 +267,9 @@ int https_pool_send_for(struct https_pool *pool, const char *tenant, const struc
 
 struct https_pool *https_pool_new(void)
 {
+    static const struct pool_options options = {.thread.name = "https", .threads_max = HTTPS_POOL_LANES_MAX};
     struct https_pool *pool = mem_zalloc(sizeof(*pool));
+    pool->threads = pool_new(&options);
     pthread_mutex_init(&pool->lock, NULL);
     pthread_cond_init(&pool->ended, NULL);
     return pool;
@@ -296,14 +291,14 @@ void https_pool_stop(struct https_pool *pool)
     pool->stopping = true;
     for (struct lane *lane = pool->lanes; lane; lane = lane->next)
         curl_multi_wakeup(lane->multi);
-    while (pool->threads)
-        pthread_cond_wait(&pool->ended, &pool->lock);
     pthread_mutex_unlock(&pool->lock);
+    pool_stop(pool->threads);
 }
 
 void https_pool_free(struct https_pool *pool)
 {
     https_pool_stop(pool);
+    pool_free(pool->threads);
     pthread_cond_destroy(&pool->ended);
     pthread_mutex_destroy(&pool->lock);
     free(pool);

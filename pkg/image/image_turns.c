@@ -15,29 +15,6 @@
 #define GIVERS_TRIED 4
 #define TURN_MAX_US (INT64_C(24) * 3600 * 1000000) /* a slow line is not to carry an image twice */
 
-bool image_turn_take(struct images *images, const char *key, int wait_s)
-{
-    struct timespec until;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += wait_s;
-    pthread_mutex_lock(&images->lock);
-    while (json_object_get(images->turns, key) &&
-           !pthread_cond_timedwait(&images->turn_over, &images->lock, &until))
-        ;
-    bool taken = !json_object_get(images->turns, key);
-    json_object_set_new(images->turns, key, json_true());
-    pthread_mutex_unlock(&images->lock);
-    return taken;
-}
-
-void image_turn_leave(struct images *images, const char *key)
-{
-    pthread_mutex_lock(&images->lock);
-    json_object_del(images->turns, key);
-    pthread_cond_broadcast(&images->turn_over);
-    pthread_mutex_unlock(&images->lock);
-}
-
 json_t *image_nodes(struct images *images, const char *key)
 {
     json_auto_t *all = NULL, *by_lot = json_object();
@@ -83,7 +60,8 @@ int image_turn_serve(void *arg, const json_t *question, struct sink answer, stru
     struct images *images = arg;
     mem_auto char *key = mem_printf("cluster/%s", json_str_or_empty(question, "key"));
     bool waited = false;
-    for (; !image_turn_take(images, key, waited ? LOOK_S : 0); waited = true)
+    for (; !keyed_mutex_try_lock(&images->fetching, key, waited ? LOOK_S * INT64_C(1000000) : 0);
+         waited = true)
         if (neighbours_linger(answer, 0, err))
             return err->code;
     json_auto_t *word = json_pack("{sb}", "waited", waited);
@@ -92,6 +70,6 @@ int image_turn_serve(void *arg, const json_t *question, struct sink answer, stru
     while (!rc && neighbours_stays(answer, LOOK_S * 1000) && clock_mono_us() < until_us &&
            client_liveness(images->sharing.client, json_str_or_empty(question, "node")) != CLIENT_DOWN)
         ;
-    image_turn_leave(images, key);
+    keyed_mutex_unlock(&images->fetching, key);
     return rc;
 }

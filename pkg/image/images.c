@@ -17,7 +17,6 @@ struct images *images_new(const struct images_options *options)
 {
     struct images *images = mem_alloc(sizeof(*images));
     struct utsname host;
-    pthread_condattr_t monotonic;
     *images = (struct images){
         .rt = options->rt,
         .sharing = options->sharing ? *options->sharing : (struct images_sharing){0},
@@ -25,15 +24,12 @@ struct images *images_new(const struct images_options *options)
         .node = mem_strdup(options->node_name),
         .machine = mem_strdup(uname(&host) == 0 ? host.machine : ""),
         .records_file = mem_printf("%s/image-pulls.json", options->data_dir),
-        .content_dir =
-            mem_printf("%s/containerd/root/io.containerd.content.v1.content/blobs/sha256", options->data_dir),
-        .turns = json_object()};
+        .content_dir = mem_printf("%s/containerd/root/io.containerd.content.v1.content/blobs/sha256",
+                                  options->data_dir)};
     if (options->key)
         memcpy(images->key, options->key, sizeof(images->key));
     pthread_mutex_init(&images->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&images->turn_over, &monotonic);
+    keyed_mutex_init(&images->fetching);
     if (images->sharing.neighbours) {
         neighbours_serve(images->sharing.neighbours, IMAGE_TURN_SERVICE, image_turn_serve, images);
         neighbours_serve(images->sharing.neighbours, IMAGE_OFFER_SERVICE, image_offer_serve, images);
@@ -51,9 +47,8 @@ void images_free(struct images *images)
         neighbours_withdraw(images->sharing.neighbours, IMAGE_OFFER_SERVICE);
         neighbours_withdraw(images->sharing.neighbours, IMAGE_BLOB_SERVICE);
     }
-    pthread_cond_destroy(&images->turn_over);
+    keyed_mutex_destroy(&images->fetching);
     pthread_mutex_destroy(&images->lock);
-    json_decref(images->turns);
     json_decref(images->pulls);
     free(images->endpoint);
     free(images->node);
@@ -207,10 +202,10 @@ static void sweep(struct images *images)
     json_auto_t *shelves = blob_shelves(images->sharing.blobs, IMAGE_SHELF);
     for (size_t i = 0; i < json_array_size(shelves); i++) {
         const char *shelf = json_string_value(json_array_get(shelves, i));
-        if (!image_turn_take(images, shelf, 0))
+        if (!keyed_mutex_try_lock(&images->fetching, shelf, 0))
             continue;
         image_unstage(images, shelf);
-        image_turn_leave(images, shelf);
+        keyed_mutex_unlock(&images->fetching, shelf);
     }
 }
 
@@ -258,14 +253,14 @@ int images_pull(struct images *images, const struct image_wish *wish, struct ima
     mem_auto char *what = mem_printf("%s %s", wish->name, images->machine);
     struct blob hash = blob_of(what, strlen(what));
     mem_auto char *key = mem_printf(IMAGE_SHELF "%s", hash.digest);
-    bool waited = false;
-    while (!image_turn_take(images, key, waited ? 60 : 0))
-        waited = true;
+    bool waited = !keyed_mutex_try_lock(&images->fetching, key, 0);
+    if (waited)
+        keyed_mutex_lock(&images->fetching, key);
     json_auto_t *proofs = image_proofs(images, wish), *before = look(images, wish);
     const struct pulling p = {images, wish, key, proofs, before, out};
     *out = (struct image_outcome){0};
     bool just_brought = waited && json_object_get(before, "id"); /* for another pod of this node */
     int rc = just_brought ? 0 : pull_in_turn(&p, err);
-    image_turn_leave(images, key);
+    keyed_mutex_unlock(&images->fetching, key);
     return just_brought ? pull_alone(&p, err) : rc;
 }

@@ -8,6 +8,7 @@
 #ifndef KATENA_IMAGE_INTERNAL_H
 #define KATENA_IMAGE_INTERNAL_H
 
+#include "base/keyed_mutex.h"
 #include "image/image_plan.h"
 #include "image/images.h"
 
@@ -25,9 +26,9 @@ struct images {
     char *endpoint, *node, *machine;
     char *records_file, *content_dir;
     uint8_t key[32];
+    struct keyed_mutex
+        fetching; /* by shelf, and by "cluster/" and the shelf for the turns that this node gives out */
     pthread_mutex_t lock;
-    pthread_cond_t turn_over;
-    json_t *turns; /* under lock: the keys that are taken */
     json_t *pulls; /* under lock; NULL: not read yet */
 };
 
@@ -42,9 +43,6 @@ void image_record_failed(struct images *images, const char *name);
 
 /* ---- image_turns.c ---- */
 
-/* On this node. False: somebody has it still after so long. */
-bool image_turn_take(struct images *images, const char *key, int wait_s);
-void image_turn_leave(struct images *images, const char *key);
 /* The nodes that can be reached, this one too, in an order that all find for the key; the caller's. */
 json_t *image_nodes(struct images *images, const char *key);
 /* In the cluster, until it is hung up. NULL: nobody gives turns. */

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/task_pool.h"
 #include "keep/retained_plan.h"
 #include "kubelet/pod_freeze.h"
 #include "kubelet/size_limit.h"
@@ -308,7 +309,7 @@ struct keep *keep_start(const struct keep_options *options)
                        .data_dir = mem_strdup(options->data_dir),
                        .root = mem_printf("%s/storage", options->data_dir),
                        .node = mem_strdup(options->node_name),
-                       .pool = pool_new(),
+                       .pool = task_pool_new("replication"),
                        .busy = json_object()};
     k->events = event_recorder_new(k->client, KEEP_ACCOUNT, k->node);
     pthread_mutex_init(&k->lock, NULL);

@@ -19,6 +19,7 @@
 #define KATENA_KEEP_INTERNAL_H
 
 #include "base/deadline.h"
+#include "base/thread_pool.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -28,7 +29,6 @@
 #include "keep/kept_plan.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/local_volume_plan.h"
-#include "kubelet/pool.h"
 #include "object/storage.h"
 
 #include <pthread.h>

@@ -16,9 +16,9 @@
 int csi__share(struct csi *csi, struct err *err)
 {
     const char *dir = csi->kubelet->plugin_dir;
-    turns_begin(&csi->records->turns, VOLUME_RECORDS_NODE_TURN);
+    keyed_mutex_lock(&csi->records->locks, VOLUME_RECORDS_NODE_LOCK);
     int rc = mounts_share(dir) ? 0 : err_set_errno(err, "share the mounts below %s", dir);
-    turns_end(&csi->records->turns, VOLUME_RECORDS_NODE_TURN);
+    keyed_mutex_unlock(&csi->records->locks, VOLUME_RECORDS_NODE_LOCK);
     return rc;
 }
 

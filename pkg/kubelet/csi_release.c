@@ -62,12 +62,12 @@ static int forget(struct csi *csi, const json_t *record)
 {
     const char *id = json_str_or_empty(record, "volume_id"), *uid = json_str_or_empty(record, "pod", "uid"),
                *staging = json_str(record, "staging_target_path");
-    turns_begin(&csi->records->turns, id);
+    keyed_mutex_lock(&csi->records->locks, id);
     remove_empty(json_str_or_empty(record, "target_path"), uid);
     if (staging && users_of(csi, staging) == 0)
         remove_empty(staging, uid);
     volume_records_drop(csi->records, record);
-    turns_end(&csi->records->turns, id);
+    keyed_mutex_unlock(&csi->records->locks, id);
     return 0;
 }
 
@@ -99,11 +99,11 @@ static int release(struct csi *csi, const json_t *record, struct err *err)
     json_auto_t *driver = csi__driver(csi, json_str_or_empty(record, "driver"), err);
     if (!driver)
         return err->code;
-    turns_begin(&csi->records->turns, id);
+    keyed_mutex_lock(&csi->records->locks, id);
     int rc = undo(csi, driver, &node_unpublish, record, json_str_or_empty(record, "target_path"), err);
     if (!rc && unstage(csi, driver, record, err))
         rc = unstage_later(csi, record, err);
-    turns_end(&csi->records->turns, id);
+    keyed_mutex_unlock(&csi->records->locks, id);
     return rc;
 }
 
@@ -113,10 +113,10 @@ static int unstage_left(struct csi *csi, const char *target, const json_t *seen,
     json_auto_t *driver = csi__driver(csi, json_str_or_empty(seen, "driver"), err);
     if (!driver)
         return err->code;
-    turns_begin(&csi->records->turns, id);
+    keyed_mutex_lock(&csi->records->locks, id);
     json_auto_t *now = volume_records_all(csi->records); /* the pod may have come back */
     int rc = json_bool_at(now, target, "unpublished") ? unstage(csi, driver, seen, err) : 0;
-    turns_end(&csi->records->turns, id);
+    keyed_mutex_unlock(&csi->records->locks, id);
     return rc;
 }
 

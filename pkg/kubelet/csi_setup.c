@@ -241,9 +241,9 @@ static int with_driver(struct setup s, int (*step)(struct setup *, struct err *)
     if (!request)
         return err->code;
     s.request = request;
-    turns_begin(&s.csi->records->turns, json_str_or_empty(request, "volume_id"));
+    keyed_mutex_lock(&s.csi->records->locks, json_str_or_empty(request, "volume_id"));
     int rc = step(&s, err);
-    turns_end(&s.csi->records->turns, json_str_or_empty(request, "volume_id"));
+    keyed_mutex_unlock(&s.csi->records->locks, json_str_or_empty(request, "volume_id"));
     return rc;
 }
 

@@ -204,7 +204,7 @@ struct dra *dra_new(struct kubelet *k)
     *dra = (struct dra){.kubelet = k, .drivers = json_object(), .records = json_object()};
     json_object_update_new(dra->records, json_load_file(path, 0, NULL));
     pthread_mutex_init(&dra->lock, NULL);
-    turns_init(&dra->turns);
+    keyed_mutex_init(&dra->locks);
     task_init(&dra->sweep_task, sweep, NULL);
     return dra;
 }
@@ -215,7 +215,7 @@ void dra_free(struct dra *dra)
     pool_cancel(dra->kubelet->pool, &dra->sweep_task);
     json_decref(dra->drivers);
     json_decref(dra->records);
-    turns_free(&dra->turns);
+    keyed_mutex_destroy(&dra->locks);
     pthread_mutex_destroy(&dra->lock);
     free(dra);
 }

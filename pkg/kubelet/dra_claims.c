@@ -47,14 +47,14 @@ static int prepare_with(struct dra *dra, json_t *record, struct err *err)
     json_auto_t *driver = dra__driver(dra, name), *result = NULL;
     if (!driver)
         return err_set(err, ERR_UNAVAILABLE, "DRA driver %s is not registered", name);
-    turns_begin(&dra->turns, uid);
+    keyed_mutex_lock(&dra->locks, uid);
     int rc = dra__keep(dra, record, err);
     if (!rc)
         rc = ask(dra, record, true, &result, err);
     json_object_set(record, "devices", json_at(result, "devices"));
     if (!rc)
         rc = dra__keep(dra, record, err);
-    turns_end(&dra->turns, uid);
+    keyed_mutex_unlock(&dra->locks, uid);
     return rc;
 }
 
@@ -252,12 +252,12 @@ int dra_release(struct dra *dra, const char *uid, struct err *err)
         const json_t *record = json_array_get(records, i);
         const char *claim = json_str_or_empty(record, "claim", "uid");
         json_auto_t *result = NULL;
-        turns_begin(&dra->turns, claim);
+        keyed_mutex_lock(&dra->locks, claim);
         if (is_last(dra, record))
             rc = ask(dra, record, false, &result, err);
         if (!rc)
             dra__drop(dra, record);
-        turns_end(&dra->turns, claim);
+        keyed_mutex_unlock(&dra->locks, claim);
     }
     if (!rc && json_array_size(records))
         kubelet_wake_pods(dra->kubelet); /* one may wait for these devices */

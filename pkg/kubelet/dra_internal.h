@@ -8,15 +8,15 @@
 #ifndef KATENA_KUBELET_DRA_INTERNAL_H
 #define KATENA_KUBELET_DRA_INTERNAL_H
 
+#include "base/keyed_mutex.h"
 #include "client/dra.h"
 #include "kubelet/dra.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/turns.h"
 
 struct dra {
     struct kubelet *kubelet;
     struct task sweep_task;
-    struct turns turns; /* by the uids of claims */
+    struct keyed_mutex locks; /* by the uids of claims */
     atomic_bool watches;
     struct client_watch *claim_watch; /* from the first pod with claims on */
     pthread_mutex_t lock;

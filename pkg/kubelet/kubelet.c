@@ -6,6 +6,7 @@
 #include "base/thread.h"
 #include "client/eviction.h"
 #include "client/kube.h"
+#include "client/task_pool.h"
 #include "codec/json.h"
 #include "cri/grpc_server.h"
 #include "cri/plugin.h"
@@ -289,7 +290,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
         memcpy(k->seal_key, options->seal_key, sizeof(k->seal_key));
     k->rt = cri_connect(options->endpoint);
     k->api_rt = cri_connect(options->endpoint);
-    k->pool = pool_new();
+    k->pool = task_pool_new("kubelet");
     k->events = event_recorder_new(options->client, "kubelet", options->node_name);
     k->cpus = (int)sysconf(_SC_NPROCESSORS_ONLN);
     k->cpus_max = (int)sysconf(_SC_NPROCESSORS_CONF);

@@ -8,6 +8,7 @@
 #ifndef KATENA_KUBELET_INTERNAL_H
 #define KATENA_KUBELET_INTERNAL_H
 
+#include "base/thread_pool.h"
 #include "client/client.h"
 #include "client/event.h"
 #include "client/needs.h"
@@ -17,7 +18,6 @@
 #include "kubelet/kubelet.h"
 #include "kubelet/pod_plan.h"
 #include "kubelet/pod_resize.h"
-#include "kubelet/pool.h"
 #include "kubelet/pressure_plan.h"
 
 #include <jansson.h>

@@ -5,14 +5,15 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread_pool.h"
 #include "base/tree_remove.h"
 #include "client/event.h"
 #include "client/kube.h"
+#include "client/task_pool.h"
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/kept_lineage.h"
 #include "kubelet/local_volume_plan.h"
-#include "kubelet/pool.h"
 #include "kubelet/size_limit.h"
 #include "kubelet/volume.h"
 #include "object/storage.h"
@@ -316,7 +317,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->root = mem_printf("%s/storage", options->data_dir);
     l->node = mem_strdup(options->node_name);
     l->copies = options->copies;
-    l->pool = pool_new();
+    l->pool = task_pool_new("local-volumes");
     l->retry_us = RETRY_MIN_US;
     l->due = json_object();
     pthread_mutex_init(&l->lock, NULL);

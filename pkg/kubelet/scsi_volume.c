@@ -45,7 +45,7 @@ static const char *iface_of(const json_t *record)
 }
 
 /* The disks of a target have their sessions in common. */
-static const char *turn_of(const json_t *record)
+static const char *lock_key(const json_t *record)
 {
     return json_str(record, "disk", "iscsi", "iqn") ?: json_str_or_empty(record, "disk", "name");
 }
@@ -108,9 +108,9 @@ static int release(struct volume_records *r, const json_t *record, struct err *e
 
 int scsi_volume_release(struct volume_records *r, const json_t *record, struct err *err)
 {
-    turns_begin(&r->turns, turn_of(record));
+    keyed_mutex_lock(&r->locks, lock_key(record));
     int rc = release(r, record, err);
-    turns_end(&r->turns, turn_of(record));
+    keyed_mutex_unlock(&r->locks, lock_key(record));
     return rc;
 }
 
@@ -261,8 +261,8 @@ int scsi_volume_setup(const struct volume_context *context, const struct volume_
     if (json_object_get(s.plan.disk, "iscsi") && iscsi_check_host(err))
         return err->code;
     s.record = record;
-    turns_begin(&context->records->turns, turn_of(record));
+    keyed_mutex_lock(&context->records->locks, lock_key(record));
     int rc = publish(&s, err);
-    turns_end(&context->records->turns, turn_of(record));
+    keyed_mutex_unlock(&context->records->locks, lock_key(record));
     return rc;
 }

@@ -120,14 +120,14 @@ static json_t *volumes_in_use(struct volume_records *r)
 int volume_records_report(struct volume_records *r, struct err *err)
 {
     struct kubelet *k = r->kubelet;
-    turns_begin(&r->turns, VOLUME_RECORDS_NODE_TURN);
+    keyed_mutex_lock(&r->locks, VOLUME_RECORDS_NODE_LOCK);
     json_auto_t *node = NULL, *list = volumes_in_use(r),
                 *patch = json_pack("{s{sO}}", "status", "volumesInUse", list);
     int rc = client_get(k->client, &kube_nodes, NULL, k->node_name, &node, err);
     if (!rc && !kube_equal(json_at(node, "status", "volumesInUse"), list))
         rc = client_patch(k->client, &kube_nodes, "status", NULL, k->node_name, CLIENT_PATCH_MERGE, patch,
                           NULL, err);
-    turns_end(&r->turns, VOLUME_RECORDS_NODE_TURN);
+    keyed_mutex_unlock(&r->locks, VOLUME_RECORDS_NODE_LOCK);
     return rc;
 }
 
@@ -155,7 +155,7 @@ struct volume_records *volume_records_new(struct kubelet *k)
     struct volume_records *r = mem_alloc(sizeof(*r));
     *r = (struct volume_records){.kubelet = k, .by_target = json_object()};
     pthread_mutex_init(&r->lock, NULL);
-    turns_init(&r->turns);
+    keyed_mutex_init(&r->locks);
     task_init(&r->report_task, report_task, NULL);
     load_all(r);
     return r;
@@ -165,7 +165,7 @@ void volume_records_free(struct volume_records *r)
 {
     pool_cancel(r->kubelet->pool, &r->report_task);
     json_decref(r->by_target);
-    turns_free(&r->turns);
+    keyed_mutex_destroy(&r->locks);
     pthread_mutex_destroy(&r->lock);
     free(r);
 }

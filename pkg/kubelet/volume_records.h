@@ -12,14 +12,14 @@
 #ifndef KATENA_KUBELET_VOLUME_RECORDS_H
 #define KATENA_KUBELET_VOLUME_RECORDS_H
 
+#include "base/keyed_mutex.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/turns.h"
 
-#define VOLUME_RECORDS_NODE_TURN ""
+#define VOLUME_RECORDS_NODE_LOCK ""
 
 struct volume_records {
     struct kubelet *kubelet;
-    struct turns turns; /* by the names of volumes, and after that the node's for what concerns all */
+    struct keyed_mutex locks; /* by the names of volumes, and after that the node's for what concerns all */
     struct task report_task;
     pthread_mutex_t lock;
     json_t *by_target; /* under lock */

@@ -8,7 +8,7 @@
 #define KATENA_KUBELET_WAKEUPS_H
 
 #include "base/err.h"
-#include "kubelet/pool.h"
+#include "base/thread_pool.h"
 
 struct wakeups;
 

@@ -32,6 +32,7 @@ bool orphans_has_switched(const struct api_orphans *o)
 
 struct tx *orphans_read(struct api_orphans *o, uint64_t number)
 {
+    THREAD_ASSERT_OWNER(&o->owner);
     struct tx *tx;
     uint64_t found;
     struct err err;
@@ -46,6 +47,7 @@ struct tx *orphans_read(struct api_orphans *o, uint64_t number)
 static void put_away(struct api_orphans *o, uint64_t number,
                      int (*how)(struct ledger *ledger, uint64_t number, struct err *err))
 {
+    THREAD_ASSERT_OWNER(&o->owner);
     struct err err = {0};
     int rc = how(o->server->ledger, number, &err);
     if (rc && rc != ERR_NOT_FOUND)
@@ -65,6 +67,7 @@ void orphans_supersede(struct api_orphans *o, uint64_t number)
 
 void orphans_conclude(struct api_orphans *o, uint64_t number, size_t untold)
 {
+    THREAD_ASSERT_OWNER(&o->owner);
     if (orphan_conflicts_untold(o->conflicts) <= untold) {
         orphans_finish(o, number);
         return;
@@ -75,6 +78,7 @@ void orphans_conclude(struct api_orphans *o, uint64_t number, size_t untold)
 
 void orphans_tell(struct api_orphans *o)
 {
+    THREAD_ASSERT_OWNER(&o->owner);
     if (!orphan_conflicts_write(o->conflicts))
         return;
     for (size_t i = 0; i < o->told_count; i++)
@@ -202,12 +206,14 @@ static int64_t look(struct api_orphans *o)
 static void *orphans_run(void *arg)
 {
     struct api_orphans *o = arg;
+    THREAD_ASSERT_OWNER(&o->owner);
     int64_t sleep_us = LOOK_US;
     while (sleep_until_needed(o, sleep_us)) {
         o->draft = draft_open(o->server);
         sleep_us = look(o);
         draft_close(o->draft);
     }
+    thread_owner_release(&o->owner); /* to orphans_stop */
     return NULL;
 }
 

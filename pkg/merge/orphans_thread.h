@@ -9,6 +9,7 @@
 #ifndef KATENA_MERGE_ORPHANS_THREAD_H
 #define KATENA_MERGE_ORPHANS_THREAD_H
 
+#include "base/thread.h"
 #include "merge/orphans_internal.h"
 #include "merge/orphans_rights.h"
 
@@ -59,6 +60,7 @@ struct trial {
 struct api_orphans {
     struct api_server *server;
     pthread_t thread;
+    struct thread_owner owner;
     pthread_mutex_t lock; /* for the next three, which any thread may set */
     pthread_cond_t cond;
     bool wake, stopping;

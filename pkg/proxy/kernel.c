@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/neighbour.h"
+#include "base/thread.h"
 #include "client/event.h"
 #include "codec/json.h"
 #include "proxy/dead_flows.h"
@@ -35,6 +36,7 @@
 enum trouble { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, POLICIES, FLOWS, TROUBLES };
 
 struct kernel {
+    struct thread_owner owner; /* between kernel_open and kernel_close */
     const struct proxy_options *options;
     char table[PROXY_TABLE_MAX];
     bool families[IP_FAMILIES];
@@ -148,6 +150,7 @@ static bool is_api_unready(const struct kernel *k)
 
 void kernel_survey(struct kernel *k)
 {
+    THREAD_ASSERT_OWNER(&k->owner);
     k->api_unready = is_api_unready(k);
     if (k->options->peer_addresses)
         replace(&k->peers, k->options->peer_addresses(k->options->arg));
@@ -174,6 +177,7 @@ bool kernel_needs_checks(const struct kernel *k)
 
 bool kernel_is_outdated(struct kernel *k)
 {
+    THREAD_ASSERT_OWNER(&k->owner);
     json_auto_t *listeners = loopback_listeners(k);
     return is_api_unready(k) != k->api_unready || !json_equal(listeners, k->listeners);
 }
@@ -196,6 +200,7 @@ static void admit_services(struct kernel *k, struct proxy_model *m)
 
 void kernel_plan(struct kernel *k, struct proxy_model *m)
 {
+    THREAD_ASSERT_OWNER(&k->owner);
     admit_services(k, m);
     guests_follow(m);
     host_endpoints_follow(m, k->options->node_name);
@@ -273,6 +278,7 @@ static bool apply_rules(struct kernel *k)
 
 bool kernel_apply(struct kernel *k)
 {
+    THREAD_ASSERT_OWNER(&k->owner);
     struct err err;
     if (k->routes_due)
         apply_routes(k);
@@ -286,11 +292,13 @@ bool kernel_apply(struct kernel *k)
 
 void kernel_plan_sweep(struct kernel *k, const struct proxy_model *m)
 {
+    THREAD_ASSERT_OWNER(&k->owner);
     dead_flows_plan(k->dead_flows, m);
 }
 
 int64_t kernel_sweep(struct kernel *k, int64_t now_us)
 {
+    THREAD_ASSERT_OWNER(&k->owner);
     struct err err = {0};
     int64_t due_us = dead_flows_sweep(k->dead_flows, now_us, &err);
     if (err.code)
@@ -301,6 +309,7 @@ int64_t kernel_sweep(struct kernel *k, int64_t now_us)
 
 void kernel_come_first(struct kernel *k)
 {
+    THREAD_ASSERT_OWNER(&k->owner);
     struct err err;
     if (rules_come_first(k->rules, &err))
         log_warn("proxy", "%s", err.message);
@@ -367,6 +376,7 @@ static bool may_differ(struct kernel *k)
 
 bool kernel_mend(struct kernel *k)
 {
+    THREAD_ASSERT_OWNER(&k->owner);
     bool look = may_differ(k), lost = look && rules_lost(k->rules);
     if (lost)
         log_info("proxy", "the Service rules were removed by another process and are being restored");

@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "call/custom_kinds.h"
 #include "call/node_events.h"
-#include "client/crew.h"
+#include "client/worker_group.h"
 #include "codec/json_lean.h"
 #include "ledger/merging.h"
 #include "object/registry.h"
@@ -51,7 +51,7 @@ static bool enter_branch(struct api_server *server, enum client_in_switch in_swi
             return false;
         if (hub_await_told(server, clock_mono_us() + RELIEF_US))
             continue;
-        crew_waits();
+        worker_group_begin_wait();
         if (!hub_await_told(server, INT64_MAX))
             return false;
     }

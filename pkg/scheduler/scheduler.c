@@ -3,8 +3,8 @@
  * takes a pod, reads it, and decides under the lock; when no further pod is due, it binds those that have a
  * node, without the lock. A pod counts on its node from the decision on, whenever the watch shows it.
  *
- * A thread whose write waits for a webhook is relieved (client/crew.h); its pods are held in the queue
- * meanwhile.
+ * A thread whose write waits for a webhook is replaced (client/worker_group.h); its pods are held in the
+ * queue meanwhile.
  */
 #include "scheduler/scheduler.h"
 
@@ -13,12 +13,12 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/away.h"
-#include "client/crew.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "client/minority.h"
 #include "client/partition.h"
 #include "client/quarantine.h"
+#include "client/worker_group.h"
 #include "codec/json.h"
 #include "scheduler/decide.h"
 #include "scheduler/queue.h"
@@ -69,7 +69,7 @@ struct scheduler {
     struct client_watch *storage_watches[STORAGE_KINDS];
     struct client_watch *device_watches[DEVICE_KINDS]; /* from the first pod on that claims devices */
     atomic_bool watches_devices;
-    struct crew *crew;
+    struct worker_group *workers;
     struct start_gate gate;
     pthread_mutex_t lock; /* everything below */
     pthread_cond_t wake;
@@ -535,7 +535,7 @@ static int look_at_others(struct scheduler *s, const json_t *pod, struct sched_c
     json_auto_t *pods = NULL;
     bind_all(s);
     pthread_mutex_lock(&s->lock);
-    bool open = s->binding || crew_relieved();
+    bool open = s->binding || worker_group_replaced();
     pthread_mutex_unlock(&s->lock);
     if (open)
         return err_set(err, ERR_UNAVAILABLE, "a binding waits for a webhook");
@@ -590,7 +590,7 @@ static bool write_devices(struct scheduler *s, const char *key, const json_t *po
     struct err err;
     int rc = o->node ? sched_devices_write(devices, s->client, o->assigned, &err)
                      : sched_devices_give_back(devices, s->client, pod, &err);
-    if (!rc && !(o->assigned && crew_relieved())) /* the batch is another thread's then */
+    if (!rc && !(o->assigned && worker_group_replaced())) /* the batch is another thread's then */
         return true;
     if (rc && rc != ERR_CONFLICT)
         event_record_kind(s->events, "v1", "Pod", pod, EVENT_WARNING, "FailedScheduling",
@@ -702,7 +702,7 @@ static void work(void *arg)
 {
     struct scheduler *s = arg;
     pthread_mutex_lock(&s->lock);
-    while (!crew_relieved() && (!s->stopping || s->placed.count)) {
+    while (!worker_group_replaced() && (!s->stopping || s->placed.count)) {
         int64_t due_us;
         mem_auto char *key = next_key(s, &due_us);
         if (key)
@@ -743,10 +743,10 @@ int scheduler_start(struct scheduler **out, struct client *client, struct err *e
     pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
     pthread_cond_init(&s->wake, &attr);
     pthread_condattr_destroy(&attr);
-    s->crew = crew_start(1, work, s);
-    if (!s->crew) {
+    s->workers = worker_group_start("scheduler", 1, work, s, err);
+    if (!s->workers) {
         scheduler_free(s);
-        return err_set(err, ERR_INTERNAL, "cannot start the scheduler's thread");
+        return ERR_UNAVAILABLE;
     }
     s->namespace_watch = client_watch_start_metadata(client, &kube_namespaces, namespace_event, s);
     s->budget_watch = client_watch_start(client, &budgets, NULL, NULL, budget_event, s);
@@ -774,7 +774,7 @@ void scheduler_stop(struct scheduler *s)
     s->stopping = true;
     wake(s);
     pthread_mutex_unlock(&s->lock);
-    crew_join(s->crew);
+    worker_group_join(s->workers);
     for (size_t i = 0; i < DEVICE_KINDS; i++)
         client_watch_stop(s->device_watches[i]);
     scheduler_free(s);

@@ -5,8 +5,8 @@
 #include "api_switch.h"
 
 #include "base/file.h"
-#include "client/crew.h"
 #include "client/kube.h"
+#include "client/worker_group.h"
 #include "manifest/manifest.h"
 #include "manifest/plan.h"
 
@@ -42,7 +42,7 @@ static bool has_tried(struct cluster *cluster, void *arg)
 static int noted_request(struct client *client, const struct client_request *request, json_t **out,
                          struct err *err)
 {
-    crew_on_wait(note_try, NULL);
+    worker_group_on_wait(note_try, NULL);
     int rc = a.real->request(client, request, out, err);
     note_try(NULL);
     return rc;
@@ -124,7 +124,7 @@ static void test_a_get_in_a_switch(void **state)
 static void *count(void *arg)
 {
     (void)arg;
-    crew_on_wait(note_try, NULL);
+    worker_group_on_wait(note_try, NULL);
     a.out = client_contents(a.client, "default");
     note_try(NULL);
     return NULL;

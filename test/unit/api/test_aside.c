@@ -86,11 +86,11 @@ static void test_others_are_served_meanwhile(void **state)
     for (size_t i = 0; i < 4; i++)
         begin(&reviews[i], f.stranger, "POST", REVIEWS, NULL, review);
     begin(&write, f.admin, "POST", CONFIGMAPS, NULL, large);
-    for (int i = 0; i < TASK_POOL_OF_ONE + 1; i++)
+    for (int i = 0; i < FAIR_QUEUE_THREADS_PER_USER + 1; i++)
         sem_wait(&arrived);
     assert_others_are_served();
     atomic_store(&gated, false);
-    for (int i = 0; i < TASK_POOL_OF_ONE + 1; i++)
+    for (int i = 0; i < FAIR_QUEUE_THREADS_PER_USER + 1; i++)
         sem_post(&opened);
     assert_true(http_receive(&write));
     assert_int_equal(write.status, 201);

@@ -2,6 +2,7 @@
  * status. */
 #include "unit.h"
 
+#include "client/task_pool.h"
 #include "codec/json.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
@@ -170,7 +171,7 @@ static int64_t run_nothing(struct task *task)
 static void test_endless_grace_period(void **state)
 {
     (void)state;
-    struct kubelet k = {.pool = pool_new()};
+    struct kubelet k = {.pool = task_pool_new("test")};
     struct kubelet_pod pod = {.kubelet = &k, .lock = PTHREAD_MUTEX_INITIALIZER};
     struct kubelet_container c = {.pod = &pod};
     task_init(&c.kill_task, run_nothing, NULL);

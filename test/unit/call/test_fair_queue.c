@@ -1,7 +1,7 @@
 /* Threads for what costs much: users take turns, and nothing is lost. */
 #include "unit.h"
 
-#include "call/task_pool.h"
+#include "call/fair_queue.h"
 #include "base/mem.h"
 
 #include <pthread.h>
@@ -15,7 +15,7 @@ struct gate {
 };
 
 struct work {
-    struct task task;
+    struct fair_job job;
     struct gate *gate;
 };
 
@@ -26,21 +26,21 @@ static void gate_init(struct gate *gate)
     atomic_init(&gate->done, 0);
 }
 
-static void pass(struct task *task)
+static void pass(struct fair_job *job)
 {
-    struct gate *gate = ((struct work *)task)->gate;
-    free(task); /* the pool does not touch it any more */
+    struct gate *gate = ((struct work *)job)->gate;
+    free(job); /* the queue does not touch it any more */
     sem_post(&gate->arrived);
     sem_wait(&gate->open);
     atomic_fetch_add(&gate->done, 1);
 }
 
-static bool put(struct task_pool *pool, struct gate *gate, const char *user, bool is_rest)
+static bool put(struct fair_queue *queue, struct gate *gate, const char *user, bool is_rest)
 {
     struct work *work = mem_zalloc(sizeof(*work));
-    work->task.fn = pass;
+    work->job.fn = pass;
     work->gate = gate;
-    if (task_pool_put(pool, &work->task, user, is_rest))
+    if (fair_queue_put(queue, &work->job, user, is_rest))
         return true;
     free(work);
     return false;
@@ -52,25 +52,25 @@ static void open_for(struct gate *gate, unsigned count)
         sem_post(&gate->open);
 }
 
-/* Someone with many tasks holds up nobody else. */
+/* Someone with many jobs holds up nobody else. */
 static void test_users_do_not_wait_for_each_other(void **state)
 {
     (void)state;
     enum { MANY = 50 };
-    struct task_pool *pool = task_pool_new();
+    struct fair_queue *queue = fair_queue_new();
     struct gate greedy, modest;
     gate_init(&greedy);
     gate_init(&modest);
     for (int i = 0; i < MANY; i++)
-        assert_true(put(pool, &greedy, "greedy", false));
-    for (int i = 0; i < TASK_POOL_OF_ONE; i++)
+        assert_true(put(queue, &greedy, "greedy", false));
+    for (int i = 0; i < FAIR_QUEUE_THREADS_PER_USER; i++)
         sem_wait(&greedy.arrived);
-    assert_true(put(pool, &modest, "modest", false));
+    assert_true(put(queue, &modest, "modest", false));
     sem_wait(&modest.arrived); /* though all of greedy's are held */
     assert_int_equal(atomic_load(&greedy.done), 0);
     open_for(&modest, 1);
     open_for(&greedy, MANY);
-    task_pool_free(pool);
+    fair_queue_free(queue);
     assert_int_equal(atomic_load(&greedy.done), MANY);
     assert_int_equal(atomic_load(&modest.done), 1);
 }
@@ -78,17 +78,18 @@ static void test_users_do_not_wait_for_each_other(void **state)
 static void test_too_much_is_refused(void **state)
 {
     (void)state;
-    struct task_pool *pool = task_pool_new();
+    struct fair_queue *queue = fair_queue_new();
     struct gate gate;
     gate_init(&gate);
     unsigned count = 0;
-    while (put(pool, &gate, "greedy", false))
+    while (put(queue, &gate, "greedy", false))
         count++;
-    assert_in_range(count, TASK_POOL_WAITING_OF_ONE_MAX, TASK_POOL_WAITING_OF_ONE_MAX + TASK_POOL_OF_ONE);
-    assert_true(put(pool, &gate, "greedy", true)); /* the rest of what has begun finds room */
-    assert_true(put(pool, &gate, "modest", false));
+    assert_in_range(count, FAIR_QUEUE_WAITING_PER_USER,
+                    FAIR_QUEUE_WAITING_PER_USER + FAIR_QUEUE_THREADS_PER_USER);
+    assert_true(put(queue, &gate, "greedy", true)); /* the rest of what has begun finds room */
+    assert_true(put(queue, &gate, "modest", false));
     open_for(&gate, count + 2);
-    task_pool_free(pool);
+    fair_queue_free(queue);
     assert_int_equal(atomic_load(&gate.done), count + 2);
 }
 
