@@ -238,6 +238,14 @@ def lint_kinds() -> bool:
     return not found
 
 
+def lint_threads() -> bool:
+    """Only pkg/base/thread.c starts threads by itself."""
+    found = run("git", "grep", "--untracked", "-nwE", "pthread_create|thrd_create", "--", "pkg", "cmd", ":!pkg/base/thread.c")
+    if found:
+        print(f"{found}use thread_start; see docs/internals/threads.md#the-thread-module", flush=True)
+    return not found
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description="Lints what changed since a release.")
     parser.add_argument("--all", action="store_true", help="all C files under pkg/ and cmd/")
@@ -247,6 +255,7 @@ def main() -> None:
     if not changes.known:
         print(f"{arguments.release} is not in this clone's history: all of pkg/ and cmd/ is read", file=sys.stderr)
     clean = lint_kinds()
+    clean &= lint_threads()
     clean &= lint_links()
     clean &= lint_members()
     clean &= lint_words(changes.files(), changes.has)
