@@ -52,8 +52,8 @@ static void test_no_task_waits_for_one_that_blocks(void **state)
 
 struct counter {
     struct task task;
-    int runs; /* not atomic: the pool orders the runs */
     int64_t due_us;
+    int runs; /* not atomic: the pool orders the runs */
     bool early;
 };
 
