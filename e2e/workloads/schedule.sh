@@ -5,7 +5,7 @@
 #   SEED=N        draws the schedule again that printed this seed
 #   STOCK=1       leaves all timers as they are, so a round takes some eight minutes
 #   FAULTS=...    of dead-switch, power-cut and slow-link, those that may be drawn; all by default
-#   OUTAGE=N      keeps the power off for so many seconds; with 15 the other nodes take the pods and volumes over
+#   OUTAGE=N      every heal has a power cut, of so many seconds; with 15 the other nodes take pods and volumes over
 #   ELECTOR=PATH  the program of test/elector, of which each node gets one
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/workloads/manifests.sh"
@@ -210,7 +210,7 @@ heal() {
     judge partitioned $PATIENCE
     record heal
     net_heal
-    if one_in 3 power-cut; then
+    if one_in 3 power-cut || [ -n "${OUTAGE:-}" ]; then
         sleep "$((RANDOM % 4)).$((RANDOM % 10))"
         cut_power $((RANDOM % NET_COUNT + 1))
     fi
