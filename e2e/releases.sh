@@ -1,5 +1,6 @@
 # Helm releases on the nodes of netns.sh. Each has a namespace of its name. Version V of the chart has the ConfigMaps
-# "app" and "only-V", a Deployment, a ClusterRole, and the hook "hook-V".
+# "app" and "only-V", a Deployment, a ClusterRole, and the hook "hook-V". With the value "migrations", an upgrade first
+# waits for a Job with so many completions.
 
 release_chart() {
     mkdir -p chart/templates
@@ -33,6 +34,15 @@ spec:
   template:
     metadata: {labels: {app: web}}
     spec: {containers: [{name: c, image: "web:{{ .Values.version }}"}]}
+{{- if hasKey .Values "migrations" }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: migrate, annotations: {helm.sh/hook: pre-upgrade}}
+spec:
+  completions: {{ .Values.migrations }}
+  template: {spec: {restartPolicy: Never, containers: [{name: c, image: migrate}]}}
+{{- end }}
 YAML
 }
 

@@ -85,6 +85,7 @@ static const struct step {
     {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},
     {VALIDATE, UPDATE, "", "secrets", admission_helm_record},
     {VALIDATE, UPDATE, "", "configmaps", admission_helm_record},
+    {VALIDATE, CREATE | UPDATE | DELETE, "", "*", admission_helm_object},
     {VALIDATE, CREATE, "katena.io", "moves", admission_move},
     {VALIDATE, CREATE | UPDATE, "katena.io", "movepolicies", admission_move_policy},
     {VALIDATE, CREATE | UPDATE, "", "namespaces", admission_security_namespace},

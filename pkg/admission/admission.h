@@ -96,8 +96,9 @@ char *admission_node_without(struct api_call *call, const char *group, const cha
 int admission_snapshot(struct api_call *call, json_t *object);
 int admission_claim_source(struct api_call *call, json_t *claim);
 
-/* Helm's records of a release that lost in a merge. */
+/* What a Helm command writes after its revision has lost in a merge: records, and the release's objects. */
 int admission_helm_record(struct api_call *call, json_t *record);
+int admission_helm_object(struct api_call *call, json_t *object);
 
 /* ResourceQuotas, which have the last word. */
 int admission_quota(struct api_call *call, json_t *object);

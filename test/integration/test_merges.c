@@ -284,7 +284,7 @@ static void test_a_pending_upgrade_loses_to_an_uninstall_after_a_restart(void **
     await_rest();
     assert_false(exists("configmaps", "extra") || exists("secrets", "sh.helm.release.v1.app.v2"));
     assert_one_conflict(
-        "the uninstall on the side that prevailed stays; revision 2 (pending-upgrade, chart app-2");
+        "the uninstall on the side that prevailed is kept; revision 2 (pending-upgrade, chart app-2");
 }
 
 static void test_edits_follow_a_release_that_both_sides_installed(void **state)
@@ -335,6 +335,29 @@ static void test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays(v
     heal();
     json_decref(send_object(LOSER, 409, API_UPDATE, "secrets", record(LOSER, 2, "deployed")));
     upgrade(WINNER, 3);
+}
+
+/* It waits for a pre-upgrade hook during the heal, and then goes on. */
+static void test_a_run_that_goes_on_does_not_change_the_objects_that_stay(void **state)
+{
+    (void)state;
+    upgrade(WINNER, 1);
+    await_rest();
+    isolate(LOSER);
+    upgrade(WINNER, 2);
+    run_begin(LOSER, 2);
+    heal();
+    json_decref(
+        send_object(LOSER, 409, API_PATCH, "configmaps", jq("{'metadata':{'name':'app'},'data':{'2':'2'}}")));
+    json_decref(send_object(LOSER, 409, API_CREATE, "configmaps",
+                            jq("{'metadata':{'name':'extra'," OF_RELEASE "}}")));
+    api_do(&api[LOSER], 409, API_DELETE, "configmaps", "default", "app", NULL);
+    create(LOSER, "configmaps", jq("{'metadata':{'name':'unrelated'}}"));
+    act_as(LOSER, "admin", "kubectl/1.35");
+    patch(LOSER, "configmaps", jq("{'metadata':{'name':'app'},'data':{'own':'edit'}}"));
+    await_rest();
+    upgrade(WINNER, 3);
+    assert_installed("{'0':'3','own':'edit'}");
 }
 
 static void test_a_fork_in_the_middle_of_a_run_loses_nothing(void **state)
@@ -540,6 +563,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_edits_follow_a_release_that_both_sides_installed),
     TEST(test_the_record_that_lost_is_kept_with_its_conflict),
     TEST(test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays),
+    TEST(test_a_run_that_goes_on_does_not_change_the_objects_that_stay),
     TEST(test_a_fork_in_the_middle_of_a_run_loses_nothing),
     TEST(test_of_two_sides_that_lost_one_release_stays),
     TEST(test_a_report_tells_what_was_lost_and_what_ran_twice),

@@ -17,7 +17,7 @@ installed() { nk "$1" -n "$2" get configmap app -o 'jsonpath={.data.version}'; }
 chart_ready() { nk "$1" get helmchart charted -o json | jq -e '.metadata.generation as $g | .status.conditions[0] | .status == "True" and .observedGeneration == $g'; }
 
 for name in upgrade-uninstall uninstall-upgrade uninstall-failed upgrade-rollback upgrade-reinstall history-upgrade \
-    lone-reinstall lone-uninstall client-side running; do
+    lone-reinstall lone-uninstall client-side running hooked; do
     release_put 1 "$name" 1
 done
 release_put 1 upgrade-rollback 2
@@ -49,6 +49,10 @@ release_put 1 running 2
 running=$!
 wait_for 120 nk 3 -n running get configmap only-3
 wait_equal 120 web:3 nk 3 -n running get deployment web -o 'jsonpath={.spec.template.spec.containers[0].image}'
+release_put 1 hooked 2 --set migrations=0
+release_put 3 hooked 3 --set migrations=1 --timeout 10m 2>hooked.log &
+hooked=$!
+wait_for 120 nk 3 -n hooked get job migrate
 release_put 1 charted 2 && chart_set 3 3
 wait_for 120 chart_ready 3
 net_heal
@@ -58,7 +62,10 @@ wait_for 60 net_merged
 # Interrupted, Helm marks its revision as failed.
 kill "$running" 2>/dev/null || true
 wait "$running" && fail "the upgrade that lost has succeeded"
-for name in install-install upgrade-uninstall upgrade-reinstall client-side running; do
+# Helm takes the other side's Job for its own, and goes on.
+wait "$hooked" && fail "the upgrade that waited for a hook has succeeded"
+check_contains "$(cat hooked.log)" "the revision of this Helm command was dropped"
+for name in install-install upgrade-uninstall upgrade-reinstall client-side running hooked; do
     release_check 3 "$name" 2
     one_conflict "$name"
 done
