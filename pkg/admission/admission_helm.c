@@ -38,11 +38,22 @@ static bool has_conflict(struct api_call *call, const char *name)
     return false;
 }
 
+static bool has_status(const json_t *record, const char *status)
+{
+    return !strcmp(kube_label(record, "status") ?: "", status);
+}
+
 int admission_helm_record(struct api_call *call, json_t *record)
 {
     const char *name = kube_name(record), *resource = call->kind->plural;
     if (strncmp(name, HELM_RECORD_PREFIX, strlen(HELM_RECORD_PREFIX)) != 0 || !has_conflict(call, name))
         return 0;
+    /* An upgrade that fails writes the previous record again as it had read it. */
+    if (has_status(call->admission.old, "superseded") && has_status(record, "deployed"))
+        return call_conflict(
+            call, name,
+            "this revision was superseded by another Helm command, which prevailed when a "
+            "network partition healed; see kubectl get conflicts, and run the command again");
     json_auto_t *before = helm_record_summary(resource, call->admission.old);
     json_auto_t *after = helm_record_summary(resource, record);
     if (!before || !after || json_equal(json_at(before, "deployed"), json_at(after, "deployed")))
@@ -105,8 +116,7 @@ static bool may_be_running(struct api_call *call, const struct release *release)
         if (revision <= latest || !is_record_of(state.key.name, release->prefix, len))
             continue;
         json_auto_t *record = object_parse(call->server, &state, NULL);
-        const char *status = kube_label(record, "status") ?: "";
-        running = strcmp(status, "deployed") != 0 && strcmp(status, "uninstalled") != 0;
+        running = !has_status(record, "deployed") && !has_status(record, "uninstalled");
         latest = revision;
     }
     ops->iter_end(iter);

@@ -334,6 +334,7 @@ static void test_a_run_that_goes_on_does_not_overwrite_the_revision_that_stays(v
     run_begin(LOSER, 2);
     heal();
     json_decref(send_object(LOSER, 409, API_UPDATE, "secrets", record(LOSER, 2, "deployed")));
+    json_decref(send_object(LOSER, 409, API_UPDATE, "secrets", record(WINNER, 1, "deployed")));
     upgrade(WINNER, 3);
 }
 
