@@ -1,13 +1,13 @@
 /* See check_room.h. */
 #include "check_room.h"
 
+#include "base/disk_size.h"
 #include "output.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "codec/json.h"
-#include "kubelet/disk_usage.h"
 #include "pack/room.h"
 
 #include <glob.h>
@@ -43,7 +43,7 @@ static int64_t bytes_below(const char *dir, const char *folders)
     buf_printf(&pattern, "/%s", folders);
     glob(pattern.data, GLOB_NOSORT, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++)
-        bytes += disk_usage_below(found.gl_pathv[i], &never);
+        bytes += disk_size_below(found.gl_pathv[i], &never);
     globfree(&found);
     return bytes;
 }

@@ -1,4 +1,5 @@
 /* katena volume list and diff. */
+#include "base/disk_size.h"
 #include "output.h"
 #include "progress.h"
 #include "volume.h"
@@ -10,7 +11,6 @@
 #include "codec/json.h"
 #include "keep/kept_plan.h"
 #include "keep/retained_plan.h"
-#include "kubelet/disk_usage.h"
 #include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
 

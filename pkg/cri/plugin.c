@@ -2,9 +2,11 @@
 #include "cri/plugin.h"
 
 #include "base/mem.h"
+#include "codec/json.h"
 #include "cri/grpc.h"
 
 #include <pthread.h>
+#include <string.h>
 #include <sys/queue.h>
 
 struct call {
@@ -100,4 +102,17 @@ int plugin_stream(struct plugin_calls *calls, const char *socket, const struct p
                          &(struct stream){method, fn, arg}, err);
     end(calls, call);
     return rc;
+}
+
+json_t *plugin_newest_driver(json_t *drivers, const char *name)
+{
+    const char *socket;
+    json_t *driver, *newest = NULL;
+    json_object_foreach(drivers, socket, driver)
+    {
+        if (!strcmp(json_str_or_empty(driver, "name"), name) &&
+            json_int_or(0, driver, "since") >= json_int_or(0, newest, "since"))
+            newest = driver;
+    }
+    return json_deep_copy(newest);
 }

@@ -32,6 +32,10 @@ struct plugin_method {
         path, &plugin__##request##__descriptor, &plugin__##response##__descriptor, timeout_s \
     }
 
+/* Among the members of drivers, a copy of the one with that "name" that registered last ("since"); NULL:
+ * there is none. */
+json_t *plugin_newest_driver(json_t *drivers, const char *name);
+
 /* The calls in progress. */
 struct plugin_calls;
 struct plugin_calls *plugin_calls_new(void);

@@ -100,6 +100,7 @@ void csi_start(struct csi *csi)
                   *plugins = mem_printf("%s/plugins", k->plugin_dir);
     mem_auto char *registry = mem_printf("%s/" CSI__REGISTRY, k->plugin_dir);
     if (volume_make_dirs(pods, 0750, &err) || volume_make_dirs(plugins, 0750, &err) ||
+        volume_make_dirs(registry, 0750, &err) ||
         wakeups_on_directory(k->wakeups, registry, &csi->registry_task, &err))
         log_warn("kubelet", "no CSI driver can register: %s", err.message);
 }

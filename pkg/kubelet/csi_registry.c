@@ -42,23 +42,10 @@ struct look {
     int64_t period_s; /* after which a driver wants to be asked again; 0: none does */
 };
 
-json_t *kubelet_newest_driver(json_t *drivers, const char *name)
-{
-    const char *socket;
-    json_t *driver, *newest = NULL;
-    json_object_foreach(drivers, socket, driver)
-    {
-        if (!strcmp(json_str_or_empty(driver, "name"), name) &&
-            json_int_or(0, driver, "since") >= json_int_or(0, newest, "since"))
-            newest = driver;
-    }
-    return json_deep_copy(newest);
-}
-
 json_t *csi__driver(struct csi *csi, const char *name, struct err *err)
 {
     pthread_mutex_lock(&csi->lock);
-    json_t *newest = kubelet_newest_driver(csi->drivers, name);
+    json_t *newest = plugin_newest_driver(csi->drivers, name);
     pthread_mutex_unlock(&csi->lock);
     if (!newest)
         err_set(err, ERR_UNAVAILABLE, "driver name %s not found in the list of registered CSI drivers", name);

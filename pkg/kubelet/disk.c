@@ -5,6 +5,7 @@
  */
 #include "base/clock.h"
 #include "base/deadline.h"
+#include "base/disk_size.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"

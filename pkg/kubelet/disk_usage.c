@@ -1,52 +1,12 @@
 /* See disk_usage.h. */
 #include "kubelet/disk_usage.h"
 
+#include "base/disk_size.h"
 #include "base/mem.h"
-#include "base/tree_walk.h"
 #include "codec/json.h"
 #include "object/quantity.h"
-#include "pack/flow.h"
 
-#include <fcntl.h>
-#include <inttypes.h>
 #include <string.h>
-#include <sys/stat.h>
-
-struct tally {
-    dev_t device;
-    int64_t bytes;
-    const atomic_bool *stop;
-};
-
-static enum tree_step add_entry(void *arg, int dir, const char *name, const struct stat *st)
-{
-    struct tally *tally = arg;
-    (void)dir, (void)name;
-    if (st->st_dev != tally->device)
-        return TREE_SKIP;
-    tally->bytes += st->st_blocks * INT64_C(512);
-    return *tally->stop ? TREE_STOP : TREE_GO_ON;
-}
-
-int64_t disk_usage_below(const char *dir, const atomic_bool *stop)
-{
-    struct stat st;
-    flow_auto_fd int top = open(dir, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    if (top < 0 || fstat(top, &st) != 0)
-        return 0;
-    struct tally tally = {st.st_dev, st.st_blocks * INT64_C(512), stop};
-    tree_walk(top, add_entry, &tally);
-    return tally.bytes;
-}
-
-void disk_size_text(char out[32], int64_t bytes)
-{
-    static const char *const units[] = {"", "Ki", "Mi", "Gi", "Ti"};
-    size_t unit = 0;
-    for (; bytes && bytes % 1024 == 0 && unit < 4; unit++)
-        bytes /= 1024;
-    snprintf(out, 32, "%" PRId64 "%s", bytes, units[unit]);
-}
 
 /* group: "requests" or "limits". 0: none. */
 static int64_t storage_of(const json_t *container, const char *group)
@@ -131,18 +91,18 @@ static void add_files(struct disk_usage *usage, const char *pod_dir, const char 
     json_t *layer, *volume;
     size_t i;
     char *volumes mem_auto = mem_printf("%s/volumes", pod_dir);
-    usage->bytes = disk_usage_below(volumes, stop);
+    usage->bytes = disk_size_below(volumes, stop);
     json_array_foreach(json_at(usage->object, "spec", "volumes"), i, volume)
     {
         name = json_str_or_empty(volume, "name");
         char *path mem_auto = mem_printf("%s/volumes/kubernetes.io~empty-dir/%s", pod_dir, name);
         if (limit_of_volume(volume) > 0)
-            json_object_set_new(usage->volumes, name, json_integer(disk_usage_below(path, stop)));
+            json_object_set_new(usage->volumes, name, json_integer(disk_size_below(path, stop)));
     }
     json_object_foreach(usage->containers, name, layer)
     {
         char *logs mem_auto = mem_printf("%s/%s", log_dir, name);
-        json_integer_set(layer, json_integer_value(layer) + disk_usage_below(logs, stop));
+        json_integer_set(layer, json_integer_value(layer) + disk_size_below(logs, stop));
         usage->bytes += json_integer_value(layer);
     }
 }
@@ -159,7 +119,7 @@ static int64_t measure_layer(struct kubelet *k, const char *container_id)
     int64_t bytes = 0;
     for (size_t i = 0; mount && i < mount->n_options; i++)
         if (!strncmp(mount->options[i], upper, strlen(upper)))
-            bytes = disk_usage_below(mount->options[i] + strlen(upper), &k->stopping);
+            bytes = disk_size_below(mount->options[i] + strlen(upper), &k->stopping);
     cri_free(snapshot);
     return bytes;
 }

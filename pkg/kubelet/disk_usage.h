@@ -4,13 +4,6 @@
 
 #include "kubelet/kubelet_internal.h"
 
-/* Bytes on the disk below a directory, which other file systems mounted there do not add to. Large ones take
- * their time: stop ends it, with what was found so far. */
-int64_t disk_usage_below(const char *dir, const atomic_bool *stop);
-
-/* In the largest unit that divides it, as Kubernetes writes sizes: "12Mi". */
-void disk_size_text(char out[32], int64_t bytes);
-
 struct disk_usage {
     json_t *object;     /* the pod */
     json_t *containers; /* name to bytes: written layer and logs */

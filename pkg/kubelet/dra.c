@@ -8,6 +8,7 @@
 #include "client/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "cri/plugin.h"
 
 #include <string.h>
 
@@ -42,7 +43,7 @@ void dra_set_drivers(struct dra *dra, const json_t *drivers)
 json_t *dra__driver(struct dra *dra, const char *name)
 {
     pthread_mutex_lock(&dra->lock);
-    json_t *driver = kubelet_newest_driver(dra->drivers, name);
+    json_t *driver = plugin_newest_driver(dra->drivers, name);
     pthread_mutex_unlock(&dra->lock);
     return driver;
 }

@@ -1,10 +1,10 @@
 /* See huge_pages.h. */
 #include "kubelet/huge_pages.h"
 
+#include "base/disk_size.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "kubelet/disk_usage.h"
 #include "object/quantity.h"
 
 #include <dirent.h>

@@ -348,7 +348,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     if (rc == 0)
         rc = register_first(k, err);
     if (rc == 0)
-        rc = wakeups_new(&k->wakeups, k->pool, err);
+        rc = wakeups_new(&k->wakeups, k->pool, "kubelet-wakeups", err);
     if (rc == 0) {
         rc = thread_start(&k->pleg_thread, THREAD("kubelet-pleg"), kubelet_pleg, k, err);
         k->pleg_running = rc == 0;

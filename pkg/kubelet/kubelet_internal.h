@@ -276,9 +276,6 @@ int64_t usage_node_memory(void);
 /* admit.c: 0 for a pod that is taken, or has been ended; else when to ask again, wall clock */
 int64_t pod_admit(struct kubelet_pod *pod, const json_t *object);
 
-/* csi_registry.c: a copy of the one of that name that has registered last; NULL: there is none */
-json_t *kubelet_newest_driver(json_t *drivers, const char *name);
-
 /* abilities.c */
 int kubelet_find_abilities(struct kubelet *k, struct err *err);
 const struct need *kubelet_unmet(const struct kubelet *k, const json_t *pod);

@@ -1,13 +1,13 @@
 /* What the node does that a pod leaves. It keeps all that the pod needs to go on, until it runs elsewhere. */
 #include "kubelet/move_internal.h"
 
+#include "base/disk_size.h"
 #include "base/tree_remove.h"
 #include "cri/carry.h"
 #include "kubelet/processes.h"
 #include "kubelet/sandbox_net.h"
 #include "pack/pack.h"
 #include "kubelet/claim_volume.h"
-#include "kubelet/disk_usage.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -157,7 +157,7 @@ static int measure_volumes(struct kubelet_pod *pod, struct err *err)
         if (!claim_volume_used(pod->kubelet->data_dir, path))
             return err_set(err, ERR_CONFLICT,
                            "according to the target, a replicated volume is on another node");
-        bytes += disk_usage_below(path, &pod->kubelet->stopping);
+        bytes += disk_size_below(path, &pod->kubelet->stopping);
     }
     json_set_int(pod->move->record, "followBytes", bytes);
     return 0;

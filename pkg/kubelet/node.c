@@ -5,6 +5,7 @@
  * that it is not.
  */
 #include "base/clock.h"
+#include "base/disk_size.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
@@ -12,7 +13,6 @@
 #include "client/network.h"
 #include "codec/json.h"
 #include "kubelet/devices.h"
-#include "kubelet/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/volume_records.h"
 #include "kubelet/fence.h"

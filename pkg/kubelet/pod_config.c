@@ -19,22 +19,6 @@
 #include <stdio.h>
 #include <string.h>
 
-void pod_mounts_add(struct pod_mounts *mounts, const char *host_path, const char *container_path,
-                    bool read_only)
-{
-    struct pod_mount mount = {.host_path = mem_strdup(host_path),
-                              .container_path = mem_strdup(container_path),
-                              .read_only = read_only};
-    APPEND(mounts->items, mounts->count, mount);
-}
-
-void pod_mounts_add_device(struct pod_mounts *mounts, const char *host_path, const char *container_path,
-                           const char *permissions)
-{
-    pod_mounts_add(mounts, host_path, container_path, false);
-    mounts->items[mounts->count - 1].permissions = mem_strdup(permissions);
-}
-
 static void add_unless_taken(struct pod_mounts *mounts, const json_t *item)
 {
     const char *from = json_str_or_empty(item, "host_path"), *to = json_str_or_empty(item, "container_path");
@@ -57,17 +41,6 @@ void pod_config_add_allocations(struct pod_mounts *mounts, json_t *env, const js
         json_array_foreach(json_object_get(allocation, "mounts"), j, item) add_unless_taken(mounts, item);
         json_array_foreach(json_object_get(allocation, "devices"), j, item) add_unless_taken(mounts, item);
     }
-}
-
-void pod_mounts_free(struct pod_mounts *mounts)
-{
-    for (size_t i = 0; i < mounts->count; i++) {
-        free(mounts->items[i].host_path);
-        free(mounts->items[i].container_path);
-        free(mounts->items[i].permissions);
-    }
-    free(mounts->items);
-    *mounts = (struct pod_mounts){0};
 }
 
 Cri__Pair *pod_config__pair(const char *key, const char *value)

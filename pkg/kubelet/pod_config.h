@@ -6,6 +6,7 @@
 #define KATENA_KUBELET_POD_CONFIG_H
 
 #include "cri/runtime.h"
+#include "kubelet/pod_mounts.h"
 
 #include <jansson.h>
 #include <stdint.h>
@@ -25,27 +26,6 @@ struct pod_config_context {
     int user_range; /* of the host's ids, that the pod's users are: the first one by USER_RANGE_SIZE; 0: the
                        host's */
 };
-
-/* One mount, or device, to be made in a container. */
-struct pod_mount {
-    char *host_path;
-    char *container_path;
-    bool read_only;
-    int propagation;     /* Cri__MountPropagation */
-    bool read_only_tree; /* also what is mounted below, where the runtime can */
-    bool relabel;        /* with SELinux, its files get the label of the container */
-    bool unmapped; /* its ids stay those of the host in a user namespace, since overlayfs cannot map them */
-    char *permissions; /* of a device, "rw"; NULL: it is a mount */
-};
-struct pod_mounts {
-    struct pod_mount *items;
-    size_t count;
-};
-void pod_mounts_add(struct pod_mounts *mounts, const char *host_path, const char *container_path,
-                    bool read_only);
-void pod_mounts_add_device(struct pod_mounts *mounts, const char *host_path, const char *container_path,
-                           const char *permissions);
-void pod_mounts_free(struct pod_mounts *mounts);
 
 /* Adds what device plugins want a container to have, but for the paths and variables that it has already. */
 void pod_config_add_allocations(struct pod_mounts *mounts, json_t *env, const json_t *allocations);
@@ -77,10 +57,6 @@ bool pod_config_any_privileged(const json_t *pod); /* of its containers */
 /* What decides whether a running container is still the one the specification wants. */
 void pod_config_hash(char out[17], const json_t *container);
 
-/* The user of a container: from its securityContext, else the pod's; -1: the image's. */
-int64_t pod_config_user(const json_t *pod, const json_t *container);
-/* The user that the specification gives to all containers; -1: to one of them another, or none. */
-int64_t pod_config_common_user(const json_t *pod);
 bool pod_config_non_root(const json_t *pod, const json_t *container);
 
 /* oom_score_adj by quality of service: the less a pod's memory was promised, the sooner it goes. */

@@ -5,6 +5,7 @@
 #include "client/needs.h"
 #include "codec/json.h"
 #include "kubelet/pod_cgroup.h"
+#include "kubelet/pod_user.h"
 #include "kubelet/selinux.h"
 
 #include <string.h>
@@ -64,28 +65,6 @@ static const json_t *security(const json_t *pod, const json_t *container, const 
 {
     const json_t *value = json_at(container, "securityContext", member);
     return value ? value : json_at(pod, "spec", "securityContext", member);
-}
-
-int64_t pod_config_user(const json_t *pod, const json_t *container)
-{
-    const json_t *user = security(pod, container, "runAsUser");
-    return json_is_integer(user) ? json_integer_value(user) : -1;
-}
-
-int64_t pod_config_common_user(const json_t *pod)
-{
-    static const char *const lists[] = {"containers", "initContainers"};
-    int64_t common = pod_config_user(pod, json_array_get(json_at(pod, "spec", "containers"), 0));
-    for (size_t l = 0; l < 2; l++) {
-        size_t i;
-        json_t *container;
-        json_array_foreach(json_at(pod, "spec", lists[l]), i, container)
-        {
-            if (pod_config_user(pod, container) != common)
-                return -1;
-        }
-    }
-    return common;
 }
 
 bool pod_config_non_root(const json_t *pod, const json_t *container)
@@ -207,7 +186,7 @@ Cri__LinuxPodSandboxConfig *pod_config__sandbox(const struct pod_config_context 
     context->selinux_options = new_selinux(pod_context, NULL);
     context->privileged = pod_config_any_privileged(pod);
     context->supplemental_groups_policy = groups_policy(pod);
-    int64_t user = pod_config_user(pod, NULL);
+    int64_t user = pod_user_of(pod, NULL);
     if (user >= 0)
         context->run_as_user = new_int64(user);
     const json_t *group = security(pod, NULL, "runAsGroup");
@@ -238,7 +217,7 @@ static const char *const readonly_paths[] = {"/proc/bus", "/proc/fs", "/proc/irq
 static void set_user(Cri__LinuxContainerSecurityContext *out, const json_t *pod, const json_t *container,
                      const Cri__Image *image, const char *image_user)
 {
-    int64_t user = pod_config_user(pod, container);
+    int64_t user = pod_user_of(pod, container);
     const json_t *group = security(pod, container, "runAsGroup");
     if (json_is_integer(group))
         out->run_as_group = new_int64(json_integer_value(group));

@@ -20,6 +20,7 @@
 #include "kubelet/pod_env.h"
 #include "kubelet/pod_hostname.h"
 #include "kubelet/pod_image.h"
+#include "kubelet/pod_user.h"
 #include "kubelet/selinux.h"
 #include "kubelet/slots.h"
 #include "kubelet/volume.h"
@@ -347,7 +348,7 @@ static int check_non_root(const struct kubelet_container *c, const json_t *objec
     char of[700];
     if (!pod_config_non_root(object, spec))
         return 0;
-    int64_t user = pod_config_user(object, spec);
+    int64_t user = pod_user_of(object, spec);
     if (user > 0 || (user < 0 && image && image->uid && image->uid->value != 0))
         return 0;
     snprintf(of, sizeof(of), "(pod: \"%s_%s(%s)\", container: %s)", c->pod->name, c->pod->namespace,

@@ -3,13 +3,13 @@
  * that one has given back what it had. See pressure_plan.h.
  */
 #include "base/clock.h"
+#include "base/disk_size.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/disk_policy.h"
-#include "kubelet/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_cgroup.h"
 #include "object/pod_resources.h"

@@ -9,6 +9,7 @@
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/static_pod_plan.h"
+#include "kubelet/volume.h"
 #include "kubelet/wakeups.h"
 
 #include <dirent.h>
@@ -201,7 +202,8 @@ struct static_pods *static_pods_new(struct kubelet *k)
 void static_pods_start(struct static_pods *s)
 {
     struct err err;
-    if (wakeups_on_directory(s->kubelet->wakeups, s->dir, &s->change_task, &err))
+    if (volume_make_dirs(s->dir, 0750, &err) ||
+        wakeups_on_directory(s->kubelet->wakeups, s->dir, &s->change_task, &err))
         log_warn("kubelet", "static pods: %s", err.message);
 }
 

@@ -7,6 +7,7 @@
 #include "base/tree_remove.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "cri/runtime.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/huge_pages.h"
 #include "kubelet/sub_path.h"

@@ -9,7 +9,7 @@
 
 #include "client/client.h"
 #include "kubelet/fields.h"
-#include "kubelet/pod_config.h"
+#include "kubelet/pod_mounts.h"
 
 /* In a pod's directory: see image_volume.h. What lies in "volumes" counts as the pod's own use of the disk.
  */

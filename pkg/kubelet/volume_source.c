@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "kubelet/pod_user.h"
 
 #include <sodium.h>
 #include <assert.h>
@@ -211,7 +212,7 @@ static int add_token(struct payload *payload, const struct volume_context *conte
     if (*context->due_us == 0 || due_us < *context->due_us)
         *context->due_us = due_us;
     /* Only for the user that all containers have, or else for the volume's group. */
-    int64_t user = pod_config_common_user(pod_of(context));
+    int64_t user = pod_user_common(pod_of(context));
     bool owned = user >= 0 || json_at(pod_of(context), "spec", "securityContext", "fsGroup");
     return payload_add(payload, path, token, strlen(token), owned ? 0600 : mode, user, err);
 }

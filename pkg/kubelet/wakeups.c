@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "base/thread.h"
-#include "kubelet/volume.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -62,12 +61,12 @@ void wakeups_free(struct wakeups *w)
     free(w);
 }
 
-int wakeups_new(struct wakeups **out, struct pool *pool, struct err *err)
+int wakeups_new(struct wakeups **out, struct pool *pool, const char *thread_name, struct err *err)
 {
     struct wakeups *w = mem_alloc(sizeof(*w));
     *w = (struct wakeups){
         .pool = pool, .epoll = epoll_create1(EPOLL_CLOEXEC), .stop = eventfd(0, EFD_CLOEXEC)};
-    int rc = wait_for(w, w->stop, NULL) ? thread_start(&w->thread, THREAD("kubelet-wakeups"), run, w, err)
+    int rc = wait_for(w, w->stop, NULL) ? thread_start(&w->thread, THREAD(thread_name), run, w, err)
                                         : err_set_errno(err, "cannot wait for events of the host");
     if (rc) {
         wakeups_free(w);
@@ -99,9 +98,7 @@ static struct source *add_source(struct wakeups *w, struct task *task, int inoti
 
 int wakeups_on_directory(struct wakeups *w, const char *dir, struct task *task, struct err *err)
 {
-    int rc = volume_make_dirs(dir, 0750, err);
-    if (rc)
-        return rc;
+    int rc = 0;
     int fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
     if (fd < 0 || !wait_for(w, fd, add_source(w, task, fd)) ||
         inotify_add_watch(fd, dir, IN_CREATE | IN_DELETE | IN_MOVE | IN_CLOSE_WRITE) < 0)

@@ -18,6 +18,7 @@
 #include "kubelet/pod_env.h"
 #include "kubelet/pod_hostname.h"
 #include "kubelet/pod_status.h"
+#include "kubelet/pod_user.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/volume.h"
 #include "kubelet/volume_payload.h"
@@ -517,10 +518,10 @@ static void test_the_user_of_a_token(void **state)
                              "'initContainers':[{'securityContext':{'runAsUser':5}}]}}");
     json_auto_t *some =
         parse("{'spec':{'containers':[{'securityContext':{'runAsUser':5}}],'initContainers':[{}]}}");
-    assert_int_equal(pod_config_common_user(one), 7);
-    assert_int_equal(pod_config_common_user(two), -1);
-    assert_int_equal(pod_config_common_user(own), 5);
-    assert_int_equal(pod_config_common_user(some), -1);
+    assert_int_equal(pod_user_common(one), 7);
+    assert_int_equal(pod_user_common(two), -1);
+    assert_int_equal(pod_user_common(own), 5);
+    assert_int_equal(pod_user_common(some), -1);
 }
 
 static void test_a_moved_clock_is_noticed(void **state)
