@@ -9,13 +9,12 @@
 #include "codec/json.h"
 #include "kubelet/claim_volume.h"
 #include "kubelet/wakeups.h"
-#include "object/storage.h"
 
 #include <string.h>
 
 int csi__share(struct csi *csi, struct err *err)
 {
-    const char *dir = csi->kubelet->plugin_dir;
+    const char *dir = csi->host->plugin_dir;
     keyed_mutex_lock(&csi->records->locks, VOLUME_RECORDS_NODE_LOCK);
     int rc = mounts_share(dir) ? 0 : err_set_errno(err, "share the mounts below %s", dir);
     keyed_mutex_unlock(&csi->records->locks, VOLUME_RECORDS_NODE_LOCK);
@@ -24,7 +23,7 @@ int csi__share(struct csi *csi, struct err *err)
 
 int csi_share_for(struct csi *csi, const struct pod_mounts *mounts, struct err *err)
 {
-    const char *dir = csi->kubelet->plugin_dir;
+    const char *dir = csi->host->plugin_dir;
     for (size_t i = 0; i < mounts->count; i++)
         if (mounts->items[i].propagation && !strncmp(mounts->items[i].host_path, dir, strlen(dir)))
             return csi__share(csi, err);
@@ -33,58 +32,45 @@ int csi_share_for(struct csi *csi, const struct pod_mounts *mounts, struct err *
 
 static void on_claim(void *arg, enum client_event event, const json_t *claim)
 {
-    struct kubelet *k = arg;
-    if (event != CLIENT_MODIFIED && event != CLIENT_ADDED)
-        return;
-    pthread_mutex_lock(&k->lock);
-    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
-        bool uses =
-            !strcmp(pod->namespace, kube_namespace(claim)) && storage_pod_uses(pod->object, kube_name(claim));
-        pod->volumes_dirty = pod->volumes_dirty || uses;
-        pthread_mutex_unlock(&pod->lock);
-        if (uses)
-            pool_schedule(k->pool, &pod->task, 0);
-    }
-    pthread_mutex_unlock(&k->lock);
+    const struct volume_host *host = ((struct csi *)arg)->host;
+    if (event == CLIENT_MODIFIED || event == CLIENT_ADDED)
+        host->ops->claim_changed(host->arg, claim);
 }
 
 static void on_attachment(void *arg, enum client_event event, const json_t *attachment)
 {
-    struct kubelet *k = arg;
+    const struct volume_host *host = ((struct csi *)arg)->host;
     if (event != CLIENT_DELETED && json_bool_at(attachment, "status", "attached") &&
-        !strcmp(json_str_or_empty(attachment, "spec", "nodeName"), k->node_name))
-        kubelet_wake_pods(k);
+        !strcmp(json_str_or_empty(attachment, "spec", "nodeName"), host->node_name))
+        host->ops->wake_pods(host->arg);
 }
 
 /* It may have been deleted, or have been in a history that has lost. */
 static void on_own_node(void *arg, enum client_event event, const json_t *node)
 {
     struct csi *csi = arg;
-    if (event != CLIENT_SYNCED && !strcmp(kube_name(node), csi->kubelet->node_name))
-        pool_schedule(csi->kubelet->pool, &csi->registry_task, 0);
+    if (event != CLIENT_SYNCED && !strcmp(kube_name(node), csi->host->node_name))
+        pool_schedule(csi->host->pool, &csi->registry_task, 0);
 }
 
 void csi__driver_came(struct csi *csi)
 {
-    struct kubelet *k = csi->kubelet;
-    kubelet_wake_pods(k);
-    pool_schedule(k->pool, &csi->unstage_task, 0);
+    const struct volume_host *host = csi->host;
+    host->ops->wake_pods(host->arg);
+    pool_schedule(host->pool, &csi->unstage_task, 0);
     if (csi->node_watch)
         return;
-    csi->node_watch = client_watch_start_metadata(k->client, &kube_csinodes, on_own_node, csi);
-    csi->claim_watch = client_watch_start_metadata(k->client, &claim_volume_claims, on_claim, k);
+    csi->node_watch = client_watch_start_metadata(host->client, &kube_csinodes, on_own_node, csi);
+    csi->claim_watch = client_watch_start_metadata(host->client, &claim_volume_claims, on_claim, csi);
     csi->attachment_watch =
-        client_watch_start(k->client, &kube_volumeattachments, NULL, NULL, on_attachment, k);
+        client_watch_start(host->client, &kube_volumeattachments, NULL, NULL, on_attachment, csi);
 }
 
-struct csi *csi_new(struct kubelet *k)
+struct csi *csi_new(const struct volume_host *host, struct volume_records *records)
 {
     struct csi *csi = mem_alloc(sizeof(*csi));
-    *csi = (struct csi){.kubelet = k,
-                        .drivers = json_object(),
-                        .records = k->volume_records,
-                        .device_drivers = json_object()};
+    *csi = (struct csi){
+        .host = host, .drivers = json_object(), .records = records, .device_drivers = json_object()};
     pthread_mutex_init(&csi->lock, NULL);
     task_init(&csi->registry_task, csi__look_for_drivers, NULL);
     task_init(&csi->unstage_task, csi__unstage_task, NULL);
@@ -94,14 +80,14 @@ struct csi *csi_new(struct kubelet *k)
 /* The charts of drivers mount these directories, and want them to be there. */
 void csi_start(struct csi *csi)
 {
-    struct kubelet *k = csi->kubelet;
+    const struct volume_host *host = csi->host;
     struct err err;
-    mem_auto char *pods = mem_printf("%s/pods", k->plugin_dir),
-                  *plugins = mem_printf("%s/plugins", k->plugin_dir);
-    mem_auto char *registry = mem_printf("%s/" CSI__REGISTRY, k->plugin_dir);
+    mem_auto char *pods = mem_printf("%s/pods", host->plugin_dir),
+                  *plugins = mem_printf("%s/plugins", host->plugin_dir);
+    mem_auto char *registry = mem_printf("%s/" CSI__REGISTRY, host->plugin_dir);
     if (volume_make_dirs(pods, 0750, &err) || volume_make_dirs(plugins, 0750, &err) ||
         volume_make_dirs(registry, 0750, &err) ||
-        wakeups_on_directory(k->wakeups, registry, &csi->registry_task, &err))
+        wakeups_on_directory(host->wakeups, registry, &csi->registry_task, &err))
         log_warn("kubelet", "no CSI driver can register: %s", err.message);
 }
 
@@ -110,8 +96,8 @@ void csi_free(struct csi *csi)
     client_watch_stop(csi->node_watch);
     client_watch_stop(csi->claim_watch);
     client_watch_stop(csi->attachment_watch);
-    pool_cancel(csi->kubelet->pool, &csi->registry_task);
-    pool_cancel(csi->kubelet->pool, &csi->unstage_task);
+    pool_cancel(csi->host->pool, &csi->registry_task);
+    pool_cancel(csi->host->pool, &csi->unstage_task);
     json_decref(csi->drivers);
     json_decref(csi->device_drivers);
     pthread_mutex_destroy(&csi->lock);

@@ -8,11 +8,11 @@
 #define KATENA_KUBELET_CSI_H
 
 #include "kubelet/volume.h"
+#include "kubelet/volume_host.h"
 
-struct kubelet;
 struct csi;
 
-struct csi *csi_new(struct kubelet *k);
+struct csi *csi_new(const struct volume_host *host, struct volume_records *records); /* borrows both */
 void csi_start(struct csi *csi); /* to look for drivers, once the Node is there */
 void csi_free(struct csi *csi);  /* once no task runs any more */
 

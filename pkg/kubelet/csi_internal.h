@@ -10,7 +10,6 @@
 
 #include "cri/plugin.h"
 #include "kubelet/csi_plan.h"
-#include "kubelet/kubelet_internal.h"
 #include "kubelet/volume_records.h"
 
 #define CSI__REGISTRY "plugins_registry"
@@ -18,12 +17,12 @@
 #define CSI__TIMEOUT_S 120
 
 struct csi {
-    struct kubelet *kubelet;
+    const struct volume_host *host;
     struct volume_records *records;
     struct task registry_task, unstage_task;
     /* registry task: */
-    int registry_failures;
-    json_t *device_drivers; /* those of dra.h, which come by the same registry */
+    int64_t registry_pause_us; /* before the next attempt; 0: the last one succeeded */
+    json_t *device_drivers;    /* see volume_host.h */
     struct client_watch *node_watch, *claim_watch, *attachment_watch; /* from the first driver on */
     pthread_mutex_t lock;
     /* under lock: */
@@ -44,7 +43,7 @@ int csi__call(struct csi *csi, const json_t *driver, const struct plugin_method 
               const json_t *request, struct err *err);
 
 /* csi_node.c: tells of the drivers in the CSINode, and in labels and an annotation of the Node */
-int csi__announce(struct kubelet *k, json_t *drivers, struct err *err);
+int csi__announce(const struct volume_host *host, json_t *drivers, struct err *err);
 
 /* csi_release.c: unstages what pods have left */
 int64_t csi__unstage_task(struct task *task);

@@ -46,7 +46,7 @@ static int add_labels(json_t *missing, const json_t *node, const json_t *driver,
     return 0;
 }
 
-static int write_node(struct kubelet *k, const json_t *node, json_t *labels, const json_t *ids,
+static int write_node(const struct volume_host *host, const json_t *node, json_t *labels, const json_t *ids,
                       struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
@@ -58,8 +58,8 @@ static int write_node(struct kubelet *k, const json_t *node, json_t *labels, con
         return 0;
     json_auto_t *patch =
         json_pack("{s{sO s{sO}}}", "metadata", "labels", labels, "annotations", ANNOTATION_IDS, annotation);
-    return client_patch(k->client, &kube_nodes, NULL, NULL, k->node_name, CLIENT_PATCH_MERGE, patch, NULL,
-                        err);
+    return client_patch(host->client, &kube_nodes, NULL, NULL, host->node_name, CLIENT_PATCH_MERGE, patch,
+                        NULL, err);
 }
 
 /* Those of entries that are in others, too. */
@@ -73,17 +73,18 @@ static json_t *common(const json_t *entries, const json_t *others)
     return both;
 }
 
-static int set_entries(struct kubelet *k, json_t *entries, struct err *err)
+static int set_entries(const struct volume_host *host, json_t *entries, struct err *err)
 {
     json_auto_t *patch = json_pack("{s{sO}}", "spec", "drivers", entries);
-    return client_patch(k->client, &kube_csinodes, NULL, NULL, k->node_name, CLIENT_PATCH_MERGE, patch, NULL,
-                        err);
+    return client_patch(host->client, &kube_csinodes, NULL, NULL, host->node_name, CLIENT_PATCH_MERGE, patch,
+                        NULL, err);
 }
 
-static int write_csi_node(struct kubelet *k, const json_t *node, json_t *entries, struct err *err)
+static int write_csi_node(const struct volume_host *host, const json_t *node, json_t *entries,
+                          struct err *err)
 {
     json_auto_t *old = NULL;
-    int rc = client_get(k->client, &kube_csinodes, NULL, k->node_name, &old, err);
+    int rc = client_get(host->client, &kube_csinodes, NULL, host->node_name, &old, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
     if (kube_equal(json_at(old, "spec", "drivers"), entries))
@@ -91,25 +92,25 @@ static int write_csi_node(struct kubelet *k, const json_t *node, json_t *entries
     if (!old) {
         json_auto_t *object = json_pack(
             "{ss ss s{ss s[{ss ss ss ss}]} s{sO}}", "apiVersion", "storage.k8s.io/v1", "kind", "CSINode",
-            "metadata", "name", k->node_name, "ownerReferences", "apiVersion", "v1", "kind", "Node", "name",
-            k->node_name, "uid", kube_uid(node), "spec", "drivers", entries);
-        return client_create(k->client, &kube_csinodes, NULL, object, NULL, err);
+            "metadata", "name", host->node_name, "ownerReferences", "apiVersion", "v1", "kind", "Node",
+            "name", host->node_name, "uid", kube_uid(node), "spec", "drivers", entries);
+        return client_create(host->client, &kube_csinodes, NULL, object, NULL, err);
     }
-    rc = set_entries(k, entries, err);
+    rc = set_entries(host, entries, err);
     if (rc != ERR_INVALID)
         return rc;
     /* An entry cannot change, but it can go and come. */
     json_auto_t *unchanged = common(entries, json_at(old, "spec", "drivers"));
-    rc = set_entries(k, unchanged, err);
-    return rc ? rc : set_entries(k, entries, err);
+    rc = set_entries(host, unchanged, err);
+    return rc ? rc : set_entries(host, entries, err);
 }
 
-int csi__announce(struct kubelet *k, json_t *drivers, struct err *err)
+int csi__announce(const struct volume_host *host, json_t *drivers, struct err *err)
 {
     json_auto_t *node = NULL, *entries = json_array(), *labels = json_object(), *ids = json_object();
     size_t count;
     mem_auto const char **sockets = json_sorted_keys(drivers, &count);
-    int rc = client_get(k->client, &kube_nodes, NULL, k->node_name, &node, err);
+    int rc = client_get(host->client, &kube_nodes, NULL, host->node_name, &node, err);
     for (size_t i = 0; !rc && i < count; i++) {
         const json_t *driver = json_object_get(drivers, sockets[i]);
         const char *name = json_str_or_empty(driver, "name");
@@ -120,6 +121,6 @@ int csi__announce(struct kubelet *k, json_t *drivers, struct err *err)
         rc = add_labels(labels, node, driver, err);
     }
     if (!rc)
-        rc = write_node(k, node, labels, ids, err);
-    return rc ? rc : write_csi_node(k, node, entries, err);
+        rc = write_node(host, node, labels, ids, err);
+    return rc ? rc : write_csi_node(host, node, entries, err);
 }

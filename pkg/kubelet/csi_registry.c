@@ -8,9 +8,9 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/worker.h"
 #include "client/csi.h"
 #include "codec/json.h"
-#include "kubelet/dra.h"
 
 #include <dirent.h>
 #include <string.h>
@@ -55,7 +55,7 @@ json_t *csi__driver(struct csi *csi, const char *name, struct err *err)
 int csi__call(struct csi *csi, const json_t *driver, const struct plugin_method *method,
               const json_t *request, struct err *err)
 {
-    int rc = plugin_call(csi->kubelet->plugin_calls, json_str_or_empty(driver, "endpoint"), method, request,
+    int rc = plugin_call(csi->host->plugin_calls, json_str_or_empty(driver, "endpoint"), method, request,
                          NULL, err);
     return rc ? err_wrap(err, "%s", method->path + strlen(CSI__NODE)) : 0;
 }
@@ -101,10 +101,10 @@ static void tell(struct look *look, const char *socket, const char *refusal)
 
 static void meet_device_driver(struct look *look, const char *socket, json_t *driver)
 {
-    bool understood = dra_service(driver);
-    if (understood)
+    const char *refusal = look->csi->host->ops->refuse_device_driver(driver);
+    if (!refusal)
         json_object_set(look->device_drivers, socket, driver);
-    tell(look, socket, understood ? NULL : "the driver supports neither v1.DRAPlugin nor v1beta1.DRAPlugin");
+    tell(look, socket, refusal);
 }
 
 static void meet(struct look *look, const char *socket, int64_t since_ns)
@@ -119,7 +119,7 @@ static void meet(struct look *look, const char *socket, int64_t since_ns)
     json_set_int(driver, "since", since_ns);
     if (!*json_str_or_empty(driver, "endpoint"))
         json_set_str(driver, "endpoint", socket);
-    if (!strcmp(json_str_or_empty(driver, "type"), DRA_PLUGIN_TYPE))
+    if (!strcmp(json_str_or_empty(driver, "type"), look->csi->host->ops->device_driver_type))
         meet_device_driver(look, socket, driver);
     else if (check_kind(driver, &err) || ask(look, driver, &get_node, &err) ||
              ask(look, driver, &get_capabilities, &err))
@@ -134,7 +134,7 @@ static void keep(struct look *look, const char *socket, const json_t *known)
     json_auto_t *driver = json_deep_copy(known), *wishes = NULL;
     struct err err;
     look->failed |=
-        csi_read_wishes(look->csi->kubelet->client, json_str_or_empty(driver, "name"), &wishes, &err) != 0;
+        csi_read_wishes(look->csi->host->client, json_str_or_empty(driver, "name"), &wishes, &err) != 0;
     int64_t period_s = json_int_or(0, wishes, "nodeAllocatableUpdatePeriodSeconds");
     if (period_s)
         look->failed |= ask(look, driver, &get_node, &err) != 0;
@@ -159,7 +159,7 @@ static void look_at(struct look *look, const char *socket)
         return;
     }
     if (clock_wall_us() - since_ns / 1000 < 10 * RETRY_MIN_US && clock_wall_us() > since_ns / 1000)
-        look->csi->registry_failures = 0; /* a new one does not wait as long as a dead one */
+        look->csi->registry_pause_us = 0; /* a new one does not wait as long as a dead one */
     meet(look, socket, since_ns);
 }
 
@@ -171,7 +171,7 @@ static int admit(struct look *look, json_t *more, struct err *err)
     const char *socket;
     json_t *driver;
     json_object_update(all, more);
-    int rc = csi__announce(look->csi->kubelet, all, err);
+    int rc = csi__announce(look->csi->host, all, err);
     if (rc)
         return rc;
     json_object_update(look->drivers, more);
@@ -201,11 +201,11 @@ int64_t csi__look_for_drivers(struct task *task)
 {
     struct csi *csi = (struct csi *)((char *)task - offsetof(struct csi, registry_task));
     struct look look = {.csi = csi,
-                        .calls = csi->kubelet->plugin_calls,
+                        .calls = csi->host->plugin_calls,
                         .drivers = json_object(),
                         .fresh = json_object(),
                         .device_drivers = json_object()};
-    mem_auto char *dir = mem_printf("%s/" CSI__REGISTRY, csi->kubelet->plugin_dir);
+    mem_auto char *dir = mem_printf("%s/" CSI__REGISTRY, csi->host->plugin_dir);
     DIR *d = opendir(dir);
     for (struct dirent *entry; d && (entry = readdir(d));) {
         mem_auto char *socket = mem_printf("%s/%s", dir, entry->d_name);
@@ -216,8 +216,8 @@ int64_t csi__look_for_drivers(struct task *task)
         closedir(d);
     json_decref(csi->device_drivers);
     csi->device_drivers = look.device_drivers;
-    dra_set_drivers(csi->kubelet->dra, look.device_drivers);
-    if (!csi->kubelet->stopping)
+    csi->host->ops->set_device_drivers(csi->host->arg, look.device_drivers);
+    if (!*csi->host->stopping)
         admit_fresh(&look);
     bool came = json_object_size(look.fresh);
     json_decref(look.fresh);
@@ -227,9 +227,9 @@ int64_t csi__look_for_drivers(struct task *task)
     pthread_mutex_unlock(&csi->lock);
     if (came)
         csi__driver_came(csi);
-    csi->registry_failures = look.failed ? csi->registry_failures + 1 : 0;
+    csi->registry_pause_us =
+        look.failed ? worker_backoff(csi->registry_pause_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
     if (look.failed)
-        return clock_mono_us() + retry_time_us(csi->registry_failures, RETRY_MIN_US, RETRY_MAX_US) -
-               clock_wall_us();
+        return clock_mono_us() + csi->registry_pause_us;
     return look.period_s ? clock_mono_us() + look.period_s * 1000000 : POOL_NEVER;
 }

@@ -89,7 +89,7 @@ static int unstage_later(struct csi *csi, const json_t *record, struct err *err)
     json_object_del(rest, "published");
     json_object_set_new(rest, "unpublished", json_true());
     int rc = volume_records_keep(csi->records, rest, err);
-    pool_schedule(csi->kubelet->pool, &csi->unstage_task, clock_mono_us() + UNSTAGE_AGAIN_US);
+    pool_schedule(csi->host->pool, &csi->unstage_task, clock_mono_us() + UNSTAGE_AGAIN_US);
     return rc;
 }
 

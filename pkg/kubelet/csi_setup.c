@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "client/csi.h"
+#include "client/event.h"
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
@@ -103,7 +104,7 @@ static int read_attachment(struct setup *s, struct err *err)
 {
     if (!needs_attachment(s))
         return 0;
-    mem_auto char *name = csi_attachment_name(s->view.source.volume, s->csi->kubelet->node_name);
+    mem_auto char *name = csi_attachment_name(s->view.source.volume, s->csi->host->node_name);
     json_auto_t *attachment = NULL;
     int rc = client_get(s->context->client, &kube_volumeattachments, NULL, name, &attachment, err);
     if (rc && rc != ERR_NOT_FOUND)
@@ -225,7 +226,7 @@ static int expand(struct setup *s, struct err *err)
                                         rc ? &own : err)
                         : 0;
     if (!rc && !written)
-        event_record_kind(s->csi->kubelet->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL,
+        event_record_kind(s->csi->host->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL,
                           "FileSystemResizeSuccessful",
                           "MountVolume.NodeExpandVolume succeeded for volume \"%s\"",
                           kube_name(s->view.source.volume));
@@ -253,7 +254,7 @@ static void try_step(const struct setup *s, int (*step)(struct setup *, struct e
     struct err err;
     if (!with_driver(*s, step, &err))
         return;
-    event_record(s->csi->kubelet->events, s->view.pod, EVENT_WARNING, reason, "volume \"%s\" : %s",
+    event_record(s->csi->host->events, s->view.pod, EVENT_WARNING, reason, "volume \"%s\" : %s",
                  json_str_or_empty(s->view.source.entry, "name"), err.message);
     come_again(s->context, RETRY_US);
 }
@@ -269,7 +270,7 @@ int csi_setup(const struct volume_context *context, const struct volume_origin *
                       .view = {.source = *source,
                                .pod = context->fields->pod,
                                .wishes = wishes,
-                               .plugin_dir = context->csi->kubelet->plugin_dir}};
+                               .plugin_dir = context->csi->host->plugin_dir}};
     *path = csi_target(&s.view);
     s.record = json_object_get(records, *path);
     bool published = json_bool_at(s.record, "published");

@@ -16,7 +16,7 @@ bool csi_stats(struct csi *csi, const char *path, json_t **out)
     json_auto_t *record = volume_records_find(csi->records, path);
     json_auto_t *driver = csi__driver(csi, json_str_or_empty(record, "driver"), &err), *answer = NULL;
     if (csi_can(driver, CSI_STATS))
-        plugin_call(csi->kubelet->plugin_calls, json_str_or_empty(driver, "endpoint"), &get_stats, record,
+        plugin_call(csi->host->plugin_calls, json_str_or_empty(driver, "endpoint"), &get_stats, record,
                     &answer, &err);
     *out = answer ? json_object() : NULL;
     size_t i;

@@ -171,7 +171,7 @@ int flex_volume_setup(const struct volume_context *context, const struct volume_
         return 0;
     if (!strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block"))
         return err_set(err, ERR_INVALID, "a flexVolume is not a block device");
-    return find_program(&program, context->records->kubelet->plugin_dir,
+    return find_program(&program, context->records->host->plugin_dir,
                         json_str_or_empty(settings_of(source), "driver"), err)
                ?: publish(context, source, program, *path, err);
 }
@@ -187,7 +187,7 @@ int flex_volume_release(struct volume_records *r, const json_t *record, struct e
 {
     const char *path = json_str_or_empty(record, "target_path");
     const char *unmount[] = {json_str_or_empty(record, "program"), "unmount", path, NULL};
-    int rc = call(unmount, wakeups_stop_fd(r->kubelet->wakeups), NULL, err);
+    int rc = call(unmount, wakeups_stop_fd(r->host->wakeups), NULL, err);
     if (mounts_has(path))
         return rc ? rc : err_set(err, ERR_CONFLICT, "the driver has left %s mounted", path);
     if (rmdir(path) != 0 && errno != ENOENT && rc)

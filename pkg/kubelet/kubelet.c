@@ -311,8 +311,9 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->disk_deadline = deadline_new("ImageGC", NULL, NULL, NULL);
     task_init(&k->pressure_task, kubelet_relieve, NULL);
     task_init(&k->node_task, kubelet_node_task, NULL);
-    k->volume_records = volume_records_new(k);
-    k->csi = csi_new(k);
+    k->volume_host = kubelet_volume_host(k);
+    k->volume_records = volume_records_new(&k->volume_host);
+    k->csi = csi_new(&k->volume_host, k->volume_records);
     k->dra = dra_new(k);
     k->fence = fence_new(k);
     k->static_pods = static_pods_new(k);
@@ -349,6 +350,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
         rc = register_first(k, err);
     if (rc == 0)
         rc = wakeups_new(&k->wakeups, k->pool, "kubelet-wakeups", err);
+    k->volume_host.wakeups = k->wakeups;
     if (rc == 0) {
         rc = thread_start(&k->pleg_thread, THREAD("kubelet-pleg"), kubelet_pleg, k, err);
         k->pleg_running = rc == 0;

@@ -19,6 +19,7 @@
 #include "kubelet/pod_plan.h"
 #include "kubelet/pod_resize.h"
 #include "kubelet/pressure_plan.h"
+#include "kubelet/volume_host.h"
 
 #include <jansson.h>
 #include <pthread.h>
@@ -193,6 +194,7 @@ struct kubelet {
     struct moves *moves; /* NULL: pods do not move */
     char *plugin_dir;
     struct plugin_calls *plugin_calls;
+    struct volume_host volume_host;
     struct volume_records *volume_records;
     struct csi *csi;
     struct devices *devices;
@@ -275,6 +277,9 @@ int64_t usage_node_memory(void);
 
 /* admit.c: 0 for a pod that is taken, or has been ended; else when to ask again, wall clock */
 int64_t pod_admit(struct kubelet_pod *pod, const json_t *object);
+
+/* kubelet_volumes.c: complete except for wakeups, which start later */
+struct volume_host kubelet_volume_host(struct kubelet *k);
 
 /* abilities.c */
 int kubelet_find_abilities(struct kubelet *k, struct err *err);

@@ -147,7 +147,7 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
     if (rc == 0)
         rc = dra_release(pod->kubelet->dra, pod->uid, &err);
     if (rc == 0)
-        rc = volume_records_release(pod->kubelet->volume_records, pod->uid, dir, &err);
+        rc = volume_records_release(pod->kubelet->volume_records, pod->kubelet->csi, pod->uid, dir, &err);
     if (rc == 0)
         rc = image_volumes_release(pod, &err);
     if (rc == 0)

@@ -571,7 +571,7 @@ static void release_volumes(struct turn *turn)
     if (!(pod->ended || halting) || pod->sandbox == POD_SANDBOX_READY || pod_any_running(pod))
         return;
     char *dir mem_auto = kubelet_pod_dir(pod);
-    if (!volume_records_release(pod->kubelet->volume_records, pod->uid, dir, &err)) {
+    if (!volume_records_release(pod->kubelet->volume_records, pod->kubelet->csi, pod->uid, dir, &err)) {
         pod->halted = halting;
         return;
     }

@@ -91,7 +91,7 @@ static int unmount(const char *target, struct err *err)
 static int release(struct volume_records *r, const json_t *record, struct err *err)
 {
     const json_t *iscsi = json_at(record, "disk", "iscsi");
-    int cancel_fd = wakeups_stop_fd(r->kubelet->wakeups);
+    int cancel_fd = wakeups_stop_fd(r->host->wakeups);
     json_auto_t *records = volume_records_all(r);
     struct others others = find_others(records, record);
     int rc = unmount(target_of(record), err);

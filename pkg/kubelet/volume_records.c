@@ -19,7 +19,7 @@
 
 static char *records_dir(const struct volume_records *r)
 {
-    return mem_printf("%s/csi/", r->kubelet->data_dir);
+    return mem_printf("%s/csi/", r->host->data_dir);
 }
 
 static const char *target_of(const json_t *record)
@@ -41,9 +41,8 @@ static void load(struct volume_records *r, const char *dir, const char *name)
     if (!mounts_has(target_of(record)))
         json_object_del(record, "published");
     json_object_set(r->by_target, target_of(record), record);
-    if (!kubelet_pod_find(r->kubelet, uid))
-        kubelet_pod_add(r->kubelet, uid, json_str_or_empty(record, "pod", "namespace"),
-                        json_str_or_empty(record, "pod", "name"));
+    r->host->ops->pod_found(r->host->arg, uid, json_str_or_empty(record, "pod", "namespace"),
+                            json_str_or_empty(record, "pod", "name"));
 }
 
 static void load_all(struct volume_records *r)
@@ -97,7 +96,7 @@ void volume_records_drop(struct volume_records *r, const json_t *record)
     pthread_mutex_lock(&r->lock);
     json_object_del(r->by_target, target_of(record));
     pthread_mutex_unlock(&r->lock);
-    pool_schedule(r->kubelet->pool, &r->report_task, 0);
+    pool_schedule(r->host->pool, &r->report_task, 0);
 }
 
 static json_t *volumes_in_use(struct volume_records *r)
@@ -119,14 +118,14 @@ static json_t *volumes_in_use(struct volume_records *r)
 
 int volume_records_report(struct volume_records *r, struct err *err)
 {
-    struct kubelet *k = r->kubelet;
+    const struct volume_host *host = r->host;
     keyed_mutex_lock(&r->locks, VOLUME_RECORDS_NODE_LOCK);
     json_auto_t *node = NULL, *list = volumes_in_use(r),
                 *patch = json_pack("{s{sO}}", "status", "volumesInUse", list);
-    int rc = client_get(k->client, &kube_nodes, NULL, k->node_name, &node, err);
+    int rc = client_get(host->client, &kube_nodes, NULL, host->node_name, &node, err);
     if (!rc && !kube_equal(json_at(node, "status", "volumesInUse"), list))
-        rc = client_patch(k->client, &kube_nodes, "status", NULL, k->node_name, CLIENT_PATCH_MERGE, patch,
-                          NULL, err);
+        rc = client_patch(host->client, &kube_nodes, "status", NULL, host->node_name, CLIENT_PATCH_MERGE,
+                          patch, NULL, err);
     keyed_mutex_unlock(&r->locks, VOLUME_RECORDS_NODE_LOCK);
     return rc;
 }
@@ -147,13 +146,13 @@ void volume_records_check_node(struct volume_records *r, const json_t *node)
 {
     json_auto_t *list = volumes_in_use(r);
     if (!kube_equal(json_at(node, "status", "volumesInUse"), list))
-        pool_schedule(r->kubelet->pool, &r->report_task, 0);
+        pool_schedule(r->host->pool, &r->report_task, 0);
 }
 
-struct volume_records *volume_records_new(struct kubelet *k)
+struct volume_records *volume_records_new(const struct volume_host *host)
 {
     struct volume_records *r = mem_alloc(sizeof(*r));
-    *r = (struct volume_records){.kubelet = k, .by_target = json_object()};
+    *r = (struct volume_records){.host = host, .by_target = json_object()};
     pthread_mutex_init(&r->lock, NULL);
     keyed_mutex_init(&r->locks);
     task_init(&r->report_task, report_task, NULL);
@@ -163,7 +162,7 @@ struct volume_records *volume_records_new(struct kubelet *k)
 
 void volume_records_free(struct volume_records *r)
 {
-    pool_cancel(r->kubelet->pool, &r->report_task);
+    pool_cancel(r->host->pool, &r->report_task);
     json_decref(r->by_target);
     keyed_mutex_destroy(&r->locks);
     pthread_mutex_destroy(&r->lock);

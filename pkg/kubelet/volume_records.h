@@ -12,21 +12,25 @@
 #ifndef KATENA_KUBELET_VOLUME_RECORDS_H
 #define KATENA_KUBELET_VOLUME_RECORDS_H
 
+#include "base/err.h"
 #include "base/keyed_mutex.h"
-#include "kubelet/kubelet_internal.h"
+#include "base/thread_pool.h"
+#include "kubelet/volume_host.h"
 
 #define VOLUME_RECORDS_NODE_LOCK ""
 
+struct csi;
+
 struct volume_records {
-    struct kubelet *kubelet;
+    const struct volume_host *host;
     struct keyed_mutex locks; /* by the names of volumes, and after that the node's for what concerns all */
     struct task report_task;
     pthread_mutex_t lock;
     json_t *by_target; /* under lock */
 };
 
-/* Puts the pods that have records from before into the kubelet's table, on which nobody works yet. */
-struct volume_records *volume_records_new(struct kubelet *k);
+/* Loads the records from disk, and reports their pods to the host, which it borrows. */
+struct volume_records *volume_records_new(const struct volume_host *host);
 void volume_records_free(struct volume_records *r); /* once no other task runs any more */
 
 /* As they are now, the caller's: all by their target_path; or one, NULL if there is none. */
@@ -42,6 +46,7 @@ int volume_records_report(struct volume_records *r, struct err *err);
 void volume_records_check_node(struct volume_records *r, const json_t *node);
 
 /* volume_release.c: gives back the volumes of a pod whose containers have ended. Cheap where it has none. */
-int volume_records_release(struct volume_records *r, const char *uid, const char *pod_dir, struct err *err);
+int volume_records_release(struct volume_records *r, struct csi *csi, const char *uid, const char *pod_dir,
+                           struct err *err);
 
 #endif

@@ -10,16 +10,17 @@
 
 #include <string.h>
 
-static int release(struct volume_records *r, const json_t *record, struct err *err)
+static int release(struct volume_records *r, struct csi *csi, const json_t *record, struct err *err)
 {
     if (json_object_get(record, "disk"))
         return scsi_volume_release(r, record, err);
     if (json_object_get(record, "program"))
         return flex_volume_release(r, record, err);
-    return csi_release(r->kubelet->csi, record, err);
+    return csi_release(csi, record, err);
 }
 
-int volume_records_release(struct volume_records *r, const char *uid, const char *pod_dir, struct err *err)
+int volume_records_release(struct volume_records *r, struct csi *csi, const char *uid, const char *pod_dir,
+                           struct err *err)
 {
     json_auto_t *records = volume_records_all(r);
     mem_auto char *parts = mem_printf("%s/volume-subpaths", pod_dir);
@@ -32,7 +33,7 @@ int volume_records_release(struct volume_records *r, const char *uid, const char
         if (strcmp(json_str_or_empty(record, "pod", "uid"), uid) != 0)
             continue;
         mounts_detach_below(parts); /* they would keep the volume mounted */
-        if (release(r, record, &own))
+        if (release(r, csi, record, &own))
             rc = err_set(err, own.code, "%s", own.message);
     }
     return rc;
