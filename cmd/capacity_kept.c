@@ -5,8 +5,8 @@
 #include "codec/json.h"
 #include "codec/json_texts.h"
 #include "keep/kept_plan.h"
-#include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
+#include "volume/local_volume_plan.h"
 
 #include <string.h>
 

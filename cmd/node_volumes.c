@@ -7,8 +7,8 @@
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "keep/kept_plan.h"
-#include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
+#include "volume/local_volume_plan.h"
 
 #include <stdio.h>
 

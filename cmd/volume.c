@@ -9,7 +9,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "keep/retained_plan.h"
-#include "kubelet/local_volume_plan.h"
+#include "volume/local_volume_plan.h"
 
 #include <stdio.h>
 

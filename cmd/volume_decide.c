@@ -9,8 +9,8 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "keep/retained_plan.h"
-#include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
+#include "volume/local_volume_plan.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -11,8 +11,8 @@
 #include "codec/json.h"
 #include "keep/kept_plan.h"
 #include "keep/retained_plan.h"
-#include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
+#include "volume/local_volume_plan.h"
 
 #include <sys/param.h>
 

@@ -60,10 +60,10 @@ target_link_libraries(integration_retention PRIVATE katena_keep)
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node|kubelet|keep|backup|proxy|dns|component|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|webhooks|switch_))")
+  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node|kubelet|volume|keep|backup|proxy|dns|component|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|webhooks|switch_))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
-list(FILTER threaded INCLUDE REGEX "^unit_(kubelet|keep|backup|proxy|dns|component|scheduler|alert)_")
+list(FILTER threaded INCLUDE REGEX "^unit_(kubelet|volume|keep|backup|proxy|dns|component|scheduler|alert)_")
 set_property(TEST ${threaded} APPEND PROPERTY ENVIRONMENT
   TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan-jansson.supp)
 

@@ -11,9 +11,9 @@
 #include "base/thread.h"
 #include "base/timefmt.h"
 #include "base/worker.h"
+#include "cgroup/pod_freeze.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "kubelet/pod_freeze.h"
 #include "ledger/restored.h"
 #include "pack/flow.h"
 

@@ -15,11 +15,11 @@
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
-#include "kubelet/local_volume_plan.h"
-#include "kubelet/size_limit.h"
-#include "kubelet/volume.h"
 #include "object/storage.h"
 #include "pack/flow.h"
+#include "volume/local_volume_plan.h"
+#include "volume/size_limit.h"
+#include "volume/volume.h"
 
 #include <dirent.h>
 #include <errno.h>

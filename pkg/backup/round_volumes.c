@@ -9,11 +9,11 @@
 #include "backup/volumes_plan.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cgroup/pod_freeze.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "kubelet/local_volume_plan.h"
-#include "kubelet/pod_freeze.h"
-#include "kubelet/size_limit.h"
+#include "volume/local_volume_plan.h"
+#include "volume/size_limit.h"
 
 #include <errno.h>
 

@@ -4,8 +4,8 @@
 #include "client/kube.h"
 #include "client/placement.h"
 #include "codec/json.h"
-#include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
+#include "volume/local_volume_plan.h"
 
 #include <string.h>
 

@@ -10,9 +10,9 @@
 #include "base/tree_walk.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "kubelet/local_volume_plan.h"
-#include "kubelet/volume.h"
 #include "pack/pack.h"
+#include "volume/local_volume_plan.h"
+#include "volume/volume.h"
 
 #include <assert.h>
 #include <fcntl.h>

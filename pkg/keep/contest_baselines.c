@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
-#include "kubelet/volume.h"
+#include "volume/volume.h"
 
 static char *folder_of(const struct keep *k, const char *volume)
 {

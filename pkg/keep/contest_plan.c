@@ -2,7 +2,7 @@
 #include "keep/contest_plan.h"
 
 #include "codec/json.h"
-#include "kubelet/local_volume_plan.h"
+#include "volume/local_volume_plan.h"
 
 #include <string.h>
 

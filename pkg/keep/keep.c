@@ -3,10 +3,10 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cgroup/pod_freeze.h"
 #include "client/task_pool.h"
 #include "keep/retained_plan.h"
-#include "kubelet/pod_freeze.h"
-#include "kubelet/size_limit.h"
+#include "volume/size_limit.h"
 
 const struct client_resource keep_volumes = {"", "v1", "persistentvolumes"};
 const struct client_resource keep_claims = {"", "v1", "persistentvolumeclaims"};

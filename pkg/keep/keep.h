@@ -9,7 +9,7 @@
 #define KATENA_KEEP_KEEP_H
 
 #include "blob/blob.h"
-#include "kubelet/local_volumes.h"
+#include "volume/local_volumes.h"
 
 #define KEEP_ACCOUNT "volume-copies"
 #define KEEP_RETENTION_ACCOUNT "volume-retention"

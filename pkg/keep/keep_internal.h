@@ -27,9 +27,9 @@
 #include "keep/copy.h"
 #include "keep/keep.h"
 #include "keep/kept_plan.h"
-#include "kubelet/claim_volume.h"
-#include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
+#include "volume/claim_volume.h"
+#include "volume/local_volume_plan.h"
 
 #include <pthread.h>
 
@@ -97,7 +97,7 @@ struct kept {
     int64_t lost_since_us, wanted_since_us, stray_since_us, spare_since_us;
     char lost_node[256];
     int64_t stale_since_us;
-    char run[16];        /* of the copies that this process makes (kubelet/kept_lineage.h) */
+    char run[16];        /* of the copies that this process makes (volume/kept_lineage.h) */
     struct blob checked; /* the copy that was found whole here */
 };
 

@@ -4,13 +4,13 @@
 #include "base/mem.h"
 #include "blob/blob.h"
 #include "client/kube.h"
+#include "client/move.h"
 #include "client/needs.h"
 #include "client/placement.h"
 #include "codec/json.h"
 #include "keep/retained_plan.h"
-#include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
-#include "client/move.h"
+#include "volume/local_volume_plan.h"
 
 #define HAD_MAX 8
 

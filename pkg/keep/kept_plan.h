@@ -14,14 +14,14 @@
  *     "number"  of the newest copy that "on" has lost
  *
  * Beside each directory lies a note: {"volume", "spec", "base": the id that it was restored from, "held": the
- * volume has named it, "stale": it was replaced for that}. kubelet/kept_lineage.h and contest_plan.h describe
+ * volume has named it, "stale": it was replaced for that}. volume/kept_lineage.h and contest_plan.h describe
  * further members of copies and notes.
  */
 #ifndef KATENA_KEEP_KEPT_PLAN_H
 #define KATENA_KEEP_KEPT_PLAN_H
 
 #include "client/partition.h"
-#include "kubelet/kept_lineage.h"
+#include "volume/kept_lineage.h"
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /*
- * The holder's side of kubelet/kept_lineage.h: it records each copy in the directory's note, and restores the
+ * The holder's side of volume/kept_lineage.h: it records each copy in the directory's note, and restores the
  * volume from the newest copy when the directory is stale. The stale one is then a stray (kept_stray.c).
  */
 #include "keep/keep_internal.h"

@@ -165,7 +165,7 @@ static int mind_stray(struct kept_pass *p, const char *path, const json_t *note,
     return rc;
 }
 
-/* A verdict would else count against the next replica on this node (kubelet/replica_verdict.h). */
+/* A verdict would else count against the next replica on this node (volume/replica_verdict.h). */
 static int withdraw_verdicts(struct kept_pass *p, const json_t *strays, struct err *err)
 {
     json_t *displaced = json_object_get(p->view.state, "displaced"), *verdict;

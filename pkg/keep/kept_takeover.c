@@ -9,7 +9,7 @@
 #include "base/rand.h"
 #include "base/timefmt.h"
 #include "base/tree_remove.h"
-#include "kubelet/volume.h"
+#include "volume/volume.h"
 
 #include <unistd.h>
 

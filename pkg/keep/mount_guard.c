@@ -12,7 +12,7 @@
 #include "client/needs.h"
 #include "keep/mount_guard_plan.h"
 #include "keep/retained_plan.h"
-#include "kubelet/volume.h"
+#include "volume/volume.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -8,7 +8,7 @@
 #include "base/timefmt.h"
 #include "keep/baseline.h"
 #include "keep/retained_plan.h"
-#include "kubelet/size_limit.h"
+#include "volume/size_limit.h"
 
 #define FALLBACK_NAMESPACE "kube-system"
 

@@ -3,7 +3,7 @@
 
 #include "keep/diff.h"
 #include "keep/retained_plan.h"
-#include "kubelet/size_limit.h"
+#include "volume/size_limit.h"
 
 #define PATIENCE_S 60
 

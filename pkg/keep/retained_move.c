@@ -9,9 +9,9 @@
 #include "base/tree_remove.h"
 #include "keep/baseline.h"
 #include "keep/retained_plan.h"
-#include "kubelet/volume.h"
 #include "pack/pack.h"
 #include "pack/room.h"
+#include "volume/volume.h"
 
 #include <unistd.h>
 

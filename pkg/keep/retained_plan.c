@@ -7,8 +7,8 @@
 #include "blob/blob.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "kubelet/local_volume_plan.h"
 #include "object/storage.h"
+#include "volume/local_volume_plan.h"
 
 #define POLICY "persistentVolumeReclaimPolicy"
 #define INFIX "-left-"

@@ -11,7 +11,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "keep/retained_plan.h"
-#include "kubelet/claim_volume.h"
+#include "volume/claim_volume.h"
 
 #include <errno.h>
 #include <fcntl.h>

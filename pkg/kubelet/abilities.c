@@ -3,12 +3,12 @@
  * kernel has. In the form of a Node, of which it becomes a part (client/needs.h).
  */
 #include "base/mem.h"
+#include "cgroup/pod_cgroup.h"
 #include "client/move.h"
 #include "client/needs.h"
 #include "codec/json.h"
 #include "cri/carry.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/pod_cgroup.h"
 
 #include <stdio.h>
 #include <unistd.h>

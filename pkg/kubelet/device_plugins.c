@@ -5,11 +5,11 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/wakeups.h"
 #include "codec/json.h"
 #include "cri/grpc_server.h"
-#include "kubelet/volume.h"
-#include "kubelet/wakeups.h"
 #include "object/names.h"
+#include "volume/volume.h"
 
 #include <dirent.h>
 #include <fcntl.h>

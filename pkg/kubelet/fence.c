@@ -4,12 +4,12 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cgroup/processes.h"
 #include "client/away.h"
 #include "client/eviction.h"
 #include "client/partition.h"
 #include "codec/json.h"
 #include "kubelet/fence_watchdog.h"
-#include "kubelet/processes.h"
 #include "kubelet/restart_policy.h"
 
 #include <string.h>

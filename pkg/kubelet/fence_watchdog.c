@@ -5,9 +5,9 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cgroup/pod_freeze.h"
+#include "cgroup/processes.h"
 #include "codec/json.h"
-#include "kubelet/pod_freeze.h"
-#include "kubelet/processes.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,7 +5,7 @@
 #include "base/mounts.h"
 #include "codec/json.h"
 #include "kubelet/pod_image.h"
-#include "kubelet/volume.h"
+#include "volume/volume.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -14,12 +14,12 @@
 #include "client/needs.h"
 #include "cri/runtime.h"
 #include "cri/sealed.h"
-#include "kubelet/fields.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/pod_plan.h"
 #include "kubelet/pod_resize.h"
 #include "kubelet/pressure_plan.h"
-#include "kubelet/volume_host.h"
+#include "volume/fields.h"
+#include "volume/volume_host.h"
 
 #include <jansson.h>
 #include <pthread.h>

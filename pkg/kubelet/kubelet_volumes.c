@@ -1,4 +1,4 @@
-/* The kubelet's side of kubelet/volume_host.h. */
+/* The kubelet's side of volume/volume_host.h. */
 #include "kubelet/kubelet_internal.h"
 
 #include "client/kube.h"

@@ -11,7 +11,7 @@
 #include "client/network.h"
 #include "codec/json.h"
 #include "kubelet/sandbox_net.h"
-#include "kubelet/volume.h"
+#include "volume/volume.h"
 
 #include <dirent.h>
 #include <stdio.h>

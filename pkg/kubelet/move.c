@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/mounts.h"
 #include "cri/carry.h"
-#include "kubelet/volume.h"
+#include "volume/volume.h"
 
 #include <sys/mount.h>
 #include <sys/stat.h>

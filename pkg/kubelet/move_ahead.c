@@ -6,8 +6,8 @@
 
 #include "base/log.h"
 #include "base/tree_remove.h"
+#include "cgroup/processes.h"
 #include "cri/carry.h"
-#include "kubelet/processes.h"
 
 #include <unistd.h>
 

@@ -3,8 +3,8 @@
 
 #include "blob/neighbours.h"
 #include "cri/carry.h"
-#include "kubelet/volume.h"
 #include "pack/pack.h"
+#include "volume/volume.h"
 
 #include <fcntl.h>
 

@@ -3,11 +3,11 @@
 
 #include "base/disk_size.h"
 #include "base/tree_remove.h"
+#include "cgroup/processes.h"
 #include "cri/carry.h"
-#include "kubelet/processes.h"
 #include "kubelet/sandbox_net.h"
 #include "pack/pack.h"
-#include "kubelet/claim_volume.h"
+#include "volume/claim_volume.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* What the node does that a pod comes to. No instruction of the pod's runs here before move_wake. */
 #include "kubelet/move_internal.h"
 
+#include "cgroup/processes.h"
 #include "cri/carry.h"
 #include "kubelet/pod_image.h"
-#include "kubelet/processes.h"
 #include "kubelet/sandbox_net.h"
 
 #include <signal.h>

@@ -13,9 +13,9 @@
 #include "client/network.h"
 #include "codec/json.h"
 #include "kubelet/devices.h"
-#include "kubelet/kubelet_internal.h"
-#include "kubelet/volume_records.h"
 #include "kubelet/fence.h"
+#include "kubelet/kubelet_internal.h"
+#include "volume/volume_records.h"
 
 #include <stddef.h>
 #include <stdio.h>

@@ -4,15 +4,15 @@
 #include "base/buf.h"
 #include "base/hex.h"
 #include "base/mem.h"
+#include "cgroup/huge_pages.h"
+#include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
 #include "client/network.h"
 #include "codec/json.h"
-#include "kubelet/fields.h"
-#include "kubelet/huge_pages.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/pod_cgroup.h"
 #include "kubelet/pod_config_internal.h"
 #include "kubelet/pod_hostname.h"
+#include "volume/fields.h"
 
 #include <assert.h>
 #include <sodium.h>

@@ -6,7 +6,7 @@
 #define KATENA_KUBELET_POD_CONFIG_H
 
 #include "cri/runtime.h"
-#include "kubelet/pod_mounts.h"
+#include "volume/pod_mounts.h"
 
 #include <jansson.h>
 #include <stdint.h>

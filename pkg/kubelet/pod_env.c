@@ -6,7 +6,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/env_file.h"
-#include "kubelet/volume.h"
+#include "volume/volume.h"
 
 #include <ctype.h>
 #include <sodium.h>

@@ -4,7 +4,7 @@
 #define KATENA_KUBELET_POD_ENV_H
 
 #include "client/client.h"
-#include "kubelet/fields.h"
+#include "volume/fields.h"
 
 #define POD_ENV_BYTES_MAX ((size_t)16 << 20) /* pod_env_size of all containers of a pod */
 

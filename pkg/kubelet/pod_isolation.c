@@ -1,12 +1,12 @@
 /* The part of pod_config.h that keeps a pod from others: users, namespaces, profiles, hidden paths. Pure. */
 #include "kubelet/pod_config_internal.h"
 
+#include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
 #include "client/needs.h"
 #include "codec/json.h"
-#include "kubelet/pod_cgroup.h"
-#include "kubelet/pod_user.h"
-#include "kubelet/selinux.h"
+#include "volume/pod_user.h"
+#include "volume/selinux.h"
 
 #include <string.h>
 

@@ -5,15 +5,15 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/devices.h"
 #include "kubelet/dra.h"
 #include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/pod_cgroup.h"
-#include "kubelet/volume.h"
-#include "kubelet/volume_records.h"
+#include "volume/volume.h"
+#include "volume/volume_records.h"
 
 #include <stddef.h>
 #include <stdio.h>

@@ -3,10 +3,10 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/pod_cgroup.h"
 #include "object/pod_resources.h"
 #include "object/pod_size.h"
 #include "object/quantity.h"

@@ -6,9 +6,9 @@
 #include "client/kube.h"
 #include "client/network.h"
 #include "codec/json.h"
-#include "kubelet/fields.h"
 #include "kubelet/restart_policy.h"
 #include "object/pod_size.h"
+#include "volume/fields.h"
 
 #include <stdio.h>
 #include <string.h>

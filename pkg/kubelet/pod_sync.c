@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/wakeups.h"
 #include "client/kube.h"
 #include "client/partition.h"
 #include "client/quarantine.h"
@@ -17,13 +18,12 @@
 #include "kubelet/pod_commit.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_suspicion.h"
-#include "kubelet/suspicion_plan.h"
 #include "kubelet/pod_turn.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/static_pod_plan.h"
-#include "kubelet/volume.h"
-#include "kubelet/volume_records.h"
-#include "kubelet/wakeups.h"
+#include "kubelet/suspicion_plan.h"
+#include "volume/volume.h"
+#include "volume/volume_records.h"
 
 #include <stddef.h>
 #include <stdio.h>

@@ -7,11 +7,11 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/disk_policy.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/pod_cgroup.h"
 #include "object/pod_resources.h"
 #include "object/pod_size.h"
 

@@ -5,12 +5,12 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "cgroup/pod_cgroup.h"
+#include "cgroup/pod_freeze.h"
 #include "codec/json.h"
 #include "kubelet/grpc_health.h"
 #include "kubelet/http_get.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/pod_cgroup.h"
-#include "kubelet/pod_freeze.h"
 
 #include <stddef.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/tool.h"
-#include "kubelet/processes.h"
+#include "cgroup/processes.h"
 #include "pack/flow.h"
 
 #include <fcntl.h>

@@ -5,12 +5,12 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/wakeups.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/static_pod_plan.h"
-#include "kubelet/volume.h"
-#include "kubelet/wakeups.h"
+#include "volume/volume.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -6,10 +6,10 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "kubelet/claim_volume.h"
-#include "kubelet/csi.h"
 #include "kubelet/kubelet_internal.h"
 #include "object/storage.h"
+#include "volume/claim_volume.h"
+#include "volume/csi.h"
 
 #include <string.h>
 #include <sys/statvfs.h>

@@ -5,7 +5,7 @@
 #ifndef KATENA_KUBELET_SUSPICION_PLAN_H
 #define KATENA_KUBELET_SUSPICION_PLAN_H
 
-#include "kubelet/replica_verdict.h"
+#include "volume/replica_verdict.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -4,8 +4,8 @@
 #include "base/clock.h"
 #include "client/kube.h"
 #include "controller/manager.h"
-#include "kubelet/local_volumes.h"
 #include "scheduler/scheduler.h"
+#include "volume/local_volumes.h"
 
 #define TIMEOUT_US 60000000LL
 

@@ -2,8 +2,8 @@
 #include "controllers_fixture.h"
 
 #include "client/csi.h"
-#include "kubelet/claim_volume.h"
-#include "kubelet/local_volumes.h"
+#include "volume/claim_volume.h"
+#include "volume/local_volumes.h"
 
 #include <stdatomic.h>
 

@@ -11,9 +11,9 @@
  */
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cgroup/pod_cgroup.h"
 #include "codec/json.h"
 #include "cri/runtime.h"
-#include "kubelet/pod_cgroup.h"
 #include "kubelet/pod_config.h"
 
 #include <pthread.h>

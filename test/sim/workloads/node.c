@@ -10,11 +10,11 @@
 #include "api/server.h"
 #include "base/file.h"
 #include "base/tree_remove.h"
-#include "kubelet/volume.h"
 #include "ledger/catch_up.h"
 #include "node/node_internal.h"
 #include "object/registry.h"
 #include "proxy/proxy.h"
+#include "volume/volume.h"
 
 #include <glob.h>
 

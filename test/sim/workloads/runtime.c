@@ -6,9 +6,9 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "cgroup/pod_cgroup.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/pod_cgroup.h"
-#include "kubelet/volume.h"
+#include "volume/volume.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,10 +6,10 @@
 #include "json_text.h"
 #include "keep/contest_plan.h"
 #include "keep/diff.h"
-#include "kubelet/local_volume_plan.h"
-#include "kubelet/replica_verdict.h"
 #include "object/storage.h"
 #include "scratch.h"
+#include "volume/local_volume_plan.h"
+#include "volume/replica_verdict.h"
 
 #define sh(command) assert_int_equal(system("set -e; " command), 0)
 

@@ -5,7 +5,7 @@
 #include "client/kube.h"
 #include "fake_client.h"
 #include "kubelet/pod_env.h"
-#include "kubelet/volume_source.h"
+#include "volume/volume_source.h"
 
 static struct fake_client *client;
 static json_t *pod;

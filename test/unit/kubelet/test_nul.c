@@ -6,7 +6,7 @@
 #include "fake_client.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_env.h"
-#include "kubelet/volume_source.h"
+#include "volume/volume_source.h"
 
 static json_t *parse(const char *text)
 {

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "kubelet/pod_config.h"
-#include "kubelet/selinux.h"
+#include "volume/selinux.h"
 
 #define LEVEL(level) "'seLinuxOptions':{'level':'" level "'}"
 #define MOUNTS "'volumeMounts':[{'name':'v'}]"

@@ -1,0 +1,225 @@
+/* See pod_cgroup.h. The runtime makes the cgroups of containers below; in version 1 each controller has a
+ * tree of its own. */
+#include "cgroup/pod_cgroup.h"
+
+#include "base/mem.h"
+#include "cgroup/huge_pages.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "object/quantity.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#define MOUNT "/sys/fs/cgroup"
+#define CONTROLLERS "+cpu +memory +pids"
+
+#define CPU_QUOTA_MIN_US 1000
+#define CPU_SHARES_MIN 2
+#define CPU_SHARES_MAX 262144
+#define CPU_MILLI_MAX (1 << 30) /* more than any machine has */
+
+static int64_t between(int64_t low, int64_t value, int64_t high)
+{
+    return value < low ? low : value > high ? high : value;
+}
+
+int64_t pod_resource_milli(const json_t *resources, const char *group, const char *name)
+{
+    int64_t milli = 0;
+    const char *text = json_str(resources, group, name);
+    return text && quantity_milli(text, &milli) ? milli : 0;
+}
+
+int64_t pod_limit_milli(const json_t *resources, const json_t *whole, const char *name)
+{
+    int64_t own = pod_resource_milli(resources, "limits", name);
+    return own ? own : pod_resource_milli(whole, "limits", name);
+}
+
+struct pod_limits pod_limits(const json_t *resources, const json_t *whole)
+{
+    struct pod_limits out = {.memory = pod_limit_milli(resources, whole, "memory") / 1000};
+    int64_t cpu = between(0, pod_limit_milli(resources, whole, "cpu"), CPU_MILLI_MAX);
+    int64_t request =
+        json_at(resources, "requests", "cpu") ? pod_resource_milli(resources, "requests", "cpu") : cpu;
+    request = between(0, request, CPU_MILLI_MAX);
+    out.cpu_shares = between(CPU_SHARES_MIN, request * 1024 / 1000, CPU_SHARES_MAX);
+    out.cpu_quota = cpu * POD_CPU_PERIOD_US / 1000;
+    if (cpu > 0 && out.cpu_quota < CPU_QUOTA_MIN_US)
+        out.cpu_quota = CPU_QUOTA_MIN_US;
+    return out;
+}
+
+bool pod_cgroup_v2(void)
+{
+    struct statfs fs;
+    return statfs(MOUNT, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
+}
+
+bool pod_cgroup_has(const char *controller)
+{
+    char line[256] = "";
+    char *tasks mem_auto = mem_printf(MOUNT "/%s/tasks", controller);
+    if (!pod_cgroup_v2())
+        return access(tasks, F_OK) == 0;
+    FILE *file = fopen(MOUNT "/cgroup.controllers", "re");
+    bool has = false;
+    if (file && fgets(line, sizeof(line), file))
+        for (char *rest = line, *name; !has && (name = strsep(&rest, " \n"));)
+            has = strcmp(name, controller) == 0;
+    if (file)
+        fclose(file);
+    return has;
+}
+
+bool pod_cgroup_usable(void)
+{
+    return pod_cgroup_has("memory") && pod_cgroup_has("cpu");
+}
+
+bool pod_cgroup_own(const json_t *pod)
+{
+    return json_object_size(json_at(pod, "spec", "resources", "limits")) > 0;
+}
+
+char *pod_cgroup_path(const json_t *pod)
+{
+    return pod_cgroup_own(pod) ? mem_printf(POD_CGROUP_ROOT "/pod%s", kube_uid(pod))
+                               : mem_strdup(POD_CGROUP_ROOT);
+}
+
+char *pod_cgroup_pids_file(const json_t *pod, const char *container_id)
+{
+    char *path mem_auto = pod_cgroup_path(pod);
+    return mem_printf(MOUNT "%s%s/%s/pids.current", pod_cgroup_v2() ? "" : "/pids", path, container_id);
+}
+
+static int write_value(const char *dir, const char *file, const char *value, struct err *err)
+{
+    char *path mem_auto = mem_printf("%s/%s", dir, file);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    bool written = fd >= 0 && write(fd, value, strlen(value)) == (ssize_t)strlen(value);
+    int rc = written ? 0 : err_set_errno(err, "write \"%s\" to %s", value, path);
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+static int write_number(const char *dir, const char *file, int64_t value, struct err *err)
+{
+    char text[32];
+    snprintf(text, sizeof(text), "%lld", (long long)value);
+    return write_value(dir, file, text, err);
+}
+
+static int make_dir(const char *dir, struct err *err)
+{
+    return mkdir(dir, 0755) == 0 || errno == EEXIST ? 0 : err_set_errno(err, "mkdir %s", dir);
+}
+
+/* The pod's directory below a hierarchy. *dir is the caller's. */
+static int make_group(const char *hierarchy, const json_t *pod, char **dir, struct err *err)
+{
+    char *root mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT, hierarchy),
+               *path mem_auto = pod_cgroup_path(pod);
+    *dir = mem_printf(MOUNT "%s%s", hierarchy, path);
+    int rc = make_dir(root, err);
+    return rc ? rc : make_dir(*dir, err);
+}
+
+static int set_v2(const json_t *pod, const struct pod_limits *limits, struct err *err)
+{
+    char *dir mem_auto = NULL, text[64];
+    int rc = make_group("", pod, &dir, err);
+    rc = rc ? rc : write_value(MOUNT, "cgroup.subtree_control", CONTROLLERS, err);
+    rc = rc ? rc : write_value(MOUNT POD_CGROUP_ROOT, "cgroup.subtree_control", CONTROLLERS, err);
+    if (!rc && limits->memory > 0)
+        rc = write_number(dir, "memory.max", limits->memory, err);
+    snprintf(text, sizeof(text), "%lld %d", (long long)limits->cpu_quota, POD_CPU_PERIOD_US);
+    if (!rc && limits->cpu_quota > 0)
+        rc = write_value(dir, "cpu.max", text, err);
+    /* From 2…262144 shares to a weight of 1…10000. */
+    return rc ? rc : write_number(dir, "cpu.weight", 1 + (limits->cpu_shares - 2) * 9999 / 262142, err);
+}
+
+static int set_v1(const json_t *pod, const struct pod_limits *limits, struct err *err)
+{
+    char *memory mem_auto = NULL, *cpu mem_auto = NULL;
+    int rc = make_group("/memory", pod, &memory, err);
+    rc = rc ? rc : make_group("/cpu", pod, &cpu, err);
+    rc = rc ? rc : write_value(memory, "memory.use_hierarchy", "1", err); /* count what is below */
+    if (!rc && limits->memory > 0)
+        rc = write_number(memory, "memory.limit_in_bytes", limits->memory, err);
+    rc = rc ? rc : write_number(cpu, "cpu.shares", limits->cpu_shares, err);
+    if (!rc && limits->cpu_quota > 0) {
+        rc = write_number(cpu, "cpu.cfs_period_us", POD_CPU_PERIOD_US, err);
+        rc = rc ? rc : write_number(cpu, "cpu.cfs_quota_us", limits->cpu_quota, err);
+    }
+    return rc;
+}
+
+static int limit_huge_pages(const json_t *pod, const char *size, int64_t bytes, struct err *err)
+{
+    bool v2 = pod_cgroup_v2();
+    char *dir mem_auto = NULL,
+              *file mem_auto = mem_printf("hugetlb.%s.%s", size, v2 ? "max" : "limit_in_bytes");
+    int rc = make_group(v2 ? "" : "/hugetlb", pod, &dir, err);
+    if (v2) {
+        rc = rc ? rc : write_value(MOUNT, "cgroup.subtree_control", "+hugetlb", err);
+        rc = rc ? rc : write_value(MOUNT POD_CGROUP_ROOT, "cgroup.subtree_control", "+hugetlb", err);
+    }
+    return rc ? rc : write_number(dir, file, bytes, err);
+}
+
+static int set_huge_pages(const json_t *pod, struct err *err)
+{
+    const json_t *resources = json_at(pod, "spec", "resources");
+    const char *name;
+    json_t *amount;
+    json_object_foreach(json_object_get(resources, "limits"), name, amount)
+    {
+        char *size mem_auto = huge_pages_cgroup_size(name);
+        int64_t bytes = pod_resource_milli(resources, "limits", name) / 1000;
+        if (size && bytes && pod_cgroup_has("hugetlb") && limit_huge_pages(pod, size, bytes, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* What its RuntimeClass costs runs in the same cgroup. */
+static void add_overhead(struct pod_limits *limits, const json_t *spec)
+{
+    int64_t cpu = between(0, pod_resource_milli(spec, "overhead", "cpu"), CPU_MILLI_MAX);
+    if (limits->memory)
+        limits->memory += pod_resource_milli(spec, "overhead", "memory") / 1000;
+    if (limits->cpu_quota)
+        limits->cpu_quota += cpu * POD_CPU_PERIOD_US / 1000;
+}
+
+int pod_cgroup_set(const json_t *pod, struct err *err)
+{
+    if (!pod_cgroup_own(pod))
+        return 0;
+    struct pod_limits limits = pod_limits(json_at(pod, "spec", "resources"), NULL);
+    add_overhead(&limits, json_object_get(pod, "spec"));
+    int rc = pod_cgroup_v2() ? set_v2(pod, &limits, err) : set_v1(pod, &limits, err);
+    return rc ? rc : set_huge_pages(pod, err);
+}
+
+void pod_cgroup_remove(const char *uid)
+{
+    static const char *const hierarchies[] = {
+        "",        "/blkio", "/cpu",     "/cpuacct",  "/cpuset",     "/devices", "/freezer", "/hugetlb",
+        "/memory", "/misc",  "/net_cls", "/net_prio", "/perf_event", "/pids",    "/rdma",    "/systemd"};
+    for (size_t i = 0; i < sizeof(hierarchies) / sizeof(hierarchies[0]); i++) {
+        char *dir mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT "/pod%s", hierarchies[i], uid);
+        rmdir(dir);
+    }
+}

@@ -1,0 +1,58 @@
+/*
+ * Requests and limits as the kernel takes them, and the cgroup of a pod whose containers share limits
+ * (spec.resources). Other pods have none of their own.
+ */
+#ifndef KATENA_CGROUP_POD_CGROUP_H
+#define KATENA_CGROUP_POD_CGROUP_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Above the cgroups of all pods. */
+#define POD_CGROUP_ROOT "/katena"
+
+#define POD_CPU_PERIOD_US 100000
+
+struct pod_limits {
+    int64_t memory;     /* bytes; 0: no limit */
+    int64_t cpu_quota;  /* microseconds in a period; 0: no limit */
+    int64_t cpu_shares; /* the weight against others */
+};
+
+/* Of the resources of a container; where it has no limit, that of the whole pod counts (NULL: none). */
+struct pod_limits pod_limits(const json_t *resources, const json_t *whole);
+
+/* One of those limits, in thousandths. */
+int64_t pod_limit_milli(const json_t *resources, const json_t *whole, const char *name);
+
+/* An amount in thousandths; 0 where there is none. */
+int64_t pod_resource_milli(const json_t *resources, const char *group, const char *name);
+
+/* Whether the pod has limits as a whole. */
+bool pod_cgroup_own(const json_t *pod);
+
+/* Where the pod's containers go; the caller's. */
+char *pod_cgroup_path(const json_t *pod);
+
+/* Makes the pod's cgroup, if it has one, and sets its limits. */
+int pod_cgroup_set(const json_t *pod, struct err *err);
+
+/* The file that counts the processes and threads of one of its containers; the caller's. */
+char *pod_cgroup_pids_file(const json_t *pod, const char *container_id);
+
+/* Removes what there is of the pod with this uid, whose containers have ended. */
+void pod_cgroup_remove(const char *uid);
+
+/* Whether the host has a controller of cgroups, such as "memory". */
+bool pod_cgroup_has(const char *controller);
+
+/* Whether the host can limit pods as a whole: some boot without the controller for memory. */
+bool pod_cgroup_usable(void);
+
+/* Whether the host has version 2 of cgroups. */
+bool pod_cgroup_v2(void);
+
+#endif

@@ -1,0 +1,29 @@
+/*
+ * Stops all processes of some pods for a moment, by the freezer of their containers' cgroups: what is read of
+ * their volumes then is what a kill would have left. Several may hold one pod at once; it runs when none
+ * does.
+ *
+ * Any thread; the calls block.
+ */
+#ifndef KATENA_CGROUP_POD_FREEZE_H
+#define KATENA_CGROUP_POD_FREEZE_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* Freezes the containers that the statuses of an array of pods name. *held, an array of them, is for
+ * pod_thaw, which frees it, and NULL after a failure, on which nothing stays frozen. */
+int pod_freeze(const char *data_dir, const json_t *pods, json_t **held, struct err *err);
+void pod_thaw(const char *data_dir, json_t *held); /* NULL is fine */
+
+/* At the start of a node: thaws what a process that was killed has left frozen. */
+void pod_thaw_left(const char *data_dir);
+
+/* One cgroup, neither counted nor noted: for what has to stay frozen over a restart. */
+const char *pod_freezer_mount(void);
+bool pod_freezer_set(const char *cgroup, bool frozen);     /* false with errno */
+int pod_freezer_halt(const char *cgroup, struct err *err); /* returns when all stand still */
+
+#endif

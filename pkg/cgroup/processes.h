@@ -1,0 +1,26 @@
+/*
+ * The processes of a container, by its cgroup: this works while the runtime is down. pod is the object, id
+ * that of the container. One that is gone has no processes, which is no error but for freezing. Any thread.
+ */
+#ifndef KATENA_CGROUP_PROCESSES_H
+#define KATENA_CGROUP_PROCESSES_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* *pids: numbers; the caller's, also after a failure. */
+int processes_list(const json_t *pod, const char *id, json_t **pids, struct err *err);
+int processes_signal(const json_t *pod, const char *id, int signal, struct err *err);
+
+/* For a process that has no pod object: the container's cgroup, which the caller frees, and a signal to all
+ * in it, which returns whether there were any. */
+char *processes_cgroup(const json_t *pod, const char *id);
+bool processes_signal_cgroup(const char *cgroup, int signal);
+
+/* Returns when all stand still. After a failure some may. */
+int processes_freeze(const json_t *pod, const char *id, struct err *err);
+int processes_thaw(const json_t *pod, const char *id, struct err *err);
+
+#endif

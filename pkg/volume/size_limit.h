@@ -1,0 +1,41 @@
+/*
+ * What keeps a local volume to its size: a quota of the file system that it lies in, or a file system of its
+ * own in an image. The way is chosen when the volume is made, and named in its annotation STORAGE_LIMITED_BY.
+ *
+ * volume is a PersistentVolume of local_volume_plan.h. Any thread; the calls block, and may be repeated.
+ */
+#ifndef KATENA_VOLUME_SIZE_LIMIT_H
+#define KATENA_VOLUME_SIZE_LIMIT_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdint.h>
+
+/* Makes the directory of a new volume, and annotates that. wish: the parameter sizeLimit of its class. */
+int size_limit_make(json_t *volume, const char *wish, struct err *err);
+
+/* These do nothing for a volume without a limit. */
+int size_limit_open(const json_t *volume, struct err *err); /* before a pod gets it */
+int size_limit_grow(const json_t *volume, int64_t bytes, struct err *err);
+int size_limit_end(const json_t *volume, struct err *err); /* before its directory is removed */
+
+/* ---- the ways ---- */
+
+struct size_limit_place {
+    const char *path, *parent; /* the volume's directory, and the one that it is in */
+    const char *name;          /* of the volume */
+};
+
+struct size_limit_way {
+    const char *name;
+    /* ERR_METHOD: the file system cannot do it. */
+    int (*make)(const struct size_limit_place *place, int64_t bytes, struct err *err);
+    int (*open)(const struct size_limit_place *place, struct err *err); /* may be NULL */
+    int (*grow)(const struct size_limit_place *place, int64_t bytes, struct err *err);
+    int (*end)(const struct size_limit_place *place, struct err *err);
+};
+
+extern const struct size_limit_way size_limit__project, size_limit__btrfs, size_limit__image;
+
+#endif
