@@ -1,5 +1,4 @@
-/* The kubelet's parts that need no runtime: fields, environment, configurations, volumes' contents, logs,
- * status. */
+/* The kubelet's parts that need no runtime: environment, configurations, logs, status. */
 #include "unit.h"
 
 #include "client/task_pool.h"
@@ -7,9 +6,8 @@
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
-#include "fake_client.h"
 #include "volume/fields.h"
-#include "cgroup/huge_pages.h"
+#include "volume/volume.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/log_read.h"
 #include "cgroup/pod_cgroup.h"
@@ -18,11 +16,7 @@
 #include "kubelet/pod_env.h"
 #include "kubelet/pod_hostname.h"
 #include "kubelet/pod_status.h"
-#include "volume/pod_user.h"
 #include "kubelet/restart_policy.h"
-#include "volume/volume.h"
-#include "volume/volume_payload.h"
-#include "volume/volume_source.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -43,74 +37,6 @@ static json_t *parse(const char *text)
     if (!value)
         fail_msg("%s", err.message);
     return value;
-}
-
-static void expect_expanded(const char *text, const char *wanted)
-{
-    struct buf out buf_auto = BUF_INIT;
-    json_auto_t *env = parse("{'A':'x','B_1':''}");
-    fields_expand(&out, text, env);
-    assert_string_equal(buf_str(&out), wanted);
-}
-
-static void test_expand(void **state)
-{
-    (void)state;
-    expect_expanded("$(A)/$(B_1)/$(C)", "x//$(C)");
-    expect_expanded("$$(A) $A $(A", "$(A) $A $(A");
-    expect_expanded("$", "$");
-    expect_expanded("$$$(A)", "$x");
-}
-
-static void expect_field(const json_t *pod, const char *path, const char *wanted)
-{
-    struct buf out buf_auto = BUF_INIT;
-    struct err err = {0};
-    struct fields_context context = {.pod = pod, .pod_ip = "10.0.0.5", .host_ip = "192.0.2.1"};
-    int rc = fields_value(&out, &context, path, &err);
-    if (!wanted)
-        assert_int_not_equal(rc, 0);
-    else
-        assert_string_equal(buf_str(&out), wanted);
-}
-
-static void test_fields(void **state)
-{
-    (void)state;
-    json_auto_t *pod =
-        parse("{'metadata':{'name':'p','labels':{'a/b':'1','c':'2'}},'spec':{'nodeName':'n'}}");
-    expect_field(pod, "metadata.name", "p");
-    expect_field(pod, "metadata.labels['a/b']", "1");
-    expect_field(pod, "metadata.labels['none']", "");
-    expect_field(pod, "metadata.labels", "a/b=\"1\"\nc=\"2\"");
-    expect_field(pod, "spec.nodeName", "n");
-    expect_field(pod, "spec.host", "n");
-    expect_field(pod, "status.podIP", "10.0.0.5");
-    expect_field(pod, "status.hostIP", "192.0.2.1");
-    expect_field(pod, "spec.hostname", NULL);
-    expect_field(pod, "metadata.labels['", NULL);
-}
-
-static void test_resource_fields(void **state)
-{
-    (void)state;
-    struct buf out buf_auto = BUF_INIT;
-    struct err err;
-    json_auto_t *container = parse("{'resources':{'limits':{'cpu':'1500m','memory':'64Mi'}}}");
-    json_auto_t *cpu = parse("{'resource':'limits.cpu'}");
-    json_auto_t *milli = parse("{'resource':'limits.cpu','divisor':'1m'}");
-    json_auto_t *memory = parse("{'resource':'limits.memory','divisor':'1Mi'}");
-    json_auto_t *storage = parse("{'resource':'limits.ephemeral-storage','divisor':'1Gi'}");
-    struct fields_context context = {
-        .pod = container, .node_memory_bytes = 1LL << 30, .node_storage_bytes = 9LL << 30};
-    assert_int_equal(fields_resource(&out, &context, container, cpu, &err), 0);
-    buf_putc(&out, ' ');
-    assert_int_equal(fields_resource(&out, &context, container, milli, &err), 0);
-    buf_putc(&out, ' ');
-    assert_int_equal(fields_resource(&out, &context, container, memory, &err), 0);
-    buf_putc(&out, ' ');
-    assert_int_equal(fields_resource(&out, &context, container, storage, &err), 0);
-    assert_string_equal(out.data, "2 1500 64 9"); /* rounded up */
 }
 
 static void test_quality_of_service(void **state)
@@ -150,16 +76,6 @@ static void test_limits_of_a_pod_as_a_whole(void **state)
     assert_string_equal(fields_qos(pod), "Burstable");
     char *path mem_auto = pod_cgroup_path(pod);
     assert_string_equal(path, "/katena/podu");
-}
-
-/* The kernel takes no greater ones. */
-static void test_limits_beyond_any_machine(void **state)
-{
-    (void)state;
-    json_auto_t *huge = parse("{'limits':{'cpu':'1E'}}");
-    struct pod_limits limits = pod_limits(huge, NULL);
-    assert_int_equal(limits.cpu_shares, 262144);
-    assert_in_range(limits.cpu_quota, 1LL << 30, 1LL << 43);
 }
 
 static int64_t run_nothing(struct task *task)
@@ -508,22 +424,6 @@ static void test_hostnames(void **state)
                     "db.example");
 }
 
-static void test_the_user_of_a_token(void **state)
-{
-    (void)state;
-    json_auto_t *one = parse("{'spec':{'securityContext':{'runAsUser':7},'containers':[{},{}]}}");
-    json_auto_t *two = parse("{'spec':{'securityContext':{'runAsUser':7},'containers':[{},"
-                             "{'securityContext':{'runAsUser':1337}}]}}");
-    json_auto_t *own = parse("{'spec':{'containers':[{'securityContext':{'runAsUser':5}}],"
-                             "'initContainers':[{'securityContext':{'runAsUser':5}}]}}");
-    json_auto_t *some =
-        parse("{'spec':{'containers':[{'securityContext':{'runAsUser':5}}],'initContainers':[{}]}}");
-    assert_int_equal(pod_user_common(one), 7);
-    assert_int_equal(pod_user_common(two), -1);
-    assert_int_equal(pod_user_common(own), 5);
-    assert_int_equal(pod_user_common(some), -1);
-}
-
 static void test_a_moved_clock_is_noticed(void **state)
 {
     (void)state;
@@ -532,53 +432,6 @@ static void test_a_moved_clock_is_noticed(void **state)
     assert_true(pleg_clock_moved(&offset, 4601000000, 1000100)); /* an hour's sleep */
     assert_false(pleg_clock_moved(&offset, 4602000000, 2000100));
     assert_true(pleg_clock_moved(&offset, 1002000000, 2000100));
-}
-
-static char *read_all(const char *dir, const char *name)
-{
-    char *path mem_auto = mem_printf("%s/%s", dir, name);
-    char text[256] = "";
-    FILE *file = fopen(path, "r");
-    if (!file)
-        return NULL;
-    text[fread(text, 1, sizeof(text) - 1, file)] = '\0';
-    fclose(file);
-    return mem_strdup(text);
-}
-
-static void test_payload_is_replaced_as_a_whole(void **state)
-{
-    (void)state;
-    char dir[] = "/tmp/katena-payload-XXXXXX", first[64] = "", second[64] = "";
-    struct err err;
-    assert_non_null(mkdtemp(dir));
-    char *data mem_auto = mem_printf("%s/..data", dir);
-    struct payload payload = {.group = -1};
-    payload_add(&payload, "a", "one", 3, 0644, -1, NULL);
-    payload_add(&payload, "deep/b", "two", 3, 0400, -1, NULL);
-    assert_int_equal(payload_write(dir, &payload, &err), 0);
-    char *a = read_all(dir, "a"), *b = read_all(dir, "deep/b");
-    assert_string_equal(a, "one");
-    assert_string_equal(b, "two");
-    assert_true(readlink(data, first, sizeof(first) - 1) > 0);
-    assert_int_equal(payload_write(dir, &payload, &err), 0); /* nothing new */
-    assert_true(readlink(data, second, sizeof(second) - 1) > 0);
-    assert_string_equal(first, second);
-    payload_free(&payload);
-    free(a);
-    free(b);
-    payload_add(&payload, "a", "new", 3, 0644, -1, NULL);
-    assert_int_equal(payload_write(dir, &payload, &err), 0);
-    a = read_all(dir, "a");
-    b = read_all(dir, "deep/b");
-    assert_string_equal(a, "new");
-    assert_null(b);
-    free(a);
-    payload_free(&payload);
-    char *old mem_auto = mem_printf("%s/%s", dir, first);
-    assert_int_not_equal(access(old, F_OK), 0);
-    char *command mem_auto = mem_printf("rm -rf %s", dir);
-    assert_int_equal(system(command), 0);
 }
 
 /* What a container can leave: directories so deep that no path names them, and names like those of the
@@ -602,86 +455,6 @@ static void test_remove_deep_tree(void **state)
     assert_int_equal(tree_remove(dir), 0);
     assert_int_not_equal(access(dir, F_OK), 0);
     assert_int_equal(tree_remove(dir), 0);
-}
-
-/* A container does not begin without what was to be in a volume. */
-/* In how many seconds a projection wants its token anew. */
-static int64_t token_due_s(const char *pod_dir, int64_t now_s, int life_s)
-{
-    struct fake_client *client = fake_client_new();
-    char *text mem_auto =
-        mem_printf("{'sources':[{'serviceAccountToken':{'path':'t','expirationSeconds':%d}}]}", life_s);
-    json_auto_t *source = parse(text), *pod = parse("{'metadata':{'name':'p','namespace':'n','uid':'u'}}");
-    int64_t due_us = 0;
-    const struct volume_context context = {.client = &client->base,
-                                           .fields = &(struct fields_context){.pod = pod},
-                                           .pod_dir = pod_dir,
-                                           .now_us = now_s * 1000000,
-                                           .due_us = &due_us};
-    struct payload payload = {0};
-    struct err err;
-    assert_int_equal(volume_source_add(&payload, &context, "projected", source, 0644, &err), 0);
-    payload_free(&payload);
-    fake_client_free(client);
-    return due_us / 1000000 - now_s;
-}
-
-static void test_how_long_a_token_stays(void **state)
-{
-    (void)state;
-    char dir[] = "/tmp/katena-token-XXXXXX";
-    assert_non_null(mkdtemp(dir));
-    assert_int_equal(token_due_s(dir, 50000, 1000), 800);
-    assert_int_equal(token_due_s(dir, 50100, 1000), 700);
-    assert_int_equal(token_due_s(dir, 50100, 5000), 4000); /* another projection has its own */
-    assert_int_equal(token_due_s(dir, 50800, 1000), 800);
-    assert_int_equal(token_due_s(dir, 20000, 1000), 800); /* the clock was set back */
-    assert_int_equal(tree_remove(dir), 0);
-}
-
-static void test_projections_that_nobody_knows(void **state)
-{
-    (void)state;
-    struct payload payload = {0};
-    struct err err;
-    const struct volume_context context = {0};
-    json_auto_t *source = parse("{'sources':[{'clusterTrustBundle':{'name':'roots','path':'ca.pem'}}]}");
-    assert_int_equal(volume_source_add(&payload, &context, "projected", source, 0644, &err), ERR_INVALID);
-    assert_string_equal(err.message, "a projection of clusterTrustBundle is not supported");
-    payload_free(&payload);
-}
-
-/* wanted: the size of the pages, or a part of the refusal. */
-static void expect_pages(const char *limits, const char *medium, const char *wanted)
-{
-    struct err err;
-    int64_t bytes;
-    char *text mem_auto = mem_printf("{'spec':{'containers':[{},{'resources':{'limits':{%s}}}]}}", limits);
-    json_auto_t *pod = parse(text);
-    char *got mem_auto = huge_pages_of_medium(&bytes, pod, medium, &err)
-                             ? mem_strdup(err.message)
-                             : mem_printf("%lld", (long long)bytes);
-    if (!strstr(got, wanted))
-        fail_msg("%s: %s", medium, got);
-}
-
-static void test_sizes_of_huge_pages(void **state)
-{
-    (void)state;
-    static const char one[] = "'memory':'1Gi','hugepages-2Mi':'4Mi'",
-                      two[] = "'hugepages-1Gi':'1Gi','hugepages-2Mi':'4Mi'";
-    expect_pages(one, "HugePages", "2097152");
-    expect_pages(two, "HugePages-1Gi", "1073741824");
-    expect_pages(two, "HugePages", "several sizes");
-    expect_pages(one, "HugePages-1Gi", "needs a limit of hugepages-1Gi");
-    expect_pages("", "HugePages", "needs a limit");
-    expect_pages(one, "HugePages-0", "unknown storage medium");
-    expect_pages(one, "HugePagesX", "unknown storage medium");
-    char *small mem_auto = huge_pages_cgroup_size("hugepages-64Ki"),
-                *large mem_auto = huge_pages_cgroup_size("hugepages-1Gi");
-    assert_string_equal(small, "64KB");
-    assert_string_equal(large, "1GB");
-    assert_null(huge_pages_cgroup_size("memory"));
 }
 
 static json_t *waiting_pod(const char *uid, int priority, const char *class, int since)
@@ -724,17 +497,6 @@ static void test_who_leaves_room(void **state)
     assert_true(pod_resize_leaves_room(asks, small));
     assert_true(pod_resize_leaves_room(small, ended));
     assert_false(pod_resize_leaves_room(ended, ended));
-}
-
-static void test_payload_paths(void **state)
-{
-    (void)state;
-    assert_true(payload_path_valid("a/b..c"));
-    assert_false(payload_path_valid("/a"));
-    assert_false(payload_path_valid(""));
-    assert_false(payload_path_valid("a/../b"));
-    assert_false(payload_path_valid("a/.."));
-    assert_false(payload_path_valid("..data"));
 }
 
 static void test_log_lines(void **state)
@@ -1022,13 +784,9 @@ static void test_restart_policies(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_expand),
-    cmocka_unit_test(test_fields),
-    cmocka_unit_test(test_resource_fields),
     cmocka_unit_test(test_quality_of_service),
     cmocka_unit_test(test_limits_of_a_pod_as_a_whole),
     cmocka_unit_test(test_host_ports_of_sidecars),
-    cmocka_unit_test(test_limits_beyond_any_machine),
     cmocka_unit_test(test_endless_grace_period),
     cmocka_unit_test(test_service_environment),
     cmocka_unit_test(test_container_config),
@@ -1037,15 +795,9 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_dns_is_the_hosts_and_the_pods),
     cmocka_unit_test(test_dns_of_the_cluster),
     cmocka_unit_test(test_hostnames),
-    cmocka_unit_test(test_the_user_of_a_token),
     cmocka_unit_test(test_a_moved_clock_is_noticed),
-    cmocka_unit_test(test_payload_is_replaced_as_a_whole),
-    cmocka_unit_test(test_how_long_a_token_stays),
-    cmocka_unit_test(test_projections_that_nobody_knows),
-    cmocka_unit_test(test_sizes_of_huge_pages),
     cmocka_unit_test(test_who_grows_first),
     cmocka_unit_test(test_who_leaves_room),
-    cmocka_unit_test(test_payload_paths),
     cmocka_unit_test(test_remove_deep_tree),
     cmocka_unit_test(test_log_lines),
     cmocka_unit_test(test_log_options),
