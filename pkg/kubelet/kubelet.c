@@ -19,7 +19,7 @@
 #include "kubelet/dra.h"
 #include "kubelet/fence.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/move.h"
+#include "kubelet/migrator.h"
 #include "kubelet/slots.h"
 #include "kubelet/static_pods.h"
 #include "volume/csi.h"
@@ -338,8 +338,9 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     int rc = pressure_parse(k->thresholds, options->eviction, err);
     if (rc == 0 && options->selinux)
         rc = selinux_file_label(&k->selinux_label, err);
-    if (rc == 0)
-        rc = moves_start(k, options, err);
+    k->migrator = options->migrator;
+    if (rc == 0 && k->migrator)
+        rc = k->migrator->start(k, options, err);
     if (rc == 0)
         rc = kubelet_find_abilities(k, err);
     if (rc == 0)
@@ -387,7 +388,8 @@ void kubelet_retire(struct kubelet *k)
     if (k->pleg_running)
         pthread_join(k->pleg_thread, NULL);
     pool_stop(k->pool);
-    moves_free(k->moves);
+    if (k->migrator)
+        k->migrator->stop(k->moves);
 }
 
 void kubelet_interrupt(struct kubelet *k)

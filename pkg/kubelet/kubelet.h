@@ -37,8 +37,9 @@ struct kubelet_options {
     const char *pod_cidr;
     const json_t *annotations; /* further ones for the Node, null for those to remove; may be NULL */
     struct kubelet_guard guard;
-    /* For pods that move, which needs the node's own containerd: a client of MOVE_USER (NULL: none do), and
-     * the way to other nodes. */
+    /* Live migration, which needs the node's own containerd (NULL: pods do not migrate); and for it, a client
+     * of MOVE_USER and the way to other nodes. */
+    const struct migrator *migrator;
     struct client *move_client;
     struct neighbours *neighbours;
     const char *api_endpoint;   /* "HOST:PORT" by which other nodes reach this one's API; NULL: not told */

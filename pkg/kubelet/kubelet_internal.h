@@ -191,7 +191,8 @@ struct kubelet {
     struct event_recorder *events;
     struct pool *pool;
     struct wakeups *wakeups;
-    struct moves *moves; /* NULL: pods do not move */
+    const struct migrator *migrator; /* NULL: pods do not migrate */
+    struct moves *moves;             /* the migrator's state */
     char *plugin_dir;
     struct plugin_calls *plugin_calls;
     struct volume_host volume_host;

@@ -11,8 +11,6 @@
 
 int moves_start(struct kubelet *k, const struct kubelet_options *options, struct err *err)
 {
-    if (!options->move_client)
-        return 0;
     struct moves *moves = k->moves = mem_alloc(sizeof(*moves));
     *moves = (struct moves){.kubelet = k,
                             .client = options->move_client,
@@ -51,8 +49,6 @@ void moves_free(struct moves *moves)
 
 void move_release(struct kubelet_pod *pod)
 {
-    if (!pod->move)
-        return;
     room_give_back(&pod->move->room, ROOM_ALL);
     json_decref(pod->move->record);
     json_decref(pod->move->heard);
@@ -183,7 +179,7 @@ static void fail(struct kubelet_pod *pod, const char *what)
 bool move_unwatched(struct kubelet_pod *pod)
 {
     struct moves *moves = pod->kubelet->moves;
-    json_t *record = moves && !pod->move ? move_record_get(moves, pod->uid) : NULL;
+    json_t *record = pod->move ? NULL : move_record_get(moves, pod->uid);
     if (record) {
         pod->move = mem_zalloc(sizeof(*pod->move));
         pod->move->record = record;
@@ -260,8 +256,6 @@ static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move
 
 enum move_verdict move_advance(struct kubelet_pod *pod, const json_t *object, bool deleted, int64_t *due_us)
 {
-    if (!pod->move)
-        return MOVE_RUN;
     struct err err;
     struct move_step step;
     pod->move->deleted = deleted;

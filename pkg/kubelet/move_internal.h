@@ -29,7 +29,7 @@
 #include "client/move.h"
 #include "codec/json.h"
 #include "kubelet/loans.h"
-#include "kubelet/move.h"
+#include "kubelet/migrator.h"
 #include "kubelet/move_plan.h"
 #include "pack/room.h"
 
@@ -66,6 +66,21 @@ struct pod_move {
     struct room room; /* for the layers that this node has yet to pack, or to unpack */
     bool trouble, deleted;
 };
+
+/* The members of struct migrator; see kubelet/migrator.h. */
+int moves_start(struct kubelet *k, const struct kubelet_options *options, struct err *err);
+void moves_free(struct moves *moves);
+bool move_unwatched(struct kubelet_pod *pod);
+enum move_verdict move_advance(struct kubelet_pod *pod, const json_t *object, bool deleted, int64_t *due_us);
+void move_notice(struct kubelet_pod *pod, const json_t *object, int64_t *due_us);
+void move_release(struct kubelet_pod *pod);
+const char *move_address(const struct kubelet_pod *pod);
+void move_notice_sandbox(struct kubelet_pod *pod);
+json_t *move_volumes_to_follow(const struct kubelet_pod *pod);
+bool move_volumes_expected(const struct kubelet_pod *pod);
+int move_start_container(struct kubelet_container *c, struct err *err);
+bool move_start_owed(const struct kubelet_container *c);
+bool move_restores(const struct kubelet_pod *pod);
 
 /* move_records.c; any thread. Records are copied on their way in and out. */
 int move_records_load(struct moves *moves, struct err *err);

@@ -13,7 +13,7 @@
 #include "kubelet/fence.h"
 #include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/move.h"
+#include "kubelet/migrator.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_dns.h"
 #include "kubelet/pod_env.h"
@@ -118,7 +118,7 @@ int pod_sandbox_refresh(struct kubelet_pod *pod)
         pthread_mutex_lock(&pod->lock);
         free(pod->ip);
         free(pod->ips);
-        pod->ips = mem_strdup(move_address(pod)) ?: addresses_of(k, status->network);
+        pod->ips = mem_strdup(migrator_address(pod)) ?: addresses_of(k, status->network);
         pod->ip = mem_strndup(pod->ips, strcspn(pod->ips, ","));
         pthread_mutex_unlock(&pod->lock);
     }
@@ -214,14 +214,14 @@ static void take_sandbox(struct kubelet_pod *pod, char *id)
 {
     struct kubelet *k = pod->kubelet;
     bool replaces = pod->sandbox_id != NULL;
-    for (size_t i = 0; replaces && !move_restores(pod) && i < pod->container_count; i++)
+    for (size_t i = 0; replaces && !migrator_restores(pod) && i < pod->container_count; i++)
         pod->containers[i]->now.former = true;
     pthread_mutex_lock(&k->lock);
     free(pod->sandbox_id);
     pod->sandbox_id = id;
     pthread_mutex_unlock(&k->lock);
     pod->sandbox_failures = 0;
-    move_notice_sandbox(pod);
+    migrator_notice_sandbox(pod);
     if (replaces)
         kubelet_sweep_later(k);
 }
@@ -576,7 +576,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         return;
     }
     rc = check_needs(c, spec, &err);
-    if (rc == 0 && !move_restores(pod))
+    if (rc == 0 && !migrator_restores(pod))
         rc = pod_ask_guard(c->pod, object, &err);
     if (rc == 0)
         rc = check_non_root(c, object, spec, image->image, &err);
@@ -597,7 +597,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     container_event(c, object, EVENT_NORMAL, "Created", "Container created");
     tell_unapplied(c, object, spec);
     pod->kubelet->starting++;
-    rc = fence_admit_container(pod, object, &err) ?: move_start_container(c, &err);
+    rc = fence_admit_container(pod, object, &err) ?: migrator_start_container(c, &err);
     pod->kubelet->starting--;
     container_set_wait(c, NULL, NULL);
     c->start_failures = 0;
@@ -615,7 +615,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         c->now.reason = mem_strdup("StartError");
         instance_set_message(&c->now, err.message, strlen(err.message));
     }
-    if (move_restores(pod))
+    if (migrator_restores(pod))
         return;
     if (c->now.state == POD_STATE_RUNNING)
         probe_container_started(c, spec);
@@ -628,7 +628,7 @@ bool pod_finish_start(struct kubelet_container *c, const json_t *object)
     const json_t *spec = pod_container_spec(object, c);
     struct err err;
     if (!c->pod->fence.held && (!c->pod->ips || !pod_ask_guard(c->pod, object, &err)))
-        move_start_container(c, &err); /* refused while the earlier start goes on */
+        migrator_start_container(c, &err); /* refused while the earlier start goes on */
     instance_refresh(c);
     if (c->now.state == POD_STATE_RUNNING) {
         probe_container_started(c, spec);

@@ -14,7 +14,7 @@
 #include "kubelet/dra.h"
 #include "kubelet/fence.h"
 #include "kubelet/kubelet_internal.h"
-#include "kubelet/move.h"
+#include "kubelet/migrator.h"
 #include "kubelet/pod_commit.h"
 #include "kubelet/pod_config.h"
 #include "kubelet/pod_suspicion.h"
@@ -186,7 +186,7 @@ static bool prepare_volumes(struct turn *turn)
                                      .fields = &fields,
                                      .pod_dir = dir,
                                      .node = k->node_name,
-                                     .follow = move_volumes_to_follow(pod),
+                                     .follow = migrator_volumes_to_follow(pod),
                                      .first = !pod->volumes_ready,
                                      .records = k->volume_records,
                                      .csi = k->csi,
@@ -202,7 +202,7 @@ static bool prepare_volumes(struct turn *turn)
         pod->volume_failures = 0;
         return true;
     }
-    if (move_volumes_expected(pod)) {
+    if (migrator_volumes_expected(pod)) {
         turn_wake(turn, clock_wall_us() + SECOND / 4);
         return false;
     }
@@ -246,7 +246,7 @@ static void refresh(struct turn *turn)
 bool pod_container_changed(const struct kubelet_container *c, const json_t *object)
 {
     char hash[17];
-    if (move_start_owed(c))
+    if (migrator_start_owed(c))
         return true;
     if (c->kind == POD_CONTAINER_INIT || c->kind == POD_CONTAINER_EPHEMERAL || !c->now.hash)
         return false;
@@ -598,7 +598,8 @@ static bool replaces_container(const struct turn *turn, const struct pod_plan *p
         if (plan->actions[i].type != POD_ACTION_START)
             continue;
         const struct kubelet_container *c = turn->pod->containers[plan->actions[i].index];
-        if (c->now.state == POD_STATE_EXITED && !move_start_owed(c) && pod_container_changed(c, turn->object))
+        if (c->now.state == POD_STATE_EXITED && !migrator_start_owed(c) &&
+            pod_container_changed(c, turn->object))
             return true;
     }
     return false;
@@ -741,7 +742,7 @@ int64_t pod_sync(struct task *task)
 {
     struct kubelet_pod *pod = (struct kubelet_pod *)((char *)task - offsetof(struct kubelet_pod, task));
     struct turn turn = {.pod = pod, .wake_us = INT64_MAX};
-    bool unwatched = move_unwatched(pod);
+    bool unwatched = migrator_unwatched(pod);
     pthread_mutex_lock(&pod->lock);
     if (unwatched && !pod->gone)
         pod->vanish_due_us = clock_mono_us();
@@ -770,11 +771,11 @@ int64_t pod_sync(struct task *task)
     else
         pod_containers_add(pod, turn.object);
     suspicion_resolve(&turn);
-    enum move_verdict verdict = move_advance(pod, turn.object, turn_deleting(&turn), &turn.wake_us);
+    enum move_verdict verdict = migrator_advance(pod, turn.object, turn_deleting(&turn), &turn.wake_us);
     if (verdict == MOVE_RUN) {
         run_rounds(&turn);
         release_volumes(&turn);
-        move_notice(pod, turn.object, &turn.wake_us);
+        migrator_notice(pod, turn.object, &turn.wake_us);
     }
     /* Nobody refreshes its volumes then. */
     bool over = verdict != MOVE_RUN || turn_deleting(&turn) || pod->sandbox != POD_SANDBOX_READY;
@@ -814,7 +815,7 @@ void pod_release(struct task *task)
         free(pod->adopted[i].name);
         instance_clear(&pod->adopted[i].instance);
     }
-    move_release(pod);
+    migrator_release(pod);
     free(pod->adopted);
     pod_resize_clear(&pod->resize);
     free(pod->containers);

@@ -25,6 +25,7 @@
 #include "kubelet/fence_watchdog.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/pod_network.h"
+#include "kubelet/migration.h"
 #include "ledger/ledger.h"
 #include "manifest/manifest.h"
 #include "node/node_merges.h"
@@ -282,6 +283,7 @@ static int start_containers(struct node *node, struct err *err)
         .external_address = node->external_ips,
         .annotations = annotations,
         .guard = {guard_pod, node->proxy},
+        .migrator = node->move_client ? migration_migrator() : NULL,
         .move_client = node->move_client,
         .neighbours = node->neighbours,
         .pod_cidr = node->pod_cidr,
