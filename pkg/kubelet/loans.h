@@ -10,7 +10,7 @@
 #ifndef KATENA_KUBELET_LOANS_H
 #define KATENA_KUBELET_LOANS_H
 
-#include "kubelet/kubelet_internal.h"
+#include "kubelet/state.h"
 
 struct loans *loans_new(struct kubelet *k);
 void loans_free(struct loans *loans); /* when no task runs any more */

@@ -7,7 +7,7 @@
 #ifndef KATENA_KUBELET_MIGRATOR_H
 #define KATENA_KUBELET_MIGRATOR_H
 
-#include "kubelet/kubelet_internal.h"
+#include "kubelet/state.h"
 
 enum move_verdict {
     MOVE_RUN,    /* the sync goes on as for any pod */

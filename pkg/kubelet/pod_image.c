@@ -10,6 +10,7 @@
 #include "cri/registry_hosts.h"
 #include "image/images.h"
 #include "kubelet/image_name.h"
+#include "kubelet/kubelet_internal.h"
 #include "kubelet/pull_credentials.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef KATENA_KUBELET_POD_IMAGE_H
 #define KATENA_KUBELET_POD_IMAGE_H
 
-#include "kubelet/kubelet_internal.h"
+#include "kubelet/state.h"
 
 /* Applies a pull policy, and tells what happens by events. *status is the image that is there, the caller's
  * also on failure. On failure the container has the reason why it waits, and the time of the next attempt. */
