@@ -189,7 +189,7 @@ set_tests_properties(x509_beside_go PROPERTIES LABELS "unit;long" TIMEOUT ${long
 file(GLOB paper_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/paper/*.c)
 add_executable(paper ${paper_sources})
 target_include_directories(paper PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
-target_link_libraries(paper PRIVATE katena_netsim katena_vdf katena_balance katena_component katena_kubelet m)
+target_link_libraries(paper PRIVATE katena_netsim katena_vdf katena_balance katena_component katena_migration m)
 add_test(NAME paper_plans COMMAND paper plans 100 1)
 add_test(NAME paper_plans_1000 COMMAND paper plans)
 set_tests_properties(paper_plans PROPERTIES LABELS sim TIMEOUT 300)

@@ -25,7 +25,7 @@
 #include "kubelet/fence_watchdog.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/pod_network.h"
-#include "kubelet/migration.h"
+#include "migration/migration.h"
 #include "ledger/ledger.h"
 #include "manifest/manifest.h"
 #include "node/node_merges.h"

@@ -1,12 +1,12 @@
 /*
  * Simulated nodes with applications, for the migration plan. Handovers are decided by the kubelet's code
- * (kubelet/move_plan.h) and groups by the producer's (balance/overlay.h); processes, measurements and the
+ * (migration/move_plan.h) and groups by the producer's (balance/overlay.h); processes, measurements and the
  * network are a model.
  */
 #ifndef KATENA_PAPER_FLEET_H
 #define KATENA_PAPER_FLEET_H
 
-#include "kubelet/move_plan.h"
+#include "migration/move_plan.h"
 #include "validator/plan.h"
 
 #define FLEET_SETTLE_STEPS 16 /* a whole handover takes fewer */

@@ -1,10 +1,10 @@
 /* What the node does that a pod comes to. No instruction of the pod's runs here before move_wake. */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "cgroup/processes.h"
 #include "cri/carry.h"
 #include "kubelet/pod_image.h"
-#include "kubelet/sandbox_net.h"
+#include "migration/sandbox_net.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -28,7 +28,7 @@ const char *move_address(const struct kubelet_pod *pod)
 void move_notice_sandbox(struct kubelet_pod *pod)
 {
     if (pod->kubelet->moves)
-        loans_notice_bridge(pod->kubelet->moves->loans);
+        lent_ips_notice_bridge(pod->kubelet->moves->lent_ips);
     if (pod->move && move_keeps(pod) && move_side_of(pod->move->record).state == MOVE_PREPARING)
         json_set_str(json_at(pod->move->record, "guest"), "sandbox", pod->sandbox_id);
 }
@@ -233,7 +233,7 @@ int move_clear(struct kubelet_pod *pod, const json_t *object, struct err *err)
 {
     if (move_keeps(pod)) {
         sandbox_net_readdress(object, pod->sandbox_id, NULL, NULL, err);
-        loans_redirect(pod->kubelet->moves->loans, json_str_or_empty(object, "status", "podIP"));
+        lent_ips_redirect(pod->kubelet->moves->lent_ips, json_str_or_empty(object, "status", "podIP"));
     } else if (move_mode(pod) == MOVE_MEMORY) { /* so that clients hear of the end of their connections */
         sandbox_net_shut(object, pod->sandbox_id, false, err);
     }

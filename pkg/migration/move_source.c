@@ -1,11 +1,11 @@
 /* What the node does that a pod leaves. It keeps all that the pod needs to go on, until it runs elsewhere. */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "base/disk_size.h"
 #include "base/tree_remove.h"
 #include "cgroup/processes.h"
 #include "cri/carry.h"
-#include "kubelet/sandbox_net.h"
+#include "migration/sandbox_net.h"
 #include "pack/pack.h"
 #include "volume/claim_volume.h"
 
@@ -82,7 +82,7 @@ static int lend_address(struct kubelet_pod *pod, struct err *err)
 {
     if (!pod->ips || strcmp(pod->ips, json_str_or_empty(pod->move->heard, "guest", "address")) != 0)
         return err_set(err, ERR_CONFLICT, "the pod's IP address differs from the one in its status");
-    return loans_grant(pod->kubelet->moves->loans, pod, err);
+    return lent_ips_grant(pod->kubelet->moves->lent_ips, pod, err);
 }
 
 static int no_room(uint64_t lacking, int spare_percent, struct err *err)

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "cri/confinement.h"
-#include "kubelet/move_plan.h"
+#include "migration/move_plan.h"
 
 #include <string.h>
 #include <unistd.h>

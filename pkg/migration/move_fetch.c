@@ -1,5 +1,5 @@
 /* The target fetches what the source saves, as move_internal.h has it. */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "blob/neighbours.h"
 #include "cri/carry.h"

@@ -1,5 +1,5 @@
 /* See move_plan.h. */
-#include "kubelet/move_plan.h"
+#include "migration/move_plan.h"
 
 #include <string.h>
 

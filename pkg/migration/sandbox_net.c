@@ -1,5 +1,5 @@
 /* See sandbox_net.h. */
-#include "kubelet/sandbox_net.h"
+#include "migration/sandbox_net.h"
 
 #include "base/ip.h"
 #include "base/mem.h"

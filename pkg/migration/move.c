@@ -1,5 +1,5 @@
 /* The part of a pod's turn that moves it. See move.h. */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "base/log.h"
 #include "base/mounts.h"
@@ -15,7 +15,7 @@ int moves_start(struct kubelet *k, const struct kubelet_options *options, struct
     *moves = (struct moves){.kubelet = k,
                             .client = options->move_client,
                             .neighbours = options->neighbours,
-                            .loans = loans_new(k),
+                            .lent_ips = lent_ips_new(k),
                             .dir = mem_printf("%s/moves", k->data_dir),
                             .offer_lock = PTHREAD_MUTEX_INITIALIZER,
                             .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -41,7 +41,7 @@ void moves_free(struct moves *moves)
     if (!moves)
         return;
     move_withdraw(moves);
-    loans_free(moves->loans);
+    lent_ips_free(moves->lent_ips);
     json_decref(moves->records);
     free(moves->dir);
     free(moves);

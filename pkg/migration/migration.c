@@ -1,7 +1,7 @@
 /* See migration.h. */
-#include "kubelet/migration.h"
+#include "migration/migration.h"
 
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 const struct migrator *migration_migrator(void)
 {

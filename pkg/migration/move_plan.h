@@ -14,8 +14,8 @@
  * Before Given the source may take the pod back by itself (Returning), after it only when the target has
  * given up (Clearing), which that may do until Waking. Silence never gives anybody the pod.
  */
-#ifndef KATENA_KUBELET_MOVE_PLAN_H
-#define KATENA_KUBELET_MOVE_PLAN_H
+#ifndef KATENA_MIGRATION_MOVE_PLAN_H
+#define KATENA_MIGRATION_MOVE_PLAN_H
 
 #include <stdbool.h>
 #include <stdint.h>

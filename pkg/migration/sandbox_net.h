@@ -2,8 +2,8 @@
  * The network of a sandbox, from within. pod is the object, id that of the sandbox. Where that is gone, there
  * is nothing to do. Any thread; the calls block.
  */
-#ifndef KATENA_KUBELET_SANDBOX_NET_H
-#define KATENA_KUBELET_SANDBOX_NET_H
+#ifndef KATENA_MIGRATION_SANDBOX_NET_H
+#define KATENA_MIGRATION_SANDBOX_NET_H
 
 #include "base/err.h"
 

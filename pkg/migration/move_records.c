@@ -1,5 +1,5 @@
 /* What a node remembers of each pod that it has moved or was offered. See move_internal.h. */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "base/file.h"
 #include "base/log.h"

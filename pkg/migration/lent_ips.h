@@ -7,19 +7,19 @@
  *
  * Any thread; the calls block. Without loans nothing runs.
  */
-#ifndef KATENA_KUBELET_LOANS_H
-#define KATENA_KUBELET_LOANS_H
+#ifndef KATENA_MIGRATION_LENT_IPS_H
+#define KATENA_MIGRATION_LENT_IPS_H
 
 #include "kubelet/state.h"
 
-struct loans *loans_new(struct kubelet *k);
-void loans_free(struct loans *loans); /* when no task runs any more */
+struct lent_ips *lent_ips_new(struct kubelet *k);
+void lent_ips_free(struct lent_ips *loans); /* when no task runs any more */
 
 /* Lends a pod its address, if that is of this node's network. Of the pod's task. */
-int loans_grant(struct loans *loans, const struct kubelet_pod *pod, struct err *err);
+int lent_ips_grant(struct lent_ips *loans, const struct kubelet_pod *pod, struct err *err);
 /* Tells this node's pods that the address is to be reached by way of the node. */
-void loans_redirect(struct loans *loans, const char *address);
+void lent_ips_redirect(struct lent_ips *loans, const char *address);
 /* A sandbox was made, and with the first one the bridge. */
-void loans_notice_bridge(struct loans *loans);
+void lent_ips_notice_bridge(struct lent_ips *loans);
 
 #endif

@@ -1,5 +1,5 @@
 /* What the two nodes of a move ask each other: how far the other is. */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "blob/neighbours.h"
 

@@ -2,7 +2,7 @@
  * Memory that is copied while the pod still runs, so that it stands still only for what it has changed since.
  * Nothing depends on it: a container that has no such copy is saved whole.
  */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "base/log.h"
 #include "base/tree_remove.h"

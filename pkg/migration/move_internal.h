@@ -4,9 +4,9 @@
  *     move.c           a pod's turn: asks move_plan.h, acts, records
  *     move_api.c       the Move and the pod's binding
  *     move_records.c   <data-dir>/moves/<uid of the pod>
- *     move_talk.c      the other node
+ *     move_peer.c      the other node
  *     move_send.c, move_fetch.c   what is saved, on its way
- *     move_source.c, move_target.c, move_ahead.c   the actions
+ *     move_source.c, move_target.c, move_pre_copy.c   the actions
  *
  * A record is JSON: namespace, pod, state, attempt, other (the node), move and moveUID, spec and status (of
  * the Move), deadline and stopped (this node's wall clock), containers (by name: id, upper, restarts,
@@ -19,8 +19,8 @@
  * MOVE_SERVICE_FOLDERS answers with a pack of each folder. MOVE_SERVICE_STREAM begins while the source saves,
  * and answers with parts, each behind the number of its kind.
  */
-#ifndef KATENA_KUBELET_MOVE_INTERNAL_H
-#define KATENA_KUBELET_MOVE_INTERNAL_H
+#ifndef KATENA_MIGRATION_MOVE_INTERNAL_H
+#define KATENA_MIGRATION_MOVE_INTERNAL_H
 
 #include "base/clock.h"
 #include "base/mem.h"
@@ -28,9 +28,9 @@
 #include "client/kube.h"
 #include "client/move.h"
 #include "codec/json.h"
-#include "kubelet/loans.h"
+#include "migration/lent_ips.h"
 #include "kubelet/migrator.h"
-#include "kubelet/move_plan.h"
+#include "migration/move_plan.h"
 #include "pack/room.h"
 
 #define MOVE_SECOND INT64_C(1000000)
@@ -50,7 +50,7 @@ struct moves {
     struct kubelet *kubelet;
     struct client *client; /* of MOVE_USER */
     struct neighbours *neighbours;
-    struct loans *loans;
+    struct lent_ips *lent_ips;
     char *dir;
     pthread_mutex_t offer_lock; /* one offer at a time; before all other locks */
     pthread_mutex_t lock;       /* of records; after all others */
@@ -121,7 +121,7 @@ int move_bind(struct kubelet_pod *pod, const char *node, struct err *err);
 void move_tell_phase(struct kubelet_pod *pod, const char *phase);
 bool move_called_off(struct kubelet_pod *pod);
 
-/* move_talk.c */
+/* move_peer.c */
 void move_serve(struct moves *moves);
 void move_withdraw(struct moves *moves);
 /* Waits a second for news of the other node. */
@@ -141,7 +141,7 @@ move_action_fn move_survey, move_save, move_give, move_return;
 move_action_fn move_prepare, move_fetch, move_restore, move_confirm, move_wake, move_clear;
 move_action_fn move_save_ahead, move_fetch_ahead, move_retract;
 
-/* move_ahead.c */
+/* move_pre_copy.c */
 char *move_ahead_of(const struct kubelet_container *c); /* as carry.h wants it; NULL: nothing was copied */
 /* After a save into dir has failed with err: clears the way for a whole one. */
 int move_do_without_ahead(const struct kubelet_container *c, const char *dir, struct err *err);

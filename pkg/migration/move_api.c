@@ -1,5 +1,5 @@
 /* What the API hears of a move. The node that has the pod in the end tells how it went, and has it bound. */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "base/log.h"
 

@@ -1,5 +1,5 @@
-/* See loans.h. */
-#include "kubelet/loans.h"
+/* See lent_ips.h. */
+#include "migration/lent_ips.h"
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -10,7 +10,7 @@
 #include "client/kube.h"
 #include "client/network.h"
 #include "codec/json.h"
-#include "kubelet/sandbox_net.h"
+#include "migration/sandbox_net.h"
 #include "volume/volume.h"
 
 #include <dirent.h>
@@ -20,7 +20,7 @@
 #define REVIEW_MIN_US INT64_C(1000000)
 #define REVIEW_US (300 * INT64_C(1000000))
 
-struct loans {
+struct lent_ips {
     struct task task;
     struct kubelet *kubelet;
     char *dir;            /* is there while the Node may list some */
@@ -34,7 +34,7 @@ struct loan {
     char namespace[64], name[254], uid[64];
 };
 
-static char *bridge_of(const struct loans *loans)
+static char *bridge_of(const struct lent_ips *loans)
 {
     mem_auto char *path = mem_printf("%s/containerd/bridge", loans->kubelet->data_dir);
     buf_auto struct buf name = BUF_INIT;
@@ -42,7 +42,7 @@ static char *bridge_of(const struct loans *loans)
     return mem_strdup(buf_str(&name));
 }
 
-static void set_on_bridge(const struct loans *loans, const char *group, const char *setting,
+static void set_on_bridge(const struct lent_ips *loans, const char *group, const char *setting,
                           const char *value)
 {
     mem_auto char *bridge = bridge_of(loans);
@@ -55,7 +55,7 @@ static void set_on_bridge(const struct loans *loans, const char *group, const ch
 }
 
 /* Pods here take a lent address for a neighbour's. The bridge answers for what is routed elsewhere. */
-void loans_notice_bridge(struct loans *loans)
+void lent_ips_notice_bridge(struct lent_ips *loans)
 {
     if (!loans->any)
         return;
@@ -63,7 +63,7 @@ void loans_notice_bridge(struct loans *loans)
     set_on_bridge(loans, "conf", "proxy_arp", "1");
 }
 
-void loans_redirect(struct loans *loans, const char *address)
+void lent_ips_redirect(struct lent_ips *loans, const char *address)
 {
     mem_auto char *bridge = bridge_of(loans);
     struct err err;
@@ -79,13 +79,13 @@ static bool read_loan(struct loan *out, const char *path)
 }
 
 /* In the place of its sandbox, with which the address would become free. */
-static int reserve(const struct loans *loans, const char *address, struct err *err)
+static int reserve(const struct lent_ips *loans, const char *address, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s", loans->taken, address);
     return volume_make_dirs(loans->taken, 0755, err) ?: file_replace(path, "lent", strlen("lent"), err);
 }
 
-static void take_back(const struct loans *loans, const char *address, const char *path)
+static void take_back(const struct lent_ips *loans, const char *address, const char *path)
 {
     mem_auto char *taken = mem_printf("%s/%s", loans->taken, address);
     if (!unlink(path))
@@ -113,7 +113,7 @@ static bool sees_all(struct client *client)
 }
 
 /* Takes back what is no longer used, and has the Node list the rest. Under the lock. */
-static int review(struct loans *loans, struct err *err)
+static int review(struct lent_ips *loans, struct err *err)
 {
     struct kubelet *k = loans->kubelet;
     buf_auto struct buf list = BUF_INIT;
@@ -138,13 +138,13 @@ static int review(struct loans *loans, struct err *err)
     loans->any = rc || list.len;
     if (!loans->any)
         rmdir(loans->dir);
-    loans_notice_bridge(loans);
+    lent_ips_notice_bridge(loans);
     return rc;
 }
 
 static int64_t review_task(struct task *task)
 {
-    struct loans *loans = (struct loans *)task;
+    struct lent_ips *loans = (struct lent_ips *)task;
     struct err err;
     pthread_mutex_lock(&loans->lock);
     if (review(loans, &err))
@@ -154,7 +154,7 @@ static int64_t review_task(struct task *task)
     return loans->any ? clock_mono_us() + loans->pause_us : POOL_NEVER;
 }
 
-int loans_grant(struct loans *loans, const struct kubelet_pod *pod, struct err *err)
+int lent_ips_grant(struct lent_ips *loans, const struct kubelet_pod *pod, struct err *err)
 {
     struct ip address, network;
     if (!ip_parse(&address, pod->ip) || !ip_parse_network(&network, loans->kubelet->pod_cidr) ||
@@ -172,7 +172,7 @@ int loans_grant(struct loans *loans, const struct kubelet_pod *pod, struct err *
 }
 
 /* A cleanup has made the plugin forget them. False: there are none. */
-static bool reserve_all(const struct loans *loans)
+static bool reserve_all(const struct lent_ips *loans)
 {
     DIR *dir = opendir(loans->dir);
     struct ip address;
@@ -186,9 +186,9 @@ static bool reserve_all(const struct loans *loans)
     return true;
 }
 
-struct loans *loans_new(struct kubelet *k)
+struct lent_ips *lent_ips_new(struct kubelet *k)
 {
-    struct loans *loans = mem_zalloc(sizeof(*loans));
+    struct lent_ips *loans = mem_zalloc(sizeof(*loans));
     loans->kubelet = k;
     loans->taken = mem_printf("%s/cni/networks/katena", k->data_dir);
     loans->dir = mem_printf("%s/cni/lent", k->data_dir);
@@ -200,7 +200,7 @@ struct loans *loans_new(struct kubelet *k)
     return loans;
 }
 
-void loans_free(struct loans *loans)
+void lent_ips_free(struct lent_ips *loans)
 {
     pthread_mutex_destroy(&loans->lock);
     free(loans->dir);

@@ -1,5 +1,5 @@
 /* The source gives out what it saves, as move_internal.h has it. These threads know only the record. */
-#include "kubelet/move_internal.h"
+#include "migration/move_internal.h"
 
 #include "blob/neighbours.h"
 #include "cri/carry.h"
