@@ -3,7 +3,7 @@ project(katena VERSION 0.4.0 LANGUAGES C CXX)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON)
-set(CMAKE_CXX_STANDARD 17) # for pkg/pattern alone
+set(CMAKE_CXX_STANDARD 17) # for pkg/lib/pattern alone
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(KATENA_TESTS "Build the unit tests" ON)

@@ -1,9 +1,13 @@
-# katena_component(NAME DEPS a b LIBS x y): one static library for pkg/NAME.
+# katena_component(LAYER/NAME DEPS a b LIBS x y): one static library for pkg/LAYER/NAME and its sub-folders.
+# Its headers are included as "NAME/header.h".
 # DEPS are other components, LIBS are imported targets of system libraries.
-# A component sees only what it names here: see katena_check_doors.
-function(katena_component name)
+# A component sees only what it names here: see katena_check_dependencies.
+function(katena_component path)
+  get_filename_component(name ${path} NAME)
+  set(folder ${CMAKE_SOURCE_DIR}/pkg/${path})
   cmake_parse_arguments(ARG "" "" "DEPS;LIBS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/pkg/${name}/*.c ${CMAKE_SOURCE_DIR}/pkg/${name}/*.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.c ${folder}/*.cc)
+  list(FILTER sources EXCLUDE REGEX "/pause/pause\\.c$") # a binary of its own
   if(NOT sources)
     add_library(katena_${name} INTERFACE)
     set(scope INTERFACE)
@@ -16,20 +20,22 @@ function(katena_component name)
   endforeach()
   target_link_libraries(katena_${name} ${scope} ${ARG_LIBS})
   set_property(GLOBAL APPEND PROPERTY KATENA_COMPONENTS ${name})
+  set_property(GLOBAL PROPERTY KATENA_PATH_${name} ${path})
 endfunction()
 
-# katena_check_doors(NAME): links all of a component with nothing but what it names, so that a call of anything else
-# stops the build. hack/lib/doors.py does the same for includes.
-function(katena_check_doors name)
-  add_executable(doors_${name} ${CMAKE_SOURCE_DIR}/test/lib/doors.c $<TARGET_OBJECTS:katena_${name}>)
-  target_link_libraries(doors_${name} PRIVATE katena_${name})
+# katena_check_dependencies(NAME): links all of a component with nothing but what it names, so that a call of anything else
+# stops the build. hack/lib/layers.py does the same for includes.
+function(katena_check_dependencies name)
+  add_executable(link_check_${name} ${CMAKE_SOURCE_DIR}/test/lib/link_check.c $<TARGET_OBJECTS:katena_${name}>)
+  target_link_libraries(link_check_${name} PRIVATE katena_${name})
 endfunction()
 
-# katena_unit_tests(NAME DEPS ...): each test/unit/NAME/test_*.c becomes the program unit_NAME_*
+# katena_unit_tests(NAME DEPS ...): each test/unit/LAYER/NAME/test_*.c becomes the program unit_NAME_*
 # and one ctest entry; `./unit_NAME_x 'pattern'` runs only the cases that match.
 function(katena_unit_tests name)
   cmake_parse_arguments(ARG "" "" "DEPS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/test/unit/${name}/test_*.c)
+  get_property(path GLOBAL PROPERTY KATENA_PATH_${name})
+  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/test/unit/${path}/test_*.c)
   foreach(source ${sources})
     get_filename_component(stem ${source} NAME_WE)
     string(REGEX REPLACE "^test_" "" stem ${stem})

@@ -1,7 +1,7 @@
 enable_language(ASM)
 
 # katena_defer(PROGRAM CALLERS target... LIBRARIES file...): what those static or object libraries call of these shared
-# ones is loaded at its first call (pkg/base/deferred.h). Where there are no stubs for the processor, all are loaded at
+# ones is loaded at its first call (pkg/lib/base/deferred.h). Where there are no stubs for the processor, all are loaded at
 # the start; so they are with a sanitizer, which takes the place of some of their functions.
 function(katena_defer program)
   cmake_parse_arguments(ARG "" "" "CALLERS;LIBRARIES" ${ARGN})
@@ -21,7 +21,7 @@ function(katena_defer program)
     DEPENDS ${script} ${ARG_LIBRARIES} ${objects}
     COMMENT "Listing what ${program} loads late"
     COMMAND_EXPAND_LISTS)
-  target_sources(${program} PRIVATE ${CMAKE_SOURCE_DIR}/pkg/base/deferred_stubs.S ${folder}/deferred_functions.inc)
+  target_sources(${program} PRIVATE ${CMAKE_SOURCE_DIR}/pkg/lib/base/deferred_stubs.S ${folder}/deferred_functions.inc)
   target_include_directories(${program} PRIVATE ${folder})
   target_link_libraries(${program} PRIVATE katena_base)
   if(ARG_LIBRARIES)

@@ -9,7 +9,7 @@ pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
-# pkg/https works on libcurl's TLS session. With another TLS library it would refuse every server.
+# pkg/lib/https works on libcurl's TLS session. With another TLS library it would refuse every server.
 list(GET CURL_LINK_LIBRARIES 0 curl_library)
 file(STRINGS ${curl_library} curl_gnutls REGEX "^libgnutls\\.so" LIMIT_COUNT 1)
 if(NOT curl_gnutls)

@@ -5,6 +5,9 @@ add_compile_options(
   -Wwrite-strings -Wpointer-arith -Wformat=2 -Wundef -Wvla
   -fno-common -fstack-protector-strong)
 add_compile_definitions(_GNU_SOURCE KATENA_VERSION="${PROJECT_VERSION}")
+foreach(layer lib ledger kube net control runtime storage agent apiserver ops)
+  include_directories(${CMAKE_SOURCE_DIR}/pkg/${layer})
+endforeach()
 include_directories(${CMAKE_SOURCE_DIR}/pkg)
 
 # Nodes of all architectures must come to the same bytes. Left alone, arm64 has an unsigned char, and rounds a product

@@ -1,4 +1,4 @@
-"""Makes the table of pkg/page/files.h: bundle_page.py ESBUILD MODULES UI_DIR OUTPUT.c"""
+"""Makes the table of pkg/apiserver/dashboard/files.h: bundle_page.py ESBUILD MODULES UI_DIR OUTPUT.c"""
 
 import gzip
 import hashlib
@@ -37,7 +37,7 @@ def main() -> None:
     if sent > SENT_MAX:
         sys.exit(f"the page has {sent} bytes as it is sent, and may have {SENT_MAX}")
     table = f"const struct page_file page_files[] = {{\n{rows}{{0}}}};\n"
-    Path(output).write_text(f'#include "page/files.h"\n{arrays}{table}')
+    Path(output).write_text(f'#include "dashboard/files.h"\n{arrays}{table}')
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Compiles api/ into constant tables in C: what kinds are (schema_tables.c, the structs of pkg/object/schema.h), which
-rules each has (kind_rules.c, pkg/kind/kind.h), and which controllers (controller_types.c, pkg/controller/manager_internal.h).
+"""Compiles api/ into constant tables in C: what kinds are (schema_tables.c, the structs of pkg/kube/object/schema.h), which
+rules each has (kind_rules.c, pkg/kube/kind/kind.h), and which controllers (controller_types.c, pkg/control/controller/manager_internal.h).
 
 Usage: compile_schemas.py API_FOLDER [MORE_GROUPS_FOLDER] OUTPUT_FOLDER
 

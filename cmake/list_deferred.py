@@ -1,6 +1,6 @@
 """list_deferred.py OUTPUT NM READELF LIBRARY... -- OBJECT...
 
-Writes a line for pkg/base/deferred_stubs.S for each function of the shared libraries that the objects and archives
+Writes a line for pkg/lib/base/deferred_stubs.S for each function of the shared libraries that the objects and archives
 call. A library of which they use a variable, too, is still loaded at the start.
 """
 

@@ -6,7 +6,7 @@
 #include "subcommand.h"
 
 #include "client/kube.h"
-#include "client/network.h"
+#include "helpers/network.h"
 #include "codec/json.h"
 
 #include <stdio.h>

@@ -12,8 +12,8 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
-#include "object/crd.h"
-#include "object/crd_status.h"
+#include "object/custom/crd.h"
+#include "object/custom/crd_status.h"
 #include "object/registry.h"
 
 #include <ctype.h>

@@ -1,6 +1,6 @@
 /*
- * katena chain by a kubeconfig: the node itself runs the command (http/http_chain.c), and what it prints
- * is printed here.
+ * katena chain by a kubeconfig: the node itself runs the command (http/paths/http_chain.c), and what it
+ * prints is printed here.
  */
 #include "chain.h"
 #include "output.h"

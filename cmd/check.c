@@ -11,7 +11,7 @@
 #include "base/file.h"
 #include "base/listener.h"
 #include "base/mem.h"
-#include "base/tool.h"
+#include "base/subprocess.h"
 #include "base/tree_walk.h"
 #include "codec/json.h"
 #include "cri/external.h"

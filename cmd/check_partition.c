@@ -2,7 +2,7 @@
 #include "check_partition.h"
 
 #include "base/mem.h"
-#include "client/partition_rule.h"
+#include "helpers/partition/partition_rule.h"
 #include "cluster/partition_settings.h"
 #include "cluster/witness_probe.h"
 

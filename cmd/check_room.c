@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "codec/json.h"
-#include "pack/room.h"
+#include "pack/disk_reserve.h"
 
 #include <glob.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
-/* katena fencing-watchdog DATA-DIR: see kubelet/fence_watchdog.h. */
+/* katena fencing-watchdog DATA-DIR: see kubelet/partition/fence_watchdog.h. */
 #include "commands.h"
 
-#include "kubelet/fence_watchdog.h"
+#include "kubelet/partition/fence_watchdog.h"
 
 int cmd_fencing_watchdog(int argc, char **argv)
 {

@@ -5,7 +5,7 @@
 #include "settings.h"
 
 #include "base/mem.h"
-#include "base/tool.h"
+#include "base/subprocess.h"
 #include "https/https.h"
 
 #include <errno.h>

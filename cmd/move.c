@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
-#include "client/move.h"
+#include "helpers/move.h"
 #include "codec/json.h"
 
 #include <ctype.h>

@@ -3,12 +3,12 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
-#include "client/placement.h"
+#include "helpers/placement.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
-#include "keep/kept_plan.h"
+#include "replication/kept_plan.h"
 #include "object/storage.h"
-#include "volume/local_volume_plan.h"
+#include "volume/local/local_volume_plan.h"
 
 #include <stdio.h>
 

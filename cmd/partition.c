@@ -4,7 +4,7 @@
 #include "progress.h"
 #include "subcommand.h"
 
-#include "call/partition_config.h"
+#include "context/partition_config.h"
 #include "client/partition.h"
 #include "codec/json.h"
 

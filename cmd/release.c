@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "codec/json.h"
-#include "update/release.h"
+#include "autoupgrade/release.h"
 
 #include <ctype.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
 /* katena server: runs a node until SIGINT or SIGTERM, or until another program takes over. */
 #include "commands.h"
 #include "output.h"
-#include "client/quarantine.h"
-#include "kubelet/pressure_plan.h"
+#include "quarantine/quarantine.h"
+#include "kubelet/eviction/pressure_plan.h"
 #include "server.h"
 #include "settings.h"
 
@@ -21,9 +21,9 @@
 #include "object/quantity.h"
 #include "pki/join_token.h"
 #include "pki/own_cert.h"
-#include "update/programs.h"
-#include "update/release.h"
-#include "client/partition_rule.h"
+#include "autoupgrade/binaries.h"
+#include "autoupgrade/release.h"
+#include "helpers/partition/partition_rule.h"
 #include "cluster/witness_probe.h"
 
 #include <errno.h>

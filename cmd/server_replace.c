@@ -7,7 +7,7 @@
  * asked before (`katena takes-port`). One that does not run at all is not started, nor one that finds
  * a mistake in the configuration.
  *
- * Updates take the same way: the installed program passes both commands on (update/programs.h).
+ * Updates take the same way: the installed program passes both commands on (autoupgrade/binaries.h).
  */
 #include "commands.h"
 #include "output.h"
@@ -18,7 +18,7 @@
 #include "base/deferred.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "update/programs.h"
+#include "autoupgrade/binaries.h"
 
 #include <errno.h>
 #include <fcntl.h>

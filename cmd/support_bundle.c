@@ -10,7 +10,7 @@
 #include "base/child.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/tool.h"
+#include "base/subprocess.h"
 #include "base/tree_remove.h"
 #include "codec/json.h"
 #include "codec/json_indent.h"

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "page/sessions.h"
+#include "dashboard/sessions.h"
 
 #include <stdio.h>
 

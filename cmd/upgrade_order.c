@@ -1,4 +1,4 @@
-/* katena upgrade start and stop: the order to update (update/order.h). */
+/* katena upgrade start and stop: the order to update (autoupgrade/order.h). */
 #include "output.h"
 #include "settings.h"
 #include "upgrade.h"
@@ -6,8 +6,8 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "update/order.h"
-#include "update/release.h"
+#include "autoupgrade/order.h"
+#include "autoupgrade/release.h"
 
 #define CONFIGMAPS "/api/v1/namespaces/" ORDER_NAMESPACE "/configmaps"
 #define ORDER CONFIGMAPS "/" ORDER_NAME

@@ -20,7 +20,7 @@ int volume_find(struct remote *remote, const struct volume_arguments *a, const c
                 json_t **volume, struct err *err);
 /* GET; where there is no such object, *out stays NULL. */
 int volume_get(struct remote *remote, const char *path, json_t **out, struct err *err);
-/* The answer of /katena/v1/volumes (http/http_volumes.h). out may be NULL. */
+/* The answer of /katena/v1/volumes (http/paths/http_volumes.h). out may be NULL. */
 int volume_compare(struct remote *remote, const json_t *retained, bool probe, json_t **out, struct err *err);
 
 /* As struct subcommand has them. */

@@ -8,9 +8,9 @@
 #include "base/rand.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "keep/retained_plan.h"
+#include "replication/retained_plan.h"
 #include "object/storage.h"
-#include "volume/local_volume_plan.h"
+#include "volume/local/local_volume_plan.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -1,11 +1,11 @@
-# One program per test/unit/<component>/test_*.c; see cmake/KatenaComponent.cmake.
+# One program per test/unit/<layer>/<component>/test_*.c; see cmake/KatenaComponent.cmake.
 get_property(components GLOBAL PROPERTY KATENA_COMPONENTS)
 foreach(component ${components})
   katena_unit_tests(${component})
-  katena_check_doors(${component})
+  katena_check_dependencies(${component})
 endforeach()
-add_test(NAME doors COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/lib/doors.py)
-set_tests_properties(doors PROPERTIES LABELS unit)
+add_test(NAME layers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/lib/layers.py)
+set_tests_properties(layers PROPERTIES LABELS unit)
 add_test(NAME lint_members COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_members.py)
 set_tests_properties(lint_members PROPERTIES LABELS unit)
 # Only these: a compiler's cache does not know what was compiled with another folder's name.
@@ -17,15 +17,15 @@ endforeach()
 target_link_libraries(unit_https_client PRIVATE katena_pki PkgConfig::MICROHTTPD)
 
 # It says itself which names are generated.
-target_link_options(unit_api_generated PRIVATE -Wl,--wrap=rand_suffix)
+target_link_options(unit_server_generated PRIVATE -Wl,--wrap=rand_suffix)
 
 # It counts what lists read.
-target_link_options(unit_api_watch PRIVATE -Wl,--wrap=ledger_store_ops)
+target_link_options(unit_server_watch PRIVATE -Wl,--wrap=ledger_store_ops)
 
 # It is linked as katena is, with a library of its own. With a sanitizer nothing is loaded late.
 if(NOT KATENA_SANITIZE)
-  add_library(deferred_library SHARED unit/deferred/deferred_library.c)
-  add_library(deferred_caller OBJECT unit/deferred/test_deferred.c)
+  add_library(deferred_library SHARED unit/lib/deferred/deferred_library.c)
+  add_library(deferred_caller OBJECT unit/lib/deferred/test_deferred.c)
   target_include_directories(deferred_caller PRIVATE lib)
   target_link_libraries(deferred_caller PUBLIC deferred_library PkgConfig::CMOCKA)
   add_executable(unit_deferred)
@@ -46,7 +46,7 @@ foreach(source ${integration_sources})
   string(REGEX REPLACE "^test_" "integration_" program ${stem})
   add_executable(${program} ${source})
   target_include_directories(${program} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
-  target_link_libraries(${program} PRIVATE katena_api katena_controller katena_scheduler katena_proxy katena_kubelet
+  target_link_libraries(${program} PRIVATE katena_server katena_controller katena_scheduler katena_proxy katena_kubelet
     PkgConfig::CMOCKA)
   add_test(NAME ${program} COMMAND ${program})
   set_tests_properties(${program} PROPERTIES LABELS integration TIMEOUT 300)
@@ -55,15 +55,15 @@ endforeach()
 # It holds requests up until a chain switch has begun.
 target_link_options(integration_switch_reads PRIVATE -Wl,--wrap=api_handle)
 target_link_libraries(integration_switch_reads PRIVATE katena_manifest)
-target_link_libraries(integration_retention PRIVATE katena_keep)
+target_link_libraries(integration_retention PRIVATE katena_replication)
 
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|balance|blob|blockstore|api|call|https|controller|client|stream|peer|node|kubelet|volume|keep|backup|proxy|dns|component|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|webhooks|switch_))")
+  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|stream|peer|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|webhooks|switch_))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
-list(FILTER threaded INCLUDE REGEX "^unit_(kubelet|volume|keep|backup|proxy|dns|component|scheduler|alert)_")
+list(FILTER threaded INCLUDE REGEX "^unit_(kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_")
 set_property(TEST ${threaded} APPEND PROPERTY ENVIRONMENT
   TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan-jansson.supp)
 
@@ -189,7 +189,7 @@ set_tests_properties(x509_beside_go PROPERTIES LABELS "unit;long" TIMEOUT ${long
 file(GLOB paper_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/paper/*.c)
 add_executable(paper ${paper_sources})
 target_include_directories(paper PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
-target_link_libraries(paper PRIVATE katena_netsim katena_vdf katena_balance katena_component katena_migration m)
+target_link_libraries(paper PRIVATE katena_netsim katena_vdf katena_rebalance katena_leader_election katena_migration m)
 add_test(NAME paper_plans COMMAND paper plans 100 1)
 add_test(NAME paper_plans_1000 COMMAND paper plans)
 set_tests_properties(paper_plans PROPERTIES LABELS sim TIMEOUT 300)
@@ -301,9 +301,9 @@ target_link_libraries(bench_commit PRIVATE katena_ledger)
 # What a request costs in the verbs, without HTTP; run by hand.
 add_executable(bench_verbs bench/verbs/bench_verbs.c)
 target_include_directories(bench_verbs PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
-target_link_libraries(bench_verbs PRIVATE katena_api PkgConfig::CMOCKA)
+target_link_libraries(bench_verbs PRIVATE katena_server PkgConfig::CMOCKA)
 
 # Scheduling by itself, for hack/bench --scale.
 add_executable(bench_scheduler bench/scale/bench_scheduler.c)
 target_include_directories(bench_scheduler PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
-target_link_libraries(bench_scheduler PRIVATE katena_api katena_scheduler PkgConfig::CMOCKA)
+target_link_libraries(bench_scheduler PRIVATE katena_server katena_scheduler PkgConfig::CMOCKA)

@@ -1,4 +1,4 @@
-# blst, the library behind votes that are added up (pkg/chain/bls.h), out of its Go module, which carries the C
+# blst, the library behind votes that are added up (pkg/ledger/chain/bls.h), out of its Go module, which carries the C
 # source. Sourced, not run.
 
 BLST_MODULE=github.com/supranational/blst

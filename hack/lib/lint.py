@@ -27,21 +27,21 @@ TOOLS = BUILD / "tools/lint/bin"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "katena/lint"
 CACHE_MAX = 20000  # results; an empty file each
 NO_CODE = re.compile(r"\s*(#include .*|/?\*( (?!.*NOLINT)(?!.*\*/.).*|/)?)?")
-API_ROOMS = ["admission", "aggregator", "api", "audit", "call", "cluster", "fairness", "http", "merge", "request", "watch"]
-FOR_ALL_KINDS = [*(f"{room}/*" for room in API_ROOMS), "replay/*", "controller/garbage*", "controller/namespace*"]
+API_COMPONENTS = ["admission", "aggregator", "audit", "cluster", "context", "fairness", "http", "merge", "request", "server", "watch"]
+FOR_ALL_KINDS = [*(f"{component}/**/*" for component in API_COMPONENTS), "replay/*", "controller/core/garbage*", "controller/core/namespace*"]
 # Among those, the files whose whole subject are the kinds that they name.
 FOR_THEIR_KINDS = [
     "admission/kubelets_scope.c",  # what a pod refers to
     "admission/limits.c",  # what a LimitRange says of pods and claims
-    "http/http_usage.c",  # serves metrics.k8s.io
+    "http/paths/http_usage.c",  # serves metrics.k8s.io
     "merge/merge_plan.c",  # the kinds that decide about a merge's order
-    "merge/orphans_account.c",  # what a token is revoked by
-    "merge/orphans_conflict.c",  # writes Conflicts
-    "merge/release_drop.c",  # what holds a Helm release's data
-    "merge/release_units.c",  # Helm's records
-    "merge/release_verdict.c",  # the Events that claim a Helm release
-    "merge/report_steps.c",  # keeps the MergeReports of an abandoned branch
-    "merge/report_twice.c",  # pods, Jobs and Leases that ran twice
+    "merge/replayer_account.c",  # what a token is revoked by
+    "merge/replayer_conflict.c",  # writes Conflicts
+    "merge/release/release_drop.c",  # what holds a Helm release's data
+    "merge/release/release_units.c",  # Helm's records
+    "merge/release/release_verdict.c",  # the Events that claim a Helm release
+    "merge/report/report_steps.c",  # keeps the MergeReports of an abandoned branch
+    "merge/report/report_twice.c",  # pods, Jobs and Leases that ran twice
 ]
 
 
@@ -222,13 +222,13 @@ def lint_scripts(changes: Changes) -> bool:
 
 
 def lint_kinds() -> bool:
-    """What the API does with one kind stands among the kind's rules (pkg/kind): no code of the API asks which it has."""
+    """What the API does with one kind stands among the kind's rules (pkg/kube/kind): no code of the API asks which it has."""
     its_name = r"(?:[\w.>\[\]()-]+(?:\.|->)(?:kind|plural|singular|resource|group)|resource|plural)"
     constant = r'(?:"[A-Za-z][^"]*"|[A-Z][A-Z_]+|(?:kube_\w+|\w+_resource)\.\w+)'
     asks = re.compile(rf"\bkind_is\b|cmp\(\s*(?:{its_name},\s*{constant}|{constant},\s*{its_name})[,)]")
-    files = {file for pattern in FOR_ALL_KINDS for file in ROOT.glob(f"pkg/{pattern}.[ch]")}
+    files = {file for pattern in FOR_ALL_KINDS for file in ROOT.glob(f"pkg/*/{pattern}.[ch]")}
     found = ""
-    for file in sorted(files - {ROOT / "pkg" / name for name in FOR_THEIR_KINDS}):
+    for file in sorted(files - {ROOT / "pkg/apiserver" / name for name in FOR_THEIR_KINDS}):
         text = file.read_text()
         for match in asks.finditer(text):
             line = text.count("\n", 0, match.start()) + 1
@@ -239,8 +239,8 @@ def lint_kinds() -> bool:
 
 
 def lint_threads() -> bool:
-    """Only pkg/base/thread.c starts threads by itself."""
-    found = run("git", "grep", "--untracked", "-nwE", "pthread_create|thrd_create", "--", "pkg", "cmd", ":!pkg/base/thread.c")
+    """Only pkg/lib/base/thread.c starts threads by itself."""
+    found = run("git", "grep", "--untracked", "-nwE", "pthread_create|thrd_create", "--", "pkg", "cmd", ":!pkg/lib/base/thread.c")
     if found:
         print(f"{found}use thread_start; see docs/internals/threads.md#the-thread-module", flush=True)
     return not found

@@ -3,7 +3,7 @@
 #include "node/node_internal.h"
 
 #include "base/log.h"
-#include "kubelet/pod_network.h"
+#include "kubelet/node/pod_network.h"
 
 #include <stdio.h>
 #include <string.h>

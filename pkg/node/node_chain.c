@@ -6,7 +6,7 @@
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
 #include "ledger/ledger.h"
-#include "trouble/survey.h"
+#include "health/survey.h"
 
 #include <fcntl.h>
 #include <limits.h>

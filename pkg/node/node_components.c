@@ -2,7 +2,7 @@
 #include "node/node_internal.h"
 
 #include "base/mem.h"
-#include "component/component.h"
+#include "leader_election/component.h"
 #include "ledger/ledger.h"
 #include "request/local.h"
 #include "validator/registry.h"

@@ -10,7 +10,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "request/local.h"
-#include "trouble/late.h"
+#include "health/late.h"
 
 static int publish(void *arg)
 {

@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "client/kube.h"
-#include "client/network.h"
+#include "helpers/network.h"
 #include "codec/json.h"
 #include "request/local.h"
 

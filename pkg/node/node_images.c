@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/tool.h"
+#include "base/subprocess.h"
 #include "cri/archive.h"
 
 #include <dirent.h>

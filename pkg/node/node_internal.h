@@ -2,13 +2,13 @@
 #ifndef KATENA_NODE_INTERNAL_H
 #define KATENA_NODE_INTERNAL_H
 
-#include "api/server.h"
+#include "server/server.h"
 #include "base/ip.h"
 #include "node/node.h"
 #include "node/node_peers.h"
 #include "node/node_record.h"
 #include "node/state_check.h"
-#include "peer/warm.h"
+#include "peer/tls_warmup.h"
 #include "controller/manager.h"
 
 #include <net/if.h>
@@ -113,7 +113,7 @@ void node_stop_quarantine(struct node *node);
 void node_start_deadlines(struct node *node);
 void node_stop_deadlines(struct node *node);
 
-/* After the kubelet, and before it (node_balance.c). */
+/* After the kubelet, and before it (node_rebalance.c). */
 void node_start_balance(struct node *node);
 void node_stop_balance(struct node *node);
 

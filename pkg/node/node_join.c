@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "blockstore/dir.h"
-#include "call/seal_keys.h"
+#include "context/encryption_keys.h"
 #include "codec/json.h"
 #include "https/https.h"
 #include "ledger/node_key.h"

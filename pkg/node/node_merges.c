@@ -1,5 +1,6 @@
-/* Whether a merge may be under way, for pkg/keep. This node asks each reachable member for its head: when all
- * heads are in this node's chain and nobody has orphans, it has seen all that they have accepted. */
+/* Whether a merge may be under way, for pkg/storage/replication. This node asks each reachable member for its
+ * head: when all heads are in this node's chain and nobody has orphans, it has seen all that they have
+ * accepted. */
 #include "node/node_merges.h"
 
 #include "base/clock.h"

@@ -1,8 +1,9 @@
-/* What pkg/keep has to know of merges, and this node's answers to the other members about its own. */
+/* What pkg/storage/replication has to know of merges, and this node's answers to the other members about its
+ * own. */
 #ifndef KATENA_NODE_MERGES_H
 #define KATENA_NODE_MERGES_H
 
-#include "keep/keep.h"
+#include "replication/replication.h"
 #include "node/node_internal.h"
 
 /* After the API has started, and before it stops. */

@@ -1,13 +1,13 @@
 /* How a node becomes one of its network: see node_internal.h. */
 #include "node/node_internal.h"
 
-#include "api/server.h"
+#include "server/server.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
-#include "client/network.h"
+#include "helpers/network.h"
 #include "ledger/ledger.h"
 #include "ledger/node_key.h"
 #include "node/node_join.h"

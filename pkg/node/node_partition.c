@@ -2,8 +2,8 @@
 #include "node/node_internal.h"
 
 #include "base/log.h"
-#include "call/partition_config.h"
-#include "client/partition_rule.h"
+#include "context/partition_config.h"
+#include "helpers/partition/partition_rule.h"
 #include "codec/json.h"
 
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "client/event.h"
 #include "client/kube.h"
-#include "client/quarantine.h"
+#include "quarantine/quarantine.h"
 #include "codec/json.h"
 #include "request/local.h"
 

@@ -5,7 +5,7 @@
  */
 #include "node/node_internal.h"
 
-#include "api/server.h"
+#include "server/server.h"
 #include "base/clock.h"
 #include "client/kube.h"
 #include "codec/json.h"

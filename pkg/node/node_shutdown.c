@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
-#include "base/tool.h"
+#include "base/subprocess.h"
 #include "cri/external.h"
 #include "cri/runtime.h"
 #include "ingress/ingress.h"

@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "client/kube.h"
-#include "client/needs.h"
+#include "helpers/node_features.h"
 #include "cluster/bootstrap.h"
 #include "codec/json.h"
 #include "object/storage.h"

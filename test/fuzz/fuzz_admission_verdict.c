@@ -1,6 +1,6 @@
 /* What a webhook answers: only a plain yes allows, and a no is answered as a failure. */
 #include "admission/verdict.h"
-#include "call/webhook.h"
+#include "context/webhook.h"
 #include "codec/json.h"
 
 #include <assert.h>

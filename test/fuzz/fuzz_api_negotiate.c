@@ -1,5 +1,5 @@
 /* Accept headers: whatever they say, the result is something that was on offer. */
-#include "http/negotiate.h"
+#include "http/resource/negotiate.h"
 #include "base/mem.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* Paths, methods and query parameters: "METHOD path?name=value&…". */
-#include "http/query.h"
+#include "http/resource/query.h"
 #include "http/route.h"
 #include "base/mem.h"
 

@@ -1,6 +1,6 @@
 /* What a server behind a proxy answers: the same body comes out, in whichever pieces it comes in. */
-#include "http/framing.h"
-#include "http/rewrite.h"
+#include "http/proxy/framing.h"
+#include "http/proxy/rewrite.h"
 
 #include <assert.h>
 

@@ -1,5 +1,5 @@
 /* The certificates that a server presents: DER, one after the other. The last one is the bundle. */
-#include "https/belief.h"
+#include "https/x509_verify.h"
 #include "https/certificate.h"
 #include "https/der.h"
 

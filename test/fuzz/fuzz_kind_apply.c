@@ -5,8 +5,8 @@
  */
 #include "codec/json.h"
 #include "kind/semantics.h"
-#include "object/apply.h"
-#include "object/decode.h"
+#include "object/apply/apply.h"
+#include "object/encoding/decode.h"
 #include "object/registry.h"
 
 #include <stdint.h>

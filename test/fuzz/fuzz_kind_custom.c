@@ -1,11 +1,11 @@
 /* A list of a CustomResourceDefinition and an object. A definition that is valid makes kinds; and none that
  * makes kinds, valid or not, may crash what works with its objects. */
 #include "codec/json.h"
-#include "kind/custom.h"
-#include "kind/table.h"
-#include "object/apply.h"
-#include "object/decode.h"
-#include "object/openapi.h"
+#include "kind/custom/custom.h"
+#include "kind/table/table.h"
+#include "object/apply/apply.h"
+#include "object/encoding/decode.h"
+#include "object/openapi/openapi.h"
 #include "object/registry.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Lines of a container log: what is accepted lies within the line. */
-#include "kubelet/log_read.h"
+#include "kubelet/container/log_read.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* decode_json over any JSON: what it gives must decode to itself and survive the protobuf wire. */
 #include "codec/json.h"
-#include "object/decode.h"
+#include "object/encoding/decode.h"
 #include "object/registry.h"
 
 #include <assert.h>

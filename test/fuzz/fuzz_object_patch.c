@@ -3,7 +3,7 @@
  * but must not crash, and the arguments must stay as they were.
  */
 #include "codec/json.h"
-#include "object/patch.h"
+#include "object/patch/patch.h"
 #include "object/registry.h"
 
 #include <stdint.h>

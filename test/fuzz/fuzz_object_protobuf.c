@@ -1,7 +1,7 @@
 /* The envelope and the message decoder over any bytes; what decodes must encode and decode to the same, and
  * be readable as the JSON that is stored. */
 #include "codec/json.h"
-#include "object/decode.h"
+#include "object/encoding/decode.h"
 #include "object/registry.h"
 
 #include <assert.h>

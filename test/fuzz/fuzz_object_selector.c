@@ -1,7 +1,7 @@
 /* Selectors in text form: no input may crash the parsers, and what parses can be matched. */
 #include "base/mem.h"
 #include "object/registry.h"
-#include "object/selector.h"
+#include "object/selector/selector.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #include "api_fixture.h"
 #include "json_text.h"
 
-#include "merge/orphans_internal.h"
+#include "merge/replayer_internal.h"
 #include "blockstore/blockstore.h"
 #include "ledger/ledger_internal.h"
 

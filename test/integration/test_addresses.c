@@ -1,7 +1,7 @@
 /* What Services get over the real API, with the controllers: families, addresses, nodes as load balancers. */
 #include "controllers_fixture.h"
 
-#include "client/network.h"
+#include "helpers/network.h"
 
 static struct err refusal;
 

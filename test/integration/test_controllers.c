@@ -2,7 +2,7 @@
 #include "controllers_fixture.h"
 #include "controller/manager_internal.h"
 #include "controller/removals.h"
-#include "controller/role_plan.h"
+#include "controller/auth/role_plan.h"
 
 #include <stdatomic.h>
 

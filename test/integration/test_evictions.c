@@ -1,7 +1,7 @@
 /* Pods that have to leave a node, or have lost it. */
 #include "controllers_fixture.h"
 
-#include "client/eviction.h"
+#include "helpers/partition/eviction.h"
 
 static void test_a_toleration_of_a_taint_without_a_time_runs_out(void **state)
 {

@@ -3,11 +3,11 @@
 #include "json_text.h"
 
 #include "base/hex.h"
-#include "client/eviction.h"
+#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 #include "codec/base64.h"
-#include "merge/orphans.h"
-#include "merge/report.h"
+#include "merge/replayer.h"
+#include "merge/report/report.h"
 #include "request/local.h"
 
 #include <zlib.h>

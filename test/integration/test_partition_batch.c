@@ -6,10 +6,10 @@
 #include "json_text.h"
 
 #include "base/mem.h"
-#include "client/eviction.h"
+#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 #include "client/partition.h"
-#include "client/start_gate.h"
+#include "helpers/partition/start_gate.h"
 #include "controller/manager.h"
 #include "scheduler/scheduler.h"
 

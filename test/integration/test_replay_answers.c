@@ -6,7 +6,7 @@
 #include "json_text.h"
 #include "ledger_cluster.h"
 
-#include "merge/orphans_internal.h"
+#include "merge/replayer_internal.h"
 
 enum { WINNER = 0, THIRD = 1, LOSER = 2, NODES = 3 };
 

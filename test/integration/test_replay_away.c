@@ -6,7 +6,7 @@
 #include "json_text.h"
 #include "ledger_cluster.h"
 
-#include "merge/orphans_internal.h"
+#include "merge/replayer_internal.h"
 
 enum { WINNER = 0, SIGNER = 3, WITNESS = 4, NODES = 5 };
 

@@ -1,10 +1,10 @@
 /* What goes with a namespace, an owner or a definition that the other side deleted: told, where that side did
  * not know. */
-#include "client/clearing.h"
+#include "helpers/namespace_deletion.h"
 #include "client/kube.h"
 #include "crates.h"
 #include "replay_sides.h"
-#include "merge/orphans_draft.h"
+#include "merge/replayer_draft.h"
 #include "request/authn.h"
 
 static void make(struct api_fixture *f, const char *resource, const char *namespace, const char *text)

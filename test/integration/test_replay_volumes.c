@@ -5,7 +5,7 @@
 #include "client/kube.h"
 #include "controller/manager.h"
 #include "scheduler/scheduler.h"
-#include "volume/local_volumes.h"
+#include "volume/local/local_volumes.h"
 
 #define TIMEOUT_US 60000000LL
 

@@ -4,10 +4,10 @@
 #include "controllers_fixture.h"
 
 #include "base/mem.h"
-#include "client/needs.h"
-#include "keep/keep_internal.h"
-#include "keep/retained_plan.h"
-#include "trouble/trouble.h"
+#include "helpers/node_features.h"
+#include "replication/replication_internal.h"
+#include "replication/retained_plan.h"
+#include "health/problem.h"
 
 static const struct client_resource conflicts = {"katena.io", "v1alpha1", "conflicts"};
 

@@ -5,9 +5,9 @@
 #include "api_switch.h"
 
 #include "base/clock.h"
-#include "call/custom_kinds.h"
-#include "call/guards.h"
-#include "merge/orphans.h"
+#include "context/custom_kinds.h"
+#include "context/guards.h"
+#include "merge/replayer.h"
 #include "request/authn.h"
 #include "watch/await.h"
 

@@ -2,7 +2,7 @@
 #include "replay_sides.h"
 
 #include "base/mem.h"
-#include "client/eviction.h"
+#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 
 #define OWNER                                 \

@@ -1,9 +1,9 @@
 /* Claims and volumes: from the first pod to the end of the data, with a node's directory. */
 #include "controllers_fixture.h"
 
-#include "client/csi.h"
+#include "helpers/csi.h"
 #include "volume/claim_volume.h"
-#include "volume/local_volumes.h"
+#include "volume/local/local_volumes.h"
 
 #include <stdatomic.h>
 

@@ -3,7 +3,7 @@
 #include "https_server.h"
 
 #include "base/clock.h"
-#include "call/backend.h"
+#include "context/backend.h"
 #include "codec/base64.h"
 #include "request/handle.h"
 

@@ -5,7 +5,7 @@
 #include "api_fixture.h"
 #include "ledger_cluster.h"
 
-#include "watch/hub_internal.h"
+#include "watch/dispatcher_internal.h"
 
 #define API_NODES 3
 

@@ -8,7 +8,7 @@
 
 #include "unit.h"
 
-#include "api/server.h"
+#include "server/server.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "object/registry.h"

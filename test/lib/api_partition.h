@@ -4,8 +4,8 @@
 
 #include "api_cluster.h"
 
-#include "call/partition_state.h"
-#include "client/partition_rule.h"
+#include "context/partition_state.h"
+#include "helpers/partition/partition_rule.h"
 
 /* The node reports a binary of this level, as it does when it starts. */
 static inline void cluster_report_level(struct cluster_node *node, uint32_t level)

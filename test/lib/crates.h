@@ -5,8 +5,8 @@
 #include "json_text.h"
 
 #include "codec/json.h"
-#include "object/crd.h"
-#include "object/crd_status.h"
+#include "object/custom/crd.h"
+#include "object/custom/crd_status.h"
 
 /* Its definition, in which both versions have these properties and further members; texts as for jq. */
 static inline json_t *crates_definition(const char *properties, const char *more)

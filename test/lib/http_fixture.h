@@ -8,7 +8,7 @@
 #include "scratch.h"
 #include "unit.h"
 
-#include "api/server.h"
+#include "server/server.h"
 #include "base/mem.h"
 #include "codec/json.h"
 

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
-#include "object/protobuf_wire.h"
+#include "object/encoding/protobuf_wire.h"
 #include "object/schema.h"
 
 #include <sodium.h>

@@ -1,7 +1,7 @@
 /* Figures 7 and 8 of the paper on application migration. */
 #include "paper.h"
 
-#include "balance/overlay.h"
+#include "rebalance/overlay.h"
 #include "base/mem.h"
 #include "net.h"
 #include "vdf/vdf.h"

@@ -1,7 +1,7 @@
 /* See fleet.h. */
 #include "fleet.h"
 
-#include "balance/overlay.h"
+#include "rebalance/overlay.h"
 #include "base/mem.h"
 #include "consensus/roles.h"
 

@@ -1,6 +1,6 @@
 /*
  * Simulated nodes with applications, for the migration plan. Handovers are decided by the kubelet's code
- * (migration/move_plan.h) and groups by the producer's (balance/overlay.h); processes, measurements and the
+ * (migration/move_plan.h) and groups by the producer's (rebalance/overlay.h); processes, measurements and the
  * network are a model.
  */
 #ifndef KATENA_PAPER_FLEET_H

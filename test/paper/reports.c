@@ -1,7 +1,7 @@
 /* Figure 12 of the paper on application migration: how long reports take. */
 #include "paper.h"
 
-#include "balance/overlay.h"
+#include "rebalance/overlay.h"
 #include "fleet.h"
 
 #include <math.h>

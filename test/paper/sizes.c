@@ -2,7 +2,7 @@
 #include "paper.h"
 
 #include "base/mem.h"
-#include "component/plan.h"
+#include "leader_election/plan.h"
 #include "fleet.h"
 
 #define MACHINES 100

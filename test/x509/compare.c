@@ -1,7 +1,7 @@
 /* Reads the lines of chains.go. No chain that Go refuses may be accepted, and no usual one that it accepts
  * refused. */
 #include "base/mem.h"
-#include "https/belief.h"
+#include "https/x509_verify.h"
 
 #include <assert.h>
 #include <stdbool.h>

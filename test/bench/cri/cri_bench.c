@@ -14,7 +14,7 @@
 #include "cgroup/pod_cgroup.h"
 #include "codec/json.h"
 #include "cri/runtime.h"
-#include "kubelet/pod_config.h"
+#include "kubelet/container/pod_config.h"
 
 #include <pthread.h>
 #include <stdio.h>

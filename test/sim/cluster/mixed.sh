@@ -13,8 +13,11 @@ shift 2
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 release_fetch "${!release}"
-git -C "$ROOT" archive "${!release}" 'pkg/consensus/*.c' pkg/consensus/consensus_internal.h 'pkg/factory/*.c' \
-    'pkg/validator/check_*.c' pkg/validator/validator.c pkg/validator/validator_internal.h |
+layer=pkg/ledger
+git -C "$ROOT" cat-file -e "${!release}:$layer/consensus" 2>/dev/null || layer=pkg # before the layers had folders
+git -C "$ROOT" archive "${!release}:$layer" 'consensus/*.c' consensus/consensus_internal.h 'factory/*.c' \
+    'validator/check_*.c' validator/validator.c validator/validator_internal.h |
     tar -x -C "$dir" --exclude message.c
-cc -std=gnu17 -D_GNU_SOURCE -shared -fPIC -Wl,-Bsymbolic -I "$dir/pkg" -I "$ROOT/pkg" -o "$dir/core.so" "$dir"/pkg/*/*.c
+cc -std=gnu17 -D_GNU_SOURCE -shared -fPIC -Wl,-Bsymbolic -I "$dir" -I "$ROOT/pkg/lib" -I "$ROOT/pkg/ledger" \
+    -o "$dir/core.so" "$dir"/*/*.c
 "$simulator" --earlier "$dir/core.so" "$@"

@@ -1,7 +1,7 @@
 /*
  * The network simulator: many virtual nodes under one virtual clock, each running the roles, the fork choice
- * and the finality that pkg/consensus has. Everything that happens is drawn from a seed, so that a seed and
- * the commit replay any failure.
+ * and the finality that pkg/ledger/consensus has. Everything that happens is drawn from a seed, so that a
+ * seed and the commit replay any failure.
  *
  * What is real: the deciding code, votes, locks, proofs of equivocation. What is a model: blocks hold numbers
  * of transactions; the network delays, loses, doubles, reorders and cuts; a disk write takes time, and a

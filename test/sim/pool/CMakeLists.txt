@@ -14,7 +14,7 @@ endfunction()
 poolsim_test(poolsim)
 
 # Compiles the pool with one statement left out, and expects that violation.
-set(pool_file ${CMAKE_SOURCE_DIR}/pkg/base/thread_pool.c)
+set(pool_file ${CMAKE_SOURCE_DIR}/pkg/lib/base/thread_pool.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${pool_file})
 function(poolsim_mutation name statement violation)
   file(READ ${pool_file} original)

@@ -1,6 +1,6 @@
 /*
- * poolsim [FIRST [COUNT]]: runs pkg/base/thread_pool.c on fibers, in virtual time. A seed chooses the pool's
- * options, what its callers and tasks do, which starts of threads fail, and which thread runs next.
+ * poolsim [FIRST [COUNT]]: runs pkg/lib/base/thread_pool.c on fibers, in virtual time. A seed chooses the
+ * pool's options, what its callers and tasks do, which starts of threads fail, and which thread runs next.
  *
  * Everything happens at whole ticks, so many things happen at once. Between two ticks all threads wait, and
  * the pool is compared with a model: a lost wake-up is a task that is due and waits for no reason. A fiber is

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "volume/local_volume_plan.h"
+#include "volume/local/local_volume_plan.h"
 
 #include <string.h>
 

@@ -40,7 +40,7 @@ static bool become_root(void)
            write_setting("/proc/self/uid_map", users) && write_setting("/proc/self/gid_map", groups);
 }
 
-/* Of /proc there is only this process's own directory, by which pkg/pack reopens files. */
+/* Of /proc there is only this process's own directory, by which pkg/lib/pack reopens files. */
 bool system_isolate(void)
 {
     if ((geteuid() != 0 && !become_root()) || unshare(CLONE_NEWNS | CLONE_NEWNET) != 0 ||

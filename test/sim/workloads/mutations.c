@@ -2,15 +2,15 @@
  */
 #include "check.h"
 
-#include "client/partition_rule.h"
-#include "client/start_plan.h"
-#include "keep/contest_plan.h"
-#include "keep/mount_guard_plan.h"
-#include "kubelet/fence.h"
-#include "kubelet/suspicion_plan.h"
+#include "helpers/partition/partition_rule.h"
+#include "helpers/partition/start_plan.h"
+#include "replication/split_brain_plan.h"
+#include "replication/mount_guard_plan.h"
+#include "kubelet/partition/fence.h"
+#include "kubelet/partition/suspicion_plan.h"
 #include "merge/merge_plan.h"
-#include "merge/release_internal.h"
-#include "merge/report.h"
+#include "merge/release/release_internal.h"
+#include "merge/report/report.h"
 #include "renewal/election.h"
 
 #include <stdio.h>

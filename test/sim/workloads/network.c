@@ -1,13 +1,13 @@
 /*
- * Links between nodes, with what pkg/peer promises: frames arrive in order while a connection lasts, and each
- * end hears of its loss some heartbeats later. See world.h.
+ * Links between nodes, with what pkg/ledger/peer promises: frames arrive in order while a connection lasts,
+ * and each end hears of its loss some heartbeats later. See world.h.
  */
 #include "world.h"
 
-#include "api/server.h"
+#include "server/server.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "blob/neighbours.h"
+#include "blob/peer_rpc.h"
 #include "peer/peer.h"
 
 #include <assert.h>

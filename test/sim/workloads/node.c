@@ -7,7 +7,7 @@
 
 #include "ledger_cluster.h"
 
-#include "api/server.h"
+#include "server/server.h"
 #include "base/file.h"
 #include "base/tree_remove.h"
 #include "ledger/catch_up.h"

@@ -1,6 +1,6 @@
 /*
  * A container runtime in memory, behind the kubelet's table of CRI calls. Every image is present. A
- * container's command names its workload and version, and programs.c plays it. See world.h.
+ * container's command names its workload and version, and binaries.c plays it. See world.h.
  */
 #include "world.h"
 
@@ -95,7 +95,7 @@ void runtime_container_ended(struct container *c, enum container_end end, int ex
     fiber_wake_all(&exits[c->node->index]);
 }
 
-/* What pkg/keep freezes. */
+/* What pkg/storage/replication freezes. */
 static char *make_freezer(const char *id)
 {
     mem_auto char *dir = mem_printf("/sys/fs/cgroup/freezer" POD_CGROUP_ROOT "/%s", id);

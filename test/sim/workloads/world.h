@@ -5,9 +5,9 @@
  *
  *     fiber.h, system.h  what makes the product deterministic
  *     node.c             starts nodes, and cuts their power
- *     network.c          in the place of pkg/peer
+ *     network.c          in the place of pkg/ledger/peer
  *     runtime.c          in the place of containerd
- *     programs.c         what containers do
+ *     binaries.c         what containers do
  *     user.c             requests to the API
  *     manifests.c        the objects of workloads
  *     schedule.c         a seed's cluster and faults, …
@@ -22,8 +22,8 @@
 #include "system.h"
 
 #include "base/buf.h"
-#include "call/request.h"
-#include "client/partition_rule.h"
+#include "context/request.h"
+#include "helpers/partition/partition_rule.h"
 
 #define NODES_MAX 4
 #define NAME_SIZE 96
@@ -179,7 +179,7 @@ bool network_is_connected(const struct sim_node *node); /* to any other, as it b
 void runtime_container_ended(struct container *c, enum container_end end, int exit_code);
 void runtime_power_off(const struct sim_node *node);
 
-/* ---- programs.c ---- */
+/* ---- binaries.c ---- */
 
 #define ROWS_FILE "rows"
 #define ROW_SIZE 32 /* "CONTAINER ROW", padded */

@@ -7,7 +7,7 @@
 #include "client/kube.h"
 #include "node/node_internal.h"
 #include "request/local.h"
-#include "watch/hub_internal.h"
+#include "watch/dispatcher_internal.h"
 
 #include <semaphore.h>
 

@@ -1,0 +1,60 @@
+/* See grpc_health.h. */
+#include "kubelet/container/grpc_health.h"
+
+#include "base/ip.h"
+#include "base/mem.h"
+#include "codec/json.h"
+#include "cri/cri.pb-c.h"
+#include "cri/grpc.h"
+#include "kubelet/container/http_get.h"
+
+#include <stdio.h>
+
+static const char *status_name(Cri__ServingStatus status)
+{
+    static const char *const names[] = {"UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"};
+    return (unsigned)status < sizeof(names) / sizeof(names[0]) ? names[status] : "UNKNOWN";
+}
+
+static int check(const char *address, const char *service, int64_t timeout_s, struct err *err)
+{
+    Cri__HealthCheckRequest request = CRI__HEALTH_CHECK_REQUEST__INIT;
+    Cri__HealthCheckResponse *response = NULL;
+    struct err why = {0};
+    struct grpc_channel *channel = grpc_open(address);
+    request.service = (char *)(uintptr_t)service;
+    int rc = grpc_call(channel, "/grpc.health.v1.Health/Check", &request.base,
+                       &cri__health_check_response__descriptor, timeout_s * 1000,
+                       (ProtobufCMessage **)&response, &why);
+    grpc_close(channel);
+    if (rc == ERR_METHOD)
+        return err_set(
+            err, rc,
+            "error: this server does not implement the grpc health protocol (grpc.health.v1.Health): %s",
+            why.message);
+    if (rc == ERR_TIMEOUT)
+        return err_set(err, rc, "timeout: health rpc did not complete within %llds", (long long)timeout_s);
+    if (rc)
+        return err_set(err, ERR_UNAVAILABLE, "error: health rpc probe failed: %s", why.message);
+    Cri__ServingStatus status = response->status;
+    protobuf_c_message_free_unpacked(&response->base, NULL);
+    return status == CRI__SERVING_STATUS__SERVING
+               ? 0
+               : err_set(err, ERR_UNAVAILABLE, "service unhealthy (responded with \"%s\")",
+                         status_name(status));
+}
+
+int grpc_health(const json_t *action, const json_t *spec, const char *host, int64_t timeout_s,
+                struct err *err)
+{
+    struct err why;
+    int port = 0, rc = http_port(&port, json_object_get(action, "port"), spec, err);
+    if (rc)
+        return rc;
+    char *address mem_auto = ip_with_port(host, port);
+    rc = tcp_connect(action, spec, host, timeout_s, &why);
+    if (rc)
+        return err_set(err, rc, "timeout: failed to connect service \"%s\" within %llds: %s", address,
+                       (long long)timeout_s, why.message);
+    return check(address, json_str_or_empty(action, "service"), timeout_s, err);
+}

@@ -1,0 +1,45 @@
+/* See disk_policy.h. */
+#include "kubelet/eviction/disk_policy.h"
+
+#include <sys/param.h>
+
+#define MEASURE_PAUSE_MAX_US (60 * INT64_C(1000000))
+
+enum { COLLECT_PERCENT = 15, RELIEF_PERCENT = 20, STARVED_PERCENT = 5 };
+
+static bool is_below(int64_t free, int64_t all, int percent)
+{
+    return all > 0 && free < all / 100 * percent;
+}
+
+/* Images are many files: removing them helps where inodes are scarce, too. */
+bool disk_wants_collection(const struct disk_state *state)
+{
+    return is_below(state->bytes_free, state->bytes, COLLECT_PERCENT) || disk_is_starved(state);
+}
+
+bool disk_is_relieved(const struct disk_state *state)
+{
+    return !is_below(state->bytes_free, state->bytes, RELIEF_PERCENT) && !disk_is_starved(state);
+}
+
+bool disk_is_starved(const struct disk_state *state)
+{
+    return is_below(state->bytes_free, state->bytes, STARVED_PERCENT) ||
+           is_below(state->inodes_free, state->inodes, STARVED_PERCENT);
+}
+
+int64_t disk_threshold(const struct disk_state *state)
+{
+    return state->bytes / 100 * STARVED_PERCENT;
+}
+
+bool disk_pressure(int64_t starved_us, int64_t now_us)
+{
+    return starved_us && now_us - starved_us < DISK_PRESSURE_US;
+}
+
+int64_t disk_measure_period(int64_t took_us)
+{
+    return MIN(100 * took_us, took_us + MEASURE_PAUSE_MAX_US);
+}

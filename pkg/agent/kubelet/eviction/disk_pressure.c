@@ -1,0 +1,183 @@
+/*
+ * Keeps the node's disk from filling up: see disk_policy.h for when. First images that nobody uses go, then
+ * what pods left that have ended, then pods, one at a check, the one first that takes the most beyond what it
+ * asked for. Pods that exceed a limit of their own go in any case.
+ */
+#include "base/clock.h"
+#include "base/deadline.h"
+#include "base/disk_size.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "kubelet/eviction/disk_policy.h"
+#include "kubelet/eviction/disk_usage.h"
+#include "kubelet/kubelet_internal.h"
+#include "object/quantity.h"
+#include "base/disk_space.h"
+
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CHECK_US (10 * INT64_C(1000000))
+
+static void measure(const char *path, struct disk_state *out)
+{
+    struct statvfs fs = {0};
+    statvfs(path, &fs);
+    *out = (struct disk_state){.bytes = (int64_t)space_whole(&fs),
+                               .bytes_free = (int64_t)space_free(&fs),
+                               .inodes = (int64_t)fs.f_files,
+                               .inodes_free = (int64_t)fs.f_favail};
+}
+
+/* Where the runtime keeps images: another file system, maybe, if the runtime is not the node's own. */
+static void find_images(struct kubelet *k)
+{
+    struct err err;
+    Cri__ImageFsInfoResponse *info = NULL;
+    if (k->rt->ops->image_fs_info(k->rt, &info, &err) == 0 && info->n_image_filesystems > 0 &&
+        info->image_filesystems[0]->fs_id)
+        k->image_dir = mem_strdup(info->image_filesystems[0]->fs_id->mountpoint);
+    cri_free(info);
+}
+
+static const char *image_dir(const struct kubelet *k)
+{
+    return k->image_dir && *k->image_dir ? k->image_dir : k->data_dir;
+}
+
+static bool images_fit(struct kubelet *k)
+{
+    struct disk_state state;
+    measure(image_dir(k), &state);
+    return disk_is_relieved(&state);
+}
+
+static char *eviction_message(const struct disk_usage *usage, const struct disk_state *state)
+{
+    struct buf text = BUF_INIT;
+    char size[32], free_size[32];
+    size_t i;
+    json_t *container;
+    disk_size_text(size, disk_threshold(state));
+    disk_size_text(free_size, state->bytes_free);
+    buf_printf(&text,
+               "The node was low on resource: ephemeral-storage. Threshold quantity: %s, available: %s. ",
+               size, free_size);
+    json_array_foreach(json_at(usage->object, "spec", "containers"), i, container)
+    {
+        int64_t request = 0, bytes = json_int_or(0, usage->containers, json_str_or_empty(container, "name"));
+        const char *asked = json_str(container, "resources", "requests", "ephemeral-storage");
+        if (asked && (!quantity_value(asked, &request) || bytes <= request))
+            continue;
+        disk_size_text(size, bytes);
+        buf_printf(&text,
+                   "Container %s was using %s, request is %s, has larger consumption of ephemeral-storage. ",
+                   json_str_or_empty(container, "name"), size, asked ? asked : "0");
+    }
+    return buf_steal(&text);
+}
+
+void kubelet_evict(struct kubelet *k, const json_t *object, char *message)
+{
+    pthread_mutex_lock(&k->lock);
+    struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(object));
+    if (pod) {
+        pthread_mutex_lock(&pod->lock);
+        free(pod->eviction);
+        pod->eviction = mem_strdup(message);
+        pthread_mutex_unlock(&pod->lock);
+        pool_schedule(k->pool, &pod->task, 0);
+    }
+    pthread_mutex_unlock(&k->lock);
+    free(message);
+}
+
+static void evict_worst(struct kubelet *k, const struct disk_state *state)
+{
+    struct err err;
+    struct disk_usage *usages;
+    size_t count;
+    if (disk_usage_measure(k, false, &usages, &count, &err)) {
+        log_warn("kubelet", "the disk is full, and the disk usage of pods cannot be measured: %s",
+                 err.message);
+        return;
+    }
+    const struct disk_usage *worst = disk_usage_worst(usages, count);
+    if (worst)
+        kubelet_evict(k, worst->object, eviction_message(worst, state));
+    disk_usage_free(usages, count);
+}
+
+/* Pods that take more than they may go, however much room there is. Where no pod has a limit, nothing is
+ * measured. */
+static void enforce_limits(struct kubelet *k)
+{
+    struct err err;
+    struct disk_usage *usages;
+    size_t count;
+    bool any = false;
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *pod = k->pods; pod && !any; pod = pod->next) {
+        pthread_mutex_lock(&pod->lock);
+        any = pod->object && disk_usage_is_limited(pod->object);
+        pthread_mutex_unlock(&pod->lock);
+    }
+    pthread_mutex_unlock(&k->lock);
+    int64_t start_us = clock_mono_us();
+    if (!any || start_us < k->measure_due_us || disk_usage_measure(k, true, &usages, &count, &err))
+        return;
+    k->measure_due_us = start_us + disk_measure_period(clock_mono_us() - start_us);
+    for (size_t i = 0; i < count; i++) {
+        char *excess = disk_usage_excess(&usages[i]);
+        if (excess)
+            kubelet_evict(k, usages[i].object, excess);
+    }
+    disk_usage_free(usages, count);
+}
+
+/* What ended pods have left; true: there was something. */
+static bool clear_ended(struct kubelet *k)
+{
+    bool found = false;
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
+        pthread_mutex_lock(&pod->lock);
+        bool wanted = pod->object && kube_pod_terminal(pod->object) && !pod->clear;
+        pod->clear = pod->clear || wanted;
+        pthread_mutex_unlock(&pod->lock);
+        found = found || wanted;
+        if (wanted)
+            pool_schedule(k->pool, &pod->task, 0);
+    }
+    pthread_mutex_unlock(&k->lock);
+    return found;
+}
+
+int64_t kubelet_check_disk(struct task *task)
+{
+    struct kubelet *k = (struct kubelet *)((char *)task - offsetof(struct kubelet, disk_task));
+    struct disk_state images, own;
+    int64_t now_us = clock_mono_us();
+    deadline_set(k->disk_deadline, now_us + DISK_CHECK_LIMIT_US);
+    kubelet_check_pressure(k);
+    if (!k->image_dir)
+        find_images(k);
+    measure(image_dir(k), &images);
+    if (disk_wants_collection(&images))
+        image_collect(k, disk_is_starved(&images), images_fit);
+    measure(k->data_dir, &own);
+    if (disk_is_starved(&own)) {
+        k->starved_us = now_us;
+        if (!clear_ended(k))
+            evict_worst(k, &own);
+    }
+    enforce_limits(k);
+    bool pressure = disk_pressure(k->starved_us, now_us);
+    if (atomic_exchange(&k->disk_pressure, pressure) != pressure)
+        pool_schedule(k->pool, &k->node_task, 0);
+    return now_us + CHECK_US;
+}

@@ -1,0 +1,139 @@
+/* What the files of the kubelet call in each other. state.h has the structures, threads and locks. */
+#ifndef KATENA_KUBELET_INTERNAL_H
+#define KATENA_KUBELET_INTERNAL_H
+
+#include "kubelet/state.h"
+
+/* kubelet.c: the table of pods */
+bool kubelet_pod_is_namesake(const struct kubelet_pod *a, const struct kubelet_pod *b); /* not the same */
+void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod);
+void kubelet_wake_pods(struct kubelet *k); /* all: what they wait for may have come */
+void kubelet_watch_configs(struct kubelet *k);
+json_t *kubelet_active_pods(struct kubelet *k); /* the objects of those that have not ended; a new list */
+
+/* usage.c: the working sets of all containers in bytes, by their ids; *out is the caller's, also on failure
+ */
+int usage_memory(struct kubelet *k, json_t **out, struct err *err);
+int64_t usage_node_memory(void);
+
+/* admit.c: 0 for a pod that is taken, or has been ended; else when to ask again, wall clock */
+int64_t pod_admit(struct kubelet_pod *pod, const json_t *object);
+
+/* kubelet_volumes.c: complete except for wakeups, which start later */
+struct volume_host kubelet_volume_host(struct kubelet *k);
+
+/* features.c */
+int kubelet_find_abilities(struct kubelet *k, struct err *err);
+const struct need *kubelet_unmet(const struct kubelet *k, const json_t *pod);
+/* The text for it. */
+#define UNMET_FORMAT "The pod is not started, since its node does not support %s"
+
+/* user_range.c: the ids that the users of a pod with hostUsers: false have on the host */
+int user_range_take(struct kubelet_pod *pod, struct err *err);
+int user_range_read(const struct kubelet_pod *pod); /* that it has from before; 0: none */
+
+/* adopt.c: what runs already */
+int kubelet_adopt(struct kubelet *k, struct err *err);
+void kubelet_adopt_states(struct kubelet_pod *pod, const json_t *object);
+
+/* pleg.c: what ends */
+void *kubelet_pleg(void *kubelet);
+/* Whether the wall clock has moved against the monotonic one since the last call, whose difference is kept in
+ * *offset_us: it was set, or the host slept. */
+bool pleg_clock_moved(int64_t *offset_us, int64_t wall_us, int64_t mono_us);
+
+/* pod_sync.c */
+int64_t pod_sync(struct task *task);
+void pod_release(struct task *task);
+bool pod_any_running(const struct kubelet_pod *pod);
+void pod_containers_add(struct kubelet_pod *pod,
+                        const json_t *object); /* those of the object that are missing */
+/* Whether its newest run is not what the pod wants, and is followed by another however it ends. */
+bool pod_container_changed(const struct kubelet_container *c, const json_t *object);
+struct kubelet_container *pod_container_find(struct kubelet_pod *pod, const char *name);
+
+/* pod_start.c: sandboxes and containers */
+struct fields_context pod_fields(const struct kubelet_pod *pod, const json_t *object); /* borrows both */
+int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object);
+/* Of a container that was created when katena or the runtime ended. False: it has not started yet. */
+bool pod_finish_start(struct kubelet_container *c, const json_t *object);
+/* Sets why the container waits, tells it, and when to try again. */
+void container_start_failed(struct kubelet_container *c, const json_t *object, const char *reason,
+                            const char *message, int64_t retry_us);
+/* The time of the next attempt after so many failures: the delay doubles from the first to the greatest. */
+int64_t retry_time_us(int failures, int64_t first_us, int64_t max_us);
+
+/* pod_kill.c */
+void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c,
+                        int64_t grace_s, const char *message);
+int64_t pod_kill_task(struct task *task);
+/* SIGTERM, and SIGKILL after the grace period, which is never shorter than Kubernetes' two seconds. */
+int pod_stop_container(struct kubelet *k, const char *id, int64_t grace_s, struct err *err);
+
+/* instance.c */
+/* What a program or the runtime says, whatever bytes that are. */
+void instance_set_message(struct kubelet_instance *instance, const char *text, size_t len);
+int instance_refresh(struct kubelet_container *c);
+void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStatus *status);
+void container_set_wait(struct kubelet_container *c, const char *reason, const char *message);
+
+/* hook.c */
+int hook_run(struct kubelet_pod *pod, const struct kubelet_container *c, const json_t *spec,
+             const json_t *hook, const char *container_id, int64_t limit_s, struct err *err);
+
+/* probe.c */
+int64_t probe_task(struct task *task);
+
+/* node.c */
+int kubelet_register_node(struct kubelet *k, struct err *err);
+int64_t kubelet_node_task(struct task *task);
+int64_t kubelet_storage_bytes(const struct kubelet *k); /* of the file system with the pods' data */
+/* Watches the own Node object: whoever finds it not ready is told better. */
+void kubelet_watch_node(struct kubelet *k);
+
+/* node_images.c: status.images of the Node; NULL: the runtime does not answer */
+json_t *kubelet_node_images(struct kubelet *k, struct err *err);
+
+/* container_gc.c: removes in a while what newer sandboxes and runs of containers have left behind in the
+ * runtime */
+void kubelet_sweep_later(struct kubelet *k);
+int64_t kubelet_sweep(struct task *task);
+
+/* shutdown.c: by when a pod has to have ended since the host goes down, monotonic; 0: it may run */
+int64_t shutdown_deadline_us(const struct kubelet *k, const json_t *pod);
+
+/* log_rotate.c */
+int64_t kubelet_rotate_logs(struct task *task);
+/* Removes the logs, rotated or not, and the termination messages of all runs before that one. */
+void container_remove_logs(const struct kubelet_container *c, uint32_t attempt);
+
+/* disk_pressure.c */
+int64_t kubelet_check_disk(struct task *task);
+void kubelet_evict(struct kubelet *k, const json_t *object,
+                   char *message); /* takes the message over; pod_sync.c does it */
+
+/* memory_pressure.c: a look that costs little, and the task that it wakes when memory or process ids are
+ * short */
+void kubelet_check_pressure(struct kubelet *k);
+int64_t kubelet_relieve(struct task *task);
+
+/* probe.c: what a program wrote, 1 KiB of it at most, with U+FFFD for U+0000; the caller's. */
+char *probe_output(const Cri__ExecSyncResponse *response);
+
+/* image_gc.c: notes that an image is needed; removes those that are not, until there is enough room. Returns
+ * how many. */
+void image_used(struct kubelet *k, const char *id);
+int image_collect(struct kubelet *k, bool starved, bool (*enough)(struct kubelet *));
+
+/* The caller frees. */
+char *kubelet_pod_log_dir(const struct kubelet_pod *pod); /* <data-dir>/pods-logs/<ns>_<name>_<uid> */
+
+/* Events about a container: the field path says which. */
+#define container_event(c, object, type, reason, ...)                                            \
+    do {                                                                                         \
+        char path_[320];                                                                         \
+        snprintf(path_, sizeof(path_), "spec.%s{%s}", pod_container_list((c)->kind), (c)->name); \
+        event_record_field((c)->pod->kubelet->events, object, path_, type, reason, __VA_ARGS__); \
+    } while (0)
+
+#endif

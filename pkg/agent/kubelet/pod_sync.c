@@ -1,0 +1,835 @@
+/*
+ * One pod's turn: bring what is known up to date, ask pod_plan, tell the API, act, and again until there is
+ * nothing to do but wait.
+ */
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/wakeups.h"
+#include "client/kube.h"
+#include "client/partition.h"
+#include "quarantine/quarantine.h"
+#include "codec/json.h"
+#include "kubelet/device/devices.h"
+#include "kubelet/device/dra.h"
+#include "kubelet/partition/fence.h"
+#include "kubelet/kubelet_internal.h"
+#include "kubelet/migrator.h"
+#include "kubelet/partition/pod_commit.h"
+#include "kubelet/container/pod_config.h"
+#include "kubelet/partition/pod_suspicion.h"
+#include "kubelet/pod_sync_internal.h"
+#include "kubelet/restart_policy.h"
+#include "kubelet/static_pod_plan.h"
+#include "kubelet/partition/suspicion_plan.h"
+#include "volume/volume.h"
+#include "volume/volume_records.h"
+
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ROUNDS_MAX 16
+#define SECOND INT64_C(1000000)
+/* So long a failed pull is shown as ErrImagePull before it becomes ImagePullBackOff. */
+#define PULL_ERROR_SHOWN_US (2 * SECOND)
+
+/* For what answers 0, or when to try again. */
+static bool is_done(struct turn *turn, int64_t again_us)
+{
+    if (again_us)
+        turn_wake(turn, again_us);
+    return !again_us;
+}
+
+const char *pod_container_list(enum pod_container_kind kind)
+{
+    return kind == POD_CONTAINER_APP         ? "containers"
+           : kind == POD_CONTAINER_EPHEMERAL ? "ephemeralContainers"
+                                             : "initContainers";
+}
+
+const json_t *pod_container_spec(const json_t *object, const struct kubelet_container *c)
+{
+    return json_array_get(json_at(object, "spec", pod_container_list(c->kind)), c->index);
+}
+
+struct kubelet_container *pod_container_find(struct kubelet_pod *pod, const char *name)
+{
+    for (size_t i = 0; i < pod->container_count; i++)
+        if (strcmp(pod->containers[i]->name, name) == 0)
+            return pod->containers[i];
+    return NULL;
+}
+
+static void add_container(struct kubelet_pod *pod, const json_t *spec, enum pod_container_kind kind,
+                          size_t index)
+{
+    struct kubelet_container *c = mem_zalloc(sizeof(*c));
+    c->pod = pod;
+    c->kind = kind;
+    c->index = index;
+    c->name = mem_strdup(json_str_or_empty(spec, "name"));
+    task_init(&c->kill_task, pod_kill_task, NULL);
+    for (int k = 0; k < PROBE_KINDS; k++) {
+        c->probes[k].container = c;
+        c->probes[k].kind = (enum probe_kind)k;
+        task_init(&c->probes[k].task, probe_task, NULL);
+    }
+    pthread_mutex_lock(&pod->kubelet->lock);
+    pod->containers =
+        mem_reallocarray(pod->containers, pod->container_count + 1, sizeof(struct kubelet_container *));
+    pod->containers[pod->container_count++] = c;
+    pthread_mutex_unlock(&pod->kubelet->lock);
+}
+
+void pod_containers_add(struct kubelet_pod *pod, const json_t *object)
+{
+    static const enum pod_container_kind kinds[] = {POD_CONTAINER_INIT, POD_CONTAINER_APP,
+                                                    POD_CONTAINER_EPHEMERAL};
+    size_t known = pod->container_count, seen = 0, i;
+    json_t *spec;
+    for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++) {
+        json_array_foreach(json_at(object, "spec", pod_container_list(kinds[k])), i, spec)
+        {
+            bool sidecar = kinds[k] == POD_CONTAINER_INIT &&
+                           strcmp(json_str_or_empty(spec, "restartPolicy"), "Always") == 0;
+            if (seen++ >= known)
+                add_container(pod, spec, sidecar ? POD_CONTAINER_SIDECAR : kinds[k], i);
+        }
+    }
+    if (known && seen > known)
+        pod->volumes_ready = false; /* it may be the first to need one */
+}
+
+/* Kubernetes fails such a pod, whose controller then makes one after the other. Here it waits for a user, and
+ * says why. */
+static void tell_unmet(const struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    char *message mem_auto = mem_printf(UNMET_FORMAT, pod->unmet->what);
+    event_record(pod->kubelet->events, turn->object, EVENT_WARNING, pod->unmet->reason, "%s", message);
+    for (size_t i = 0; i < pod->container_count; i++)
+        container_set_wait(pod->containers[i], pod->unmet->reason, message);
+}
+
+bool pod_any_running(const struct kubelet_pod *pod)
+{
+    for (size_t i = 0; i < pod->container_count; i++)
+        if (pod->containers[i]->now.state == POD_STATE_RUNNING)
+            return true;
+    return false;
+}
+
+/* The first turn with an object: its containers, and what of them runs already. */
+static void first_turn(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    const char *start = json_str(turn->object, "status", "startTime");
+    pod->start_us = start ? kube_time(start) : clock_wall_us();
+    pod_containers_add(pod, turn->object);
+    kubelet_adopt_states(pod, turn->object);
+    pod_resize_begin(pod, turn->object);
+    /* A removed pod is only presumed to have failed. */
+    pod->ended = kube_pod_terminal(turn->object) && !pod_evicted_as_unreachable(turn->object);
+    pod->told = pod->ended && !pod_any_running(pod);
+    pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
+    if (pod->sandbox == POD_SANDBOX_READY)
+        pod->sandbox_dirty = true; /* for its addresses */
+    else if (!pod->sandbox_id && pod->unmet && !pod->ended && !kube_deleting(turn->object))
+        tell_unmet(turn);
+}
+
+static bool uses_configs(const json_t *object)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(object, "spec", "volumes"), i, volume)
+    {
+        if (json_object_get(volume, "configMap") || json_object_get(volume, "secret") ||
+            json_object_get(volume, "projected"))
+            return true;
+    }
+    return false;
+}
+
+/* The pauses begin anew when a driver or an attachment has come: its first failure is news, and often passes.
+ * To wait for an attachment is usual, and the controller tells how that ends: it is a failure only when it
+ * takes minutes. */
+static void volume_failed(struct turn *turn, const char *name, bool attaching, const struct err *err)
+{
+    struct kubelet_pod *pod = turn->pod;
+    unsigned wakes = pod->kubelet->wakes;
+    if (pod->volume_wakes != wakes)
+        pod->volume_failures = 0;
+    pod->volume_wakes = wakes;
+    int failures = ++pod->volume_failures;
+    int first_told = attaching ? 11 : 3;
+    if (failures == first_told || (failures > first_told && failures % 8 == 0))
+        event_record(pod->kubelet->events, turn->object, EVENT_WARNING, "FailedMount",
+                     "MountVolume.SetUp failed for volume \"%s\" : %s", name, err->message);
+    turn_wake(turn, retry_time_us(failures, SECOND / 10, 120 * SECOND));
+}
+
+/* Makes the volumes or refreshes them; false: not possible now. */
+static bool prepare_volumes(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct kubelet *k = pod->kubelet;
+    struct err err;
+    const char *failed = "";
+    bool attaching = false;
+    char *dir mem_auto = kubelet_pod_dir(pod);
+    json_auto_t *granted = pod_resize_granted(pod, turn->object);
+    struct fields_context fields = pod_fields(pod, granted);
+    struct volume_context context = {.client = k->client,
+                                     .fields = &fields,
+                                     .pod_dir = dir,
+                                     .node = k->node_name,
+                                     .follow = migrator_volumes_to_follow(pod),
+                                     .first = !pod->volumes_ready,
+                                     .records = k->volume_records,
+                                     .csi = k->csi,
+                                     .selinux_label = k->selinux_label,
+                                     .cancel_fd = wakeups_stop_fd(k->wakeups),
+                                     .now_us = clock_wall_us(),
+                                     .due_us = &pod->volumes_due_us,
+                                     .attaching = &attaching};
+    if (uses_configs(turn->object))
+        kubelet_watch_configs(k);
+    if (volume_setup_all(&context, &failed, &err) == 0) {
+        pod->volumes_ready = !json_array_size(context.follow);
+        pod->volume_failures = 0;
+        return true;
+    }
+    if (migrator_volumes_expected(pod)) {
+        turn_wake(turn, clock_wall_us() + SECOND / 4);
+        return false;
+    }
+    volume_failed(turn, failed, attaching, &err);
+    return false;
+}
+
+static void refresh(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    pthread_mutex_lock(&pod->lock);
+    bool sandbox = pod->sandbox_dirty, volumes = pod->volumes_dirty;
+    pod->sandbox_dirty = pod->volumes_dirty = false;
+    pthread_mutex_unlock(&pod->lock);
+    if (sandbox && pod->sandbox_id && pod_sandbox_refresh(pod)) {
+        pod->sandbox_dirty = true;
+        turn_wake(turn, clock_wall_us() + SECOND);
+    }
+    for (size_t i = 0; i < pod->container_count; i++) {
+        struct kubelet_container *c = pod->containers[i];
+        pthread_mutex_lock(&pod->lock);
+        bool dirty = c->dirty;
+        c->dirty = false;
+        pthread_mutex_unlock(&pod->lock);
+        int again_ms = dirty && c->now.id && c->now.state != POD_STATE_EXITED ? instance_refresh(c) : 0;
+        if (c->now.state == POD_STATE_CREATED && !pod_finish_start(c, turn->object))
+            again_ms = 1000;
+        if (again_ms) {
+            c->dirty = true;
+            turn_wake(turn, clock_wall_us() + again_ms * INT64_C(1000));
+        }
+    }
+    bool due = pod->volumes_due_us && clock_wall_us() >= pod->volumes_due_us;
+    /* A volume that has failed has not said when it is due. */
+    bool failed = pod->volume_failures && !kube_deleting(turn->object);
+    if (pod->sandbox == POD_SANDBOX_READY && turn->object && !turn->gone &&
+        (volumes || due || failed || !pod->volumes_ready))
+        prepare_volumes(turn);
+}
+
+bool pod_container_changed(const struct kubelet_container *c, const json_t *object)
+{
+    char hash[17];
+    if (migrator_start_owed(c))
+        return true;
+    if (c->kind == POD_CONTAINER_INIT || c->kind == POD_CONTAINER_EPHEMERAL || !c->now.hash)
+        return false;
+    pod_config_hash(hash, pod_container_spec(object, c));
+    return c->now.outgrown || strcmp(hash, c->now.hash) != 0;
+}
+
+static void view_container(struct pod_plan_container *out, struct kubelet_container *c, const json_t *object)
+{
+    *out = (struct pod_plan_container){.kind = c->kind,
+                                       .state = c->now.state,
+                                       .exit_code = c->now.exit_code,
+                                       .started_us = c->now.started_us,
+                                       .finished_us = c->now.finished_us,
+                                       .crashes = c->crashes,
+                                       .changed = pod_container_changed(c, object),
+                                       .former = c->now.former,
+                                       .retry_us = c->retry_us};
+    restart_policy_own(out, pod_container_spec(object, c));
+    pthread_mutex_lock(&c->pod->lock);
+    out->started = c->started;
+    out->unhealthy = c->unhealthy;
+    out->killing = c->killing;
+    pthread_mutex_unlock(&c->pod->lock);
+}
+
+static void end_pod(struct turn *turn, const char *type, const char *reason, const char *message)
+{
+    struct kubelet_pod *pod = turn->pod;
+    pod->end_reason = mem_strdup(reason);
+    pod->end_message = mem_strdup(message);
+    event_record(pod->kubelet->events, turn->object, type, reason, "%s", message);
+}
+
+/* What disk_pressure.c or memory_pressure.c wants of the pod; returns whether nothing is to stay of it once
+ * it has ended. */
+static bool take_orders(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    pthread_mutex_lock(&pod->lock);
+    char *eviction mem_auto = pod->eviction;
+    pod->eviction = NULL;
+    bool evicted = eviction && !pod->ended && !turn_deleting(turn);
+    pod->clear = pod->clear || evicted;
+    bool clear = pod->clear;
+    pthread_mutex_unlock(&pod->lock);
+    if (evicted) {
+        pod->ended = pod->evicted = true;
+        end_pod(turn, EVENT_WARNING, "Evicted", eviction);
+    }
+    return clear;
+}
+
+/* Whether the pod has to halt with its host. One that runs to an end fails by that, whatever it exits with.
+ */
+static bool take_halt(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    if (!shutdown_deadline_us(pod->kubelet, turn->object))
+        return false;
+    if (!pod->ended && !turn_deleting(turn) && pod_any_running(pod) &&
+        restart_policy_of(turn->object) != POD_RESTART_ALWAYS) {
+        pod->ended = true;
+        end_pod(turn, EVENT_WARNING, "Terminated",
+                "Pod was terminated in response to imminent node shutdown.");
+    }
+    pthread_mutex_lock(&pod->lock);
+    for (size_t i = 0; i < pod->container_count; i++)
+        pod->containers[i]->ready = false;
+    pthread_mutex_unlock(&pod->lock);
+    return true;
+}
+
+static void decide(struct turn *turn, struct pod_plan *plan)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct pod_plan_container *containers mem_auto =
+        mem_calloc(pod->container_count ? pod->container_count : 1, sizeof(*containers));
+    for (size_t i = 0; i < pod->container_count; i++)
+        view_container(&containers[i], pod->containers[i], turn->object);
+    int64_t deadline_s = json_int_or(0, turn->object, "spec", "activeDeadlineSeconds");
+    bool clear = take_orders(turn);
+    bool halting = take_halt(turn);
+    halting |= fence_holds(turn);
+    struct pod_plan_view view = {.restart = restart_policy_of(turn->object),
+                                 .deleting = turn_deleting(turn),
+                                 .ended = pod->ended,
+                                 .clear = clear,
+                                 .halting = halting,
+                                 .deadline_us = deadline_s > 0 ? pod->start_us + deadline_s * SECOND : 0,
+                                 .sandbox = pod->sandbox,
+                                 .sandbox_retry_us = pod->sandbox_retry_us,
+                                 .removed = pod->removed,
+                                 .containers = containers,
+                                 .container_count = pod->container_count,
+                                 .now_us = clock_wall_us()};
+    pod_plan(plan, &view);
+    pod->initialized = plan->initialized || (plan->over && pod->initialized);
+    if (plan->deadline_exceeded && !pod->end_reason)
+        end_pod(turn, EVENT_NORMAL, "DeadlineExceeded",
+                "Pod was active on the node longer than the specified deadline");
+    if (plan->over && !view.deleting)
+        pod->ended = true;
+    if (plan->wake_us != INT64_MAX)
+        turn_wake(turn, plan->wake_us);
+}
+
+/* Shows waiting containers as Kubernetes does: a failed pull turns into a back-off, a crash loop is told. */
+static void report_waiting(struct turn *turn, const struct pod_plan *plan)
+{
+    struct kubelet_pod *pod = turn->pod;
+    int64_t now = clock_wall_us();
+    for (size_t i = 0; i < pod->container_count; i++) {
+        struct kubelet_container *c = pod->containers[i];
+        if (c->wait_reason && strcmp(c->wait_reason, "ErrImagePull") == 0) {
+            if (now < c->pull_failed_us + PULL_ERROR_SHOWN_US) {
+                turn_wake(turn, c->pull_failed_us + PULL_ERROR_SHOWN_US);
+                continue;
+            }
+            const char *image = c->pull_failed;
+            char *message mem_auto =
+                mem_printf("Back-off pulling image \"%s\": ErrImagePull: %s", image, c->wait_message);
+            container_set_wait(c, "ImagePullBackOff", message);
+            container_event(c, turn->object, EVENT_NORMAL, "BackOff", "Back-off pulling image \"%s\"", image);
+            container_event(c, turn->object, EVENT_WARNING, "Failed", "Error: ImagePullBackOff");
+        }
+        bool initialized = c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0;
+        if (!plan->over && c->now.state == POD_STATE_EXITED && c->crashes > 0 && !c->backoff_reported &&
+            now < c->now.finished_us + pod_backoff_us(c->crashes) && !initialized) {
+            c->backoff_reported = true;
+            container_event(c, turn->object, EVENT_WARNING, "BackOff",
+                            "Back-off restarting failed container %s in pod %s_%s(%s)", c->name, pod->name,
+                            pod->namespace, pod->uid);
+        }
+    }
+}
+
+static int64_t kill_grace(const struct turn *turn)
+{
+    if (turn->gone)
+        return 0;
+    if (turn->pod->evicted)
+        return 1;
+    int64_t grace = json_int_or(30, turn->object, "spec", "terminationGracePeriodSeconds");
+    grace = json_int_or(grace, turn->object, "metadata", "deletionGracePeriodSeconds");
+    int64_t halt_us = shutdown_deadline_us(turn->pod->kubelet, turn->object);
+    int64_t left = (halt_us - clock_mono_us()) / SECOND;
+    return halt_us && left < grace ? left : grace;
+}
+
+static void kill_container(struct turn *turn, const struct pod_action *action)
+{
+    struct kubelet_container *c = turn->pod->containers[action->index];
+    int64_t grace = kill_grace(turn);
+    char message[320];
+    const char *init = c->kind == POD_CONTAINER_INIT ? "Init container" : "Container";
+    if (action->reason == POD_KILL_UNHEALTHY) {
+        enum probe_kind kind = c->started ? PROBE_LIVENESS : PROBE_STARTUP;
+        const json_t *spec = pod_container_spec(turn->object, c);
+        grace = json_int_or(grace, spec, kind == PROBE_LIVENESS ? "livenessProbe" : "startupProbe",
+                            "terminationGracePeriodSeconds");
+        snprintf(message, sizeof(message), "%s %s failed %s probe, will be restarted", init, c->name,
+                 kind == PROBE_LIVENESS ? "liveness" : "startup");
+    } else if (action->reason == POD_KILL_CHANGED && c->now.outgrown) {
+        snprintf(message, sizeof(message), "Container %s resize requires restart", c->name);
+    } else if (action->reason == POD_KILL_CHANGED) {
+        snprintf(message, sizeof(message), "%s %s definition changed, will be restarted", init, c->name);
+    } else {
+        snprintf(message, sizeof(message), "Stopping container %s", c->name);
+    }
+    pod_kill_container(turn->pod, turn->object, c, grace, message);
+}
+
+/* Deletes the API object, now that nothing of the pod is left. */
+static void finish(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct err err;
+    if (turn->gone)
+        return;
+    json_auto_t *options =
+        json_pack("{s:i, s:{s:s}}", "gracePeriodSeconds", 0, "preconditions", "uid", pod->uid);
+    int rc = client_delete(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, options, &err);
+    if (rc && rc != ERR_NOT_FOUND && rc != ERR_CONFLICT) {
+        log_warn("kubelet", "delete %s/%s: %s", pod->namespace, pod->name, err.message);
+        turn_wake(turn, clock_wall_us() + SECOND);
+    }
+}
+
+static void start_container(const struct turn *turn, struct kubelet_container *c)
+{
+    json_auto_t *granted = pod_resize_granted(turn->pod, turn->object);
+    pod_start_container(turn->pod, granted, c);
+}
+
+static bool create_sandbox(struct turn *turn)
+{
+    if (!pod_create_sandbox(turn->pod, turn->object))
+        return true;
+    bool planned = turn->pod->sandbox_retry_us > clock_wall_us();
+    turn_wake(turn, planned ? turn->pod->sandbox_retry_us : clock_wall_us() + SECOND);
+    return false;
+}
+
+/* Carries one action out; false: the turn ends here. */
+static bool act(struct turn *turn, const struct pod_action *action)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct kubelet *k = pod->kubelet;
+    struct err err;
+    switch (action->type) {
+    case POD_ACTION_CREATE_SANDBOX:
+        return !pod->unmet && is_done(turn, pod_commit_wait(pod, turn->object)) && prepare_volumes(turn) &&
+               is_done(turn, dra_prepare(pod, turn->object)) && create_sandbox(turn);
+    case POD_ACTION_START:
+        if (!pod->volumes_ready && !prepare_volumes(turn))
+            return false;
+        start_container(turn, pod->containers[action->index]);
+        return true;
+    case POD_ACTION_KILL:
+        kill_container(turn, action);
+        return true;
+    case POD_ACTION_STOP_SANDBOX:
+        if (k->rt->ops->stop_sandbox(k->rt, pod->sandbox_id, &err) && err.code != ERR_NOT_FOUND) {
+            log_warn("kubelet", "stop sandbox of %s/%s: %s", pod->namespace, pod->name, err.message);
+            turn_wake(turn, clock_wall_us() + 2 * SECOND);
+            return false;
+        }
+        pod->sandbox = POD_SANDBOX_NOT_READY;
+        return true;
+    case POD_ACTION_REMOVE:
+        pod->removed = pod_remove_all(pod, turn->object) == 0;
+        if (!pod->removed)
+            turn_wake(turn, clock_wall_us() + 2 * SECOND);
+        return pod->removed;
+    case POD_ACTION_FINISH:
+        finish(turn);
+        return false;
+    }
+    return false;
+}
+
+bool pod_prepare(struct kubelet_pod *pod, const json_t *object)
+{
+    json_auto_t *copy = json_deep_copy(object);
+    struct turn turn = {.pod = pod, .object = copy, .wake_us = INT64_MAX};
+    return act(&turn, &(struct pod_action){.type = POD_ACTION_CREATE_SANDBOX}) &&
+           pod->sandbox == POD_SANDBOX_READY;
+}
+
+/* The object was deleted at once (grace 0) while a container was being stopped with more patience. */
+static void hurry_kills(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    int64_t grace = kill_grace(turn);
+    for (size_t i = 0; i < pod->container_count; i++) {
+        struct kubelet_container *c = pod->containers[i];
+        pthread_mutex_lock(&pod->lock);
+        bool hurry = c->killing && c->kill_grace_s > grace && grace <= 1;
+        if (hurry)
+            c->kill_grace_s = grace;
+        char *id = hurry ? mem_strdup(c->kill_id) : NULL;
+        pthread_mutex_unlock(&pod->lock);
+        if (id)
+            pod_stop_container(pod->kubelet, id, 0, NULL);
+        free(id);
+    }
+}
+
+/* The watch may be behind what a write has answered, and while histories are merged, a spec may be an earlier
+ * one for a moment. Neither is worth resizing a pod back and forth. */
+static bool read_anew(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct client *client = pod->kubelet->client;
+    json_auto_t *object = NULL;
+    struct err err;
+    if (!client_settled_in(client, pod->namespace) ||
+        client_get(client, &kube_pods, pod->namespace, pod->name, &object, &err) ||
+        strcmp(kube_uid(object), pod->uid) != 0) {
+        turn_wake(turn, clock_wall_us() + SECOND);
+        return false;
+    }
+    json_decref(turn->object);
+    turn->object = json_incref(object);
+    return true;
+}
+
+static bool try_resize(struct turn *turn, const struct pod_plan *plan)
+{
+    struct kubelet_pod *pod = turn->pod;
+    if (!pod_resize_propose(pod, turn->object))
+        return false;
+    if (!turn_tell(turn, plan)) {
+        pod_resize_withdraw(pod, turn->object, NULL);
+        return false;
+    }
+    pod_resize_confirm(pod, turn->object);
+    pod->volumes_ready = false; /* they may show the size */
+    return true;
+}
+
+/* Grants what the spec asks for, if it fits; true: there is something new to apply. */
+static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
+{
+    struct kubelet_pod *pod = turn->pod;
+    unsigned room_changes = pod->kubelet->room_changes;
+    bool wanted = pod_resize_wanted(pod, turn->object), waited = pod->resize.deferred;
+    if (wanted && (!is_done(turn, pod_resize_turn(pod, turn->object)) || !read_anew(turn)))
+        return false;
+    bool granted = try_resize(turn, plan);
+    if (wanted || waited)
+        pod_resize_tried(pod, room_changes);
+    return granted;
+}
+
+/* A pod that has ended stays for its logs. Its volumes may be needed on another node. */
+static void release_volumes(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct err err;
+    bool halting = shutdown_deadline_us(pod->kubelet, turn->object) != 0;
+    if (!(pod->ended || halting) || pod->sandbox == POD_SANDBOX_READY || pod_any_running(pod))
+        return;
+    char *dir mem_auto = kubelet_pod_dir(pod);
+    if (!volume_records_release(pod->kubelet->volume_records, pod->kubelet->csi, pod->uid, dir, &err)) {
+        pod->halted = halting;
+        return;
+    }
+    log_warn("kubelet", "volumes of %s/%s: %s", pod->namespace, pod->name, err.message);
+    turn_wake(turn, retry_time_us(++pod->volume_failures, SECOND, 120 * SECOND));
+}
+
+static void release_devices(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct err err;
+    devices_release(pod->kubelet->devices, pod->uid);
+    if (!dra_release(pod->kubelet->dra, pod->uid, &err))
+        return;
+    log_warn("kubelet", "devices of %s/%s: %s", pod->namespace, pod->name, err.message);
+    turn_wake(turn, retry_time_us(++pod->claim_failures, SECOND, 120 * SECOND));
+}
+
+/* Whether a container that was stopped for its new image starts now. As in Kubernetes, the pod is told of
+ * after that: without a probe it stays ready. */
+static bool replaces_container(const struct turn *turn, const struct pod_plan *plan)
+{
+    for (size_t i = 0; i < plan->action_count; i++) {
+        if (plan->actions[i].type != POD_ACTION_START)
+            continue;
+        const struct kubelet_container *c = turn->pod->containers[plan->actions[i].index];
+        if (c->now.state == POD_STATE_EXITED && !migrator_start_owed(c) &&
+            pod_container_changed(c, turn->object))
+            return true;
+    }
+    return false;
+}
+
+static bool is_first_sandbox(const struct turn *turn, const struct pod_plan *plan)
+{
+    return plan->action_count == 1 && plan->actions[0].type == POD_ACTION_CREATE_SANDBOX &&
+           !json_str(turn->object, "status", "startTime");
+}
+
+static bool make_first_sandbox(struct turn *turn, const struct pod_plan *plan)
+{
+    struct late_status *late = turn_tell_if_late(turn, plan);
+    bool made = act(turn, &plan->actions[0]);
+    turn_end_late(turn, late);
+    if (!made)
+        turn_tell(turn, plan);
+    return made;
+}
+
+/* Tells the API how things stand, and acts; false: the turn ends here. */
+static bool carry_out(struct turn *turn, const struct pod_plan *plan)
+{
+    if (is_first_sandbox(turn, plan))
+        return make_first_sandbox(turn, plan);
+    bool tell_later = replaces_container(turn, plan);
+    if (!tell_later && !(turn->pod->removed && plan->action_count))
+        turn_tell(turn, plan);
+    bool go_on = plan->action_count > 0;
+    for (size_t i = 0; i < plan->action_count && go_on; i++)
+        go_on = act(turn, &plan->actions[i]);
+    if (tell_later && !go_on)
+        turn_tell(turn, plan);
+    return go_on;
+}
+
+static void run_rounds(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct pod_plan plan;
+    if (turn_deleting(turn))
+        hurry_kills(turn);
+    else if (is_done(turn, suspicion_blocks(pod, turn->object) ? clock_wall_us() + SECOND / 4
+                                                               : pod_admit(pod, turn->object)))
+        turn_wake(turn, dra_check(pod, turn->object));
+    else
+        return;
+    for (int round = 0; round < ROUNDS_MAX && !pod->kubelet->stopping; round++) {
+        refresh(turn);
+        turn_wake(turn, pod_resize_apply(pod, turn->object));
+        decide(turn, &plan);
+        if (plan.over && !pod_any_running(pod)) /* before the status lets the scheduler give them away */
+            release_devices(turn);
+        if (!plan.over && grant_resize(turn, &plan))
+            continue;
+        report_waiting(turn, &plan);
+        if (!carry_out(turn, &plan))
+            return;
+    }
+    turn_wake(turn, clock_wall_us());
+}
+
+/* 0: *object is the pod's. ERR_EXISTS: it has none, but may be restored. ERR_NOT_FOUND: it is gone. Else it
+ * is not known yet. */
+static int find_object(struct kubelet_pod *pod, json_t **object)
+{
+    int rc = client_get(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, object, NULL);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    if (!rc && !strcmp(kube_uid(*object), pod->uid))
+        return pod->move ? 0 : suspicion_check_binding(*object, pod->kubelet->node_name);
+    return suspicion_find_absent(pod, *object) ?: ERR_EXISTS;
+}
+
+/* Finds out whether a pod whose object vanished is gone. *again_us: when to look (again); 0: no need to. */
+static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *again_us)
+{
+    *again_us = due_us;
+    if (!due_us) {
+        pod->suspicion.absent_us = 0;
+        return;
+    }
+    if (clock_mono_us() < due_us) {
+        suspicion_find_absent(pod, NULL); /* with a record, before another pod takes its room */
+        return;
+    }
+    if (!client_settled_in(pod->kubelet->client, pod->namespace)) {
+        *again_us = clock_mono_us() + PARTITION_SETTLE_POLL_US;
+        return;
+    }
+    json_auto_t *object = NULL;
+    int rc = find_object(pod, &object);
+    bool there = rc == 0, gone = rc == ERR_NOT_FOUND;
+    if (there)
+        pod->suspicion.absent_us = 0;
+    pthread_mutex_lock(&pod->lock);
+    *again_us = gone || there ? 0 : clock_mono_us() + VANISH_US;
+    if (pod->vanish_due_us == due_us) { /* else the watch knows better */
+        pod->vanish_due_us = *again_us;
+        pod->gone = pod->gone || gone;
+        if (there) {
+            json_decref(pod->object);
+            pod->object = json_incref(object);
+        }
+    }
+    pthread_mutex_unlock(&pod->lock);
+}
+
+/* A pod that only the runtime knows: its object was deleted while no kubelet watched. */
+static int64_t remove_orphan(struct kubelet_pod *pod)
+{
+    if (pod_remove_all(pod, NULL))
+        return clock_mono_us() + SECOND;
+    log_info("kubelet", "removed pod %s/%s, which is no longer in the API", pod->namespace, pod->name);
+    kubelet_pod_unlink(pod->kubelet, pod);
+    return POOL_RELEASE;
+}
+
+/* Pods of one template are a family. One that is being deleted does not wait for the others. */
+static struct quarantine_mark mark_turn(const struct turn *turn)
+{
+    char family[128];
+    const char *owner = json_str(kube_controller(turn->object), "uid");
+    snprintf(family, sizeof(family), "%s %s", owner ?: "",
+             kube_label(turn->object, "controller-revision-hash") ?: "");
+    return quarantine_begin(&(struct quarantine_work){
+        "kubelet", &kube_pods, turn->object, .family = owner && !turn_deleting(turn) ? family : NULL});
+}
+
+/* A pod that is new here may be one whose end is still to be merged. */
+static bool awaits_merge(const struct turn *turn)
+{
+    const struct kubelet_pod *pod = turn->pod;
+    return !pod->containers && !static_pod_file(turn->object) &&
+           !client_settled_in(pod->kubelet->client, pod->namespace);
+}
+
+int64_t pod_sync(struct task *task)
+{
+    struct kubelet_pod *pod = (struct kubelet_pod *)((char *)task - offsetof(struct kubelet_pod, task));
+    struct turn turn = {.pod = pod, .wake_us = INT64_MAX};
+    bool unwatched = migrator_unwatched(pod);
+    pthread_mutex_lock(&pod->lock);
+    if (unwatched && !pod->gone)
+        pod->vanish_due_us = clock_mono_us();
+    int64_t vanish_due_us = pod->vanish_due_us, look_us;
+    pthread_mutex_unlock(&pod->lock);
+    look_for_vanished(pod, vanish_due_us, &look_us);
+    pthread_mutex_lock(&pod->lock);
+    turn.object = json_incref(pod->object);
+    turn.gone = pod->gone;
+    pthread_mutex_unlock(&pod->lock);
+    if (!turn.object)
+        return turn.gone ? remove_orphan(pod) : look_us ? look_us : POOL_NEVER;
+    if (awaits_merge(&turn)) {
+        json_decref(turn.object);
+        return clock_mono_us() + PARTITION_SETTLE_POLL_US;
+    }
+    quarantine_auto struct quarantine_mark mark = mark_turn(&turn);
+    if (mark.refused) {
+        json_decref(turn.object);
+        return clock_mono_us() + QUARANTINE_RETRY_US;
+    }
+    if (look_us)
+        turn_wake(&turn, clock_wall_us() + look_us - clock_mono_us());
+    if (!pod->containers)
+        first_turn(&turn);
+    else
+        pod_containers_add(pod, turn.object);
+    suspicion_resolve(&turn);
+    enum move_verdict verdict = migrator_advance(pod, turn.object, turn_deleting(&turn), &turn.wake_us);
+    if (verdict == MOVE_RUN) {
+        run_rounds(&turn);
+        release_volumes(&turn);
+        migrator_notice(pod, turn.object, &turn.wake_us);
+    }
+    /* Nobody refreshes its volumes then. */
+    bool over = verdict != MOVE_RUN || turn_deleting(&turn) || pod->sandbox != POD_SANDBOX_READY;
+    json_decref(turn.object);
+    if (verdict == MOVE_FORGET || (turn.gone && pod->removed)) {
+        kubelet_pod_unlink(pod->kubelet, pod);
+        return POOL_RELEASE;
+    }
+    if (pod->volumes_due_us && !over)
+        turn_wake(&turn, pod->volumes_due_us);
+    if (turn.wake_us == INT64_MAX)
+        return POOL_NEVER;
+    int64_t delay = turn.wake_us - clock_wall_us();
+    return clock_mono_us() + (delay > 0 ? delay : 0);
+}
+
+void pod_release(struct task *task)
+{
+    struct kubelet_pod *pod = (struct kubelet_pod *)((char *)task - offsetof(struct kubelet_pod, task));
+    for (size_t i = 0; i < pod->container_count; i++) {
+        struct kubelet_container *c = pod->containers[i];
+        pool_cancel(pod->kubelet->pool, &c->kill_task);
+        for (int k = 0; k < PROBE_KINDS; k++)
+            pool_cancel(pod->kubelet->pool, &c->probes[k].task);
+        instance_clear(&c->now);
+        instance_clear(&c->last);
+        free(c->name);
+        json_decref(c->granted);
+        free(c->pull_failed);
+        free(c->wait_reason);
+        free(c->wait_message);
+        free(c->kill_id);
+        free(c->kill_message);
+        free(c);
+    }
+    for (size_t i = 0; i < pod->adopted_count; i++) {
+        free(pod->adopted[i].name);
+        instance_clear(&pod->adopted[i].instance);
+    }
+    migrator_release(pod);
+    free(pod->adopted);
+    pod_resize_clear(&pod->resize);
+    free(pod->containers);
+    free(pod->sandbox_id);
+    free(pod->ip);
+    free(pod->ips);
+    free(pod->end_reason);
+    free(pod->end_message);
+    free(pod->eviction);
+    free(pod->uid);
+    free(pod->name);
+    free(pod->namespace);
+    json_decref(pod->object);
+    pthread_mutex_destroy(&pod->lock);
+    free(pod);
+}

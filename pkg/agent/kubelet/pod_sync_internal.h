@@ -1,0 +1,48 @@
+/* What one turn of a pod's task works with (pod_sync.c), and how it tells the API (pod_status_update.c). */
+#ifndef KATENA_KUBELET_POD_TURN_H
+#define KATENA_KUBELET_POD_TURN_H
+
+#include "helpers/partition/eviction.h"
+#include "client/kube.h"
+#include "kubelet/kubelet_internal.h"
+
+struct turn {
+    struct kubelet_pod *pod;
+    json_t *object; /* a reference of its own; a write puts its answer here */
+    bool gone;
+    bool held;       /* the API has the pod evicted, or not at all: see pod_suspicion.h */
+    int64_t wake_us; /* wall clock */
+};
+
+static inline void turn_wake(struct turn *turn, int64_t at_us)
+{
+    if (at_us < turn->wake_us)
+        turn->wake_us = at_us;
+}
+
+/* An eviction as unreachable, which the answer to any write may show, counts once the pod is given up. */
+static inline bool turn_deleting(const struct turn *turn)
+{
+    return turn->gone || (turn->pod->suspicion.given_up ? kube_deleting(turn->object)
+                                                        : deletion_is_irrevocable(turn->object));
+}
+
+/* Whether the watch has lost its object, whose name may be another pod's by now. The watch wakes it if the
+ * object returns. */
+static inline bool kubelet_pod_has_vanished(struct kubelet_pod *pod)
+{
+    pthread_mutex_lock(&pod->lock);
+    bool vanished = pod->vanish_due_us != 0;
+    pthread_mutex_unlock(&pod->lock);
+    return vanished;
+}
+
+/* Writes the status if it says something new. Returns whether the API has it now. */
+bool turn_tell(struct turn *turn, const struct pod_plan *plan);
+
+/* For a status that the next follows so soon that it is worth a write to every node's disk only when that one
+ * does not: another thread writes it in a while, unless turn_end_late comes first. That frees it. */
+struct late_status *turn_tell_if_late(const struct turn *turn, const struct pod_plan *plan);
+void turn_end_late(struct turn *turn, struct late_status *late);
+
+#endif

@@ -1,0 +1,282 @@
+/*
+ * The state of the kubelet and of its pods, and the operations on pods that live migration uses too. No other
+ * component includes this.
+ *
+ * Threads: the runtime state in a pod (marked "task") belongs to the pod's task, which runs on one thread at
+ * a time; what others touch is under pod->lock. The table of pods is under kubelet->lock. Order of locks:
+ * kubelet->lock, then pod->lock. No call to the API or the runtime is made under a lock.
+ */
+#ifndef KATENA_KUBELET_STATE_H
+#define KATENA_KUBELET_STATE_H
+
+#include "base/thread_pool.h"
+#include "client/client.h"
+#include "client/event.h"
+#include "helpers/node_features.h"
+#include "cri/runtime.h"
+#include "cri/encrypted_env.h"
+#include "kubelet/kubelet.h"
+#include "kubelet/pod_plan.h"
+#include "kubelet/pod_resize.h"
+#include "kubelet/eviction/pressure_plan.h"
+#include "volume/fields.h"
+#include "volume/volume_host.h"
+
+#include <jansson.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define LABEL_POD_NAME "io.kubernetes.pod.name"
+#define LABEL_POD_NAMESPACE "io.kubernetes.pod.namespace"
+#define LABEL_POD_UID "io.kubernetes.pod.uid"
+#define LABEL_CONTAINER_NAME "io.kubernetes.container.name"
+#define ANNOTATION_HASH "io.kubernetes.container.hash"
+#define VANISH_US INT64_C(2000000) /* an object that vanished is looked for once more after so long */
+#define ANNOTATION_RESTARTS "io.kubernetes.container.restartCount"
+
+struct kubelet_pod;
+struct kubelet_container;
+
+/* The order in which pods end with their host; see shutdown.c. */
+enum halt_step { HALT_ORDINARY, HALT_CRITICAL_USERS, HALT_DRIVERS, HALT_STEPS };
+
+/* One run of a container, as the runtime knows it. Wall-clock microseconds. */
+struct kubelet_instance {
+    char *id; /* NULL: none */
+    enum pod_container_state state;
+    uint32_t attempt;
+    int exit_code;
+    int64_t started_us;
+    int64_t finished_us;
+    char *reason;
+    char *message; /* UTF-8, in which U+0000 may stand */
+    size_t message_len;
+    char *image;
+    char *image_ref;
+    char *hash;        /* of the specification that it was made from */
+    json_t *resources; /* that it runs with */
+    json_t *user;      /* as the status shows it; NULL: the runtime does not tell */
+    bool former;       /* it ran in a sandbox that another one has replaced */
+    bool outgrown;     /* it has to start again to get those that are granted */
+};
+
+enum probe_kind { PROBE_STARTUP, PROBE_LIVENESS, PROBE_READINESS, PROBE_KINDS };
+
+/* A probe of a container; its task exists while the container is in the specification. */
+struct kubelet_probe {
+    struct task task;
+    struct kubelet_container *container;
+    enum probe_kind kind;
+    bool present;
+    /* under pod->lock: */
+    bool active;      /* the container runs and the probe applies */
+    uint32_t attempt; /* of the instance that is probed */
+    int successes, failures;
+    int64_t first_us; /* not before: the start of the instance plus initialDelaySeconds, monotonic */
+};
+
+struct kubelet_container {
+    struct kubelet_pod *pod;
+    char *name;
+    enum pod_container_kind kind;
+    size_t index; /* in its list of the spec */
+    /* task: */
+    struct kubelet_instance now, last;
+    json_t *granted; /* the resources that the node has for it: see pod_resize.h */
+    int restarts;
+    int crashes;
+    char *wait_reason, *wait_message; /* why it does not run; NULL: the usual */
+    int pull_failures;
+    int64_t pull_failed_us; /* when the last one failed, … */
+    char *pull_failed;      /* … and of which image: its own, or that of a volume */
+    int start_failures;     /* in a row */
+    int64_t retry_us;
+    bool backoff_reported;
+    int refresh_tries;
+    size_t env_bytes; /* pod_env_size of the instance that was created last */
+    /* under pod->lock: */
+    bool dirty; /* ask the runtime for its state */
+    bool started, ready, unhealthy;
+    bool killing;
+    char *kill_id;      /* what kill_task stops */
+    char *kill_message; /* for the event */
+    int64_t kill_grace_s;
+    struct task kill_task;
+    struct kubelet_probe probes[PROBE_KINDS];
+};
+
+/* See pod_suspicion.h. */
+struct pod_suspicion {
+    bool created_apart;     /* its object was created during a partition, on this side */
+    bool twin;              /* that has lost its name to a pod of the other side */
+    int64_t absent_us;      /* since when it runs on without an object; monotonic, 0: it has one */
+    bool deleted;           /* when it was last seen without an eviction, it was being deleted */
+    bool given_up;          /* the eviction takes its course */
+    bool revoked, reported; /* that was recorded in an Event; a failure to do so was logged */
+};
+
+/* See fence.h. */
+struct pod_fence {
+    bool enlisted; /* it is fenced when the node loses the majority */
+    bool held;     /* it must not run now */
+    bool ended;    /* by that */
+};
+
+struct kubelet_pod {
+    struct task task;
+    struct kubelet *kubelet;
+    struct kubelet_pod *next; /* in the table */
+    char *uid, *name, *namespace;
+    pthread_mutex_t lock;
+    /* under lock: */
+    json_t *object; /* the newest from the API; NULL: known only from the runtime */
+    bool gone;      /* the API object is deleted */
+    /* When to look whether the object, which was not deleted as pods are, is really gone; monotonic, 0: it is
+     * there. While two parts of a cut cluster become one, an object may be away for a moment. */
+    int64_t vanish_due_us;
+    bool volumes_dirty; /* a config map or secret changed, or the clock moved */
+    char *eviction;     /* why the pod has to go; NULL: it may stay */
+    bool clear;         /* nothing of the ended pod is to stay on the disk */
+    bool sandbox_dirty;
+    /* task: */
+    struct kubelet_container **containers; /* ephemeral ones are added while the pod runs */
+    size_t container_count;
+    char *sandbox_id;
+    _Atomic(enum pod_sandbox_state) sandbox; /* read by others too */
+    uint32_t sandbox_attempt;
+    bool other_handler; /* a RuntimeClass has given the sandbox to something else than runc */
+    int sandbox_failures;
+    int64_t sandbox_retry_us;
+    char *ip, *ips; /* the primary one; all, with a comma */
+    bool volumes_ready;
+    int volume_failures;
+    unsigned volume_wakes; /* the kubelet's wakes at the last of these */
+    int claim_failures;
+    int64_t claim_lost_us;  /* since when a claim lacks its devices; monotonic, 0: none does */
+    int64_t volumes_due_us; /* when a token wants to be made anew; wall clock, 0: never */
+    bool ended;
+    bool told; /* a former kubelet has said how it ended */
+    bool evicted;
+    atomic_bool admitted; /* read by others too */
+    bool refusal_told;
+    atomic_bool removed; /* read by others too */
+    atomic_bool halted;  /* for good, since the host goes down */
+    int user_range;      /* under kubelet->lock; see user_range.c */
+    bool initialized;
+    char *end_reason, *end_message; /* "DeadlineExceeded", … */
+    const struct need *unmet;       /* why it is not started here; NULL: it may be */
+    int64_t start_us;
+    uint8_t status_hash[32]; /* of the last status written, … */
+    int64_t status_until_us; /* … which the watch will have shown by then; monotonic */
+    int write_failures;
+    struct pod_resize resize;
+    struct pod_suspicion suspicion;
+    struct pod_fence fence;
+    struct pod_move *move;           /* NULL: it has never moved */
+    struct kubelet_adopted *adopted; /* runs found in the runtime, until the object says what they are */
+    size_t adopted_count;
+};
+
+struct kubelet_adopted {
+    char *name; /* of the container */
+    int restarts;
+    struct kubelet_instance instance;
+};
+
+struct kubelet {
+    struct client *client;
+    struct cri_runtime *rt;
+    struct cri_runtime *api_rt; /* for what the API asks, which goes on when rt is aborted */
+    struct event_recorder *events;
+    struct pool *pool;
+    struct wakeups *wakeups;
+    const struct migrator *migrator; /* NULL: pods do not migrate */
+    struct moves *moves;             /* the migrator's state */
+    char *plugin_dir;
+    struct plugin_calls *plugin_calls;
+    struct volume_host volume_host;
+    struct volume_records *volume_records;
+    struct csi *csi;
+    struct devices *devices;
+    struct dra *dra;
+    struct fence *fence;
+    struct static_pods *static_pods;
+    char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
+    char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
+    bool copies_volumes;
+    json_t *annotations;
+    struct kubelet_guard guard;
+    bool seals; /* seal_key is set */
+    uint8_t seal_key[SEALED_KEY_SIZE];
+    pthread_mutex_t lock;
+    struct kubelet_pod *pods;
+    size_t pod_count;
+    int64_t refused_us, refusal_pause_us; /* see admit.c */
+    bool synced;                          /* all pods of the API have been seen once */
+    struct client_watch *watch, *configmap_watch, *secret_watch, *node_watch;
+    atomic_uint room_changes;        /* how often pods may have left room; see pod_resize.h */
+    _Atomic int64_t room_changed_us; /* monotonic */
+    struct slots *sandbox_slots;
+    struct task sweep_task;
+    atomic_bool network_ready; /* the runtime has said so, and no sandbox has failed since */
+    atomic_int starting;       /* sandboxes and containers that the runtime is busy with */
+    struct task rotate_task;
+    struct task disk_task;
+    struct deadline *disk_deadline;
+    char *image_dir;        /* disk task: where the runtime keeps images */
+    int64_t starved_us;     /* disk task: when the disk was last too full, monotonic */
+    int64_t measure_due_us; /* disk task: when to look again what pods take, monotonic */
+    atomic_bool disk_pressure;
+    struct pressure_threshold thresholds[PRESSURE_KINDS];
+    struct task pressure_task;
+    int64_t short_us[PRESSURE_KINDS]; /* pressure task: when there was last too little, monotonic */
+    char *victim;                     /* pressure task: the uid of the pod that it evicted last, … */
+    int64_t victim_us;                /* … and when */
+    atomic_bool pressure[PRESSURE_KINDS];
+    struct images *images; /* image/images.h */
+    json_t *images_used;   /* under lock: id to when it was last needed, wall clock */
+    json_t *images_seen;   /* the disk's task: id to when it was first seen, monotonic clock */
+    json_t *images_told;   /* under lock: the ids of those that the Node was last told of, as members */
+    char *snapshotter;     /* NULL: images cannot be volumes */
+    struct task node_task; /* registers the node again */
+    pthread_t pleg_thread;
+    bool pleg_running;
+    atomic_bool stopping;
+    atomic_bool interrupted;
+    atomic_bool halts_drivers; /* some of the pods that end with the host are those of a CSI driver */
+    atomic_uint wakes;         /* calls of kubelet_wake_pods */
+    atomic_int readers;        /* of logs and of usage, on threads of others */
+    _Atomic int64_t halt_us[HALT_STEPS]; /* see shutdown_deadline_us */
+    int64_t memory_bytes;                /* of the host */
+    json_t *huge_pages;                  /* of the host; see huge_pages.h */
+    int64_t pod_memory_bytes;            /* without those */
+    int cpus, cpus_max;                  /* online; that it can have */
+    bool cgroup2;
+    char *unsafe_sysctls; /* that pods may set; NULL: none */
+    char *cluster_dns;    /* addresses with commas; NULL: none */
+    json_t *abilities;    /* set at the start, as is the next */
+    char *selinux_label;  /* of the files of containers; NULL: the node uses no SELinux */
+    bool read_only_trees; /* the runtime can mount them */
+};
+
+struct kubelet_pod *kubelet_pod_find(struct kubelet *k, const char *uid); /* under k->lock */
+struct kubelet_pod *kubelet_pod_add(struct kubelet *k, const char *uid, const char *namespace,
+                                    const char *name);
+json_t *kubelet_pod_object(struct kubelet_pod *pod);             /* a new reference; NULL: none */
+char *kubelet_pod_dir(const struct kubelet_pod *pod);            /* <data-dir>/pods/<uid>; the caller frees */
+bool pod_prepare(struct kubelet_pod *pod, const json_t *object); /* volumes and sandbox; false: not now */
+const char *pod_container_list(enum pod_container_kind kind);    /* "containers", … */
+const json_t *pod_container_spec(const json_t *object, const struct kubelet_container *c);
+void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c);
+int pod_ask_guard(const struct kubelet_pod *pod, const json_t *object, struct err *err);
+int pod_sandbox_refresh(struct kubelet_pod *pod);
+/* Stops a container with its hook and the pod's grace period, if it still runs; waits for that. */
+int pod_end_container(struct kubelet_container *c, const json_t *object, const char *id, struct err *err);
+int pod_remove_all(struct kubelet_pod *pod, const json_t *object);
+void instance_clear(struct kubelet_instance *instance);
+void probe_container_started(struct kubelet_container *c, const json_t *spec);
+void probe_container_ended(struct kubelet_container *c);
+
+#endif

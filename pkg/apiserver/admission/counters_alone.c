@@ -1,0 +1,63 @@
+/*
+ * What no two objects of a kind may have (kind_rules.has_alone), as claims of 1 with the limit 1 on a counter
+ * that is named after the kind; see counters.h.
+ */
+#include "admission/counters.h"
+
+#include "base/mem.h"
+#include "context/call.h"
+#include "context/object_bytes.h"
+#include "helpers/csi.h"
+#include "client/kube.h"
+#include "state/counter.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* The contents count, since an object's terms may lack the room for all.
+ */
+static int check_free(struct api_call *call, const json_t *object, json_t *things)
+{
+    const struct state_store_ops *ops = ledger_store_ops(call->server->ledger);
+    struct state_iter *iter = ops->iter_index(call_snapshot(call), COUNTER_TERM, call->kind->plural);
+    struct state_object state;
+    int rc = 0;
+    while (!rc && ops->iter_next(iter, &state)) {
+        json_auto_t *other = object_parse(call->server, &state, NULL);
+        json_auto_t *taken = kind_rules(call->kind)->has_alone(other);
+        const char *name;
+        json_t *value;
+        json_object_foreach(things, name, value)
+        {
+            if (json_object_get(taken, name) && strcmp(state.uid, kube_uid(object)) != 0)
+                rc = err_set(&call->err, ERR_CONFLICT,
+                             "Operation cannot be fulfilled on %s \"%s\": another object already has %s",
+                             call->kind->plural, kube_name(object), name);
+        }
+    }
+    ops->iter_end(iter);
+    return rc;
+}
+
+int counters_claim_alone(struct api_call *call, const json_t *object, struct kind_terms *terms,
+                         struct counter_texts *texts)
+{
+    json_auto_t *things = kind_rules(call->kind)->has_alone(object);
+    json_auto_t *before = kind_rules(call->kind)->has_alone(call->live);
+    bool fresh = !json_equal(things, before);
+    if (!json_object_size(things))
+        return 0;
+    const char *name;
+    json_t *value;
+    kind_terms_add(terms, COUNTER_TERM, call->kind->plural);
+    json_object_foreach(things, name, value)
+    {
+        struct counter_claim claim = {.amount = 1, .limit = fresh ? 1 : COUNTER_NO_LIMIT};
+        mem_auto char *digest = csi_digest("", name); /* names may be longer than terms */
+        snprintf(claim.counter, sizeof(claim.counter), "%s", call->kind->plural);
+        snprintf(claim.name, sizeof(claim.name), "%.32s", digest);
+        if (terms->count < TX_INDEX_TERMS_MAX && counter_claim_write(texts->values[terms->count], &claim))
+            kind_terms_add(terms, COUNTER_AMOUNT_TERM, texts->values[terms->count]);
+    }
+    return fresh ? check_free(call, object, things) : 0;
+}

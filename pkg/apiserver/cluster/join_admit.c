@@ -1,0 +1,264 @@
+/* See join_admit.h. */
+#include "cluster/join_admit.h"
+
+#include "admission/join_approval.h"
+#include "base/clock.h"
+#include "base/hex.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "context/call.h"
+#include "context/encryption_keys.h"
+#include "client/kube.h"
+#include "cluster/forced_removal.h"
+#include "cluster/nodes.h"
+#include "codec/json.h"
+#include "pki/join_secret.h"
+#include "request/local.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define NEW_TOKEN "Create a new one with `katena token create`"
+#define CLAIM_TRIES 8
+
+static bool field_is(const json_t *secret, const char *name, const char *value)
+{
+    mem_auto char *text = join_secret_field(secret, name);
+    return strcmp(text, value) == 0;
+}
+
+/* ---- the token ---- */
+
+/* Whoever does not know the secret learns nothing but that the token does not hold. */
+static int check_token(const json_t *secret, bool approved, const struct join_token *token, struct err *err)
+{
+    mem_auto char *digest = join_secret_field(secret, JOIN_TOKEN_DIGEST);
+    mem_auto char *until = NULL;
+    if (!join_secret_is_token(secret) || !join_token_matches(token, digest))
+        return err_set(
+            err, ERR_UNAUTHORIZED,
+            "this cluster does not know the token %s: it was deleted, or was never created here. " NEW_TOKEN,
+            token->id);
+    if (!approved)
+        return err_set(
+            err, ERR_UNAUTHORIZED,
+            "the creator of the token %s is not allowed to add nodes, or is no longer known. " NEW_TOKEN,
+            token->id);
+    if (join_secret_expired(secret, clock_wall_us(), &until))
+        return err_set(err, ERR_UNAUTHORIZED, "the token %s expired at %s. " NEW_TOKEN, token->id, until);
+    return 0;
+}
+
+/* A token for one node belongs to the first that comes: of two at once, the chain takes one update. */
+static int claim_token(struct client *client, json_t *secret, const struct join_request *request,
+                       struct err *err)
+{
+    char key[2 * TX_KEY_SIZE + 1];
+    if (!field_is(secret, JOIN_TOKEN_SINGLE_USE, "true"))
+        return 0;
+    hex_encode(key, request->key, sizeof(request->key));
+    mem_auto char *used_by = join_secret_field(secret, JOIN_TOKEN_USED_BY);
+    if (strcmp(used_by, key) == 0)
+        return 0;
+    if (*used_by)
+        return err_set(err, ERR_UNAUTHORIZED,
+                       "the token %s was for one node, and another node has already used it. " NEW_TOKEN,
+                       request->token.id);
+    join_secret_set_field(secret, JOIN_TOKEN_USED_BY, key);
+    return client_update(client, &kube_secrets, NULL, secret, NULL, err);
+}
+
+/* *secret stays NULL when there is none. */
+static int read_token(struct api_server *server, const struct join_token *token, json_t **secret,
+                      bool *approved, struct err *err)
+{
+    mem_auto char *name = mem_printf(JOIN_TOKEN_NAME_PREFIX "%s", token->id);
+    const struct resource_key key = {"", "secrets", JOIN_TOKEN_NAMESPACE, name};
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    struct state_object state;
+    int code = ops->get(snapshot, &key, &state, err);
+    if (!code)
+        *secret = object_parse(server, &state, err);
+    if (!code && !*secret)
+        code = err->code;
+    if (!code)
+        *approved = join_approved(server, *secret, state.tx_id);
+    ops->snapshot_end(snapshot);
+    return code == ERR_NOT_FOUND ? 0 : code;
+}
+
+/* A node that is refused for its data does not use the token up: it comes again with another key. */
+static int use_token(struct api_server *server, struct client *client, const struct join_request *request,
+                     const json_t *restore, struct err *err)
+{
+    for (int tries = 0;; tries++) {
+        json_auto_t *secret = NULL;
+        bool approved = false;
+        int code = read_token(server, &request->token, &secret, &approved, err);
+        if (!code)
+            code = check_token(secret, approved, &request->token, err);
+        if (!code && restored_check(restore, request->name, &request->data, err))
+            return err->code;
+        if (!code)
+            code = claim_token(client, secret, request, err);
+        if (code != ERR_CONFLICT || tries == CLAIM_TRIES)
+            return code;
+    }
+}
+
+/* ---- the node ---- */
+
+static struct registry_validator *load_validators(struct api_server *server, size_t *count)
+{
+    struct registry_validator *list = NULL;
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    *count = registry_load(&list, ops, snapshot);
+    ops->snapshot_end(snapshot);
+    return list;
+}
+
+static int check_name(const struct join_request *request, const struct registry_validator *list, size_t count,
+                      struct err *err)
+{
+    for (size_t i = 0; i < count; i++) {
+        bool same_name = strcmp(list[i].name, request->name) == 0;
+        bool same_key = memcmp(list[i].key, request->key, TX_KEY_SIZE) == 0;
+        if (same_name && !same_key)
+            return err_set(err, ERR_EXISTS,
+                           "the cluster already has a node \"%s\" with a different key. Choose another name "
+                           "with --node-name, or, if that node is permanently gone, replace it with "
+                           "--replace, or remove it first: katena node remove %s",
+                           request->name, request->name);
+        if (same_key && !same_name)
+            return err_set(err, ERR_EXISTS,
+                           "the cluster knows this node's key under the name \"%s\": start it with "
+                           "--node-name %s",
+                           list[i].name, list[i].name);
+        if (same_name && list[i].phase >= REGISTRY_LEAVING)
+            return err_set(
+                err, ERR_CONFLICT,
+                "the node \"%s\" is being removed from the cluster: wait until it is gone, then join "
+                "with a new data directory",
+                request->name);
+    }
+    return 0;
+}
+
+/* Begins the removal of the node that has the name with another key, and has the new one wait for its end.
+ * Its Node stays, and with that its labels, its pods' network and its volumes. */
+static int make_way(struct api_server *server, const struct join_request *request, struct err *err)
+{
+    json_auto_t *nodes = nodes_list(server);
+    const json_t *node, *old = NULL;
+    char key[2 * TX_KEY_SIZE + 1];
+    size_t i;
+    hex_encode(key, request->key, sizeof(request->key));
+    json_array_foreach(json_at(nodes, "items"), i, node)
+    {
+        if (!strcmp(json_str_or_empty(node, "name"), request->name) &&
+            strcmp(json_str_or_empty(node, "key"), key) != 0)
+            old = node;
+    }
+    if (!old)
+        return 0;
+    if (nodes_is_running(old))
+        return err_set(err, ERR_CONFLICT, "\"%s\" is running: stop it before it is replaced", request->name);
+    int code = lost_remove(server, request->name, err);
+    return code ?: err_set(err, ERR_TOO_MANY, "the old key of \"%s\" is being removed", request->name);
+}
+
+static int register_node(struct api_server *server, const struct join_request *request, struct err *err)
+{
+    size_t count;
+    mem_auto struct registry_validator *list = load_validators(server, &count);
+    int code = check_name(request, list, count, err);
+    if (code)
+        return code;
+    mem_auto struct registry_validator *new = mem_zalloc(sizeof(*new));
+    new->phase = REGISTRY_JOINING;
+    snprintf(new->name, sizeof(new->name), "%s", request->name);
+    memcpy(new->key, request->key, sizeof(new->key));
+    memcpy(new->addresses, request->addresses, sizeof(new->addresses));
+    new->address_count = request->address_count;
+    new->has_bls = request->has_bls;
+    new->bls = request->bls;
+    new->program = request->binary; /* a voter without it would count as 0.1.0 until it has reported one */
+    code = ledger_register_validator(server->ledger, new, err);
+    if (code != ERR_CONFLICT)
+        return code;
+    mem_auto char *why = mem_strdup(err->message);
+    return err_set(err, ERR_TOO_MANY, /* whoever asks waits in line */
+                   "%s. That change finishes when its node is reachable and enough voting nodes confirm it "
+                   "(katena node list shows which are down); this node waits until then. If that node never "
+                   "comes, remove it with katena node remove",
+                   why);
+}
+
+static int check_request(struct api_server *server, const struct join_request *request, struct err *err)
+{
+    uint8_t hash[PKI_HASH_SIZE];
+    if (request->version != JOIN_VERSION)
+        return err_set(err, ERR_CONFLICT,
+                       "this node runs katena/" KATENA_VERSION
+                       " and uses version %d of the join protocol; yours (%s) uses version %d. Use the same "
+                       "release on both",
+                       JOIN_VERSION, *request->program ? request->program : "unnamed", request->version);
+    if (request->level < ledger_level(server->ledger))
+        return err_set(err, ERR_CONFLICT,
+                       "this cluster has finished an upgrade, and your release (%s) is too old for it: use "
+                       "the release of this node, katena/" KATENA_VERSION,
+                       *request->program ? request->program : "unnamed");
+    int code = pki_ca_hash(hash, pki_ca_cert(server->pki), err);
+    if (!code && memcmp(hash, request->token.ca_hash, sizeof(hash)) != 0)
+        code = err_set(err, ERR_UNAUTHORIZED, "the token belongs to another cluster. " NEW_TOKEN " here");
+    if (!code &&
+        !join_challenge_holds(request->challenge, pki_seal_key(server->pki), clock_wall_us() / 1000000))
+        code = err_set(err, ERR_UNAUTHORIZED,
+                       "the challenge has expired or belongs to another cluster: correct this machine's "
+                       "clock and try again");
+    if (!code && !join_request_verify(request))
+        code = err_set(err, ERR_UNAUTHORIZED, "the request is not signed with the node key that it contains");
+    return code;
+}
+
+static int fill_answer(struct api_server *server, json_t *restored, struct join_answer *out, struct err *err)
+{
+    *out = (struct join_answer){.version = JOIN_VERSION, .restored = json_incref(restored)};
+    memcpy(out->chain_id, ledger_chain_id(server->ledger), sizeof(out->chain_id));
+    snprintf(out->cluster_cidr, sizeof(out->cluster_cidr), "%s", server->cluster_cidr);
+    snprintf(out->service_cidr, sizeof(out->service_cidr), "%s", server->service_cidr);
+    out->ahead_us = ledger_ahead_us(server->ledger);
+    out->later_keys = seal_keys_later(server->seal_keys);
+    out->peers = load_validators(server, &out->peer_count);
+    int code = pki_shared_load(&out->shared, server->pki, err);
+    if (code)
+        join_answer_free(out);
+    return code;
+}
+
+int join_admit(struct api_server *server, const struct join_request *request, struct join_answer *out,
+               struct err *err)
+{
+    static const char *const administrators[] = {"system:masters"};
+    int code = check_request(server, request, err);
+    if (code)
+        return code;
+    struct client *client = api_local_client(server, "system:apiserver", administrators, 1);
+    json_auto_t *restored = NULL;
+    code = restored_load(&restored, server->data_dir, err)
+               ?: use_token(server, client, request, json_at(restored, "cluster"), err);
+    api_local_client_free(client);
+    if (!code && request->replaces)
+        code = make_way(server, request, err);
+    if (!code)
+        code = register_node(server, request, err);
+    if (!code)
+        code = fill_answer(server, json_at(restored, "cluster"), out, err);
+    if (code)
+        log_warn("join", "%s was refused: %s", *request->name ? request->name : "a node", err->message);
+    else
+        log_info("join", "%s has joined the cluster", request->name);
+    return code;
+}

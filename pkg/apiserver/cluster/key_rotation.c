@@ -1,0 +1,128 @@
+/* See key_rotation.h. */
+#include "cluster/key_rotation.h"
+
+#include "base/clock.h"
+#include "base/hex.h"
+#include "base/rand.h"
+#include "base/timefmt.h"
+#include "blob/peer_rpc.h"
+#include "context/encryption_keys.h"
+#include "client/kube.h"
+#include "cluster/nodes.h"
+#include "codec/json.h"
+#include "request/local.h"
+#include "validator/program.h"
+
+#define SERVICE "sealing-key"
+#define PATIENCE_S 30
+#define ANNOTATION "katena.io/sealed-at" /* a write that changes nothing would not be one */
+
+/* {NAME: key}, the caller's. */
+static json_t *members_of(const json_t *nodes)
+{
+    json_t *members = json_object(), *node;
+    size_t i;
+    json_array_foreach(json_at(nodes, "items"), i, node)
+        json_object_set(members, json_str_or_empty(node, "name"), json_at(node, "key"));
+    return members;
+}
+
+/* In this order: a node that joins here is either given the key, or among the members by now. */
+static int on_key(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct api_server *server = arg;
+    (void)answer;
+    int rc = seal_keys_take(server->seal_keys, json_str_or_empty(question, "key"),
+                            json_bool_at(question, "use"), err);
+    json_auto_t *nodes = nodes_list(server), *members = members_of(nodes);
+    if (!rc && !json_equal(members, json_at(question, "members")))
+        rc = err_set(err, ERR_CONFLICT, "a node is joining or leaving: try again");
+    return rc;
+}
+
+int sealing_start(struct api_server *server, struct err *err)
+{
+    int rc = seal_keys_open(&server->seal_keys, server->data_dir, pki_seal_key(server->pki), err);
+    if (!rc)
+        neighbours_serve(server->neighbours, SERVICE, on_key, server);
+    return rc;
+}
+
+void sealing_stop(struct api_server *server)
+{
+    if (server->seal_keys)
+        neighbours_withdraw(server->neighbours, SERVICE);
+    seal_keys_free(server->seal_keys);
+    server->seal_keys = NULL;
+}
+
+static int check_cluster(struct api_server *server, const json_t *nodes, struct err *err)
+{
+    const json_t *node;
+    size_t i;
+    if (ledger_level(server->ledger) < PROGRAM_LEVEL_SEALING)
+        return err_set(err, ERR_CONFLICT,
+                       "releases before 0.2.0 could not read Secrets after the rotation: exclude them first "
+                       "with `katena upgrade finish`");
+    json_array_foreach(json_at(nodes, "items"), i, node)
+    {
+        bool there = json_bool_at(node, "self") || json_bool_at(node, "live");
+        if (!there || nodes_is_leaving(node))
+            return err_set(
+                err, ERR_CONFLICT,
+                "%s is unreachable or leaving, and every node needs the key: wait for it, or remove it",
+                json_str_or_empty(node, "name"));
+    }
+    return 0;
+}
+
+static int tell_all(struct api_server *server, json_t *members, const char *key, bool use, struct err *err)
+{
+    json_auto_t *question = json_pack("{ss sb sO}", "key", key, "use", use, "members", members);
+    const char *name;
+    json_t *value;
+    json_object_foreach(members, name, value)
+    {
+        if (neighbours_ask_json(server->neighbours, name, SERVICE, question, PATIENCE_S, NULL, err))
+            return err_wrap(err, "%s has not stored the key", name);
+    }
+    return 0;
+}
+
+/* One that is refused keeps no other from it. */
+static int seal_again(struct client *client, struct err *err)
+{
+    char now[TIMEFMT_MAX];
+    timefmt_micro(now, clock_wall_us());
+    json_auto_t *secrets = NULL, *patch = json_pack("{s{s{ss}}}", "metadata", "annotations", ANNOTATION, now);
+    const json_t *secret;
+    size_t i;
+    int rc = client_list(client, &kube_secrets, NULL, NULL, NULL, &secrets, err);
+    json_array_foreach(secrets, i, secret)
+    {
+        struct err why;
+        int code = client_patch(client, &kube_secrets, NULL, kube_namespace(secret), kube_name(secret),
+                                CLIENT_PATCH_MERGE, patch, NULL, &why);
+        if (code && code != ERR_NOT_FOUND)
+            rc = err_set(err, code, "the new key is in use, but Secret %s/%s could not be re-encrypted: %s",
+                         kube_namespace(secret), kube_name(secret), why.message);
+    }
+    return rc;
+}
+
+int sealing_rotate(struct api_server *server, struct err *err)
+{
+    static const char *const administrators[] = {"system:masters"};
+    json_auto_t *nodes = nodes_list(server), *members = members_of(nodes);
+    uint8_t key[PKI_SEAL_KEY_SIZE];
+    char digits[2 * sizeof(key) + 1];
+    rand_bytes(key, sizeof(key));
+    hex_encode(digits, key, sizeof(key));
+    if (check_cluster(server, nodes, err) || tell_all(server, members, digits, false, err) ||
+        tell_all(server, members, digits, true, err))
+        return err->code;
+    struct client *client = api_local_client(server, "system:apiserver", administrators, 1);
+    int rc = seal_again(client, err);
+    api_local_client_free(client);
+    return rc;
+}

@@ -1,0 +1,283 @@
+/* See partition_agent.h. */
+#include "cluster/partition_agent.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "ledger/catch_up.h"
+#include "base/mem.h"
+#include "base/worker.h"
+#include "context/partition_state.h"
+#include "cluster/out_of_service.h"
+#include "cluster/witness_plan.h"
+#include "cluster/witness_probe.h"
+#include "codec/json.h"
+#include "peer/peer.h"
+#include "request/local.h"
+#include "validator/registry.h"
+
+#include <string.h>
+
+#define PROBE_US (1000 * 1000)
+#define RECORD_USE_US (3 * 1000 * 1000) /* a peer that restarts is back before */
+#define CATCH_UP_LOOK_US (10 * 1000)
+#define CATCH_UP_DOUBT_US (10 * 1000 * 1000)
+#define TAINT_RETRY_US (200 * 1000)
+#define RETRY_US (10 * 1000 * 1000)
+
+/* The time for which this side is a half. */
+struct half {
+    int64_t begun_us; /* 0: it is none */
+    struct witness_plan plan;
+    int64_t probe_us;   /* when the next is due */
+    int64_t counted_us; /* since when the witness counts; 0: it does not */
+    bool warned, recorded;
+};
+
+struct partition_agent {
+    struct api_server *server;
+    struct client *client;
+    struct worker worker;
+    bool started; /* changed only in calls of on_change, which do not overlap */
+
+    /* The worker's. */
+    bool was_majority;
+    struct half half;
+    int64_t catching_up_us; /* since when; 0: it is not */
+    uint64_t final_height;  /* of then */
+};
+
+static const struct partition_member *find_self(const struct partition_state *state)
+{
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].self)
+            return &state->members[i];
+    return NULL;
+}
+
+/* The names of the voting members that are reachable. */
+static json_t *side_of(const struct partition_state *state)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].voting && state->members[i].reachable)
+            json_array_append_new(names, json_string(state->members[i].name));
+    return names;
+}
+
+/* ---- the witness ---- */
+
+static void share_answer(struct api_server *server, const struct partition_state *state)
+{
+    static const uint8_t note = PARTITION_WITNESS_NOTE;
+    pthread_rwlock_rdlock(&server->peers_lock);
+    for (const struct partition_member *m = state->members; m < state->members + state->count; m++)
+        if (server->peers && m->voting && m->reachable && !m->self)
+            peers_send(server->peers, m->key, PEER_CHANNEL_NOTES, &note, 1);
+    pthread_rwlock_unlock(&server->peers_lock);
+}
+
+/* Returns the time of the newest answer to any node of this half; 0: none. */
+static int64_t probe(struct partition_agent *a, const struct partition_state *state)
+{
+    struct err err;
+    int64_t sent_us = clock_mono_us();
+    a->half.probe_us = sent_us + PROBE_US;
+    if (!witness_probe(state->witness, a->worker.stop_fd, &err)) {
+        share_answer(a->server, state);
+        return sent_us;
+    }
+    if (!a->half.warned)
+        log_warn("partition", "half of the nodes are unreachable, and so is the witness %s: %s",
+                 state->witness, err.message);
+    a->half.warned = true;
+    struct partition_state now = api_partition_state(a->server);
+    free(now.members);
+    return now.shared_us > a->half.begun_us ? now.shared_us : 0;
+}
+
+/* For the merge report. If this side's branch is abandoned, the change is replayed as it is. */
+static void record_use(struct partition_agent *a, const struct partition_state *state, const char *node)
+{
+    struct err err;
+    struct ledger *ledger = a->server->ledger;
+    json_auto_t *use = json_pack("{s:s, s:o, s:I}", "witness", state->witness, "side", side_of(state), "time",
+                                 (json_int_t)ledger_clock_us(ledger));
+    a->half.recorded = !partition_config_update(ledger, PARTITION_WITNESS_USES, node, use, &err);
+}
+
+static int64_t follow_witness(struct partition_agent *a, const struct partition_state *state,
+                              const char *node)
+{
+    struct half *half = &a->half;
+    if (!state->half || !*state->witness) {
+        if (half->begun_us)
+            api_partition_set_witness(a->server, false, 0);
+        half->begun_us = 0;
+        a->was_majority = state->view.majority;
+        return WORKER_NEVER;
+    }
+    if (!half->begun_us)
+        *half = (struct half){clock_mono_us(),
+                              .plan = witness_plan_begin(a->was_majority, state->view.reachable)};
+    if (clock_mono_us() < half->probe_us)
+        return half->probe_us - clock_mono_us();
+    int64_t answered_us = probe(a, state), now_us = clock_mono_us();
+    bool counts = witness_plan_step(&half->plan, answered_us, now_us);
+    api_partition_set_witness(a->server, counts, counts || half->counted_us ? half->plan.last_us : 0);
+    if (counts != (half->counted_us != 0))
+        log_info("partition",
+                 counts ? "this half reaches the witness %s, and counts as the majority"
+                        : "this half has lost the witness %s, and with it the majority",
+                 state->witness);
+    half->counted_us = counts ? half->counted_us ?: now_us : 0;
+    if (counts && !half->recorded && now_us - half->counted_us >= RECORD_USE_US)
+        record_use(a, state, node);
+    return half->probe_us - clock_mono_us();
+}
+
+/* ---- the gateway ---- */
+
+/* Sites behind routers often have the same private subnet and gateway, and still do not share them. */
+static bool is_elsewhere(const struct peer_info *peer, const struct ip *subnet)
+{
+    struct ip address;
+    const char *host = peer->address + (*peer->address == '['), *colon = strrchr(host, ':');
+    mem_auto char *text = colon ? mem_strndup(host, (size_t)(colon - host) - (host != peer->address)) : NULL;
+    return ip_parse(&address, text) && address.family == subnet->family && !ip_within(&address, subnet);
+}
+
+/* NULL: no peer is connected, so it cannot be told. */
+static json_t *describe_gateway(struct api_server *server)
+{
+    char subnet_text[IP_TEXT_MAX], gateway_text[IP_TEXT_MAX];
+    struct ip subnet, gateway;
+    bool shared = witness_find_gateway(server->advertise_address, &subnet, &gateway), connected = false;
+    mem_auto struct peer_info *peers = mem_calloc(REGISTRY_MAX, sizeof(*peers));
+    pthread_rwlock_rdlock(&server->peers_lock);
+    size_t count = server->peers ? peers_list(server->peers, peers, REGISTRY_MAX) : 0;
+    pthread_rwlock_unlock(&server->peers_lock);
+    for (size_t i = 0; i < count && i < REGISTRY_MAX; i++) {
+        connected |= peers[i].connected;
+        shared = shared && !(peers[i].connected && is_elsewhere(&peers[i], &subnet));
+    }
+    if (!connected)
+        return NULL;
+    return json_pack("{s:s?, s:s?}", "subnet", shared ? ip_print_network(subnet_text, &subnet) : NULL,
+                     "gateway", shared ? ip_print(gateway_text, &gateway) : NULL);
+}
+
+/* Only while all are there: a link that fails takes its routes along. */
+static int64_t publish_gateway(struct partition_agent *a, const struct partition_state *state,
+                               const char *node)
+{
+    struct err err;
+    json_auto_t *gateway = state->view.reachable == state->view.members ? describe_gateway(a->server) : NULL;
+    if (!gateway || !partition_config_update(a->server->ledger, PARTITION_GATEWAYS, node, gateway, &err))
+        return WORKER_NEVER;
+    log_warn("partition", "this node's gateway was not published: %s", err.message);
+    return RETRY_US;
+}
+
+/* ---- after a partition ---- */
+
+/* Once something becomes final, this node is on the branch that stays. */
+static int64_t follow_catch_up(struct partition_agent *a, const struct partition_state *state)
+{
+    struct ledger_state chain;
+    if (!state->catching_up) {
+        a->catching_up_us = 0;
+        return WORKER_NEVER;
+    }
+    ledger_state(a->server->ledger, &chain);
+    if (!a->catching_up_us) {
+        a->catching_up_us = clock_mono_us();
+        a->final_height = chain.final_height;
+    }
+    bool busy = chain.switching || ledger_branch(a->server->ledger) % 2 ||
+                chain.behind > chain.head_height + LEDGER_CLOSE_BLOCKS;
+    bool rests = !chain.behind && (chain.final_height == chain.head_height || !state->view.quorum);
+    bool sure = chain.heard && (rests || chain.final_height > a->final_height);
+    if (busy || !(sure || clock_mono_us() - a->catching_up_us > CATCH_UP_DOUBT_US))
+        return CATCH_UP_LOOK_US;
+    api_partition_caught_up(a->server);
+    return 0;
+}
+
+/* Not while changes come back: one of them may remove it. */
+static int64_t drop_taint(struct partition_agent *a, const struct partition_member *self)
+{
+    struct err err = {0};
+    if (!self->out_of_service)
+        return WORKER_NEVER;
+    if (client_settled(a->client) && !out_of_service_drop(a->server, a->client, self->name, &err))
+        return WORKER_NEVER;
+    if (!err.code || err.code == ERR_CONFLICT || err.code == ERR_UNAVAILABLE)
+        return TAINT_RETRY_US;
+    log_warn("partition", "cannot remove the taint " PARTITION_OUT_OF_SERVICE ": %s", err.message);
+    return RETRY_US;
+}
+
+static int64_t save_record(struct partition_agent *a)
+{
+    struct err err;
+    if (!api_partition_save(a->server, &err))
+        return WORKER_NEVER;
+    log_debug("partition", "%s", err.message);
+    return RETRY_US;
+}
+
+/* ---- the thread ---- */
+
+static int64_t earlier(int64_t a_us, int64_t b_us)
+{
+    return a_us < b_us ? a_us : b_us;
+}
+
+static int64_t pass(void *arg)
+{
+    struct partition_agent *a = arg;
+    struct partition_state state = api_partition_state(a->server);
+    const struct partition_member *self = find_self(&state);
+    int64_t next_us = follow_catch_up(a, &state);
+    if (self) {
+        next_us = earlier(next_us, follow_witness(a, &state, self->name));
+        next_us = earlier(next_us, drop_taint(a, self));
+    }
+    if (self && !state.catching_up)
+        next_us = earlier(next_us, publish_gateway(a, &state, self->name));
+    free(state.members);
+    return earlier(next_us, save_record(a));
+}
+
+static void on_change(void *arg)
+{
+    struct partition_agent *a = arg;
+    if (a->started)
+        worker_wake(&a->worker);
+    else
+        worker_start(&a->worker, "partition");
+    a->started = true;
+}
+
+struct partition_agent *partition_agent_start(struct api_server *server)
+{
+    static const char *const administrators[] = {"system:masters"};
+    struct partition_agent *a = mem_zalloc(sizeof(*a));
+    a->server = server;
+    a->client = api_local_client(server, "system:apiserver", administrators, 1);
+    worker_init(&a->worker, pass, a);
+    api_partition_on_change(server, on_change, a);
+    return a;
+}
+
+void partition_agent_stop(struct partition_agent *a)
+{
+    if (!a)
+        return;
+    api_partition_on_change(a->server, NULL, NULL);
+    if (a->started)
+        worker_stop(&a->worker);
+    worker_free(&a->worker);
+    api_local_client_free(a->client);
+    free(a);
+}

@@ -1,0 +1,18 @@
+/* Programs of different versions in one cluster: who can what, and the end of an upgrade
+ * (validator/upgrade.h). */
+#ifndef KATENA_CLUSTER_UPGRADE_H
+#define KATENA_CLUSTER_UPGRADE_H
+
+#include "context/shared.h"
+
+/* {"kind":"UpgradeStatus",…}: see docs/operations/upgrades.md. New. */
+json_t *upgrade_status(struct api_server *server);
+
+/* Raises the cluster's level to what all nodes can; ERR_CONFLICT says who can't, or that there is nothing to
+ * finish. */
+int upgrade_finish(struct api_server *server, struct err *err);
+
+/* Whether the programs of all other nodes serve a kind, be they live or not. */
+bool upgrade_all_serve(struct api_server *server, const char *group, const char *resource);
+
+#endif

@@ -1,0 +1,14 @@
+/* Where the API reaches a Service: at one of its endpoints, so that a node needs no service proxy for that.
+ * Any thread. */
+#ifndef KATENA_CALL_BACKEND_H
+#define KATENA_CALL_BACKEND_H
+
+#include "context/shared.h"
+
+/* "HOST:PORT" of an endpoint behind a TCP port of a Service, drawn by lot; the caller's. It is a ready one,
+ * or else one that still serves while it ends. ERR_NOT_FOUND: there is no such Service; ERR_INVALID: it has
+ * no such port; ERR_UNAVAILABLE: nobody serves. */
+int backend_address(char **out, struct api_server *server, const char *namespace, const char *name,
+                    int64_t port, struct err *err);
+
+#endif

@@ -1,0 +1,38 @@
+/*
+ * The guards of a request are the other objects that decide about it: the binding and role that allow it,
+ * the definition of its kind, and all that admission reads. A switch of branches may have undone changes of
+ * them that clients have seen, and that are on their way back (docs/internals/requests.md).
+ *
+ * Whoever reads such an object notes it here. If it is displaced, the call fails at its next call_check_left,
+ * and api_handle has the request wait for that object (watch/await.h).
+ *
+ * Only calls of outside clients are concerned, so the merge never waits for itself. Threads: that of the
+ * call.
+ */
+#ifndef KATENA_CALL_GUARDS_H
+#define KATENA_CALL_GUARDS_H
+
+#include "context/call.h"
+
+/* Before the call reads anything. */
+void guards_begin(struct api_call *call);
+
+/* A write has read this object, or found it missing. Without a name, and also without a namespace or a
+ * resource (NULL): all such objects. */
+void guards_note(struct api_call *call, const struct resource_key *key);
+
+/* The policy has allowed the request this: an error unless a binding and a role that are in place do. Reads
+ * have that guard, too. */
+int guards_check_right(struct api_call *call, const struct rbac_attributes *attributes);
+
+/* Notes the definition of a custom kind. An error if the request's kind is not made of that any more: only a
+ * new request gets the right one. */
+int guards_check_definition(struct api_call *call);
+
+/* Whether a kind may be unknown only because its definition is displaced. Any thread. */
+bool guards_kind_is_displaced(struct api_server *server, const char *group, const char *resource);
+
+/* The call has failed with rc. If a displaced object may be the reason, it fails with 429 instead. */
+int guards_explain(struct api_call *call, int rc);
+
+#endif

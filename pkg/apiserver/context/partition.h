@@ -1,0 +1,14 @@
+/* The calls of client/partition.h, for the API itself. Any thread; none blocks. */
+#ifndef KATENA_CALL_PARTITION_H
+#define KATENA_CALL_PARTITION_H
+
+#include "context/shared.h"
+#include "client/partition.h"
+
+void api_partition_view(struct api_server *server, const char *namespace, struct partition_view *out);
+bool api_created_on_this_side(struct api_server *server, const json_t *object);
+bool api_is_final(struct api_server *server, const json_t *object);
+/* Whether this node has rejoined others and is still fetching their blocks: it shows past states. */
+bool api_partition_is_behind(struct api_server *server);
+
+#endif

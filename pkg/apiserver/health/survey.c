@@ -1,0 +1,320 @@
+/* See survey.h. */
+#include "health/survey.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "context/object_bytes.h"
+#include "quarantine/quarantine.h"
+#include "client/kube.h"
+#include "cluster/nodes.h"
+#include "codec/json.h"
+#include "pki/own_cert.h"
+#include "base/disk_space.h"
+#include "health/ingresses.h"
+#include "health/late.h"
+#include "context/partition_state.h"
+
+#include <glob.h>
+
+#define FREE_MIN_PERCENT 10          /* unused images have gone at 15, and pods go at 5 */
+#define CLONE_US INT64_C(3600000000) /* the refused machine stops within seconds */
+#define SEALED_MAX 65536             /* no certificate, but many a release of Helm, is larger */
+
+/* ---- objects ---- */
+
+struct round {
+    struct api_server *server;
+    const struct trouble_judge *judge;
+    const char *namespace;
+    json_t *troubles;
+    int64_t now_us;
+    int all, well;
+};
+
+/* Most of a pod is its spec and its managed fields. NULL: it has to be read whole. */
+static json_t *parse_without_spec(const struct state_object *state)
+{
+    static const char mark[] = ",\"status\":{";
+    const uint8_t *at = memmem(state->content, state->content_len, mark, strlen(mark));
+    buf_auto struct buf tail = BUF_INIT;
+    if (!at)
+        return NULL;
+    buf_append(&tail, at, state->content_len - (size_t)(at - state->content));
+    tail.data[0] = '{'; /* which makes JSON only of a member of the object itself */
+    json_auto_t *end = json_parse_stored(tail.data, tail.len, NULL);
+    json_t *object =
+        end ? json_parse_beginning(state->content, state->content_len, "metadata", "managedFields", NULL)
+            : NULL;
+    json_object_update(object, end);
+    return object;
+}
+
+static void look_at(void *arg, const struct state_object *state)
+{
+    struct round *round = arg;
+    if ((*round->namespace && *state->key.namespace && strcmp(round->namespace, state->key.namespace) != 0) ||
+        (round->judge->name && strcmp(round->judge->name, state->key.name) != 0) ||
+        (state->encoding == TX_CONTENT_SEALED && state->content_len > SEALED_MAX))
+        return;
+    json_auto_t *object = round->judge->by_status ? parse_without_spec(state) : NULL;
+    if (!object)
+        object = object_parse(round->server, state, NULL);
+    round->all++;
+    round->well += object && round->judge->judge(round->troubles, object, round->now_us);
+}
+
+struct ingress_round {
+    struct api_server *server;
+    const char *namespace;
+    json_t *troubles, *namespaces, *index;
+    const struct trouble_ingress_source *source;
+};
+
+static void note_namespace(void *arg, const struct state_object *state)
+{
+    struct ingress_round *round = arg;
+    if (!*round->namespace || !strcmp(round->namespace, state->key.namespace))
+        json_object_set_new(round->namespaces, state->key.namespace, json_true());
+}
+
+/* An object of the round's source, or without one an Ingress. */
+static void look_at_ingress_part(void *arg, const struct state_object *state)
+{
+    struct ingress_round *round = arg;
+    if (*state->key.namespace && !json_object_get(round->namespaces, state->key.namespace))
+        return;
+    json_auto_t *object = object_parse(round->server, state, NULL);
+    if (object && round->source->add)
+        round->source->add(round->index, object);
+    else if (object)
+        trouble_judge_ingress(round->troubles, object, round->index);
+}
+
+/* Only namespaces with an Ingress are read. Who may list one learns no more than a request to it shows. */
+static void look_at_ingresses(const struct sight *sight, const char *namespace, json_t *troubles)
+{
+    json_auto_t *namespaces = json_object(), *index = json_object();
+    struct ingress_round round = {sight->server, namespace, troubles,
+                                  namespaces,    index,     trouble_ingress_sources};
+    sight_each(sight, "networking.k8s.io", "ingresses", note_namespace, &round);
+    if (!json_object_size(namespaces))
+        return;
+    for (; round.source->resource; round.source++)
+        sight_each(&(struct sight){sight->server, NULL}, round.source->group, round.source->resource,
+                   look_at_ingress_part, &round);
+    sight_each(sight, "networking.k8s.io", "ingresses", look_at_ingress_part, &round);
+}
+
+void survey_objects(const struct sight *sight, const char *namespace, json_t *troubles, json_t *counts)
+{
+    for (const struct trouble_judge *judge = trouble_judges; judge->resource; judge++) {
+        struct round round = {sight->server, judge, namespace, troubles, clock_wall_us(), 0, 0};
+        sight_each(sight, judge->group, judge->resource, look_at, &round);
+        if (counts && round.all)
+            json_object_set_new(counts, judge->resource,
+                                json_pack("{s:i, s:i}", "all", round.all, "well", round.well));
+    }
+    look_at_ingresses(sight, namespace, troubles);
+}
+
+/* ---- this node ---- */
+
+#define glob_auto __attribute__((cleanup(globfree)))
+
+static void find_files(glob_t *out, const struct api_server *server, const char *pattern)
+{
+    buf_auto struct buf path = BUF_INIT;
+    for (const char *p = server->data_dir; p && *p; p++)
+        buf_printf(&path, "%s%c", strchr("*?[\\", *p) ? "\\" : "", *p);
+    buf_printf(&path, "/%s", pattern);
+    glob(path.data, 0, NULL, out);
+}
+
+/* Beside the chains that were set aside as damaged, and named like them. */
+void survey_note_damage(const char *data_dir, const char *what)
+{
+    mem_auto char *path = mem_printf("%s/chain.damaged.txt", data_dir);
+    file_replace(path, what, strlen(what), NULL);
+}
+
+static void look_for_clone(const struct api_server *server, const json_t *node, json_t *troubles)
+{
+    const char *name = json_str_or_empty(node, "name"), *seen = json_str(node, "clone", "lastSeen");
+    if (!seen || clock_wall_us() - kube_time(seen) > CLONE_US)
+        return;
+    mem_auto char *detail = mem_printf("One was started from a clone of the other's disk or data directory. "
+                                       "The machine at %s was refused at "
+                                       "%s. Move its data directory away, and join it under another name.",
+                                       json_str_or_empty(node, "clone", "address"), seen);
+    json_set_str(trouble_add(troubles, TROUBLE_NODE_CLONED, name, detail,
+                             "Two machines have the identity of node %s", name),
+                 "node", server->node_name);
+}
+
+static bool is_out_of_service(struct api_server *server, const char *name)
+{
+    struct partition_state state = api_partition_state(server);
+    bool tainted = false;
+    for (size_t i = 0; i < state.count; i++)
+        tainted |= state.members[i].out_of_service && !strcmp(state.members[i].name, name);
+    free(state.members);
+    return tainted;
+}
+
+static char *describe_absence(struct api_server *server, const char *name)
+{
+    struct buf text = BUF_INIT;
+    struct partition_view view;
+    api_partition_view(server, NULL, &view);
+    buf_printf(&text,
+               "%s cannot reach it. If it is still running, its changes are merged when it reconnects.",
+               server->node_name);
+    if (!partition_may_take_over(&view))
+        buf_printf(&text, " This side is not the majority, so it %s.",
+                   view.policy == PARTITION_STRICT ? "refuses writes and stops its stateful pods"
+                                                   : "takes over no StatefulSets, Jobs, volumes or Leases");
+    if (is_out_of_service(server, name))
+        buf_puts(&text, " It is tainted as out of service.");
+    else
+        buf_printf(&text,
+                   " If it is shut down, fail over its workloads with: kubectl taint node "
+                   "%s " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute",
+                   name);
+    return buf_steal(&text);
+}
+
+static void look_at_members(struct api_server *server, json_t *troubles)
+{
+    json_auto_t *list = nodes_list(server);
+    const json_t *node;
+    size_t i;
+    json_array_foreach(json_object_get(list, "items"), i, node)
+    {
+        const char *name = json_str_or_empty(node, "name");
+        look_for_clone(server, node, troubles);
+        if (json_bool_at(node, "live") || strcmp(json_str_or_empty(node, "phase"), "Acting") != 0)
+            continue;
+        mem_auto char *detail = describe_absence(server, name);
+        json_t *trouble = trouble_add(troubles, TROUBLE_NODE_AWAY, name, "", "Node %s is unreachable", name);
+        json_set_str(trouble, "detail", detail); /* also where its Node has shown it */
+        json_set_int(trouble, "count", 1);
+    }
+}
+
+static void look_at_disk(struct api_server *server, json_t *troubles)
+{
+    const char *name = server->node_name;
+    glob_auto glob_t damaged = {0};
+    struct statvfs fs;
+    if (!statvfs(server->data_dir, &fs) && (space_free(&fs) < space_share(&fs, FREE_MIN_PERCENT) ||
+                                            fs.f_favail < fs.f_files / 100 * FREE_MIN_PERCENT)) {
+        mem_auto char *detail =
+            mem_printf("%llu MiB and %llu inodes are free. `katena check` shows what uses the space.",
+                       (unsigned long long)space_free(&fs) >> 20, (unsigned long long)fs.f_favail);
+        json_set_str(trouble_add(troubles, TROUBLE_DISK_FILLS, name, detail,
+                                 "The disk of node %s is almost full", name),
+                     "node", name);
+    }
+    find_files(&damaged, server, "chain.damaged*");
+    if (damaged.gl_pathc) {
+        mem_auto char *detail =
+            mem_printf("It returned different data than was written. Replace it, then move %s out of the "
+                       "data directory: it may contain changes that only this node had.",
+                       damaged.gl_pathv[0]);
+        json_set_str(trouble_add(troubles, TROUBLE_DISK_FORGETS, name, detail,
+                                 "The disk of node %s corrupts data", name),
+                     "node", name);
+    }
+}
+
+static const char *const certificates[] = {"ca", "serving", "peer", "tls-cert-file", NULL};
+
+static bool read_certificate(struct trouble_lifetime *out, const struct api_server *server, const char *name)
+{
+    if (!strcmp(name, "tls-cert-file"))
+        return own_cert_lifetime(server->pki, &out->from_s, &out->until_s);
+    mem_auto char *path = mem_printf("%s/pki/%s.crt", server->data_dir, name);
+    buf_auto struct buf pem = BUF_INIT;
+    return !file_read(&pem, path, NULL) && trouble_lifetime_read(out, buf_str(&pem));
+}
+
+static void look_at_certificates(struct api_server *server, json_t *troubles)
+{
+    struct trouble_lifetime lifetime;
+    for (const char *const *name = certificates; *name; name++) {
+        mem_auto char *subject = mem_printf("\"%s\" of node %s", *name, server->node_name);
+        json_t *trouble = read_certificate(&lifetime, server, *name)
+                              ? trouble_of_certificate(troubles, subject, &lifetime, clock_wall_us())
+                              : NULL;
+        if (trouble)
+            json_set_str(trouble, "node", server->node_name);
+    }
+}
+
+static void look_at_quarantine(struct api_server *server, json_t *troubles)
+{
+    json_auto_t *entries = quarantine_list();
+    const json_t *entry;
+    size_t i;
+    json_array_foreach(entries, i, entry)
+    {
+        const char *resource = json_str_or_empty(entry, "resource"), *key = json_str_or_empty(entry, "key");
+        mem_auto char *subject = mem_printf("%s/%s/%s", server->node_name, resource, key);
+        json_set_str(trouble_add(troubles, TROUBLE_QUARANTINED, subject, json_str_or_empty(entry, "message"),
+                                 "Node %s has quarantined %s %s", server->node_name,
+                                 *resource ? resource : "the file", key),
+                     "node", server->node_name);
+    }
+}
+
+void survey_node(struct api_server *server, json_t *troubles)
+{
+    look_at_members(server, troubles);
+    look_at_disk(server, troubles);
+    look_at_certificates(server, troubles);
+    look_at_quarantine(server, troubles);
+    late_judge_self(troubles, server->node_name);
+}
+
+/* ---- metrics ---- */
+
+static void put_head(struct buf *out, const char *name, const char *help)
+{
+    buf_printf(out, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
+}
+
+void survey_node_metrics(struct api_server *server, struct buf *out)
+{
+    struct trouble_lifetime lifetime;
+    struct statvfs fs;
+    if (!statvfs(server->data_dir, &fs)) {
+        put_head(out, "katena_disk_size_bytes", "Size of the file system of the data directory.");
+        buf_printf(out, "katena_disk_size_bytes %llu\n", (unsigned long long)space_whole(&fs));
+        put_head(out, "katena_disk_free_bytes", "Free space on that file system.");
+        buf_printf(out, "katena_disk_free_bytes %llu\n", (unsigned long long)space_free(&fs));
+    }
+    late_metrics(out);
+    put_head(out, "katena_certificate_end_time_seconds",
+             "When a certificate of the node expires, in Unix time.");
+    for (const char *const *name = certificates; *name; name++)
+        if (read_certificate(&lifetime, server, *name))
+            buf_printf(out, "katena_certificate_end_time_seconds{certificate=\"%s\"} %lld\n", *name,
+                       (long long)lifetime.until_s);
+}
+
+void survey_trouble_metrics(struct api_server *server, struct buf *out)
+{
+    json_auto_t *troubles = json_object();
+    survey_objects(&(struct sight){server, NULL}, "", troubles, NULL);
+    survey_node(server, troubles);
+    put_head(out, "katena_troubles", "Current problems by reason, as this node sees them.");
+    for (enum trouble_reason reason = 0; reason < TROUBLE_REASONS; reason++) {
+        const char *name = trouble_reason_name(reason), *key;
+        const json_t *trouble;
+        int count = 0;
+        json_object_foreach(troubles, key, trouble) count +=
+            !strcmp(json_str_or_empty(trouble, "reason"), name);
+        buf_printf(out, "katena_troubles{reason=\"%s\"} %d\n", name, count);
+    }
+}

@@ -1,0 +1,19 @@
+/*
+ * The HTTP edge: connections, authentication, routing, representations, streams.
+ */
+#ifndef KATENA_HTTP_H
+#define KATENA_HTTP_H
+
+#include "context/shared.h"
+
+/* start listens before it returns. stop ends every connection. */
+int api_http_start(struct api_server *server, struct err *err);
+void api_http_stop(struct api_server *server);
+void api_http_drain(struct api_http *http);    /* see api_server_drain */
+int api_http_hand_over(struct api_http *http); /* see api_server_hand_over */
+
+/* What a GET of a path of the metrics APIs answers, for autoscalers; *out is the caller's. Takes a second or
+ * more. */
+int api_http_metrics(struct api_server *server, const char *path, json_t **out, struct err *err);
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * The page (docs/operations/dashboard.md). Its files, below /ui, are for anybody. What it asks below
+ * /katena/v1/ui is for anybody who has a name, since each answer has only what RBAC lets that user see. On
+ * the connection's thread.
+ */
+#ifndef KATENA_HTTP_HTTP_PAGE_H
+#define KATENA_HTTP_HTTP_PAGE_H
+
+#include "http/http_internal.h"
+
+/* ---- http_dashboard.c ---- */
+
+bool http_page_handles(const struct http_request *request);
+enum MHD_Result http_page_run(struct http_request *request);
+enum MHD_Result http_page_resume(struct http_request *request);
+
+/* ---- http_dashboard_session.c ---- */
+
+/* The token of a request, the caller's; NULL: it has none. */
+char *http_bearer_token(struct http_request *request);
+/* api_authn_bearer, which also knows the secrets of dashboard/sessions.h. Fills request->own. */
+int http_bearer_identify(struct http_request *request, const char *token, struct err *err);
+/* Answers, the caller's; NULL with request->err. */
+json_t *http_session_link(struct http_request *request);
+json_t *http_session_begin(struct http_request *request);
+json_t *http_session_end(struct http_request *request);
+
+/* ---- http_dashboard_watch.c ---- */
+
+enum MHD_Result http_watches_run(struct http_request *request);
+enum MHD_Result http_watches_reply(struct http_request *request);
+void http_watches_free(struct http_watches *watches); /* NULL is fine */
+
+#endif

@@ -1,0 +1,336 @@
+/* Everything that is no resource: health, version, discovery, OpenAPI, keys, metrics. All of it is answered
+ * at once, but for the chain (http_chain.c). */
+#include "http/http_internal.h"
+
+#include "base/ip.h"
+#include "base/mem.h"
+#include "cluster/nodes.h"
+#include "codec/json.h"
+#include "http/resource/discovery.h"
+#include "http/proxy/http_aggregate.h"
+#include "object/openapi/openapi.h"
+#include "http/http_fairness.h"
+#include "http/paths/http_health.h"
+#include "health/survey.h"
+
+#include <gnutls/crypto.h>
+#include <stdio.h>
+#include <string.h>
+
+#define KUBERNETES_MAJOR "1"
+#define KUBERNETES_MINOR "35"
+#define KUBERNETES_VERSION "v1.35.0+katena1"
+#define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
+#define JSON_TYPE "application/json"
+
+static enum MHD_Result reply_json(struct http_request *request, struct buf *body)
+{
+    return http_reply(request, MHD_HTTP_OK, JSON_TYPE, body);
+}
+
+static enum MHD_Result reply_not_found(struct http_request *request)
+{
+    err_set(&request->err, ERR_NOT_FOUND, "the server could not find the requested resource");
+    return http_reply_err(request);
+}
+
+static enum MHD_Result reply_document(struct http_request *request, const char *type, struct buf *body)
+{
+    unsigned char digest[32] = {0};
+    char etag[67] = "\"";
+    gnutls_hash_fast(GNUTLS_DIG_SHA256, body->data, body->len, digest);
+    for (size_t i = 0; i < sizeof(digest); i++)
+        snprintf(etag + 1 + 2 * i, 3, "%02X", digest[i]);
+    memcpy(etag + 65, "\"", 2);
+    return http_reply_tagged(request, type, etag, body);
+}
+
+/* ---- discovery ---- */
+
+static enum MHD_Result reply_aggregated(struct http_request *request, bool core, enum negotiate_as as)
+{
+    const struct discovery_document *document = discovery_aggregated(http_kinds(request), core, as);
+    struct buf body = BUF_INIT;
+    buf_append(&body, document->text.data, document->text.len);
+    if (!core && http_aggregate_offers(request, OFFERS_DISCOVERY_LIST, &body))
+        return reply_document(request, discovery_content_type(as), &body);
+    return http_reply_tagged(request, discovery_content_type(as), document->etag, &body);
+}
+
+static bool old_form(struct http_request *request, struct buf *text)
+{
+    const struct route *route = &request->route;
+    switch (route->what) {
+    case ROUTE_API_VERSIONS: {
+        const struct api_server *server = request->http->server;
+        const char *host = server->advertise_address ? server->advertise_address : server->bind_address;
+        mem_auto char *address = ip_with_port(host, server->port);
+        discovery_versions(http_kinds(request), text, address);
+        return true;
+    }
+    case ROUTE_GROUPS:
+        discovery_groups(http_kinds(request), text);
+        http_aggregate_offers(request, OFFERS_GROUP_LIST, text);
+        return true;
+    case ROUTE_GROUP:
+        return http_aggregate_group(request, text);
+    default:
+        return discovery_resources(http_kinds(request), text, route->group, route->version);
+    }
+}
+
+static enum MHD_Result reply_discovery(struct http_request *request)
+{
+    bool top = request->route.what == ROUTE_API_VERSIONS || request->route.what == ROUTE_GROUPS;
+    unsigned media = NEGOTIATE_JSON | NEGOTIATE_YAML | NEGOTIATE_PROTOBUF;
+    unsigned as = NEGOTIATE_OBJECT | (top ? NEGOTIATE_DISCOVERY_V2 | NEGOTIATE_DISCOVERY_V2BETA1 : 0);
+    struct negotiate_result *form = &request->represent.form;
+    if (!negotiate(http_header(request, "Accept"), media, as, form)) {
+        char offers[256];
+        negotiate_offers(offers, sizeof(offers), media);
+        err_set(&request->err, ERR_NOT_ACCEPTABLE, "only the following media types are accepted: %s", offers);
+        return http_reply_err(request);
+    }
+    if (form->as != NEGOTIATE_OBJECT)
+        return reply_aggregated(request, request->route.what == ROUTE_API_VERSIONS, form->as);
+    struct buf text = BUF_INIT;
+    if (old_form(request, &text))
+        return http_reply_object(request, MHD_HTTP_OK, &text);
+    buf_free(&text);
+    return reply_not_found(request);
+}
+
+/* ---- version ---- */
+
+static const char *platform(void)
+{
+#if defined(__x86_64__)
+    return "linux/amd64";
+#elif defined(__aarch64__)
+    return "linux/arm64";
+#elif defined(__arm__)
+    return "linux/arm";
+#elif defined(__riscv)
+    return "linux/riscv64";
+#else
+    return "linux/unknown";
+#endif
+}
+
+static enum MHD_Result reply_version(struct http_request *request)
+{
+    json_auto_t *version = json_object();
+    json_set_str(version, "major", KUBERNETES_MAJOR);
+    json_set_str(version, "minor", KUBERNETES_MINOR);
+    json_set_str(version, "emulationMajor", KUBERNETES_MAJOR);
+    json_set_str(version, "emulationMinor", KUBERNETES_MINOR);
+    json_set_str(version, "minCompatibilityMajor", KUBERNETES_MAJOR);
+    json_set_str(version, "minCompatibilityMinor", KUBERNETES_MINOR);
+    json_set_str(version, "gitVersion", KUBERNETES_VERSION);
+    json_set_str(version, "gitCommit", "katena-" KATENA_VERSION);
+    json_set_str(version, "gitTreeState", "clean");
+    json_set_str(version, "buildDate", "1970-01-01T00:00:00Z");
+    json_set_str(version, "goVersion", "");
+    json_set_str(version, "compiler", "gcc");
+    json_set_str(version, "platform", platform());
+    struct buf body = BUF_INIT;
+    json_dump_buf(&body, version);
+    request->query.pretty = true; /* for people, whoever asks */
+    return reply_json(request, &body);
+}
+
+/* ---- OpenAPI ---- */
+
+static void make_openapi(struct http_request *request, struct buf *body)
+{
+    if (request->route.what == ROUTE_OPENAPI_V3)
+        openapi_v3(http_kinds(request), body, request->route.group, request->route.version);
+    else if (strcmp(request->answer.content_type, JSON_TYPE) == 0)
+        openapi_v2(http_kinds(request), body);
+    else
+        openapi_v2_protobuf(http_kinds(request), body);
+}
+
+/* With custom resources a document has many megabytes, so its tag is that of what it is made of. */
+static enum MHD_Result reply_openapi(struct http_request *request, const char *type)
+{
+    buf_auto struct buf hash = BUF_INIT;
+    openapi_hash(http_kinds(request), &hash);
+    mem_auto char *tag =
+        mem_printf("\"%.56s-%s\"", buf_str(&hash), strcmp(type, JSON_TYPE) == 0 ? "json" : "proto");
+    return http_reply_made(request, type, tag, make_openapi);
+}
+
+static enum MHD_Result reply_openapi_v2(struct http_request *request)
+{
+    struct negotiate_result form;
+    bool protobuf = negotiate(http_header(request, "Accept"), NEGOTIATE_JSON | NEGOTIATE_OPENAPI_PROTOBUF,
+                              NEGOTIATE_OBJECT, &form) &&
+                    form.media == NEGOTIATE_OPENAPI_PROTOBUF;
+    return reply_openapi(request, protobuf ? OPENAPI_V2_PROTOBUF_TYPE : JSON_TYPE);
+}
+
+/* The index names the documents by their hash: under such a URL they do not change, and kubectl, which asks
+ * for them whenever it applies or explains something, need not ask again. */
+static bool names_current_hash(struct http_request *request)
+{
+    buf_auto struct buf hash = BUF_INIT;
+    const char *named = http_argument(request, "hash");
+    openapi_hash(http_kinds(request), &hash);
+    return named && !strcmp(named, buf_str(&hash));
+}
+
+static enum MHD_Result reply_openapi_v3(struct http_request *request)
+{
+    struct negotiate_result form;
+    if (!negotiate(http_header(request, "Accept"), NEGOTIATE_JSON, NEGOTIATE_OBJECT, &form)) {
+        err_set(&request->err, ERR_NOT_ACCEPTABLE, "only the following media types are accepted: " JSON_TYPE);
+        return http_reply_err(request);
+    }
+    if (!openapi_v3_has(http_kinds(request), request->route.group, request->route.version))
+        return reply_not_found(request);
+    request->lasting = names_current_hash(request);
+    return reply_openapi(request, JSON_TYPE);
+}
+
+/* ---- the rest ---- */
+
+static enum MHD_Result reply_index(struct http_request *request)
+{
+    static const char *const fixed[] = {"/.well-known/openid-configuration",
+                                        "/api",
+                                        "/api/v1",
+                                        "/apis",
+                                        "/healthz",
+                                        HTTP_CHAIN_PATH,
+                                        "/katena/v1/nodes",
+                                        "/katena/v1/partition",
+                                        "/katena/v1/status",
+                                        "/katena/v1/tx",
+                                        "/katena/v1/upgrade",
+                                        "/livez",
+                                        "/metrics",
+                                        "/metrics/slis",
+                                        "/openapi/v2",
+                                        "/openapi/v3",
+                                        "/openid/v1/jwks",
+                                        "/readyz",
+                                        "/version"};
+    json_auto_t *index = json_object();
+    json_t *paths = json_array_ensure(index, "paths");
+    for (size_t i = 0; i < sizeof(fixed) / sizeof(*fixed); i++)
+        json_array_append_new(paths, json_string(fixed[i]));
+    const char *last = "";
+    const struct kind_set *kinds = http_kinds(request);
+    for (size_t i = 0; i < kind_set_count(kinds); i++) {
+        const struct schema_kind *kind = kind_set_at(kinds, i);
+        if (!*kind->group)
+            continue;
+        if (strcmp(kind->group, last) != 0)
+            json_array_append_new(paths, json_sprintf("/apis/%s", kind->group));
+        if (strcmp(kind->group, last) != 0 ||
+            (i && strcmp(kind_set_at(kinds, i - 1)->version, kind->version) != 0))
+            json_array_append_new(paths, json_sprintf("/apis/%s/%s", kind->group, kind->version));
+        last = kind->group;
+    }
+    struct buf body = BUF_INIT;
+    json_dump_buf(&body, index);
+    return reply_json(request, &body);
+}
+
+static enum MHD_Result reply_openid(struct http_request *request)
+{
+    const struct api_server *server = request->http->server;
+    const char *host = server->advertise_address ? server->advertise_address : server->bind_address;
+    json_auto_t *configuration = json_object();
+    mem_auto char *address = ip_with_port(host, server->port);
+    mem_auto char *keys = mem_printf("https://%s/openid/v1/jwks", address);
+    json_set_str(configuration, "issuer", API_TOKEN_ISSUER);
+    json_set_str(configuration, "jwks_uri", keys);
+    json_array_append_new(json_array_ensure(configuration, "response_types_supported"),
+                          json_string("id_token"));
+    json_array_append_new(json_array_ensure(configuration, "subject_types_supported"), json_string("public"));
+    json_array_append_new(json_array_ensure(configuration, "id_token_signing_alg_values_supported"),
+                          json_string("ES256"));
+    struct buf body = BUF_INIT;
+    json_dump_buf(&body, configuration);
+    return reply_json(request, &body);
+}
+
+static void make_metrics(struct http_request *request, struct buf *body)
+{
+    struct api_http *http = request->http;
+    const struct state_store_ops *ops = ledger_store_ops(http->server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(http->server->ledger));
+    uint64_t head_rv = ops->snapshot_rv(snapshot);
+    ops->snapshot_end(snapshot);
+    pthread_mutex_lock(&http->lock);
+    unsigned watchers = http->stream_count;
+    unsigned connections = http->connection_count;
+    pthread_mutex_unlock(&http->lock);
+    metrics_write(&http->metrics, body, watchers, connections, head_rv);
+    nodes_metrics(http->server, body);
+    survey_node_metrics(http->server, body);
+    http_fairness_metrics(http, body);
+    metrics_process(body);
+}
+
+static void make_metrics_with_troubles(struct http_request *request, struct buf *body)
+{
+    make_metrics(request, body);
+    survey_trouble_metrics(request->http->server, body);
+}
+
+/* Counting troubles reads every pod, so it is done only for who asks. */
+static enum MHD_Result reply_metrics(struct http_request *request)
+{
+    struct buf body = BUF_INIT;
+    if (!strcmp(http_argument(request, "troubles") ?: "", "true"))
+        return http_reply_made(request, METRICS_TYPE, "", make_metrics_with_troubles);
+    make_metrics(request, &body);
+    return http_reply(request, MHD_HTTP_OK, METRICS_TYPE, &body);
+}
+
+enum MHD_Result http_paths_run(struct http_request *request)
+{
+    struct buf body = BUF_INIT;
+    if (request->route.what == ROUTE_NONE)
+        return reply_not_found(request);
+    if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
+        err_set(&request->err, ERR_METHOD, "the server does not allow this method on the requested resource");
+        return http_reply_err(request);
+    }
+    if (query_put(&request->query, "timeout", http_argument(request, "timeout") ?: "", &request->err))
+        return http_reply_err(request);
+    switch (request->route.what) {
+    case ROUTE_INDEX:
+        return reply_index(request);
+    case ROUTE_VERSION:
+        return reply_version(request);
+    case ROUTE_HEALTH:
+        return http_health_run(request);
+    case ROUTE_METRICS:
+        return reply_metrics(request);
+    case ROUTE_SLIS:
+        http_health_metrics(request->http, &body);
+        metrics_process_start(&body);
+        return http_reply(request, MHD_HTTP_OK, METRICS_TYPE, &body);
+    case ROUTE_OPENAPI_V2:
+        return reply_openapi_v2(request);
+    case ROUTE_OPENAPI_V3_INDEX:
+        openapi_v3_index(http_kinds(request), &body);
+        http_aggregate_offers(request, OFFERS_OPENAPI_INDEX, &body);
+        return reply_document(request, JSON_TYPE, &body);
+    case ROUTE_OPENAPI_V3:
+        return reply_openapi_v3(request);
+    case ROUTE_JWKS:
+        pki_jwks(request->http->server->pki, &body);
+        return http_reply(request, MHD_HTTP_OK, "application/jwk-set+json", &body);
+    case ROUTE_OPENID:
+        return reply_openid(request);
+    case ROUTE_CHAIN:
+        return http_chain_run(request);
+    default:
+        return reply_discovery(request);
+    }
+}

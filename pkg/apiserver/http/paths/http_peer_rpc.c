@@ -1,0 +1,94 @@
+/* See http_peer_rpc.h. */
+#include "http/paths/http_peer_rpc.h"
+
+#include "base/mem.h"
+#include "cluster/member_address.h"
+#include "codec/json.h"
+#include "http/http_internal.h"
+#include "http/proxy/node_link.h"
+#include "pki/pki.h"
+
+#define PATH "/katena/v1/neighbours/"
+
+/* As node_link.h has them come. A role for all paths is not to give the contents of volumes. */
+static bool is_node(const struct api_identity *who)
+{
+    for (size_t i = 0; i < who->group_count; i++)
+        if (!strcmp(who->groups[i], "system:masters"))
+            return !strcmp(who->name, "system:node-proxy");
+    return false;
+}
+
+static int begin_answer(struct http_request *request, int *fd, struct err *err)
+{
+    if (!is_node(request->who))
+        return err_set(err, ERR_FORBIDDEN, "forbidden: this path is for the nodes of the cluster");
+    json_auto_t *question = json_parse_without_nul(buf_str(&request->body), request->body.len, err);
+    if (!question)
+        return err->code;
+    return neighbours_answer(request->http->server->neighbours, request->route.name, question, fd, err);
+}
+
+enum MHD_Result http_neighbours_run(struct http_request *request)
+{
+    int fd = -1;
+    return begin_answer(request, &fd, &request->err) ? http_reply_err(request)
+                                                     : http_logs_reply(request, fd, false);
+}
+
+static int refusal(int status, const char *node, const char *service, struct err *err)
+{
+    if (status == MHD_HTTP_NOT_FOUND || status == MHD_HTTP_METHOD_NOT_ALLOWED)
+        return err_set(err, ERR_METHOD, "node %s does not offer \"%s\"", node, service);
+    return err_set(err, status == MHD_HTTP_TOO_MANY_REQUESTS ? ERR_TOO_MANY : ERR_UNAVAILABLE,
+                   "node %s responded with status %d", node, status);
+}
+
+static int find_address(char out[NODE_LINK_ADDRESS_MAX], struct api_server *server, const char *node,
+                        struct err *err)
+{
+    int rc = node_link_address(out, server, node, err);
+    return rc && member_address(out, NODE_LINK_ADDRESS_MAX, server, node) ? 0 : rc;
+}
+
+json_t *http_neighbours_directions(struct api_server *server, const json_t *names)
+{
+    mem_auto char *cert = NULL, *key = NULL;
+    struct err err;
+    if (node_link_certificate(server, &cert, &key, &err))
+        return NULL;
+    json_t *addresses = json_object();
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *node = json_or_empty_(json_array_get(names, i));
+        char address[NODE_LINK_ADDRESS_MAX];
+        if (!find_address(address, server, node, &err))
+            json_set_str(addresses, node, address);
+    }
+    return json_pack("{ss ss ss ss so}", "ca", pki_ca_cert(server->pki), "cert", cert, "key", key, "path",
+                     PATH, "addresses", addresses);
+}
+
+/* By HTTP/1.0, whose answer has no framing of its own. */
+int http_neighbours_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
+                         struct err *err)
+{
+    char address[NODE_LINK_ADDRESS_MAX];
+    buf_auto struct buf body = BUF_INIT, request = BUF_INIT;
+    struct link *link = NULL;
+    struct err why = {0};
+    int status = 0;
+    json_dump_buf(&body, question ?: json_null());
+    buf_printf(&request,
+               "POST " PATH "%s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\n"
+               "Content-Length: %zu\r\n\r\n%s",
+               service, node, body.len, buf_str(&body));
+    int rc = find_address(address, server, node, &why);
+    rc = rc ?: node_link_open(&link, server, node, address, &why);
+    rc = rc ?: link_ask(link, &request, &status, &why);
+    if (rc)
+        rc = err_set(err, rc == ERR_TIMEOUT ? rc : ERR_UNAVAILABLE, "%s", why.message);
+    else
+        rc = status == MHD_HTTP_OK ? link_detach(&link, fd, err) : refusal(status, node, service, err);
+    link_free(link);
+    return rc;
+}

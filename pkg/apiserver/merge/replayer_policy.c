@@ -1,0 +1,96 @@
+/*
+ * What users said is merged and its losses are told. What the cluster's own components wrote follows from
+ * what they saw, and they look again after a switch; so it comes back where it still holds, and otherwise
+ * goes without a word. Some of it must not even come back: how the other nodes looked while they could not
+ * be reached.
+ */
+#include "merge/replayer_internal.h"
+
+#include "merge/replayer_eviction.h"
+#include "validator/registry.h"
+#include "merge/replayer_batch.h"
+
+#include <string.h>
+
+#define CONTROLLERS "system:kube-controller-manager"
+#define SCHEDULER "system:kube-scheduler"
+#define NODE_PREFIX "system:node:"
+
+static bool user_is(const struct orphan_part *part, const char *user)
+{
+    return !strcmp(part->tx->user, user);
+}
+
+bool orphan_is_by_controller(const struct tx *tx)
+{
+    for (size_t i = 0; i < tx->group_count; i++)
+        if (!strcmp(tx->groups[i], CLIENT_CONTROLLERS))
+            return true;
+    return !strcmp(tx->user, CONTROLLERS);
+}
+
+bool orphan_is_restricted(const struct tx *tx)
+{
+    for (size_t i = 0; i < tx->group_count; i++)
+        if (!strcmp(tx->groups[i], "system:masters"))
+            return false;
+    return !orphan_is_by_controller(tx) && strcmp(tx->user, SCHEDULER) != 0 &&
+           strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) != 0;
+}
+
+static bool changes(const struct orphan_part *part)
+{
+    return part->verb == REPLAY_CHANGE;
+}
+
+/* Who makes it out of what there is looks again. */
+static bool is_one_sided(const struct orphan_part *part)
+{
+    const struct kind_rules *rules = kind_rules(part->kind);
+    const struct kind_change change = {.before = part->base,
+                                       .after = part->orphan,
+                                       .subresource = orphan_subresource(part->tx),
+                                       .deletes = part->verb == REPLAY_DELETE};
+    return (changes(part) && part->kind->after_partition == SCHEMA_AFTER_DERIVED) ||
+           (rules->one_sided && rules->one_sided(&change));
+}
+
+/* What does not hold as it is may do so without its quotas: they were other ones on the other side. Which
+ * work is done nobody could find again. */
+static enum orphan_policy as_is(const struct orphan_part *part)
+{
+    if (orphan_is_batch_status(part) || orphan_ends_tracking(part))
+        return ORPHAN_QUIET;
+    return orphan_takes_quota(part->tx) && !changes(part) ? ORPHAN_QUIET : ORPHAN_AS_IS;
+}
+
+enum orphan_policy orphan_policy_of(const struct orphan_part *part)
+{
+    const struct tx *tx = part->tx;
+    if (orphan_follows_from_eviction(part))
+        return ORPHAN_DROP;
+    /* The controller counts anew. */
+    if (orphan_is_quota(tx, part->output))
+        return ORPHAN_DROP;
+    /* Whoever holds a lease renews it, or tries again. */
+    if (part->kind->after_partition == SCHEMA_AFTER_HEARTBEAT && part->verb != REPLAY_CREATE)
+        return ORPHAN_DROP;
+    if (part->kind->after_partition == SCHEMA_AFTER_RECORD)
+        return ORPHAN_AS_IS;
+    if (!strcmp(tx->subresource, "binding"))
+        return ORPHAN_BIND;
+    /* Pods run with these devices. */
+    if (user_is(part, SCHEDULER) && kind_rules(part->kind)->has_alone)
+        return ORPHAN_QUIET;
+    if (user_is(part, SCHEDULER))
+        return changes(part) ? ORPHAN_DROP : ORPHAN_AS_IS;
+    if (orphan_is_by_controller(tx))
+        return is_one_sided(part) ? ORPHAN_DROP : as_is(part);
+    /* A node knows best how it and its pods are. */
+    if (!strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) || !strcmp(tx->subresource, "status") ||
+        user_is(part, ORPHAN_API_SERVER))
+        return ORPHAN_QUIET;
+    if (user_is(part, REGISTRY_USER) || !strncmp(tx->user, "system:kube-", strlen("system:kube-")))
+        return ORPHAN_AS_IS;
+    return ORPHAN_MERGE;
+}

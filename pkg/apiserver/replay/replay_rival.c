@@ -1,0 +1,113 @@
+/*
+ * Whether a write that named a resourceVersion has a rival. During a partition every version moves on: the
+ * other side's controllers report what they see. That is no edit which the writer should have known of.
+ */
+#include "replay/replay_internal.h"
+
+#include "helpers/partition/eviction.h"
+#include "codec/json.h"
+#include "object/storage.h"
+
+#include <string.h>
+
+/* Members of metadata that the server maintains. */
+static const char *const server_fields[] = {"resourceVersion", "generation", "managedFields", "selfLink",
+                                            NULL};
+
+/* What controllers maintain outside of status. A text that ends in '/' stands for all names below it. */
+static const char *const controller_annotations[] = {"deployment.kubernetes.io/",
+                                                     "pv.kubernetes.io/",
+                                                     "volume.kubernetes.io/",
+                                                     "volume.beta.kubernetes.io/storage-provisioner",
+                                                     STORAGE_COPIES,
+                                                     NULL};
+static const char *const controller_finalizers[] = {STORAGE_CLAIM_FINALIZER, STORAGE_VOLUME_FINALIZER,
+                                                    STORAGE_ATTRIBUTES_FINALIZER,
+                                                    "batch.kubernetes.io/job-tracking", NULL};
+static const char *const controller_taints[] = {
+    "node.kubernetes.io/unreachable",   "node.kubernetes.io/not-ready",
+    "node.kubernetes.io/disk-pressure", "node.kubernetes.io/memory-pressure",
+    "node.kubernetes.io/pid-pressure",  NULL};
+/* In the spec of a built-in kind: the bindings of a pod and of a claim. */
+static const char *const bindings[] = {"nodeName", "volumeName", NULL};
+static const char *const deletion_fields[] = {"deletionTimestamp", "deletionGracePeriodSeconds", NULL};
+
+static bool is_listed(const char *const *list, const char *name)
+{
+    for (; *list; list++) {
+        size_t len = strlen(*list);
+        if (!strncmp(*list, name, len) && (!name[len] || (*list)[len - 1] == '/'))
+            return true;
+    }
+    return false;
+}
+
+static void remove_members(json_t *object, const char *const *names)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(object, next, name, value)
+    {
+        if (is_listed(names, name))
+            json_object_del(object, name);
+    }
+}
+
+/* An item is a name, or has it in its member "key". */
+static void remove_items(json_t *list, const char *const *names)
+{
+    for (size_t i = json_array_size(list); i-- > 0;) {
+        const json_t *item = json_array_get(list, i);
+        if (is_listed(names, json_or_empty_(json_at(item, "key") ?: item)))
+            json_array_remove(list, i);
+    }
+}
+
+static void remove_if_empty(json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+    if (!json_object_size(value) && !json_array_size(value))
+        json_object_del(object, name);
+}
+
+/* What users have said of an object; the caller's. */
+static json_t *edited_part(const struct schema_kind *kind, const json_t *object)
+{
+    json_t *out = json_deep_copy(object);
+    json_t *metadata = json_object_get(out, "metadata"), *spec = json_object_get(out, "spec");
+    json_object_del(out, "status");
+    remove_members(metadata, server_fields);
+    remove_members(json_object_get(metadata, "annotations"), controller_annotations);
+    remove_items(json_object_get(metadata, "finalizers"), controller_finalizers);
+    remove_if_empty(metadata, "annotations");
+    remove_if_empty(metadata, "finalizers");
+    if (kind && !kind->custom) {
+        if (pod_evicted_as_unreachable(object))
+            remove_members(metadata, deletion_fields);
+        remove_members(spec, bindings);
+        remove_items(json_object_get(spec, "taints"), controller_taints);
+        remove_if_empty(spec, "taints");
+    }
+    return out;
+}
+
+static bool same_edits(const struct schema_kind *kind, const json_t *a, const json_t *b)
+{
+    json_auto_t *x = edited_part(kind, a), *y = edited_part(kind, b);
+    return json_equal(x, y);
+}
+
+static bool same_status(const json_t *a, const json_t *b)
+{
+    return replay_same(json_object_get(a, "status"), json_object_get(b, "status"));
+}
+
+bool replay_has_rival(const struct replay_case *c)
+{
+    if (!c->base || !same_edits(c->kind, c->base, c->current))
+        return true;
+    /* For a write of the status alone, another status is a rival. */
+    return c->verb == REPLAY_CHANGE && !same_status(c->base, c->current) &&
+           !same_status(c->base, c->orphan) && same_edits(c->kind, c->base, c->orphan);
+}

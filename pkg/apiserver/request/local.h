@@ -1,0 +1,14 @@
+/*
+ * The client of those who run in this process: its requests take the whole way but for HTTP.
+ */
+#ifndef KATENA_REQUEST_LOCAL_H
+#define KATENA_REQUEST_LOCAL_H
+
+#include "context/shared.h"
+
+/* An in-process client that acts as user (e.g. "system:kube-scheduler"), member of groups. */
+struct client *api_local_client(struct api_server *server, const char *user, const char *const *groups,
+                                size_t group_count);
+void api_local_client_free(struct client *client);
+
+#endif

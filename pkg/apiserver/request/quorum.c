@@ -1,0 +1,58 @@
+/* See quorum.h. */
+#include "request/quorum.h"
+
+#include "base/mem.h"
+#include "context/partition.h"
+#include "helpers/partition/partition_rule.h"
+#include "ledger/quorum.h"
+
+#define NO_QUORUM "%s reaches %u of %u nodes and has no quorum"
+#define NOT_FINAL "changes made here are not final, and may be undone when the partition heals"
+
+char *quorum_warning(struct api_server *server)
+{
+    struct ledger_reach reach = ledger_reach(server->ledger);
+    return reach.quorum
+               ? NULL
+               : mem_printf(NO_QUORUM ": " NOT_FINAL, server->node_name, reach.reachable, reach.members);
+}
+
+static const char *consequence(const struct partition_view *view)
+{
+    if (view->policy == PARTITION_AVAILABLE)
+        return NOT_FINAL;
+    if (view->majority)
+        return "this side counts as the majority, but " NOT_FINAL;
+    return view->policy == PARTITION_STRICT ? "writes are refused here"
+                                            : "leader elections and failovers wait here; " NOT_FINAL;
+}
+
+char *quorum_report(struct api_server *server, const char *namespace)
+{
+    struct ledger_reach reach = ledger_reach(server->ledger);
+    struct partition_view view;
+    if (reach.quorum)
+        return NULL;
+    api_partition_view(server, namespace, &view);
+    return mem_printf(NO_QUORUM ". Under the partition policy %s, %s", server->node_name, reach.reachable,
+                      reach.members, partition_policy_name(view.policy), consequence(&view));
+}
+
+static void put_head(struct buf *out, const char *name, const char *help)
+{
+    buf_printf(out, "# HELP katena_partition_%s %s\n# TYPE katena_partition_%s gauge\n", name, help, name);
+}
+
+void quorum_metrics(struct api_server *server, struct buf *out)
+{
+    struct partition_view view;
+    api_partition_view(server, NULL, &view);
+    put_head(out, "quorum", "Whether this node reaches enough nodes to make changes final.");
+    buf_printf(out, "katena_partition_quorum %d\n", ledger_reach(server->ledger).quorum);
+    put_head(out, "majority", "Whether this side counts as the majority under the cluster's policy.");
+    buf_printf(out, "katena_partition_majority %d\n", view.majority);
+    put_head(out, "policy", "The cluster's partition policy.");
+    for (enum partition_policy one = PARTITION_AVAILABLE; one <= PARTITION_STRICT; one++)
+        buf_printf(out, "katena_partition_policy{policy=\"%s\"} %d\n", partition_policy_name(one),
+                   one == view.policy);
+}

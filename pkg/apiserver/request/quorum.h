@@ -1,0 +1,15 @@
+/* What users are told while this node has no quorum. Any thread. */
+#ifndef KATENA_REQUEST_QUORUM_H
+#define KATENA_REQUEST_QUORUM_H
+
+#include "context/shared.h"
+
+/* "node3 reaches 1 of 3 nodes and has no quorum: …", which the caller frees; NULL: it has one. */
+char *quorum_warning(struct api_server *server);
+/* The same with the policy of a namespace (NULL: the cluster's), and what that means on this side. */
+char *quorum_report(struct api_server *server, const char *namespace);
+
+/* Appends the gauges katena_partition_*. */
+void quorum_metrics(struct api_server *server, struct buf *out);
+
+#endif

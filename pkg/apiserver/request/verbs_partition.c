@@ -1,0 +1,134 @@
+/* Which writes a side of a partition accepts: see verbs_partition.h. */
+#include "request/verbs_partition.h"
+
+#include "base/mem.h"
+#include "context/renewed.h"
+#include "helpers/partition/minority.h"
+#include "kind/minority.h"
+#include "ledger/quorum.h"
+#include "request/quorum.h"
+
+static bool is_in(const struct api_user *user, const char *group)
+{
+    for (size_t i = 0; i < user->group_count; i++)
+        if (!strcmp(user->groups[i], group))
+            return true;
+    return false;
+}
+
+/* The node's other components report on the node itself, keep it running, or apply the policy themselves. */
+static bool decides_for_cluster(const struct api_user *user)
+{
+    static const char *const users[] = {"system:kube-scheduler", "system:kube-balance",
+                                        "system:katena:manifests", "system:katena:helm"};
+    for (size_t i = 0; i < sizeof(users) / sizeof(*users); i++)
+        if (!strcmp(user->name, users[i]))
+            return true;
+    return is_in(user, CLIENT_CONTROLLERS);
+}
+
+/* A kubelet of another make reports on its node as the node's own does. */
+static bool is_report(const struct api_call *call)
+{
+    return is_in(&call->request->user, "system:nodes") ||
+           minority_is_heartbeat(call->kind, call->request->namespace);
+}
+
+static int refuse(struct api_call *call, const struct partition_view *view)
+{
+    json_decref(call->warnings); /* nothing was changed */
+    call->warnings = NULL;
+    call->retry_after_s = 1;
+    return err_set(&call->err, ERR_UNAVAILABLE,
+                   "%s reaches %u of %u nodes, and " MINORITY_REFUSAL
+                   ". Use a node of the majority, or, if the others are permanently down, taint them "
+                   "with " PARTITION_OUT_OF_SERVICE,
+                   call->server->node_name, view->reachable, view->members);
+}
+
+void partition_warn(struct api_call *call)
+{
+    if (call->partition.warned || call->request->in_process)
+        return;
+    mem_auto char *warning = quorum_warning(call->server);
+    if (!warning)
+        return;
+    if (!call->warnings)
+        call->warnings = json_array();
+    json_array_insert_new(call->warnings, 0, json_string(warning)); /* the last of many are left out */
+    call->partition.warned = true;
+}
+
+int partition_check_request(struct api_call *call)
+{
+    const struct api_request *request = call->request;
+    if (call->dry_run)
+        return 0;
+    partition_warn(call);
+    if (!call->partition.warned || is_report(call))
+        return 0;
+    bool updates = request->verb == API_UPDATE || request->verb == API_PATCH;
+    if (updates && (renewed_kind(call->kind) || minority_may_recover(call->kind)))
+        return 0;
+    struct partition_view view;
+    api_partition_view(call->server, call->kind->namespaced ? request->namespace : NULL, &view);
+    return minority_refuses(&view) ? refuse(call, &view) : 0;
+}
+
+/* An object without a namespace may be tied to one. For clients the stricter policy counts, so that neither
+ * is bypassed; a controller works for the namespace, as when it binds a volume. */
+static void view_of(const struct api_call *call, const json_t *object, struct partition_view *view)
+{
+    if (call->kind->namespaced) {
+        api_partition_view(call->server, call->request->namespace, view);
+        return;
+    }
+    const char *tied = minority_tied_namespace(call->kind, object);
+    api_partition_view(call->server, tied, view);
+    if (tied && view->policy != PARTITION_STRICT && !call->request->in_process)
+        api_partition_view(call->server, NULL, view);
+}
+
+void partition_require(struct api_call *call, const struct partition_view *view)
+{
+    call->partition.confirms = true;
+    call->partition.holders = view->quorum ? 0 : view->reachable;
+}
+
+int partition_check_write(struct api_call *call, const struct call_write *write)
+{
+    const struct api_request *request = call->request;
+    bool exempt = request->in_process ? !decides_for_cluster(&request->user) : is_report(call);
+    if (!call->done || call->dry_run || exempt || ledger_reach(call->server->ledger).members < 2)
+        return 0;
+    const struct kind_change change = {.before = call->has_live ? call->live : NULL,
+                                       .after = write->object,
+                                       .subresource = write->subresource,
+                                       .deletes = write->remove};
+    struct partition_view view;
+    view_of(call, change.before ?: change.after, &view);
+    bool decided = false;
+    int rc = renewed_kind(call->kind) && !request->in_process && view.policy != PARTITION_AVAILABLE
+                 ? election_check(call, write, &view, &decided)
+                 : 0;
+    if (rc || decided || view.policy != PARTITION_STRICT)
+        return rc;
+    if (request->in_process)
+        return view.majority || minority_observes(call->kind, &change) ? 0 : refuse(call, &view);
+    if (minority_recovers(call->kind, &change))
+        return 0;
+    if (!view.majority)
+        return refuse(call, &view);
+    partition_require(call, &view);
+    return 0;
+}
+
+/* Without Retry-After: a client that repeated the write by itself would report that as refused. */
+int partition_unconfirmed(struct api_call *call)
+{
+    struct ledger_reach reach = ledger_reach(call->server->ledger);
+    return err_set(&call->err, ERR_UNAVAILABLE,
+                   "the majority has not confirmed this write, as the partition policy requires: %s reaches "
+                   "%u of %u nodes. It may or may not take effect when the partition heals",
+                   call->server->node_name, reach.reachable, reach.members);
+}

@@ -1,0 +1,111 @@
+/* See components.h. */
+#include "context/node_events.h"
+#include "aggregator/aggregator.h"
+#include "context/compiled.h"
+#include "context/custom_kinds.h"
+#include "context/partition_state.h"
+#include "cluster/advertise.h"
+#include "https/pool.h"
+#include "merge/replayer.h"
+#include "request/renewals.h"
+#include "request/verbs.h"
+#include "watch/list_count.h"
+#include "watch/list_index.h"
+
+#include "admission/allocate.h"
+#include "admission/quotas.h"
+#include "server/components.h"
+#include "base/mem.h"
+#include "cluster/bootstrap.h"
+#include "watch/await.h"
+#include "merge/report/report.h"
+
+#include <sodium.h>
+
+int api_verbs_start(struct api_server *server, struct err *err)
+{
+    if (sodium_init() < 0)
+        return err_set(err, ERR_INTERNAL, "cannot initialize libsodium");
+    struct api_verbs *verbs = mem_zalloc(sizeof(*verbs));
+    pthread_mutex_init(&verbs->lock, NULL);
+    pthread_cond_init(&verbs->idle, NULL);
+    server->verbs = verbs;
+    server->kinds = kinds_new();
+    server->own_outside = https_pool_new();
+    server->outside = https_pool_new();
+    server->compiled = compiled_cache_new();
+    int rc = custom_kinds_start(server, err);
+    server->counts = list_counts_new();
+    server->indexes = list_indexes_new();
+    server->awaits = awaits_new(server->ledger);
+    server->quotas = quotas_new();
+    server->events = api_events_start(server->ledger);
+    api_events_add(server, awaits_on_event, server->awaits);
+    if (!rc)
+        rc = api_partition_start(server, err);
+    server->allocator = allocator_new(server->service_cidr, err);
+    if (!rc)
+        rc = server->allocator ? hub_start(server, err) : err->code;
+    if (!rc) {
+        renewals_start(server);
+        rc = bootstrap_run(server, err);
+    }
+    if (!rc) {
+        merges_start(server);
+        rc = orphans_start(server, err);
+    }
+    if (!rc)
+        rc = advertise_start(server, err);
+    if (rc)
+        api_verbs_stop(server);
+    else
+        renewals_await_sure(server);
+    return rc;
+}
+
+void api_verbs_quiesce(struct api_server *server)
+{
+    awaits_stop(server->awaits);
+    hub_end_waits(server);
+    https_pool_stop(server->own_outside);
+    https_pool_stop(server->outside);
+}
+
+void api_verbs_stop(struct api_server *server)
+{
+    struct api_verbs *verbs = server->verbs;
+    if (!verbs)
+        return;
+    api_verbs_quiesce(server);
+    aggregator_stop(server);
+    advertise_stop(server);
+    orphans_stop(server);
+    merges_stop(server);
+    pthread_mutex_lock(&verbs->lock);
+    while (verbs->calls > 0)
+        pthread_cond_wait(&verbs->idle, &verbs->lock);
+    pthread_mutex_unlock(&verbs->lock);
+    api_partition_stop(server);
+    renewals_stop(server);
+    hub_stop(server);
+    renewals_free(server);
+    custom_kinds_stop(server);
+    api_events_remove(server, awaits_on_event, server->awaits);
+    api_events_stop(server->events);
+    server->events = NULL;
+    api_partition_free(server);
+    awaits_free(server->awaits);
+    https_pool_free(server->own_outside);
+    https_pool_free(server->outside);
+    compiled_cache_free(server->compiled);
+    quotas_free(server->quotas);
+    allocator_free(server->allocator);
+    list_counts_free(server->counts);
+    list_indexes_free(server->indexes);
+    pthread_mutex_destroy(&verbs->lock);
+    pthread_cond_destroy(&verbs->idle);
+    free(verbs);
+    server->verbs = NULL;
+    kinds_free(server->kinds);
+    server->kinds = NULL;
+}

@@ -1,0 +1,16 @@
+/*
+ * Start and stop of all rooms but the HTTP edge.
+ */
+#ifndef KATENA_API_ROOMS_H
+#define KATENA_API_ROOMS_H
+
+#include "context/shared.h"
+
+/* Requests without HTTP: everything that api_handle needs, including the hub and the
+ * bootstrap objects. stop ends all watches and waits until no callback is under way. */
+int api_verbs_start(struct api_server *server, struct err *err);
+/* Requests that wait for something end now, so that whoever asked can. */
+void api_verbs_quiesce(struct api_server *server);
+void api_verbs_stop(struct api_server *server);
+
+#endif

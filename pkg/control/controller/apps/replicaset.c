@@ -1,0 +1,182 @@
+/* See replicaset.h. */
+#include "controller/apps/replicaset.h"
+
+#include "helpers/partition/eviction.h"
+#include "client/partition.h"
+#include "codec/json.h"
+#include "controller/pod_allowance.h"
+#include "controller/pod_control.h"
+#include "controller/pod_template.h"
+#include "controller/apps/replicaset_plan.h"
+#include "base/clock.h"
+#include "base/mem.h"
+
+#include <string.h>
+
+#define REVOCATION_US 10000000 /* from a node's return until it has merged, and revoked its evictions */
+
+void replicaset_event(struct controller *self, const struct watched *kind, enum client_event event,
+                      const json_t *object)
+{
+    if (kind == self->own)
+        controller_add_object(self, object);
+    else if (kind->id == KIND_POD)
+        adopter_event(self, self->own->kind->kind, event, object);
+}
+
+void replicaset_again(struct controller *self, const struct watched *kind, const json_t *object)
+{
+    if (kind != self->own)
+        return;
+    ((struct replica_controller *)self)->members_changed_us = clock_mono_us();
+    controller_add_object(self, object);
+}
+
+/* How many of the missing pods are evicted ones whose nodes have just returned, and will revoke that. A merge
+ * in several steps may have removed their replacements already. */
+static int count_returning(struct controller *self, const json_t *pods, int missing, int64_t *again_us)
+{
+    int64_t changed_us = ((struct replica_controller *)self)->members_changed_us;
+    int64_t left_us = changed_us ? changed_us + REVOCATION_US - clock_mono_us() : 0;
+    int count = 0;
+    for (size_t i = 0; left_us > 0 && count < missing && i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+        count += pod_evicted_as_unreachable(pod) && !kube_pod_terminal(pod) &&
+                 client_liveness(self->client, json_str_or_empty(pod, "spec", "nodeName")) == CLIENT_LIVE;
+    }
+    if (count)
+        *again_us = left_us;
+    return count;
+}
+
+/* Replaces the outline of the pod that pod_allowance measures with all of it. */
+static void complete_sample(struct controller *self, json_t *pods)
+{
+    size_t index = pod_allowance_sample(pods);
+    const json_t *outline = json_array_get(pods, index);
+    json_auto_t *pod = NULL;
+    if (outline &&
+        !client_get_lean(self->client, &kube_pods, kube_namespace(outline), kube_name(outline), &pod, NULL))
+        json_object_set(json_array_get(pods, index), "spec", json_object_get(pod, "spec"));
+}
+
+/* By this annotation they are the ones to go if the evicted pods return. */
+static void mark_replacements(struct controller *self, const json_t *rs, const json_t *pods, json_t *wanted)
+{
+    struct partition_view side;
+    json_auto_t *records = NULL;
+    client_partition(self->client, NULL, &side);
+    if (side.reachable < side.members) {
+        mem_auto char *selector = mem_printf(EVICTION_RECORD_LABEL "=%s", kube_uid(rs));
+        client_list(self->client, &eviction_records, EVICTION_RECORD_NAMESPACE, selector, NULL, &records,
+                    NULL);
+    }
+    json_auto_t *uids = replicaset_unreplaced(pods, records);
+    for (size_t i = 0; i < json_array_size(uids) && i < json_array_size(wanted); i++) {
+        json_t *pod = json_deep_copy(json_array_get(wanted, i));
+        json_object_set(json_object_ensure(json_object_get(pod, "metadata"), "annotations"),
+                        EVICTION_REPLACES, json_array_get(uids, i));
+        json_array_set_new(wanted, i, pod);
+    }
+}
+
+static int create_pods(struct controller *self, const json_t *rs, int count, json_t *pods, int64_t now_us,
+                       struct err *err)
+{
+    json_auto_t *pod = pod_from_template(rs, controller_reference(self, rs));
+    json_auto_t *wanted = json_array();
+    while (count-- > 0)
+        json_array_append(wanted, pod);
+    complete_sample(self, pods);
+    bool held_back = pods_limit(wanted, rs, pods, now_us);
+    mark_replacements(self, rs, pods, wanted);
+    int rc = pods_create(self, rs, wanted, pods, err);
+    return rc || !held_back ? rc : pods_held_back(self, rs, err);
+}
+
+/* Pods that run with one kept volume on several nodes use different replicas of it. The one on the replica
+ * that is set aside is deleted by its node, which brings the set back here. */
+static bool awaits_volume_verdict(struct controller *self, const json_t *rs, const json_t *pods)
+{
+    if (json_int_or(1, rs, "spec", "replicas") == 0 || !replicaset_runs_on_several_nodes(pods))
+        return false;
+    json_auto_t *kept = json_array();
+    json_auto_t *pod = json_pack("{sO sO*}", "metadata", json_at(rs, "metadata"), "spec",
+                                 json_at(rs, "spec", "template", "spec"));
+    pod_kept_volumes(self->client, pod, kept, NULL);
+    return json_array_size(kept) > 0;
+}
+
+static int write_status(struct controller *self, json_t *rs, json_t *status, struct err *err)
+{
+    if (kube_equal(json_at(rs, "status"), status))
+        return 0;
+    json_object_set(rs, "status", status);
+    return client_update(self->client, &self->own->resource, "status", rs, NULL, err);
+}
+
+static int sync_set(struct adopter *self, const char *namespace, const char *name, int64_t now_us,
+                    int64_t *again_us, struct err *err)
+{
+    struct controller *base = &self->base;
+    json_auto_t *rs = NULL;
+    json_auto_t *pods = NULL;
+    int rc = client_get_lean(base->client, &base->own->resource, namespace, name, &rs, err);
+    if (rc)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    rc = adopter_claim(self, &kube_pods, rs, &pods, err);
+    if (rc)
+        return rc;
+    struct replicaset_plan plan;
+    replicaset_plan(&plan, rs, pods, now_us);
+    json_auto_t *remove = plan.remove;
+    plan.create -= count_returning(base, pods, plan.create, again_us);
+    const char *failure = NULL;
+    int manage_rc = 0;
+    if (plan.create && (manage_rc = create_pods(base, rs, plan.create, pods, now_us, err)))
+        failure = kube_namespace_terminating(err) ? NULL : "FailedCreate";
+    else if (remove && !awaits_volume_verdict(base, rs, pods) &&
+             (manage_rc = pods_remove(base, rs, remove, err)))
+        failure = "FailedDelete";
+    mem_auto char *message = mem_strdup(err->message);
+
+    /* Pods that were removed just now still count: their own change brings the set back here. */
+    int64_t due_us = 0;
+    json_auto_t *status = replicaset_status(rs, pods, failure, message, now_us, &due_us);
+    if (due_us && (!*again_us || due_us - now_us < *again_us))
+        *again_us = due_us - now_us;
+    if (base->own->id != KIND_REPLICASET)
+        json_object_del(status, "terminatingReplicas"); /* the older kind does not tell */
+    struct err status_err = {0};
+    rc = write_status(base, rs, status, &status_err);
+    if (manage_rc)
+        return manage_rc;
+    if (rc)
+        *err = status_err;
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int replicaset_sync(struct controller *self, const struct sync_in *in, int64_t *again_us, struct err *err)
+{
+    mem_auto char *key = NULL;
+    const char *namespace, *name;
+    if (adopter_key_split(in->key, &key, &namespace, &name))
+        return adopter_find_owners(self, &kube_pods, &self->own->resource, namespace, name, err);
+    return sync_set((struct adopter *)self, namespace, name, in->now_us, again_us, err);
+}
+
+const struct controller_type replicaset_controller = {
+    .name = "replicaset",
+    .component = "replicaset-controller",
+    .account = "replicaset-controller",
+    .needs = NEEDS(KIND_POD),
+    .size = sizeof(struct replica_controller),
+    .kind = &kube_replicasets,
+    .outlines = true,
+    .start = adopter_start,
+    .stop = adopter_stop,
+    .event = replicaset_event,
+    .again = replicaset_again,
+    .shared = adopter_key_is_orphan,
+    .sync = replicaset_sync,
+};

@@ -1,0 +1,230 @@
+/* The binder's part for a claim: its class, its volume, its status, and its end. */
+#include "controller/storage/volume_internal.h"
+
+#include "base/mem.h"
+#include "helpers/csi.h"
+#include "codec/json.h"
+#include "object/storage.h"
+
+#include <string.h>
+
+/* The older form, which provisioners may still look for. */
+#define BETA_PROVISIONER "volume.beta.kubernetes.io/storage-provisioner"
+
+/* ---- the end ---- */
+
+/* A pod that its kubelet is done with may stay to wait for what it owns: for the claim of an ephemeral
+ * volume. */
+static bool waits_for(const json_t *pod, const json_t *claim)
+{
+    return json_int_or(-1, pod, "metadata", "deletionGracePeriodSeconds") == 0 &&
+           kube_controlled_by(claim, kube_uid(pod));
+}
+
+/* Pods without a node do not count: their kubelet would not start them. */
+static int is_used(struct volume_binder *b, const json_t *claim, bool *used, struct err *err)
+{
+    json_auto_t *pods = NULL;
+    size_t i;
+    json_t *pod;
+    int rc = client_list(b->base.client, &kube_pods, kube_namespace(claim), NULL, NULL, &pods, err);
+    json_array_foreach(pods, i, pod) *used |= *json_str_or_empty(pod, "spec", "nodeName") &&
+                                              storage_pod_uses(pod, kube_name(claim)) &&
+                                              !waits_for(pod, claim);
+    return rc;
+}
+
+/* The volume that the claim names, or all. */
+static int find_volumes(struct volume_binder *b, const json_t *claim, json_t **volumes, struct err *err)
+{
+    const char *name = json_str_or_empty(claim, "spec", "volumeName");
+    if (!*name)
+        return client_list(b->base.client, &kube_volumes, NULL, NULL, NULL, volumes, err);
+    json_t *volume = NULL;
+    int rc = client_get(b->base.client, &kube_volumes, NULL, name, &volume, err);
+    *volumes = json_array();
+    if (volume)
+        json_array_append_new(*volumes, volume);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* Notes on the volume that the claim was deleted, and did not only vanish: without that nobody removes data.
+ * It may be one that was made for the claim, which does not name it yet. */
+static int give_up(struct volume_binder *b, const json_t *claim, struct err *err)
+{
+    json_auto_t *volumes = NULL;
+    int rc = find_volumes(b, claim, &volumes, err);
+    size_t i;
+    json_t *volume;
+    json_array_foreach(volumes, i, volume)
+    {
+        const char *uid = json_str_or_empty(volume, "spec", "claimRef", "uid");
+        const char *noted = kube_annotation(volume, STORAGE_GIVEN_UP);
+        if (rc || strcmp(uid, kube_uid(claim)) != 0 || (noted && !strcmp(noted, uid)))
+            continue;
+        volume_set_annotation(volume, STORAGE_GIVEN_UP, uid);
+        rc = client_update(b->base.client, &kube_volumes, NULL, volume, NULL, err);
+        rc = rc == ERR_NOT_FOUND ? 0 : rc;
+    }
+    return rc;
+}
+
+static int end_claim(struct volume_binder *b, json_t *claim, struct err *err)
+{
+    bool used = false;
+    if (!kube_has_finalizer(claim, STORAGE_CLAIM_FINALIZER))
+        return 0;
+    int rc = is_used(b, claim, &used, err);
+    if (!rc && !used)
+        rc = give_up(b, claim, err);
+    return rc || used ? rc : volume_let_go(&b->base, &kube_claims, claim, STORAGE_CLAIM_FINALIZER, err);
+}
+
+/* ---- the volume ---- */
+
+/* Makes the volume the claim's; one that a user has kept for it is not the binder's choice. */
+static int reserve(struct volume_binder *b, const json_t *claim, const json_t *found, struct err *err)
+{
+    json_auto_t *volume = json_deep_copy(found);
+    json_t *spec = json_object_ensure(volume, "spec"), *old = json_object_get(spec, "claimRef");
+    if (!strcmp(json_str_or_empty(old, "uid"), kube_uid(claim)))
+        return 0;
+    if (!old)
+        volume_set_annotation(volume, STORAGE_CHOSEN, "yes");
+    json_object_set_new(spec, "claimRef",
+                        json_pack("{ss ss ss ss ss ss}", "kind", "PersistentVolumeClaim", "namespace",
+                                  kube_namespace(claim), "name", kube_name(claim), "uid", kube_uid(claim),
+                                  "apiVersion", "v1", "resourceVersion",
+                                  json_str_or_empty(claim, "metadata", "resourceVersion")));
+    return client_update(b->base.client, &kube_volumes, NULL, volume, NULL, err);
+}
+
+/* A folder holds as much as its file system does, so a local volume grows by saying so. One with a limit is
+ * its node's to enlarge. */
+static int grow(struct volume_binder *b, const json_t *claim, json_t *volume, struct err *err)
+{
+    const char *maker = kube_annotation(volume, STORAGE_MADE_BY);
+    json_t *wanted = json_at(claim, "spec", "resources", "requests");
+    json_t *capacity = json_at(volume, "spec", "capacity");
+    if (!storage_is_built_in(maker) || kube_annotation(volume, STORAGE_LIMITED_BY) ||
+        storage_size(wanted) <= storage_size(capacity))
+        return 0;
+    json_object_set(capacity, "storage", json_object_get(wanted, "storage"));
+    json_auto_t *patch = json_pack("{s{sO}}", "spec", "capacity", capacity);
+    return client_patch(b->base.client, &kube_volumes, NULL, NULL, kube_name(volume), CLIENT_PATCH_MERGE,
+                        patch, NULL, err);
+}
+
+/* *claim becomes what was written. */
+static int write_claim(struct volume_binder *b, const char *subresource, json_t **claim, struct err *err)
+{
+    json_t *written = NULL;
+    int rc = client_update(b->base.client, &kube_claims, subresource, *claim, &written, err);
+    if (!rc) {
+        json_decref(*claim);
+        *claim = written;
+    }
+    return rc;
+}
+
+static int name_volume(struct volume_binder *b, json_t **claim, const json_t *volume, struct err *err)
+{
+    if (kube_annotation(*claim, STORAGE_BOUND))
+        return 0;
+    json_t *spec = json_object_ensure(*claim, "spec");
+    if (!*json_str_or_empty(spec, "volumeName"))
+        volume_set_annotation(*claim, STORAGE_CHOSEN, "yes");
+    json_set_str(spec, "volumeName", kube_name(volume));
+    volume_set_annotation(*claim, STORAGE_BOUND, "yes");
+    return write_claim(b, NULL, claim, err);
+}
+
+/* What a CSI driver changes later, its resizer and the kubelet tell when it is done. */
+static void show_volume(json_t *status, const json_t *volume, bool first)
+{
+    json_t *attributes = json_at(volume, "spec", "volumeAttributesClassName");
+    json_object_set(status, "accessModes", json_at(volume, "spec", "accessModes"));
+    if (first || !csi_driver_of(volume))
+        json_object_set(status, "capacity", json_at(volume, "spec", "capacity"));
+    if (first && attributes)
+        json_object_set(status, "currentVolumeAttributesClassName", attributes);
+}
+
+static int write_status(struct volume_binder *b, json_t **claim, const char *phase, const json_t *volume,
+                        struct err *err)
+{
+    json_t *old = json_object_get(*claim, "status");
+    json_auto_t *status = old ? json_deep_copy(old) : json_object();
+    json_set_str(status, "phase", phase);
+    if (volume)
+        show_volume(status, volume, strcmp(json_str_or_empty(old, "phase"), "Bound") != 0);
+    if (kube_equal(old, status))
+        return 0;
+    json_object_set(*claim, "status", status);
+    return write_claim(b, "status", claim, err);
+}
+
+static int bind(struct volume_binder *b, json_t **claim, const json_t *found, struct err *err)
+{
+    json_auto_t *volume = json_deep_copy(found);
+    int rc = reserve(b, *claim, volume, err);
+    if (!rc)
+        rc = grow(b, *claim, volume, err);
+    if (!rc)
+        rc = name_volume(b, claim, volume, err);
+    return rc ? rc : write_status(b, claim, "Bound", volume, err);
+}
+
+/* ---- what it lacks ---- */
+
+/* A claim that names no class gets the default one, also when that comes later. */
+static int name_class(struct volume_binder *b, json_t **claim, const json_t *classes, struct err *err)
+{
+    const json_t *class = storage_names_class(*claim) ? NULL : storage_default_class(classes);
+    if (!class || *json_str_or_empty(*claim, "spec", "volumeName"))
+        return 0;
+    json_set_str(json_object_ensure(*claim, "spec"), "storageClassName", kube_name(class));
+    return write_claim(b, NULL, claim, err);
+}
+
+static int ask_provisioner(struct volume_binder *b, json_t **claim, const char *provisioner, struct err *err)
+{
+    const char *asked = kube_annotation(*claim, STORAGE_PROVISIONER);
+    if (!provisioner || (asked && !strcmp(asked, provisioner)))
+        return 0;
+    volume_set_annotation(*claim, BETA_PROVISIONER, provisioner);
+    volume_set_annotation(*claim, STORAGE_PROVISIONER, provisioner);
+    return write_claim(b, NULL, claim, err);
+}
+
+static int carry_out(struct volume_binder *b, const char *key, json_t **claim, const struct claim_plan *plan,
+                     struct err *err)
+{
+    const struct volume_news *news = &plan->news;
+    if (volume_binder_note(b, key, plan->volume ? NULL : news) && news->reason)
+        controller_record(&b->base, *claim, news->type, news->reason, "%s", news->message);
+    if (plan->volume)
+        return bind(b, claim, plan->volume, err);
+    int rc = ask_provisioner(b, claim, plan->provisioner, err);
+    return rc ? rc : write_status(b, claim, plan->phase, NULL, err);
+}
+
+int volume_sync_claim(struct volume_binder *b, const char *key, json_t *object, struct err *err)
+{
+    json_auto_t *claim = json_incref(object), *volumes = NULL, *classes = NULL;
+    if (kube_deleting(claim))
+        return end_claim(b, claim, err);
+    volume_binder_expect(b, key);
+    int rc = find_volumes(b, claim, &volumes, err);
+    if (!rc)
+        rc = client_list(b->base.client, &kube_classes, NULL, NULL, NULL, &classes, err);
+    if (!rc)
+        rc = name_class(b, &claim, classes, err);
+    if (rc)
+        return rc;
+    struct claim_plan plan;
+    claim_decide(&plan, claim, volumes, classes);
+    rc = carry_out(b, key, &claim, &plan, err);
+    free(plan.news.message);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}

@@ -1,0 +1,106 @@
+/* Makes Moves of what a plan takes from this node. So a node that lies can move no pods but its own. */
+#include "rebalance/rebalance_internal.h"
+
+#include "base/timefmt.h"
+#include "helpers/disruption_budget.h"
+
+#define LOOKS 40
+#define LOOK_MS 50
+
+/* As an eviction does: of two nodes that see a budget's last disruption, one loses the race. */
+static int take_disruption(struct balance *b, const struct offer_view *view, const json_t *pod,
+                           struct err *err)
+{
+    json_auto_t *budgets = budgets_of(view->budgets, pod),
+                *budget = json_deep_copy(json_array_get(budgets, 0));
+    if (!budget)
+        return 0;
+    char now[TIMEFMT_MAX];
+    json_t *status = json_at(budget, "status");
+    timefmt_seconds(now, view->now_us / 1000000);
+    budget_allow(status, json_int_or(0, status, "disruptionsAllowed") - 1, view->now_us);
+    json_set_str(json_object_ensure(status, "disruptedPods"), kube_name(pod), now);
+    return client_update(b->o.writer, &scene_budgets, "status", budget, NULL, err);
+}
+
+/* The dry run keeps a budget from being charged for a Move that is refused. */
+static int create(struct balance *b, const struct offer_view *view, const json_t *pod, const json_t *move,
+                  struct err *err)
+{
+    struct client_request trial = {.verb = CLIENT_CREATE,
+                                   .resource = kube_moves,
+                                   .namespace = kube_namespace(pod),
+                                   .body = move,
+                                   .dry_run = true};
+    if (client_do(b->o.writer, &trial, NULL, err) || take_disruption(b, view, pod, err))
+        return err->code;
+    return client_create(b->o.writer, &kube_moves, kube_namespace(pod), move, NULL, err);
+}
+
+/* What a quota or a webhook refuses leaves no failed Move behind, and would be planned for ever. */
+static void bar(struct balance *b, const char *uid)
+{
+    pthread_mutex_lock(&b->lock);
+    json_set_int(b->barred, uid, clock_mono_us() + MOVE_KEPT_US);
+    pthread_mutex_unlock(&b->lock);
+}
+
+static int depart(struct balance *b, const char *uid, const char *to, long long round, struct err *err)
+{
+    view_auto struct offer_view view = {0};
+    const json_t *pod = NULL;
+    if (scene_view(&view, b, err))
+        return err->code;
+    for (size_t i = 0; i < json_array_size(view.pods); i++)
+        if (!strcmp(kube_uid(json_array_get(view.pods, i)), uid))
+            pod = json_array_get(view.pods, i);
+    json_auto_t *move = pod ? offer_move(&view, pod) : NULL;
+    if (!move)
+        return err_set(err, ERR_CONFLICT, "it may no longer be migrated");
+    /* The same name when a restart or a merge shows the plan once more. */
+    json_object_update_new(json_at(move, "metadata"),
+                           json_pack("{so s{so}}", "name", json_sprintf("plan-%lld-%.8s", round, uid),
+                                     "labels", OFFER_LABEL, json_sprintf("%lld", round)));
+    json_set_str(json_at(move, "spec"), "node", to);
+    int rc = create(b, &view, pod, move, err);
+    if (rc && rc != ERR_EXISTS && rc != ERR_CONFLICT)
+        bar(b, uid);
+    return rc;
+}
+
+void depart_follow(struct balance *b, const struct scene *scene)
+{
+    bool concerned =
+        memcmp(b->seen, scene->round.after, TX_ID_SIZE) != 0 && scene_plan_names(scene, b->o.node_name);
+    pthread_mutex_lock(&b->lock);
+    memcpy(b->seen, scene->round.after, TX_ID_SIZE);
+    if (concerned)
+        b->rests = SURVEY_RESTS;
+    pthread_mutex_unlock(&b->lock);
+    const json_t *moves = concerned ? json_at(scene->plan, "moves") : NULL, *move;
+    size_t i;
+    json_array_foreach(moves, i, move)
+    {
+        const char *uid = json_str_or_empty(move, "pod"), *to = json_str_or_empty(move, "to");
+        struct err err;
+        if (!strcmp(json_str_or_empty(move, "from"), b->o.node_name) &&
+            depart(b, uid, to, json_int_or(0, scene->plan, "round"), &err))
+            log_info("balance", "pod %s is not migrated to %s: %s", uid, to, err.message);
+    }
+}
+
+/* The word may be here before the block. */
+int depart_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct balance *b = arg;
+    for (int look = 0; look < LOOKS; look++) {
+        scene_auto struct scene scene;
+        scene_read(&scene, b, 0);
+        if (json_equal(json_at(scene.plan, "round"), json_at(question, "round")) ||
+            !neighbours_stays(answer, LOOK_MS))
+            break;
+    }
+    worker_wake(&b->worker);
+    json_auto_t *nothing = json_array();
+    return neighbours_write_json(answer, nothing, err);
+}

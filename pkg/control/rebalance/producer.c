@@ -1,0 +1,85 @@
+/* A round: its producer hears that there is news, gathers the reports, and writes the plan that follows from
+ * them. */
+#include "rebalance/rebalance_internal.h"
+
+#define RETRY_US (3 * ROUND_US)
+
+static bool has_majority(const struct scene *scene)
+{
+    return scene->live_count > 1 && scene->live_count > scene->round.count / 2;
+}
+
+void producer_tell(struct balance *b, const struct scene *scene)
+{
+    if (!has_majority(scene))
+        return;
+    const char *producer = scene->round.nodes[scene->live[0]]->name;
+    json_auto_t *question = json_pack("{sI}", "round", (json_int_t)scene->round.number);
+    struct err err;
+    if (neighbours_ask_json(b->o.neighbours, producer, SERVICE_NEWS, question, OVERLAY_MEMBER_S, NULL, &err))
+        log_info("balance", "cannot send an update to %s: %s", producer, err.message);
+}
+
+int producer_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct balance *b = arg;
+    (void)answer;
+    if (!scene_round_is_fresh(json_int_or(0, question, "round")))
+        return err_set(err, ERR_INVALID, CLOCKS_DIFFER);
+    b->wanted = true;
+    worker_wake(&b->worker);
+    return 0;
+}
+
+/* One that does not hear it finds the plan when it measures next. */
+static void tell_sources(struct balance *b, const json_t *plan)
+{
+    json_auto_t *sources = json_array(), *question = json_pack("{sO}", "round", json_at(plan, "round")),
+                *told = json_object();
+    size_t i;
+    const json_t *move;
+    json_array_foreach(json_at(plan, "moves"), i, move)
+    {
+        if (!json_object_get(told, json_str(move, "from")))
+            json_array_append(sources, json_at(move, "from"));
+        json_object_set_new(told, json_str(move, "from"), json_true());
+    }
+    json_decref(gather_ask(b->o.neighbours, sources, SERVICE_PLANNED, question));
+}
+
+static int produce(struct balance *b, const struct scene *scene, struct err *err)
+{
+    const struct plan_round *round = &scene->round;
+    mem_auto struct plan_report *reports = mem_calloc(round->count, sizeof(*reports));
+    size_t count = gather_reports(reports, b->o.neighbours, round, scene->live, scene->live_count);
+    if (count <= round->count / 2)
+        return err_set(err, ERR_UNAVAILABLE, "only %zu of %u nodes have reported", count, round->count);
+    json_auto_t *plan = plan_make(round, reports, count);
+    log_debug("balance", "round %lld: %zu reports, %zu migrations", (long long)round->number, count,
+              json_array_size(json_at(plan, "moves")));
+    if (!plan)
+        return 0;
+    struct tx *tx = plan_tx(round, plan);
+    if (ledger_encode(b->o.ledger, tx, err)) {
+        tx_free(tx);
+        return err->code;
+    }
+    int rc = ledger_submit_wait(b->o.ledger, tx, NULL, err);
+    if (!rc)
+        tell_sources(b, plan);
+    return rc;
+}
+
+void producer_run(struct balance *b)
+{
+    scene_auto struct scene scene;
+    struct err err;
+    b->wanted = false;
+    b->produce_due_us = clock_mono_us() + ROUND_US;
+    scene_read(&scene, b, scene_round_now());
+    if (!has_majority(&scene) || !produce(b, &scene, &err))
+        return;
+    log_info("balance", "no rebalancing plan: %s", err.message);
+    b->wanted = true;
+    b->produce_due_us = clock_mono_us() + RETRY_US;
+}

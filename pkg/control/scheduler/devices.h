@@ -1,0 +1,46 @@
+/*
+ * The devices that a pod claims (docs/workloads/devices.md): which nodes reach those that its claims have,
+ * and which ones the other claims would get on a node.
+ *
+ * devices.c and devices_search.c decide, and are pure; devices_api.c reads and writes.
+ */
+#ifndef KATENA_SCHEDULER_DEVICES_H
+#define KATENA_SCHEDULER_DEVICES_H
+
+#include "helpers/dra.h"
+#include "scheduler/model.h"
+
+struct sched_devices;
+
+/* Lists of objects. */
+struct sched_device_objects {
+    json_t *own;                       /* the claims of the pod, each once */
+    json_t *claims, *classes, *slices; /* all; not needed where its own are allocated */
+};
+
+/* Evaluates the selectors, which takes a bounded time but is not for under a lock. Counts the lists. */
+struct sched_devices *sched_devices_new(const json_t *pod, const struct sched_device_objects *objects);
+void sched_devices_free(struct sched_devices *d);
+
+/* In all that follows d may be NULL: the pod claims nothing. */
+
+/* Why no node will do; NULL: one may. */
+const char *sched_devices_refusal(const struct sched_devices *d);
+/* Why this one will not; NULL: it will. */
+const char *sched_devices_refuse(struct sched_devices *d, const struct sched_node *node);
+/* How many better alternatives of its requests a node that will do lacks. */
+int64_t sched_devices_shortfall(struct sched_devices *d, const struct sched_node *node);
+/* The pod's claims as they are to be with the pod on a node that will do. A new list. */
+json_t *sched_devices_assign(struct sched_devices *d, const json_t *pod, const struct sched_node *node);
+
+/* *out is the caller's. */
+int sched_devices_read(struct sched_devices **out, struct client *client, const json_t *pod, struct err *err);
+/* Writes what sched_devices_assign has made. ERR_CONFLICT: somebody was faster. */
+int sched_devices_write(const struct sched_devices *d, struct client *client, const json_t *assigned,
+                        struct err *err);
+/* For a pod that fits nowhere: gives back what an earlier attempt has left it, and which ties it to a node.
+ */
+int sched_devices_give_back(const struct sched_devices *d, struct client *client, const json_t *pod,
+                            struct err *err);
+
+#endif

@@ -1,0 +1,94 @@
+/* See network.h. */
+#include "helpers/network.h"
+
+#include "codec/json.h"
+
+#include <string.h>
+
+const struct client_resource kube_networkpolicies = {"networking.k8s.io", "v1", "networkpolicies"},
+                             kube_servicecidrs = {"networking.k8s.io", "v1", "servicecidrs"},
+                             kube_ipaddresses = {"networking.k8s.io", "v1", "ipaddresses"};
+
+static const char *if_of(const char *text, enum ip_family family)
+{
+    struct ip ip;
+    return ip_parse(&ip, text) && ip.family == family ? text : NULL;
+}
+
+const char *network_pod_ip(const json_t *pod, enum ip_family family)
+{
+    const char *first = if_of(json_str(pod, "status", "podIP"), family);
+    return first ? first : if_of(json_str(json_array_get(json_at(pod, "status", "podIPs"), 1), "ip"), family);
+}
+
+const char *network_service_ip(const json_t *service, enum ip_family family)
+{
+    const char *first = if_of(json_str(service, "spec", "clusterIP"), family);
+    return first
+               ? first
+               : if_of(json_string_value(json_array_get(json_at(service, "spec", "clusterIPs"), 1)), family);
+}
+
+const char *network_node_ip(const json_t *node, const char *type, enum ip_family family)
+{
+    size_t i;
+    json_t *address;
+    json_array_foreach(json_at(node, "status", "addresses"), i, address)
+    {
+        if (!strcmp(json_str_or_empty(address, "type"), type) && if_of(json_str(address, "address"), family))
+            return json_str(address, "address");
+    }
+    return NULL;
+}
+
+bool network_follows_service(const json_t *ip_address)
+{
+    return !strcmp(json_str_or_empty(ip_address, "metadata", "labels", NETWORK_MANAGED_BY),
+                   NETWORK_ALLOCATOR);
+}
+
+bool network_range(struct ip *out, const json_t *service_cidr, enum ip_family family)
+{
+    size_t i;
+    json_t *cidr;
+    json_array_foreach(json_at(service_cidr, "spec", "cidrs"), i, cidr)
+    {
+        if (ip_parse_network(out, json_string_value(cidr)) && out->family == family)
+            return true;
+    }
+    return false;
+}
+
+size_t network_service_families(enum ip_family out[IP_FAMILIES], const json_t *service)
+{
+    const json_t *families = json_at(service, "spec", "ipFamilies");
+    bool six_first = !strcmp(json_or_empty_(json_array_get(families, 0)), "IPv6");
+    out[0] = six_first ? IP_V6 : IP_V4;
+    out[1] = six_first ? IP_V4 : IP_V6;
+    return json_array_size(families) > 1 ? 2 : 1;
+}
+
+json_t *network_pod_ports(const json_t *pod)
+{
+    json_t *ports = json_array(), *container;
+    size_t i;
+    json_array_foreach(json_at(pod, "spec", "containers"), i, container)
+        json_array_extend(ports, json_object_get(container, "ports"));
+    json_array_foreach(json_at(pod, "spec", "initContainers"), i, container)
+    {
+        if (!strcmp(json_str_or_empty(container, "restartPolicy"), "Always"))
+            json_array_extend(ports, json_object_get(container, "ports"));
+    }
+    return ports;
+}
+
+json_t *network_split(const char *list)
+{
+    json_t *items = json_array();
+    while (list && *list) {
+        size_t len = strcspn(list, ",");
+        json_array_append_new(items, json_stringn(list, len));
+        list += len + (list[len] == ',');
+    }
+    return items;
+}

@@ -1,0 +1,37 @@
+/* See unreachable.h. */
+#include "helpers/partition/unreachable.h"
+
+#include "client/kube.h"
+#include "codec/json.h"
+
+#include <string.h>
+
+json_t *away_among(struct client *client, const json_t *nodes, bool *doubtful)
+{
+    json_t *names = json_object(), *node;
+    size_t i;
+    *doubtful = false;
+    json_array_foreach(nodes, i, node)
+    {
+        enum client_liveness liveness = client_liveness(client, kube_name(node));
+        bool lost = !strcmp(kube_condition_status(node, "Ready"), "Unknown");
+        if (liveness == CLIENT_LIVE || (liveness == CLIENT_LIVENESS_UNKNOWN && !lost))
+            continue;
+        json_object_set_new(names, kube_name(node), json_true());
+        *doubtful |= !lost;
+    }
+    return names;
+}
+
+int away_find(struct client *client, json_t **names, bool *doubtful, struct err *err)
+{
+    json_auto_t *nodes = NULL;
+    int rc = client_list(client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
+    *names = away_among(client, nodes, doubtful);
+    return rc;
+}
+
+bool away_matters(const json_t *pod)
+{
+    return !strcmp(json_str_or_empty(kube_controller(pod), "kind"), "StatefulSet");
+}

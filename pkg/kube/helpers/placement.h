@@ -1,0 +1,21 @@
+/*
+ * Which nodes a pod may be on by what it says itself: node selector, required node affinity, tolerations.
+ * labels and taints are the node's, and may be NULL. Pure.
+ */
+#ifndef KATENA_CLIENT_PLACEMENT_H
+#define KATENA_CLIENT_PLACEMENT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* One term of a node selector. */
+bool placement_term_matches(const json_t *term, const char *node, const json_t *labels);
+/* Whether spec.nodeSelector and the required node affinity select the node. */
+bool placement_selects(const json_t *pod, const char *node, const json_t *labels);
+/* Whether every term of the required node affinity names its nodes, and none names this one. */
+bool placement_names_others(const json_t *pod, const char *node);
+/* Whether the pod tolerates every taint that would keep it away, or, when it is running there, end it. That
+ * its node is unreachable or out of service ends no pod (helpers/partition/eviction.h). */
+bool placement_tolerates(const json_t *pod, const json_t *taints, bool running);
+
+#endif

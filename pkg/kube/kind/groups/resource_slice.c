@@ -1,0 +1,106 @@
+/* ResourceSlices: the devices that a driver offers. */
+#include "kind/validate/validate_devices.h"
+
+#include "cel/device.h"
+
+enum { SLICE_DEVICES_MAX = 128, VALUE_MAX = 64 };
+
+#define ONE_PLACE "exactly one of `nodeName`, `nodeSelector`, `allNodes` is required"
+
+static void check_attribute(struct field_errors *errors, const struct where *at, const json_t *attribute)
+{
+    const char *version = json_str(attribute, "version");
+    if (json_object_size(attribute) != 1)
+        error_invalid(errors, at, attribute, "exactly one value must be specified");
+    if (json_string_length(json_at(attribute, "string")) > VALUE_MAX)
+        error_too_long(errors, AT(at, "string"), VALUE_MAX);
+    if (json_string_length(json_at(attribute, "version")) > VALUE_MAX)
+        error_too_long(errors, AT(at, "version"), VALUE_MAX);
+    else if (version && !cel_is_version(version))
+        error_invalid_text(errors, AT(at, "version"), version,
+                           "must be a string compatible with semver.org spec 2.0.0");
+}
+
+static void check_device(struct field_errors *errors, const struct where *at, const json_t *device,
+                         const json_t *claim)
+{
+    static const char *const alpha[] = {"consumesCounters",
+                                        "nodeName",
+                                        "nodeSelector",
+                                        "allNodes",
+                                        "taints",
+                                        "bindsToNode",
+                                        "bindingConditions",
+                                        "bindingFailureConditions",
+                                        "allowMultipleAllocations",
+                                        NULL};
+    json_t *attributes = json_at(device, "attributes"), *capacity = json_at(device, "capacity"), *value;
+    size_t count = json_object_size(attributes) + json_object_size(capacity);
+    const char *name;
+    (void)claim;
+    check_name(errors, AT(at, "name"), text_at(device, "name"), name_check_dns_label);
+    check_no_alpha(errors, at, device, alpha);
+    if (count > DEVICES_LIST_MAX) {
+        error_invalid_int(errors, at, (int64_t)count,
+                          "the total number of attributes and capacities must not exceed 32");
+        return;
+    }
+    json_object_foreach(attributes, name, value)
+    {
+        check_attribute_name(errors, AT_KEY(AT(at, "attributes"), name), name);
+        check_attribute(errors, AT_KEY(AT(at, "attributes"), name), value);
+    }
+    json_object_foreach(capacity, name, value)
+    {
+        check_attribute_name(errors, AT_KEY(AT(at, "capacity"), name), name);
+        check_no_alpha(errors, AT_KEY(AT(at, "capacity"), name), value,
+                       (const char *[]){"requestPolicy", NULL});
+    }
+}
+
+static void check_pool(struct field_errors *errors, const struct where *at, const json_t *pool)
+{
+    check_pool_name(errors, AT(at, "name"), text_at(pool, "name"));
+    if (int_at(pool, "resourceSliceCount") <= 0)
+        error_invalid_int(errors, AT(at, "resourceSliceCount"), int_at(pool, "resourceSliceCount"),
+                          "must be greater than zero");
+    check_not_negative(errors, AT(at, "generation"), json_at(pool, "generation"));
+}
+
+static void check_place(struct field_errors *errors, const struct where *at, const json_t *spec)
+{
+    const json_t *name = json_at(spec, "nodeName"), *selector = json_at(spec, "nodeSelector");
+    const json_t *all = json_at(spec, "allNodes"), *terms = json_at(selector, "nodeSelectorTerms");
+    int given = !!name + !!selector + json_is_true(all);
+    if (name)
+        check_name(errors, AT(at, "nodeName"), json_or_empty_(name), name_check_dns_subdomain);
+    if (selector)
+        check_node_selector(errors, AT(at, "nodeSelector"), selector);
+    if (json_array_size(terms) > 1)
+        error_invalid(errors, AT(AT(at, "nodeSelector"), "nodeSelectorTerms"), terms,
+                      "must have exactly one node selector term");
+    if (json_is_false(all))
+        error_invalid(errors, AT(at, "allNodes"), all, "must be either unset or set to true");
+    if (!given)
+        error_required(errors, at, ONE_PLACE);
+    else if (given > 1)
+        error_invalid(errors, at, json_null(), ONE_PLACE ", but multiple fields are set");
+}
+
+static void validate(struct field_errors *errors, const json_t *slice, const json_t *old)
+{
+    static const struct device_list devices = {"devices", SLICE_DEVICES_MAX, "name", check_device};
+    const json_t *spec = json_at(slice, "spec");
+    const struct where *at = AT(NULL, "spec");
+    (void)old;
+    check_driver_name(errors, AT(at, "driver"), text_at(spec, "driver"));
+    check_pool(errors, AT(at, "pool"), json_at(spec, "pool"));
+    check_place(errors, at, spec);
+    check_no_alpha(errors, at, spec, (const char *[]){"perDeviceNodeSelection", "sharedCounters", NULL});
+    check_device_list(errors, at, spec, &devices, NULL);
+}
+
+KIND_RULES(resource_slice) = {
+    .name = name_check_dns_subdomain,
+    .validate = validate,
+};

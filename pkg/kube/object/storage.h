@@ -1,0 +1,100 @@
+/*
+ * PersistentVolumes, the claims to them, and their classes: what their annotations are called, and which
+ * volume a claim may have. Pure; strings are borrowed from the objects.
+ */
+#ifndef KATENA_OBJECT_STORAGE_H
+#define KATENA_OBJECT_STORAGE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* On a class: claims that name none get it. */
+#define STORAGE_DEFAULT_CLASS "storageclass.kubernetes.io/is-default-class"
+/* On a claim: who makes its volume, and for which node. */
+#define STORAGE_PROVISIONER "volume.kubernetes.io/storage-provisioner"
+#define STORAGE_SELECTED_NODE "volume.kubernetes.io/selected-node"
+/* On a claim: it has its volume for good. */
+#define STORAGE_BOUND "pv.kubernetes.io/bind-completed"
+/* On either: the other one was chosen by the binder, not by a user. */
+#define STORAGE_CHOSEN "pv.kubernetes.io/bound-by-controller"
+/* On a volume: who made it. */
+#define STORAGE_MADE_BY "pv.kubernetes.io/provisioned-by"
+/* On a volume: the uid of the claim that was deleted, whose data nobody wants any more. */
+#define STORAGE_GIVEN_UP "katena.io/claim-deleted"
+/* On a local volume: what keeps it to its size. Without it, nothing does. */
+#define STORAGE_LIMITED_BY "katena.io/size-limit"
+
+/* A label of a volume that waits for a decision (replication/retained_plan.h): the volume whose data it was.
+ * The name of its Conflict, which does not expire, begins with the prefix. */
+#define STORAGE_RETAINED "katena.io/left-by"
+#define STORAGE_CONFLICT_PREFIX "retained-volume."
+#define STORAGE_DIFF_SERVICE "volume-diff" /* of its node, for the API */
+/* On a driver's volume: a node that has mounted it while a member was unreachable. */
+#define STORAGE_MOUNTED_APART "katena.io/mounted-in-partition"
+
+/* The provisioner that every node has, and the name of its class. */
+#define STORAGE_LOCAL "rancher.io/local-path"
+#define STORAGE_LOCAL_CLASS "local-path"
+/* The same for local volumes that are copied to other nodes, and on such a volume: where to
+ * (replication/kept_plan.h). */
+#define STORAGE_KEPT "katena.io/kept"
+#define STORAGE_KEPT_CLASS "kept"
+#define STORAGE_COPIES "katena.io/copies"
+#define STORAGE_SNAPSHOT_GROUP "katena.io"
+/* The provisioner of classes whose volumes only users make. */
+#define STORAGE_NONE "kubernetes.io/no-provisioner"
+
+#define STORAGE_CLAIM_FINALIZER "kubernetes.io/pvc-protection"
+#define STORAGE_VOLUME_FINALIZER "kubernetes.io/pv-protection"
+#define STORAGE_ATTRIBUTES_FINALIZER "kubernetes.io/vac-protection"
+/* Holds a volume until its data is removed. */
+#define STORAGE_DATA_FINALIZER "external-provisioner.volume.kubernetes.io/finalizer"
+
+/* The class of a volume or a claim, "" for none; and whether a claim says it: otherwise the default one is
+ * for it. */
+const char *storage_class(const json_t *object);
+bool storage_names_class(const json_t *claim);
+
+/* Whether a provisioner, which may be NULL, is one of the two that nodes have. */
+bool storage_is_built_in(const char *provisioner);
+bool storage_is_kept(const json_t *volume);
+/* Whether a volume is retained, and not being discarded. */
+bool storage_awaits_decision(const json_t *volume);
+/* The ClaimSnapshot of its namespace that a claim is to begin with; NULL: none. */
+const char *storage_snapshot_of(const json_t *claim);
+
+bool storage_is_default(const json_t *class);
+/* Of a list of classes the default one that is newest; NULL: there is none. Borrowed. */
+const json_t *storage_default_class(const json_t *classes);
+/* Whether claims of the class wait for their first pod. */
+bool storage_waits(const json_t *class);
+
+/* The claim that a volume of a pod stands for, a new text; NULL: it is of another kind. *own: it was made for
+ * the pod alone. */
+char *storage_pod_claim(const json_t *pod, const json_t *volume, bool *own);
+bool storage_pod_uses(const json_t *pod, const char *claim);
+/* Gives the spec of a pod volumes that stand for claims, in place of others of these names. claims: the name
+ * of each volume to that of its claim. */
+void storage_mount_claims(json_t *spec, json_t *claims);
+
+/* The mountPath of a volumeMount as an absolute path without empty or "." elements; a new text. */
+char *storage_mount_path(const json_t *mount);
+/* The mount options of a volume, from the older annotation or else from its spec; a new list. */
+json_t *storage_mount_options(const json_t *volume);
+
+/* The amount under "storage" of a list of resources, 0 when there is none. */
+int64_t storage_size(const json_t *resources);
+
+/* Whether the volume's claimRef means the claim. */
+bool storage_is_for(const json_t *volume, const json_t *claim);
+/* Why a claim cannot have a volume that it names; NULL: it can. */
+const char *storage_misfit(const json_t *volume, const json_t *claim);
+/* Whether a node, which has these labels, can reach the volume. */
+typedef bool storage_reach(const json_t *volume, const void *node);
+/* The volume that fits the claim best: one that is kept for it, else the smallest. reach NULL: wherever it
+ * is; kept_only: only one that is kept for it. NULL: there is none. Borrowed. */
+const json_t *storage_best(const json_t *claim, const json_t *volumes, bool kept_only, storage_reach *reach,
+                           const void *node);
+
+#endif

@@ -1,0 +1,209 @@
+/* The services of this node, and their answers. See peer_rpc.h. */
+#include "blob/peer_rpc_internal.h"
+
+#include "base/mem.h"
+#include "base/thread.h"
+#include "codec/json.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define ANSWERS_MAX 64
+#define WRITE_MS 60000
+#define LOOK_MS 200 /* whether the node stops */
+
+struct neighbours_service {
+    struct neighbours_service *next;
+    const char *name;
+    neighbours_service_fn fn;
+    void *arg;
+    int answers; /* under way */
+};
+
+struct answer {
+    struct neighbours *n;
+    struct neighbours_service *service;
+    json_t *question;
+    int fd;
+};
+
+struct neighbours *neighbours_new(const char *own_name, neighbours_dial_fn dial, void *arg)
+{
+    struct neighbours *n = mem_alloc(sizeof(*n));
+    *n = (struct neighbours){.own_name = mem_strdup(own_name), .dial = dial, .dial_arg = arg};
+    pthread_mutex_init(&n->lock, NULL);
+    pthread_cond_init(&n->answered, NULL);
+    return n;
+}
+
+void neighbours_interrupt(struct neighbours *n)
+{
+    if (n)
+        n->interrupted = true;
+}
+
+bool neighbours_interrupted(struct neighbours *n)
+{
+    return n->interrupted;
+}
+
+void neighbours_free(struct neighbours *n)
+{
+    if (!n)
+        return;
+    assert(!n->services);
+    pthread_cond_destroy(&n->answered);
+    pthread_mutex_destroy(&n->lock);
+    free(n->own_name);
+    free(n);
+}
+
+int neighbours__wait(struct neighbours *n, int fd, short events, int ms, struct err *err)
+{
+    struct pollfd wait = {.fd = fd, .events = events};
+    for (int left = ms; !n->interrupted; left -= LOOK_MS) {
+        if (left <= 0)
+            return err_set(err, ERR_TIMEOUT, "the other node sent nothing for %d s", ms / 1000);
+        if (poll(&wait, 1, left < LOOK_MS ? left : LOOK_MS) == 1)
+            return 0;
+    }
+    return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", n->own_name);
+}
+
+/* ---- services ---- */
+
+static struct neighbours_service **place_of(struct neighbours *n, const char *name)
+{
+    struct neighbours_service **place = &n->services;
+    while (*place && strcmp((*place)->name, name) != 0)
+        place = &(*place)->next;
+    return place;
+}
+
+void neighbours_serve(struct neighbours *n, const char *service, neighbours_service_fn fn, void *arg)
+{
+    const struct neighbours_service made = {.name = service, .fn = fn, .arg = arg};
+    pthread_mutex_lock(&n->lock);
+    struct neighbours_service **place = place_of(n, service);
+    assert(!*place);
+    *place = mem_dup(&made, sizeof(made));
+    pthread_mutex_unlock(&n->lock);
+}
+
+void neighbours_withdraw(struct neighbours *n, const char *service)
+{
+    pthread_mutex_lock(&n->lock);
+    struct neighbours_service **place = place_of(n, service), *found = *place;
+    if (found)
+        *place = found->next;
+    while (found && found->answers)
+        pthread_cond_wait(&n->answered, &n->lock);
+    pthread_mutex_unlock(&n->lock);
+    free(found);
+}
+
+/* ---- an answer ---- */
+
+/* Nothing may follow on half a frame. */
+static int send_all(struct answer *a, const void *data, size_t len, struct err *err)
+{
+    int rc = 0;
+    for (size_t done = 0; !rc && done < len;) {
+        rc = neighbours__wait(a->n, a->fd, POLLOUT, WRITE_MS, err);
+        ssize_t n = rc ? 0 : send(a->fd, (const char *)data + done, len - done, MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (n < 0 && errno != EAGAIN && errno != EINTR)
+            rc = err_set(err, ERR_UNAVAILABLE, "the requesting node has disconnected");
+        done += n > 0 ? (size_t)n : 0;
+    }
+    if (rc)
+        shutdown(a->fd, SHUT_RDWR);
+    return rc;
+}
+
+static int write_frame(void *arg, const void *data, size_t len, struct err *err)
+{
+    uint64_t head = htole64(len);
+    return send_all(arg, &head, sizeof(head), err) ?: send_all(arg, data, len, err);
+}
+
+int neighbours_write_json(struct sink answer, const json_t *value, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT, out = BUF_INIT;
+    json_dump_buf(&text, value);
+    flow_put_text(&out, text.data, text.len);
+    return answer.write(answer.arg, out.data, out.len, err);
+}
+
+bool neighbours_stays(struct sink answer, int ms)
+{
+    assert(answer.write == write_frame);
+    struct answer *a = answer.arg;
+    return neighbours__wait(a->n, a->fd, 0, ms, NULL) == ERR_TIMEOUT;
+}
+
+int neighbours_linger(struct sink answer, int ms, struct err *err)
+{
+    neighbours_stays(answer, ms);
+    return answer.write(answer.arg, "", 0, err);
+}
+
+static void answer_free(struct answer *a)
+{
+    json_decref(a->question);
+    flow_close(&a->fd);
+    struct neighbours *n = a->n;
+    pthread_mutex_lock(&n->lock);
+    a->service->answers--;
+    free(a);
+    pthread_cond_broadcast(&n->answered);
+    pthread_mutex_unlock(&n->lock);
+}
+
+static void *answer_main(void *arg)
+{
+    struct answer *a = arg;
+    struct err err = {0};
+    struct buf end = BUF_INIT;
+    int rc = a->service->fn(a->service->arg, a->question, (struct sink){write_frame, a}, &err);
+    flow_put_number(&end, FRAME_END);
+    flow_put_number(&end, (uint64_t)-rc);
+    flow_put_text(&end, err.message, rc ? strlen(err.message) : 0);
+    send_all(a, end.data, end.len, NULL);
+    buf_free(&end);
+    answer_free(a);
+    return NULL;
+}
+
+int neighbours_answer(struct neighbours *n, const char *service, const json_t *question, int *fd,
+                      struct err *err)
+{
+    pthread_mutex_lock(&n->lock);
+    struct neighbours_service *found = *place_of(n, service);
+    bool room = found && found->answers < ANSWERS_MAX;
+    if (room)
+        found->answers++;
+    pthread_mutex_unlock(&n->lock);
+    if (!found)
+        return err_set(err, ERR_METHOD, "node %s does not offer \"%s\"", n->own_name, service);
+    if (!room)
+        return err_set(err, ERR_TOO_MANY, "node %s is serving too many other requests", n->own_name);
+    int pair[2] = {-1, -1};
+    int rc = 0;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
+        rc = err_set(err, ERR_UNAVAILABLE, "%s", strerror(errno));
+    struct answer *a = mem_alloc(sizeof(*a));
+    *a = (struct answer){n, found, json_deep_copy(question), pair[1]};
+    rc = rc ?: thread_start(NULL, THREAD("neighbour"), answer_main, a, err);
+    if (rc) {
+        flow_close(&pair[0]);
+        answer_free(a);
+        err_wrap(err, "node %s cannot respond", n->own_name);
+        return rc;
+    }
+    *fd = pair[0];
+    return 0;
+}

@@ -1,0 +1,131 @@
+/* A question to another node, and the reading of its answer. See peer_rpc.h. */
+#include "blob/peer_rpc_internal.h"
+
+#include "base/mem.h"
+#include "codec/json.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define JSON_MAX ((size_t)4 * 1024 * 1024)
+
+struct neighbours_call {
+    struct neighbours *n;
+    int fd, patience_ms;
+    uint64_t left; /* of the frame; FRAME_END behind the last */
+};
+
+int neighbours_ask(struct neighbours *n, const char *node, const char *service, const json_t *question,
+                   int patience_s, struct neighbours_call **out, struct err *err)
+{
+    struct neighbours_call call = {.n = n, .patience_ms = patience_s * 1000};
+    if (n->interrupted)
+        return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", n->own_name);
+    int rc = !strcmp(node, n->own_name) ? neighbours_answer(n, service, question, &call.fd, err)
+                                        : n->dial(n->dial_arg, node, service, question, &call.fd, err);
+    if (!rc)
+        *out = mem_dup(&call, sizeof(call));
+    return rc;
+}
+
+void neighbours_hang_up(struct neighbours_call *call)
+{
+    if (call)
+        close(call->fd);
+    free(call);
+}
+
+static int receive(void *arg, void *out, size_t len, struct err *err)
+{
+    struct neighbours_call *call = arg;
+    int rc = 0;
+    for (size_t done = 0; !rc && done < len;) {
+        ssize_t n = recv(call->fd, (char *)out + done, len - done, MSG_DONTWAIT);
+        if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
+            rc = err_set(err, ERR_UNAVAILABLE, "the response of the other node was interrupted");
+        else if (n < 0 || call->n->interrupted)
+            rc = neighbours__wait(call->n, call->fd, POLLIN, call->patience_ms, err);
+        done += n > 0 ? (size_t)n : 0;
+    }
+    return rc;
+}
+
+static int read_end(struct source wire, struct err *err)
+{
+    uint64_t code;
+    buf_auto struct buf message = BUF_INIT;
+    int rc = flow_read_number(wire, &code, err) ?: flow_read_text(wire, &message, ERR_MESSAGE_MAX, err);
+    if (rc || !code)
+        return rc;
+    return err_set(err, code <= -ERR_UNCLASSIFIED ? -(int)code : ERR_INTERNAL, "%s", buf_str(&message));
+}
+
+/* To the next byte of the answer, or behind its end. */
+static int advance(struct neighbours_call *call, struct err *err)
+{
+    struct source wire = {receive, call};
+    int rc = 0;
+    while (!rc && !call->left) {
+        rc = flow_read_number(wire, &call->left, err);
+        if (!rc && call->left == FRAME_END)
+            rc = read_end(wire, err);
+    }
+    return rc;
+}
+
+static int read_answer(void *arg, void *out, size_t len, struct err *err)
+{
+    struct neighbours_call *call = arg;
+    for (size_t done = 0; done < len;) {
+        int rc = advance(call, err);
+        if (rc || call->left == FRAME_END)
+            return rc ?: err_set(err, ERR_CORRUPT, "the response of the other node is truncated");
+        size_t n = call->left < len - done ? (size_t)call->left : len - done;
+        rc = receive(call, (char *)out + done, n, err);
+        if (rc)
+            return rc;
+        call->left -= n;
+        done += n;
+    }
+    return 0;
+}
+
+struct source neighbours_source(struct neighbours_call *call)
+{
+    return (struct source){read_answer, call};
+}
+
+int neighbours_finish(struct neighbours_call *call, struct err *err)
+{
+    int rc = advance(call, err);
+    return rc || call->left == FRAME_END
+               ? rc
+               : err_set(err, ERR_CORRUPT, "the response of the other node is too large");
+}
+
+int neighbours_read_json(struct source from, json_t **out, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    int rc = flow_read_text(from, &text, JSON_MAX, err);
+    *out = rc ? NULL : json_parse_without_nul(buf_str(&text), text.len, NULL);
+    return rc || *out ? rc : err_set(err, ERR_CORRUPT, "the response of the other node is not JSON");
+}
+
+int neighbours_ask_json(struct neighbours *n, const char *node, const char *service, const json_t *question,
+                        int patience_s, json_t **out, struct err *err)
+{
+    struct neighbours_call *call = NULL;
+    json_auto_t *value = NULL;
+    int rc = neighbours_ask(n, node, service, question, patience_s, &call, err);
+    if (!call)
+        return rc;
+    if (out)
+        rc = neighbours_read_json(neighbours_source(call), &value, err);
+    rc = rc ?: neighbours_finish(call, err);
+    neighbours_hang_up(call);
+    if (!rc && out)
+        *out = json_incref(value);
+    return rc;
+}

@@ -1,0 +1,28 @@
+/*
+ * An answer on its way is frames: a number (flow.h) and so many bytes. The last has the number FRAME_END, the
+ * service's error code without its sign, and its message as a text.
+ */
+#ifndef KATENA_BLOB_NEIGHBOURS_INTERNAL_H
+#define KATENA_BLOB_NEIGHBOURS_INTERNAL_H
+
+#include "blob/peer_rpc.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define FRAME_END UINT64_MAX
+
+struct neighbours {
+    char *own_name;
+    neighbours_dial_fn dial;
+    void *dial_arg;
+    atomic_bool interrupted;
+    pthread_mutex_t lock;
+    pthread_cond_t answered;
+    struct neighbours_service *services; /* under lock */
+};
+
+/* Until fd is ready. ERR_TIMEOUT; ERR_UNAVAILABLE: interrupted. */
+int neighbours__wait(struct neighbours *n, int fd, short events, int ms, struct err *err);
+
+#endif

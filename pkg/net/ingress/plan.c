@@ -1,0 +1,263 @@
+/*
+ * See plan.h. Ingresses are taken from the oldest on, and what one has is not given to a later one. What the
+ * record gives to a namespace is kept for it; if it turns out not to want that, the plan is made again.
+ *
+ * A namespace has a limit for the memory that its Ingresses take. When all namespaces together take too much,
+ * that limit is halved and the plan is made again, so those that take most lose first.
+ */
+#include "ingress/plan_internal.h"
+
+#include "base/mem.h"
+#include "quarantine/quarantine.h"
+#include "ingress/mirror.h"
+
+#include <stdarg.h>
+
+#define FAULTS_MAX 20 /* of one Ingress */
+
+static bool is(const char *text, const char *wanted)
+{
+    return text && !strcmp(text, wanted);
+}
+
+void ingress_plan_fault(struct ingress_plan *plan, const char *ingress, const char *reason,
+                        const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    json_t *message = json_vsprintf(format, args);
+    va_end(args);
+    json_array_append_new(plan->faults,
+                          json_pack("{ss ss so*}", "ingress", ingress, "reason", reason, "message", message));
+}
+
+/* The names "katena" and "traefik" are ours without an object, so that Traefik's chart can bring its own. */
+bool ingress_is_ours(const json_t *ingress, const json_t *classes)
+{
+    const char *name = kube_annotation(ingress, "kubernetes.io/ingress.class");
+    name = name && *name ? name : json_str(ingress, "spec", "ingressClassName");
+    const json_t *class = name ? json_object_get(classes, name) : NULL;
+    if (class)
+        return is(json_str(class, "spec", "controller"), INGRESS_CONTROLLER);
+    if (name)
+        return is(name, "katena") || is(name, "traefik");
+    json_object_foreach((json_t *)classes, name, class)
+    {
+        if (is(kube_annotation(class, "ingressclass.kubernetes.io/is-default-class"), "true") &&
+            !is(json_str(class, "spec", "controller"), INGRESS_CONTROLLER))
+            return false;
+    }
+    return true;
+}
+
+/* ---- for all parts ---- */
+
+bool planning_first_time(json_t *set, const char *name)
+{
+    if (json_object_get(set, name))
+        return false;
+    json_object_set_new(set, name, json_true());
+    return true;
+}
+
+void planning_report(struct planning *p, const char *ingress, const char *reason, const char *format, ...)
+{
+    json_t *reported = json_object_ensure(p->reported, ingress);
+    if (json_object_size(reported) >= FAULTS_MAX)
+        return;
+    va_list args;
+    va_start(args, format);
+    json_auto_t *message = json_vsprintf(format, args);
+    va_end(args);
+    if (planning_first_time(reported, json_or_empty_(message)))
+        ingress_plan_fault(p->plan, ingress, reason, "%s", json_or_empty_(message));
+}
+
+bool planning_charge(struct planning *p, const char *account, int64_t bytes, int64_t limit)
+{
+    json_t *accounts = json_object_ensure(p->accounts, kube_namespace(p->ingress));
+    int64_t taken = json_int_or(0, accounts, account);
+    if (bytes > limit - taken)
+        return false;
+    json_set_int(accounts, account, taken + bytes);
+    p->total += bytes;
+    return true;
+}
+
+const json_t *planning_use(struct planning *p, enum ingress_kind kind, const char *name)
+{
+    mem_auto char *key = mem_printf("%s/%s", kube_namespace(p->ingress), name);
+    json_object_set_new(p->plan->used, key, json_true());
+    return json_object_get(p->world->objects[kind], key);
+}
+
+/* ---- Ingresses ---- */
+
+static void read_annotations(struct planning *p)
+{
+    buf_auto struct buf text = BUF_INIT;
+    const char *name;
+    const json_t *reason;
+    ingress_annotations_read(&p->asks, p->ingress);
+    p->closed = json_object_size(p->asks.unmet);
+    json_object_foreach(p->asks.unmet, name, reason)
+        planning_fault(p, "Refused", "its paths are blocked: %s %s", name, json_or_empty_(reason));
+    *p->clients_digest = '\0';
+    if (p->asks.clients) {
+        json_dump_buf(&text, p->asks.clients);
+        fingerprint(p->clients_digest, text.data, text.len);
+    }
+}
+
+/* Its hosts are closed at the end, when all routes are known. */
+static void leave_out(struct planning *p)
+{
+    json_object_set(p->left_out, p->key, (json_t *)p->ingress);
+    for (enum ingress_claim kind = 0; kind < CLAIM_KINDS; kind++)
+        planning_keep_claims(p, kind);
+}
+
+/* Its paths are closed from an account of their own, so that this costs the namespace's other Ingresses
+ * nothing. */
+static void refuse_as_too_large(struct planning *p, int64_t routes_cost)
+{
+    bool closes = planning_charge(p, "closed", routes_cost, p->limit / 4);
+    p->closed = true;
+    planning_fault(p, "TooLarge",
+                   "%s: its rules, endpoints and certificates exceed the limit of %lld KiB for all Ingresses "
+                   "of a namespace",
+                   closes ? "its paths are blocked" : "its hosts are blocked for its namespace",
+                   (long long)(p->limit >> 10));
+    if (closes) {
+        planning_add_routes(p);
+        planning_keep_claims(p, CLAIM_HOST);
+        planning_keep_claims(p, CLAIM_CERTIFICATE);
+    } else {
+        leave_out(p);
+    }
+}
+
+static void add_ingress(struct planning *p, const json_t *ingress)
+{
+    size_t i;
+    const json_t *name;
+    quarantine_auto struct quarantine_mark mark = quarantine_begin(
+        &(struct quarantine_work){"ingress controller", &ingress_resource, .object = ingress});
+    p->ingress = ingress;
+    kube_key(p->key, ingress);
+    if (mark.refused) {
+        leave_out(p);
+        return;
+    }
+    read_annotations(p);
+    const int64_t routes_cost = planning_routes_cost(p);
+    if (planning_charge(p, "served", routes_cost + planning_backends_cost(p) + planning_certificates_cost(p),
+                        p->limit)) {
+        planning_add_routes(p);
+        planning_add_certificates(p);
+    } else {
+        refuse_as_too_large(p, routes_cost);
+    }
+    json_object_set_new(p->plan->carried, p->key, json_boolean(!p->closed));
+    json_array_foreach(p->asks.ignored, i, name)
+        planning_fault(p, "Unsupported", "%s has no effect without its own controller", json_or_empty_(name));
+    ingress_annotations_free(&p->asks);
+}
+
+static int by_age(const void *a, const void *b, void *ingresses)
+{
+    const char *x = *(const char *const *)a, *y = *(const char *const *)b;
+    return strcmp(json_str_or_empty(ingresses, x, "metadata", "creationTimestamp"),
+                  json_str_or_empty(ingresses, y, "metadata", "creationTimestamp"))
+               ?: strcmp(x, y);
+}
+
+static json_t *slices_by_service(json_t *slices)
+{
+    json_t *all = json_object(), *slice;
+    const char *key;
+    json_object_foreach(slices, key, slice)
+    {
+        mem_auto char *service =
+            mem_printf("%s/%s", kube_namespace(slice), kube_label(slice, INGRESS_SLICE_LABEL) ?: "");
+        json_array_append(json_array_ensure(all, service), slice);
+    }
+    return all;
+}
+
+/* keys: of the Ingresses, from the oldest on. False, with nothing to free: all together take too much. */
+static bool make_within(struct ingress_plan *plan, const struct ingress_world *world,
+                        const struct ingress_claims *record, const char **keys, size_t count, int64_t limit)
+{
+    *plan = (struct ingress_plan){.carried = json_object(),
+                                  .routes = json_object(),
+                                  .backends = json_object(),
+                                  .certificates = json_object(),
+                                  .faults = json_array(),
+                                  .used = json_object()};
+    ingress_claims_parse(&plan->claims, NULL);
+    json_auto_t *tables = json_pack("{so so so}", "slices", slices_by_service(world->objects[INGRESS_SLICES]),
+                                    "recorded_users", planning_users_of(record->of[CLAIM_HOST]),
+                                    "recorded_below", planning_by_wildcard(record->of[CLAIM_CERTIFICATE]));
+    struct planning p = {.plan = plan,
+                         .world = world,
+                         .limit = limit,
+                         .accounts = json_object_ensure(tables, "accounts"),
+                         .reported = json_object_ensure(tables, "reported"),
+                         .slices = json_at(tables, "slices"),
+                         .services = json_object_ensure(tables, "services"),
+                         .fallbacks = json_object_ensure(tables, "fallbacks"),
+                         .record = record,
+                         .recorded_users = json_at(tables, "recorded_users"),
+                         .recorded_below = json_at(tables, "recorded_below"),
+                         .users = json_object_ensure(tables, "users"),
+                         .keeping = json_object_ensure(tables, "keeping"),
+                         .left_out = json_object_ensure(tables, "left_out"),
+                         .displaced = json_object_ensure(tables, "displaced"),
+                         .read = json_object_ensure(tables, "read"),
+                         .secured = json_object_ensure(tables, "secured"),
+                         .secured_below = json_object_ensure(tables, "secured_below")};
+    for (size_t i = 0; i < count; i++) {
+        const json_t *ingress = json_object_get(world->objects[INGRESS_INGRESSES], keys[i]);
+        if (ingress_is_ours(ingress, world->objects[INGRESS_CLASSES]))
+            add_ingress(&p, ingress);
+        if (p.total > INGRESS_TOTAL_BYTES) {
+            ingress_plan_free(plan);
+            return false;
+        }
+    }
+    planning_finish_claims(&p);
+    planning_finish_routes(&p);
+    return true;
+}
+
+void ingress_plan_make(struct ingress_plan *plan, const struct ingress_world *world)
+{
+    json_t *ingresses = world->objects[INGRESS_INGRESSES];
+    size_t count;
+    mem_auto const char **keys = json_sorted_keys(ingresses, &count);
+    if (count)
+        qsort_r(keys, count, sizeof(*keys), by_age, ingresses);
+    struct ingress_claims record;
+    ingress_claims_parse(&record, json_at(world->objects[INGRESS_RECORDS], INGRESS_RECORD_KEY, "data"));
+    for (int64_t limit = INGRESS_NAMESPACE_BYTES;;) {
+        if (!make_within(plan, world, &record, keys, count, limit))
+            limit /= 2;
+        else if (planning_release_claims(&record, &plan->claims))
+            ingress_plan_free(plan);
+        else
+            break;
+    }
+    ingress_claims_free(&record);
+}
+
+void ingress_plan_free(struct ingress_plan *plan)
+{
+    json_decref(plan->carried);
+    json_decref(plan->routes);
+    json_decref(plan->backends);
+    json_decref(plan->certificates);
+    json_decref(plan->faults);
+    json_decref(plan->used);
+    ingress_claims_free(&plan->claims);
+}

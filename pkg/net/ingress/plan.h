@@ -1,0 +1,93 @@
+/* What Ingresses come to: routes, backends, certificates, addresses. Pure. */
+#ifndef KATENA_INGRESS_PLAN_H
+#define KATENA_INGRESS_PLAN_H
+
+#include "helpers/network.h"
+#include "ingress/claims.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define INGRESS_CONTROLLER "katena.io/ingress"
+#define INGRESS_SLICE_LABEL "kubernetes.io/service-name"
+#define INGRESS_HTTP_PORT 80
+#define INGRESS_HTTPS_PORT 443
+
+/* Of the memory of katena and haproxy, by estimate: for the Ingresses of one namespace, and for all. */
+#define INGRESS_NAMESPACE_BYTES (INT64_C(64) << 20)
+#define INGRESS_TOTAL_BYTES (INT64_C(160) << 20)
+
+#define INGRESS_ROUTE_MAX 2048 /* of host and path: haproxy would read a very long line as two */
+
+/* Backends that are always there. */
+#define INGRESS_TO_HTTPS "to-https"
+#define INGRESS_UNAVAILABLE "unavailable"
+#define INGRESS_NOT_FOUND "not-found"
+
+enum ingress_kind {
+    INGRESS_INGRESSES,
+    INGRESS_CLASSES,
+    INGRESS_SERVICES,
+    INGRESS_SLICES,
+    INGRESS_SECRETS,
+    INGRESS_NODES,
+    INGRESS_PODS,    /* of this node */
+    INGRESS_RECORDS, /* the ConfigMap of claims.h */
+    INGRESS_KINDS,
+};
+
+struct ingress_world {
+    json_t *objects[INGRESS_KINDS]; /* by kube_key */
+    /* {"pem": …, "names": […]} or {"fault": …} of a Secret that is there, borrowed. */
+    const json_t *(*certificate)(void *arg, const json_t *secret);
+    void *arg;
+    bool exclusive_hosts; /* a host belongs to the namespace that named it first */
+};
+
+/*
+ * A request is known as SCHEME:HOST PATH "/?", and goes by the longest route that this begins with. No path
+ * has a "?", so that one kind of look-up serves all types of paths:
+ *
+ *   Exact /a                    http:shop.example/a/?
+ *   Prefix /a                   http:shop.example/a/
+ *   ImplementationSpecific /a   http:shop.example/a
+ *
+ * Paths are in the normal form of path.h. All names, routes and addresses in a plan are printable ASCII
+ * without spaces.
+ */
+struct ingress_plan {
+    json_t *carried; /* key of an Ingress of ours: false when it is refused */
+    json_t *routes;  /* route: {"backend", "ingress", "guarded": closed, or for some clients only} */
+    /* name: {"protocol": "http", "h2c" or "https", "servers": {name: "address:port"}, "clients": see
+     * annotations.h}. A name ends in "_" and the protocol. */
+    json_t *backends;
+    /* key of a Secret: {"pem", "hosts": {host or wildcard: [hosts that the wildcard does not stand for]}} */
+    json_t *certificates;
+    json_t *faults; /* [{"ingress", "reason", "message"}] */
+    json_t *used;   /* keys of the Services and Secrets that were asked for */
+    struct ingress_claims claims;
+};
+
+/* Whether an Ingress is for us; classes are all IngressClasses by their names. */
+bool ingress_is_ours(const json_t *ingress, const json_t *classes);
+
+void ingress_plan_make(struct ingress_plan *plan, const struct ingress_world *world);
+void ingress_plan_free(struct ingress_plan *plan);
+void ingress_plan_fault(struct ingress_plan *plan, const char *ingress, const char *reason,
+                        const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/* ---- plan_nodes.c ---- */
+
+/* status.loadBalancer.ingress of what is carried, the caller's. *first is the name of the first node in it,
+ * or NULL. */
+json_t *ingress_addresses(const struct ingress_world *world, const char **first);
+
+/* Whether a pod has a TCP port of its host. */
+bool ingress_pod_takes(const json_t *pod, int port);
+
+/* The Service or the pod to which the kernel leads a port of this node, past whoever listens there. The
+ * caller frees the text; NULL: none. */
+char *ingress_port_taker(const struct ingress_world *world, const char *node, int port);
+
+#endif

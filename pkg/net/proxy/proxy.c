@@ -1,0 +1,351 @@
+/* See proxy.h. Callbacks keep the model under the lock; the thread plans under it and acts without. */
+#include "proxy/proxy.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/thread.h"
+#include "client/kube.h"
+#include "quarantine/quarantine.h"
+#include "helpers/network.h"
+#include "proxy/kernel.h"
+#include "proxy/nft.h"
+
+#include <pthread.h>
+#include <string.h>
+#include <time.h>
+
+#define NEVER INT64_MAX
+#define COALESCE_US 5000LL /* changes that come this close together are applied as one */
+#define RELOAD_US 100000LL /* a firewall that is reloaded changes more than once */
+#define RETRY_MIN_US 1000000LL
+#define RETRY_MAX_US 60000000LL
+#define CHECK_US 5000000LL /* see kernel_needs_checks */
+#define SWEEP_US 2000000LL /* endpoints that leave this close together cost one look at the flows */
+#define GUARD_US 10000000LL
+#define THREAD_STACK (1024 * 1024) /* libnftables parses on it */
+
+/* In the order in which they are watched: the last two only from the first policy or lent address on. */
+enum source_id { SERVICES, SLICES, NODES, POLICIES, NAMESPACES, PODS, SOURCES };
+
+static const struct {
+    const struct client_resource *resource;
+    proxy_model_note *note;
+} kinds[SOURCES] = {
+    [SERVICES] = {&kube_services, proxy_model_service},
+    [SLICES] = {&kube_endpointslices, proxy_model_slice},
+    [NODES] = {&kube_nodes, proxy_model_node},
+    [POLICIES] = {&kube_networkpolicies, proxy_model_policy},
+    [NAMESPACES] = {&kube_namespaces, proxy_model_namespace},
+    [PODS] = {&kube_pods, proxy_model_pod},
+};
+
+struct source {
+    struct proxy *proxy;
+    proxy_model_note *note;
+    struct client_watch *watch;
+};
+
+struct proxy {
+    struct proxy_options options;
+    struct nft_watch *firewall_watch;
+    pthread_t thread;
+    /* the thread's */
+    struct kernel *kernel;
+    struct source sources[SOURCES];
+    size_t watched;
+    int64_t retry_us;
+
+    pthread_mutex_t lock; /* everything below */
+    pthread_cond_t wake;  /* of the thread */
+    pthread_cond_t done;  /* of those who wait for the kernel */
+    struct proxy_model model;
+    size_t synced;                                  /* sources */
+    uint64_t version, in_force;                     /* of the model, and the one whose rules the kernel has */
+    int64_t update_us, mend_us, check_us, sweep_us; /* when they are due, of the monotonic clock */
+    bool other_members;                             /* than at the last update */
+    bool stopping;
+};
+
+/* ---- with the lock held ---- */
+
+static void ask(struct proxy *p, int64_t *due_us, int64_t delay_us)
+{
+    int64_t due = clock_mono_us() + delay_us;
+    if (due < *due_us) {
+        *due_us = due;
+        pthread_cond_signal(&p->wake);
+    }
+}
+
+static void changed(struct proxy *p, int64_t delay_us)
+{
+    p->version++;
+    ask(p, &p->update_us, delay_us);
+}
+
+/* False: the time has come. */
+static bool wait_until(struct proxy *p, pthread_cond_t *condition, int64_t until_us)
+{
+    const struct timespec until = {.tv_sec = until_us / 1000000, .tv_nsec = until_us % 1000000 * 1000};
+    return !(until_us == NEVER ? pthread_cond_wait(condition, &p->lock)
+                               : pthread_cond_timedwait(condition, &p->lock, &until));
+}
+
+static size_t sources_needed(const struct proxy *p)
+{
+    if (p->model.lends)
+        return SOURCES;
+    return !p->options.policies ? POLICIES : json_object_size(p->model.policies) ? SOURCES : NAMESPACES;
+}
+
+/* ---- what happens ---- */
+
+static void object_event(void *arg, enum client_event event, const json_t *object)
+{
+    const struct source *source = arg;
+    struct proxy *p = source->proxy;
+    /* A Service in quarantine stays out of the model, so that whatever lifts that is a change of it. */
+    bool gone = event == CLIENT_DELETED || (object && source == &p->sources[SERVICES] &&
+                                            quarantine_has(&kube_services, object, "proxy"));
+    pthread_mutex_lock(&p->lock);
+    if (event == CLIENT_SYNCED) {
+        p->synced++;
+        pthread_cond_signal(&p->wake);
+    } else if ((p->options.policies || source != &p->sources[POLICIES]) &&
+               source->note(&p->model, object, gone)) {
+        changed(p, COALESCE_US);
+    }
+    pthread_mutex_unlock(&p->lock);
+}
+
+/* A node may have ended, or have another program now. */
+static void members_event(void *arg)
+{
+    struct proxy *p = arg;
+    pthread_mutex_lock(&p->lock);
+    p->other_members = true;
+    ask(p, &p->update_us, COALESCE_US);
+    pthread_mutex_unlock(&p->lock);
+}
+
+static void firewall_event(void *arg)
+{
+    struct proxy *p = arg;
+    pthread_mutex_lock(&p->lock);
+    ask(p, &p->mend_us, RELOAD_US);
+    pthread_mutex_unlock(&p->lock);
+}
+
+void proxy_check_routes(struct proxy *p)
+{
+    pthread_mutex_lock(&p->lock);
+    p->model.stale_nodes = true;
+    ask(p, &p->update_us, COALESCE_US);
+    pthread_mutex_unlock(&p->lock);
+}
+
+void proxy_receive_packet(struct proxy *p, const char *node, const void *bytes, size_t len)
+{
+    kernel_receive_packet(p->kernel, node, bytes, len);
+}
+
+/* ---- the thread: each step begins and ends with the lock held ---- */
+
+static void watch_next(struct proxy *p)
+{
+    size_t id = p->watched++;
+    struct source *source = &p->sources[id];
+    *source = (struct source){.proxy = p, .note = kinds[id].note};
+    pthread_mutex_unlock(&p->lock);
+    source->watch =
+        client_watch_start(p->options.client, kinds[id].resource, NULL, NULL, object_event, source);
+    pthread_mutex_lock(&p->lock);
+}
+
+static void update(struct proxy *p)
+{
+    bool other_members = p->other_members || !p->in_force;
+    p->other_members = false;
+    p->update_us = NEVER;
+    if (other_members) {
+        pthread_mutex_unlock(&p->lock);
+        kernel_survey(p->kernel);
+        pthread_mutex_lock(&p->lock);
+    }
+    uint64_t version = p->version;
+    if (other_members || p->model.endpoint_left || p->model.stale_nodes)
+        ask(p, &p->sweep_us, SWEEP_US);
+    p->model.endpoint_left = false;
+    kernel_plan(p->kernel, &p->model);
+    if (other_members ||
+        kernel_needs_checks(p->kernel)) /* a node that is back may show this one to be behind */
+        ask(p, &p->check_us, CHECK_US);
+    pthread_mutex_unlock(&p->lock);
+    bool in_force = kernel_apply(p->kernel);
+    if (in_force && other_members)
+        kernel_come_first(p->kernel);
+    pthread_mutex_lock(&p->lock);
+    ask(p, &p->mend_us, p->in_force ? RETRY_MIN_US : 0);
+    if (in_force)
+        p->in_force = version;
+    pthread_cond_broadcast(&p->done);
+}
+
+static void mend(struct proxy *p)
+{
+    p->mend_us = NEVER;
+    pthread_mutex_unlock(&p->lock);
+    bool whole = kernel_mend(p->kernel);
+    pthread_mutex_lock(&p->lock);
+    if (!whole)
+        ask(p, &p->mend_us, p->retry_us);
+    p->retry_us = whole ? RETRY_MIN_US : p->retry_us * 2 > RETRY_MAX_US ? RETRY_MAX_US : p->retry_us * 2;
+}
+
+static void check(struct proxy *p)
+{
+    p->check_us = NEVER;
+    pthread_mutex_unlock(&p->lock);
+    bool outdated = kernel_is_outdated(p->kernel);
+    pthread_mutex_lock(&p->lock);
+    p->other_members |= outdated; /* for a new survey */
+    if (outdated)
+        ask(p, &p->update_us, 0);
+    else if (kernel_needs_checks(p->kernel))
+        ask(p, &p->check_us, CHECK_US);
+}
+
+static void sweep(struct proxy *p)
+{
+    kernel_plan_sweep(p->kernel, &p->model);
+    pthread_mutex_unlock(&p->lock);
+    int64_t due_us = kernel_sweep(p->kernel, clock_mono_us());
+    pthread_mutex_lock(&p->lock);
+    p->sweep_us = due_us;
+}
+
+static int64_t earlier(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Until all is known, the kernel keeps what it has. The first step then is an update, which is due from the
+ * start. */
+static void *proxy_thread(void *arg)
+{
+    struct proxy *p = arg;
+    pthread_mutex_lock(&p->lock);
+    while (!p->stopping) {
+        int64_t next_us = earlier(earlier(p->update_us, p->mend_us), earlier(p->check_us, p->sweep_us));
+        int64_t due_us = p->synced < p->watched ? NEVER : next_us;
+        if (p->watched < sources_needed(p))
+            watch_next(p);
+        else if (due_us > clock_mono_us())
+            wait_until(p, &p->wake, due_us);
+        else if (due_us == p->update_us)
+            update(p);
+        else if (due_us == p->mend_us)
+            mend(p);
+        else if (due_us == p->check_us)
+            check(p);
+        else
+            sweep(p);
+    }
+    pthread_mutex_unlock(&p->lock);
+    for (size_t i = 0; i < p->watched; i++)
+        client_watch_stop(p->sources[i].watch);
+    return NULL;
+}
+
+/* ---- pods that start ---- */
+
+/* *version: of the model that has the pod's addresses; 0 as long as none has. The lock is held. */
+static bool is_guarded(struct proxy *p, const json_t *pod, const char *addresses, uint64_t *version)
+{
+    if (p->synced < sources_needed(p))
+        return false;
+    if (json_object_size(p->model.policies) == 0 && !p->model.lends)
+        return true;
+    if (strcmp(proxy_model_pod_node(&p->model, pod), p->options.node_name) != 0) /* it is moving here */
+        return false;
+    if (!*version && proxy_model_pod_addresses(&p->model, pod, addresses)) {
+        changed(p, 0);
+        *version = p->version;
+    }
+    return *version && p->in_force >= *version;
+}
+
+int proxy_guard_pod(struct proxy *p, const json_t *pod, const char *addresses, struct err *err)
+{
+    int64_t until_us = clock_mono_us() + GUARD_US;
+    uint64_t version = 0;
+    bool guarded;
+    pthread_mutex_lock(&p->lock);
+    do
+        guarded = is_guarded(p, pod, addresses, &version);
+    while (!guarded && wait_until(p, &p->done, until_us));
+    pthread_mutex_unlock(&p->lock);
+    return guarded ? 0 : err_set(err, ERR_TIMEOUT, "the pod's NetworkPolicies are not in force yet");
+}
+
+/* ---- start and end ---- */
+
+static void init_lock(struct proxy *p)
+{
+    pthread_condattr_t cond;
+    pthread_condattr_init(&cond);
+    pthread_condattr_setclock(&cond, CLOCK_MONOTONIC);
+    pthread_cond_init(&p->wake, &cond);
+    pthread_cond_init(&p->done, &cond);
+    pthread_condattr_destroy(&cond);
+    pthread_mutex_init(&p->lock, NULL);
+}
+
+static void proxy_free(struct proxy *p)
+{
+    nft_watch_stop(p->firewall_watch);
+    kernel_close(p->kernel);
+    proxy_model_free(&p->model);
+    pthread_cond_destroy(&p->wake);
+    pthread_cond_destroy(&p->done);
+    pthread_mutex_destroy(&p->lock);
+    free(p);
+}
+
+int proxy_start(struct proxy **out, const struct proxy_options *options, struct err *err)
+{
+    struct proxy *p = mem_alloc(sizeof(*p));
+    *p = (struct proxy){.options = *options,
+                        .retry_us = RETRY_MIN_US,
+                        .version = 1,
+                        .mend_us = NEVER,
+                        .check_us = NEVER,
+                        .sweep_us = NEVER};
+    proxy_model_init(&p->model);
+    init_lock(p);
+    int rc = kernel_open(&p->kernel, &p->options, err);
+    if (!rc)
+        rc = nft_watch_start(&p->firewall_watch, firewall_event, p, err);
+    if (!rc)
+        rc = thread_start(&p->thread, THREAD("proxy", .stack_size = THREAD_STACK), proxy_thread, p, err);
+    if (rc) {
+        proxy_free(p);
+        return rc;
+    }
+    client_on_members(options->client, members_event, p);
+    *out = p;
+    return 0;
+}
+
+void proxy_stop(struct proxy *p)
+{
+    if (!p)
+        return;
+    client_on_members(p->options.client, NULL, NULL);
+    pthread_mutex_lock(&p->lock);
+    p->stopping = true;
+    pthread_cond_signal(&p->wake);
+    pthread_mutex_unlock(&p->lock);
+    pthread_join(p->thread, NULL);
+    proxy_free(p);
+}

@@ -1,0 +1,27 @@
+/* Balancing, and what it gets of the node. */
+#include "node/node_internal.h"
+
+#include "rebalance/rebalance.h"
+#include "request/local.h"
+
+void node_start_balance(struct node *node)
+{
+    static const char *const groups[] = {"system:authenticated"};
+    node->balance_client = api_local_client(node->api, BALANCE_USER, groups, 1);
+    node->balance = balance_start(&(struct balance_options){.reader = node->controller_client,
+                                                            .writer = node->balance_client,
+                                                            .ledger = node->ledger,
+                                                            .neighbours = node->neighbours,
+                                                            .kubelet_ops = &node->kubelet_ops,
+                                                            .kubelet = node->kubelet,
+                                                            .data_dir = node->data_dir,
+                                                            .node_name = node->name});
+}
+
+void node_stop_balance(struct node *node)
+{
+    if (!node->balance)
+        return;
+    balance_stop(node->balance);
+    api_local_client_free(node->balance_client);
+}

@@ -1,0 +1,37 @@
+/*
+ * The continuous backup of a node (docs/operations/backup-restore.md). One thread follows the objects
+ * (journal.h), another copies volumes and images in rounds (point.h), so a large volume holds no change back.
+ * While either fails or misses its deadline (base/deadline.h), the Node has the condition BackupLate.
+ *
+ * Without a target there is no thread and no work.
+ */
+#ifndef KATENA_BACKUP_BACKUP_H
+#define KATENA_BACKUP_BACKUP_H
+
+#include "backup/repository.h"
+#include "client/client.h"
+
+/* The ledger and the client last until backup_stop, the texts of the options as long as the process. */
+struct backup_setup {
+    const struct backup_options *options;
+    struct ledger *ledger;
+    struct client *client;
+    const char *data_dir, *node_name;
+    const char *runtime; /* its socket; NULL: the node runs no pods */
+};
+
+struct backup;
+
+/* Whether a node has to call backup_start: it has a target, or had one before. */
+bool backup_concerns(const struct backup_options *options, const char *data_dir);
+/* NULL: there is no target. */
+struct backup *backup_start(const struct backup_setup *setup);
+/* Gives the last changes some seconds to reach the target, and waits for nothing that hangs. Both take NULL.
+ */
+void backup_stop(struct backup *backup);
+void backup_free(struct backup *backup); /* when the ledger's subscriptions have ended */
+
+/* From another process: has the node of a data directory make a round, and waits for it. */
+int backup_now(const char *data_dir, struct err *err);
+
+#endif

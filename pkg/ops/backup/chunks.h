@@ -1,0 +1,59 @@
+/*
+ * Streams of any length in a vault, of which equal parts are stored once. A stream is cut where its content
+ * says so, so that a change, also an insertion, makes one or two new chunks. A chunk is named by its keyed
+ * hash; the list of these is a chunk, too, and its name that of the stream.
+ *
+ * One thread. A chunk that the target has is believed to be whole: `katena backup verify` reads them.
+ */
+#ifndef KATENA_BACKUP_CHUNKS_H
+#define KATENA_BACKUP_CHUNKS_H
+
+#include "backup/spool.h"
+#include "backup/repository.h"
+
+#define CHUNK_ID_SIZE 20
+#define CHUNK_NAME_MAX (2 * CHUNK_ID_SIZE + 1)
+
+/* Makes the names of the chunks that a vault has members of `names`. */
+int chunks_list(struct vault *vault, json_t *names, struct err *err);
+
+/* Where streams are written to. */
+struct chunks {
+    struct vault *vault;
+    json_t *stored;      /* of chunks_list; what is stored is added */
+    struct spool *spool; /* where new chunks wait; NULL: they are stored at once */
+    int64_t deadline_us; /* monotonic, after which writing is ERR_TIMEOUT; 0: none */
+};
+/* Stores what waits in a spool, which is not that of chunks. */
+int chunks_unspool(struct chunks *chunks, struct spool *spool, struct err *err);
+
+struct chunk_writer {
+    struct chunks *to;
+    struct buf chunk, ids;
+    uint64_t rolling, gear[256];
+};
+void chunks_begin(struct chunk_writer *writer, struct chunks *to);
+int chunks_write(void *writer, const void *bytes, size_t len, struct err *err); /* as a struct sink */
+int chunks_finish(struct chunk_writer *writer, char stream[CHUNK_NAME_MAX], struct err *err);
+void chunk_writer_free(struct chunk_writer *writer);
+#define chunk_writer_auto __attribute__((cleanup(chunk_writer_free)))
+
+struct chunk_reader {
+    struct vault *vault;
+    struct buf ids, chunk;
+    size_t next, taken; /* of these */
+};
+int chunks_open(struct chunk_reader *reader, struct vault *vault, const char *stream, struct err *err);
+int chunks_next(struct chunk_reader *reader, struct err *err); /* into chunk, which is empty at the end */
+int chunks_read(void *reader, void *out, size_t len, struct err *err); /* or as a struct source */
+void chunk_reader_free(struct chunk_reader *reader);
+#define chunk_reader_auto __attribute__((cleanup(chunk_reader_free)))
+
+/* Makes the names of all chunks that a stream needs members of `used`. */
+int chunks_mark(struct vault *vault, const char *stream, json_t *used, struct err *err);
+/* Reads one. ERR_CORRUPT or ERR_NOT_FOUND: it is lost. */
+int chunks_check(struct vault *vault, const char *chunk, struct err *err);
+/* Removes all that are not used. */
+int chunks_sweep(struct vault *vault, const json_t *used, struct err *err);
+
+#endif

@@ -1,0 +1,355 @@
+/*
+ * See restore.h. The mark of an unfinished restore has the paths that it may have written to as its members.
+ * The value is true, or the stream that has arrived there whole, which a repeated restore does not fetch
+ * again.
+ */
+#include "backup/restore_internal.h"
+
+#include "backup/copy.h"
+#include "backup/point.h"
+#include "backup/volumes_plan.h"
+#include "base/file.h"
+#include "base/fingerprint.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "codec/base64.h"
+#include "codec/json.h"
+#include "object/storage.h"
+#include "pack/flow.h"
+#include "volume/local/local_volume_plan.h"
+#include "volume/local/size_limit.h"
+#include "volume/volume.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define MARK "%s/restoring.json"
+
+static const char *const of_a_node[] = {"chain", "pki", "node.json", NULL};
+
+/* Other nodes may have newer copies of a kept volume, which its holder would replace by what it finds. In a
+ * cluster that went back to an earlier moment they have none. */
+static void put_beside(const struct restore *r, json_t *volume)
+{
+    mem_auto char *path = mem_printf("%s/storage/from-backup/%s", r->data_dir, kube_name(volume));
+    fprintf(r->report, "%s has replicas on other nodes, so its backup is restored to %s\n",
+            local_volume_path(volume), path);
+    json_set_str(json_object_ensure(json_at(volume, "spec"), "local"), "path", path);
+}
+
+/* The node's volumes as they were at the moment; the caller's. */
+static json_t *find_volumes(const struct restore *r, const json_t *point)
+{
+    json_auto_t *node = NULL;
+    json_t *volumes = json_array();
+    size_t count;
+    mem_auto struct state_object *all = moment_objects(&r->moment, &count);
+    for (const struct state_object *o = all; o < all + count && !*o->key.group; o++) { /* nodes come first */
+        if (!strcmp(o->key.resource, "nodes") && !strcmp(o->key.name, r->vault->node))
+            node = json_parse_stored(o->content, o->content_len, NULL);
+        if (strcmp(o->key.resource, "persistentvolumes") != 0)
+            continue;
+        json_auto_t *volume = json_parse_stored(o->content, o->content_len, NULL);
+        bool ours = json_at(point, "volumes", o->key.name) || local_volume_has_own_directory(volume);
+        if (!ours || !backup_volume_is_on(volume, node))
+            continue;
+        bool only_copy =
+            *r->data.follows && r->at_us != RESTORED_NEWEST && json_at(point, "volumes", o->key.name);
+        if (r->joins && storage_is_kept(volume) && !only_copy)
+            put_beside(r, volume);
+        json_array_append(volumes, volume);
+    }
+    return volumes;
+}
+
+/* ---- making room ---- */
+
+static bool is_content(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+    return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "lost+found") != 0;
+}
+
+/* Whether a path has nothing, or an empty folder. */
+static bool is_free(const char *path)
+{
+    DIR *dir = opendir(path);
+    if (!dir)
+        return errno == ENOENT;
+    bool empty = true;
+    for (const struct dirent *entry; empty && (entry = readdir(dir));)
+        empty = !is_content(entry);
+    closedir(dir);
+    return empty;
+}
+
+/* A folder itself stays, with its limit and the links to it. False with errno. */
+static bool move_contents(const char *path, int to)
+{
+    DIR *dir = opendir(path);
+    if (!dir)
+        return errno == ENOTDIR && !renameat(AT_FDCWD, path, to, strrchr(path, '/') + 1);
+    bool moved = true;
+    for (const struct dirent *entry; moved && (entry = readdir(dir));)
+        moved = !is_content(entry) || !renameat(dirfd(dir), entry->d_name, to, entry->d_name);
+    closedir(dir);
+    return moved;
+}
+
+/* What lies where an earlier attempt has written is never removed: somebody may have put the original data
+ * back since, and the backup may no longer have what it gave then. */
+static int set_aside(const struct restore *r, const char *path, struct err *err)
+{
+    mem_auto char *real = realpath(path, NULL), *aside = mem_printf("%s.before-restore-XXXXXX", real ?: path);
+    flow_auto_fd int to = mkdtemp(aside) ? open(aside, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    int rc = to >= 0 && move_contents(path, to)
+                 ? 0
+                 : err_set_errno(err, "empty %s yourself, because its contents cannot be moved aside", path);
+    if (to >= 0 && rmdir(aside) != 0)
+        fprintf(r->report, "the previous contents of %s are now in %s: remove them unless you need them\n",
+                path, aside);
+    return rc;
+}
+
+static void add_paths(json_t *paths, const char *data_dir, const char *const *names)
+{
+    for (; *names; names++) {
+        mem_auto char *path = mem_printf("%s/%s", data_dir, *names);
+        json_object_set_new(paths, path, json_true());
+    }
+}
+
+static int sync_all(const char *data_dir, struct err *err)
+{
+    flow_auto_fd int fd = open(data_dir, O_RDONLY | O_CLOEXEC);
+    return fd < 0 || syncfs(fd) != 0 ? err_set_errno(err, "cannot write %s", data_dir) : 0;
+}
+
+/* All that is written to, with the stream of each volume as in the mark; the caller's. */
+static json_t *find_places(const struct restore *r, const json_t *volumes, const json_t *point)
+{
+    json_t *paths = json_object(), *volume;
+    size_t i;
+    add_paths(paths, r->data_dir, of_a_node);
+    add_paths(paths, r->data_dir, point_folders);
+    json_array_foreach(volumes, i, volume)
+    {
+        size_limit_open(volume,
+                        &(struct err){0}); /* an image, if there is one, looks empty until it is mounted */
+        json_object_set(paths, local_volume_path(volume),
+                        json_at(point, "volumes", kube_name(volume), "pack") ?: json_true());
+    }
+    return paths;
+}
+
+static int take_data_dir(struct restore *r, struct err *err)
+{
+    if (access(r->data_dir, F_OK) != 0 && volume_make_dirs(r->data_dir, 0700, err))
+        return err->code;
+    r->lock = open(r->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (r->lock >= 0 && !flock(r->lock, LOCK_EX | LOCK_NB))
+        return 0;
+    return errno == EWOULDBLOCK
+               ? err_set(err, ERR_CONFLICT,
+                         "another katena process is using %s, and a restore overwrites nothing", r->data_dir)
+               : err_set_errno(err, "cannot open %s", r->data_dir);
+}
+
+static int save_mark(const struct restore *r, struct err *err)
+{
+    mem_auto char *mark = mem_printf(MARK, r->data_dir);
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, r->paths);
+    return file_replace_durably(mark, text.data, text.len, err);
+}
+
+/* What an earlier restore has written: one that is unfinished, or one of another moment for a node that has
+ * not joined since. The caller's; NULL: there was none. */
+static json_t *find_earlier(const struct restore *r)
+{
+    mem_auto char *mark = mem_printf(MARK, r->data_dir), *record = mem_printf("%s/node.json", r->data_dir);
+    buf_auto struct buf text = BUF_INIT;
+    json_auto_t *restored = NULL;
+    if (!file_read(&text, mark, NULL))
+        return json_parse(buf_str(&text), text.len, NULL);
+    if (!access(record, F_OK) || restored_load(&restored, r->data_dir, NULL) ||
+        json_int_or(RESTORED_NEWEST, restored, "data", "at") == r->at_us)
+        return NULL;
+    json_t *paths = json_incref(json_at(restored, "paths")), *each;
+    const char *path;
+    json_object_foreach(paths, path, each) json_object_set_new(paths, path, json_true());
+    return paths;
+}
+
+static bool has_arrived(const struct restore *r, const char *path, const json_t *stream)
+{
+    return json_is_string(stream) && json_equal(json_object_get(r->paths, path), stream) && !is_free(path);
+}
+
+static int note_arrival(struct restore *r, const char *path, const char *stream, struct err *err)
+{
+    json_set_str(r->paths, path, stream);
+    return save_mark(r, err);
+}
+
+static int take_places(struct restore *r, const json_t *volumes, const json_t *point, struct err *err)
+{
+    json_auto_t *paths = find_places(r, volumes, point);
+    const char *path;
+    json_t *stream;
+    r->paths = find_earlier(r) ?: json_object();
+    json_object_foreach(paths, path, stream)
+    {
+        if (!json_object_get(r->paths, path) && !is_free(path))
+            return err_set(err, ERR_EXISTS,
+                           "%s is not empty, and a restore overwrites nothing: stop katena, run `katena "
+                           "server --cleanup`, and move it away, or the whole data directory",
+                           path);
+    }
+    json_object_foreach(paths, path, stream)
+    {
+        if (!has_arrived(r, path, stream))
+            json_object_set_new(r->paths, path, json_true());
+    }
+    int rc = save_mark(r, err);
+    json_object_foreach(paths, path, stream)
+    {
+        if (!rc && !has_arrived(r, path, stream) && !is_free(path))
+            rc = set_aside(r, path, err);
+    }
+    return rc ? rc : sync_all(r->data_dir, err);
+}
+
+/* ---- data ---- */
+
+static int make_volume(json_t *volume, struct err *err)
+{
+    const char *way = kube_annotation(volume, STORAGE_LIMITED_BY);
+    const char *wish = !way                        ? LOCAL_LIMIT_NEVER
+                       : strcmp(way, "image") != 0 ? LOCAL_LIMIT_IF_POSSIBLE
+                                                   : LOCAL_LIMIT_ALWAYS;
+    if (!local_volume_has_own_directory(volume))
+        return volume_make_dirs(local_volume_path(volume), 0755, err);
+    return size_limit_make(volume, wish, err) ?: size_limit_open(volume, err);
+}
+
+static int bring_volume(struct restore *r, json_t *volume, const json_t *copy, struct err *err)
+{
+    const json_t *claim = json_at(volume, "spec", "claimRef");
+    char time[TIMEFMT_MAX];
+    int rc = make_volume(volume, err);
+    mem_auto char *path = realpath(local_volume_path(volume), NULL);
+    if (!rc && copy && !has_arrived(r, local_volume_path(volume), json_at(copy, "pack")))
+        rc = copy_folder_back(r->vault, copy, path ?: local_volume_path(volume), err)
+                 ?: note_arrival(r, local_volume_path(volume), json_str_or_empty(copy, "pack"), err);
+    if (rc)
+        return err_wrap(err, "volume %s", kube_name(volume));
+    timefmt_seconds(time, json_int_or(0, copy, "time") / 1000000);
+    fprintf(r->report, "volume of %s/%s: %s%s\n", json_str_or_empty(claim, "namespace"),
+            json_str_or_empty(claim, "name"),
+            copy ? "restored to " : "EMPTY, the backup has no copy of it from before that time",
+            copy ? time : "");
+    return 0;
+}
+
+static int write_image(const struct restore *r, const char *path, const json_t *image, struct err *err)
+{
+    flow_auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0 || ftruncate(fd, json_int_or(0, image, "size")) != 0)
+        return err_set_errno(err, "cannot write %s", path);
+    int rc = copy_file_back(r->vault, json_str_or_empty(image, "file"), fd, err);
+    return rc || !fsync(fd) ? rc : err_set_errno(err, "cannot write %s", path);
+}
+
+/* As an archive that the node imports at its start. */
+static int bring_image(struct restore *r, const char *id, const json_t *image, struct err *err)
+{
+    char name[FINGERPRINT_MAX];
+    fingerprint(name, id, strlen(id));
+    mem_auto char *dir = mem_printf("%s/images", r->data_dir),
+                  *path = mem_printf("%s/restored-%.16s.tar", dir, name);
+    int rc = volume_make_dirs(dir, 0700, err);
+    if (!rc && !has_arrived(r, path, json_at(image, "file")))
+        rc = write_image(r, path, image, err) ?: note_arrival(r, path, json_str_or_empty(image, "file"), err);
+    bool lost = rc == ERR_CORRUPT || rc == ERR_NOT_FOUND; /* a registry may have it */
+    if (rc)
+        unlink(path);
+    fprintf(r->report, "image %s%s%s\n",
+            json_object_iter_key(json_object_iter(json_at(image, "names"))) ?: id, rc ? ": SKIPPED, " : "",
+            rc ? err->message : "");
+    return lost ? 0 : rc;
+}
+
+/* Without these records, a private image would count as imported, and be any pod's. */
+static int bring_pulls(const struct restore *r, struct err *err)
+{
+    const char *text = json_str(r->moment.head, "files", "image-pulls.json");
+    mem_auto char *path = mem_printf("%s/image-pulls.json", r->data_dir);
+    buf_auto struct buf bytes = BUF_INIT;
+    if (!text || !access(path, F_OK))
+        return 0;
+    if (!base64_decode(&bytes, text))
+        return err_set(err, ERR_CORRUPT, "image-pulls.json of the backup cannot be read");
+    return file_replace_durably(path, buf_str(&bytes), bytes.len, err);
+}
+
+static int bring_folder(const struct restore *r, const char *name, const json_t *copy, struct err *err)
+{
+    mem_auto char *path = mem_printf("%s/%s", r->data_dir, name);
+    return copy ? volume_make_dirs(path, 0700, err) ?: copy_folder_back(r->vault, copy, path, err) : 0;
+}
+
+int restore_data(struct restore *r, struct err *err)
+{
+    json_auto_t *point = NULL;
+    int64_t point_us;
+    r->lock = -1;
+    if (restore_choose_moment(r, err) || moment_load(&r->moment, r->vault, r->at_us, err) ||
+        point_load_restored(r->vault, r->at_us, json_at(r->moment.head, "restored"), &point, &point_us,
+                            err) ||
+        restore_check_moment(r, point_us, err))
+        return err->code;
+    r->vault->patient = r->report;
+    json_auto_t *volumes = find_volumes(r, point);
+    const char *id;
+    json_t *each;
+    size_t i;
+    int rc = take_data_dir(r, err) ?: take_places(r, volumes, point, err) ?: bring_pulls(r, err);
+    json_array_foreach(volumes, i, each) rc =
+        rc ?: bring_volume(r, each, json_at(point, "volumes", kube_name(each)), err);
+    json_object_foreach(json_at(point, "images"), id, each) rc = rc ?: bring_image(r, id, each, err);
+    for (const char *const *name = point_folders; *name && !rc; name++)
+        rc = bring_folder(r, *name, json_at(point, "folders", *name), err);
+    return rc;
+}
+
+int restore_finish(struct restore *r, struct err *err)
+{
+    mem_auto char *mark = mem_printf(MARK, r->data_dir);
+    int rc = restore_remember(r, err) ?: sync_all(r->data_dir, err);
+    if (!rc && unlink(mark) != 0)
+        rc = err_set_errno(err, "cannot remove %s", mark);
+    return rc ? rc : sync_all(r->data_dir, err);
+}
+
+void restore_free(struct restore *r)
+{
+    moment_free(&r->moment);
+    json_decref(r->cluster);
+    json_decref(r->paths);
+    flow_close(&r->lock);
+}
+
+int restore_check_finished(const char *data_dir, struct err *err)
+{
+    mem_auto char *mark = mem_printf(MARK, data_dir);
+    return access(mark, F_OK) != 0
+               ? 0
+               : err_set(err, ERR_CONFLICT,
+                         "a restore into %s is not finished: wait for it, or run `katena restore` again",
+                         data_dir);
+}

@@ -1,0 +1,53 @@
+/*
+ * A run: all objects of a cluster at one time, and each change from then until the next run.
+ *
+ *   runs/TIME        its head, written when the base is whole:
+ *                    {"base": parts, "rv", "flags", "files": {PATH: base64},
+ *                     "restored": as in ledger/restored.h}
+ *   objects/TIME/N   its parts, from 1: those of the base, then those with changes
+ *
+ *   part = entries: time u64 | deleted u8 | varint length | record (state/record.h)
+ *
+ * The changes of a block have one time and lie in one part, so a moment never has half a block. Changes are
+ * what the node's watchers saw: a switch to another branch is a change like others.
+ *
+ * Threads and errors: as in repository.h.
+ */
+#ifndef KATENA_BACKUP_RUN_H
+#define KATENA_BACKUP_RUN_H
+
+#include "backup/repository.h"
+#include "state/state_store.h"
+
+#define RUN_HEADS "runs"
+
+/* Appends an entry. Pure. */
+void run_put_entry(struct buf *part, int64_t time_us, bool deleted, const struct state_object *object);
+struct vault_name run_part_name(int64_t run, int64_t number);
+
+/* The cluster at a moment. All is owned. */
+struct moment {
+    json_t *head;
+    json_t *records; /* by key bytes */
+    int64_t time_us; /* of the last change that is in it */
+    uint64_t rv;     /* the greatest so far */
+};
+void moment_free(struct moment *moment);
+#define moment_auto __attribute__((cleanup(moment_free)))
+
+/* Applies the entries of a part up to a time. 1: there are later ones; or ERR_CORRUPT. Pure. */
+int moment_apply(struct moment *moment, const void *part, size_t len, int64_t until_us, struct err *err);
+
+/* ERR_NOT_FOUND: the backup does not reach back so far, or is empty. *out is to be freed in any case. */
+int moment_load(struct moment *out, struct vault *vault, int64_t at_us, struct err *err);
+
+/* The head of the newest run, the caller's. */
+int run_newest_head(struct vault *vault, json_t **head, struct err *err);
+
+/* The objects in the order of their keys. They point into the moment; the caller frees the array. */
+struct state_object *moment_objects(const struct moment *moment, size_t *count);
+
+/* Removes runs that have expired (numbers_expired), and those that never became whole. */
+int runs_prune(struct vault *vault, int64_t keep_us, struct err *err);
+
+#endif

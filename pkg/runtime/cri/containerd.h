@@ -1,0 +1,69 @@
+/*
+ * The node's own containerd: written configuration, started, watched over, and left running when katena ends.
+ * Everything of it lies under <data-dir>/containerd (root, state, config.toml, containerd.log, the socket)
+ * and <data-dir>/cni (the network of the pods). Pods and their shims depend on neither katena nor containerd
+ * being up, so a restart of katena finds the same containers.
+ *
+ * Threads: start, release and stop_all on one thread; the endpoint may be read by any.
+ */
+#ifndef KATENA_CRI_CONTAINERD_H
+#define KATENA_CRI_CONTAINERD_H
+
+#include "base/err.h"
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+/* The image of sandbox containers, made by the node itself. */
+#define CONTAINERD_PAUSE_IMAGE "katena.local/pause:1"
+
+struct containerd;
+
+struct containerd_options {
+    const char *data_dir; /* absolute */
+    /* Of this node: "10.42.0.0/24", or one of each family with a comma. NULL: the network is that of plugins
+     * which somebody installs in the usual places. */
+    const char *pod_cidr;
+    const char *bridge; /* NULL: "katena0"; one name per node of a host */
+    int mtu;            /* of the pods' interfaces; 0: Ethernet's */
+    /* The file with the key of encrypted_env.h: this program is katena, and stands in front of runc
+     * (oci_runtime.h). NULL: containerd calls runc itself. */
+    const char *seal_key_file;
+    bool selinux; /* containers get labels */
+    pid_t ahead;  /* of containerd_start_ahead */
+};
+
+/* After a boot, lets containerd read its state while the node looks for the others: starts it if its
+ * configuration is still right, and does not wait. pod_cidr may be "", for not known yet. Returns the process
+ * for containerd_start; 0 if it runs already, or is left to that. */
+pid_t containerd_start_ahead(const struct containerd_options *options);
+/* Ends that process, if containerd_start is not to come. 0 is fine. */
+void containerd_end_ahead(pid_t ahead);
+
+/* Starts containerd, or attaches to the one that a former process of this node left running, and returns
+ * when it answers and the sandbox image is there. It is started again whenever it dies, and here if its
+ * configuration, environment, binary or trusted CAs have changed. */
+int containerd_start(struct containerd **out, const struct containerd_options *options, struct err *err);
+
+/* The path of its socket. Owned by c. */
+const char *containerd_endpoint(const struct containerd *c);
+
+/* Opens the hostPorts of running pods again, after somebody has removed their rules. Takes a moment for each
+ * pod that has some; on any thread. */
+void containerd_restore_ports(const struct containerd *c);
+
+/* Ends the supervision and frees c; containerd, the shims and the containers go on. NULL is fine. */
+void containerd_release(struct containerd *c);
+
+/* After a start of the node that failed, and after containerd_release: ends containerd and unmounts its
+ * state, unless containers run. */
+void containerd_end_if_unused(const char *data_dir);
+
+/* Imports an image archive (archive.h), whether it was imported before or not. */
+int containerd_import(const char *endpoint, const char *tar_path, struct err *err);
+
+/* Ends everything that a node without a running katena left on the host: pods, shims, containerd, mounts
+ * below data_dir, network namespaces, the bridge. Images stay. Succeeds when there is nothing. */
+int containerd_stop_all(const char *data_dir, struct err *err);
+
+#endif

@@ -1,0 +1,73 @@
+/* See containerd.h. ctr takes only plain tars, so it reads from a pipe, which a thread fills. */
+#include "cri/containerd.h"
+
+#include "base/mem.h"
+#include "base/thread.h"
+#include "base/subprocess.h"
+#include "cri/archive_reader.h"
+#include "pack/flow.h"
+
+#include <fcntl.h>
+#include <pthread.h>
+#include <unistd.h>
+
+#define CHUNK ((size_t)64 * 1024)
+#define IMPORT_TIMEOUT_US (INT64_C(4) * 3600 * 1000000) /* gigabytes, onto an SD card */
+
+struct feeder {
+    struct archive_reader *reader;
+    int fd;
+    struct err err; /* of reading; if writing fails, ctr has ended and says why */
+};
+
+static void *feed(void *arg)
+{
+    struct feeder *f = arg;
+    mem_auto char *chunk = mem_alloc(CHUNK);
+    struct sink pipe = sink_of_fd(&f->fd);
+    ssize_t n;
+    do
+        n = archive_reader_read(f->reader, chunk, CHUNK, &f->err);
+    while (n > 0 && !pipe.write(pipe.arg, chunk, (size_t)n, NULL));
+    close(f->fd);
+    return NULL;
+}
+
+static int run_ctr(const char *endpoint, int input, struct err *err)
+{
+    mem_auto char *ctr = tool_find("ctr");
+    const char *const argv[] = {ctr,      "--address", endpoint, "--namespace", "k8s.io",
+                                "images", "import",    "-",      NULL};
+    if (!ctr)
+        return err_set(err, ERR_NOT_FOUND, "ctr is not installed");
+    return tool_run(&(struct tool_call){.argv = argv, .input_fd = input, .timeout_us = IMPORT_TIMEOUT_US},
+                    NULL, err);
+}
+
+static int import_from(struct archive_reader *reader, const char *endpoint, struct err *err)
+{
+    int ends[2];
+    pthread_t thread;
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return err_set_errno(err, "create a pipe");
+    struct feeder feeder = {.reader = reader, .fd = ends[1]};
+    int rc =
+        thread_start(&thread, THREAD("image-import", .signals = THREAD_BLOCK_SIGPIPE), feed, &feeder, err);
+    if (rc) {
+        close(ends[0]);
+        close(ends[1]);
+        return rc;
+    }
+    rc = run_ctr(endpoint, ends[0], err);
+    close(ends[0]);
+    pthread_join(thread, NULL);
+    return rc && feeder.err.code ? err_set(err, feeder.err.code, "%s", feeder.err.message) : rc;
+}
+
+int containerd_import(const char *endpoint, const char *tar_path, struct err *err)
+{
+    struct archive_reader *reader = archive_reader_open(tar_path, err);
+    int rc = reader ? import_from(reader, endpoint, err) : err->code;
+    archive_reader_close(reader);
+    return rc;
+}

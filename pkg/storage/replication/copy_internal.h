@@ -1,0 +1,32 @@
+/*
+ * Each blob of a copy is a frame of zstd with at most PACK_PIECE bytes. The note of a large file is its
+ * pieces; the index is the number of the pack's pieces (flow.h), these, and those of all files.
+ */
+#ifndef KATENA_KEEP_COPY_INTERNAL_H
+#define KATENA_KEEP_COPY_INTERNAL_H
+
+#include "replication/copy.h"
+#include "pack/pack.h"
+
+struct __attribute__((packed, may_alias)) copy_piece {
+    uint64_t offset; /* in its file; both numbers with the lowest byte first */
+    uint32_t size;   /* of the blob */
+    uint8_t digest[32];
+    uint8_t plain[32]; /* the digest before compression, which that of an unchanged piece is spared */
+};
+
+struct blob copy_piece_blob(const struct copy_piece *piece);
+/* Appends the blobs of the pieces in an index to an array of them. */
+void copy_list_blobs(struct buf *blobs, const struct buf *index);
+
+static inline const struct blob *copy_blobs(const struct buf *array)
+{
+    return (const void *)array->data;
+}
+
+static inline size_t copy_blob_count(const struct buf *array)
+{
+    return array->len / sizeof(struct blob);
+}
+
+#endif

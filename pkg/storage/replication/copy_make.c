@@ -1,0 +1,193 @@
+/* From a folder to a copy. See copy.h. */
+#include "replication/copy_internal.h"
+
+#include "base/clock.h"
+#include "base/hex.h"
+#include "base/mem.h"
+#include "codec/json.h"
+
+#include <endian.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/vfs.h>
+#include <zstd.h>
+
+#define LARGE ((size_t)32 * 1024)
+#define CUT_BITS 16 /* the pack is cut every 64 KiB on average */
+#define SETTLED_S 2 /* a file that is younger may change again without getting another time */
+
+struct making {
+    const struct copy_place *at;
+    const json_t *before;
+    json_t *files; /* by inode: {"stamp", "note"} */
+    bool still;
+    ZSTD_CCtx *zstd;
+    char *squeezed;
+    struct buf uncut; /* of the pack */
+    uint64_t rolling;
+    struct buf pack_pieces, file_pieces;
+    const struct copy_piece *old; /* of the file at hand, from the place that is read on */
+    size_t old_count;
+};
+
+static int check_time(const struct copy_place *at, struct err *err)
+{
+    if (*at->stopping)
+        return err_set(err, ERR_UNAVAILABLE, "the node is stopping");
+    return at->deadline_us && clock_mono_us() > at->deadline_us
+               ? err_set(err, ERR_TIMEOUT, "the time limit was exceeded")
+               : 0;
+}
+
+/* old (may be NULL): what was at this place before. */
+static int add_piece(struct making *m, struct buf *to, uint64_t offset, const char *data, size_t len,
+                     const struct copy_piece *old, struct err *err)
+{
+    int rc = check_time(m->at, err);
+    if (rc)
+        return rc;
+    struct copy_piece piece = {.offset = htole64(offset)};
+    struct blob blob = blob_of(data, len);
+    hex_decode(piece.plain, sizeof(piece.plain), blob.digest);
+    if (old && old->offset == piece.offset && !memcmp(old->plain, piece.plain, sizeof(piece.plain))) {
+        buf_append(to, old, sizeof(*old));
+        return 0;
+    }
+    size_t size = ZSTD_compressCCtx(m->zstd, m->squeezed, ZSTD_compressBound(len), data, len, 1);
+    if (ZSTD_isError(size))
+        return err_set(err, ERR_INTERNAL, "compress: %s", ZSTD_getErrorName(size));
+    if (m->at->shelf)
+        rc = blob_stage(m->at->blobs, m->at->shelf, m->squeezed, size, &blob, err);
+    else
+        blob = blob_of(m->squeezed, size);
+    piece.size = htole32((uint32_t)size);
+    hex_decode(piece.digest, sizeof(piece.digest), blob.digest);
+    buf_append(to, &piece, sizeof(piece));
+    return rc;
+}
+
+/* ---- large files ---- */
+
+static int add_file_piece(void *arg, uint64_t offset, const char *data, size_t len, struct err *err)
+{
+    struct making *m = arg;
+    for (; m->old_count && le64toh(m->old->offset) < offset; m->old_count--)
+        m->old++;
+    return add_piece(m, &m->file_pieces, offset, data, len, m->old_count ? m->old : NULL, err);
+}
+
+/* Whether any later write will change the file's time. One to mapped memory does so only if the page is
+ * clean, and no pod is to stand still while the disk sees to that. */
+static bool will_show_changes(const struct making *m, int fd, const struct stat *st)
+{
+    struct statfs fs;
+    return !m->still && st->st_ctime + SETTLED_S < clock_wall_us() / 1000000 && fstatfs(fd, &fs) == 0 &&
+           fs.f_type != TMPFS_MAGIC && sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE_AND_WAIT) == 0;
+}
+
+static int put_file(void *arg, int fd, const struct stat *st, struct buf *note, struct err *err)
+{
+    struct making *m = arg;
+    mem_auto char *inode = mem_printf("%jx.%jx", (uintmax_t)st->st_dev, (uintmax_t)st->st_ino);
+    mem_auto char *stamp =
+        mem_printf("%jd %jd.%ld", (intmax_t)st->st_size, (intmax_t)st->st_ctime, st->st_ctim.tv_nsec);
+    json_t *known = json_object_get(m->before, inode), *old = json_object_get(known, "note");
+    size_t first = m->file_pieces.len;
+    int rc = 0;
+    if (!strcmp(json_str_or_empty(known, "stamp"), stamp)) {
+        buf_append(&m->file_pieces, json_or_empty_(old), json_string_length(old));
+        json_object_set(m->files, inode, known);
+    } else {
+        bool sure = will_show_changes(m, fd, st);
+        m->old = (const void *)json_or_empty_(old);
+        m->old_count = json_string_length(old) / sizeof(*m->old);
+        rc = pack_read_pieces(fd, (uint64_t)st->st_size, add_file_piece, m, err);
+        json_t *made = json_stringn_nocheck(buf_str(&m->file_pieces) + first, m->file_pieces.len - first);
+        json_object_set_new(m->files, inode, json_pack("{ss so}", "stamp", sure ? stamp : "", "note", made));
+    }
+    buf_append(note, buf_str(&m->file_pieces) + first, m->file_pieces.len - first);
+    return rc;
+}
+
+/* ---- the pack ---- */
+
+static int cut(struct making *m, struct err *err)
+{
+    int rc = m->uncut.len ? add_piece(m, &m->pack_pieces, 0, m->uncut.data, m->uncut.len, NULL, err) : 0;
+    buf_clear(&m->uncut);
+    return rc;
+}
+
+/* A cut depends on the last 64 bytes alone, so those behind an insertion are where they were. */
+static int write_pack(void *arg, const void *data, size_t len, struct err *err)
+{
+    struct making *m = arg;
+    const uint8_t *bytes = data;
+    size_t from = 0;
+    for (size_t i = 0; i < len; i++) {
+        uint64_t mixed = (bytes[i] + UINT64_C(1)) * UINT64_C(0x9e3779b97f4a7c15);
+        size_t size = m->uncut.len + i + 1 - from;
+        m->rolling = (m->rolling << 1) + (mixed ^ mixed >> 29);
+        if (size < LARGE || (size < PACK_PIECE && m->rolling >> (64 - CUT_BITS)))
+            continue;
+        buf_append(&m->uncut, bytes + from, i + 1 - from);
+        from = i + 1;
+        int rc = cut(m, err);
+        if (rc)
+            return rc;
+    }
+    buf_append(&m->uncut, bytes + from, len - from);
+    return 0;
+}
+
+static int write_index(const struct making *m, struct buf *blobs, struct blob *index, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    flow_put_number(&text, m->pack_pieces.len / sizeof(struct copy_piece));
+    buf_append(&text, buf_str(&m->pack_pieces), m->pack_pieces.len);
+    buf_append(&text, buf_str(&m->file_pieces), m->file_pieces.len);
+    *index = blob_of(text.data, text.len);
+    copy_list_blobs(blobs, &text);
+    buf_append(blobs, index, sizeof(*index));
+    return m->at->shelf ? blob_stage(m->at->blobs, m->at->shelf, text.data, text.len, index, err) : 0;
+}
+
+int copy_make(const struct copy_place *at, const char *folder, struct copy_memory *memory,
+              int64_t still_since_us, struct blob *index, struct err *err)
+{
+    mem_auto char *squeezed = mem_alloc(ZSTD_compressBound(PACK_PIECE));
+    struct making m = {.at = at,
+                       .before = memory->files,
+                       .files = json_object(),
+                       .still = still_since_us,
+                       .zstd = ZSTD_createCCtx(),
+                       .squeezed = squeezed};
+    const struct pack_elsewhere elsewhere = {.from_size = LARGE, .put = put_file, .arg = &m};
+    const struct pack_options options = {.elsewhere = &elsewhere, .still_since_us = still_since_us};
+    int rc = m.zstd ? pack_folder(folder, (struct sink){write_pack, &m}, &options, err)
+                    : err_set(err, ERR_INTERNAL, "no memory to compress");
+    copy_forget(memory);
+    memory->files = m.files;
+    rc = rc ?: cut(&m, err);
+    rc = rc ?: write_index(&m, &memory->blobs, index, err);
+    if (rc)
+        copy_forget(memory);
+    ZSTD_freeCCtx(m.zstd);
+    buf_free(&m.uncut);
+    buf_free(&m.pack_pieces);
+    buf_free(&m.file_pieces);
+    return rc;
+}
+
+int copy_commit(const struct copy_place *at, const struct copy_memory *memory, struct err *err)
+{
+    return blob_commit(at->blobs, at->shelf, copy_blobs(&memory->blobs), copy_blob_count(&memory->blobs),
+                       err);
+}
+
+void copy_forget(struct copy_memory *memory)
+{
+    json_decref(memory->files);
+    memory->files = NULL;
+    buf_free(&memory->blobs);
+}

@@ -1,0 +1,169 @@
+/* One pass of this node over a kept volume: it looks, and does what its part asks for. */
+#include "replication/replication_internal.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/worker.h"
+#include "helpers/partition/eviction.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#define RETRY_MIN_US KEEP_SECOND
+#define RETRY_MAX_US (120 * KEEP_SECOND)
+
+bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us)
+{
+    int64_t now = clock_mono_us();
+    *since_us = *since_us ?: now;
+    if (now < *since_us + us && *since_us + us < p->due_us)
+        p->due_us = *since_us + us;
+    return now >= *since_us + us;
+}
+
+int keep_write(struct kept_pass *p, struct err *err)
+{
+    json_t *written = NULL;
+    int rc = client_update(p->keep->client, &keep_volumes, NULL, p->view.volume, &written, err);
+    if (!rc) {
+        json_decref(p->view.volume);
+        p->view.volume = written;
+    }
+    return rc;
+}
+
+int kept_write(struct kept_pass *p, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, p->view.state);
+    json_set_str(json_at(p->view.volume, "metadata", "annotations"), STORAGE_COPIES, buf_str(&text));
+    return keep_write(p, err);
+}
+
+/* At the claim, where its user looks. */
+void kept_tell(struct kept_pass *p, const char *type, const char *reason, const char *message)
+{
+    json_t *ref = json_at(p->view.volume, "spec", "claimRef");
+    json_auto_t *claim = ref ? json_pack("{sO}", "metadata", ref) : NULL;
+    log_write(strcmp(type, EVENT_WARNING) != 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "storage", "%s: %s",
+              p->kept->name, message);
+    if (claim)
+        event_record_kind(p->keep->events, "v1", "PersistentVolumeClaim", claim, type, reason, "%s", message);
+}
+
+int kept_delete_pod(struct keep *k, const json_t *pod, struct err *err)
+{
+    if (kube_deleting(pod) && !pod_evicted_as_unreachable(pod)) /* an eviction would be revoked */
+        return 0;
+    json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));
+    int rc = client_delete(k->client, &kube_pods, kube_namespace(pod), kube_name(pod), options, err);
+    return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
+}
+
+static void note_liveness(struct kept_pass *p, const char *node)
+{
+    if (!strcmp(node, p->keep->node) || client_liveness(p->keep->watcher, node) == CLIENT_LIVE)
+        json_object_set_new(p->view.live, node, json_true());
+}
+
+static int look(struct kept_pass *p, struct err *err)
+{
+    struct keep *k = p->keep;
+    struct kept_view *v = &p->view;
+    json_auto_t *nodes = NULL;
+    size_t i;
+    json_t *node;
+    client_await_settled(k->watcher, &k->stopping);
+    int rc = client_get(k->client, &keep_volumes, NULL, p->kept->name, &v->volume, err);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    v->state = kept_state(v->volume);
+    client_partition(k->watcher, json_str(v->volume, "spec", "claimRef", "namespace"), &v->partition);
+    rc = local_volume_keeping(v->volume, &p->keeping, err);
+    rc = rc ?: keep_pods_of(k, v->volume, NULL, &v->pods, err);
+    rc = rc ?: client_list(k->client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
+    json_array_foreach(nodes, i, node)
+    {
+        json_object_set(v->nodes, kube_name(node), node);
+        note_liveness(p, kube_name(node));
+    }
+    note_liveness(p, local_volume_node(v->volume));
+    return rc;
+}
+
+bool kept_is_over(const json_t *volume)
+{
+    return local_volume_end(volume, NULL, local_volume_node(volume)) != LOCAL_VOLUME_STAYS;
+}
+
+static int play_part(struct kept_pass *p, struct err *err)
+{
+    struct kept *kept = p->kept;
+    const json_t *volume = p->view.volume;
+    bool over = volume ? kept_is_over(volume) : kept->over;
+    bool goes_on = storage_is_kept(volume) && local_volume_has_own_directory(volume) && !over;
+    if (atomic_exchange(&kept->replaced, false))
+        kept->copied_us = kept->copy_retry_us = 0;
+    if (goes_on && local_volume_is_here(volume, p->keep->node) &&
+        (access(local_volume_path(volume), F_OK) == 0 || errno != ENOENT)) {
+        kept->lost_since_us = kept->spare_since_us = 0;
+        return kept_hold(p, err);
+    }
+    copy_forget(&kept->memory);
+    kept->copied_us = 0;
+    kept->at_rest = false;
+    deadline_set(kept->deadline, DEADLINE_NONE);
+    if (!over)
+        return kept_mind_copy(p, err) ?: goes_on ? kept_take_over(p, err) : 0;
+    if (!volume) /* until then its holder may retain it */
+        kept_drop_copies(p);
+    return 0;
+}
+
+/* The names of a pod's files may be any bytes. */
+void keep_plain(char *message)
+{
+    for (; *message; message++)
+        if (*message < ' ' || *message > '~')
+            *message = '?';
+}
+
+static void note_outcome(struct kept_pass *p, int rc, struct err *err)
+{
+    struct kept *kept = p->kept;
+    kept->retry_us = rc ? worker_backoff(kept->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
+    kept->failed_us = 0;
+    if (!rc)
+        return;
+    kept_waited(p, &kept->failed_us, kept->retry_us);
+    keep_plain(err->message);
+    if (kept->retry_us > 2 * RETRY_MIN_US && !p->keep->stopping) /* it is more than a race that was lost */
+        kept_tell(p, EVENT_WARNING, "VolumeNotKept", err->message);
+}
+
+int64_t kept_pass(struct kept *kept)
+{
+    struct keep *k = kept->keep;
+    if (!keep_take_shelf(k, kept->shelf)) {
+        kept->spare_since_us = 0;
+        return clock_mono_us() + KEEP_SECOND;
+    }
+    struct kept_pass p = {.keep = k,
+                          .kept = kept,
+                          .place = {.blobs = k->blobs, .shelf = kept->shelf, .stopping = &k->stopping},
+                          .view = {.nodes = json_object(), .live = json_object()},
+                          .due_us = POOL_NEVER};
+    struct err err = {0};
+    int rc = look(&p, &err) ?: play_part(&p, &err);
+    keep_leave_shelf(k, kept->shelf);
+    rc = rc ?: retained_mind(&p, &err);
+    note_outcome(&p, rc ?: kept_mind_strays(&p, &err), &err);
+    bool gone = !p.view.volume && p.due_us == POOL_NEVER;
+    json_decref(p.view.volume);
+    json_decref(p.view.state);
+    json_decref(p.view.pods);
+    json_decref(p.view.nodes);
+    json_decref(p.view.live);
+    return gone ? POOL_RELEASE : p.due_us;
+}

@@ -1,0 +1,179 @@
+/*
+ * Going on with a volume whose holder is lost or drained, or has lost its directory. The new directory is
+ * whole and on the disk before the volume names it, and of two nodes that try, the chain lets one.
+ */
+#include "replication/replication_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/rand.h"
+#include "base/timefmt.h"
+#include "base/tree_remove.h"
+#include "volume/volume.h"
+
+#include <unistd.h>
+
+#define RANK_US (300 * KEEP_SECOND) /* for each node that comes first, and may be unable to */
+
+char *kept_unfinished_path(const struct kept_pass *p)
+{
+    return mem_printf("%s/%s.restoring", p->keep->root, p->kept->name);
+}
+
+int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *path, const json_t *note,
+                      struct err *err)
+{
+    if (kept_note_write(path, note, err))
+        return err->code;
+    return rename(unfinished, path) == 0 && flow_sync(p->keep->root)
+               ? 0
+               : err_set_errno(err, "rename %s", unfinished);
+}
+
+/* Damage is found while a copy is read; what it has hit is fetched from the next node that has the same. */
+static int restore_from(struct kept_pass *p, const char *node, const char *path, struct err *err)
+{
+    const char *id = json_str(p->view.state, "on", node, "id");
+    json_auto_t *note = kept_note(p->view.volume, id, false);
+    mem_auto char *unfinished = kept_unfinished_path(p);
+    struct blob index;
+    if (!copy_named(&index, id))
+        return err_set(err, ERR_CORRUPT, "the annotation " STORAGE_COPIES " is damaged");
+    json_object_set_new(note, "origin", json_deep_copy(json_at(p->view.state, "on", node)));
+    json_set_int(json_object_get(note, "origin"), "restored", clock_wall_us());
+    tree_remove(unfinished);
+    int rc = copy_fetch(&p->place, node, &index, NULL, err) ?: volume_make_dirs(unfinished, 0755, err);
+    rc = rc ?: copy_restore(&p->place, &index, unfinished, err);
+    rc = rc ?: kept_put_in_place(p, unfinished, path, note, err);
+    tree_remove(unfinished);
+    return rc;
+}
+
+char *kept_new_path(const struct kept_pass *p)
+{
+    char suffix[9];
+    rand_suffix(suffix, sizeof(suffix) - 1);
+    return mem_printf("%s/%s_%s", p->keep->root, p->kept->name, suffix);
+}
+
+/* An older copy is taken only when the newer ones are not to be had, however often one tries. */
+int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
+                 struct err *err)
+{
+    int rc = err_set(err, ERR_NOT_FOUND, "no reachable node has a replica to fail over to");
+    for (size_t i = 0; (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) && i < json_array_size(sources); i++) {
+        const char *node = json_string_value(json_array_get(sources, i));
+        *copy = json_at(p->view.state, "on", node);
+        rc = restore_from(p, node, path, err);
+    }
+    return rc;
+}
+
+/* One that this node has from before: a merge has undone its takeover, or the next holder was lost in its
+ * turn. */
+static char *directory_ahead(struct kept_pass *p)
+{
+    json_auto_t *notes = kept_notes(p->keep->root, p->kept->name);
+    const char *path;
+    json_t *note;
+    json_object_foreach(notes, path, note)
+    {
+        if (kept_is_ahead(&p->view, path, note) && access(path, F_OK) == 0)
+            return mem_strdup(path);
+    }
+    return NULL;
+}
+
+static char *loss_text(const struct kept_pass *p, const json_t *copy)
+{
+    const char *holder = local_volume_node(p->view.volume), *made = json_str_or_empty(copy, "time");
+    const json_t *ready = kube_condition(json_object_get(p->view.nodes, holder), "Ready");
+    bool lost = kept_node_lost(&p->view, holder);
+    int64_t end_us = lost ? kube_time(json_str(ready, "lastTransitionTime")) : 0;
+    int64_t missing_s = ((end_us ?: clock_wall_us()) - kube_time(made)) / KEEP_SECOND;
+    char missing[TIMEFMT_MAX];
+    timefmt_age(missing, missing_s < 0 ? 0 : missing_s);
+    return mem_printf("Node %s %s. The volume fails over to node %s from the copy of %s: the writes of at "
+                      "most %s are missing. If the old directory comes back, the replica with more changes "
+                      "becomes the volume, and the other is retained",
+                      holder, lost ? "is lost" : "has lost the volume's directory", p->keep->node, made,
+                      missing);
+}
+
+/* copy: NULL where none is reachable, and the volume goes on with a directory of this node. */
+static char *event_text(const struct kept_pass *p, const json_t *copy, bool whole)
+{
+    const char *holder = local_volume_node(p->view.volume), *node = p->keep->node;
+    if (whole)
+        return mem_printf("The volume has moved from node %s to node %s, with all its data", holder, node);
+    if (copy)
+        return loss_text(p, copy);
+    return mem_printf(
+        "Node %s is lost, and no copy is reachable. The volume fails over to the replica that "
+        "node %s has from an earlier time, without what only node %s has. If that node returns, "
+        "the replica with more changes stays, and the other is retained",
+        holder, node, holder);
+}
+
+/* Restoring takes time. */
+static int check_still_lost(const struct kept_pass *p, struct err *err)
+{
+    const char *holder = local_volume_node(p->view.volume);
+    struct partition_view now;
+    client_partition(p->keep->watcher, json_str(p->view.volume, "spec", "claimRef", "namespace"), &now);
+    if (client_liveness(p->keep->watcher, holder) == CLIENT_LIVE)
+        return err_set(err, ERR_CONFLICT, "node %s is back", holder);
+    return partition_may_take_over(&now) ? 0 : err_set(err, ERR_CONFLICT, "this side has lost the majority");
+}
+
+static int go_on(struct kept_pass *p, struct err *err)
+{
+    struct kept_view *v = &p->view;
+    json_auto_t *sources = kept_sources(v);
+    const json_t *copy = json_at(v->state, "on", json_or_empty_(json_array_get(sources, 0)));
+    mem_auto char *path = directory_ahead(p);
+    if (!path) {
+        path = kept_new_path(p);
+        if (kept_restore(p, sources, path, &copy, err))
+            return err->code;
+    }
+    const char *holder = local_volume_node(v->volume);
+    if (kept_node_lost(v, holder))
+        contest_prepare(p->keep, path);
+    if (kept_node_lost(v, holder) && check_still_lost(p, err))
+        return err->code;
+    bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
+    mem_auto char *text = event_text(p, copy, whole);
+    kept_note_leaving(v, json_str_or_empty(copy, "id"));
+    json_object_del(json_object_get(v->state, "stale"), "path");
+    json_object_del(json_object_get(v->state, "displaced"), path);
+    local_volume_place(v->volume, p->keep->node, path);
+    int rc = kept_write(p, err);
+    if (!rc)
+        kept_tell(p, whole ? EVENT_NORMAL : EVENT_WARNING, whole ? "VolumeMoved" : "VolumeRestored", text);
+    return rc;
+}
+
+/* The time counts from when this process saw it so: after a night without power, the holder may be just a
+ * little slower to start. */
+int kept_take_over(struct kept_pass *p, struct err *err)
+{
+    struct kept *kept = p->kept;
+    const struct kept_view *v = &p->view;
+    const char *holder = local_volume_node(v->volume);
+    bool own = !strcmp(holder, p->keep->node);
+    bool given = json_object_get(v->state, "last") && kept_drained(v);
+    int64_t delay_us = given ? 0
+                       : own ? p->keeping.failover_us
+                             : kept_failover_delay(v, p->keeping.failover_us);
+    if (delay_us == KEPT_NEVER || strcmp(kept->lost_node, holder) != 0)
+        kept->lost_since_us = 0;
+    snprintf(kept->lost_node, sizeof(kept->lost_node), "%s", holder);
+    int rank = own ? 0 : kept_rank(v, p->keep->node);
+    if (delay_us == KEPT_NEVER || !kept_waited(p, &kept->lost_since_us, delay_us) || rank < 0 ||
+        !(own || kept_wanted_elsewhere(v))) {
+        kept->wanted_since_us = 0;
+        return 0;
+    }
+    return kept_waited(p, &kept->wanted_since_us, rank * RANK_US) ? go_on(p, err) : 0;
+}

@@ -1,0 +1,87 @@
+/*
+ * The decisions about a kept volume. Pure; what is returned is the caller's unless it is const.
+ *
+ * The volume names one directory of one node, its holder. Whoever goes on with it does so in a directory of a
+ * new name, so that no data is ever written over. Its state, in the annotation STORAGE_COPIES, is
+ *
+ *     "on"    {NODE: copy}, where a copy is {"id", "number", "time", "of": the path of the directory}
+ *     "last"  the id of the copy with which a holder that is drained gives the volume away
+ *     "from"  {"node", "path", "id", "lost"}: who held it before, and with which copy it went on ("": none)
+ *     "had"   the ids of the copies with which it went on the last times before that
+ *     "stale" {"node", "time", "path": until that is replaced}: the last directory that was found stale
+ *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
+ *             lost a comparison (split_brain_plan.h), until their nodes have set them aside
+ *     "number"  of the newest copy that "on" has lost
+ *
+ * Beside each directory lies a note: {"volume", "spec", "base": the id that it was restored from, "held": the
+ * volume has named it, "stale": it was replaced for that}. volume/local/kept_lineage.h and split_brain_plan.h
+ * describe further members of copies and notes.
+ */
+#ifndef KATENA_KEEP_KEPT_PLAN_H
+#define KATENA_KEEP_KEPT_PLAN_H
+
+#include "client/partition.h"
+#include "volume/local/kept_lineage.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct kept_view {
+    json_t *volume; /* NULL: there is none */
+    json_t *state;
+    json_t *pods;                    /* of its claim, that have not ended */
+    json_t *nodes;                   /* by their names */
+    json_t *live;                    /* a member for each node that can be reached, with a Node or without */
+    struct partition_view partition; /* with the policy of the claim's namespace */
+};
+
+bool kept_lists(const json_t *texts, const char *text);
+json_t *kept_ids(const json_t *state); /* of the copies */
+
+bool kept_node_lost(const struct kept_view *v, const char *node);
+
+/* The nodes that may keep a copy, the best first. */
+json_t *kept_keepers(const struct kept_view *v);
+/* Borrowed; NULL: there is none. */
+json_t *kept_newest_copy(const struct kept_view *v);
+int64_t kept_last_number(const struct kept_view *v); /* of a copy; 0: there has been none */
+/* Replaces "on", which it takes. */
+void kept_set_copies(struct kept_view *v, json_t *on);
+/* Notes that these nodes have a copy. Older ones elsewhere count for as long as there are too few. */
+void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted);
+
+#define KEPT_NEVER INT64_C(-1)
+/* How long the holder has to be lost before this side fails the volume over, or KEPT_NEVER. */
+int64_t kept_failover_delay(const struct kept_view *v, int64_t failover_us);
+/* Whether a pod has to be removed by force: it is being deleted on a lost node that the volume has left. */
+bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod);
+/* Whether some pod wants it, and none that is to stay is on its holder. */
+bool kept_wanted_elsewhere(const struct kept_view *v);
+/* The node to which a pod has moved that the volume is to follow; NULL: none has. */
+const char *kept_follows_to(const struct kept_view *v);
+/* Whether the holder is to give it away. */
+bool kept_drained(const struct kept_view *v);
+/* How many nodes come before this one in going on with it; -1: it is not to. */
+int kept_rank(const struct kept_view *v, const char *node);
+/* The nodes in reach that have a copy to go on with, the newest first. */
+json_t *kept_sources(const struct kept_view *v);
+/* Notes that it goes on elsewhere with this copy, before the volume names the new directory. */
+void kept_note_leaving(struct kept_view *v, const char *id);
+/* Whether it has gone on with this copy, the last time or one of those before. */
+bool kept_went_on_with(const json_t *state, const char *id);
+
+/* Whether a directory that the volume does not name is a replica that no comparison has decided on. */
+bool kept_is_undecided(const struct kept_view *v, const char *path, const json_t *note);
+/* Whether a directory has all that the newest copy in reach has, or what became of that. With the holder lost
+ * and no copy in reach, every undecided replica has. */
+bool kept_is_ahead(const struct kept_view *v, const char *path, const json_t *note);
+/* Whether a directory whose contents have this id holds nothing that the volume has not had. */
+bool kept_is_spare(const struct kept_view *v, const char *path, const json_t *note, const char *id);
+
+/* The note for a directory of the volume. base may be NULL. */
+json_t *kept_note(const json_t *volume, const char *base, bool held);
+
+/* The claim's condition, without a time. trouble may be NULL. */
+json_t *kept_condition(const struct kept_view *v, const char *trouble);
+
+#endif

@@ -1,0 +1,190 @@
+/* The node that has a kept volume copies it, has others fetch the copy, and then writes down who has which.
+ */
+#include "replication/replication_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "base/worker.h"
+#include "helpers/partition/eviction.h"
+
+#define PATIENCE_S 120
+#define RETRY_MIN_US KEEP_SECOND
+#define LOOK_US KEEP_SECOND /* whether the kubelet has cleared away a pod that is gone */
+
+static int note_held(struct kept_pass *p, struct err *err)
+{
+    const char *path = local_volume_path(p->view.volume);
+    json_auto_t *before = kept_note_read(path);
+    json_auto_t *note = kept_note(p->view.volume, json_str(before, "base"), true);
+    if (json_at(before, "origin"))
+        json_object_set(note, "origin", json_object_get(before, "origin"));
+    if (json_at(before, "lineage"))
+        json_object_set(note, "lineage", json_object_get(before, "lineage"));
+    return json_equal(note, before) ? 0 : kept_note_write(path, note, err);
+}
+
+/* Nobody else ends them, and a StatefulSet makes no other pod before. */
+static int end_lost_pods(struct kept_pass *p, struct err *err)
+{
+    int rc = 0;
+    size_t i;
+    json_t *pod;
+    json_array_foreach(p->view.pods, i, pod)
+    {
+        if (!rc && kept_pod_is_stranded(&p->view, pod))
+            rc = eviction_remove(p->keep->client, pod, err);
+    }
+    return rc;
+}
+
+/* ---- one round ---- */
+
+/* Adds those who have it to `have`. An error: they are fewer than they could be. */
+static int spread(struct kept_pass *p, const json_t *keepers, const char *id, json_t *have, struct err *err)
+{
+    json_auto_t *question =
+        json_pack("{ss ss ss sO so*}", "volume", p->kept->name, "holder", p->keep->node, "id", id, "state",
+                  p->view.state, "note", kept_note_read(local_volume_path(p->view.volume)));
+    int rc = 0;
+    for (size_t i = 0; i < json_array_size(keepers) && json_array_size(have) < p->keeping.copies; i++) {
+        const char *node = json_string_value(json_array_get(keepers, i));
+        if (!strcmp(json_str_or_empty(p->view.state, "on", node, "id"), id) ||
+            !neighbours_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question, PATIENCE_S, NULL, err))
+            json_array_append_new(have, json_string(node));
+        else
+            rc = err_wrap(err, "copy to node %s", node);
+    }
+    return json_array_size(have) < p->keeping.copies ? rc : 0;
+}
+
+/* After a failure nothing is believed of what is on the shelf, which may also have filled the disk. */
+static void clear_shelf(struct kept_pass *p, const json_t *but)
+{
+    copy_forget(&p->kept->memory);
+    copy_keep_only(&p->place, but);
+}
+
+static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, struct err *err)
+{
+    struct kept_view *v = &p->view;
+    json_auto_t *known = kept_ids(v->state), *have = json_array(), *before = json_deep_copy(v->state);
+    json_auto_t *newest_file = kept_lineage_newest(local_volume_path(v->volume));
+    struct blob index;
+    char now[TIMEFMT_MAX];
+    int rc = keep_copy(p->keep, &p->place, v->volume, &p->kept->memory, known, &index, err);
+    if (rc) {
+        clear_shelf(p, known);
+        return rc;
+    }
+    timefmt_seconds(now, clock_wall_us() / KEEP_SECOND);
+    mem_auto char *id = copy_id(&index);
+    json_auto_t *copy = json_pack("{ss ss ss}", "id", id, "time", now, "of", local_volume_path(v->volume));
+    json_auto_t *only = json_pack("[s]", id);
+    copy_keep_only(&p->place, only);
+    if (kept_record_copy(p, copy, newest_file, err))
+        return err->code;
+    rc = spread(p, keepers, id, have, err);
+    if (rc == ERR_CORRUPT)
+        clear_shelf(p, NULL);
+    kept_note_copies(v, have, copy, p->keeping.copies);
+    if (last && json_array_size(have))
+        json_set_str(v->state, "last", id);
+    return json_equal(before, v->state) ? rc : kept_write(p, err) ?: rc;
+}
+
+/* Whether a node that should have the newest copy has not. */
+static bool is_short(const struct kept_pass *p, const json_t *keepers)
+{
+    json_auto_t *ids = kept_ids(p->view.state);
+    for (size_t i = 0; i < json_array_size(keepers) && i < p->keeping.copies; i++) {
+        const char *id = json_str(p->view.state, "on", json_string_value(json_array_get(keepers, i)), "id");
+        if (!id || strcmp(id, json_or_empty_(json_array_get(ids, 0))) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* A volume that nobody uses is copied once more, and then left alone. */
+static bool needs_checks(const struct kept_pass *p, const json_t *keepers)
+{
+    return json_array_size(keepers) && (!p->kept->at_rest || is_short(p, keepers));
+}
+
+static bool is_due(struct kept_pass *p, const json_t *keepers, bool last)
+{
+    struct kept *kept = p->kept;
+    if (!json_array_size(keepers))
+        return false;
+    if (last && !strcmp(kept->trouble, KEEP_TOO_SLOW)) /* no pod is left to stand still */
+        return true;
+    if (kept->copy_retry_us)
+        return kept_waited(p, &kept->copied_us, kept->copy_retry_us);
+    if (!kept->copied_us || (last && !json_object_get(p->view.state, "last")))
+        return true;
+    return needs_checks(p, keepers) && kept_waited(p, &kept->copied_us, p->keeping.every_us);
+}
+
+static void copy_when_due(struct kept_pass *p, const json_t *keepers, bool used, bool last)
+{
+    struct kept *kept = p->kept;
+    struct err err = {0};
+    kept->at_rest &= !used && !json_array_size(p->view.pods);
+    if (!is_due(p, keepers, last))
+        return;
+    int rc = copy_round(p, keepers, last, &err);
+    kept->at_rest = !rc && !used;
+    kept->copied_us = clock_mono_us();
+    kept->copy_retry_us = rc ? worker_backoff(kept->copy_retry_us, RETRY_MIN_US, p->keeping.every_us) : 0;
+    if (rc && !strcmp(err.message, KEEP_TOO_SLOW))
+        kept->copy_retry_us = p->keeping.every_us;
+    bool lasts = kept->copy_retry_us > 2 * RETRY_MIN_US || kept->copy_retry_us == p->keeping.every_us;
+    snprintf(kept->trouble, sizeof(kept->trouble), "%.500s", lasts && !p->keep->stopping ? err.message : "");
+    keep_plain(kept->trouble);
+    if (*kept->trouble)
+        kept_tell(p, EVENT_WARNING, "VolumeNotKept", kept->trouble);
+    p->due_us = kept->copied_us; /* with a new view: this may have taken long */
+}
+
+/* A check that has failed does not count. */
+static void renew_deadline(const struct kept_pass *p, const json_t *keepers)
+{
+    const struct kept *kept = p->kept;
+    int64_t due_us = kept->copied_us + kept_check_limit_us(p->keeping.every_us);
+    if (!needs_checks(p, keepers))
+        deadline_set(kept->deadline, DEADLINE_NONE);
+    else if (kept->copy_retry_us)
+        deadline_tighten(kept->deadline, due_us);
+    else
+        deadline_set(kept->deadline, due_us);
+}
+
+static int replace_stale(struct kept_pass *p, struct err *err)
+{
+    int rc = kept_replace_stale(p, err);
+    snprintf(p->kept->trouble, sizeof(p->kept->trouble), "%.500s", rc ? err->message : "");
+    keep_plain(p->kept->trouble);
+    kept_show(p, &(struct err){0}); /* the next pass tries again */
+    return rc;
+}
+
+int kept_hold(struct kept_pass *p, struct err *err)
+{
+    if (kept_volume_is_stale(p->view.volume))
+        return replace_stale(p, err);
+    p->kept->stale_since_us = 0;
+    if (json_object_del(json_object_get(p->view.state, "stale"), "path") == 0) /* it is stale no longer */
+        return kept_write(p, err);
+    bool used = claim_volume_used(p->keep->data_dir, local_volume_path(p->view.volume));
+    bool drained = kept_drained(&p->view), last = drained && !used;
+    if (drained && used)
+        kept_waited(p, &(int64_t){0}, LOOK_US);
+    if (!last && json_object_del(p->view.state, "last") == 0)
+        return kept_write(p, err);
+    int rc = note_held(p, err) ?: end_lost_pods(p, err);
+    rc = rc ?: kept_show(p, err);
+    json_auto_t *keepers = kept_keepers(&p->view);
+    copy_when_due(p, keepers, used, last);
+    renew_deadline(p, keepers);
+    return rc;
+}

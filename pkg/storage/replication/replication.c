@@ -1,0 +1,357 @@
+/* See replication.h. */
+#include "replication/replication_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "cgroup/pod_freeze.h"
+#include "client/task_pool.h"
+#include "replication/retained_plan.h"
+#include "volume/local/size_limit.h"
+
+const struct client_resource keep_volumes = {"", "v1", "persistentvolumes"};
+const struct client_resource keep_claims = {"", "v1", "persistentvolumeclaims"};
+const struct client_resource keep_snapshots = {STORAGE_SNAPSHOT_GROUP, "v1alpha1", "claimsnapshots"};
+
+bool keep_take_shelf(struct keep *k, const char *shelf)
+{
+    pthread_mutex_lock(&k->lock);
+    bool taken = !json_object_get(k->busy, shelf);
+    json_object_set_new(k->busy, shelf, json_true());
+    pthread_mutex_unlock(&k->lock);
+    return taken;
+}
+
+void keep_leave_shelf(struct keep *k, const char *shelf)
+{
+    pthread_mutex_lock(&k->lock);
+    json_object_del(k->busy, shelf);
+    pthread_mutex_unlock(&k->lock);
+}
+
+/* ---- a volume at one moment ---- */
+
+int keep_pods_of(struct keep *k, const json_t *volume, const char *node, json_t **pods, struct err *err)
+{
+    const json_t *claim = json_at(volume, "spec", "claimRef");
+    mem_auto char *there = node ? mem_printf("spec.nodeName=%s", node) : NULL;
+    json_auto_t *all = NULL;
+    bool bound = claim && strcmp(json_str_or_empty(volume, "status", "phase"), "Released") != 0;
+    int rc =
+        bound ? client_list(k->client, &kube_pods, json_str(claim, "namespace"), NULL, there, &all, err) : 0;
+    size_t i;
+    json_t *pod;
+    *pods = json_array();
+    json_array_foreach(all, i, pod)
+    {
+        if (!kube_pod_terminal(pod) && storage_pod_uses(pod, json_str_or_empty(claim, "name")))
+            json_array_append(*pods, pod);
+    }
+    return rc;
+}
+
+/* A container that has just started is not frozen; but what it writes is noticed. */
+static int copy_frozen(struct keep *k, const struct copy_place *at, const json_t *volume,
+                       struct copy_memory *memory, struct blob *index, struct err *err)
+{
+    json_auto_t *pods = NULL;
+    json_t *held = NULL;
+    struct local_keeping keeping;
+    struct copy_place hurried = *at;
+    if (local_volume_keeping(volume, &keeping, err) || keep_pods_of(k, volume, k->node, &pods, err))
+        return err->code;
+    int64_t began_us = clock_mono_us();
+    if (pod_freeze(k->data_dir, pods, &held, err))
+        return err->code;
+    hurried.deadline_us = json_array_size(held) ? began_us + keeping.freeze_us : 0;
+    int rc = copy_make(&hurried, local_volume_path(volume), memory, clock_wall_us(), index, err);
+    pod_thaw(k->data_dir, held);
+    return rc == ERR_TIMEOUT ? err_set(err, rc, KEEP_TOO_SLOW) : rc;
+}
+
+/* Most is read while the pods run; they stand still for what has changed meanwhile. */
+int keep_copy(struct keep *k, const struct copy_place *at, const json_t *volume, struct copy_memory *memory,
+              const json_t *known, struct blob *index, struct err *err)
+{
+    pthread_mutex_lock(&k->copying);
+    int rc = size_limit_open(volume, err) ?: copy_make(at, local_volume_path(volume), memory, 0, index, err);
+    mem_auto char *id = rc ? NULL : copy_id(index);
+    if (!rc && !kept_lists(known, id))
+        rc = copy_frozen(k, at, volume, memory, index, err);
+    pthread_mutex_unlock(&k->copying);
+    return rc ?: copy_commit(at, memory, err);
+}
+
+/* ---- the tasks of kept volumes ---- */
+
+/* The deadline runs from the request on, so it is missed if the task never runs. The lock is held. */
+static void expect_pass(struct kept *kept)
+{
+    if (kept->check_limit_us)
+        deadline_tighten(kept->deadline, clock_mono_us() + kept->check_limit_us);
+}
+
+static void wake_locked(struct kept *kept)
+{
+    kept->woken = true;
+    expect_pass(kept);
+    pool_schedule(kept->keep->pool, &kept->task, 0);
+}
+
+/* It is repeated while the deadline is missed: a pass, or a merge, may write over the condition. */
+static int on_deadline(void *arg)
+{
+    struct kept *kept = arg;
+    if (deadline_missed(kept->deadline))
+        return kept_show_overdue(kept->keep, kept->name) ?: ERR_TIMEOUT;
+    pool_schedule(kept->keep->pool, &kept->task, 0); /* its pass may have come before the write above */
+    return 0;
+}
+
+/* A node that was out of reach for some seconds has been Ready all the while. */
+static void wake_all(struct keep *k)
+{
+    pthread_mutex_lock(&k->lock);
+    for (struct kept *kept = k->volumes; kept; kept = kept->next)
+        wake_locked(kept);
+    pthread_mutex_unlock(&k->lock);
+}
+
+static void on_members(void *arg)
+{
+    struct keep *k = arg;
+    mount_guard_wake(k->guard);
+    wake_all(k);
+}
+
+/* The watcher's callback is that of the controllers. */
+void keep_follow_members(struct keep *k)
+{
+    if (!atomic_exchange(&k->follows_members, true))
+        client_on_members(k->client, on_members, k);
+}
+
+static void on_node(void *arg, enum client_event event, const json_t *node)
+{
+    (void)event;
+    (void)node;
+    wake_all(arg);
+}
+
+static void on_pod(void *arg, enum client_event event, const json_t *pod)
+{
+    struct keep *k = arg;
+    size_t len = strlen(kube_namespace(pod));
+    pthread_mutex_lock(&k->lock);
+    for (struct kept *kept = k->volumes; kept && event != CLIENT_SYNCED; kept = kept->next)
+        if (!strncmp(kept->claim, kube_namespace(pod), len) && kept->claim[len] == '/' &&
+            storage_pod_uses(pod, kept->claim + len + 1))
+            wake_locked(kept);
+    pthread_mutex_unlock(&k->lock);
+}
+
+static struct kept **place_of(struct keep *k, const char *name)
+{
+    struct kept **place = &k->volumes;
+    while (*place && strcmp((*place)->name, name) != 0)
+        place = &(*place)->next;
+    return place;
+}
+
+void keep_copy_soon(struct keep *k, const char *volume)
+{
+    pthread_mutex_lock(&k->lock);
+    struct kept *kept = *place_of(k, volume);
+    if (kept) {
+        kept->replaced = true;
+        wake_locked(kept);
+    }
+    pthread_mutex_unlock(&k->lock);
+}
+
+static int64_t run(struct task *task)
+{
+    struct kept *kept = (struct kept *)task;
+    struct keep *k = kept->keep;
+    if (!atomic_exchange(&k->watches_kept, true)) {
+        keep_follow_members(k);
+        k->node_watch = client_watch_start(k->watcher, &kube_nodes, NULL, NULL, on_node, k);
+        k->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, NULL, on_pod, k);
+    }
+    pthread_mutex_lock(&k->lock);
+    kept->woken = false;
+    pthread_mutex_unlock(&k->lock);
+    int64_t due_us = kept_pass(kept);
+    pthread_mutex_lock(&k->lock);
+    if (kept->woken) {
+        due_us = clock_mono_us();
+        expect_pass(kept);
+    }
+    if (due_us == POOL_RELEASE)
+        *place_of(k, kept->name) = kept->next;
+    pthread_mutex_unlock(&k->lock);
+    return due_us;
+}
+
+static void release(struct task *task)
+{
+    struct kept *kept = (struct kept *)task;
+    deadline_free(kept->deadline);
+    retained_unlock(kept);
+    copy_forget(&kept->memory);
+    free(kept->name);
+    free(kept->shelf);
+    free(kept);
+}
+
+/* With parameters that are invalid no check is made, and the deadline passes. */
+static int64_t check_limit_of(const struct keep *k, const json_t *volume)
+{
+    struct local_keeping keeping;
+    if (!storage_is_kept(volume) || !local_volume_is_here(volume, k->node))
+        return 0;
+    return kept_check_limit_us(local_volume_keeping(volume, &keeping, NULL) ? 0 : keeping.every_us);
+}
+
+/* volume: NULL where only its name is known. */
+static void wake(struct keep *k, const char *name, const json_t *volume)
+{
+    const json_t *claim_ref = json_at(volume, "spec", "claimRef");
+    pthread_mutex_lock(&k->lock);
+    struct kept **place = place_of(k, name);
+    if (!*place) {
+        *place = mem_alloc(sizeof(**place));
+        **place =
+            (struct kept){.keep = k, .name = mem_strdup(name), .shelf = mem_printf(KEPT_SHELF "%s", name)};
+        task_init(&(*place)->task, run, release);
+        (*place)->deadline = deadline_new("VolumeReplication", name, on_deadline, *place);
+    }
+    if (volume) {
+        (*place)->over = kept_is_over(volume);
+        (*place)->check_limit_us = check_limit_of(k, volume);
+    }
+    if (claim_ref)
+        snprintf((*place)->claim, KUBE_KEY_MAX, "%s/%s", json_str_or_empty(claim_ref, "namespace"),
+                 json_str_or_empty(claim_ref, "name"));
+    wake_locked(*place);
+    pthread_mutex_unlock(&k->lock);
+}
+
+/* Its volumes may have gone while this node was away. */
+static void wake_for_disk(struct keep *k)
+{
+    json_auto_t *shelves = blob_shelves(k->blobs, ""), *notes = kept_notes(k->root, NULL);
+    const char *path;
+    json_t *note;
+    for (size_t i = 0; i < json_array_size(shelves); i++) {
+        const char *shelf = json_string_value(json_array_get(shelves, i));
+        if (!strncmp(shelf, KEPT_SHELF, strlen(KEPT_SHELF)))
+            wake(k, shelf + strlen(KEPT_SHELF), NULL);
+        if (!strncmp(shelf, SNAPSHOT_SHELF, strlen(SNAPSHOT_SHELF)))
+            snapshots_tidy(k);
+    }
+    json_object_foreach(notes, path, note) wake(k, json_str_or_empty(note, "volume"), NULL);
+}
+
+static bool has_task(struct keep *k, const char *name)
+{
+    pthread_mutex_lock(&k->lock);
+    bool has = *place_of(k, name);
+    pthread_mutex_unlock(&k->lock);
+    return has;
+}
+
+static void on_volume(void *arg, enum client_event event, const json_t *volume)
+{
+    struct keep *k = arg;
+    if (event == CLIENT_SYNCED)
+        wake_for_disk(k);
+    else
+        mount_guard_wake(k->guard);
+    if (storage_is_kept(volume) || retained_is(volume) || has_task(k, kube_name(volume)))
+        wake(k, kube_name(volume), volume);
+    if (local_volume_is_here(volume, k->node))
+        pool_schedule(k->pool, &k->snapshots, 0);
+}
+
+static bool holds(void *arg, const char *volume)
+{
+    const struct keep *k = arg;
+    return mount_guard_holds(k->guard, volume);
+}
+
+struct local_volumes_copies keep_hooks(struct keep *k)
+{
+    return (struct local_volumes_copies){on_volume, snapshots_fill, holds, k};
+}
+
+static const struct {
+    const char *name;
+    neighbours_service_fn fn;
+} services[] = {
+    {KEPT_SERVICE, kept_serve},
+    {KEEP_REPLICAS_SERVICE, contest_serve_replicas},
+    {KEEP_CHANGES_SERVICE, contest_serve_changes},
+    {KEEP_BASELINE_SERVICE, contest_serve_baseline},
+    {KEEP_PACK_SERVICE, retained_serve_pack},
+    {STORAGE_DIFF_SERVICE, retained_serve_diff},
+    {KEEP_LISTING_SERVICE, retained_serve_listing},
+};
+
+struct keep *keep_start(const struct keep_options *options)
+{
+    struct keep *k = mem_alloc(sizeof(*k));
+    *k = (struct keep){.watcher = options->client,
+                       .client = client_as(options->client, KEEP_ACCOUNT),
+                       .retention = client_as(options->client, KEEP_RETENTION_ACCOUNT),
+                       .cluster = options->cluster,
+                       .neighbours = options->neighbours,
+                       .blobs = options->blobs,
+                       .data_dir = mem_strdup(options->data_dir),
+                       .root = mem_printf("%s/storage", options->data_dir),
+                       .node = mem_strdup(options->node_name),
+                       .pool = task_pool_new("replication"),
+                       .busy = json_object()};
+    k->events = event_recorder_new(k->client, KEEP_ACCOUNT, k->node);
+    pthread_mutex_init(&k->lock, NULL);
+    pthread_mutex_init(&k->copying, NULL);
+    task_init(&k->snapshots, snapshots_run, NULL);
+    k->guard = mount_guard_new(k);
+    mount_guard_start(k->guard);
+    for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
+        neighbours_serve(k->neighbours, services[i].name, services[i].fn, k);
+    return k;
+}
+
+void keep_interrupt(struct keep *k)
+{
+    if (k)
+        k->stopping = true;
+}
+
+void keep_stop(struct keep *k)
+{
+    if (!k)
+        return;
+    for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
+        neighbours_withdraw(k->neighbours, services[i].name);
+    pool_stop(k->pool);
+    client_on_members(k->client, NULL, NULL);
+    mount_guard_free(k->guard);
+    client_watch_stop(k->pod_watch);
+    client_watch_stop(k->node_watch);
+    client_watch_stop(k->snapshot_watch);
+    for (struct kept *next; k->volumes; k->volumes = next) {
+        next = k->volumes->next;
+        release(&k->volumes->task);
+    }
+    pool_free(k->pool);
+    event_recorder_free(k->events);
+    pthread_mutex_destroy(&k->lock);
+    pthread_mutex_destroy(&k->copying);
+    json_decref(k->busy);
+    json_decref(k->snapshots_wanted);
+    free(k->data_dir);
+    free(k->root);
+    free(k->node);
+    free(k);
+}

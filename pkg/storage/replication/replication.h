@@ -1,0 +1,53 @@
+/*
+ * Copies of local volumes: on other nodes, from which a volume of the class `kept` goes on when its node is
+ * lost (docs/storage/replicated-volumes.md), and as snapshots (docs/storage/snapshots.md). It also retains
+ * the data of volumes that a merge would delete or replace (docs/concepts/partitions.md).
+ *
+ * It hears of volumes from their provisioner, and watches and runs nothing before there is one.
+ */
+#ifndef KATENA_KEEP_KEEP_H
+#define KATENA_KEEP_KEEP_H
+
+#include "blob/blob.h"
+#include "volume/local/local_volumes.h"
+
+#define KEEP_ACCOUNT "volume-copies"
+#define KEEP_RETENTION_ACCOUNT "volume-retention"
+
+struct keep;
+
+struct keep_members {
+    size_t others, unreachable;
+    int64_t
+        last_return_us; /* monotonic: when one has last become reachable, before any of its changes came */
+};
+
+/* Any thread. All NULL: this node is the whole cluster. */
+struct keep_cluster {
+    void (*members)(void *arg, struct keep_members *out);
+    /* Whether this node has all changes that the reachable members have accepted. It asks them. */
+    bool (*is_merged)(void *arg);
+    void *arg;
+};
+
+/* Texts are copied; the rest outlives it. */
+struct keep_options {
+    struct client
+        *client; /* that of the controllers: what it does to lost nodes is undone by a merge, as theirs */
+    struct neighbours *neighbours;
+    struct blobs *blobs;
+    const char *data_dir, *node_name;
+    struct keep_cluster cluster;
+};
+
+/* Marks the directories of kept volumes that were emptied or restored while the node was not running. Call it
+ * before the kubelet starts. */
+void keep_find_reverted(const char *data_dir);
+
+struct keep *keep_start(const struct keep_options *options);
+struct local_volumes_copies keep_hooks(struct keep *k);
+/* Ends long work, also that for the provisioner, which is stopped between these two. NULL is fine. */
+void keep_interrupt(struct keep *k);
+void keep_stop(struct keep *k);
+
+#endif

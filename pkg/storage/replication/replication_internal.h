@@ -1,0 +1,249 @@
+/*
+ *     replication.c           watches, and a task for each kept volume
+ *     copy*.c          folders as blobs
+ *     kept_plan.c      whose turn it is, and what becomes of a directory
+ *     kept.c           one pass over a kept volume
+ *     kept_primary.c    the node that has the volume makes copies, …
+ *     kept_condition.c … and shows on the claim whether they are on time, …
+ *     kept_secondary.c    … others keep them, …
+ *     kept_failover.c  … and one of them goes on
+ *     kept_stale.c     a directory that is older than the copies
+ *     kept_stray.c     a directory that is the volume's no longer
+ *     contest*.c       which replica stays after a partition, by baseline.c
+ *     mount_guard*.c   keeps a merge from deleting a volume that this node has mounted
+ *     retained*.c      volumes that wait for a decision, and `katena volume`; diff.c
+ *     replication_lookup.c    objects, members and pods, as all of these need them
+ *     snapshots.c
+ */
+#ifndef KATENA_KEEP_INTERNAL_H
+#define KATENA_KEEP_INTERNAL_H
+
+#include "base/deadline.h"
+#include "base/thread_pool.h"
+#include "client/event.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "replication/baseline.h"
+#include "replication/copy.h"
+#include "replication/replication.h"
+#include "replication/kept_plan.h"
+#include "object/storage.h"
+#include "volume/claim_volume.h"
+#include "volume/local/local_volume_plan.h"
+
+#include <pthread.h>
+
+#define KEEP_SECOND INT64_C(1000000)
+#define KEPT_SERVICE "volume-copy"
+#define KEEP_REPLICAS_SERVICE "volume-replicas"
+#define KEEP_BASELINE_SERVICE "volume-baseline"
+#define KEEP_CHANGES_SERVICE "volume-changes"
+#define KEEP_PACK_SERVICE "volume-pack"
+#define KEEP_LISTING_SERVICE "volume-listing"
+#define KEEP_MERGE_MAX_US (120 * KEEP_SECOND) /* nothing waits longer for the end of a merge */
+#define KEPT_LOCKS 2
+#define KEPT_SHELF "volume-"
+#define SNAPSHOT_SHELF "snapshots-"
+/* A failure of keep_copy that has cost the pods their time, and would again. */
+#define KEEP_TOO_SLOW                                                                               \
+    "the copy takes longer than the pods may stand still: raise the PersistentVolume's annotation " \
+    "kept.katena.io/freezeAtMost"
+
+extern const struct client_resource keep_volumes, keep_claims, keep_snapshots;
+
+struct keep {
+    struct client *watcher, *client, *retention;
+    struct keep_cluster cluster;
+    struct mount_guard *guard;
+    struct neighbours *neighbours;
+    struct blobs *blobs;
+    struct event_recorder *events;
+    char *data_dir, *root, *node;
+    struct pool *pool;
+    atomic_bool stopping;
+    pthread_mutex_t copying; /* one volume is read at a time */
+    pthread_mutex_t lock;
+    struct kept *volumes; /* under lock */
+    json_t *busy;         /* under lock: shelves that somebody writes to */
+    atomic_bool watches_kept, follows_members;
+    struct client_watch *pod_watch, *node_watch;
+
+    atomic_bool snapshots_littered; /* their shelves may have what no snapshot needs */
+    struct task snapshots;          /* all below is its own */
+    struct client_watch *snapshot_watch;
+    int64_t snapshots_retry_us, snapshots_due_us;
+    int64_t sweep_due_us;     /* 0: nothing waits to be removed */
+    json_t *snapshots_wanted; /* by shelf, the ids that were wanted at some time since the last sweep */
+};
+
+/* A kept or retained volume, as each node knows it. Times are monotonic; 0: not so. */
+struct kept {
+    struct task task;
+    struct keep *keep;
+    char *name, *shelf;
+    struct deadline *deadline; /* of the holder's next check */
+    struct kept *next;         /* under the lock, as are the next three */
+    int64_t check_limit_us;    /* 0: this node is not the holder */
+    char claim[KUBE_KEY_MAX];
+    bool woken;
+    atomic_bool over; /* kept_is_over, as the watch has told last: a pass may come when the volume is gone */
+    atomic_bool replaced; /* its directory has other contents, which are to be copied now */
+    struct claim_volume_lock locks[KEPT_LOCKS]; /* during a swap */
+    struct copy_memory memory;
+    int64_t copied_us, copy_retry_us;
+    char trouble[512]; /* of the last copy */
+    bool at_rest;      /* no pod had it when it was last copied, nor since */
+    int64_t retry_us, failed_us;
+    int64_t lost_since_us, wanted_since_us, stray_since_us, spare_since_us;
+    char lost_node[256];
+    int64_t stale_since_us;
+    char run[16];        /* of the copies that this process makes (volume/local/kept_lineage.h) */
+    struct blob checked; /* the copy that was found whole here */
+};
+
+struct kept_pass {
+    struct keep *keep;
+    struct kept *kept;
+    struct copy_place place;
+    struct kept_view view;
+    struct local_keeping keeping;
+    int64_t due_us; /* of the next one */
+};
+
+/* ---- replication.c ---- */
+
+bool keep_take_shelf(struct keep *k, const char *shelf); /* false: somebody has it */
+void keep_leave_shelf(struct keep *k, const char *shelf);
+/* The pods of a volume's claim that have not ended, on a node or (NULL) anywhere; the caller's. */
+int keep_pods_of(struct keep *k, const json_t *volume, const char *node, json_t **pods, struct err *err);
+/* Copies a volume of this node as it is at one moment. known (may be NULL): ids of copies; if it is like one
+ * of them, no pod is stopped. */
+int keep_copy(struct keep *k, const struct copy_place *at, const json_t *volume, struct copy_memory *memory,
+              const json_t *known, struct blob *index, struct err *err);
+
+void keep_copy_soon(struct keep *k, const char *volume);
+void keep_follow_members(struct keep *k);
+
+/* ---- replication_lookup.c ---- */
+
+/* As client_get; where there is no such object, *out stays NULL. */
+int keep_get(struct keep *k, const struct client_resource *resource, const char *namespace, const char *name,
+             json_t **out, struct err *err);
+/* Likewise the volume that a claim is bound to. */
+int keep_volume_of(struct keep *k, const char *namespace, const char *claim, json_t **volume,
+                   struct err *err);
+/* The pods of this node, in the volume's namespace, that have the directory and have not ended; the caller's.
+ */
+int keep_pods_at(struct keep *k, const json_t *volume, const char *path, json_t **pods, struct err *err);
+/* Whether there is such a pod, or a container that has outlived its pod. True when it cannot tell. */
+bool keep_in_use(struct keep *k, const json_t *volume, const char *path);
+struct keep_members keep_members(struct keep *k);
+bool keep_is_merged(struct keep *k);
+
+/* ---- kept.c ---- */
+
+/* When the next is due; POOL_RELEASE: nothing is left of the volume. */
+int64_t kept_pass(struct kept *kept);
+/* Whether its copies are to go. The provisioner of its holder removes the directory. */
+bool kept_is_over(const json_t *volume);
+/* Whether so much time has passed since *since_us, which is now at first; else sees to a pass then. */
+bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us);
+/* Write the volume of the view, unless somebody has changed it: as it is, or with the state of the view. */
+int keep_write(struct kept_pass *p, struct err *err);
+int kept_write(struct kept_pass *p, struct err *err);
+void kept_tell(struct kept_pass *p, const char *type, const char *reason, const char *message);
+int kept_delete_pod(struct keep *k, const json_t *pod, struct err *err);
+void keep_plain(char *message); /* makes it fit for an object */
+
+int kept_hold(struct kept_pass *p, struct err *err);
+int kept_mind_copy(struct kept_pass *p, struct err *err);
+void kept_drop_copies(struct kept_pass *p);
+int kept_serve(void *keep, const json_t *question, struct sink answer, struct err *err);
+int kept_take_over(struct kept_pass *p, struct err *err);
+/* For a further directory of the volume on this node; the caller's. */
+char *kept_new_path(const struct kept_pass *p);
+char *kept_unfinished_path(const struct kept_pass *p); /* for one that is not whole */
+int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *path, const json_t *note,
+                      struct err *err);
+/* Makes that directory, with its note, from the first of these nodes that has its copy. *copy is borrowed. */
+int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
+                 struct err *err);
+
+/* ---- kept_stale.c ---- */
+
+/* Records a copy in the directory's note, before another node gets it. newest_file: kept_lineage_newest from
+ * before the copy was made. */
+int kept_record_copy(struct kept_pass *p, json_t *copy, json_t *newest_file, struct err *err);
+int kept_replace_stale(struct kept_pass *p, struct err *err);
+
+/* ---- kept_condition.c ---- */
+
+/* How long after one check the next has to be finished. */
+int64_t kept_check_limit_us(int64_t every_us);
+int kept_show(struct kept_pass *p, struct err *err);
+int kept_show_overdue(struct keep *k, const char *name); /* touches nothing that a pass may hang on */
+
+/* ---- kept_stray.c ---- */
+
+/* The notes beside this node's directories of a volume (NULL: of all), by their paths; the caller's. */
+json_t *kept_notes(const char *root, const char *volume);
+int kept_note_write(const char *path, const json_t *note, struct err *err);
+char *kept_id_of(struct kept_pass *p,
+                 const char *path); /* as a copy; the caller's. NULL: it cannot be read */
+int kept_end_pods_here(struct kept_pass *p, struct err *err);
+int kept_mind_strays(struct kept_pass *p, struct err *err);
+
+/* ---- split_brain.c ---- */
+
+/* Writes the baseline of a directory that no pod has had yet. */
+void contest_prepare(struct keep *k, const char *path);
+/* Appends the baseline that base names: {"volume", "node", "path"}. */
+int contest_fetch_baseline(struct keep *k, const json_t *base, struct progress *progress, struct buf *out,
+                           struct err *err);
+/* Afterwards the view is outdated. */
+int contest_decide(struct kept_pass *p, struct err *err);
+int contest_serve_replicas(void *keep, const json_t *question, struct sink answer, struct err *err);
+int contest_serve_baseline(void *keep, const json_t *question, struct sink answer, struct err *err);
+int contest_serve_changes(void *keep, const json_t *question, struct sink answer, struct err *err);
+
+/* ---- split_brain_baselines.c ---- */
+
+/* Fetches the holder's baseline, unless it is here. origin (may be NULL): from the holder's note. A failure
+ * is logged, and the next copy tries again. */
+void contest_keep_baseline(struct keep *k, const json_t *volume, const json_t *origin, struct sink waiting);
+/* The notes of those that are here, by their paths; the caller's. */
+json_t *contest_baselines(const struct keep *k, const char *volume);
+void contest_drop_baselines(const struct keep *k, const char *volume);
+
+/* ---- mount_guard.c, mount_guard_cascade.c ---- */
+
+struct mount_guard *mount_guard_new(struct keep *k);
+void mount_guard_start(struct mount_guard *g);
+void mount_guard_free(struct mount_guard *g); /* after the pool has stopped */
+void mount_guard_wake(struct mount_guard *g);
+/* Whether the volume's data has to stay, at least until a merge has ended. Any thread. */
+bool mount_guard_holds(struct mount_guard *g, const char *volume);
+/* Of the namespace in which this node has mounted it, the caller's; NULL: not known. Any thread. */
+json_t *mount_guard_namespace_uid(struct mount_guard *g, const char *volume);
+int mount_guard_cascades(struct keep *k, const json_t *claim, bool *goes, struct err *err);
+
+/* ---- retained*.c ---- */
+
+json_t *retained_record_new(const struct keep *k, const char *reason); /* the caller's */
+void retained_announce(struct keep *k, const json_t *volume);
+int retained_mind(struct kept_pass *p, struct err *err);
+int retained_follow_pods(struct kept_pass *p, struct err *err);
+int retained_fetch(struct kept_pass *p, struct err *err);
+int retained_swap(struct kept_pass *p, struct err *err);
+void retained_unlock(struct kept *kept);
+int retained_serve_pack(void *keep, const json_t *question, struct sink answer, struct err *err);
+int retained_serve_listing(void *keep, const json_t *question, struct sink answer, struct err *err);
+int retained_serve_diff(void *keep, const json_t *question, struct sink answer, struct err *err);
+
+/* ---- snapshots.c ---- */
+
+int64_t snapshots_run(struct task *task);
+void snapshots_tidy(struct keep *k);
+int snapshots_fill(void *keep, const json_t *claim, const char *folder, struct err *err);
+
+#endif

@@ -1,0 +1,61 @@
+/* Objects, members and pods, as the parts of pkg/storage/replication need them. */
+#include "replication/replication_internal.h"
+
+#include "base/mem.h"
+
+int keep_get(struct keep *k, const struct client_resource *resource, const char *namespace, const char *name,
+             json_t **out, struct err *err)
+{
+    int rc = *name ? client_get(k->client, resource, namespace, name, out, err) : 0;
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* Any tenant can write a claim that names another's volume. */
+int keep_volume_of(struct keep *k, const char *namespace, const char *claim, json_t **volume, struct err *err)
+{
+    json_auto_t *found = NULL, *named = NULL;
+    if (keep_get(k, &keep_claims, namespace, claim, &found, err) ||
+        keep_get(k, &keep_volumes, NULL, json_str_or_empty(found, "spec", "volumeName"), &named, err))
+        return err->code;
+    if (named && !strcmp(json_str_or_empty(named, "spec", "claimRef", "uid"), kube_uid(found)))
+        *volume = json_incref(named);
+    return 0;
+}
+
+int keep_pods_at(struct keep *k, const json_t *volume, const char *path, json_t **pods, struct err *err)
+{
+    mem_auto char *here = mem_printf("spec.nodeName=%s", k->node);
+    json_auto_t *all = NULL;
+    int rc = client_list(k->client, &kube_pods, json_str(volume, "spec", "claimRef", "namespace"), NULL, here,
+                         &all, err);
+    json_t *pod;
+    size_t i;
+    *pods = json_array();
+    json_array_foreach(all, i, pod)
+    {
+        if (!kube_pod_terminal(pod) && claim_volume_used_by(k->data_dir, kube_uid(pod), path))
+            json_array_append(*pods, pod);
+    }
+    return rc;
+}
+
+bool keep_in_use(struct keep *k, const json_t *volume, const char *path)
+{
+    json_auto_t *pods = NULL;
+    struct err err;
+    return claim_volume_used(k->data_dir, path) && (keep_pods_at(k, volume, path, &pods, &err) ||
+                                                    json_array_size(pods) || kept_directory_is_mounted(path));
+}
+
+struct keep_members keep_members(struct keep *k)
+{
+    struct keep_members members = {0};
+    if (k->cluster.members)
+        k->cluster.members(k->cluster.arg, &members);
+    return members;
+}
+
+bool keep_is_merged(struct keep *k)
+{
+    return !k->cluster.is_merged || k->cluster.is_merged(k->cluster.arg);
+}

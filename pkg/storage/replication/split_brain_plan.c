@@ -1,0 +1,118 @@
+/* See split_brain_plan.h. */
+#include "replication/split_brain_plan.h"
+
+#include "codec/json.h"
+#include "volume/local/local_volume_plan.h"
+
+#include <string.h>
+
+#define DISPLACED_MAX 32 /* a node withdraws its entries, unless it never returns */
+
+/* Of the copy that it was restored from; -1 for a directory that the volume began with. */
+static int64_t generation(const json_t *replica)
+{
+    return json_int_or(-1, replica, "note", "origin", "number");
+}
+
+bool contest_descends(const json_t *replica, const json_t *base)
+{
+    const json_t *note = json_at(replica, "note"), *origin = json_at(base, "note", "origin");
+    const char *path = json_str_or_empty(replica, "path");
+    if (json_bool_at(note, "lineage", "reverted"))
+        return false;
+    if (!strcmp(json_str_or_empty(origin, "of"), path))
+        return kept_lineage_has(note, path, origin);
+    return generation(replica) >= generation(base) ||
+           json_equal(json_at(note, "base"), json_at(origin, "id"));
+}
+
+/* NULL: no more than *most replicas descend from any of the bases. */
+static const json_t *best_base(const json_t *bases, const json_t *replicas, const json_t *holder,
+                               size_t *most)
+{
+    const json_t *best = NULL, *base, *replica;
+    size_t i, k;
+    json_array_foreach(bases, i, base)
+    {
+        size_t count = 0;
+        if (!json_bool_at(base, "baseline") || generation(base) < 0 || !contest_descends(holder, base))
+            continue;
+        json_array_foreach(replicas, k, replica) count += contest_descends(replica, base);
+        if (count > *most || (best && count == *most && generation(base) > generation(best))) {
+            best = base;
+            *most = count;
+        }
+    }
+    return best;
+}
+
+const json_t *contest_base(const json_t *replicas, const json_t *baselines, const json_t *holder)
+{
+    size_t most = 1;
+    const json_t *best = best_base(replicas, replicas, holder, &most);
+    return best_base(baselines, replicas, holder, &most) ?: best;
+}
+
+static int64_t score(const json_t *replica)
+{
+    return json_at(replica, "changed")
+               ? json_int_or(0, replica, "changed") + json_int_or(0, replica, "beside")
+               : -1;
+}
+
+static bool beats(const json_t *a, const json_t *b, const char *node)
+{
+    int64_t changed = score(a), other = score(b);
+    bool there = node && changed >= 0 && !strcmp(json_str_or_empty(a, "node"), node);
+    if (there != (node && !strcmp(json_str_or_empty(b, "node"), node)))
+        return there;
+    if (changed != other)
+        return changed > other;
+    if (!changed && json_bool_at(a, "running") != json_bool_at(b, "running"))
+        return json_bool_at(a, "running");
+    if (generation(a) != generation(b))
+        return generation(a) < generation(b);
+    return json_int_or(0, a, "note", "origin", "restored") < json_int_or(0, b, "note", "origin", "restored");
+}
+
+const json_t *contest_winner(const json_t *replicas, const json_t *holder, const char *node)
+{
+    const json_t *best = holder, *replica;
+    size_t i;
+    json_array_foreach(replicas, i, replica)
+    {
+        if (json_at(holder, "changed") && beats(replica, best, node))
+            best = replica;
+    }
+    return best;
+}
+
+/* The copies are of the loser's data: no failover is to use them, and no directory is spare by them. */
+static void change_holder(struct kept_view *v, const json_t *winner)
+{
+    kept_set_copies(v, json_object());
+    json_object_del(v->state, "from");
+    json_object_del(v->state, "last");
+    json_object_del(json_object_get(v->state, "stale"), "path");
+    local_volume_place(v->volume, json_str_or_empty(winner, "node"), json_str_or_empty(winner, "path"));
+}
+
+void contest_record(struct kept_view *v, const json_t *replicas, const json_t *winner, const json_t *base)
+{
+    json_t *displaced = json_object_ensure(v->state, "displaced"), *replica;
+    size_t i;
+    if (winner && strcmp(json_str_or_empty(winner, "path"), local_volume_path(v->volume)) != 0)
+        change_holder(v, winner);
+    json_array_foreach(replicas, i, replica)
+    {
+        if (replica == winner)
+            continue;
+        json_object_set_new(displaced, json_str_or_empty(replica, "path"),
+                            json_pack("{sO sO* sO* sO*}", "node", json_at(replica, "node"), "changedBytes",
+                                      json_at(replica, "changed"), "volumeChangedBytes",
+                                      json_at(winner, "changed"), "common",
+                                      json_at(base, "note", "origin", "id")));
+    }
+    while (json_object_size(displaced) > DISPLACED_MAX)
+        json_object_del(displaced, json_object_iter_key(json_object_iter(displaced)));
+}

@@ -1,0 +1,259 @@
+/* See local_volume_plan.h. Parameters, annotations and texts are those of Rancher's local-path-provisioner.
+ */
+#include "volume/local/local_volume_plan.h"
+
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "object/storage.h"
+
+#include <limits.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#define HOSTNAME "kubernetes.io/hostname"
+#define KEEPING "kept.katena.io/"
+/* Leaves room for the endings of the files beside a directory, and of their temporary files. */
+#define DIRECTORY_NAME_MAX (NAME_MAX - 32)
+
+bool local_volume_wanted(const json_t *claim, const char *node)
+{
+    const char *selected = kube_annotation(claim, STORAGE_SELECTED_NODE);
+    const char *provisioner = kube_annotation(claim, STORAGE_PROVISIONER);
+    return selected && !strcmp(selected, node) && storage_is_built_in(provisioner) &&
+           !*json_str_or_empty(claim, "spec", "volumeName") && !kube_deleting(claim);
+}
+
+/* ---- kept ones ---- */
+
+static bool keeps(const json_t *class)
+{
+    return !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT);
+}
+
+int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct err *err)
+{
+    const char *copies = kube_annotation(volume, KEEPING "copies") ?: "2";
+    const char *every = kube_annotation(volume, KEEPING "every") ?: "5m";
+    const char *failover = kube_annotation(volume, KEEPING "failoverAfter") ?: "5m";
+    const char *freeze = kube_annotation(volume, KEEPING "freezeAtMost") ?: "15s";
+    if (*copies < '1' || *copies > '9' || copies[1])
+        return err_set(err, ERR_INVALID, "copies \"%s\" is not a number from 1 to 9", copies);
+    out->copies = (size_t)(*copies - '0');
+    if (!timefmt_duration(every, &out->every_us) || out->every_us < 1000000)
+        return err_set(err, ERR_INVALID, "every \"%s\" is not a duration of 1s or more", every);
+    if (!timefmt_duration(failover, &out->failover_us))
+        return err_set(err, ERR_INVALID, "failoverAfter \"%s\" is not a duration", failover);
+    if (!timefmt_duration(freeze, &out->freeze_us) || out->freeze_us <= 0)
+        return err_set(err, ERR_INVALID, "freezeAtMost \"%s\" is not a duration above zero", freeze);
+    return 0;
+}
+
+void local_volume_set_keeping(json_t *volume, const json_t *class)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(json_object_get(class, "parameters"), name, value)
+    {
+        mem_auto char *annotation = mem_printf(KEEPING "%s", name);
+        json_object_set(json_at(volume, "metadata", "annotations"), annotation, value);
+    }
+}
+
+/* Its directory has a short name, which leaves room for the ending of the note. */
+static int make_kept(json_t *volume, const json_t *class, const char *root, const char *node, struct err *err)
+{
+    mem_auto char *path = mem_printf("%s/%s_0", root, kube_name(volume));
+    local_volume_set_keeping(volume, class);
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_MADE_BY, STORAGE_KEPT);
+    local_volume_place(volume, node, path);
+    return local_volume_keeping(volume, &(struct local_keeping){0}, err);
+}
+
+/* ---- a new one ---- */
+
+const char *local_volume_limit(const json_t *class)
+{
+    const char *wish = json_str(class, "parameters", "sizeLimit");
+    return wish ? wish : keeps(class) ? LOCAL_LIMIT_NEVER : LOCAL_LIMIT_IF_POSSIBLE;
+}
+
+static int check_limit(const char *wish, struct err *err)
+{
+    if (!strcmp(wish, LOCAL_LIMIT_IF_POSSIBLE) || !strcmp(wish, LOCAL_LIMIT_ALWAYS) ||
+        !strcmp(wish, LOCAL_LIMIT_NEVER))
+        return 0;
+    return err_set(err, ERR_INVALID,
+                   "sizeLimit \"%s\" is not one of " LOCAL_LIMIT_IF_POSSIBLE ", " LOCAL_LIMIT_ALWAYS
+                   " and " LOCAL_LIMIT_NEVER,
+                   wish);
+}
+
+static int check_claim(const json_t *claim, const json_t *class, struct err *err)
+{
+    size_t i;
+    json_t *value;
+    const char *name;
+    if (!strcmp(json_str_or_empty(claim, "spec", "volumeMode"), "Block"))
+        return err_set(err, ERR_INVALID, STORAGE_LOCAL " does not support block volume provisioning");
+    if (json_at(claim, "spec", "selector"))
+        return err_set(err, ERR_INVALID, "claim.Spec.Selector is not supported");
+    if (json_at(claim, "spec", "dataSourceRef") && !storage_snapshot_of(claim))
+        return err_set(err, ERR_INVALID,
+                       "the only data source is a ClaimSnapshot of " STORAGE_SNAPSHOT_GROUP
+                       " in the claim's namespace");
+    json_array_foreach(json_at(claim, "spec", "accessModes"), i, value)
+    {
+        if (strncmp(json_or_empty_(value), "ReadWriteOnce", strlen("ReadWriteOnce")) != 0)
+            return err_set(err, ERR_INVALID,
+                           "NodePath only supports ReadWriteOnce and ReadWriteOncePod (1.22+) access modes");
+    }
+    json_object_foreach(json_object_get(class, "parameters"), name, value)
+    {
+        if (keeps(class) ? !strcmp(name, "copies") || !strcmp(name, "every") ||
+                               !strcmp(name, "failoverAfter") || !strcmp(name, "freezeAtMost")
+                         : !strcmp(name, "sizeLimit"))
+            continue;
+        if (keeps(class) || strcmp(name, "nodePath") != 0)
+            return err_set(err, ERR_INVALID, "the parameter \"%s\" of the StorageClass is not supported",
+                           name);
+        if (*json_or_empty_(value) != '/')
+            return err_set(err, ERR_INVALID, "nodePath \"%s\" is not absolute", json_or_empty_(value));
+    }
+    return check_limit(local_volume_limit(class), err);
+}
+
+/* Two parts of a cut cluster may each make a volume for one claim. Neither takes the other's name, so both
+ * are there afterwards. */
+static char *volume_name(const json_t *claim, const char *node)
+{
+    uint8_t digest[crypto_generichash_BYTES_MIN];
+    crypto_generichash(digest, sizeof(digest), (const unsigned char *)node, strlen(node), NULL, 0);
+    return mem_printf("pvc-%s-%02x%02x%02x%02x", kube_uid(claim), digest[0], digest[1], digest[2], digest[3]);
+}
+
+/* The beginning is what tells it apart. */
+static char *directory_of(const json_t *claim, const json_t *class, const char *root, const char *name)
+{
+    const char *own = json_str(class, "parameters", "nodePath");
+    mem_auto char *last = mem_printf("%s_%s_%s", name, kube_namespace(claim), kube_name(claim));
+    return mem_printf("%s/%.*s", own ? own : root, DIRECTORY_NAME_MAX, last);
+}
+
+/* The claim may say it, or its class. A hostPath that is not there would be made, without its limit. */
+static json_t *source_of(const json_t *claim, const json_t *class, const char *path)
+{
+    const char *type = kube_annotation(claim, "volumeType");
+    type = type ? type : kube_annotation(class, "defaultVolumeType");
+    return (type && !strcmp(type, "local")) || !strcmp(local_volume_limit(class), LOCAL_LIMIT_ALWAYS)
+               ? json_pack("{s{ss}}", "local", "path", path)
+               : json_pack("{s{ss ss}}", "hostPath", "path", path, "type", "DirectoryOrCreate");
+}
+
+static json_t *affinity_to(const char *node)
+{
+    return json_pack("{s{s[{s[{ss ss s[s]}]}]}}", "required", "nodeSelectorTerms", "matchExpressions", "key",
+                     HOSTNAME, "operator", "In", "values", node);
+}
+
+json_t *local_volume_new(const json_t *claim, const json_t *class, const char *root, const char *node,
+                         struct err *err)
+{
+    if (check_claim(claim, class, err))
+        return NULL;
+    mem_auto char *name = volume_name(claim, node), *path = directory_of(claim, class, root, name);
+    json_t *spec = source_of(claim, class, path);
+    json_object_set(spec, "accessModes", json_at(claim, "spec", "accessModes"));
+    json_object_set_new(
+        spec, "capacity",
+        json_pack("{sO}", "storage", json_at(claim, "spec", "resources", "requests", "storage")));
+    json_object_set_new(spec, "claimRef",
+                        json_pack("{ss ss ss ss ss}", "kind", "PersistentVolumeClaim", "apiVersion", "v1",
+                                  "namespace", kube_namespace(claim), "name", kube_name(claim), "uid",
+                                  kube_uid(claim)));
+    json_object_set_new(spec, "nodeAffinity", affinity_to(node));
+    json_set_str(spec, "persistentVolumeReclaimPolicy", json_str_or_empty(class, "reclaimPolicy"));
+    json_set_str(spec, "storageClassName", kube_name(class));
+    json_auto_t *volume =
+        json_pack("{ss ss s{ss s{ss} s[s]} so}", "apiVersion", "v1", "kind", "PersistentVolume", "metadata",
+                  "name", name, "annotations", STORAGE_MADE_BY, STORAGE_LOCAL, "finalizers",
+                  STORAGE_DATA_FINALIZER, "spec", spec);
+    return keeps(class) && make_kept(volume, class, root, node, err) ? NULL : json_incref(volume);
+}
+
+void local_volume_place(json_t *volume, const char *node, const char *path)
+{
+    json_t *spec = json_object_get(volume, "spec");
+    json_t *source = json_pack("{ss}", "path", path);
+    json_object_del(spec, "hostPath");
+    json_object_set_new(spec, "local", source);
+    json_object_set_new(spec, "nodeAffinity", affinity_to(node));
+}
+
+const char *local_volume_node(const json_t *volume)
+{
+    const json_t *term =
+        json_array_get(json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms"), 0);
+    const json_t *expression = json_array_get(json_object_get(term, "matchExpressions"), 0);
+    return json_or_empty_(json_array_get(json_object_get(expression, "values"), 0));
+}
+
+const char *local_volume_path(const json_t *volume)
+{
+    const char *path = json_str(volume, "spec", "local", "path");
+    return path ? path : json_str_or_empty(volume, "spec", "hostPath", "path");
+}
+
+bool local_volume_has_own_directory(const json_t *volume)
+{
+    const char *last = strrchr(local_volume_path(volume), '/'), *name = kube_name(volume);
+    return last && *name && !strncmp(last + 1, name, strlen(name)) && last[1 + strlen(name)] == '_';
+}
+
+/* ---- its growth, and its end ---- */
+
+bool local_volume_is_here(const json_t *volume, const char *node)
+{
+    json_auto_t *here = affinity_to(node);
+    const char *maker = kube_annotation(volume, STORAGE_MADE_BY);
+    return storage_is_built_in(maker) && json_equal(json_at(volume, "spec", "nodeAffinity"), here);
+}
+
+bool local_volume_outgrown(const json_t *claim)
+{
+    const json_t *has = json_at(claim, "status", "capacity");
+    return has && storage_size(json_at(claim, "spec", "resources", "requests")) > storage_size(has);
+}
+
+/* Also where the volume says so much already: the binder of an older release writes that by itself. */
+bool local_volume_grows(const json_t *volume, const json_t *claim, const char *node)
+{
+    return claim && local_volume_is_here(volume, node) && kube_annotation(volume, STORAGE_LIMITED_BY) &&
+           storage_is_for(volume, claim) &&
+           storage_size(json_at(claim, "spec", "resources", "requests")) >=
+               storage_size(json_at(volume, "spec", "capacity"));
+}
+
+/* Its claim was deleted, and did not only vanish: while histories are merged, one may be away for a moment.
+ */
+static bool is_given_up(const json_t *volume, const json_t *claim)
+{
+    const char *uid = json_str_or_empty(volume, "spec", "claimRef", "uid");
+    const char *given_up = kube_annotation(volume, STORAGE_GIVEN_UP);
+    return !strcmp(json_str_or_empty(volume, "status", "phase"), "Released") && given_up &&
+           !strcmp(given_up, uid) && strcmp(kube_uid(claim), uid) != 0;
+}
+
+enum local_volume_end local_volume_end(const json_t *volume, const json_t *claim, const char *node)
+{
+    bool removes = !strcmp(json_str_or_empty(volume, "spec", "persistentVolumeReclaimPolicy"), "Delete");
+    if (!local_volume_is_here(volume, node))
+        return LOCAL_VOLUME_STAYS;
+    if (kube_deleting(volume))
+        return kube_has_finalizer(volume, STORAGE_VOLUME_FINALIZER) ? LOCAL_VOLUME_STAYS
+               : removes                                            ? LOCAL_VOLUME_REMOVE
+                                                                    : LOCAL_VOLUME_FORGET;
+    return removes && is_given_up(volume, claim) ? LOCAL_VOLUME_REMOVE : LOCAL_VOLUME_STAYS;
+}

@@ -1,0 +1,62 @@
+/* What the provisioner of local volumes makes of a claim, and when a volume's data may go. Pure. */
+#ifndef KATENA_VOLUME_LOCAL_VOLUME_PLAN_H
+#define KATENA_VOLUME_LOCAL_VOLUME_PLAN_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The parameter sizeLimit of a class. */
+#define LOCAL_LIMIT_IF_POSSIBLE "IfPossible"
+#define LOCAL_LIMIT_ALWAYS "Always"
+#define LOCAL_LIMIT_NEVER "Never"
+const char *local_volume_limit(const json_t *class);
+
+/* The parameters of a class of kept volumes, which each of them has as annotations. */
+struct local_keeping {
+    size_t copies;
+    int64_t every_us, failover_us, freeze_us;
+};
+int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct err *err);
+void local_volume_set_keeping(json_t *volume, const json_t *class);
+/* Behind the path of a kept volume's directory, that of its note (replication/kept_plan.h). */
+#define LOCAL_KEPT_NOTE ".kept"
+/* Likewise: replication/baseline.h, replication/retained_swap.c, claim_volume_lock. */
+#define LOCAL_BASELINE ".baseline"
+#define LOCAL_SWAP_JOURNAL ".swap"
+#define LOCAL_LOCK ".lock"
+
+/* Whether the claim wants a volume that is this node's to make. */
+bool local_volume_wanted(const json_t *claim, const char *node);
+
+/* The PersistentVolume for a claim, with the path of its directory, which is below root unless the class says
+ * where. The caller owns it. NULL: such a volume cannot be made; err says why. */
+json_t *local_volume_new(const json_t *claim, const json_t *class, const char *root, const char *node,
+                         struct err *err);
+/* Where the data of a volume lies; "": elsewhere than in a directory. Borrowed. */
+const char *local_volume_path(const json_t *volume);
+
+/* Its node, borrowed ("": none); whether that is this one, and made it; and the setting of both. */
+const char *local_volume_node(const json_t *volume);
+bool local_volume_is_here(const json_t *volume, const char *node);
+void local_volume_place(json_t *volume, const char *node, const char *path);
+
+/* Whether that directory is named as local_volume_new does it: who writes a volume by hand could name any. */
+bool local_volume_has_own_directory(const json_t *volume);
+
+/* Whether the claim asks for more than it has. */
+bool local_volume_outgrown(const json_t *claim);
+/* Whether the volume is that claim's, and has a limit that this node is to set to what it asks for. */
+bool local_volume_grows(const json_t *volume, const json_t *claim, const char *node);
+
+enum local_volume_end {
+    LOCAL_VOLUME_STAYS,
+    LOCAL_VOLUME_REMOVE, /* with its data */
+    LOCAL_VOLUME_FORGET, /* the data stays */
+};
+/* What is due for a volume of this node. claim: the one of the name in claimRef; NULL: there is none. */
+enum local_volume_end local_volume_end(const json_t *volume, const json_t *claim, const char *node);
+
+#endif

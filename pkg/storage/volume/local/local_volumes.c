@@ -1,0 +1,345 @@
+/* See local_volumes.h. The watches' callbacks note names of claims and volumes; one task works on them. */
+#include "volume/local/local_volumes.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/thread_pool.h"
+#include "base/tree_remove.h"
+#include "client/event.h"
+#include "client/kube.h"
+#include "client/task_pool.h"
+#include "codec/json.h"
+#include "object/storage.h"
+#include "pack/flow.h"
+#include "volume/claim_volume.h"
+#include "volume/local/kept_lineage.h"
+#include "volume/local/local_volume_plan.h"
+#include "volume/local/size_limit.h"
+#include "volume/volume.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <pthread.h>
+#include <string.h>
+#include <unistd.h>
+
+/* After a failure: a pod that ends still has the volume for a moment. */
+#define RETRY_MIN_US INT64_C(100000)
+#define RETRY_MAX_US INT64_C(30000000)
+
+static const struct client_resource claims = {"", "v1", "persistentvolumeclaims"};
+static const struct client_resource volumes = {"", "v1", "persistentvolumes"};
+static const struct client_resource classes = {"storage.k8s.io", "v1", "storageclasses"};
+
+struct local_volumes {
+    struct client *client;
+    struct event_recorder *events;
+    char *data_dir, *root, *node;
+    struct local_volumes_copies copies;
+    struct pool *pool;
+    struct task task;
+    int64_t retry_us; /* task: how long to wait after the next failure */
+    struct client_watch *claim_watch, *volume_watch;
+    atomic_bool stopping;
+    pthread_mutex_t lock;
+    json_t *due; /* under lock: "ns/name" of claims, "name" of volumes; false: it has failed */
+};
+
+static void note(struct local_volumes *l, const json_t *object)
+{
+    char key[KUBE_KEY_MAX];
+    kube_key(key, object);
+    pthread_mutex_lock(&l->lock);
+    json_object_set_new(l->due, key, json_true());
+    pthread_mutex_unlock(&l->lock);
+    pool_schedule(l->pool, &l->task, 0);
+}
+
+static void on_claim(void *arg, enum client_event event, const json_t *claim)
+{
+    struct local_volumes *l = arg;
+    if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
+        (local_volume_wanted(claim, l->node) || local_volume_outgrown(claim)))
+        note(l, claim);
+}
+
+/* Whatever it is bound to: who has it is looked at then. */
+static void on_volume(void *arg, enum client_event event, const json_t *volume)
+{
+    struct local_volumes *l = arg;
+    if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
+        local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS)
+        note(l, volume);
+    if (l->copies.on_volume)
+        l->copies.on_volume(l->copies.arg, event, volume);
+}
+
+/* ---- making ---- */
+
+static void tell_failure(struct local_volumes *l, const json_t *claim, const struct err *err)
+{
+    event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "ProvisioningFailed",
+                      "failed to provision volume with StorageClass \"%s\": %s", storage_class(claim),
+                      err->message);
+}
+
+/* Of a new volume: who deleted the claim meanwhile did not know of it, and nobody else would remove it. */
+static int check_claim(struct local_volumes *l, const json_t *claim, const json_t *volume, struct err *err)
+{
+    json_auto_t *now = NULL;
+    client_await_settled(l->client, &l->stopping);
+    int rc = client_get(l->client, &claims, kube_namespace(claim), kube_name(claim), &now, err);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    bool has_one = *json_str_or_empty(now, "spec", "volumeName");
+    if (!strcmp(kube_uid(now), kube_uid(claim)) && (has_one || !kube_deleting(now)))
+        return 0;
+    mem_auto char *dir = realpath(local_volume_path(volume), NULL);
+    if (!dir || rmdir(dir) != 0)
+        return 0; /* what has contents is not new */
+    rc = client_delete(l->client, &volumes, NULL, kube_name(volume), NULL, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* A directory without the mark beside it is not written to: its volume may only be away for a merge. */
+static int make_filled(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
+                       struct err *err)
+{
+    const char *path = local_volume_path(volume);
+    mem_auto char *held = mem_strdup(path);
+    const char *parent = dirname(held);
+    mem_auto char *mark = mem_printf("%s/%s.filling", parent, kube_name(volume));
+    if (!l->copies.fill)
+        return err_set(err, ERR_INVALID, "this node has no snapshots");
+    if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0 && access(mark, F_OK) != 0)
+        return size_limit_make(volume, local_volume_limit(class), err);
+    int rc = volume_make_dirs(parent, 0755, err) ?: file_replace_durably(mark, "", 0, err);
+    rc = rc ?: size_limit_make(volume, local_volume_limit(class), err);
+    rc = rc ?: l->copies.fill(l->copies.arg, claim, path, err);
+    if (rc && (size_limit_end(volume, &(struct err){0}) || tree_remove(path) != 0))
+        return rc;
+    return (unlink(mark) == 0 && flow_sync(parent)) || rc ? rc : err_set_errno(err, "remove %s", mark);
+}
+
+/* The directory comes first: a volume always leads to one. Whoever runs in the pod may write to it. */
+static int make(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
+                struct err *err)
+{
+    json_auto_t *made = NULL;
+    int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &made, err);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
+    rc = storage_snapshot_of(claim) ? make_filled(l, claim, class, volume, err)
+                                    : size_limit_make(volume, local_volume_limit(class), err);
+    if (!rc)
+        rc = client_create(l->client, &volumes, NULL, volume, NULL, err);
+    if (rc == ERR_EXISTS)
+        return 0;
+    if (rc) {
+        tell_failure(l, claim, err);
+        return rc;
+    }
+    event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "ProvisioningSucceeded",
+                      "Successfully provisioned volume %s", kube_name(volume));
+    if (!kube_annotation(volume, STORAGE_LIMITED_BY) &&
+        strcmp(local_volume_limit(class), LOCAL_LIMIT_IF_POSSIBLE) == 0)
+        event_record_kind(
+            l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "SizeNotEnforced",
+            "The size of the claim is not enforced: the file system on node %s has no quotas. A StorageClass "
+            "with the parameter sizeLimit: Always enforces sizes on any file system",
+            l->node);
+    return check_claim(l, claim, volume, err);
+}
+
+/* The binder tells the claim once the volume says so. */
+static int grow(struct local_volumes *l, const json_t *claim, struct err *err)
+{
+    const char *name = json_str_or_empty(claim, "spec", "volumeName");
+    const json_t *wanted = json_at(claim, "spec", "resources", "requests");
+    json_auto_t *volume = NULL;
+    int rc = client_get(l->client, &volumes, NULL, name, &volume, err);
+    if (rc || !local_volume_grows(volume, claim, l->node))
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    rc = size_limit_grow(volume, storage_size(wanted), err);
+    if (rc) {
+        event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING,
+                          "VolumeResizeFailed", "%s", err->message);
+        return rc;
+    }
+    json_auto_t *patch =
+        json_pack("{s{s{sO}}}", "spec", "capacity", "storage", json_object_get(wanted, "storage"));
+    return client_patch(l->client, &volumes, NULL, NULL, name, CLIENT_PATCH_MERGE, patch, NULL, err);
+}
+
+static int provision(struct local_volumes *l, const char *namespace, const char *name, struct err *err)
+{
+    json_auto_t *claim = NULL, *class = NULL;
+    int rc = client_get(l->client, &claims, namespace, name, &claim, err);
+    if (*json_str_or_empty(claim, "spec", "volumeName"))
+        return grow(l, claim, err);
+    if (rc || !local_volume_wanted(claim, l->node))
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    rc = client_get(l->client, &classes, NULL, storage_class(claim), &class, err);
+    if (rc)
+        return rc;
+    json_auto_t *volume = local_volume_new(claim, class, l->root, l->node, err);
+    if (volume)
+        return make(l, claim, class, volume, err);
+    tell_failure(l, claim, err); /* until its user changes something */
+    return 0;
+}
+
+/* ---- removing ---- */
+
+static int remove_data(struct local_volumes *l, const json_t *volume, struct err *err)
+{
+    const char *path = local_volume_path(volume);
+    if (!local_volume_has_own_directory(volume))
+        return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
+    if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT)
+        return 0; /* it was removed before */
+    if (claim_volume_used(l->data_dir, path))
+        return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
+    if (size_limit_end(volume, err))
+        return err->code;
+    if (tree_remove(path) != 0)
+        return err_set_errno(err, "remove %s", path);
+    log_info("storage", "removed the data of volume %s", kube_name(volume));
+    return 0;
+}
+
+/* The volume may have been retained since it was read, after which nothing holds it. */
+static int check_removable(struct local_volumes *l, const json_t *volume, struct err *err)
+{
+    json_auto_t *now = NULL;
+    if (!l->copies.holds)
+        return 0;
+    if (l->copies.holds(l->copies.arg, kube_name(volume)))
+        return err_set(err, ERR_CONFLICT, "its deletion may come from another side of a partition");
+    int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &now, err);
+    return rc || json_equal(now, volume) ? rc : err_set(err, ERR_CONFLICT, "the volume has changed");
+}
+
+static int let_go(struct local_volumes *l, json_t *volume, struct err *err)
+{
+    json_t *finalizers = json_at(volume, "metadata", "finalizers");
+    if (local_volume_has_own_directory(volume))
+        kept_note_remove(local_volume_path(volume)); /* or data that is to stay would become a volume again */
+    for (size_t i = json_array_size(finalizers); i-- > 0;)
+        if (!strcmp(json_or_empty_(json_array_get(finalizers, i)), STORAGE_DATA_FINALIZER))
+            json_array_remove(finalizers, i);
+    return client_update(l->client, &volumes, NULL, volume, NULL, err);
+}
+
+static int find_claim(struct local_volumes *l, const json_t *volume, json_t **claim, struct err *err)
+{
+    const json_t *ref = json_at(volume, "spec", "claimRef");
+    int rc = ref ? client_get(l->client, &claims, json_str_or_empty(ref, "namespace"),
+                              json_str_or_empty(ref, "name"), claim, err)
+                 : 0;
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* A volume that is not being deleted yet comes again once it is. */
+static int end(struct local_volumes *l, const char *name, struct err *err)
+{
+    json_auto_t *volume = NULL, *claim = NULL;
+    client_await_settled(l->client, &l->stopping);
+    int rc = client_get(l->client, &volumes, NULL, name, &volume, err);
+    if (!rc)
+        rc = find_claim(l, volume, &claim, err);
+    enum local_volume_end due = rc ? LOCAL_VOLUME_STAYS : local_volume_end(volume, claim, l->node);
+    if (!rc && due == LOCAL_VOLUME_REMOVE)
+        rc = check_removable(l, volume, err) ?: remove_data(l, volume, err);
+    if (rc && due == LOCAL_VOLUME_REMOVE && rc != ERR_CONFLICT)
+        event_record_kind(l->events, "v1", "PersistentVolume", volume, EVENT_WARNING, "VolumeFailedDelete",
+                          "%s", err->message);
+    if (!rc && due != LOCAL_VOLUME_STAYS)
+        rc = kube_deleting(volume) ? let_go(l, volume, err)
+                                   : client_delete(l->client, &volumes, NULL, name, NULL, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* ---- the task ---- */
+
+static int work(struct local_volumes *l, const char *key)
+{
+    struct err err = {0};
+    mem_auto char *parts = mem_strdup(key);
+    const char *namespace, *name;
+    kube_key_split(parts, &namespace, &name);
+    int rc = *namespace ? provision(l, namespace, name, &err) : end(l, name, &err);
+    if (rc)
+        log_write(rc == ERR_CONFLICT ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN, "storage", "%s: %s", key,
+                  err.message);
+    return rc;
+}
+
+static int64_t run(struct task *task)
+{
+    struct local_volumes *l = (struct local_volumes *)((char *)task - offsetof(struct local_volumes, task));
+    json_auto_t *failed = json_object();
+    const char *key;
+    json_t *value;
+    pthread_mutex_lock(&l->lock);
+    json_auto_t *due = l->due;
+    l->due = json_object();
+    pthread_mutex_unlock(&l->lock);
+    json_object_foreach(due, key, value)
+    {
+        if (l->stopping || !work(l, key))
+            continue;
+        json_object_set_new(failed, key, json_false());
+        if (json_is_true(value)) /* it is not to wait as long as one that fails again and again */
+            l->retry_us = RETRY_MIN_US;
+    }
+    pthread_mutex_lock(&l->lock);
+    json_object_update_missing(l->due, failed);
+    pthread_mutex_unlock(&l->lock);
+    if (!json_object_size(failed)) {
+        l->retry_us = RETRY_MIN_US;
+        return POOL_NEVER;
+    }
+    int64_t delay = l->retry_us;
+    l->retry_us = delay * 2 < RETRY_MAX_US ? delay * 2 : RETRY_MAX_US;
+    return clock_mono_us() + delay;
+}
+
+struct local_volumes *local_volumes_start(const struct local_volumes_options *options)
+{
+    struct local_volumes *l = mem_zalloc(sizeof(*l));
+    l->client = options->client;
+    l->events = event_recorder_new(l->client, STORAGE_LOCAL, options->node_name);
+    l->data_dir = mem_strdup(options->data_dir);
+    l->root = mem_printf("%s/storage", options->data_dir);
+    l->node = mem_strdup(options->node_name);
+    l->copies = options->copies;
+    l->pool = task_pool_new("local-volumes");
+    l->retry_us = RETRY_MIN_US;
+    l->due = json_object();
+    pthread_mutex_init(&l->lock, NULL);
+    task_init(&l->task, run, NULL);
+    l->claim_watch = client_watch_start(l->client, &claims, NULL, NULL, on_claim, l);
+    l->volume_watch = client_watch_start(l->client, &volumes, NULL, NULL, on_volume, l);
+    return l;
+}
+
+void local_volumes_stop(struct local_volumes *l)
+{
+    if (!l)
+        return;
+    l->stopping = true;
+    client_watch_stop(l->claim_watch);
+    client_watch_stop(l->volume_watch);
+    pool_free(l->pool);
+    event_recorder_free(l->events);
+    json_decref(l->due);
+    pthread_mutex_destroy(&l->lock);
+    free(l->data_dir);
+    free(l->root);
+    free(l->node);
+    free(l);
+}

@@ -1,0 +1,83 @@
+/* See size_limit.h. */
+#include "volume/local/size_limit.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "object/storage.h"
+#include "volume/local/local_volume_plan.h"
+#include "volume/volume.h"
+
+#include <libgen.h>
+#include <string.h>
+
+/* In the order in which they are tried. */
+static const struct size_limit_way *const ways[] = {&size_limit__project, &size_limit__btrfs,
+                                                    &size_limit__image};
+#define WAYS (sizeof(ways) / sizeof(*ways))
+
+/* *held is the caller's to free when the place is done with. */
+static struct size_limit_place place_of(const json_t *volume, char **held)
+{
+    *held = mem_strdup(local_volume_path(volume));
+    return (struct size_limit_place){local_volume_path(volume), dirname(*held), kube_name(volume)};
+}
+
+static const struct size_limit_way *way_of(const json_t *volume)
+{
+    const char *name = kube_annotation(volume, STORAGE_LIMITED_BY);
+    for (size_t i = 0; name && i < WAYS; i++)
+        if (!strcmp(ways[i]->name, name) && local_volume_has_own_directory(volume))
+            return ways[i];
+    return NULL;
+}
+
+/* An image takes all its room at once, which has to be asked for. */
+static bool is_wished(const struct size_limit_way *way, const char *wish)
+{
+    return !strcmp(wish, LOCAL_LIMIT_ALWAYS) ||
+           (!strcmp(wish, LOCAL_LIMIT_IF_POSSIBLE) && way != &size_limit__image);
+}
+
+int size_limit_make(json_t *volume, const char *wish, struct err *err)
+{
+    mem_auto char *held = NULL;
+    struct size_limit_place place = place_of(volume, &held);
+    int rc = volume_make_dirs(place.parent, 0755, err);
+    if (rc)
+        return rc;
+    for (size_t i = 0; i < WAYS; i++) {
+        rc = is_wished(ways[i], wish)
+                 ? ways[i]->make(&place, storage_size(json_at(volume, "spec", "capacity")), err)
+                 : ERR_METHOD;
+        if (rc == ERR_METHOD)
+            continue;
+        json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_LIMITED_BY, ways[i]->name);
+        return rc;
+    }
+    return volume_make_dirs(place.path, 0777, err);
+}
+
+int size_limit_open(const json_t *volume, struct err *err)
+{
+    mem_auto char *held = NULL;
+    struct size_limit_place place = place_of(volume, &held);
+    const struct size_limit_way *way = way_of(volume);
+    return way && way->open ? way->open(&place, err) : 0;
+}
+
+int size_limit_grow(const json_t *volume, int64_t bytes, struct err *err)
+{
+    mem_auto char *held = NULL;
+    struct size_limit_place place = place_of(volume, &held);
+    const struct size_limit_way *way = way_of(volume);
+    return way ? way->grow(&place, bytes, err) : 0;
+}
+
+int size_limit_end(const json_t *volume, struct err *err)
+{
+    mem_auto char *held = NULL;
+    struct size_limit_place place = place_of(volume, &held);
+    const struct size_limit_way *way = way_of(volume);
+    return way ? way->end(&place, err) : 0;
+}

@@ -1,0 +1,159 @@
+/*
+ * A volume with an ext4 of its own; see size_limit.h. Beside the volume's path lie NAME.img and NAME, where
+ * that is mounted. The path itself is a link to NAME/data: so pods see no lost+found, and while the image is
+ * not mounted the link leads nowhere, and nobody begins with an empty directory, not even an older release.
+ */
+#include "volume/local/size_limit.h"
+
+#include "base/mem.h"
+#include "base/mounts.h"
+#include "base/disk_space.h"
+#include "volume/drivers/host_program.h"
+#include "volume/volume.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/loop.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#define IMAGE_MIN (16 << 20) /* with room for a journal */
+#define SPARE_PERCENT 10     /* of the disk: at half of it pods are evicted */
+
+static char *beside(const struct size_limit_place *place, const char *ending)
+{
+    return mem_printf("%s/%s%s", place->parent, place->name, ending);
+}
+
+/* In an image with holes, a full disk would show as I/O errors. */
+static int allocate(const char *image, int64_t bytes, struct err *err)
+{
+    struct statvfs fs;
+    struct stat st;
+    int rc = 0, fd = open(image, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return err_set_errno(err, "open %s", image);
+    bytes = bytes < IMAGE_MIN ? IMAGE_MIN : bytes;
+    if (fstat(fd, &st) != 0 || fstatvfs(fd, &fs) != 0)
+        rc = err_set_errno(err, "stat %s", image);
+    else if (bytes > st.st_size &&
+             (uint64_t)(bytes - st.st_size) + space_share(&fs, SPARE_PERCENT) > space_free(&fs))
+        rc = err_set(err, ERR_TOO_LARGE, "the disk of %s has no space for %lld bytes", image,
+                     (long long)bytes);
+    else if (fallocate(fd, 0, 0, bytes) != 0 || fsync(fd) != 0)
+        rc = err_set_errno(err, "allocate %s", image);
+    close(fd);
+    return rc;
+}
+
+/* Asks something of the loop device that is mounted at point; *device, its path, is the caller's. */
+static int loop_control(const char *point, unsigned long request, char **device, struct err *err)
+{
+    struct stat st = {0};
+    stat(point, &st);
+    mem_auto char *number = mem_printf("/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev)),
+                  *real = realpath(number, NULL);
+    if (!real)
+        return err_set_errno(err, "find the device of %s", point);
+    *device = mem_printf("/dev%s", strrchr(real, '/'));
+    int fd = open(*device, O_RDONLY | O_CLOEXEC);
+    int rc = fd < 0 || ioctl(fd, request, 1UL) != 0 ? err_set_errno(err, "%s", *device) : 0;
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+/* mount takes the loop device that the image has already, if any, so that it is never in use twice. */
+static int mount_image(const char *image, const char *point, struct err *err)
+{
+    const char *argv[] = {"mount", "-t", "ext4", "-o", "loop,noinit_itable", image, point, NULL};
+    mem_auto char *device = NULL;
+    int rc = volume_make_dirs(point, 0755, err);
+    if (!rc)
+        rc = host_program_run(argv, 0, err);
+    if (!rc) /* where it cannot, pages are cached twice */
+        loop_control(point, LOOP_SET_DIRECT_IO, &device, NULL);
+    return rc;
+}
+
+static int image_open(const struct size_limit_place *place, struct err *err)
+{
+    static pthread_mutex_t one = PTHREAD_MUTEX_INITIALIZER;
+    mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
+    pthread_mutex_lock(&one);
+    int rc = mounts_has(point) ? 0 : mount_image(image, point, err);
+    pthread_mutex_unlock(&one);
+    return rc;
+}
+
+/* An image that has its name is whole, and is never formatted again. */
+static int format(const struct size_limit_place *place, int64_t bytes, struct err *err)
+{
+    mem_auto char *image = beside(place, ".img"), *fresh = beside(place, ".new");
+    const char *argv[] = {
+        "mkfs.ext4", "-q", "-b4096", "-m0", "-Enodiscard,lazy_itable_init,lazy_journal_init", fresh, NULL};
+    if (access(image, F_OK) == 0)
+        return 0;
+    unlink(fresh);
+    int rc = allocate(fresh, bytes, err);
+    if (!rc)
+        rc = host_program_run(argv, 0, err);
+    if (!rc && rename(fresh, image) != 0)
+        rc = err_set_errno(err, "rename %s", fresh);
+    unlink(fresh);
+    return rc;
+}
+
+static int sync_dir(const char *dir, struct err *err)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd < 0 || fsync(fd) != 0 ? err_set_errno(err, "sync %s", dir) : 0;
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+static int image_make(const struct size_limit_place *place, int64_t bytes, struct err *err)
+{
+    mem_auto char *data = beside(place, "/data"), *relative = mem_printf("%s/data", place->name);
+    int rc = format(place, bytes, err);
+    if (!rc)
+        rc = image_open(place, err);
+    if (!rc)
+        rc = volume_make_dirs(data, 0777, err);
+    if (!rc && symlink(relative, place->path) != 0 && errno != EEXIST)
+        rc = err_set_errno(err, "link %s", place->path);
+    if (!rc)
+        rc = sync_dir(data, err);
+    return rc ? rc : sync_dir(place->parent, err);
+}
+
+static int image_grow(const struct size_limit_place *place, int64_t bytes, struct err *err)
+{
+    mem_auto char *image = beside(place, ".img"), *point = beside(place, ""), *device = NULL;
+    int rc = image_open(place, err);
+    if (!rc)
+        rc = allocate(image, bytes, err);
+    if (!rc)
+        rc = loop_control(point, LOOP_SET_CAPACITY, &device, err);
+    const char *argv[] = {"resize2fs", device, NULL};
+    return rc ? rc : host_program_run(argv, 0, err);
+}
+
+static int image_end(const struct size_limit_place *place, struct err *err)
+{
+    mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
+    if (mounts_has(point) && umount2(point, UMOUNT_NOFOLLOW) != 0)
+        return err_set_errno(err, "unmount %s", point);
+    rmdir(point);
+    return unlink(image) == 0 || errno == ENOENT ? 0 : err_set_errno(err, "remove %s", image);
+}
+
+const struct size_limit_way size_limit__image = {
+    .name = "image", .make = image_make, .open = image_open, .grow = image_grow, .end = image_end};

@@ -1,0 +1,30 @@
+/* What fails again and again is tried more and more rarely. */
+#include "unit.h"
+
+#include "controller/backoff.h"
+
+#define SECOND 1000000LL
+
+static void test_waits_double(void **state)
+{
+    (void)state;
+    struct delays d;
+    delays_init(&d);
+    int64_t now = 1000 * SECOND;
+    assert_int_equal(delays_ask(&d, "a", now), 0);
+    assert_int_equal(delays_ask(&d, "a", now), SECOND);
+    assert_int_equal(delays_ask(&d, "b", now), 0);
+    now += SECOND;
+    assert_int_equal(delays_ask(&d, "a", now), 0);
+    assert_int_equal(delays_ask(&d, "a", now + SECOND / 2), SECOND * 3 / 2);
+    for (int i = 0; i < 20; i++)
+        now += delays_ask(&d, "a", now);
+    assert_int_equal(delays_ask(&d, "a", now), 900 * SECOND);
+    assert_int_equal(delays_ask(&d, "a", now + 2000 * SECOND), 0);
+    assert_int_equal(delays_ask(&d, "a", now + 2000 * SECOND), SECOND);
+    assert_int_equal(json_object_size(d.items), 1);
+    delays_free(&d);
+}
+
+static const struct CMUnitTest tests[] = {cmocka_unit_test(test_waits_double)};
+UNIT_MAIN(tests)

@@ -1,0 +1,315 @@
+/* Three nodes with real directories and copies. A volume leaves node a and fails over twice before a is back.
+ */
+#include "unit.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "helpers/node_features.h"
+#include "fake_client.h"
+#include "json_text.h"
+#include "replication/replication_internal.h"
+#include "replication/retained_plan.h"
+#include "scratch.h"
+
+#define PATIENCE_US (120 * KEEP_SECOND)
+#define NODES 3
+
+struct node {
+    char name[2];
+    struct scratch dir;
+    struct keep_options options;
+    struct keep *keep;
+    struct local_volumes_copies hooks;
+    struct client_watch *watch;
+    atomic_bool up;
+};
+
+static struct {
+    struct fake_client *api;
+    struct client_ops ops;
+    struct node nodes[NODES];
+    char *volume;
+} t;
+
+#define await(condition)                                                                \
+    for (int64_t until_us = clock_mono_us() + PATIENCE_US; !(condition); usleep(20000)) \
+    assert_true(clock_mono_us() < until_us)
+
+static struct node *node_named(const char *name)
+{
+    return &t.nodes[*name - 'a'];
+}
+
+static enum client_liveness liveness(struct client *client, const char *node)
+{
+    (void)client;
+    return *node && node_named(node)->up ? CLIENT_LIVE : CLIENT_DOWN;
+}
+
+static int dial(void *arg, const char *node, const char *service, const json_t *question, int *fd,
+                struct err *err)
+{
+    (void)arg;
+    *fd = -1;
+    return node_named(node)->up
+               ? neighbours_answer(node_named(node)->options.neighbours, service, question, fd, err)
+               : err_set(err, ERR_UNAVAILABLE, "it is down");
+}
+
+/* An update of an outdated version is refused. */
+static int request(struct client *client, const struct client_request *r, json_t **out, struct err *err)
+{
+    char key[512];
+    fake_key(key, sizeof(key), r->resource.resource, r->namespace, r->name);
+    pthread_mutex_lock(&fake_of(client)->lock);
+    const json_t *version = json_at(fake_of(client)->objects, key, "metadata", "resourceVersion");
+    bool outdated = r->verb == CLIENT_UPDATE && version &&
+                    !json_equal(version, json_at(r->body, "metadata", "resourceVersion"));
+    int rc = outdated ? err_set(err, ERR_CONFLICT, "it has changed")
+                      : fake_request_locked(fake_of(client), r, out, err);
+    pthread_mutex_unlock(&fake_of(client)->lock);
+    return rc;
+}
+
+/* The others notice it by the event. */
+static void set_up_or_down(struct node *node, bool up)
+{
+    json_t *object = NULL;
+    node->up = up;
+    assert_int_equal(client_get(&t.api->base, &kube_nodes, NULL, node->name, &object, NULL), 0);
+    fake_put_back(t.api, "nodes", object);
+}
+
+static void start(struct node *node)
+{
+    node->keep = keep_start(&node->options);
+    node->hooks = keep_hooks(node->keep);
+    set_up_or_down(node, true);
+    node->watch =
+        client_watch_start(&t.api->base, &keep_volumes, NULL, NULL, node->hooks.on_volume, node->hooks.arg);
+}
+
+static void stop(struct node *node)
+{
+    client_watch_stop(node->watch);
+    keep_interrupt(node->keep);
+    keep_stop(node->keep);
+    set_up_or_down(node, false);
+}
+
+static void make_volume(void)
+{
+    mem_auto char *root = mem_printf("%s/storage", t.nodes[0].dir.path);
+    json_auto_t *pod =
+        jq("{'metadata':{'name':'p'},'spec':{'volumes':[{'persistentVolumeClaim':{'claimName':'c'}}]}}");
+    json_auto_t *claim = jq("{'metadata':{'namespace':'n','name':'c','uid':'u'},"
+                            "'spec':{'resources':{'requests':{'storage':'1Gi'}}}}");
+    json_auto_t *class =
+        jq("{'provisioner':'" STORAGE_KEPT "','parameters':{'every':'1s','failoverAfter':'0s'}}");
+    json_auto_t *volume = local_volume_new(claim, class, root, "a", NULL);
+    t.volume = mem_strdup(kube_name(volume));
+    json_set_str(json_at(claim, "spec"), "volumeName", t.volume);
+    assert_int_equal(mkdir(root, 0700), 0);
+    assert_int_equal(mkdir(local_volume_path(volume), 0700), 0);
+    assert_int_equal(client_create(&t.api->base, &keep_volumes, NULL, volume, NULL, NULL), 0);
+    assert_int_equal(client_create(&t.api->base, &keep_claims, "n", claim, NULL, NULL), 0);
+    assert_int_equal(client_create(&t.api->base, &kube_pods, "n", pod, NULL, NULL), 0);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    memset(&t, 0, sizeof(t));
+    t.api = fake_client_new();
+    t.ops = fake_ops;
+    t.ops.liveness = liveness;
+    t.ops.request = request;
+    t.api->base.ops = &t.ops;
+    for (struct node *node = t.nodes; node < t.nodes + NODES; node++) {
+        *node->name = (char)('a' + (node - t.nodes));
+        scratch_make_in_memory(&node->dir);
+        struct neighbours *neighbours = neighbours_new(node->name, dial, NULL);
+        node->options = (struct keep_options){
+            &t.api->base, neighbours, blobs_new(node->dir.path, neighbours), node->dir.path, node->name, {0}};
+        json_auto_t *object = json_pack("{s{ss} s{s[s]}}", "metadata", "name", node->name, "status",
+                                        "declaredFeatures", NEEDS_COPIES);
+        assert_int_equal(client_create(&t.api->base, &kube_nodes, NULL, object, NULL, NULL), 0);
+    }
+    make_volume();
+    for (size_t i = 0; i < NODES; i++)
+        start(&t.nodes[i]);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < NODES; i++)
+        if (t.nodes[i].up)
+            stop(&t.nodes[i]);
+    for (size_t i = 0; i < NODES; i++) {
+        blobs_free(t.nodes[i].options.blobs);
+        neighbours_free(t.nodes[i].options.neighbours);
+        scratch_remove(&t.nodes[i].dir);
+    }
+    fake_client_free(t.api);
+    free(t.volume);
+    return 0;
+}
+
+static json_t *volume_now(void)
+{
+    json_t *volume = NULL;
+    assert_int_equal(client_get(&t.api->base, &keep_volumes, NULL, t.volume, &volume, NULL), 0);
+    return volume;
+}
+
+static struct node *holder(void)
+{
+    json_auto_t *volume = volume_now();
+    return node_named(local_volume_node(volume));
+}
+
+/* Whether all other nodes that are up have this copy. */
+static bool is_copied(const char *id)
+{
+    json_auto_t *volume = volume_now(), *state = kept_state(volume);
+    for (struct node *node = t.nodes; node < t.nodes + NODES; node++)
+        if (node->up && strcmp(node->name, local_volume_node(volume)) != 0 &&
+            strcmp(json_str_or_empty(state, "on", node->name, "id"), id) != 0)
+            return false;
+    return true;
+}
+
+static void append(const char *directory, int letter, size_t count)
+{
+    mem_auto char *path = mem_printf("%s/rows", directory);
+    FILE *file = fopen(path, "ae");
+    assert_non_null(file);
+    while (count--)
+        fputc(letter, file);
+    assert_int_equal(fclose(file), 0);
+}
+
+static void write_and_copy(int letter, size_t count)
+{
+    json_auto_t *volume = volume_now();
+    append(local_volume_path(volume), letter, count);
+    mem_auto char *id = kept_id_of(&(struct kept_pass){.keep = holder()->keep}, local_volume_path(volume));
+    assert_non_null(id);
+    await(is_copied(id));
+}
+
+static size_t bytes_in(const json_t *volume)
+{
+    mem_auto char *path = mem_printf("%s/rows", local_volume_path(volume));
+    buf_auto struct buf rows = BUF_INIT;
+    return file_read(&rows, path, NULL) ? 0 : rows.len;
+}
+
+static bool is_retained(size_t bytes)
+{
+    json_auto_t *volumes = NULL;
+    assert_int_equal(client_list(&t.api->base, &keep_volumes, NULL, NULL, NULL, &volumes, NULL), 0);
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        if (retained_is(json_array_get(volumes, i)) && bytes_in(json_array_get(volumes, i)) == bytes)
+            return true;
+    return false;
+}
+
+static bool is_held(const json_t *volume)
+{
+    json_auto_t *note = kept_note_read(local_volume_path(volume));
+    return json_bool_at(note, "held");
+}
+
+static void assert_holds(const struct node *node, size_t bytes)
+{
+    json_auto_t *volume = volume_now();
+    assert_string_equal(local_volume_node(volume), node->name);
+    assert_int_equal(bytes_in(volume), bytes);
+}
+
+/* After 100 bytes that all have, the original writes some more. The first replacement writes 500, which are
+ * copied, and 10, which are not. Returns its node, which is down. The second writes nothing. */
+static struct node *fail_over_twice(size_t in_original)
+{
+    struct node *a = node_named("a");
+    json_auto_t *original = volume_now();
+    write_and_copy('0', 100);
+    stop(a);
+    append(local_volume_path(original), 'a', in_original);
+    await(holder() != a);
+    struct node *first = holder();
+    json_auto_t *replacement = volume_now();
+    write_and_copy('b', 500);
+    stop(first);
+    append(local_volume_path(replacement), 'b', 10);
+    await(holder() != first);
+    start(a);
+    return first;
+}
+
+static void an_original_with_more_changes_stays(void **state)
+{
+    (void)state;
+    struct node *first = fail_over_twice(2000);
+    await(is_retained(600) || is_retained(2100));
+    assert_holds(node_named("a"), 2100);
+    start(first);
+    await(is_retained(610));
+    assert_holds(node_named("a"), 2100);
+    assert_true(is_retained(600));
+}
+
+/* What the first replacement wrote counts for the second. */
+static void an_original_with_fewer_changes_is_retained(void **state)
+{
+    (void)state;
+    fail_over_twice(50);
+    await(is_retained(150) || is_retained(600));
+    struct node *second = holder();
+    assert_ptr_not_equal(second, node_named("a"));
+    assert_holds(second, 600);
+
+    mem_auto char *baselines = mem_printf("%s/baselines/%s", second->dir.path, t.volume);
+    json_t *volume = volume_now();
+    assert_int_equal(access(baselines, F_OK), 0);
+    json_set_str(json_at(volume, "metadata"), "deletionTimestamp", "2026-01-01T00:00:00Z");
+    json_object_del(json_at(volume, "metadata"), "finalizers");
+    fake_put_back(t.api, "persistentvolumes", volume);
+    assert_int_equal(client_delete(&t.api->base, &keep_volumes, NULL, t.volume, NULL, NULL), 0);
+    await(access(baselines, F_OK) != 0);
+}
+
+static void without_a_copy_the_volume_returns_to_the_original(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a"), *b = node_named("b");
+    json_auto_t *original = volume_now();
+    write_and_copy('0', 100);
+    stop(node_named("c"));
+    stop(a);
+    append(local_volume_path(original), 'a', 50);
+    await(holder() == b);
+    json_auto_t *replacement = volume_now();
+    append(local_volume_path(replacement), 'b', 500);
+    await(is_held(replacement));
+    stop(b);
+    start(a);
+    await(holder() == a);
+    assert_holds(a, 150);
+
+    start(b);
+    await(is_retained(150) || is_retained(600));
+    assert_holds(b, 600);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+static const struct CMUnitTest tests[] = {
+    TEST(an_original_with_more_changes_stays),
+    TEST(an_original_with_fewer_changes_is_retained),
+    TEST(without_a_copy_the_volume_returns_to_the_original),
+};
+UNIT_MAIN(tests)

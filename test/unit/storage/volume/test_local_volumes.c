@@ -1,0 +1,211 @@
+/* Volumes that a node makes: how they look, when their data goes, and whose group they have. */
+#include "json_text.h"
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/tree_remove.h"
+#include "codec/json.h"
+#include "volume/claim_volume.h"
+#include "volume/fs_group.h"
+#include "volume/local/local_volume_plan.h"
+#include "volume/drivers/nfs_volume.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CLAIM(more)                                                                                          \
+    "{'metadata':{'name':'c','namespace':'n','uid':'u'},'spec':{'resources':{'requests':{'storage':'1Gi'}}," \
+    "'accessModes':['ReadWriteOnce']" more "}}"
+
+static json_t *make(const char *claim_text, const char *class_text, struct err *err)
+{
+    json_auto_t *claim = jq("%s", claim_text), *class = jq("%s", class_text);
+    return local_volume_new(claim, class, "/data/storage", "node", err);
+}
+
+static void test_a_new_volume(void **state)
+{
+    (void)state;
+    struct err err = {0};
+    json_auto_t *volume = make(CLAIM(""), "{'reclaimPolicy':'Delete'}", &err);
+    const char *path = json_str_or_empty(volume, "spec", "hostPath", "path");
+    assert_memory_equal(path, "/data/storage/pvc-u-", strlen("/data/storage/pvc-u-"));
+    assert_string_equal(path + strlen(path) - strlen("_n_c"), "_n_c");
+    assert_string_equal(local_volume_path(volume), path);
+    json_auto_t *other =
+        make(CLAIM(""),
+             "{'metadata':{'annotations':{'defaultVolumeType':'local'}},'parameters':{'nodePath':"
+             "'/mnt'}}",
+             &err);
+    assert_memory_equal(json_str_or_empty(other, "spec", "local", "path"), "/mnt/pvc-u-",
+                        strlen("/mnt/pvc-u-"));
+    json_auto_t *claim = jq("%s", CLAIM("")), *class = json_object();
+    json_object_set_new(json_object_get(claim, "metadata"), "name", json_sprintf("%0253d", 0));
+    json_auto_t *longest = local_volume_new(claim, class, "", "node", &err);
+    assert_true(local_volume_has_own_directory(longest));
+    assert_true(strlen(local_volume_path(longest)) + strlen(LOCAL_BASELINE ".new") <= NAME_MAX);
+}
+
+static void test_only_its_own_directory(void **state)
+{
+    (void)state;
+    struct err err = {0};
+    json_auto_t *made = make(CLAIM(""), "{'reclaimPolicy':'Delete'}", &err);
+    json_auto_t *other = jq("{'metadata':{'name':'etc'},'spec':{'hostPath':{'path':'/etc'}}}");
+    json_auto_t *nameless = jq("{'spec':{'hostPath':{'path':'/srv/_data'}}}");
+    assert_true(local_volume_has_own_directory(made));
+    assert_false(local_volume_has_own_directory(other));
+    assert_false(local_volume_has_own_directory(nameless));
+}
+
+static void test_what_cannot_be_made(void **state)
+{
+    (void)state;
+    struct err err = {0};
+    assert_null(make(CLAIM(",'volumeMode':'Block'"), "{}", &err));
+    assert_string_equal(err.message, "rancher.io/local-path does not support block volume provisioning");
+    assert_null(make("{'spec':{'accessModes':['ReadWriteMany']}}", "{}", &err));
+    assert_null(make(CLAIM(""), "{'parameters':{'nodePath':'here'}}", &err));
+    assert_null(make(CLAIM(""), "{'parameters':{'pathPattern':'x'}}", &err));
+    assert_string_equal(err.message, "the parameter \"pathPattern\" of the StorageClass is not supported");
+}
+
+/* status and metadata are set in a volume that the node has made. */
+static void expect_end(const char *phase, const char *annotation, const char *deleted, const char *node,
+                       enum local_volume_end expected)
+{
+    struct err err = {0};
+    json_auto_t *volume = make(CLAIM(""), "{'reclaimPolicy':'Delete'}", &err);
+    json_t *metadata = json_object_get(volume, "metadata");
+    json_object_set_new(volume, "status", json_pack("{ss}", "phase", phase));
+    json_set_str(json_object_get(metadata, "annotations"), "katena.io/claim-deleted", annotation);
+    if (*deleted)
+        json_set_str(metadata, "deletionTimestamp", deleted);
+    assert_int_equal(local_volume_end(volume, NULL, node), expected);
+}
+
+static void test_when_data_goes(void **state)
+{
+    (void)state;
+    expect_end("Bound", "u", "", "node", LOCAL_VOLUME_STAYS);
+    expect_end("Released", "u", "", "node", LOCAL_VOLUME_REMOVE);
+    expect_end("Released", "another", "", "node", LOCAL_VOLUME_STAYS);
+    expect_end("Released", "u", "", "elsewhere", LOCAL_VOLUME_STAYS);
+    expect_end("Released", "", "2026-01-01T00:00:00Z", "node", LOCAL_VOLUME_REMOVE);
+}
+
+static mode_t mode_of(const char *dir, const char *name)
+{
+    struct stat st;
+    mem_auto char *path = mem_printf("%s/%s", dir, name);
+    assert_int_equal(stat(path, &st), 0);
+    return st.st_mode & 07777;
+}
+
+static void test_group_of_a_volume(void **state)
+{
+    (void)state;
+    struct err err = {0};
+    char dir[] = "/tmp/katena-unit-XXXXXX";
+    assert_non_null(mkdtemp(dir));
+    mem_auto char *volume = mem_printf("%s/volume", dir), *sub = mem_printf("%s/volume/sub", dir);
+    mem_auto char *file = mem_printf("%s/volume/sub/file", dir), *outside = mem_printf("%s/outside", dir);
+    mem_auto char *link = mem_printf("%s/volume/link", dir);
+    assert_int_equal(mkdir(volume, 0700) | mkdir(sub, 0700), 0);
+    close(open(file, O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
+    close(open(outside, O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
+    assert_int_equal(symlink(outside, link), 0);
+    assert_int_equal(fs_group_set(volume, getgid(), false, &err), 0);
+    assert_int_equal(mode_of(dir, "volume"), 02770);
+    assert_int_equal(mode_of(dir, "volume/sub"), 02770);
+    assert_int_equal(mode_of(dir, "volume/sub/file"), 0660);
+    assert_int_equal(mode_of(dir, "outside"), 0600);
+    assert_int_equal(chmod(file, 0600), 0);
+    assert_int_equal(fs_group_set(volume, getgid(), true, &err), 0);
+    assert_int_equal(mode_of(dir, "volume/sub/file"), 0600);
+    assert_int_equal(tree_remove(dir), 0);
+}
+
+static void test_group_of_a_deep_volume(void **state)
+{
+    (void)state;
+    char dir[] = "/tmp/katena-unit-XXXXXX";
+    buf_auto struct buf below = BUF_INIT;
+    assert_non_null(mkdtemp(dir));
+    for (int i = 0; i < 300; i++) {
+        buf_puts(&below, "/d");
+        mem_auto char *path = mem_printf("%s%s", dir, below.data);
+        assert_int_equal(mkdir(path, 0700), 0);
+    }
+    assert_int_equal(fs_group_set(dir, getgid(), false, NULL), 0);
+    assert_int_equal(mode_of(dir, below.data), 02770);
+    assert_int_equal(tree_remove(dir), 0);
+}
+
+static void test_who_uses_a_directory(void **state)
+{
+    (void)state;
+    struct err err = {0};
+    char dir[] = "/tmp/katena-unit-XXXXXX";
+    assert_non_null(mkdtemp(dir));
+    assert_false(claim_volume_used(dir, "/data/one"));
+    mem_auto char *links = mem_printf("%s/pods/uid/volumes/" CLAIM_VOLUME_DIR, dir);
+    mem_auto char *link = mem_printf("%s/data", links);
+    assert_int_equal(volume_make_dirs(links, 0700, &err), 0);
+    assert_int_equal(symlink("/data/one", link), 0);
+    assert_true(claim_volume_used(dir, "/data/one"));
+    assert_false(claim_volume_used(dir, "/data/two"));
+    assert_int_equal(tree_remove(dir), 0);
+}
+
+/* Not every kernel has NFS, so a script stands in for mount.nfs. */
+static void expect_nfs(const char *script, const char *spec, const char *message)
+{
+    struct err err = {0};
+    char dir[] = "/tmp/katena-unit-XXXXXX";
+    assert_non_null(mkdtemp(dir));
+    mem_auto char *program = mem_printf("%s/mount.nfs", dir), *path = NULL;
+    json_auto_t *holder = jq("%s", spec);
+    assert_int_equal(file_replace(program, script, strlen(script), &err), 0);
+    assert_int_equal(chmod(program, 0700), 0);
+    setenv("PATH", dir, 1);
+    assert_int_not_equal(nfs_volume_setup(&(struct volume_context){.pod_dir = dir}, "v", holder,
+                                          json_object_get(holder, "mountOptions"), &path, &err),
+                         0);
+    assert_string_equal(err.message, message);
+    assert_int_equal(tree_remove(dir), 0);
+}
+
+static void test_what_is_asked_of_nfs(void **state)
+{
+    (void)state;
+    const char *complains = "#!/bin/sh\necho \"$1 ${2##*/} $3 $4\" >&2; exit 32";
+    expect_nfs(complains, "{'nfs':{'server':'::1','path':'/a','readOnly':true},'mountOptions':['vers=4']}",
+               "[::1]:/a v -o rw,vers=4,ro");
+    expect_nfs(complains, "{'nfs':{'server':'-f','path':'/a'}}", "\"-f\" is not the name of a server");
+    expect_nfs("#!/bin/sh\n", "{'nfs':{'server':'localhost','path':'/a'}}",
+               "localhost:/a is not mounted yet");
+}
+
+static void test_which_volumes_a_node_enlarges(void **state)
+{
+    (void)state;
+    struct err err = {0};
+    json_auto_t *claim = jq(CLAIM("")), *volume = make(CLAIM(""), "{}", &err);
+    assert_false(local_volume_grows(volume, claim, "node"));
+    json_set_str(json_at(volume, "metadata", "annotations"), "katena.io/size-limit", "btrfs");
+    assert_true(local_volume_grows(volume, claim, "node"));
+    assert_false(local_volume_grows(volume, claim, "other"));
+    assert_null(make(CLAIM(""), "{'parameters':{'sizeLimit':'1Gi'}}", &err));
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_what_is_asked_of_nfs),   cmocka_unit_test(test_which_volumes_a_node_enlarges),
+    cmocka_unit_test(test_only_its_own_directory), cmocka_unit_test(test_a_new_volume),
+    cmocka_unit_test(test_what_cannot_be_made),    cmocka_unit_test(test_when_data_goes),
+    cmocka_unit_test(test_group_of_a_volume),      cmocka_unit_test(test_group_of_a_deep_volume),
+    cmocka_unit_test(test_who_uses_a_directory),
+};
+UNIT_MAIN(tests)
