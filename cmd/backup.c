@@ -83,10 +83,10 @@ static const char *data_dir_of(const json_t *settings)
 
 /* ---- what is done with a backup ---- */
 
-typedef int (*backup_fn)(struct vault *vault, int64_t at_us, const json_t *settings, struct err *err);
+typedef int (*backup_fn)(struct repository *vault, int64_t at_us, const json_t *settings, struct err *err);
 
 /* *out is the caller's, and is what -o json prints. */
-static int describe(struct vault *vault, int64_t at_us, json_t **point, json_t **out, struct err *err)
+static int describe(struct repository *vault, int64_t at_us, json_t **point, json_t **out, struct err *err)
 {
     moment_auto struct moment moment;
     numbers_auto struct numbers runs = {0};
@@ -94,7 +94,7 @@ static int describe(struct vault *vault, int64_t at_us, json_t **point, json_t *
     const char *name;
     json_t *each;
     progress_show("Reading the backup of %s", vault->node);
-    if (moment_load(&moment, vault, at_us, err) || vault_numbers(vault, RUN_HEADS, &runs, err) ||
+    if (moment_load(&moment, vault, at_us, err) || repository_numbers(vault, RUN_HEADS, &runs, err) ||
         point_load_restored(vault, at_us, json_at(moment.head, "restored"), point, &point_us, err))
         return err->code;
     *out = json_pack("{so sI sI so so s[]}", "node", output_string(vault->node), "objects",
@@ -124,7 +124,7 @@ static void print_description(const json_t *backup)
         printf("%s  volume of %s\n", json_str_or_empty(volume, "time"), json_str_or_empty(volume, "claim"));
 }
 
-static int status(struct vault *vault, int64_t at_us, const json_t *settings, struct err *err)
+static int status(struct repository *vault, int64_t at_us, const json_t *settings, struct err *err)
 {
     json_auto_t *point = NULL, *backup = NULL;
     (void)settings;
@@ -137,7 +137,7 @@ static int status(struct vault *vault, int64_t at_us, const json_t *settings, st
     return 0;
 }
 
-static int verify(struct vault *vault, int64_t at_us, const json_t *settings, struct err *err)
+static int verify(struct repository *vault, int64_t at_us, const json_t *settings, struct err *err)
 {
     json_auto_t *point = NULL, *backup = NULL;
     (void)settings;
@@ -210,7 +210,7 @@ static void print_result(const struct restore *r, const json_t *settings)
         printf("    %s\n", json_str_or_empty(json_array_get(others, i), "command"));
 }
 
-static int restore(struct vault *vault, int64_t at_us, const json_t *settings, struct err *err)
+static int restore(struct repository *vault, int64_t at_us, const json_t *settings, struct err *err)
 {
     struct restore r = {.vault = vault,
                         .data_dir = data_dir_of(settings),
@@ -249,14 +249,14 @@ static char *own_name(const char *data_dir)
 }
 
 /* This node's, or the only one that the place has. The caller frees it. */
-static char *find_node(struct vault *vault, const json_t *settings, struct err *err)
+static char *find_node(struct repository *vault, const json_t *settings, struct err *err)
 {
     json_auto_t *names = json_object();
     mem_auto char *own = own_name(data_dir_of(settings));
     buf_auto struct buf all = BUF_INIT;
     const char *name;
     json_t *value;
-    if (vault_nodes(vault, names, err))
+    if (repository_nodes(vault, names, err))
         return NULL;
     if (json_object_get(names, own))
         return mem_strdup(own);
@@ -283,7 +283,7 @@ static int with_backup(const json_t *settings, backup_fn fn, struct err *err)
 {
     const char *at = settings_last(settings, "at");
     struct backup_options options;
-    struct vault vault;
+    struct repository vault;
     int64_t at_us = RESTORED_NEWEST;
     if (at && !timefmt_parse(at, &at_us))
         return err_set(err, ERR_INVALID, "--at takes a time such as 2027-01-31T09:30:00+01:00, not \"%s\"",
@@ -295,11 +295,11 @@ static int with_backup(const json_t *settings, backup_fn fn, struct err *err)
         return err->code;
     if (!options.target)
         return err_set(err, ERR_INVALID, "no backup is configured: specify its location with --backup");
-    vault_open(&vault, &options, NULL, NULL);
+    repository_open(&vault, &options, NULL, NULL);
     mem_auto char *node = mem_strdup(named) ?: find_node(&vault, settings, err);
     vault.node = node;
     int rc = node ? fn(&vault, at_us, settings, err) : err->code;
-    vault_close(&vault);
+    repository_close(&vault);
     return rc;
 }
 

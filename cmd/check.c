@@ -83,7 +83,7 @@ __attribute__((format(printf, 5, 6))) static void tell(struct check *c, bool goo
 
 static void check_program(struct check *c, const char *name, enum weight weight, const char *remedy)
 {
-    mem_auto char *path = tool_find(name);
+    mem_auto char *path = subprocess_find(name);
     tell(c, path, weight, remedy, "binary %s", name);
 }
 
@@ -176,8 +176,8 @@ static void check_network(struct check *c)
         mem_auto char *command = mem_printf("unshare --net %s", trials[i][1]);
         const char *const argv[] = {"/bin/sh", "-c", command, NULL};
         struct err err = {0};
-        int rc = tool_run(&(struct tool_call){.argv = argv, .env = env, .timeout_us = TRIAL_TIMEOUT_US}, NULL,
-                          &err);
+        int rc = subprocess_run(
+            &(struct subprocess_call){.argv = argv, .env = env, .timeout_us = TRIAL_TIMEOUT_US}, NULL, &err);
         tell(c, !rc, NEEDED,
              "this requires iproute2, nftables and the modules of the running kernel; reboot if the kernel "
              "was upgraded",

@@ -93,7 +93,7 @@ static void print_usage(const json_t *usage)
            "disk.\n"
            "A running backup also needs temporary space for one image, the objects, or the recent changes to "
            "one pod's volumes.\n",
-           ROOM_SPARE_PERCENT);
+           DISK_RESERVE_SPARE_PERCENT);
 }
 
 /* What the last 24 hours have brought. */

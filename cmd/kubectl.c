@@ -37,7 +37,7 @@ const struct help demo_help = {
 
 static char *find_kubectl(void)
 {
-    char *program = tool_find("kubectl");
+    char *program = subprocess_find("kubectl");
     if (!program)
         output_error("kubectl was not found: install katena's package, or put kubectl on the PATH");
     return program;
@@ -86,7 +86,8 @@ static int run(struct demo *d, bool shown, const char *const *words)
     fflush(stdout);
     buf_clear(&d->output);
     progress_show("Running kubectl%s", buf_str(&line));
-    int rc = tool_run(&(struct tool_call){.argv = argv, .timeout_us = STEP_TIMEOUT_US}, &d->output, &d->err);
+    int rc = subprocess_run(&(struct subprocess_call){.argv = argv, .timeout_us = STEP_TIMEOUT_US},
+                            &d->output, &d->err);
     progress_end();
     if (shown)
         puts(buf_str(&d->output));
@@ -136,7 +137,7 @@ static int fetch_page(struct demo *d)
 
 static int deploy(struct demo *d)
 {
-    mem_auto char *sample = tool_find_data("sample.yaml");
+    mem_auto char *sample = subprocess_find_data("sample.yaml");
     if (!sample)
         return err_set(
             &d->err, ERR_NOT_FOUND,

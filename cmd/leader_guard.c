@@ -11,6 +11,6 @@ int cmd_leader_guard(int argc, char **argv)
     buf_auto struct buf farewell = BUF_INIT;
     int status = argc == 2 ? guard_run(STDIN_FILENO, STDOUT_FILENO, argv[1], &farewell) : 2;
     if (farewell.len)
-        farewell_send(&farewell);
+        lease_release_send(&farewell);
     return status;
 }

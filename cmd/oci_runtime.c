@@ -10,13 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
-static bool read_key(uint8_t key[SEALED_KEY_SIZE], const char *path)
+static bool read_key(uint8_t key[ENCRYPTED_ENV_KEY_SIZE], const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, key, SEALED_KEY_SIZE);
+    ssize_t n = fd < 0 ? -1 : read(fd, key, ENCRYPTED_ENV_KEY_SIZE);
     if (fd >= 0)
         close(fd);
-    return n == SEALED_KEY_SIZE;
+    return n == ENCRYPTED_ENV_KEY_SIZE;
 }
 
 int cmd_oci_runtime(int argc, char **argv)
@@ -30,7 +30,7 @@ int cmd_oci_runtime(int argc, char **argv)
             stderr);
         return 2;
     }
-    uint8_t key[SEALED_KEY_SIZE];
+    uint8_t key[ENCRYPTED_ENV_KEY_SIZE];
     struct err err;
     bool sealed = *argv[2];
     if (sealed && !read_key(key, argv[2])) {

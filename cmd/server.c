@@ -631,7 +631,7 @@ static enum server_next find_next(const struct arguments *arguments)
     json_auto_t *now = next ? server_settings_read(long_options, arguments->argc, arguments->argv) : NULL;
     next = now ? server_settings_allow(next, arguments->settings, now) : SERVER_NEXT_NONE;
     if (!next)
-        programs_withdraw(arguments->node.data_dir,
+        binaries_withdraw(arguments->node.data_dir,
                           "does not run on this host, or not with this configuration");
     return next;
 }

@@ -90,7 +90,7 @@ void server_launch(const json_t *settings, int argc, char **argv)
     if (launched || (!starts && !asked) || settings_last(settings, "help"))
         return;
     mem_auto char *path =
-        programs_choose(settings_last(settings, "data-dir") ?: DEFAULT_DATA_DIR, starts && !once);
+        binaries_choose(settings_last(settings, "data-dir") ?: DEFAULT_DATA_DIR, starts && !once);
     if (!path)
         return;
     mem_auto char **all = next_arguments(argv[0], argc, argv);
@@ -104,8 +104,8 @@ void server_launch(const json_t *settings, int argc, char **argv)
 
 bool server_on_trial(const char *data_dir)
 {
-    json_auto_t *state = programs_state(data_dir);
-    return programs_on_trial(state);
+    json_auto_t *state = binaries_state(data_dir);
+    return binaries_on_trial(state);
 }
 
 /* The exit status of a command of the new program, whose complaints go to our log; -1: it does not run. */

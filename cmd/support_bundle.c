@@ -144,7 +144,8 @@ static int run_script(const char *script, const char *first, const char *second,
                       struct err *err)
 {
     const char *const argv[] = {"/bin/sh", "-c", script, first, second, NULL};
-    return tool_run(&(struct tool_call){.argv = argv, .timeout_us = 5 * TIMEOUT_S * 1000000}, out, err);
+    return subprocess_run(&(struct subprocess_call){.argv = argv, .timeout_us = 5 * TIMEOUT_S * 1000000}, out,
+                          err);
 }
 
 static void put_host(struct bundle *bundle)

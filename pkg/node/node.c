@@ -265,7 +265,7 @@ static int start_containers(struct node *node, struct err *err)
 {
     const char *endpoint = runtime_socket(node);
     pod_thaw_left(node->data_dir);
-    keep_find_reverted(node->data_dir);
+    replication_find_reverted(node->data_dir);
     node_import_images(endpoint, node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
     node->move_client = node->containerd ? make_client(node, MOVE_USER) : NULL;
@@ -305,9 +305,10 @@ static int start_containers(struct node *node, struct err *err)
     if (node->options.disabled & NODE_STORAGE)
         return 0;
     node->storage_client = make_client(node, "system:kube-local-volumes");
-    node->keep = keep_start(&(struct keep_options){node->controller_client, node->neighbours, node->blobs,
-                                                   node->data_dir, node->name, node_merges_view(node)});
-    struct local_volumes_options storage = {.copies = keep_hooks(node->keep),
+    node->keep = replication_start(&(struct replication_options){node->controller_client, node->neighbours,
+                                                                 node->blobs, node->data_dir, node->name,
+                                                                 node_merges_view(node)});
+    struct local_volumes_options storage = {.copies = replication_hooks(node->keep),
                                             .client = node->storage_client,
                                             .data_dir = node->data_dir,
                                             .node_name = node->name};
@@ -538,9 +539,9 @@ static void stop(struct node *node, struct node_options *next)
         manager_stop(node->manager);
     if (node->scheduler)
         scheduler_stop(node->scheduler);
-    keep_interrupt(node->keep);
+    replication_interrupt(node->keep);
     local_volumes_stop(node->local_volumes);
-    keep_stop(node->keep);
+    replication_stop(node->keep);
     node_merges_stop(node);
     if (next)
         next->listen_fd = hand_port_over(node);

@@ -37,7 +37,8 @@ static int is_of_user(const struct dirent *entry)
 /* The pods of `katena demo` may come to any node. */
 static void link_sample(const char *dir)
 {
-    mem_auto char *sample = tool_find_data("sample.tar"), *link = mem_printf("%s/katena-sample.tar", dir);
+    mem_auto char *sample = subprocess_find_data("sample.tar"),
+                  *link = mem_printf("%s/katena-sample.tar", dir);
     if (!sample)
         return;
     mkdir(dir, 0700);

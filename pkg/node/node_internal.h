@@ -47,7 +47,7 @@ struct node {
     bool found_chain;          /* it is one that an earlier start left */
     struct api_server *api;
     struct partition_agent *partition_agent;
-    struct neighbours *neighbours; /* the API's */
+    struct peer_rpc *neighbours; /* the API's */
     struct blobs *blobs;
     struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client, *storage_client;
     struct client *move_client;
@@ -59,14 +59,14 @@ struct node {
     struct kubelet *kubelet;
     struct api_kubelet_ops kubelet_ops; /* those that the API may use */
     struct local_volumes *local_volumes;
-    struct keep *keep;
+    struct replication *keep;
     struct scheduler *scheduler;
     struct manager *manager;
     struct components *components;
     struct client *components_client;
     struct client *quarantine_client; /* both only if the start found something in quarantine */
     struct event_recorder *quarantine_events;
-    struct balance *balance;
+    struct rebalance *balance;
     struct client *balance_client;
     struct proxy *proxy;
     struct dns *dns;

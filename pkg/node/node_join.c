@@ -301,7 +301,7 @@ static int keep_answer(const struct joiner *joiner, struct node_record *record, 
     const struct join_answer *answer = &joiner->answer;
     int code = pki_shared_store(&answer->shared, joiner->options->data_dir, err);
     if (!code && answer->later_keys)
-        code = seal_keys_store(joiner->options->data_dir, answer->later_keys, err);
+        code = encryption_keys_store(joiner->options->data_dir, answer->later_keys, err);
     if (!code)
         code = restored_joined(joiner->options->data_dir, answer->restored, err);
     if (code)

@@ -34,7 +34,7 @@ static int answer_head(void *arg, const json_t *question, struct sink answer, st
     hex_encode(hash, state.head_hash, TX_ID_SIZE);
     json_auto_t *head = json_pack("{sI ss sb}", "height", (json_int_t)state.head_height, "hash", hash,
                                   "replays", state.switching || state.orphans);
-    return neighbours_write_json(answer, head, err);
+    return peer_rpc_write_json(answer, head, err);
 }
 
 static bool has_block(const struct node *node, const json_t *head)
@@ -52,7 +52,7 @@ static bool is_merged_with(const struct node *node, const char *member)
 {
     json_auto_t *question = json_object(), *head = NULL;
     struct err err;
-    int rc = neighbours_ask_json(node->neighbours, member, SERVICE, question, PATIENCE_S, &head, &err);
+    int rc = peer_rpc_ask_json(node->neighbours, member, SERVICE, question, PATIENCE_S, &head, &err);
     if (rc == ERR_METHOD)
         return clock_mono_us() - ledger_last_return_us(node->ledger) > OLD_MEMBER_US;
     if (rc || json_bool_at(head, "replays"))
@@ -82,12 +82,12 @@ static bool is_merged(void *arg)
     return is_idle(&state);
 }
 
-static void count_members(void *arg, struct keep_members *out)
+static void count_members(void *arg, struct replication_members *out)
 {
     const struct node *node = arg;
     mem_auto struct ledger_validator *members = NULL;
     size_t count = list_members(node, &members);
-    *out = (struct keep_members){.last_return_us = ledger_last_return_us(node->ledger)};
+    *out = (struct replication_members){.last_return_us = ledger_last_return_us(node->ledger)};
     for (size_t i = 0; i < count; i++) {
         out->others += !members[i].self;
         out->unreachable += !members[i].self && !members[i].live;
@@ -96,16 +96,16 @@ static void count_members(void *arg, struct keep_members *out)
 
 void node_merges_start(struct node *node)
 {
-    neighbours_serve(node->neighbours, SERVICE, answer_head, node);
+    peer_rpc_serve(node->neighbours, SERVICE, answer_head, node);
 }
 
-struct keep_cluster node_merges_view(struct node *node)
+struct replication_cluster node_merges_view(struct node *node)
 {
-    return (struct keep_cluster){count_members, is_merged, node};
+    return (struct replication_cluster){count_members, is_merged, node};
 }
 
 void node_merges_stop(struct node *node)
 {
     if (node->neighbours)
-        neighbours_withdraw(node->neighbours, SERVICE);
+        peer_rpc_withdraw(node->neighbours, SERVICE);
 }

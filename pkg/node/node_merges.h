@@ -9,6 +9,6 @@
 /* After the API has started, and before it stops. */
 void node_merges_start(struct node *node);
 void node_merges_stop(struct node *node);
-struct keep_cluster node_merges_view(struct node *node);
+struct replication_cluster node_merges_view(struct node *node);
 
 #endif

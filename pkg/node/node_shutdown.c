@@ -20,10 +20,11 @@
 bool node_host_goes_down(void)
 {
     buf_auto struct buf state = BUF_INIT;
-    mem_auto char *systemctl = getenv("INVOCATION_ID") ? tool_find("systemctl") : NULL;
+    mem_auto char *systemctl = getenv("INVOCATION_ID") ? subprocess_find("systemctl") : NULL;
     const char *const argv[] = {systemctl, "show", "--property=SystemState", "--value", NULL};
     struct err err;
-    if (systemctl && tool_run(&(struct tool_call){.argv = argv, .timeout_us = ASK_US}, &state, &err))
+    if (systemctl &&
+        subprocess_run(&(struct subprocess_call){.argv = argv, .timeout_us = ASK_US}, &state, &err))
         log_warn("node",
                  "systemd does not report whether the host is shutting down, so pods keep running: %s",
                  err.message);

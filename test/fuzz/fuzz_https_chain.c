@@ -33,10 +33,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (!count || gnutls_pem_base64_encode2("CERTIFICATE", &chain[count - 1], &pem))
         return 0;
-    struct belief_terms terms = {(const char *)pem.data, HOST, 1800000000};
-    int rc = belief_check_server(chain, count, &terms, NULL);
+    struct x509_terms terms = {(const char *)pem.data, HOST, 1800000000};
+    int rc = x509_check_server(chain, count, &terms, NULL);
     assert(!rc || rc == ERR_UNAVAILABLE);
-    assert(rc || !belief_check_name_constraints(chain, count, &terms, NULL));
+    assert(rc || !x509_check_name_constraints(chain, count, &terms, NULL));
     apply_constraints(chain, count);
     gnutls_free(pem.data);
     return 0;

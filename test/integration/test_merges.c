@@ -271,7 +271,7 @@ static void test_a_pending_upgrade_loses_to_an_uninstall_after_a_restart(void **
     delete (WINNER, "secrets", "sh.helm.release.v1.app.v1");
     run_begin(LOSER, 2);
     create(LOSER, "configmaps", jq("{'metadata':{'name':'extra'," OF_RELEASE "}}"));
-    orphans_stop(api[LOSER].server);
+    replayer_stop(api[LOSER].server);
     assert_true(cluster_wait(winner_is_final, cluster, NULL));
     cluster_link_all(cluster, LOSER, true);
     assert_true(cluster_wait(cluster_agrees, cluster, NULL));

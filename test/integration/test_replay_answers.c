@@ -502,7 +502,7 @@ static void test_nothing_runs_back_over_a_restart(void **state)
 /* The loser goes over to the other branch, holds the switch, and brings nothing back. */
 static void heal_and_rest(void)
 {
-    orphans_stop(api[LOSER].server);
+    replayer_stop(api[LOSER].server);
     atomic_store(&api[LOSER].ledger->versions_later, true);
     cluster_link_all(cluster, LOSER, true);
     assert_true(cluster_wait(cluster_agrees, cluster, NULL));
@@ -511,7 +511,7 @@ static void heal_and_rest(void)
 static void go_on(void)
 {
     struct err err;
-    assert_int_equal(orphans_start(api[LOSER].server, &err), 0);
+    assert_int_equal(replayer_start(api[LOSER].server, &err), 0);
     await_rest();
 }
 

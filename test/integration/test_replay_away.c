@@ -131,7 +131,7 @@ static void test_another_node_tells(void **state)
     serve(WINNER);
     serve(SIGNER);
     serve(WITNESS);
-    orphans_stop(api[SIGNER].server);
+    replayer_stop(api[SIGNER].server);
     api_do(&api[WINNER], 201, API_CREATE, "configmaps", "default", "",
            "{\"metadata\":{\"name\":\"c\"},\"data\":{\"a\":\"1\"}}");
     assert_true(cluster_wait(at_rest, cluster, NULL));

@@ -12,8 +12,8 @@
 static const struct client_resource conflicts = {"katena.io", "v1alpha1", "conflicts"};
 
 static struct {
-    struct keep_options options;
-    struct keep *keep;
+    struct replication_options options;
+    struct replication *keep;
     struct local_volumes *provisioner;
     _Atomic size_t unreachable;
     _Atomic int64_t last_return_us;
@@ -21,10 +21,10 @@ static struct {
     char volume[128], rows[512];
 } t;
 
-static void members(void *arg, struct keep_members *out)
+static void members(void *arg, struct replication_members *out)
 {
     (void)arg;
-    *out = (struct keep_members){1, t.unreachable, t.last_return_us};
+    *out = (struct replication_members){1, t.unreachable, t.last_return_us};
 }
 
 static bool is_merged(void *arg)
@@ -36,16 +36,16 @@ static bool is_merged(void *arg)
 static void start_storage(void)
 {
     t.last_return_us = clock_mono_us();
-    t.keep = keep_start(&t.options);
+    t.keep = replication_start(&t.options);
     t.provisioner = local_volumes_start(&(struct local_volumes_options){
-        .client = c.client, .data_dir = c.api.dir, .node_name = "node", .copies = keep_hooks(t.keep)});
+        .client = c.client, .data_dir = c.api.dir, .node_name = "node", .copies = replication_hooks(t.keep)});
 }
 
 static void stop_storage(void)
 {
-    keep_interrupt(t.keep);
+    replication_interrupt(t.keep);
     local_volumes_stop(t.provisioner);
-    keep_stop(t.keep);
+    replication_stop(t.keep);
 }
 
 static int set_up(void **state)
@@ -54,9 +54,9 @@ static int set_up(void **state)
     patch(&kube_nodes, NULL, NULL, "node", jq("{'metadata':{'labels':{'kubernetes.io/hostname':'node'}}}"));
     create(&kube_namespaces, NULL, jq("{'metadata':{'name':'shop'}}"));
     eventually(exists(&kube_serviceaccounts, "shop", "default"));
-    struct neighbours *neighbours = neighbours_new("node", NULL, NULL);
-    t.options = (struct keep_options){c.client,  neighbours, blobs_new(c.api.dir, neighbours),
-                                      c.api.dir, "node",     {members, is_merged, NULL}};
+    struct peer_rpc *neighbours = peer_rpc_new("node", NULL, NULL);
+    t.options = (struct replication_options){c.client,  neighbours, blobs_new(c.api.dir, neighbours),
+                                             c.api.dir, "node",     {members, is_merged, NULL}};
     t.unreachable = 0;
     t.merging = false;
     start_storage();
@@ -67,7 +67,7 @@ static int tear_down(void **state)
 {
     stop_storage();
     blobs_free(t.options.blobs);
-    neighbours_free(t.options.neighbours);
+    peer_rpc_free(t.options.neighbours);
     return cluster_close(state);
 }
 
@@ -142,12 +142,12 @@ static bool volume_is(const char *phase, const char *policy)
 
 static bool is_alerted(void)
 {
-    json_auto_t *volume = get(&keep_volumes, NULL, t.volume), *troubles = json_object();
+    json_auto_t *volume = get(&keep_volumes, NULL, t.volume), *problems = json_object();
     mem_auto char *key = mem_printf("VolumeRetained/%s", t.volume);
-    for (const struct trouble_judge *judge = trouble_judges; volume && judge->resource; judge++)
+    for (const struct problem_judge *judge = problem_judges; volume && judge->resource; judge++)
         if (!strcmp(judge->resource, keep_volumes.resource))
-            judge->judge(troubles, volume, clock_wall_us() + INT64_C(1000000) * 3600 * 24 * 365);
-    return json_object_get(troubles, key);
+            judge->judge(problems, volume, clock_wall_us() + INT64_C(1000000) * 3600 * 24 * 365);
+    return json_object_get(problems, key);
 }
 
 static size_t retained_claims(void)

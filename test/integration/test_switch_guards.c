@@ -44,7 +44,7 @@ static void undo(void)
 {
     switch_write_elsewhere(t, t->winner);
     assert_true(cluster_wait(switch_is_won, t->cluster, NULL));
-    orphans_stop(t->loser->server);
+    replayer_stop(t->loser->server);
     atomic_store(&t->loser->ledger->versions_later, true);
     cluster_link_all(t->cluster, 0, true);
     assert_true(cluster_wait(cluster_agrees, t->cluster, NULL));
@@ -53,7 +53,7 @@ static void undo(void)
 static void bring_back(void)
 {
     struct err err;
-    assert_int_equal(orphans_start(t->loser->server, &err), 0);
+    assert_int_equal(replayer_start(t->loser->server, &err), 0);
     assert_true(cluster_wait(api_cluster_rests, t->cluster, t->api));
 }
 

@@ -24,7 +24,7 @@ static inline void http_pool_add(const struct http_fixture *f, enum http_pool po
                                  int64_t change)
 {
     pthread_mutex_lock(&f->server->http->lock);
-    share_add(&f->server->http->shares[pool], tenant, change);
+    fair_share_add(&f->server->http->shares[pool], tenant, change);
     pthread_mutex_unlock(&f->server->http->lock);
 }
 

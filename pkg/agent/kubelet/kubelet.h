@@ -41,15 +41,16 @@ struct kubelet_options {
      * of MOVE_USER and the way to other nodes. */
     const struct migrator *migrator;
     struct client *move_client;
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
     const char *api_endpoint; /* "HOST:PORT" by which other nodes reach this one's API; NULL: not told */
     const char
         *unsafe_sysctls;     /* that pods may set, as NEEDS_SYSCTLS of helpers/node_features.h; NULL: none */
     bool selinux;            /* the runtime gives labels to containers */
     const char *eviction;    /* thresholds, as pressure_parse reads them; NULL: the usual */
     const char *cluster_dns; /* addresses of the cluster's DNS service, with commas; NULL: none */
-    /* SEALED_KEY_SIZE bytes, copied: the runtime knows OCI_RUNTIME_HANDLER, and variables of containers that
-     * take some from Secrets are handed to it sealed (cri/encrypted_env.h). NULL: it does not. */
+    /* ENCRYPTED_ENV_KEY_SIZE bytes, copied: the runtime knows OCI_RUNTIME_HANDLER, and variables of
+     * containers that take some from Secrets are handed to it sealed (cri/encrypted_env.h). NULL: it does
+     * not. */
     const uint8_t *seal_key;
 };
 

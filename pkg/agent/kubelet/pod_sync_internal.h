@@ -1,6 +1,6 @@
 /* What one turn of a pod's task works with (pod_sync.c), and how it tells the API (pod_status_update.c). */
-#ifndef KATENA_KUBELET_POD_TURN_H
-#define KATENA_KUBELET_POD_TURN_H
+#ifndef KATENA_KUBELET_POD_SYNC_INTERNAL_H
+#define KATENA_KUBELET_POD_SYNC_INTERNAL_H
 
 #include "helpers/partition/eviction.h"
 #include "client/kube.h"

@@ -209,7 +209,7 @@ struct kubelet {
     json_t *annotations;
     struct kubelet_guard guard;
     bool seals; /* seal_key is set */
-    uint8_t seal_key[SEALED_KEY_SIZE];
+    uint8_t seal_key[ENCRYPTED_ENV_KEY_SIZE];
     pthread_mutex_t lock;
     struct kubelet_pod *pods;
     size_t pod_count;

@@ -109,7 +109,8 @@ static bool sees_all(struct client *client)
     json_auto_t *away = NULL;
     struct err err;
     bool doubtful;
-    return client_settled(client) && !away_find(client, &away, &doubtful, &err) && !json_object_size(away);
+    return client_settled(client) && !unreachable_find(client, &away, &doubtful, &err) &&
+           !json_object_size(away);
 }
 
 /* Takes back what is no longer used, and has the Node list the rest. Under the lock. */

@@ -49,7 +49,7 @@ void moves_free(struct moves *moves)
 
 void move_release(struct kubelet_pod *pod)
 {
-    room_give_back(&pod->move->room, ROOM_ALL);
+    disk_reserve_give_back(&pod->move->room, DISK_RESERVE_ALL);
     json_decref(pod->move->record);
     json_decref(pod->move->heard);
     free(pod->move);
@@ -139,7 +139,7 @@ int move_folders(const struct kubelet_pod *pod, const json_t *object, json_t **o
     int rc = volume_make_dirs(layers, 0700, err);
     if (rc || move_mode(pod) != MOVE_MEMORY)
         return rc;
-    mem_auto char *shared = carry_shared_memory(pod->kubelet->data_dir, pod->sandbox_id);
+    mem_auto char *shared = criu_shared_memory(pod->kubelet->data_dir, pod->sandbox_id);
     rc = move_add_memory(pod, "memory", *out, err);
     json_array_append_new(*out, json_string(shared));
     return rc;
@@ -172,7 +172,7 @@ static bool is_bound_here(const struct kubelet_pod *pod, const json_t *object)
 static void fail(struct kubelet_pod *pod, const char *what)
 {
     mem_auto char *reason = mem_printf("node %s: %s", pod->kubelet->node_name, what);
-    pod->move->trouble = true;
+    pod->move->problem = true;
     move_blame(pod, reason);
 }
 
@@ -205,17 +205,17 @@ static struct move_step decide(struct kubelet_pod *pod)
     const struct move_view view = {.own = move_side_of(move->record),
                                    .other = move_side_of(move->heard),
                                    .heard = move->heard != NULL,
-                                   .trouble = move->trouble,
+                                   .problem = move->problem,
                                    .late = clock_wall_us() > json_int_or(0, move->record, "deadline"),
                                    .deleted = move->deleted,
                                    .streams = json_bool_at(move->heard, "streams"),
                                    .ahead = state == MOVE_OFFERED && move_mode(pod) == MOVE_MEMORY &&
-                                            carry_tracks_memory()};
+                                            criu_tracks_memory()};
     if (view.other.attempt == view.own.attempt && json_str(move->heard, "reason"))
         move_blame(pod, json_str(move->heard, "reason"));
     if (view.deleted || view.late)
         move_blame(pod, view.deleted ? "the pod was deleted" : MOVE_LATE);
-    if (state == MOVE_SAVED && view.other.state != MOVE_RESTORED && !view.trouble && !view.late)
+    if (state == MOVE_SAVED && view.other.state != MOVE_RESTORED && !view.problem && !view.late)
         move_tell_phase(pod, view.other.state == MOVE_RECEIVED ? "Resuming" : "Sending");
     return move_plan(&view);
 }
@@ -242,7 +242,7 @@ static bool take_step(struct kubelet_pod *pod, const json_t *object, struct move
         rc = move_record_put(pod->kubelet->moves, pod->uid, pod->move->record, step.next, &err);
     /* A pod that has arrived needs its room until its containers start. */
     if (!rc && (step.next == MOVE_SAVED || (move_at_rest(step.next) && step.action != MOVE_WAKE)))
-        room_give_back(&pod->move->room, ROOM_ALL);
+        disk_reserve_give_back(&pod->move->room, DISK_RESERVE_ALL);
     if (!rc && move_at_rest(step.next))
         move_records_sweep(pod->kubelet->moves);
     if (!rc && move_at_rest(step.next))

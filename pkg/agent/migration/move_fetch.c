@@ -15,7 +15,7 @@ static int no_room(struct err *err)
 {
     return err_set(err, ERR_IO,
                    "not enough disk space to receive the pod's files and leave %d %% of the disk free",
-                   ROOM_SPARE_PERCENT);
+                   DISK_RESERVE_SPARE_PERCENT);
 }
 
 /* In mode Files the layers are unpacked after the handover, when there is no way back. Kept volumes come
@@ -26,9 +26,9 @@ static int reserve_unpacking(struct kubelet_pod *pod, struct err *err)
     for (size_t i = 0; i < pod->container_count; i++)
         bytes += move_layer_bytes(pod->containers[i]);
     uint64_t volumes = 2 * (uint64_t)json_int_or(0, pod->move->heard, "followBytes");
-    if (volumes && room_lacking(pod->kubelet->data_dir, bytes + volumes))
+    if (volumes && disk_reserve_lacking(pod->kubelet->data_dir, bytes + volumes))
         return no_room(err);
-    return room_reserve(&pod->move->room, pod->kubelet->data_dir, bytes) ? no_room(err) : 0;
+    return disk_reserve_take(&pod->move->room, pod->kubelet->data_dir, bytes) ? no_room(err) : 0;
 }
 
 struct meter {
@@ -42,7 +42,8 @@ static int read_metered(void *arg, void *out, size_t len, struct err *err)
     struct meter *meter = arg;
     if (clock_wall_us() > meter->deadline_us)
         return err_set(err, ERR_TIMEOUT, MOVE_LATE);
-    if (len > sizeof(uint64_t) && room_lacking(meter->kubelet->data_dir, len)) /* not for each number */
+    if (len > sizeof(uint64_t) &&
+        disk_reserve_lacking(meter->kubelet->data_dir, len)) /* not for each number */
         return no_room(err);
     meter->bytes += (int64_t)len;
     return meter->from.read(meter->from.arg, out, len, err);
@@ -90,7 +91,7 @@ static int take_growth(struct fetch *f, struct err *err)
     if (!has_container(f->pod, buf_str(&name)) || (number && move_mode(f->pod) != MOVE_MEMORY))
         return err_set(err, ERR_CORRUPT, "the source sent data that does not belong to the pod");
     mem_auto char *place = move_path(f->pod, number ? "memory" : "layers", buf_str(&name));
-    mem_auto char *path = number ? carry_pages(place, number) : mem_strdup(place);
+    mem_auto char *path = number ? criu_pages(place, number) : mem_strdup(place);
     if (number && volume_make_dirs(place, 0700, err))
         return err->code;
     flow_auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -101,7 +102,7 @@ static int take_record(struct fetch *f, struct err *err)
 {
     struct pod_move *move = f->pod->move;
     json_auto_t *record = NULL;
-    if (neighbours_read_json(f->from, &record, err))
+    if (peer_rpc_read_json(f->from, &record, err))
         return err->code;
     if (move_side_of(record).state != MOVE_SAVED ||
         move_side_of(record).attempt != move_side_of(move->record).attempt)
@@ -131,13 +132,13 @@ static int fetch_folders(struct kubelet_pod *pod, const json_t *folders, const c
 {
     struct pod_move *move = pod->move;
     bool streams = json_bool_at(move->heard, "streams");
-    struct neighbours_call *call = NULL;
+    struct peer_rpc_call *call = NULL;
     if (move_ask(pod, streams ? MOVE_SERVICE_STREAM : MOVE_SERVICE_FOLDERS, PATIENCE_S, &call, err))
         return err->code;
-    struct meter meter = {pod->kubelet, neighbours_source(call), 0, json_int_or(0, move->record, "deadline")};
+    struct meter meter = {pod->kubelet, peer_rpc_source(call), 0, json_int_or(0, move->record, "deadline")};
     struct fetch f = {pod, folders, {read_metered, &meter}, {.durable = move_mode(pod) == MOVE_FILES}};
-    int rc = (streams ? take_stream : take_saved)(&f, err) ?: neighbours_finish(call, err);
-    neighbours_hang_up(call);
+    int rc = (streams ? take_stream : take_saved)(&f, err) ?: peer_rpc_finish(call, err);
+    peer_rpc_hang_up(call);
     json_set_int(move_status(pod), counter, meter.bytes);
     return rc;
 }

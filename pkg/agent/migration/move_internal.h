@@ -41,7 +41,7 @@
 enum move_part {
     MOVE_PART_NONE,   /* the source is still at it */
     MOVE_PART_STILL,  /* packs of the folders that do not grow */
-    MOVE_PART_GROWTH, /* a container's name; 0 for its layer, or the number of carry_pages; a range of that */
+    MOVE_PART_GROWTH, /* a container's name; 0 for its layer, or the number of criu_pages; a range of that */
     MOVE_PART_REST,   /* the last: the record, with the microseconds of "overlap" with the save; packs of the
                          folders that grew, without the files that have gone whole */
 };
@@ -49,7 +49,7 @@ enum move_part {
 struct moves {
     struct kubelet *kubelet;
     struct client *client; /* of MOVE_USER */
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
     struct lent_ips *lent_ips;
     char *dir;
     pthread_mutex_t offer_lock; /* one offer at a time; before all other locks */
@@ -61,10 +61,10 @@ struct moves {
 /* Of a pod that has a record; its task's. */
 struct pod_move {
     json_t *record;
-    json_t *heard;    /* the other node's, with its clock as "now"; NULL: nothing yet */
-    int64_t heard_us; /* monotonic */
-    struct room room; /* for the layers that this node has yet to pack, or to unpack */
-    bool trouble, deleted;
+    json_t *heard;            /* the other node's, with its clock as "now"; NULL: nothing yet */
+    int64_t heard_us;         /* monotonic */
+    struct disk_reserve room; /* for the layers that this node has yet to pack, or to unpack */
+    bool problem, deleted;
 };
 
 /* The members of struct migrator; see kubelet/migrator.h. */
@@ -128,7 +128,7 @@ void move_withdraw(struct moves *moves);
 int move_listen(struct kubelet_pod *pod, struct err *err);
 int move_reach(struct kubelet_pod *pod, struct err *err); /* the same without waiting for news */
 void move_hear(struct kubelet_pod *pod, json_t *record);  /* takes the other node's over */
-int move_ask(struct kubelet_pod *pod, const char *service, int patience_s, struct neighbours_call **out,
+int move_ask(struct kubelet_pod *pod, const char *service, int patience_s, struct peer_rpc_call **out,
              struct err *err);
 
 /* move_send.c; they are neighbours_service_fn */

@@ -52,7 +52,7 @@ static int consider_offer(struct moves *moves, const char *uid, const json_t *of
         pthread_mutex_unlock(&moves->offer_lock);
         if (taken)
             return 0;
-        if (neighbours_linger(answer, OFFER_PAUSE_MS, err))
+        if (peer_rpc_linger(answer, OFFER_PAUSE_MS, err))
             return err->code;
     }
     return err_set(err, ERR_UNAVAILABLE, "this node cannot accept the pod yet");
@@ -66,7 +66,7 @@ static int answer_state(void *arg, const json_t *question, struct sink answer, s
         return err->code;
     json_auto_t *record = move_record_await(arg, uid, move_side_of(question)) ?: json_object();
     json_set_int(record, "now", clock_wall_us());
-    return neighbours_write_json(answer, record, err);
+    return peer_rpc_write_json(answer, record, err);
 }
 
 /* With what is known of the other node. */
@@ -77,12 +77,12 @@ static json_t *question_about(const struct kubelet_pod *pod)
                      json_at(heard, "attempt"));
 }
 
-int move_ask(struct kubelet_pod *pod, const char *service, int patience_s, struct neighbours_call **out,
+int move_ask(struct kubelet_pod *pod, const char *service, int patience_s, struct peer_rpc_call **out,
              struct err *err)
 {
     json_auto_t *question = question_about(pod);
-    return neighbours_ask(pod->kubelet->moves->neighbours, json_str_or_empty(pod->move->record, "other"),
-                          service, question, patience_s, out, err);
+    return peer_rpc_ask(pod->kubelet->moves->neighbours, json_str_or_empty(pod->move->record, "other"),
+                        service, question, patience_s, out, err);
 }
 
 void move_hear(struct kubelet_pod *pod, json_t *record)
@@ -95,9 +95,8 @@ void move_hear(struct kubelet_pod *pod, json_t *record)
 static int ask_state(struct kubelet_pod *pod, const json_t *question, struct err *err)
 {
     json_t *answer = NULL;
-    int rc =
-        neighbours_ask_json(pod->kubelet->moves->neighbours, json_str_or_empty(pod->move->record, "other"),
-                            SERVICE_STATE, question, PATIENCE_S, &answer, err);
+    int rc = peer_rpc_ask_json(pod->kubelet->moves->neighbours, json_str_or_empty(pod->move->record, "other"),
+                               SERVICE_STATE, question, PATIENCE_S, &answer, err);
     if (!rc)
         move_hear(pod, answer);
     return rc;
@@ -119,14 +118,14 @@ int move_reach(struct kubelet_pod *pod, struct err *err)
 
 void move_serve(struct moves *moves)
 {
-    neighbours_serve(moves->neighbours, SERVICE_STATE, answer_state, moves);
-    neighbours_serve(moves->neighbours, MOVE_SERVICE_FOLDERS, move_answer_folders, moves);
-    neighbours_serve(moves->neighbours, MOVE_SERVICE_STREAM, move_answer_stream, moves);
+    peer_rpc_serve(moves->neighbours, SERVICE_STATE, answer_state, moves);
+    peer_rpc_serve(moves->neighbours, MOVE_SERVICE_FOLDERS, move_answer_folders, moves);
+    peer_rpc_serve(moves->neighbours, MOVE_SERVICE_STREAM, move_answer_stream, moves);
 }
 
 void move_withdraw(struct moves *moves)
 {
-    neighbours_withdraw(moves->neighbours, SERVICE_STATE);
-    neighbours_withdraw(moves->neighbours, MOVE_SERVICE_FOLDERS);
-    neighbours_withdraw(moves->neighbours, MOVE_SERVICE_STREAM);
+    peer_rpc_withdraw(moves->neighbours, SERVICE_STATE);
+    peer_rpc_withdraw(moves->neighbours, MOVE_SERVICE_FOLDERS);
+    peer_rpc_withdraw(moves->neighbours, MOVE_SERVICE_STREAM);
 }

@@ -63,7 +63,7 @@ static bool other_let_go(const struct move_view *view)
 static struct move_step plan_source(const struct move_view *view)
 {
     enum move_state state = view->own.state;
-    bool ends = view->trouble || view->late || view->deleted || other_let_go(view);
+    bool ends = view->problem || view->late || view->deleted || other_let_go(view);
     if (ends)
         return move_lets_run(state) ? step(MOVE_RETRACT, MOVE_HERE) : step(MOVE_PASS, MOVE_RETURNING);
     if (state == MOVE_OFFERED && other_is(view, MOVE_READY))
@@ -94,7 +94,7 @@ static struct move_step plan_target(const struct move_view *view)
     enum move_state state = view->own.state;
     bool withdrawn = other_is(view, MOVE_RETURNING) || other_is(view, MOVE_HERE) ||
                      (view->heard && view->other.attempt != view->own.attempt);
-    if (view->trouble || view->deleted || withdrawn || (view->late && state != MOVE_RESTORED))
+    if (view->problem || view->deleted || withdrawn || (view->late && state != MOVE_RESTORED))
         return step(MOVE_PASS, MOVE_CLEARING);
     if (state == MOVE_PREPARING)
         return step(MOVE_PREPARE, MOVE_READY);

@@ -67,7 +67,7 @@ struct move_side {
 struct move_view {
     struct move_side own, other;
     bool heard;   /* other is what that node said at some time during this attempt */
-    bool trouble; /* an action has failed, the node has restarted, or the Move was deleted */
+    bool problem; /* an action has failed, the node has restarted, or the Move was deleted */
     bool late;
     bool deleted; /* the pod */
     bool streams; /* the other node sends while it saves; a fetch succeeds only once it is Saved */

@@ -25,7 +25,7 @@ char *move_ahead_of(const struct kubelet_container *c)
 
 int move_do_without_ahead(const struct kubelet_container *c, const char *dir, struct err *err)
 {
-    if (carry_under_way(dir))
+    if (criu_under_way(dir))
         return err->code;
     log_warn("kubelet", "migrating %s/%s: memory pre-copy of container %s failed: %s", c->pod->namespace,
              c->pod->name, c->name, err->message);
@@ -36,7 +36,7 @@ int move_do_without_ahead(const struct kubelet_container *c, const char *dir, st
 static int save_ahead(const struct kubelet_container *c, const json_t *object, struct err *err)
 {
     mem_auto char *dir = move_path(c->pod, "ahead", c->name);
-    if (carry_save_ahead(c->now.id, dir, err))
+    if (criu_pre_copy(c->now.id, dir, err))
         return move_do_without_ahead(c, dir, err) ?: processes_thaw(object, c->now.id, err);
     json_set_str(json_object_ensure(c->pod->move->record, "ahead"), c->name, c->now.id);
     return 0;
@@ -61,7 +61,7 @@ int move_retract(struct kubelet_pod *pod, const json_t *object, struct err *err)
     for (size_t i = 0; i < pod->container_count; i++) {
         const struct kubelet_container *c = pod->containers[i];
         mem_auto char *dir = move_path(pod, "ahead", c->name);
-        if (carry_under_way(dir))
+        if (criu_under_way(dir))
             return err_set(err, ERR_UNAVAILABLE, "the pod's memory is still being copied");
         if (c->now.id && !access(dir, F_OK) && processes_thaw(object, c->now.id, err))
             return err->code;

@@ -97,7 +97,7 @@ static int open_growing(const struct stream *s, const char *container, uint64_t 
     if (!folder)
         return -1;
     mem_auto char *path = mem_printf("%s/%s", folder, container);
-    mem_auto char *first = number ? carry_pages(path, number) : mem_printf("%s" MOVE_UNFINISHED, path);
+    mem_auto char *first = number ? criu_pages(path, number) : mem_printf("%s" MOVE_UNFINISHED, path);
     int fd = open(first, O_RDONLY | O_CLOEXEC);
     return fd >= 0 || number ? fd : open(path, O_RDONLY | O_CLOEXEC);
 }
@@ -180,7 +180,7 @@ static int send_all(struct stream *s, struct err *err)
         return rc;
     json_set_int(s->record, "now", clock_wall_us());
     json_set_int(s->record, "overlap", saved_us > s->began_us ? saved_us - s->began_us : 0);
-    rc = begin_part(s, MOVE_PART_REST, NULL, err) ?: neighbours_write_json(s->to, s->record, err);
+    rc = begin_part(s, MOVE_PART_REST, NULL, err) ?: peer_rpc_write_json(s->to, s->record, err);
     return rc ?: send_folders(s, true, err);
 }
 

@@ -38,7 +38,7 @@ static int describe_running(struct kubelet_container *c, json_t *facts, struct e
         return err_set(err, ERR_CONFLICT, "container %s is not running", c->name);
     mem_auto char *upper = NULL;
     Cri__ImageStatusResponse *image = NULL;
-    if (carry_upper_dir(k->data_dir, c->now.id, &upper, err) ||
+    if (criu_upper_dir(k->data_dir, c->now.id, &upper, err) ||
         k->rt->ops->image_status(k->rt, c->now.image_ref ?: "", &image, err))
         return err->code;
     bool same =
@@ -96,14 +96,14 @@ static int no_room(uint64_t lacking, int spare_percent, struct err *err)
 /* Reservations do not count: two pods that are stopped would wait for each other's. */
 static int check_last_room(const struct kubelet *k, uint64_t bytes, struct err *err)
 {
-    uint64_t lacking = bytes ? room_lacking_urgently(k->data_dir, bytes, LAST_SPARE_PERCENT) : 0;
+    uint64_t lacking = bytes ? disk_reserve_lacking_urgently(k->data_dir, bytes, LAST_SPARE_PERCENT) : 0;
     return lacking ? no_room(lacking, LAST_SPARE_PERCENT, err) : 0;
 }
 
 struct layer_copy {
     const struct kubelet *kubelet;
     int fd;
-    struct room *room;
+    struct disk_reserve *room;
     uint64_t bytes;
 };
 
@@ -121,7 +121,7 @@ static int write_sparing(void *arg, const void *data, size_t len, struct err *er
     struct layer_copy *copy = arg;
     struct sink file = sink_of_fd(&copy->fd);
     int rc = check_last_room(copy->kubelet, len, err) ?: file.write(file.arg, data, len, err);
-    room_give_back(copy->room, len);
+    disk_reserve_give_back(copy->room, len);
     return rc;
 }
 
@@ -143,8 +143,8 @@ static int reserve_layers(const struct kubelet_pod *pod, const json_t *container
             return err->code;
     if (clock_wall_us() > json_int_or(0, pod->move->record, "deadline"))
         return err_set(err, ERR_TIMEOUT, MOVE_LATE);
-    uint64_t lacking = room_reserve(&pod->move->room, pod->kubelet->data_dir, all.bytes);
-    return lacking ? no_room(lacking, ROOM_SPARE_PERCENT, err) : 0;
+    uint64_t lacking = disk_reserve_take(&pod->move->room, pod->kubelet->data_dir, all.bytes);
+    return lacking ? no_room(lacking, DISK_RESERVE_SPARE_PERCENT, err) : 0;
 }
 
 /* The target has their paths from its own chain. Under another one a volume would not follow. */
@@ -211,10 +211,10 @@ static int save_layer(const struct kubelet_container *c, struct err *err)
 static int save_memory(const struct kubelet_container *c, struct err *err)
 {
     mem_auto char *dir = move_path(c->pod, "memory", c->name), *ahead = move_ahead_of(c);
-    int rc = carry_save(saved_id(c), dir, ahead, move_keeps(c->pod), err);
+    int rc = criu_checkpoint(saved_id(c), dir, ahead, move_keeps(c->pod), err);
     if (rc && ahead)
-        rc =
-            move_do_without_ahead(c, dir, err) ?: carry_save(saved_id(c), dir, NULL, move_keeps(c->pod), err);
+        rc = move_do_without_ahead(c, dir, err)
+                 ?: criu_checkpoint(saved_id(c), dir, NULL, move_keeps(c->pod), err);
     return rc ? err_wrap(err, "save container %s", c->name) : 0;
 }
 
@@ -275,7 +275,7 @@ static int reopen(struct kubelet_pod *pod, const json_t *object, struct err *err
 {
     for (size_t i = 0; i < pod->container_count; i++) {
         mem_auto char *memory = move_path(pod, "memory", pod->containers[i]->name);
-        if (carry_under_way(memory))
+        if (criu_under_way(memory))
             return err_set(err, ERR_UNAVAILABLE, "the pod is still being saved");
     }
     if (move_guard(pod, object, err))

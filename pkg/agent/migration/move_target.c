@@ -111,15 +111,15 @@ int move_start_container(struct kubelet_container *c, struct err *err)
     mem_auto char *memory = move_restores(c->pod) ? move_path(c->pod, "memory", c->name) : NULL;
     if (!memory && (!layer || access(layer, F_OK)))
         return k->rt->ops->start_container(k->rt, c->now.id, err);
-    int rc = carry_order(k->data_dir, c->now.id, layer, memory, move_keeps(c->pod), err);
+    int rc = criu_order(k->data_dir, c->now.id, layer, memory, move_keeps(c->pod), err);
     if (!rc)
         rc = k->rt->ops->start_container(k->rt, c->now.id, err);
     if (!rc) {
-        room_give_back(&c->pod->move->room, move_layer_bytes(c));
+        disk_reserve_give_back(&c->pod->move->room, move_layer_bytes(c));
         unlink(layer);
     }
     if (!rc || !memory) /* else the runtime may still be at it, and must not start the program afresh */
-        carry_order_remove(k->data_dir, c->now.id);
+        criu_order_remove(k->data_dir, c->now.id);
     return rc;
 }
 
@@ -136,15 +136,15 @@ static int restore(struct kubelet_container *c, const json_t *object, struct err
 {
     mem_auto char *memory = move_path(c->pod, "memory", c->name), *ahead = move_ahead_of(c);
     json_auto_t *pids = NULL;
-    if (carry_join(memory, ahead, err))
+    if (criu_join(memory, ahead, err))
         return err->code;
     pod_start_container(c->pod, object, c);
     if (c->now.state != POD_STATE_RUNNING) {
         start_failure(c, err);
-        return carry_explain(memory, "restore.log", err);
+        return criu_explain(memory, "restore.log", err);
     }
     int rc = processes_list(object, c->now.id, &pids, err);
-    return rc ? rc : carry_verify(c->pod->kubelet->data_dir, c->now.id, pids, err);
+    return rc ? rc : criu_verify(c->pod->kubelet->data_dir, c->now.id, pids, err);
 }
 
 int move_restore(struct kubelet_pod *pod, const json_t *object, struct err *err)
@@ -248,6 +248,6 @@ int move_clear(struct kubelet_pod *pod, const json_t *object, struct err *err)
         return err_set(err, ERR_UNAVAILABLE, "the previous instance of the pod cannot be removed yet");
     for (size_t i = 0; i < pod->container_count; i++)
         if (move_carries(pod->containers[i]) && pod->containers[i]->now.id)
-            carry_order_remove(pod->kubelet->data_dir, pod->containers[i]->now.id);
+            criu_order_remove(pod->kubelet->data_dir, pod->containers[i]->now.id);
     return 0;
 }

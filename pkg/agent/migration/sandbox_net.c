@@ -56,11 +56,11 @@ static int within(const json_t *pod, const char *id, int (*fn)(const char *, str
 
 static int run_nft(const char *commands, struct err *err)
 {
-    mem_auto char *nft = tool_find("nft");
+    mem_auto char *nft = subprocess_find("nft");
     if (!nft)
         return err_set(err, ERR_NOT_FOUND, "the command nft is not installed");
     const char *const argv[] = {nft, commands, NULL};
-    return tool_run(&(struct tool_call){.argv = argv, .timeout_us = TOOL_US}, NULL, err);
+    return subprocess_run(&(struct subprocess_call){.argv = argv, .timeout_us = TOOL_US}, NULL, err);
 }
 
 int sandbox_net_shut(const json_t *pod, const char *id, bool shut, struct err *err)
@@ -70,14 +70,15 @@ int sandbox_net_shut(const json_t *pod, const char *id, bool shut, struct err *e
 
 static int run_ip(const char *commands, struct err *err)
 {
-    mem_auto char *ip = tool_find("ip");
+    mem_auto char *ip = subprocess_find("ip");
     if (!ip)
         return err_set(err, ERR_NOT_FOUND, "the command ip is not installed");
     flow_auto_fd int input = memfd_create("commands", MFD_CLOEXEC);
     if (input < 0 || pwrite(input, commands, strlen(commands), 0) < 0)
         return err_set_errno(err, "write an in-memory file");
     const char *const argv[] = {ip, "-4", "-batch", "-", NULL};
-    return tool_run(&(struct tool_call){.argv = argv, .input_fd = input, .timeout_us = TOOL_US}, NULL, err);
+    return subprocess_run(&(struct subprocess_call){.argv = argv, .input_fd = input, .timeout_us = TOOL_US},
+                          NULL, err);
 }
 
 int sandbox_net_readdress(const json_t *pod, const char *id, const char *address, const char *network,

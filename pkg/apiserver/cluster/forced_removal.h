@@ -1,6 +1,6 @@
 /* Taking out a node that is gone for good, also where its own vote is the one that a quorum lacks. */
-#ifndef KATENA_CLUSTER_LOST_H
-#define KATENA_CLUSTER_LOST_H
+#ifndef KATENA_CLUSTER_FORCED_REMOVAL_H
+#define KATENA_CLUSTER_FORCED_REMOVAL_H
 
 #include "base/err.h"
 

@@ -230,7 +230,7 @@ static int fill_answer(struct api_server *server, json_t *restored, struct join_
     snprintf(out->cluster_cidr, sizeof(out->cluster_cidr), "%s", server->cluster_cidr);
     snprintf(out->service_cidr, sizeof(out->service_cidr), "%s", server->service_cidr);
     out->ahead_us = ledger_ahead_us(server->ledger);
-    out->later_keys = seal_keys_later(server->seal_keys);
+    out->later_keys = encryption_keys_later(server->seal_keys);
     out->peers = load_validators(server, &out->peer_count);
     int code = pki_shared_load(&out->shared, server->pki, err);
     if (code)

@@ -32,27 +32,27 @@ static int on_key(void *arg, const json_t *question, struct sink answer, struct 
 {
     struct api_server *server = arg;
     (void)answer;
-    int rc = seal_keys_take(server->seal_keys, json_str_or_empty(question, "key"),
-                            json_bool_at(question, "use"), err);
+    int rc = encryption_keys_take(server->seal_keys, json_str_or_empty(question, "key"),
+                                  json_bool_at(question, "use"), err);
     json_auto_t *nodes = nodes_list(server), *members = members_of(nodes);
     if (!rc && !json_equal(members, json_at(question, "members")))
         rc = err_set(err, ERR_CONFLICT, "a node is joining or leaving: try again");
     return rc;
 }
 
-int sealing_start(struct api_server *server, struct err *err)
+int key_rotation_start(struct api_server *server, struct err *err)
 {
-    int rc = seal_keys_open(&server->seal_keys, server->data_dir, pki_seal_key(server->pki), err);
+    int rc = encryption_keys_open(&server->seal_keys, server->data_dir, pki_seal_key(server->pki), err);
     if (!rc)
-        neighbours_serve(server->neighbours, SERVICE, on_key, server);
+        peer_rpc_serve(server->neighbours, SERVICE, on_key, server);
     return rc;
 }
 
-void sealing_stop(struct api_server *server)
+void key_rotation_stop(struct api_server *server)
 {
     if (server->seal_keys)
-        neighbours_withdraw(server->neighbours, SERVICE);
-    seal_keys_free(server->seal_keys);
+        peer_rpc_withdraw(server->neighbours, SERVICE);
+    encryption_keys_free(server->seal_keys);
     server->seal_keys = NULL;
 }
 
@@ -83,7 +83,7 @@ static int tell_all(struct api_server *server, json_t *members, const char *key,
     json_t *value;
     json_object_foreach(members, name, value)
     {
-        if (neighbours_ask_json(server->neighbours, name, SERVICE, question, PATIENCE_S, NULL, err))
+        if (peer_rpc_ask_json(server->neighbours, name, SERVICE, question, PATIENCE_S, NULL, err))
             return err_wrap(err, "%s has not stored the key", name);
     }
     return 0;
@@ -110,7 +110,7 @@ static int seal_again(struct client *client, struct err *err)
     return rc;
 }
 
-int sealing_rotate(struct api_server *server, struct err *err)
+int key_rotation_run(struct api_server *server, struct err *err)
 {
     static const char *const administrators[] = {"system:masters"};
     json_auto_t *nodes = nodes_list(server), *members = members_of(nodes);

@@ -4,16 +4,16 @@
  *
  * The key goes from node to node and never through the chain, which the old key opens.
  */
-#ifndef KATENA_CLUSTER_SEALING_H
-#define KATENA_CLUSTER_SEALING_H
+#ifndef KATENA_CLUSTER_KEY_ROTATION_H
+#define KATENA_CLUSTER_KEY_ROTATION_H
 
 #include "context/shared.h"
 
 /* Reads the server's keys, and takes further ones from other nodes. */
-int sealing_start(struct api_server *server, struct err *err);
-void sealing_stop(struct api_server *server); /* also without a start */
+int key_rotation_start(struct api_server *server, struct err *err);
+void key_rotation_stop(struct api_server *server); /* also without a start */
 
 /* Blocks until all is done. ERR_CONFLICT: a node is away, or an upgrade is not finished. */
-int sealing_rotate(struct api_server *server, struct err *err);
+int key_rotation_run(struct api_server *server, struct err *err);
 
 #endif

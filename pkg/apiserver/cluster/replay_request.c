@@ -38,12 +38,12 @@ static int adopt(void *arg, const json_t *question, struct sink answer, struct e
 
 void replay_requests_start(struct api_server *server)
 {
-    neighbours_serve(server->neighbours, SERVICE, adopt, server);
+    peer_rpc_serve(server->neighbours, SERVICE, adopt, server);
 }
 
 void replay_requests_stop(struct api_server *server)
 {
-    neighbours_withdraw(server->neighbours, SERVICE);
+    peer_rpc_withdraw(server->neighbours, SERVICE);
 }
 
 int replay_request_forward(struct api_server *server, const struct buf *body, struct err *err)
@@ -52,5 +52,5 @@ int replay_request_forward(struct api_server *server, const struct buf *body, st
     const char *node = json_str(question, "node");
     if (!node)
         return err_set(err, ERR_BAD_REQUEST, "\"node\" names the node that has signed the transactions");
-    return neighbours_ask_json(server->neighbours, node, SERVICE, question, PATIENCE_S, NULL, err);
+    return peer_rpc_ask_json(server->neighbours, node, SERVICE, question, PATIENCE_S, NULL, err);
 }

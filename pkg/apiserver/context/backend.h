@@ -1,7 +1,7 @@
 /* Where the API reaches a Service: at one of its endpoints, so that a node needs no service proxy for that.
  * Any thread. */
-#ifndef KATENA_CALL_BACKEND_H
-#define KATENA_CALL_BACKEND_H
+#ifndef KATENA_CONTEXT_BACKEND_H
+#define KATENA_CONTEXT_BACKEND_H
 
 #include "context/shared.h"
 

@@ -12,8 +12,8 @@
  * After the last two the call is gone. Until then it belongs to the thread that called api_handle; its end
  * after call_commit runs on the ledger's thread.
  */
-#ifndef KATENA_CALL_H
-#define KATENA_CALL_H
+#ifndef KATENA_CONTEXT_CALL_H
+#define KATENA_CONTEXT_CALL_H
 
 #include "context/object_bytes.h"
 #include "context/shared.h"

@@ -6,8 +6,8 @@
  *
  * Threads: any. A set never changes, and neither may what it has.
  */
-#ifndef KATENA_CALL_COMPILED_H
-#define KATENA_CALL_COMPILED_H
+#ifndef KATENA_CONTEXT_COMPILED_H
+#define KATENA_CONTEXT_COMPILED_H
 
 #include "context/shared.h"
 

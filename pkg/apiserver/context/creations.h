@@ -3,8 +3,8 @@
  * blocks are read when somebody asks, each once, so this costs nothing until then and needs no storage.
  * Any thread.
  */
-#ifndef KATENA_CALL_CREATIONS_H
-#define KATENA_CALL_CREATIONS_H
+#ifndef KATENA_CONTEXT_CREATIONS_H
+#define KATENA_CONTEXT_CREATIONS_H
 
 #include "ledger/ledger.h"
 

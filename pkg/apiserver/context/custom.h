@@ -5,8 +5,8 @@
  * node's own components read what is stored: they look at metadata, and must not depend on a webhook to do
  * so.
  */
-#ifndef KATENA_CALL_CUSTOM_H
-#define KATENA_CALL_CUSTOM_H
+#ifndef KATENA_CONTEXT_CUSTOM_H
+#define KATENA_CONTEXT_CUSTOM_H
 
 #include "context/call.h"
 #include "object/apply/apply.h"

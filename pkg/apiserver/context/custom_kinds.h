@@ -7,8 +7,8 @@
  * so for a while after every deletion, too: the garbage collector takes nothing for gone whose kind it does
  * not know.
  */
-#ifndef KATENA_CALL_CUSTOM_KINDS_H
-#define KATENA_CALL_CUSTOM_KINDS_H
+#ifndef KATENA_CONTEXT_CUSTOM_KINDS_H
+#define KATENA_CONTEXT_CUSTOM_KINDS_H
 
 struct api_server;
 struct err;

@@ -13,7 +13,7 @@
 #define FILE_PATH "%s/pki/seal-later.json"
 #define KEYS_MAX 256
 
-struct seal_keys {
+struct encryption_keys {
     char *data_dir;
     pthread_mutex_t lock; /* for later, and for writing what follows */
     json_t *later;
@@ -23,7 +23,7 @@ struct seal_keys {
 
 /* Where a key is; a new one is put behind the others, and not counted yet. KEYS_MAX: it is none, or too many.
  */
-static size_t place(struct seal_keys *k, const char *digits)
+static size_t place(struct encryption_keys *k, const char *digits)
 {
     uint8_t key[PKI_SEAL_KEY_SIZE];
     size_t at = 0;
@@ -36,7 +36,7 @@ static size_t place(struct seal_keys *k, const char *digits)
     return at;
 }
 
-static bool read_later(struct seal_keys *k)
+static bool read_later(struct encryption_keys *k)
 {
     const char *in_use = json_str(k->later, "inUse");
     const json_t *digits;
@@ -51,7 +51,7 @@ static bool read_later(struct seal_keys *k)
     return k->later && k->in_use < k->count;
 }
 
-static int load(struct seal_keys *k, struct err *err)
+static int load(struct encryption_keys *k, struct err *err)
 {
     mem_auto char *path = mem_printf(FILE_PATH, k->data_dir);
     buf_auto struct buf text = BUF_INIT;
@@ -64,22 +64,22 @@ static int load(struct seal_keys *k, struct err *err)
                          "%s is damaged: copy the file from another node, or restore a backup", path);
 }
 
-int seal_keys_open(struct seal_keys **out, const char *data_dir, const uint8_t first[PKI_SEAL_KEY_SIZE],
-                   struct err *err)
+int encryption_keys_open(struct encryption_keys **out, const char *data_dir,
+                         const uint8_t first[PKI_SEAL_KEY_SIZE], struct err *err)
 {
-    struct seal_keys *k = mem_zalloc(sizeof(*k));
+    struct encryption_keys *k = mem_zalloc(sizeof(*k));
     k->data_dir = mem_strdup(data_dir);
     k->count = 1;
     memcpy(k->all[0], first, PKI_SEAL_KEY_SIZE);
     pthread_mutex_init(&k->lock, NULL);
     int rc = data_dir ? load(k, err) : 0;
     if (rc)
-        seal_keys_free(k);
+        encryption_keys_free(k);
     *out = rc ? NULL : k;
     return rc;
 }
 
-void seal_keys_free(struct seal_keys *k)
+void encryption_keys_free(struct encryption_keys *k)
 {
     if (!k)
         return;
@@ -90,22 +90,22 @@ void seal_keys_free(struct seal_keys *k)
     free(k);
 }
 
-const uint8_t *seal_keys_in_use(const struct seal_keys *k)
+const uint8_t *encryption_keys_in_use(const struct encryption_keys *k)
 {
     return k->all[k->in_use];
 }
 
-size_t seal_keys_count(const struct seal_keys *k)
+size_t encryption_keys_count(const struct encryption_keys *k)
 {
     return k->count;
 }
 
-const uint8_t *seal_keys_at(const struct seal_keys *k, size_t index)
+const uint8_t *encryption_keys_at(const struct encryption_keys *k, size_t index)
 {
     return k->all[index];
 }
 
-int seal_keys_store(const char *data_dir, const json_t *later, struct err *err)
+int encryption_keys_store(const char *data_dir, const json_t *later, struct err *err)
 {
     mem_auto char *path = mem_printf(FILE_PATH, data_dir);
     buf_auto struct buf text = BUF_INIT;
@@ -113,7 +113,7 @@ int seal_keys_store(const char *data_dir, const json_t *later, struct err *err)
     return file_replace_durably(path, text.data, text.len, err);
 }
 
-static int take(struct seal_keys *k, const char *digits, bool use, struct err *err)
+static int take(struct encryption_keys *k, const char *digits, bool use, struct err *err)
 {
     json_auto_t *later = json_deep_copy(k->later) ?: json_object();
     size_t at = place(k, digits);
@@ -124,7 +124,7 @@ static int take(struct seal_keys *k, const char *digits, bool use, struct err *e
         json_array_append_new(json_array_ensure(later, "keys"), json_string(digits));
     if (use)
         json_set_str(later, "inUse", digits);
-    int rc = seal_keys_store(k->data_dir, later, err);
+    int rc = encryption_keys_store(k->data_dir, later, err);
     if (rc)
         return rc;
     json_decref(k->later);
@@ -135,7 +135,7 @@ static int take(struct seal_keys *k, const char *digits, bool use, struct err *e
     return 0;
 }
 
-int seal_keys_take(struct seal_keys *k, const char *digits, bool use, struct err *err)
+int encryption_keys_take(struct encryption_keys *k, const char *digits, bool use, struct err *err)
 {
     pthread_mutex_lock(&k->lock);
     int rc = take(k, digits, use, err);
@@ -143,7 +143,7 @@ int seal_keys_take(struct seal_keys *k, const char *digits, bool use, struct err
     return rc;
 }
 
-json_t *seal_keys_later(struct seal_keys *k)
+json_t *encryption_keys_later(struct encryption_keys *k)
 {
     pthread_mutex_lock(&k->lock);
     json_t *later = json_deep_copy(k->later);

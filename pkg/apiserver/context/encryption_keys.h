@@ -4,28 +4,28 @@
  *
  * Any thread. Reading takes no lock, and a key stays in its place for as long as the whole.
  */
-#ifndef KATENA_CALL_SEAL_KEYS_H
-#define KATENA_CALL_SEAL_KEYS_H
+#ifndef KATENA_CONTEXT_ENCRYPTION_KEYS_H
+#define KATENA_CONTEXT_ENCRYPTION_KEYS_H
 
 #include "pki/pki.h"
 
 #include <jansson.h>
 
-struct seal_keys;
+struct encryption_keys;
 
-int seal_keys_open(struct seal_keys **out, const char *data_dir, const uint8_t first[PKI_SEAL_KEY_SIZE],
-                   struct err *err);
-void seal_keys_free(struct seal_keys *keys); /* NULL is fine */
+int encryption_keys_open(struct encryption_keys **out, const char *data_dir,
+                         const uint8_t first[PKI_SEAL_KEY_SIZE], struct err *err);
+void encryption_keys_free(struct encryption_keys *keys); /* NULL is fine */
 
-const uint8_t *seal_keys_in_use(const struct seal_keys *keys);
-size_t seal_keys_count(const struct seal_keys *keys);
-const uint8_t *seal_keys_at(const struct seal_keys *keys, size_t index); /* the oldest first */
+const uint8_t *encryption_keys_in_use(const struct encryption_keys *keys);
+size_t encryption_keys_count(const struct encryption_keys *keys);
+const uint8_t *encryption_keys_at(const struct encryption_keys *keys, size_t index); /* the oldest first */
 
 /* Adds one unless it is there, and perhaps seals with it from now on. It is on the disk before that. */
-int seal_keys_take(struct seal_keys *keys, const char *digits, bool use, struct err *err);
+int encryption_keys_take(struct encryption_keys *keys, const char *digits, bool use, struct err *err);
 
 /* What the file has, for a node that joins: the caller's; NULL: there are no later keys. */
-json_t *seal_keys_later(struct seal_keys *keys);
-int seal_keys_store(const char *data_dir, const json_t *later, struct err *err);
+json_t *encryption_keys_later(struct encryption_keys *keys);
+int encryption_keys_store(const char *data_dir, const json_t *later, struct err *err);
 
 #endif

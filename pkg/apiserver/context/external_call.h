@@ -12,8 +12,8 @@
  *
  * Threads: that of the call.
  */
-#ifndef KATENA_CALL_ASK_H
-#define KATENA_CALL_ASK_H
+#ifndef KATENA_CONTEXT_EXTERNAL_CALL_H
+#define KATENA_CONTEXT_EXTERNAL_CALL_H
 
 #include "context/call.h"
 #include "context/webhook.h"

@@ -8,8 +8,8 @@
  *
  * An idle queue has no thread. Threads: any.
  */
-#ifndef KATENA_CALL_FAIR_QUEUE_H
-#define KATENA_CALL_FAIR_QUEUE_H
+#ifndef KATENA_CONTEXT_FAIR_QUEUE_H
+#define KATENA_CONTEXT_FAIR_QUEUE_H
 
 #include <stdbool.h>
 

@@ -9,8 +9,8 @@
  * Only calls of outside clients are concerned, so the merge never waits for itself. Threads: that of the
  * call.
  */
-#ifndef KATENA_CALL_GUARDS_H
-#define KATENA_CALL_GUARDS_H
+#ifndef KATENA_CONTEXT_GUARDS_H
+#define KATENA_CONTEXT_GUARDS_H
 
 #include "context/call.h"
 

@@ -3,8 +3,8 @@
  * The API server subscribes to the ledger once. Listeners are called on the thread that has the core, so they
  * must only wake somebody.
  */
-#ifndef KATENA_CALL_NODE_EVENTS_H
-#define KATENA_CALL_NODE_EVENTS_H
+#ifndef KATENA_CONTEXT_NODE_EVENTS_H
+#define KATENA_CONTEXT_NODE_EVENTS_H
 
 #include "context/shared.h"
 #include "ledger/ledger.h"

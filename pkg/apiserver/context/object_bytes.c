@@ -256,7 +256,7 @@ void object_seal(struct api_server *server, const struct resource_key *key, cons
     unsigned long long sealed = 0;
     crypto_aead_xchacha20poly1305_ietf_encrypt(nonce + SEAL_NONCE, &sealed, text, len,
                                                (const unsigned char *)bound.data, bound.len, NULL, nonce,
-                                               seal_keys_in_use(server->seal_keys));
+                                               encryption_keys_in_use(server->seal_keys));
     out->len += SEAL_NONCE + sealed;
 }
 
@@ -270,11 +270,11 @@ static int unseal(struct api_server *server, const struct state_object *state, s
     size_t len = state->content_len - SEAL_NONCE - SEAL_TAG;
     buf_reserve(out, len);
     bool opened = false;
-    for (size_t i = seal_keys_count(server->seal_keys); !opened && i-- > 0;)
+    for (size_t i = encryption_keys_count(server->seal_keys); !opened && i-- > 0;)
         opened = !crypto_aead_xchacha20poly1305_ietf_decrypt(
             (unsigned char *)out->data + out->len, NULL, NULL, state->content + SEAL_NONCE,
             state->content_len - SEAL_NONCE, (const unsigned char *)bound.data, bound.len, state->content,
-            seal_keys_at(server->seal_keys, i));
+            encryption_keys_at(server->seal_keys, i));
     if (!opened)
         return err_set(err, ERR_CORRUPT, "encrypted object %s cannot be decrypted with this node's key",
                        state->key.name);

@@ -2,8 +2,8 @@
  * Objects as the chain holds them: canonical text, sealed for some kinds, with a placeholder for the version.
  * Any thread.
  */
-#ifndef KATENA_CALL_OBJECT_BYTES_H
-#define KATENA_CALL_OBJECT_BYTES_H
+#ifndef KATENA_CONTEXT_OBJECT_BYTES_H
+#define KATENA_CONTEXT_OBJECT_BYTES_H
 
 #include "context/shared.h"
 

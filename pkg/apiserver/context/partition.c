@@ -28,7 +28,7 @@ struct api_partition {
     struct creations *creations;
 
     /* Belong to the thread that has the ledger's core. */
-    struct roster roster;
+    struct member_view roster;
     uint64_t config_rv;  /* of the block that config is of */
     uint64_t changed_rv; /* up to here, blocks may change it when they become final */
     uint64_t branch;     /* ledger_branch at the last look */
@@ -129,7 +129,7 @@ static bool is_out_of_service(struct ledger *ledger, const char *name)
 
 /* An earlier release counts once that is final, like a change of the policy. 0.1.0 reports no level, and
  * leaves that of a later release in the chain; other nodes report theirs when they join, or first vote. */
-static bool is_outdated(const struct api_partition *p, const struct roster_member *member)
+static bool is_outdated(const struct api_partition *p, const struct member_view_member *member)
 {
     const json_t *final = json_object_get(p->config.members, member->name);
     if (member->self || !final)
@@ -162,7 +162,7 @@ static void refresh(struct api_partition *p)
     const struct partition_member *outdated = NULL;
     uint32_t reachable = 0;
     for (size_t i = 0; i < p->roster.count; i++) {
-        const struct roster_member *from = &p->roster.members[i];
+        const struct member_view_member *from = &p->roster.members[i];
         members[i] = (struct partition_member){
             .self = from->self,
             .voting = from->acting,
@@ -204,7 +204,7 @@ static uint64_t rv_of_block(struct ledger *ledger, uint64_t height)
     return blockstore_header_at(ledger_store(ledger), height, &header, &err) ? 0 : block_head_rv(&header);
 }
 
-static void note_acknowledged(struct api_partition *p, const struct roster_member *member)
+static void note_acknowledged(struct api_partition *p, const struct member_view_member *member)
 {
     int64_t rv = (int64_t)rv_of_block(p->server->ledger, member->common_height);
     pthread_mutex_lock(&p->lock);
@@ -218,8 +218,8 @@ static void note_acknowledged(struct api_partition *p, const struct roster_membe
 /* stopping: this node is about to lose all its peers. */
 static void read_roster(struct api_partition *p, bool stopping)
 {
-    struct roster roster = ledger_roster(p->server->ledger);
-    for (const struct roster_member *m = roster.members; m < roster.members + roster.count; m++)
+    struct member_view roster = ledger_roster(p->server->ledger);
+    for (const struct member_view_member *m = roster.members; m < roster.members + roster.count; m++)
         if (!m->self && (stopping || !m->live) && was_live(p, m->key))
             note_acknowledged(p, m);
     free(p->roster.members);

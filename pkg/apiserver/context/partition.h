@@ -1,6 +1,6 @@
 /* The calls of client/partition.h, for the API itself. Any thread; none blocks. */
-#ifndef KATENA_CALL_PARTITION_H
-#define KATENA_CALL_PARTITION_H
+#ifndef KATENA_CONTEXT_PARTITION_H
+#define KATENA_CONTEXT_PARTITION_H
 
 #include "context/shared.h"
 #include "client/partition.h"

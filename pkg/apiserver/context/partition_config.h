@@ -2,8 +2,8 @@
  * What the chain has about partitions (docs/internals/chain-format.md, section 11): the cluster's policy and
  * witness, the labels of namespaces, and the members with their gateways. Any thread.
  */
-#ifndef KATENA_CALL_PARTITION_CONFIG_H
-#define KATENA_CALL_PARTITION_CONFIG_H
+#ifndef KATENA_CONTEXT_PARTITION_CONFIG_H
+#define KATENA_CONTEXT_PARTITION_CONFIG_H
 
 #include "blockstore/final_state.h"
 #include "client/partition.h"

@@ -2,8 +2,8 @@
  * What a node has to know of a partition after a restart, in <data-dir>/partition.json
  * (docs/internals/replay.md, "Sides of a partition"). Any thread.
  */
-#ifndef KATENA_CALL_PARTITION_RECORD_H
-#define KATENA_CALL_PARTITION_RECORD_H
+#ifndef KATENA_CONTEXT_PARTITION_RECORD_H
+#define KATENA_CONTEXT_PARTITION_RECORD_H
 
 #include "base/err.h"
 

@@ -2,8 +2,8 @@
  * What the views of context/partition.h are made from, for the parts of the API that start, feed and report
  * them. Callbacks of the ledger keep it current; it has no thread and no timer. Any thread, unless noted.
  */
-#ifndef KATENA_CALL_PARTITION_STATE_H
-#define KATENA_CALL_PARTITION_STATE_H
+#ifndef KATENA_CONTEXT_PARTITION_STATE_H
+#define KATENA_CONTEXT_PARTITION_STATE_H
 
 #include "context/partition.h"
 #include "context/partition_config.h"

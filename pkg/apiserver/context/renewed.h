@@ -2,8 +2,8 @@
  * Objects as they are shown after renewals that the chain does not have (docs/internals/leases.md). The table
  * is read here, and kept by request/renewals.h. Any thread; who has a snapshot takes that first.
  */
-#ifndef KATENA_CALL_RENEWED_H
-#define KATENA_CALL_RENEWED_H
+#ifndef KATENA_CONTEXT_RENEWED_H
+#define KATENA_CONTEXT_RENEWED_H
 
 #include "context/call.h"
 #include "renewal/table.h"

@@ -5,8 +5,8 @@
  * A request is asynchronous, since a write is answered when its block is durable: api_handle calls done
  * exactly once, either before it returns or later on the ledger's thread, where it must not block.
  */
-#ifndef KATENA_CALL_REQUEST_H
-#define KATENA_CALL_REQUEST_H
+#ifndef KATENA_CONTEXT_REQUEST_H
+#define KATENA_CONTEXT_REQUEST_H
 
 #include "base/buf.h"
 #include "base/err.h"

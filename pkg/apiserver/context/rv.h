@@ -1,6 +1,6 @@
 /* resourceVersions as text. */
-#ifndef KATENA_CALL_RV_H
-#define KATENA_CALL_RV_H
+#ifndef KATENA_CONTEXT_RV_H
+#define KATENA_CONTEXT_RV_H
 
 #include <stdbool.h>
 #include <stdint.h>

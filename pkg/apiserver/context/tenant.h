@@ -2,8 +2,8 @@
  * The unit by which a node's resources are shared: a user, or all service accounts of one namespace, since
  * whoever may edit a namespace can create any number of them. Pure.
  */
-#ifndef KATENA_CALL_TENANT_H
-#define KATENA_CALL_TENANT_H
+#ifndef KATENA_CONTEXT_TENANT_H
+#define KATENA_CONTEXT_TENANT_H
 
 #include <stdbool.h>
 

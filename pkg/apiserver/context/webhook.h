@@ -5,8 +5,8 @@
  * Errors are those of https/pool.h. ERR_TOO_MANY and ERR_GONE are this server's, and say nothing of the
  * webhook.
  */
-#ifndef KATENA_CALL_WEBHOOK_H
-#define KATENA_CALL_WEBHOOK_H
+#ifndef KATENA_CONTEXT_WEBHOOK_H
+#define KATENA_CONTEXT_WEBHOOK_H
 
 #include "context/shared.h"
 

@@ -1,6 +1,6 @@
 /* The files of the page, which cmake/bundle_page.py makes of ui/. */
-#ifndef KATENA_PAGE_FILES_H
-#define KATENA_PAGE_FILES_H
+#ifndef KATENA_DASHBOARD_FILES_H
+#define KATENA_DASHBOARD_FILES_H
 
 #include <stddef.h>
 

@@ -8,14 +8,14 @@
 
 #define ENTRIES_MAX 64
 
-struct cuts {
+struct partition_log {
     struct api_server *server;
     pthread_mutex_t lock;
     json_t *entries;
     json_t *live; /* by the name of each member that has been reached: whether it is now */
 };
 
-static void note(struct cuts *cuts, const char *node, const char *what)
+static void note(struct partition_log *cuts, const char *node, const char *what)
 {
     if (json_array_size(cuts->entries) == ENTRIES_MAX)
         json_array_remove(cuts->entries, 0);
@@ -30,7 +30,7 @@ static bool is_live(struct ledger *ledger, const char *node)
     return ledger_node_lacks(ledger, node, &(struct ledger_kind){"", ""});
 }
 
-static void note_members(struct cuts *cuts)
+static void note_members(struct partition_log *cuts)
 {
     struct ledger *ledger = cuts->server->ledger;
     const struct state_store_ops *ops = ledger_store_ops(ledger);
@@ -52,7 +52,7 @@ static void note_members(struct cuts *cuts)
 
 static void on_event(void *arg, enum ledger_event event)
 {
-    struct cuts *cuts = arg;
+    struct partition_log *cuts = arg;
     pthread_mutex_lock(&cuts->lock);
     if (event == LEDGER_EVENT_MEMBERS)
         note_members(cuts);
@@ -61,17 +61,17 @@ static void on_event(void *arg, enum ledger_event event)
     pthread_mutex_unlock(&cuts->lock);
 }
 
-struct cuts *cuts_start(struct api_server *server)
+struct partition_log *partition_log_start(struct api_server *server)
 {
-    struct cuts *cuts = mem_alloc(sizeof(*cuts));
-    *cuts = (struct cuts){.server = server, .entries = json_array()};
+    struct partition_log *cuts = mem_alloc(sizeof(*cuts));
+    *cuts = (struct partition_log){.server = server, .entries = json_array()};
     pthread_mutex_init(&cuts->lock, NULL);
     note_members(cuts);
     api_events_add(server, on_event, cuts);
     return cuts;
 }
 
-void cuts_stop(struct cuts *cuts)
+void partition_log_stop(struct partition_log *cuts)
 {
     api_events_remove(cuts->server, on_event, cuts);
     json_decref(cuts->entries);
@@ -80,7 +80,7 @@ void cuts_stop(struct cuts *cuts)
     free(cuts);
 }
 
-json_t *cuts_read(struct cuts *cuts)
+json_t *partition_log_read(struct partition_log *cuts)
 {
     pthread_mutex_lock(&cuts->lock);
     json_t *entries = json_deep_copy(cuts->entries);

@@ -5,8 +5,8 @@
  *
  * Any thread.
  */
-#ifndef KATENA_PAGE_SESSIONS_H
-#define KATENA_PAGE_SESSIONS_H
+#ifndef KATENA_DASHBOARD_SESSIONS_H
+#define KATENA_DASHBOARD_SESSIONS_H
 
 #include "base/err.h"
 

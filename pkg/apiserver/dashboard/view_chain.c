@@ -100,10 +100,11 @@ static bool step_back(struct walk *walk, struct blockstore *store)
     return taken;
 }
 
-static int find_start(struct walk *walk, const struct sight *sight, const char *from, struct err *err)
+static int find_start(struct walk *walk, const struct visible_objects *sight, const char *from,
+                      struct err *err)
 {
     /* A watch that begins in the past shows the same versions. */
-    if (!sight_may(sight, "get", walk->key) || !sight_may(sight, "watch", walk->key))
+    if (!visible_objects_may(sight, "get", walk->key) || !visible_objects_may(sight, "watch", walk->key))
         return err_set(err, ERR_FORBIDDEN,
                        "the history of an object requires permission to get and watch it");
     if (*from && !walk->names_users)
@@ -123,10 +124,10 @@ static int find_start(struct walk *walk, const struct sight *sight, const char *
     return rc == ERR_NOT_FOUND ? err_set(err, rc, "there is no such object") : rc;
 }
 
-json_t *view_history(const struct sight *sight, const struct resource_key *key, const char *from,
+json_t *view_history(const struct visible_objects *sight, const struct resource_key *key, const char *from,
                      struct err *err)
 {
-    struct walk walk = {.key = key, .names_users = sight_may_get_path(sight, VIEW_CHAIN_RIGHT)};
+    struct walk walk = {.key = key, .names_users = visible_objects_may_get_path(sight, VIEW_CHAIN_RIGHT)};
     if (find_start(&walk, sight, from, err))
         return NULL;
     walk.versions = json_array();
@@ -162,9 +163,10 @@ static json_t *describe_block(const struct block *block)
                      (json_int_t)header->tx_count, "changes", changes);
 }
 
-json_t *view_chain(const struct sight *sight, struct err *err)
+json_t *view_chain(const struct visible_objects *sight, struct err *err)
 {
-    if (!sight_may_get_path(sight, VIEW_CHAIN_RIGHT) || !sight_may_get_path(sight, VIEW_NODES_RIGHT)) {
+    if (!visible_objects_may_get_path(sight, VIEW_CHAIN_RIGHT) ||
+        !visible_objects_may_get_path(sight, VIEW_NODES_RIGHT)) {
         err_set(err, ERR_FORBIDDEN,
                 "viewing the chain requires permission to get " VIEW_CHAIN_RIGHT " and " VIEW_NODES_RIGHT);
         return NULL;

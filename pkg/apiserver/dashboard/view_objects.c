@@ -7,7 +7,7 @@
 
 #include <ctype.h>
 
-#define TROUBLES_MAX 100
+#define PROBLEMS_MAX 100
 #define WORDS_MAX 8
 #define SEARCH_TEXT_MAX 256
 #define FOUND_MAX 60
@@ -16,7 +16,7 @@
 /* ---- who asks ---- */
 
 struct homes {
-    const struct sight *sight;
+    const struct visible_objects *sight;
     json_t *names;
 };
 
@@ -27,44 +27,46 @@ static void add_listed(void *arg, const struct state_object *namespace)
 
 static void add_if_granted(void *arg, const struct state_object *namespace)
 {
-    if (sight_may(((struct homes *)arg)->sight, "list",
-                  &(struct resource_key){"", "pods", namespace->key.name, ""}))
+    if (visible_objects_may(((struct homes *)arg)->sight, "list",
+                            &(struct resource_key){"", "pods", namespace->key.name, ""}))
         add_listed(arg, namespace);
 }
 
 /* Who may not list namespaces is told those in which he was given the pods. */
-json_t *view_self(const struct sight *sight)
+json_t *view_self(const struct visible_objects *sight)
 {
     struct homes homes = {sight, json_array()};
-    bool everywhere = sight_may(sight, "list", &(struct resource_key){"", "pods", "", ""});
-    sight_each(sight, "", "namespaces", add_listed, &homes);
+    bool everywhere = visible_objects_may(sight, "list", &(struct resource_key){"", "pods", "", ""});
+    visible_objects_each(sight, "", "namespaces", add_listed, &homes);
     if (!json_array_size(homes.names) && !everywhere)
-        sight_each(&(struct sight){sight->server, NULL}, "", "namespaces", add_if_granted, &homes);
+        visible_objects_each(&(struct visible_objects){sight->server, NULL}, "", "namespaces", add_if_granted,
+                             &homes);
     json_t *self =
         json_pack("{s:o, s:b, s:b}", "namespaces", homes.names, "everywhere", everywhere, "seesChain",
-                  sight_may_get_path(sight, VIEW_CHAIN_RIGHT) && sight_may_get_path(sight, VIEW_NODES_RIGHT));
+                  visible_objects_may_get_path(sight, VIEW_CHAIN_RIGHT) &&
+                      visible_objects_may_get_path(sight, VIEW_NODES_RIGHT));
     json_set_str(self, "user", sight->user->name);
     return self;
 }
 
 /* ---- what is wrong ---- */
 
-json_t *view_troubles(const struct sight *sight, const char *namespace)
+json_t *view_problems(const struct visible_objects *sight, const char *namespace)
 {
-    json_auto_t *troubles = json_object();
-    json_t *counts = json_object(), *first = json_array(), *trouble;
+    json_auto_t *problems = json_object();
+    json_t *counts = json_object(), *first = json_array(), *problem;
     const char *key;
-    survey_objects(sight, namespace, troubles, counts);
-    if (sight_may_get_path(sight, VIEW_NODES_RIGHT))
-        survey_node(sight->server, troubles);
-    for (enum trouble_reason reason = 0; reason < TROUBLE_REASONS; reason++)
-        json_object_foreach(troubles, key, trouble)
+    survey_objects(sight, namespace, problems, counts);
+    if (visible_objects_may_get_path(sight, VIEW_NODES_RIGHT))
+        survey_node(sight->server, problems);
+    for (enum problem_reason reason = 0; reason < PROBLEM_REASONS; reason++)
+        json_object_foreach(problems, key, problem)
         {
-            if (json_array_size(first) < TROUBLES_MAX &&
-                !strcmp(json_str_or_empty(trouble, "reason"), trouble_reason_name(reason)))
-                json_array_append(first, trouble);
+            if (json_array_size(first) < PROBLEMS_MAX &&
+                !strcmp(json_str_or_empty(problem, "reason"), problem_reason_name(reason)))
+                json_array_append(first, problem);
         }
-    return json_pack("{s:o, s:i, s:o}", "troubles", first, "all", (int)json_object_size(troubles), "counts",
+    return json_pack("{s:o, s:i, s:o}", "troubles", first, "all", (int)json_object_size(problems), "counts",
                      counts);
 }
 
@@ -135,7 +137,7 @@ static void try_object(void *arg, const struct state_object *object)
                                         "name", key->name));
 }
 
-json_t *view_search(const struct sight *sight, const struct kind_set *kinds, const char *text)
+json_t *view_search(const struct visible_objects *sight, const struct kind_set *kinds, const char *text)
 {
     mem_auto char *words = mem_strndup(text, strnlen(text, SEARCH_TEXT_MAX));
     json_auto_t *searched = json_object();
@@ -153,7 +155,7 @@ json_t *view_search(const struct sight *sight, const struct kind_set *kinds, con
             continue;
         json_object_set_new(searched, resource, json_true());
         memset(search.of_kind, 0, sizeof(search.of_kind));
-        sight_each(sight, kind->group, kind->plural, try_object, &search);
+        visible_objects_each(sight, kind->group, kind->plural, try_object, &search);
     }
     for (size_t i = 0; i < RANKS; i++) {
         if (json_array_size(items) < FOUND_MAX)

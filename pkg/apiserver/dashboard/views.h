@@ -3,8 +3,8 @@
  * rest of the API. They take their time (health/visible_objects.h); results are the caller's, and NULL with
  * an error.
  */
-#ifndef KATENA_PAGE_VIEWS_H
-#define KATENA_PAGE_VIEWS_H
+#ifndef KATENA_DASHBOARD_VIEWS_H
+#define KATENA_DASHBOARD_VIEWS_H
 
 #include "health/visible_objects.h"
 
@@ -12,21 +12,21 @@
 #define VIEW_NODES_RIGHT "/katena/v1/nodes"
 
 /* {user, namespaces, everywhere, seesChain} */
-json_t *view_self(const struct sight *sight);
+json_t *view_self(const struct visible_objects *sight);
 
 /* {troubles, all, counts}: the most urgent ones first, and how many there are. namespace "": all. */
-json_t *view_troubles(const struct sight *sight, const char *namespace);
+json_t *view_problems(const struct visible_objects *sight, const char *namespace);
 
 /* {items, all}: objects that have each word of text in their kind and name, then those that have it in what
  * is not sealed. */
-json_t *view_search(const struct sight *sight, const struct kind_set *kinds, const char *text);
+json_t *view_search(const struct visible_objects *sight, const struct kind_set *kinds, const char *text);
 
 /* {versions, whole}: those of an object that differ in more than the status, the newest first; whole when
  * they go back to its creation. from: the transaction to begin at, for one that is gone; "": the newest. */
-json_t *view_history(const struct sight *sight, const struct resource_key *key, const char *from,
+json_t *view_history(const struct visible_objects *sight, const struct resource_key *key, const char *from,
                      struct err *err);
 
 /* {head, final, nodes, blocks}: the newest blocks, with some transactions of each. */
-json_t *view_chain(const struct sight *sight, struct err *err);
+json_t *view_chain(const struct visible_objects *sight, struct err *err);
 
 #endif

@@ -70,7 +70,7 @@ static void add_slice(json_t *index, const json_t *slice)
         json_object_set_new(serving, json_str_or_empty(port, "name"), json_true());
 }
 
-const struct trouble_ingress_source trouble_ingress_sources[] = {
+const struct problem_ingress_source problem_ingress_sources[] = {
     {"networking.k8s.io", "ingressclasses", add_class},
     {"", "nodes", add_node},
     {"", "services", add_service},
@@ -109,7 +109,7 @@ static const char *first_dead_service(const json_t *index, const json_t *ingress
 }
 
 /* katena's ingress gives no address to an Ingress whose paths it has closed. */
-bool trouble_judge_ingress(json_t *troubles, const json_t *ingress, const json_t *index)
+bool problem_judge_ingress(json_t *problems, const json_t *ingress, const json_t *index)
 {
     bool ours = json_bool_at(index, "served") && ingress_is_ours(ingress, json_at(index, "classes"));
     const char *dead = first_dead_service(index, ingress, ours);
@@ -119,6 +119,6 @@ bool trouble_judge_ingress(json_t *troubles, const json_t *ingress, const json_t
     mem_auto char *detail =
         dead ? mem_printf("Service %s does not exist, or has no ready pod for that port.", dead)
              : mem_strdup("It is not served. See its Events for the reason.");
-    trouble_of_object(troubles, TROUBLE_INGRESS_UNAVAILABLE, ingress, "responds with 503", detail);
+    problem_of_object(problems, PROBLEM_INGRESS_UNAVAILABLE, ingress, "responds with 503", detail);
     return false;
 }

@@ -69,7 +69,7 @@ json_t *late_condition_changes(const json_t *node, json_t *tasks, int64_t now_us
 
 /* ---- troubles ---- */
 
-static void add_troubles(json_t *troubles, json_t *tasks, const char *node_name, bool local)
+static void add_problems(json_t *problems, json_t *tasks, const char *node_name, bool local)
 {
     json_auto_t *added = json_object();
     json_t *unused;
@@ -77,24 +77,24 @@ static void add_troubles(json_t *troubles, json_t *tasks, const char *node_name,
     json_object_foreach(tasks, task, unused)
     {
         mem_auto char *subject = mem_printf("%s/%s", node_name, task);
-        json_t *trouble = trouble_add(added, TROUBLE_TASK_LATE, subject, MESSAGE_MISSED,
+        json_t *problem = problem_add(added, PROBLEM_TASK_LATE, subject, MESSAGE_MISSED,
                                       "Node %s has an overdue task: %s", node_name, task);
         if (local)
-            json_set_str(trouble, "node", node_name);
+            json_set_str(problem, "node", node_name);
     }
-    json_object_update_missing(troubles, added);
+    json_object_update_missing(problems, added);
 }
 
-void late_judge_node(json_t *troubles, const json_t *node)
+void late_judge_node(json_t *problems, const json_t *node)
 {
     json_auto_t *tasks = shown_as_late(node);
-    add_troubles(troubles, tasks, kube_name(node), false);
+    add_problems(problems, tasks, kube_name(node), false);
 }
 
-void late_judge_self(json_t *troubles, const char *node_name)
+void late_judge_self(json_t *problems, const char *node_name)
 {
     json_auto_t *tasks = late_tasks();
-    add_troubles(troubles, tasks, node_name, true);
+    add_problems(problems, tasks, node_name, true);
 }
 
 /* ---- metrics ---- */

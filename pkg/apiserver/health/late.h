@@ -1,7 +1,7 @@
 /* Periodic tasks that have missed their deadline (base/deadline.h), as Node conditions, troubles and metrics.
  * Any thread. What is returned is the caller's. */
-#ifndef KATENA_TROUBLE_LATE_H
-#define KATENA_TROUBLE_LATE_H
+#ifndef KATENA_HEALTH_LATE_H
+#define KATENA_HEALTH_LATE_H
 
 #include "base/buf.h"
 
@@ -15,9 +15,9 @@ json_t *late_tasks(void);
 json_t *late_condition_changes(const json_t *node, json_t *tasks, int64_t now_us);
 
 /* Adds a trouble for each task that a Node shows as late. */
-void late_judge_node(json_t *troubles, const json_t *node);
+void late_judge_node(json_t *problems, const json_t *node);
 /* Adds those of this process that are missing: a node may have no Node, or be unable to write it. */
-void late_judge_self(json_t *troubles, const char *node_name);
+void late_judge_self(json_t *problems, const char *node_name);
 
 void late_metrics(struct buf *out);
 

@@ -24,39 +24,39 @@
 #define CERTIFICATE_LAST_S (INT64_C(14) * 24 * 3600)
 #define CERTIFICATE_LAST_PART 6 /* of a short life; they are commonly renewed in the last third */
 
-static const char *const reason_names[TROUBLE_REASONS] = {
-    [TROUBLE_NODE_AWAY] = "NodeAway",
-    [TROUBLE_NODE_CLONED] = "NodeCloned",
-    [TROUBLE_NODE_PRESSURE] = "NodePressure",
-    [TROUBLE_DISK_FILLS] = "DiskFills",
-    [TROUBLE_DISK_FORGETS] = "DiskForgets",
-    [TROUBLE_BACKUP_LATE] = "BackupLate",
-    [TROUBLE_VOLUME_NOT_KEPT] = "VolumeNotKept",
-    [TROUBLE_TASK_LATE] = "TaskLate",
-    [TROUBLE_QUARANTINED] = "Quarantined",
-    [TROUBLE_UPDATE_FAILED] = "UpdateFailed",
-    [TROUBLE_VOLUME_STALE] = "VolumeStale",
-    [TROUBLE_VOLUME_RETAINED] = "VolumeRetained",
-    [TROUBLE_CERTIFICATE_ENDS] = "CertificateEnds",
-    [TROUBLE_POD_FAILING] = "PodFailing",
-    [TROUBLE_INGRESS_UNAVAILABLE] = "IngressUnavailable",
-    [TROUBLE_POD_WAITING] = "PodWaiting",
-    [TROUBLE_WORKLOAD_SHORT] = "WorkloadShort",
-    [TROUBLE_LOAD_BALANCER_PENDING] = "LoadBalancerPending",
-    [TROUBLE_JOB_FAILED] = "JobFailed",
-    [TROUBLE_VOLUME_LOST] = "VolumeLost",
-    [TROUBLE_CONFLICT] = "Conflict",
+static const char *const reason_names[PROBLEM_REASONS] = {
+    [PROBLEM_NODE_AWAY] = "NodeAway",
+    [PROBLEM_NODE_CLONED] = "NodeCloned",
+    [PROBLEM_NODE_PRESSURE] = "NodePressure",
+    [PROBLEM_DISK_FILLS] = "DiskFills",
+    [PROBLEM_DISK_FORGETS] = "DiskForgets",
+    [PROBLEM_BACKUP_LATE] = "BackupLate",
+    [PROBLEM_VOLUME_NOT_KEPT] = "VolumeNotKept",
+    [PROBLEM_TASK_LATE] = "TaskLate",
+    [PROBLEM_QUARANTINED] = "Quarantined",
+    [PROBLEM_UPDATE_FAILED] = "UpdateFailed",
+    [PROBLEM_VOLUME_STALE] = "VolumeStale",
+    [PROBLEM_VOLUME_RETAINED] = "VolumeRetained",
+    [PROBLEM_CERTIFICATE_ENDS] = "CertificateEnds",
+    [PROBLEM_POD_FAILING] = "PodFailing",
+    [PROBLEM_INGRESS_UNAVAILABLE] = "IngressUnavailable",
+    [PROBLEM_POD_WAITING] = "PodWaiting",
+    [PROBLEM_WORKLOAD_SHORT] = "WorkloadShort",
+    [PROBLEM_LOAD_BALANCER_PENDING] = "LoadBalancerPending",
+    [PROBLEM_JOB_FAILED] = "JobFailed",
+    [PROBLEM_VOLUME_LOST] = "VolumeLost",
+    [PROBLEM_CONFLICT] = "Conflict",
 };
 
-const char *trouble_reason_name(enum trouble_reason reason)
+const char *problem_reason_name(enum problem_reason reason)
 {
     return reason_names[reason];
 }
 
-enum trouble_reason trouble_reason_named(const char *name)
+enum problem_reason problem_reason_named(const char *name)
 {
-    enum trouble_reason reason = 0;
-    while (reason < TROUBLE_REASONS && strcmp(reason_names[reason], name) != 0)
+    enum problem_reason reason = 0;
+    while (reason < PROBLEM_REASONS && strcmp(reason_names[reason], name) != 0)
         reason++;
     return reason;
 }
@@ -72,56 +72,56 @@ static json_t *one_line(const char *text)
     return json_string(buf_str(&line));
 }
 
-json_t *trouble_add(json_t *troubles, enum trouble_reason reason, const char *subject, const char *detail,
+json_t *problem_add(json_t *problems, enum problem_reason reason, const char *subject, const char *detail,
                     const char *title_format, ...)
 {
-    mem_auto char *key = mem_printf("%s/%s", trouble_reason_name(reason), subject);
-    json_t *trouble = json_object_get(troubles, key);
-    if (trouble) {
-        json_set_int(trouble, "count", json_int_or(0, trouble, "count") + 1);
-        return trouble;
+    mem_auto char *key = mem_printf("%s/%s", problem_reason_name(reason), subject);
+    json_t *problem = json_object_get(problems, key);
+    if (problem) {
+        json_set_int(problem, "count", json_int_or(0, problem, "count") + 1);
+        return problem;
     }
     char title[TEXT_MAX];
     va_list args;
     va_start(args, title_format);
     vsnprintf(title, sizeof(title), title_format, args);
     va_end(args);
-    trouble = json_pack("{s:s, s:b, s:i, s:o, s:o}", "reason", trouble_reason_name(reason), "urgent",
-                        reason < TROUBLE_POD_WAITING, "count", 1, "title", one_line(title), "detail",
+    problem = json_pack("{s:s, s:b, s:i, s:o, s:o}", "reason", problem_reason_name(reason), "urgent",
+                        reason < PROBLEM_POD_WAITING, "count", 1, "title", one_line(title), "detail",
                         one_line(detail));
-    json_object_set_new_nocheck(troubles, key, trouble);
-    return trouble;
+    json_object_set_new_nocheck(problems, key, problem);
+    return problem;
 }
 
-static void refer(json_t *trouble, const json_t *object)
+static void refer(json_t *problem, const json_t *object)
 {
-    if (!json_object_get(trouble, "object"))
-        json_object_set_new(trouble, "object",
+    if (!json_object_get(problem, "object"))
+        json_object_set_new(problem, "object",
                             json_pack("{s:s, s:s, s:s, s:s}", "apiVersion",
                                       json_str_or_empty(object, "apiVersion"), "kind",
                                       json_str_or_empty(object, "kind"), "namespace", kube_namespace(object),
                                       "name", kube_name(object)));
 }
 
-void trouble_of_object(json_t *troubles, enum trouble_reason reason, const json_t *object, const char *what,
+void problem_of_object(json_t *problems, enum problem_reason reason, const json_t *object, const char *what,
                        const char *detail)
 {
-    const json_t *owner = reason == TROUBLE_WORKLOAD_SHORT ? NULL : kube_controller(object);
+    const json_t *owner = reason == PROBLEM_WORKLOAD_SHORT ? NULL : kube_controller(object);
     mem_auto char *subject =
         mem_printf("%s/%s/%s", json_str_or_empty(owner ?: object, "kind"), kube_namespace(object),
                    owner ? json_str_or_empty(owner, "name") : kube_name(object));
     char key[KUBE_KEY_MAX];
     kube_key(key, object);
-    refer(trouble_add(troubles, reason, subject, detail, "%s %s %s", json_str_or_empty(object, "kind"), key,
+    refer(problem_add(problems, reason, subject, detail, "%s %s %s", json_str_or_empty(object, "kind"), key,
                       what),
           object);
 }
 
 /* Returns false, for a judge to pass on. */
-static bool unwell(json_t *troubles, enum trouble_reason reason, const json_t *object, const char *what,
+static bool unwell(json_t *problems, enum problem_reason reason, const json_t *object, const char *what,
                    const char *detail)
 {
-    trouble_of_object(troubles, reason, object, what, detail);
+    problem_of_object(problems, reason, object, what, detail);
     return false;
 }
 
@@ -135,38 +135,38 @@ static const char *condition_says(const json_t *object, const char *type, const 
 
 /* ---- nodes ---- */
 
-static bool judge_node(json_t *troubles, const json_t *node, int64_t now_us)
+static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
 {
     static const struct {
         const char *type, *status, *what;
-        enum trouble_reason reason;
+        enum problem_reason reason;
     } signs[] = {
-        {"Ready", "Unknown", "is unreachable", TROUBLE_NODE_AWAY},
-        {"Ready", "False", "is not ready", TROUBLE_NODE_AWAY},
-        {"DiskPressure", "True", "is evicting pods because its disk is full", TROUBLE_NODE_PRESSURE},
-        {"MemoryPressure", "True", "is low on memory", TROUBLE_NODE_PRESSURE},
-        {"PIDPressure", "True", "has too many processes", TROUBLE_NODE_PRESSURE},
-        {"BackupLate", "True", "has an overdue backup", TROUBLE_BACKUP_LATE},
+        {"Ready", "Unknown", "is unreachable", PROBLEM_NODE_AWAY},
+        {"Ready", "False", "is not ready", PROBLEM_NODE_AWAY},
+        {"DiskPressure", "True", "is evicting pods because its disk is full", PROBLEM_NODE_PRESSURE},
+        {"MemoryPressure", "True", "is low on memory", PROBLEM_NODE_PRESSURE},
+        {"PIDPressure", "True", "has too many processes", PROBLEM_NODE_PRESSURE},
+        {"BackupLate", "True", "has an overdue backup", PROBLEM_BACKUP_LATE},
     };
     (void)now_us;
     for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++) {
         const char *says = condition_says(node, signs[i].type, signs[i].status);
         if (says)
-            refer(trouble_add(troubles, signs[i].reason, kube_name(node), says, "Node %s %s", kube_name(node),
+            refer(problem_add(problems, signs[i].reason, kube_name(node), says, "Node %s %s", kube_name(node),
                               signs[i].what),
                   node);
     }
-    late_judge_node(troubles, node);
+    late_judge_node(problems, node);
     return condition_says(node, "Ready", "True");
 }
 
-static bool judge_update(json_t *troubles, const json_t *map, int64_t now_us)
+static bool judge_update(json_t *problems, const json_t *map, int64_t now_us)
 {
     const char *failed = json_str_or_empty(map, "data", "failed");
     (void)now_us;
     if (!*failed || strcmp(kube_namespace(map), "kube-system") != 0)
         return true;
-    refer(trouble_add(troubles, TROUBLE_UPDATE_FAILED, "", failed,
+    refer(problem_add(problems, PROBLEM_UPDATE_FAILED, "", failed,
                       "The automatic upgrade of katena has failed"),
           map);
     return false;
@@ -198,33 +198,33 @@ static char *first_fault(const json_t *statuses, int64_t now_us)
     return fault;
 }
 
-static bool judge_pod(json_t *troubles, const json_t *pod, int64_t now_us)
+static bool judge_pod(json_t *problems, const json_t *pod, int64_t now_us)
 {
     if (!strcmp(json_str_or_empty(pod, "status", "phase"), "Failed") && !kube_controller(pod) &&
         !kube_deleting(pod))
-        return unwell(troubles, TROUBLE_JOB_FAILED, pod, "has failed",
+        return unwell(problems, PROBLEM_JOB_FAILED, pod, "has failed",
                       json_str_or_empty(pod, "status", "message"));
     if (!kube_pod_active(pod))
         return true;
     mem_auto char *fault = first_fault(json_at(pod, "status", "initContainerStatuses"), now_us)
                                ?: first_fault(json_at(pod, "status", "containerStatuses"), now_us);
     if (fault)
-        return unwell(troubles, TROUBLE_POD_FAILING, pod, "keeps failing", fault);
+        return unwell(problems, PROBLEM_POD_FAILING, pod, "keeps failing", fault);
     if (kube_pod_ready(pod))
         return true;
     const char *unplaced = condition_says(pod, "PodScheduled", "False");
     if (unplaced)
-        return unwell(troubles, TROUBLE_POD_WAITING, pod, "cannot be scheduled", unplaced);
+        return unwell(problems, PROBLEM_POD_WAITING, pod, "cannot be scheduled", unplaced);
     if (now_us - kube_created(pod) < STARTING_US)
         return false;
-    return unwell(troubles, TROUBLE_POD_WAITING, pod, "is not ready",
+    return unwell(problems, PROBLEM_POD_WAITING, pod, "is not ready",
                   condition_says(pod, "Ready", "False") ?: "");
 }
 
 /* ---- what owns pods, and what they need ---- */
 
 /* Pods that are there speak for themselves. */
-static bool judge_workload(json_t *troubles, const json_t *set, int64_t now_us)
+static bool judge_workload(json_t *problems, const json_t *set, int64_t now_us)
 {
     const json_t *status = json_object_get(set, "status");
     int64_t wanted = json_int_or(json_int_or(0, status, "desiredNumberScheduled"), set, "spec", "replicas");
@@ -232,47 +232,47 @@ static bool judge_workload(json_t *troubles, const json_t *set, int64_t now_us)
     int64_t ready = json_int_or(json_int_or(0, status, "numberReady"), status, "readyReplicas");
     const char *refused = condition_says(set, "ReplicaFailure", "True");
     if (refused || (made < wanted && made == ready && now_us - kube_created(set) >= STARTING_US))
-        return unwell(troubles, TROUBLE_WORKLOAD_SHORT, set, "has too few pods",
+        return unwell(problems, PROBLEM_WORKLOAD_SHORT, set, "has too few pods",
                       refused ?: "See its Events for the reason.");
     return ready >= wanted;
 }
 
-static bool judge_job(json_t *troubles, const json_t *job, int64_t now_us)
+static bool judge_job(json_t *problems, const json_t *job, int64_t now_us)
 {
     const char *failed = condition_says(job, "Failed", "True");
     (void)now_us;
-    return !failed || unwell(troubles, TROUBLE_JOB_FAILED, job, "has failed", failed);
+    return !failed || unwell(problems, PROBLEM_JOB_FAILED, job, "has failed", failed);
 }
 
-static bool judge_claim(json_t *troubles, const json_t *claim, int64_t now_us)
+static bool judge_claim(json_t *problems, const json_t *claim, int64_t now_us)
 {
     const char *not_kept = condition_says(claim, "Kept", "False");
     (void)now_us;
     if (!strcmp(json_str_or_empty(claim, "status", "phase"), "Lost"))
-        return unwell(troubles, TROUBLE_VOLUME_LOST, claim, "has lost its volume", "");
-    return !not_kept || unwell(troubles, TROUBLE_VOLUME_NOT_KEPT, claim, "is not replicated", not_kept);
+        return unwell(problems, PROBLEM_VOLUME_LOST, claim, "has lost its volume", "");
+    return !not_kept || unwell(problems, PROBLEM_VOLUME_NOT_KEPT, claim, "is not replicated", not_kept);
 }
 
-static bool judge_service(json_t *troubles, const json_t *service, int64_t now_us)
+static bool judge_service(json_t *problems, const json_t *service, int64_t now_us)
 {
     (void)now_us;
     if (strcmp(json_str_or_empty(service, "spec", "type"), "LoadBalancer") != 0 || kube_deleting(service) ||
         json_array_size(json_at(service, "status", "loadBalancer", "ingress")))
         return true;
-    return unwell(troubles, TROUBLE_LOAD_BALANCER_PENDING, service, "has no load balancer address",
+    return unwell(problems, PROBLEM_LOAD_BALANCER_PENDING, service, "has no load balancer address",
                   condition_says(service, NETWORK_BALANCED, "False")
                       ?: "No load balancer has assigned an address to it.");
 }
 
 /* The restore may take only seconds, so the trouble lasts for a while after it. */
-static bool judge_volume(json_t *troubles, const json_t *volume, int64_t now_us)
+static bool judge_volume(json_t *problems, const json_t *volume, int64_t now_us)
 {
     const char *text = kube_annotation(volume, STORAGE_COPIES) ?: "";
     json_auto_t *state = json_parse(text, strlen(text), NULL);
     const json_t *stale = json_at(state, "stale"), *claim = json_at(volume, "spec", "claimRef");
     if (storage_awaits_decision(volume)) {
-        refer(trouble_add(
-                  troubles, TROUBLE_VOLUME_RETAINED, kube_name(volume),
+        refer(problem_add(
+                  problems, PROBLEM_VOLUME_RETAINED, kube_name(volume),
                   "It holds data that a merge would have deleted or replaced. See `katena volume list`, "
                   "then `diff`, `swap` or `discard`.",
                   "The retained volume of %s/%s waits for a decision", json_str_or_empty(claim, "namespace"),
@@ -283,7 +283,7 @@ static bool judge_volume(json_t *troubles, const json_t *volume, int64_t now_us)
     if (!stale ||
         (!json_at(stale, "path") && now_us - kube_time(json_str_or_empty(stale, "time")) > STALE_US))
         return true;
-    refer(trouble_add(troubles, TROUBLE_VOLUME_STALE, kube_name(volume),
+    refer(problem_add(problems, PROBLEM_VOLUME_STALE, kube_name(volume),
                       "Its disk is an older image, or the directory was restored or emptied. The claim's "
                       "Events show which data the volume has.",
                       "Node %s had stale data for the claim %s/%s", json_str_or_empty(stale, "node"),
@@ -292,12 +292,12 @@ static bool judge_volume(json_t *troubles, const json_t *volume, int64_t now_us)
     return false;
 }
 
-static bool judge_conflict(json_t *troubles, const json_t *conflict, int64_t now_us)
+static bool judge_conflict(json_t *problems, const json_t *conflict, int64_t now_us)
 {
     (void)now_us;
     if (!strncmp(kube_name(conflict), STORAGE_CONFLICT_PREFIX, strlen(STORAGE_CONFLICT_PREFIX)))
         return false; /* its volume is the trouble */
-    refer(trouble_add(troubles, TROUBLE_CONFLICT, kube_namespace(conflict),
+    refer(problem_add(problems, PROBLEM_CONFLICT, kube_namespace(conflict),
                       "Two sides of a network partition changed the same object.",
                       "A change of %s %s was lost in a merge", json_str_or_empty(conflict, "object", "kind"),
                       json_str_or_empty(conflict, "object", "name")),
@@ -307,7 +307,7 @@ static bool judge_conflict(json_t *troubles, const json_t *conflict, int64_t now
 
 /* ---- certificates ---- */
 
-bool trouble_lifetime_read(struct trouble_lifetime *out, const char *pem)
+bool problem_lifetime_read(struct problem_lifetime *out, const char *pem)
 {
     const gnutls_datum_t text = {(unsigned char *)(uintptr_t)pem, (unsigned)strlen(pem)};
     gnutls_x509_crt_t cert;
@@ -315,13 +315,13 @@ bool trouble_lifetime_read(struct trouble_lifetime *out, const char *pem)
         return false;
     bool read = gnutls_x509_crt_import(cert, &text, GNUTLS_X509_FMT_PEM) >= 0;
     if (read)
-        *out = (struct trouble_lifetime){gnutls_x509_crt_get_activation_time(cert),
+        *out = (struct problem_lifetime){gnutls_x509_crt_get_activation_time(cert),
                                          gnutls_x509_crt_get_expiration_time(cert)};
     gnutls_x509_crt_deinit(cert);
     return read && out->until_s > 0 && out->until_s <= TIMEFMT_LAST_S;
 }
 
-json_t *trouble_of_certificate(json_t *troubles, const char *subject, const struct trouble_lifetime *lifetime,
+json_t *problem_of_certificate(json_t *problems, const char *subject, const struct problem_lifetime *lifetime,
                                int64_t now_us)
 {
     int64_t left_s = lifetime->until_s - now_us / 1000000;
@@ -330,25 +330,25 @@ json_t *trouble_of_certificate(json_t *troubles, const char *subject, const stru
         left_s > (lifetime->until_s - lifetime->from_s) / CERTIFICATE_LAST_PART)
         return NULL;
     timefmt_seconds(end, lifetime->until_s);
-    return trouble_add(troubles, TROUBLE_CERTIFICATE_ENDS, subject, "Clients reject an expired certificate.",
+    return problem_add(problems, PROBLEM_CERTIFICATE_ENDS, subject, "Clients reject an expired certificate.",
                        "The certificate %s %s on %.10s", subject, left_s > 0 ? "expires" : "expired", end);
 }
 
-static bool judge_secret(json_t *troubles, const json_t *secret, int64_t now_us)
+static bool judge_secret(json_t *problems, const json_t *secret, int64_t now_us)
 {
     buf_auto struct buf pem = BUF_INIT;
-    struct trouble_lifetime lifetime;
+    struct problem_lifetime lifetime;
     if (!base64_decode(&pem, json_str_or_empty(secret, "data", "tls.crt")) || !pem.len ||
-        !trouble_lifetime_read(&lifetime, buf_str(&pem)))
+        !problem_lifetime_read(&lifetime, buf_str(&pem)))
         return true;
     mem_auto char *subject = mem_printf("in Secret %s/%s", kube_namespace(secret), kube_name(secret));
-    json_t *trouble = trouble_of_certificate(troubles, subject, &lifetime, now_us);
-    if (trouble)
-        refer(trouble, secret);
-    return !trouble;
+    json_t *problem = problem_of_certificate(problems, subject, &lifetime, now_us);
+    if (problem)
+        refer(problem, secret);
+    return !problem;
 }
 
-const struct trouble_judge trouble_judges[] = {
+const struct problem_judge problem_judges[] = {
     {"", "nodes", NULL, judge_node, true},
     {"", "configmaps", "katena-update", judge_update, false},
     {"", "secrets", NULL, judge_secret, false},

@@ -25,9 +25,9 @@
 
 struct round {
     struct api_server *server;
-    const struct trouble_judge *judge;
+    const struct problem_judge *judge;
     const char *namespace;
-    json_t *troubles;
+    json_t *problems;
     int64_t now_us;
     int all, well;
 };
@@ -61,14 +61,14 @@ static void look_at(void *arg, const struct state_object *state)
     if (!object)
         object = object_parse(round->server, state, NULL);
     round->all++;
-    round->well += object && round->judge->judge(round->troubles, object, round->now_us);
+    round->well += object && round->judge->judge(round->problems, object, round->now_us);
 }
 
 struct ingress_round {
     struct api_server *server;
     const char *namespace;
-    json_t *troubles, *namespaces, *index;
-    const struct trouble_ingress_source *source;
+    json_t *problems, *namespaces, *index;
+    const struct problem_ingress_source *source;
 };
 
 static void note_namespace(void *arg, const struct state_object *state)
@@ -88,34 +88,35 @@ static void look_at_ingress_part(void *arg, const struct state_object *state)
     if (object && round->source->add)
         round->source->add(round->index, object);
     else if (object)
-        trouble_judge_ingress(round->troubles, object, round->index);
+        problem_judge_ingress(round->problems, object, round->index);
 }
 
 /* Only namespaces with an Ingress are read. Who may list one learns no more than a request to it shows. */
-static void look_at_ingresses(const struct sight *sight, const char *namespace, json_t *troubles)
+static void look_at_ingresses(const struct visible_objects *sight, const char *namespace, json_t *problems)
 {
     json_auto_t *namespaces = json_object(), *index = json_object();
-    struct ingress_round round = {sight->server, namespace, troubles,
-                                  namespaces,    index,     trouble_ingress_sources};
-    sight_each(sight, "networking.k8s.io", "ingresses", note_namespace, &round);
+    struct ingress_round round = {sight->server, namespace, problems,
+                                  namespaces,    index,     problem_ingress_sources};
+    visible_objects_each(sight, "networking.k8s.io", "ingresses", note_namespace, &round);
     if (!json_object_size(namespaces))
         return;
     for (; round.source->resource; round.source++)
-        sight_each(&(struct sight){sight->server, NULL}, round.source->group, round.source->resource,
-                   look_at_ingress_part, &round);
-    sight_each(sight, "networking.k8s.io", "ingresses", look_at_ingress_part, &round);
+        visible_objects_each(&(struct visible_objects){sight->server, NULL}, round.source->group,
+                             round.source->resource, look_at_ingress_part, &round);
+    visible_objects_each(sight, "networking.k8s.io", "ingresses", look_at_ingress_part, &round);
 }
 
-void survey_objects(const struct sight *sight, const char *namespace, json_t *troubles, json_t *counts)
+void survey_objects(const struct visible_objects *sight, const char *namespace, json_t *problems,
+                    json_t *counts)
 {
-    for (const struct trouble_judge *judge = trouble_judges; judge->resource; judge++) {
-        struct round round = {sight->server, judge, namespace, troubles, clock_wall_us(), 0, 0};
-        sight_each(sight, judge->group, judge->resource, look_at, &round);
+    for (const struct problem_judge *judge = problem_judges; judge->resource; judge++) {
+        struct round round = {sight->server, judge, namespace, problems, clock_wall_us(), 0, 0};
+        visible_objects_each(sight, judge->group, judge->resource, look_at, &round);
         if (counts && round.all)
             json_object_set_new(counts, judge->resource,
                                 json_pack("{s:i, s:i}", "all", round.all, "well", round.well));
     }
-    look_at_ingresses(sight, namespace, troubles);
+    look_at_ingresses(sight, namespace, problems);
 }
 
 /* ---- this node ---- */
@@ -138,7 +139,7 @@ void survey_note_damage(const char *data_dir, const char *what)
     file_replace(path, what, strlen(what), NULL);
 }
 
-static void look_for_clone(const struct api_server *server, const json_t *node, json_t *troubles)
+static void look_for_clone(const struct api_server *server, const json_t *node, json_t *problems)
 {
     const char *name = json_str_or_empty(node, "name"), *seen = json_str(node, "clone", "lastSeen");
     if (!seen || clock_wall_us() - kube_time(seen) > CLONE_US)
@@ -147,7 +148,7 @@ static void look_for_clone(const struct api_server *server, const json_t *node, 
                                        "The machine at %s was refused at "
                                        "%s. Move its data directory away, and join it under another name.",
                                        json_str_or_empty(node, "clone", "address"), seen);
-    json_set_str(trouble_add(troubles, TROUBLE_NODE_CLONED, name, detail,
+    json_set_str(problem_add(problems, PROBLEM_NODE_CLONED, name, detail,
                              "Two machines have the identity of node %s", name),
                  "node", server->node_name);
 }
@@ -184,7 +185,7 @@ static char *describe_absence(struct api_server *server, const char *name)
     return buf_steal(&text);
 }
 
-static void look_at_members(struct api_server *server, json_t *troubles)
+static void look_at_members(struct api_server *server, json_t *problems)
 {
     json_auto_t *list = nodes_list(server);
     const json_t *node;
@@ -192,27 +193,27 @@ static void look_at_members(struct api_server *server, json_t *troubles)
     json_array_foreach(json_object_get(list, "items"), i, node)
     {
         const char *name = json_str_or_empty(node, "name");
-        look_for_clone(server, node, troubles);
+        look_for_clone(server, node, problems);
         if (json_bool_at(node, "live") || strcmp(json_str_or_empty(node, "phase"), "Acting") != 0)
             continue;
         mem_auto char *detail = describe_absence(server, name);
-        json_t *trouble = trouble_add(troubles, TROUBLE_NODE_AWAY, name, "", "Node %s is unreachable", name);
-        json_set_str(trouble, "detail", detail); /* also where its Node has shown it */
-        json_set_int(trouble, "count", 1);
+        json_t *problem = problem_add(problems, PROBLEM_NODE_AWAY, name, "", "Node %s is unreachable", name);
+        json_set_str(problem, "detail", detail); /* also where its Node has shown it */
+        json_set_int(problem, "count", 1);
     }
 }
 
-static void look_at_disk(struct api_server *server, json_t *troubles)
+static void look_at_disk(struct api_server *server, json_t *problems)
 {
     const char *name = server->node_name;
     glob_auto glob_t damaged = {0};
     struct statvfs fs;
-    if (!statvfs(server->data_dir, &fs) && (space_free(&fs) < space_share(&fs, FREE_MIN_PERCENT) ||
+    if (!statvfs(server->data_dir, &fs) && (disk_space_free(&fs) < disk_space_share(&fs, FREE_MIN_PERCENT) ||
                                             fs.f_favail < fs.f_files / 100 * FREE_MIN_PERCENT)) {
         mem_auto char *detail =
             mem_printf("%llu MiB and %llu inodes are free. `katena check` shows what uses the space.",
-                       (unsigned long long)space_free(&fs) >> 20, (unsigned long long)fs.f_favail);
-        json_set_str(trouble_add(troubles, TROUBLE_DISK_FILLS, name, detail,
+                       (unsigned long long)disk_space_free(&fs) >> 20, (unsigned long long)fs.f_favail);
+        json_set_str(problem_add(problems, PROBLEM_DISK_FILLS, name, detail,
                                  "The disk of node %s is almost full", name),
                      "node", name);
     }
@@ -222,7 +223,7 @@ static void look_at_disk(struct api_server *server, json_t *troubles)
             mem_printf("It returned different data than was written. Replace it, then move %s out of the "
                        "data directory: it may contain changes that only this node had.",
                        damaged.gl_pathv[0]);
-        json_set_str(trouble_add(troubles, TROUBLE_DISK_FORGETS, name, detail,
+        json_set_str(problem_add(problems, PROBLEM_DISK_FORGETS, name, detail,
                                  "The disk of node %s corrupts data", name),
                      "node", name);
     }
@@ -230,29 +231,29 @@ static void look_at_disk(struct api_server *server, json_t *troubles)
 
 static const char *const certificates[] = {"ca", "serving", "peer", "tls-cert-file", NULL};
 
-static bool read_certificate(struct trouble_lifetime *out, const struct api_server *server, const char *name)
+static bool read_certificate(struct problem_lifetime *out, const struct api_server *server, const char *name)
 {
     if (!strcmp(name, "tls-cert-file"))
         return own_cert_lifetime(server->pki, &out->from_s, &out->until_s);
     mem_auto char *path = mem_printf("%s/pki/%s.crt", server->data_dir, name);
     buf_auto struct buf pem = BUF_INIT;
-    return !file_read(&pem, path, NULL) && trouble_lifetime_read(out, buf_str(&pem));
+    return !file_read(&pem, path, NULL) && problem_lifetime_read(out, buf_str(&pem));
 }
 
-static void look_at_certificates(struct api_server *server, json_t *troubles)
+static void look_at_certificates(struct api_server *server, json_t *problems)
 {
-    struct trouble_lifetime lifetime;
+    struct problem_lifetime lifetime;
     for (const char *const *name = certificates; *name; name++) {
         mem_auto char *subject = mem_printf("\"%s\" of node %s", *name, server->node_name);
-        json_t *trouble = read_certificate(&lifetime, server, *name)
-                              ? trouble_of_certificate(troubles, subject, &lifetime, clock_wall_us())
+        json_t *problem = read_certificate(&lifetime, server, *name)
+                              ? problem_of_certificate(problems, subject, &lifetime, clock_wall_us())
                               : NULL;
-        if (trouble)
-            json_set_str(trouble, "node", server->node_name);
+        if (problem)
+            json_set_str(problem, "node", server->node_name);
     }
 }
 
-static void look_at_quarantine(struct api_server *server, json_t *troubles)
+static void look_at_quarantine(struct api_server *server, json_t *problems)
 {
     json_auto_t *entries = quarantine_list();
     const json_t *entry;
@@ -261,20 +262,20 @@ static void look_at_quarantine(struct api_server *server, json_t *troubles)
     {
         const char *resource = json_str_or_empty(entry, "resource"), *key = json_str_or_empty(entry, "key");
         mem_auto char *subject = mem_printf("%s/%s/%s", server->node_name, resource, key);
-        json_set_str(trouble_add(troubles, TROUBLE_QUARANTINED, subject, json_str_or_empty(entry, "message"),
+        json_set_str(problem_add(problems, PROBLEM_QUARANTINED, subject, json_str_or_empty(entry, "message"),
                                  "Node %s has quarantined %s %s", server->node_name,
                                  *resource ? resource : "the file", key),
                      "node", server->node_name);
     }
 }
 
-void survey_node(struct api_server *server, json_t *troubles)
+void survey_node(struct api_server *server, json_t *problems)
 {
-    look_at_members(server, troubles);
-    look_at_disk(server, troubles);
-    look_at_certificates(server, troubles);
-    look_at_quarantine(server, troubles);
-    late_judge_self(troubles, server->node_name);
+    look_at_members(server, problems);
+    look_at_disk(server, problems);
+    look_at_certificates(server, problems);
+    look_at_quarantine(server, problems);
+    late_judge_self(problems, server->node_name);
 }
 
 /* ---- metrics ---- */
@@ -286,13 +287,13 @@ static void put_head(struct buf *out, const char *name, const char *help)
 
 void survey_node_metrics(struct api_server *server, struct buf *out)
 {
-    struct trouble_lifetime lifetime;
+    struct problem_lifetime lifetime;
     struct statvfs fs;
     if (!statvfs(server->data_dir, &fs)) {
         put_head(out, "katena_disk_size_bytes", "Size of the file system of the data directory.");
-        buf_printf(out, "katena_disk_size_bytes %llu\n", (unsigned long long)space_whole(&fs));
+        buf_printf(out, "katena_disk_size_bytes %llu\n", (unsigned long long)disk_space_whole(&fs));
         put_head(out, "katena_disk_free_bytes", "Free space on that file system.");
-        buf_printf(out, "katena_disk_free_bytes %llu\n", (unsigned long long)space_free(&fs));
+        buf_printf(out, "katena_disk_free_bytes %llu\n", (unsigned long long)disk_space_free(&fs));
     }
     late_metrics(out);
     put_head(out, "katena_certificate_end_time_seconds",
@@ -303,18 +304,18 @@ void survey_node_metrics(struct api_server *server, struct buf *out)
                        (long long)lifetime.until_s);
 }
 
-void survey_trouble_metrics(struct api_server *server, struct buf *out)
+void survey_problem_metrics(struct api_server *server, struct buf *out)
 {
-    json_auto_t *troubles = json_object();
-    survey_objects(&(struct sight){server, NULL}, "", troubles, NULL);
-    survey_node(server, troubles);
+    json_auto_t *problems = json_object();
+    survey_objects(&(struct visible_objects){server, NULL}, "", problems, NULL);
+    survey_node(server, problems);
     put_head(out, "katena_troubles", "Current problems by reason, as this node sees them.");
-    for (enum trouble_reason reason = 0; reason < TROUBLE_REASONS; reason++) {
-        const char *name = trouble_reason_name(reason), *key;
-        const json_t *trouble;
+    for (enum problem_reason reason = 0; reason < PROBLEM_REASONS; reason++) {
+        const char *name = problem_reason_name(reason), *key;
+        const json_t *problem;
         int count = 0;
-        json_object_foreach(troubles, key, trouble) count +=
-            !strcmp(json_str_or_empty(trouble, "reason"), name);
+        json_object_foreach(problems, key, problem) count +=
+            !strcmp(json_str_or_empty(problem, "reason"), name);
         buf_printf(out, "katena_troubles{reason=\"%s\"} %d\n", name, count);
     }
 }

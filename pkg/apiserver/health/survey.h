@@ -1,17 +1,18 @@
 /* Looks for troubles (problem.h), and adds them to those of the caller. Any thread that may take its time. */
-#ifndef KATENA_TROUBLE_SURVEY_H
-#define KATENA_TROUBLE_SURVEY_H
+#ifndef KATENA_HEALTH_SURVEY_H
+#define KATENA_HEALTH_SURVEY_H
 
 #include "health/visible_objects.h"
 #include "health/problem.h"
 
 /* In the objects that can be seen, of one namespace and of none; "": of all. counts, which may be NULL, gets
  * {"all": 7, "well": 6} under the name of each resource that has objects. */
-void survey_objects(const struct sight *sight, const char *namespace, json_t *troubles, json_t *counts);
+void survey_objects(const struct visible_objects *sight, const char *namespace, json_t *problems,
+                    json_t *counts);
 
 /* In what no object tells: who of the members cannot be reached, and this node's disk, certificates and
  * periodic tasks. */
-void survey_node(struct api_server *server, json_t *troubles);
+void survey_node(struct api_server *server, json_t *problems);
 
 /* Notes for survey_node, until somebody removes the note, that the disk gave back something else than it got.
  */
@@ -20,6 +21,6 @@ void survey_note_damage(const char *data_dir, const char *what);
 /* Append metrics: of this node's disk, certificates and tasks, which costs little; and the troubles by
  * reason. */
 void survey_node_metrics(struct api_server *server, struct buf *out);
-void survey_trouble_metrics(struct api_server *server, struct buf *out);
+void survey_problem_metrics(struct api_server *server, struct buf *out);
 
 #endif

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 
 /* What its group gives a kubelet from outside holds only for the present objects of its own node. */
-static bool allows_kubelet(const struct sight *sight, const struct rbac_attributes *asked)
+static bool allows_kubelet(const struct visible_objects *sight, const struct rbac_attributes *asked)
 {
     const struct api_user *user = sight->user;
     mem_auto const char **groups = mem_calloc(user->group_count, sizeof(*groups));
@@ -16,7 +16,7 @@ static bool allows_kubelet(const struct sight *sight, const struct rbac_attribut
     return !api_authorize(sight->server, &without, asked, NULL);
 }
 
-static bool allows(const struct sight *sight, const char *verb, const struct resource_key *key,
+static bool allows(const struct visible_objects *sight, const char *verb, const struct resource_key *key,
                    const char *path)
 {
     const struct rbac_attributes asked = {.verb = verb,
@@ -31,21 +31,24 @@ static bool allows(const struct sight *sight, const char *verb, const struct res
     return !sight->user || !api_authorize(sight->server, sight->user, &asked, NULL);
 }
 
-bool sight_may(const struct sight *sight, const char *verb, const struct resource_key *key)
+bool visible_objects_may(const struct visible_objects *sight, const char *verb,
+                         const struct resource_key *key)
 {
     return allows(sight, verb, key, NULL);
 }
 
-bool sight_may_get_path(const struct sight *sight, const char *path)
+bool visible_objects_may_get_path(const struct visible_objects *sight, const char *path)
 {
     return allows(sight, "get", &(struct resource_key){"", "", "", ""}, path);
 }
 
-void sight_each(const struct sight *sight, const char *group, const char *resource, sight_fn fn, void *arg)
+void visible_objects_each(const struct visible_objects *sight, const char *group, const char *resource,
+                          sight_fn fn, void *arg)
 {
     const struct state_store_ops *ops = ledger_store_ops(sight->server->ledger);
     buf_auto struct buf prefix = BUF_INIT, namespace = BUF_INIT;
-    const bool everywhere = sight_may(sight, "list", &(struct resource_key){group, resource, "", ""});
+    const bool everywhere =
+        visible_objects_may(sight, "list", &(struct resource_key){group, resource, "", ""});
     bool here = everywhere;
     struct state_object object;
     key_encode(&prefix, &(struct resource_key){group, resource, NULL, ""});
@@ -55,8 +58,8 @@ void sight_each(const struct sight *sight, const char *group, const char *resour
         if (!everywhere && strcmp(buf_str(&namespace), object.key.namespace) != 0) {
             buf_clear(&namespace);
             buf_puts(&namespace, object.key.namespace);
-            here =
-                sight_may(sight, "list", &(struct resource_key){group, resource, object.key.namespace, ""});
+            here = visible_objects_may(sight, "list",
+                                       &(struct resource_key){group, resource, object.key.namespace, ""});
         }
         if (here)
             fn(arg, &object);

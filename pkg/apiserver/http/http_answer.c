@@ -192,7 +192,7 @@ enum MHD_Result http_answer_send(struct http_request *request)
 {
     struct http_answer *answer = &request->answer;
     size_t len = answer->body.len;
-    http_aside_end(request);
+    http_offload_end(request);
     /* The answer to a write is not refused: its client would repeat the write. */
     if (len > LARGE_ANSWER && !strcmp(request->method, MHD_HTTP_METHOD_GET) &&
         http_share_hold(request, HTTP_POOL_ANSWERS, len)) {
@@ -222,9 +222,9 @@ static enum MHD_Result answer(struct http_request *request)
         finish(request);
         return http_answer_send(request);
     }
-    http_aside_end(request);
+    http_offload_end(request);
     atomic_store(&request->meeting, HTTP_RUNNING);
-    http_aside_begin(request, finish_aside, true);
+    http_offload_begin(request, finish_aside, true);
     return http_meet_wait(request) ? http_answer_send(request) : MHD_YES;
 }
 

@@ -22,7 +22,7 @@ void http_grant_end(struct http_request *request);
 /* Cheap while nothing has changed. Any thread, while the request lasts; true for NULL. */
 bool http_grant_holds(struct http_grant *grant);
 
-/* For hub_on_revocation. */
+/* For dispatcher_on_revocation. */
 void http_grants_on_revocation(void *http);
 /* The poller's: ends the answers whose grants no longer hold, if a check is due. http->lock is held, and
  * released meanwhile. */

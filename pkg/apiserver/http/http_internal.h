@@ -149,8 +149,8 @@ struct http_request {
 
     struct http_answer answer;
     bool answering;
-    struct http_aside *aside; /* being computed on another thread: http_offload.c */
-    struct http_job *job;     /* work on a thread of its own: http_upgrade.c, http_logs.c */
+    struct http_offload *aside; /* being computed on another thread: http_offload.c */
+    struct http_job *job;       /* work on a thread of its own: http_upgrade.c, http_logs.c */
     struct http_chain *chain;
     struct http_watches *watches;
     struct http_relay *relay;
@@ -198,7 +198,7 @@ struct api_http {
     struct fair_queue *costly;
     struct http_fairness *fairness;
     struct sessions *sessions; /* of the page */
-    struct cuts *cuts;
+    struct partition_log *cuts;
     void (*on_aside)(
         void *arg); /* tests: called before what costs much is computed, on the thread that does it */
     void *on_aside_arg;
@@ -212,7 +212,7 @@ struct api_http {
     atomic_bool stopping;
     atomic_uint active;           /* requests being worked on, without the streams */
     atomic_uint waiting;          /* suspended requests, jobs and upgraded connections */
-    _Atomic uint64_t revocations; /* blocks that may have revoked something: hub_on_revocation */
+    _Atomic uint64_t revocations; /* blocks that may have revoked something: dispatcher_on_revocation */
     atomic_size_t kept;           /* bytes of lists in protobuf: HTTP_KEPT_MAX */
 
     pthread_mutex_t lock;
@@ -226,7 +226,7 @@ struct api_http {
     unsigned stream_count; /* without those in_work */
     uint64_t stream_last_id;
     struct http_upgraded *upgraded;
-    struct share shares[HTTP_POOLS];
+    struct fair_share shares[HTTP_POOLS];
     struct http_final *finals; /* waiting; http_final.c has their lock */
     struct http_grant *grants;
     int64_t recheck_us; /* when they are checked next; 0: never */
@@ -335,9 +335,9 @@ bool http_call_costs(struct http_request *request);
 /* Has fn called on a thread of the pool, which ends with http_meet_done; false when there is too much to do:
  * request->err says so. The rest of what has begun is never too much. The caller goes on with http_meet_wait.
  * request->api.left tells when the client is gone. */
-bool http_aside_begin(struct http_request *request, void (*fn)(struct http_request *request), bool is_rest);
+bool http_offload_begin(struct http_request *request, void (*fn)(struct http_request *request), bool is_rest);
 /* After the meeting, on the connection's thread. Nothing aside: does nothing. */
-void http_aside_end(struct http_request *request);
+void http_offload_end(struct http_request *request);
 
 /* ---- http_paths.c ---- */
 

@@ -14,7 +14,7 @@
 #define BODY_COSTS (8 * 1024)
 #define OBJECT_COSTS (32 * 1024)
 
-struct http_aside {
+struct http_offload {
     struct fair_job job;
     struct http_request *request;
     void (*fn)(struct http_request *request);
@@ -69,16 +69,16 @@ bool http_call_costs(struct http_request *request)
 
 static void run(struct fair_job *job)
 {
-    struct http_aside *aside = (struct http_aside *)job; /* its first member */
+    struct http_offload *aside = (struct http_offload *)job; /* its first member */
     struct api_http *http = aside->request->http;
     if (http->on_aside)
         http->on_aside(http->on_aside_arg);
     aside->fn(aside->request);
 }
 
-bool http_aside_begin(struct http_request *request, void (*fn)(struct http_request *request), bool is_rest)
+bool http_offload_begin(struct http_request *request, void (*fn)(struct http_request *request), bool is_rest)
 {
-    struct http_aside *aside = mem_zalloc(sizeof(*aside));
+    struct http_offload *aside = mem_zalloc(sizeof(*aside));
     aside->job.fn = run;
     aside->request = request;
     aside->fn = fn;
@@ -88,12 +88,12 @@ bool http_aside_begin(struct http_request *request, void (*fn)(struct http_reque
     request->api.left = &aside->stream.ended;
     if (fair_queue_put(request->http->costly, &aside->job, request->who->name, is_rest))
         return true;
-    http_aside_end(request);
+    http_offload_end(request);
     err_set(&request->err, ERR_TOO_MANY, "Too many requests, please try again later.");
     return false;
 }
 
-void http_aside_end(struct http_request *request)
+void http_offload_end(struct http_request *request)
 {
     if (!request->aside)
         return;

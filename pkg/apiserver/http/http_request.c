@@ -309,7 +309,7 @@ static int prepare(struct http_request *request)
     http_aggregate_find(request);
     if (request->route.what == ROUTE_RESOURCE)
         return request->elsewhere ? http_aggregate_prepare(request) : http_resource_prepare(request);
-    if (http_katena_public(request) || http_page_handles(request))
+    if (http_katena_public(request) || http_dashboard_handles(request))
         return 0;
     return authorize_path(request);
 }
@@ -360,11 +360,11 @@ static enum MHD_Result run(struct http_request *request)
     if (request->route.what == ROUTE_RESOURCE)
         return http_resource_run(request);
     if (request->route.what == ROUTE_NEIGHBOURS)
-        return http_neighbours_run(request);
+        return http_peer_rpc_run(request);
     if (http_katena_handles(request))
         return http_katena_run(request);
-    if (http_page_handles(request))
-        return http_page_run(request);
+    if (http_dashboard_handles(request))
+        return http_dashboard_run(request);
     if (http_kubelet_subresource(request->path))
         return http_kubelet_run(request);
     return http_paths_run(request);
@@ -405,8 +405,8 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
         return MHD_NO;
     if (request->relay)
         return http_relay_resume(request);
-    if (atomic_load(&request->meeting) == HTTP_DONE && http_page_handles(request))
-        return http_page_resume(request);
+    if (atomic_load(&request->meeting) == HTTP_DONE && http_dashboard_handles(request))
+        return http_dashboard_resume(request);
     if (request->work && atomic_load(&request->meeting) == HTTP_DONE &&
         http_kubelet_subresource(request->path))
         return http_kubelet_run(request);
@@ -434,7 +434,7 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     atomic_store(&request->connection->spared_us, 0);
     http_request_streams(request);
     http_grant_end(request);
-    http_aside_end(request);
+    http_offload_end(request);
     http_turn_free(request);
     http_audit_end(request);
     http_watch_socket_free(request->watch_socket);

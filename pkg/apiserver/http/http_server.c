@@ -117,7 +117,7 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **socket_c
         if (info && info->tls_session) {
             http_send_start(&connection->sender, info->tls_session, connection->fd);
             own_cert_offer(http->server->pki, info->tls_session);
-            belief_ignore_key_usage(info->tls_session);
+            x509_ignore_key_usage(info->tls_session);
         }
         connection->accepted_us = clock_mono_us();
         connection_add(http, connection);
@@ -250,7 +250,7 @@ static void http_free(struct api_http *http)
     fair_queue_free(http->costly);
     http_fairness_free(http->fairness);
     sessions_free(http->sessions);
-    cuts_stop(http->cuts);
+    partition_log_stop(http->cuts);
     pthread_mutex_destroy(&http->lock);
     free(http);
 }
@@ -268,7 +268,7 @@ int api_http_start(struct api_server *server, struct err *err)
     http->costly = fair_queue_new();
     http->fairness = http_fairness_new();
     http->sessions = sessions_new();
-    http->cuts = cuts_start(server);
+    http->cuts = partition_log_start(server);
     int code = 0;
     if (server->listen_fd)
         http->listen_fd = server->listen_fd;
@@ -286,7 +286,7 @@ int api_http_start(struct api_server *server, struct err *err)
         http_free(http);
         return code;
     }
-    hub_on_revocation(server, http_grants_on_revocation, http);
+    dispatcher_on_revocation(server, http_grants_on_revocation, http);
     server->http = http;
     return 0;
 }
@@ -344,7 +344,7 @@ void api_http_stop(struct api_server *server)
 {
     struct api_http *http = server->http;
     atomic_store(&http->stopping, true);
-    hub_on_revocation(server, NULL, NULL);
+    dispatcher_on_revocation(server, NULL, NULL);
     MHD_quiesce_daemon(http->daemon); /* the socket is ours again, and closed by http_free */
     wait_until_idle(http);
     MHD_stop_daemon(http->daemon);

@@ -34,11 +34,11 @@ static bool is_administrator(struct http_request *request)
 static bool fits(const struct api_http *http, enum http_pool pool, const char *tenant, int64_t more,
                  bool exempt)
 {
-    const struct share *share = &http->shares[pool];
+    const struct fair_share *share = &http->shares[pool];
     int64_t size = pools[pool].size ?: http->connections_max;
     if (exempt)
         return pool == HTTP_POOL_CONNECTIONS || share->total + more <= size;
-    return share_allows(share, tenant, more, size - size / RESERVE_DIVISOR);
+    return fair_share_allows(share, tenant, more, size - size / RESERVE_DIVISOR);
 }
 
 static bool try_add(struct api_http *http, enum http_pool pool, const char *tenant, int64_t change,
@@ -47,7 +47,7 @@ static bool try_add(struct api_http *http, enum http_pool pool, const char *tena
     pthread_mutex_lock(&http->lock);
     bool added = change < 0 || fits(http, pool, tenant, change, exempt);
     if (added)
-        share_add(&http->shares[pool], tenant, change);
+        fair_share_add(&http->shares[pool], tenant, change);
     pthread_mutex_unlock(&http->lock);
     return added;
 }
@@ -67,7 +67,7 @@ static int add(struct http_request *request, enum http_pool pool, const char *te
 void http_share_release(struct api_http *http, struct http_connection *connection)
 {
     if (connection->tenant)
-        share_add(&http->shares[HTTP_POOL_CONNECTIONS], connection->tenant, -1);
+        fair_share_add(&http->shares[HTTP_POOL_CONNECTIONS], connection->tenant, -1);
     free(connection->tenant);
     connection->tenant = NULL;
 }

@@ -17,7 +17,7 @@
 #define LOOK_LATE_US 2000000 /* when the chain does not know this node, or the disk fails */
 #define ALIASES_MAX 4096
 
-bool orphans_stopping(struct api_orphans *o)
+bool replayer_stopping(struct api_orphans *o)
 {
     pthread_mutex_lock(&o->lock);
     bool stop = o->stopping;
@@ -25,12 +25,12 @@ bool orphans_stopping(struct api_orphans *o)
     return stop;
 }
 
-bool orphans_has_switched(const struct api_orphans *o)
+bool replayer_has_switched(const struct api_orphans *o)
 {
     return !o->switches || o->switches != ledger_switches(o->server->ledger);
 }
 
-struct tx *orphans_read(struct api_orphans *o, uint64_t number)
+struct tx *replayer_read(struct api_orphans *o, uint64_t number)
 {
     THREAD_ASSERT_OWNER(&o->owner);
     struct tx *tx;
@@ -55,38 +55,38 @@ static void put_away(struct api_orphans *o, uint64_t number,
     ledger_merge_progress(o->server->ledger);
 }
 
-void orphans_finish(struct api_orphans *o, uint64_t number)
+void replayer_finish(struct api_orphans *o, uint64_t number)
 {
     put_away(o, number, ledger_orphan_done);
 }
 
-void orphans_supersede(struct api_orphans *o, uint64_t number)
+void replayer_supersede(struct api_orphans *o, uint64_t number)
 {
     put_away(o, number, ledger_orphan_superseded);
 }
 
-void orphans_conclude(struct api_orphans *o, uint64_t number, size_t untold)
+void replayer_conclude(struct api_orphans *o, uint64_t number, size_t untold)
 {
     THREAD_ASSERT_OWNER(&o->owner);
     if (orphan_conflicts_untold(o->conflicts) <= untold) {
-        orphans_finish(o, number);
+        replayer_finish(o, number);
         return;
     }
     o->told = mem_reallocarray(o->told, o->told_count + 1, sizeof(*o->told));
     o->told[o->told_count++] = number;
 }
 
-void orphans_tell(struct api_orphans *o)
+void replayer_report(struct api_orphans *o)
 {
     THREAD_ASSERT_OWNER(&o->owner);
     if (!orphan_conflicts_write(o->conflicts))
         return;
     for (size_t i = 0; i < o->told_count; i++)
-        orphans_finish(o, o->told[i]);
+        replayer_finish(o, o->told[i]);
     o->told_count = 0;
 }
 
-bool orphans_keep_versions(struct api_orphans *o)
+bool replayer_keep_versions(struct api_orphans *o)
 {
     pthread_mutex_lock(&o->lock);
     bool backward = o->backward;
@@ -94,8 +94,8 @@ bool orphans_keep_versions(struct api_orphans *o)
     pthread_mutex_unlock(&o->lock);
     if (!backward)
         return false;
-    bool signs = orphans_may_sign(o);
-    if (signs && !orphans_write_again(o->server))
+    bool signs = replayer_may_sign(o);
+    if (signs && !replayer_write_again(o->server))
         return false;
     pthread_mutex_lock(&o->lock);
     o->backward = true;
@@ -142,8 +142,8 @@ static bool any_orphans(struct api_orphans *o)
 /* Not after a look that a switch has cut short: what is still to come may replace what was lost so far. */
 static void tell_if_whole(struct api_orphans *o)
 {
-    if (!o->waiting_count || !orphans_has_switched(o))
-        orphans_tell(o);
+    if (!o->waiting_count || !replayer_has_switched(o))
+        replayer_report(o);
 }
 
 static bool survey(struct api_orphans *o)
@@ -152,7 +152,7 @@ static bool survey(struct api_orphans *o)
     o->switches = ledger_switches(o->server->ledger);
     if (!o->switches)
         return false;
-    if (!orphans_survey(o->server, &o->aliases, &o->surveyed, &err))
+    if (!replayer_survey(o->server, &o->aliases, &o->surveyed, &err))
         return true;
     log_warn("replay", "the replay of rolled-back transactions is retried later: %s", err.message);
     return false;
@@ -163,24 +163,24 @@ static void announce_waiting(struct api_orphans *o)
 {
     buf_auto struct buf scopes = BUF_INIT;
     if (o->waiting_count != o->announced_count)
-        orphans_announce(o, &scopes);
+        replayer_announce(o, &scopes);
 }
 
 /* One look; returns how long to sleep at most until the next, 0: until there is something new. */
 static int64_t look(struct api_orphans *o)
 {
-    bool soon = orphans_keep_versions(o);
+    bool soon = replayer_keep_versions(o);
     if (!o->waiting_count && !o->told_count && !orphan_conflicts_untold(o->conflicts) && !any_orphans(o)) {
         ledger_merge_stall(o->server->ledger, false);
         ledger_merge_announce(o->server->ledger, NULL,
                               0); /* another node may have finished what was announced */
         return soon ? LOOK_SOON_US : 0;
     }
-    if (!orphans_may_sign(o))
+    if (!replayer_may_sign(o))
         return LOOK_LATE_US;
     tell_if_whole(o); /* what could not be written before */
-    if (!survey(o) || !orphans_take_new(o)) {
-        bool switched = orphans_has_switched(o);
+    if (!survey(o) || !replayer_take_new(o)) {
+        bool switched = replayer_has_switched(o);
         o->switches = 0; /* not all were looked at */
         if (!switched)
             ledger_merge_stall(o->server->ledger, true);
@@ -188,22 +188,22 @@ static int64_t look(struct api_orphans *o)
     }
     ledger_merge_stall(o->server->ledger, false);
     if (o->waiting_count)
-        orphans_look_again(o);
+        replayer_look_again(o);
     announce_waiting(o);
     tell_if_whole(o);
-    if (o->customs && !o->waiting_count && !orphans_stopping(o)) {
+    if (o->customs && !o->waiting_count && !replayer_stopping(o)) {
         orphan_misfits_tell(o->server, o->conflicts, &o->customs);
-        orphans_tell(o);
+        replayer_report(o);
     }
     if (!o->waiting_count || o->aliases.count > ALIASES_MAX)
         orphan_aliases_clear(&o->aliases);
-    soon = orphans_keep_versions(o);
+    soon = replayer_keep_versions(o);
     if (soon || o->waiting_count)
         return soon ? LOOK_SOON_US : LOOK_US;
     return o->unreadable || o->told_count || orphan_conflicts_untold(o->conflicts) ? LOOK_LATE_US : 0;
 }
 
-static void *orphans_run(void *arg)
+static void *replayer_run(void *arg)
 {
     struct api_orphans *o = arg;
     THREAD_ASSERT_OWNER(&o->owner);
@@ -213,7 +213,7 @@ static void *orphans_run(void *arg)
         sleep_us = look(o);
         draft_close(o->draft);
     }
-    thread_owner_release(&o->owner); /* to orphans_stop */
+    thread_owner_release(&o->owner); /* to replayer_stop */
     return NULL;
 }
 
@@ -229,7 +229,7 @@ static void on_event(void *arg, enum ledger_event event)
     pthread_mutex_unlock(&o->lock);
 }
 
-int orphans_start(struct api_server *server, struct err *err)
+int replayer_start(struct api_server *server, struct err *err)
 {
     struct api_orphans *o = mem_zalloc(sizeof(*o));
     pthread_condattr_t attributes;
@@ -241,7 +241,7 @@ int orphans_start(struct api_server *server, struct err *err)
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_cond_init(&o->cond, &attributes);
     pthread_condattr_destroy(&attributes);
-    int rc = thread_start(&o->thread, THREAD("api-orphans"), orphans_run, o, err);
+    int rc = thread_start(&o->thread, THREAD("api-orphans"), replayer_run, o, err);
     if (rc) {
         orphan_conflicts_free(o->conflicts);
         pthread_mutex_destroy(&o->lock);
@@ -255,7 +255,7 @@ int orphans_start(struct api_server *server, struct err *err)
     return 0;
 }
 
-void orphans_stop(struct api_server *server)
+void replayer_stop(struct api_server *server)
 {
     struct api_orphans *o = server->orphans;
     if (!o)
@@ -267,7 +267,7 @@ void orphans_stop(struct api_server *server)
     pthread_cond_signal(&o->cond);
     pthread_mutex_unlock(&o->lock);
     pthread_join(o->thread, NULL);
-    orphans_tell(o);
+    replayer_report(o);
     orphan_conflicts_free(o->conflicts);
     orphan_aliases_clear(&o->aliases);
     free(o->waiting);

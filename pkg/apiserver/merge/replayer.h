@@ -13,15 +13,15 @@
  * An orphan is done when it, or its rebased form, is in the chain, or when there is nothing to be done; and
  * not before what it lost is in the chain, too. So after a crash in between the next run tells it.
  */
-#ifndef KATENA_MERGE_ORPHANS_H
-#define KATENA_MERGE_ORPHANS_H
+#ifndef KATENA_MERGE_REPLAYER_H
+#define KATENA_MERGE_REPLAYER_H
 
 #include "context/shared.h"
 
 struct api_orphans;
 
 /* After the verbs and the events have been started; takes care of what an earlier run left, too. */
-int orphans_start(struct api_server *server, struct err *err);
-void orphans_stop(struct api_server *server); /* before the verbs are stopped; takes a server without any */
+int replayer_start(struct api_server *server, struct err *err);
+void replayer_stop(struct api_server *server); /* before the verbs are stopped; takes a server without any */
 
 #endif

@@ -34,7 +34,7 @@ static void write_again(struct api_server *server, const struct buf *bytes, stru
     ledger_submit(server->ledger, tx, on_done, round);
 }
 
-bool orphans_write_again(struct api_server *server)
+bool replayer_write_again(struct api_server *server)
 {
     struct ledger_backward *list;
     struct round round = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 1};

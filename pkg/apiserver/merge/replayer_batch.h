@@ -1,6 +1,6 @@
 /* Orphans of the Job and CronJob controllers. For the thread of replayer.c; all arguments are borrowed. */
-#ifndef KATENA_MERGE_ORPHANS_BATCH_H
-#define KATENA_MERGE_ORPHANS_BATCH_H
+#ifndef KATENA_MERGE_REPLAYER_BATCH_H
+#define KATENA_MERGE_REPLAYER_BATCH_H
 
 #include "merge/replayer_internal.h"
 

@@ -4,8 +4,8 @@
  *
  * A thread has at most one open, and the functions that read show it to that thread alone.
  */
-#ifndef KATENA_MERGE_ORPHANS_DRAFT_H
-#define KATENA_MERGE_ORPHANS_DRAFT_H
+#ifndef KATENA_MERGE_REPLAYER_DRAFT_H
+#define KATENA_MERGE_REPLAYER_DRAFT_H
 
 #include "context/shared.h"
 #include "chain/bytemap.h"

@@ -206,13 +206,13 @@ static int delete_record(struct api_server *server, const char *name, struct err
     return 0;
 }
 
-int orphans_delete_records(struct api_server *server, uint64_t after, uint64_t until, struct err *err)
+int replayer_delete_records(struct api_server *server, uint64_t after, uint64_t until, struct err *err)
 {
     json_auto_t *names = json_object();
     struct record_search search = {server, orphan_conflicts_new(server), names};
     const char *name;
     json_t *value;
-    int rc = orphans_each(server, after, until, find_records, &search, err);
+    int rc = replayer_each(server, after, until, find_records, &search, err);
     orphan_conflicts_free(search.conflicts);
     json_object_foreach(names, name, value) rc = rc ?: delete_record(server, name, err);
     return rc;

@@ -1,6 +1,6 @@
 /* What replay does about evictions from unreachable nodes (helpers/partition/eviction.h). */
-#ifndef KATENA_MERGE_ORPHANS_EVICTION_H
-#define KATENA_MERGE_ORPHANS_EVICTION_H
+#ifndef KATENA_MERGE_REPLAYER_EVICTION_H
+#define KATENA_MERGE_REPLAYER_EVICTION_H
 
 #include "merge/replayer_internal.h"
 
@@ -21,6 +21,6 @@ bool orphan_deletes_pods(const struct tx *tx);
 /* A pod that the chain has removed for being unreachable has no object to which a user's deletion could
  * apply. This deletes its record instead, for the orphans with numbers in (after, until], so that its node
  * does not restore it. Fails only if it has to be tried again. */
-int orphans_delete_records(struct api_server *server, uint64_t after, uint64_t until, struct err *err);
+int replayer_delete_records(struct api_server *server, uint64_t after, uint64_t until, struct err *err);
 
 #endif

@@ -1,6 +1,6 @@
 /* What the files of replayer.h share. All of it belongs to the one thread of replayer.c. */
-#ifndef KATENA_MERGE_ORPHANS_INTERNAL_H
-#define KATENA_MERGE_ORPHANS_INTERNAL_H
+#ifndef KATENA_MERGE_REPLAYER_INTERNAL_H
+#define KATENA_MERGE_REPLAYER_INTERNAL_H
 
 #include "merge/replayer.h"
 #include "replay/replay.h"
@@ -235,7 +235,7 @@ const char *orphan_lost_definition(struct api_server *server, const struct orpha
 
 /* Writes what ledger_backward names. True: there was something, and there may be more; or, where the clock of
  * who makes the blocks is behind, it is still too old. */
-bool orphans_write_again(struct api_server *server);
+bool replayer_write_again(struct api_server *server);
 
 /* ---- replayer_terms.c ---- */
 

@@ -3,8 +3,8 @@
  * witness or a taint, or its Lease was exempt. Its take-overs and its last renewals are then replayed, so
  * that the Lease neither goes back to an earlier holder nor looks expired. On the merge's thread.
  */
-#ifndef KATENA_MERGE_ORPHANS_LEASE_H
-#define KATENA_MERGE_ORPHANS_LEASE_H
+#ifndef KATENA_MERGE_REPLAYER_LEASE_H
+#define KATENA_MERGE_REPLAYER_LEASE_H
 
 #include "merge/replayer_internal.h"
 

@@ -57,7 +57,7 @@ bool pass_expects_signer(const struct pass *pass, const struct tx *tx)
     if (ledger_peer_merges(pass->o->server->ledger, tx->node_key))
         return age_us < WAIT_MAX_US;
     return age_us < WAIT_US && (is_by_follower(pass, tx) || !is_young(pass, tx)) &&
-           orphans_is_live_peer(pass->o, tx->node_key);
+           replayer_is_live_peer(pass->o, tx->node_key);
 }
 
 /* ---- planning ---- */
@@ -79,7 +79,7 @@ static void add_orphan(struct pass *pass, uint64_t number, const struct tx *tx)
                                     .number = number,
                                     .tx = tx,
                                     .accepted_us = writer.time_us,
-                                    .included = created || orphans_is_included(pass->o, orphan_root(tx)),
+                                    .included = created || replayer_is_included(pass->o, orphan_root(tx)),
                                     .restricted = orphan_is_restricted(tx),
                                     .claim_namespace = json_str(volume, "spec", "claimRef", "namespace"),
                                     .claim_uid = json_str_or_empty(volume, "spec", "claimRef", "uid")});
@@ -156,7 +156,7 @@ static void announce(struct pass *pass, uint32_t from)
         if (!*object->key.namespace && *object->scope)
             add_scope(&scopes, object->scope);
     }
-    orphans_announce(pass->o, &scopes);
+    replayer_announce(pass->o, &scopes);
 }
 
 /* ---- batches ---- */
@@ -170,9 +170,9 @@ static bool free_container_name(struct pass *pass, const struct merge_step *step
         !merge_is_container(pass->plan.objects[output->object].class) ||
         (pass->blockers && pass->blockers[output->object]))
         return true;
-    struct tx *tx = orphans_read(o, step->number);
+    struct tx *tx = replayer_read(o, step->number);
     int rc = 0;
-    if (tx && !orphans_is_included(o, orphan_root(tx)) && orphan_name_is_held(o->server, tx))
+    if (tx && !replayer_is_included(o, orphan_root(tx)) && orphan_name_is_held(o->server, tx))
         rc = orphan_free_name(o->server, o->conflicts, pass->draft, tx,
                               ledger_orphan_fork(o->server->ledger, step->number, tx->time_us));
     tx_free(tx);
@@ -189,14 +189,14 @@ static bool has_open_steps(const struct pass *pass, const struct merge_batch *ba
 
 static bool may_go_on(struct pass *pass)
 {
-    return !orphans_has_switched(pass->o) && !orphans_stopping(pass->o);
+    return !replayer_has_switched(pass->o) && !replayer_stopping(pass->o);
 }
 
 static bool run_batch(struct pass *pass, const struct merge_batch *batch)
 {
     struct api_orphans *o = pass->o;
     announce(pass, batch->begin);
-    orphans_keep_versions(o);
+    replayer_keep_versions(o);
     for (uint32_t i = batch->begin; i < batch->end; i++)
         if (!may_go_on(pass) || !free_container_name(pass, &pass->plan.steps[pass->plan.order[i]]))
             return false;
@@ -204,8 +204,8 @@ static bool run_batch(struct pass *pass, const struct merge_batch *batch)
         if (!may_go_on(pass) || !pass_run_round(pass, batch))
             return false;
     ledger_merge_stall(o->server->ledger, false);
-    if (orphan_conflicts_untold(o->conflicts) > ORPHANS_UNTOLD_MAX)
-        orphans_tell(o); /* otherwise the rest comes back first */
+    if (orphan_conflicts_untold(o->conflicts) > REPLAYER_UNREPORTED_MAX)
+        replayer_report(o); /* otherwise the rest comes back first */
     return true;
 }
 
@@ -221,7 +221,7 @@ static void log_plan(const struct merge_plan *plan)
                  plan->batch_count == 1 ? "" : "es");
 }
 
-bool orphans_take_new(struct api_orphans *o)
+bool replayer_take_new(struct api_orphans *o)
 {
     struct pass pass = {.o = o, .draft = o->draft, .followers = json_object(), .since_us = clock_mono_us()};
     uint64_t last = read_orphans(&pass);

@@ -2,8 +2,8 @@
  * A pass over new orphans: their plan (merge_plan.h), and how far each step is. replayer_pass.c goes through
  * the batches, and replayer_round.c brings one into the chain. All of it belongs to the thread of replayer.c.
  */
-#ifndef KATENA_MERGE_ORPHANS_PASS_H
-#define KATENA_MERGE_ORPHANS_PASS_H
+#ifndef KATENA_MERGE_REPLAYER_PASS_H
+#define KATENA_MERGE_REPLAYER_PASS_H
 
 #include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
@@ -13,7 +13,7 @@ enum fate {
     FATE_OPEN,
     FATE_DRAFTED, /* decided in the round at hand */
     FATE_DONE,
-    FATE_PUT_OFF /* left to orphans_look_again, one step at a time */
+    FATE_PUT_OFF /* left to replayer_look_again, one step at a time */
 };
 
 struct step_progress {

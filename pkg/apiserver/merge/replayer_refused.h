@@ -3,8 +3,8 @@
  * ValidatingAdmissionPolicy, Pod Security, a LimitRange or a ResourceQuota. It stays, since it was answered,
  * and is told of. No webhook is asked. For the thread of replayer.c, once all orphans are back.
  */
-#ifndef KATENA_MERGE_ORPHANS_REFUSED_H
-#define KATENA_MERGE_ORPHANS_REFUSED_H
+#ifndef KATENA_MERGE_REPLAYER_REFUSED_H
+#define KATENA_MERGE_REPLAYER_REFUSED_H
 
 #include "merge/replayer_internal.h"
 

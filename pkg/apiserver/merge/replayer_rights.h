@@ -2,8 +2,8 @@
  * Which steps of a merge must not overtake each other because of RBAC, when one of them is deferred. The
  * chain checks a user's permissions at the position of each transaction. Pure; all arguments are borrowed.
  */
-#ifndef KATENA_MERGE_ORPHANS_RIGHTS_H
-#define KATENA_MERGE_ORPHANS_RIGHTS_H
+#ifndef KATENA_MERGE_REPLAYER_RIGHTS_H
+#define KATENA_MERGE_REPLAYER_RIGHTS_H
 
 #include "chain/tx.h"
 

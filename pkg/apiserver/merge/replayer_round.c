@@ -65,7 +65,7 @@ struct round {
 static uint32_t included_beyond(struct pass *pass, uint32_t next)
 {
     for (int i = 0; next != MERGE_NONE && i < LOOK_AHEAD_MAX; i++, next = pass->plan.steps[next].next)
-        if (orphans_is_included(pass->o, pass->plan.steps[next].id))
+        if (replayer_is_included(pass->o, pass->plan.steps[next].id))
             return next;
     return MERGE_NONE;
 }
@@ -80,7 +80,7 @@ static size_t find_included(struct round *r)
         const struct step_progress *after = next == MERGE_NONE ? NULL : &pass->steps[next];
         if (m->step->role != MERGE_REPLAY)
             continue;
-        m->progress->included = m->step->included || orphans_is_included(r->o, m->step->id);
+        m->progress->included = m->step->included || replayer_is_included(r->o, m->step->id);
         if (after && after->in_round)
             m->progress->later = after->included ? next : after->later;
         else
@@ -107,7 +107,7 @@ static bool was_decided(struct round *r, const struct move *m, bool *reports)
         orphan_tx_at(r->server, height, index, &form, NULL))
         return false;
     bool decided = orphan_is_in_order(form);
-    *reports = decided && m->trial->tells && !orphans_is_live_peer(r->o, form->node_key);
+    *reports = decided && m->trial->tells && !replayer_is_live_peer(r->o, form->node_key);
     tx_free(form);
     return decided;
 }
@@ -174,7 +174,7 @@ static const uint8_t *find_awaited_input(struct round *r, const struct tx *tx, b
         if (step && (step->role != MERGE_REPLAY || r->pass->steps[index].fate == FATE_DRAFTED ||
                      r->pass->steps[index].fate == FATE_DONE || (!direct && !begins_or_ends(step))))
             continue;
-        if (orphans_is_to_come(r->o, input->tx_id))
+        if (replayer_is_to_come(r->o, input->tx_id))
             return input->tx_id;
     }
     return NULL;
@@ -184,7 +184,7 @@ static const uint8_t *find_awaited_input(struct round *r, const struct tx *tx, b
 static bool awaits_rights(struct round *r, const struct move *m)
 {
     const struct trial *trial = m->trial;
-    bool follows = orphans_awaits_rights(r->o, trial);
+    bool follows = replayer_awaits_rights(r->o, trial);
     for (const struct move *earlier = r->moves; !follows && r->pass->blockers && earlier < m; earlier++)
         follows =
             earlier->action == ACTION_PUT_OFF && rights_must_follow(&trial->rights, &earlier->trial->rights);
@@ -213,7 +213,7 @@ static void draft_creation(struct round *r, const struct tx *tx, bool in_sequenc
     struct draft *draft = r->pass->draft;
     const struct resource_key *key = &tx->outputs[0].key;
     struct resource_key parent;
-    if (orphans_is_included(r->o, orphan_root(tx)) || !orphan_can_be_copied(tx) || tx->outputs[0].lock_len ||
+    if (replayer_is_included(r->o, orphan_root(tx)) || !orphan_can_be_copied(tx) || tx->outputs[0].lock_len ||
         orphan_exists(r->server, key, NULL))
         return;
     if (tx->output_count == 1 && draft_fit(draft, tx, in_sequence) == DRAFT_HOLDS)
@@ -236,7 +236,7 @@ static void draft_removal(struct round *r, struct move *m)
     bool in_sequence = by && step->in_sequence;
     struct tx *tx = orphan_removal(r->server, key_of(r, m), life_of(r, m)->uid, by);
     orphan_set_transient(tx);
-    if (by && step->output_count == 1 && !orphans_is_included(r->o, orphan_root(by)))
+    if (by && step->output_count == 1 && !replayer_is_included(r->o, orphan_root(by)))
         memcpy(tx->original, orphan_root(by), TX_ID_SIZE);
     else
         orphan_set_cause(tx, step->id);
@@ -369,11 +369,11 @@ static void note_included(struct round *r, struct move *m)
  * on, but neither a decision that writes nothing, nor what ruled out that it comes back as it is. */
 static bool decide_unless_switched(struct round *r, struct move *m)
 {
-    r->interrupted = m->trial->skip_as_is && orphans_has_switched(r->o);
+    r->interrupted = m->trial->skip_as_is && replayer_has_switched(r->o);
     if (r->interrupted)
         return false;
     decide(r, m, true);
-    r->interrupted = !m->writes && orphans_has_switched(r->o);
+    r->interrupted = !m->writes && replayer_has_switched(r->o);
     return !r->interrupted;
 }
 
@@ -383,12 +383,12 @@ static bool draft_stale(struct round *r, struct move *m)
     struct trial *trial = m->trial;
     const uint8_t *after = find_awaited_input(r, trial->tx, true);
     bool anyone = trial->lets_go || pass_anyone_decides(r->pass, trial->tx);
-    bool in_turn = anyone || orphans_is_own(r->o, trial);
+    bool in_turn = anyone || replayer_is_own(r->o, trial);
     r->needs_self |= in_turn && !anyone;
     if (!in_turn && !r->of_other && pass_expects_signer(r->pass, trial->tx))
         r->of_other = trial->tx;
     /* A kind may be known only once its definition is in the chain, and members join one at a time. */
-    if (after || !in_turn || trial->unknown || trial->joins || orphans_overtakes(r->o, trial))
+    if (after || !in_turn || trial->unknown || trial->joins || replayer_overtakes(r->o, trial))
         put_off(r, m, after);
     else if (trial->term_in_draft)
         return false;
@@ -402,7 +402,7 @@ static bool draft_step(struct round *r, struct move *m)
 {
     struct trial *trial = m->trial;
     bool reports = false;
-    orphans_sort_out(r->o, trial);
+    replayer_sort_out(r->o, trial);
     m->progress->dropped = !trial->tx;
     if (!trial->tx) {
         m->action = ACTION_FINISHED;
@@ -422,7 +422,7 @@ static bool draft_step(struct round *r, struct move *m)
     } else {
         if (takes_name(r, m) && !is_revoked(r, trial)) {
             orphan_draft_removal(r->server, r->pass->draft, trial->tx);
-            orphans_sort_out(r->o, trial); /* the old one may have had its address */
+            replayer_sort_out(r->o, trial); /* the old one may have had its address */
         }
         return !trial->tx || draft_unchanged(r, m) || draft_stale(r, m);
     }
@@ -441,7 +441,7 @@ static bool draft_move(struct round *r, struct move *m)
 {
     struct draft *draft = r->pass->draft;
     if (m->step->role == MERGE_SUPERSEDED && orphan_is_pod(key_of(r, m)))
-        orphans_note_pod(r->o, m->step->number);
+        replayer_note_pod(r->o, m->step->number);
     if (m->step->role == MERGE_SUPERSEDED)
         m->action = ACTION_SUPERSEDED;
     else if (!m->trial->tx && m->step->role == MERGE_REPLAY)
@@ -493,8 +493,8 @@ static void try_again(struct move *m)
 static void hand_over(struct round *r, struct move *m, int code)
 {
     m->trial->code = code;
-    orphans_resolve(r->o, m->trial, r->pass->since_us, false);
-    if (code == ERR_INCLUDED && !orphans_is_included(r->o, orphan_root(m->trial->tx)))
+    replayer_resolve(r->o, m->trial, r->pass->since_us, false);
+    if (code == ERR_INCLUDED && !replayer_is_included(r->o, orphan_root(m->trial->tx)))
         m->progress->fate = FATE_PUT_OFF;
 }
 
@@ -506,12 +506,12 @@ static void supersede(struct round *r, struct move *m)
         fate = of_creation == FATE_DONE || fate == FATE_PUT_OFF ? fate : of_creation;
     }
     if (fate == FATE_DONE) {
-        orphans_supersede(r->o, m->step->number);
+        replayer_supersede(r->o, m->step->number);
     } else if (fate != FATE_PUT_OFF && m->progress->tries < 2 * TRIES_MAX) {
         try_again(m);
     } else {
         m->progress->fate = FATE_PUT_OFF;
-        orphans_put_off_unseen(r->o, m->step->number, r->pass->since_us);
+        replayer_put_off_unseen(r->o, m->step->number, r->pass->since_us);
     }
 }
 
@@ -520,7 +520,7 @@ static void conclude_transient(struct round *r, struct move *m)
     if (is_alive(r, m))
         try_again(m);
     else
-        orphans_supersede(r->o, m->step->number);
+        replayer_supersede(r->o, m->step->number);
 }
 
 static void conclude_unchanged(struct round *r, struct move *m, const struct draft_result *result)
@@ -528,7 +528,7 @@ static void conclude_unchanged(struct round *r, struct move *m, const struct dra
     if (result->code == ERR_INCLUDED || (!result->code && m->action == ACTION_AS_IS)) {
         hand_over(r, m, result->code);
     } else if (!result->code) {
-        orphans_finish(r->o, m->step->number);
+        replayer_finish(r->o, m->step->number);
     } else {
         m->progress->refusals += !result->follows_refused;
         try_again(m);
@@ -565,7 +565,7 @@ static void conclude_decided(struct round *r, struct move *m, const struct draft
     if (trial->takes && orphan_tell_cascade(r->server, r->o->conflicts, trial->tx, trial->fork_rv, &err))
         hand_over(r, m, ERR_INCLUDED);
     else
-        orphans_conclude(r->o, m->step->number, untold);
+        replayer_conclude(r->o, m->step->number, untold);
 }
 
 static void conclude(struct round *r, struct move *m)
@@ -602,7 +602,7 @@ static void conclude(struct round *r, struct move *m)
         break;
     case ACTION_PUT_OFF:
         if (m->step->role != MERGE_REPLAY)
-            orphans_put_off_unseen(r->o, m->step->number, r->pass->since_us);
+            replayer_put_off_unseen(r->o, m->step->number, r->pass->since_us);
         else
             hand_over(r, m, ERR_STALE);
         break;
@@ -626,7 +626,7 @@ static bool submit(struct round *r)
     for (const struct move *m = r->moves; m < r->moves + r->count; m++)
         r->raced |= m->writes && orphan_is_race(draft_result(draft, m->entry)->code) &&
                     !draft_result(draft, m->entry)->follows_refused;
-    return !orphans_has_switched(r->o);
+    return !replayer_has_switched(r->o);
 }
 
 /* ---- the round ---- */
@@ -648,10 +648,10 @@ static void read_trials(struct round *r)
     r->trials = mem_calloc(r->trial_count + 1, sizeof(*r->trials));
     for (size_t i = 0; i < r->trial_count; i++) {
         uint64_t number = sorted[i]->step->number;
-        r->trials[i] = (struct trial){.number = number, .tx = orphans_read(r->o, number)};
+        r->trials[i] = (struct trial){.number = number, .tx = replayer_read(r->o, number)};
         sorted[i]->trial = &r->trials[i];
     }
-    orphans_leave_awaited(r->o, r->trials, r->trial_count);
+    replayer_leave_awaited(r->o, r->trials, r->trial_count);
 }
 
 static void begin(struct round *r, const struct merge_batch *batch)
@@ -683,8 +683,8 @@ static void discard(struct round *r, uint32_t *blockers)
 /* Until more than so many steps are in the chain. */
 static void await_other_node(struct round *r, size_t included)
 {
-    while (pass_expects_signer(r->pass, r->of_other) && !orphans_has_switched(r->o) &&
-           !orphans_stopping(r->o) && find_included(r) == included)
+    while (pass_expects_signer(r->pass, r->of_other) && !replayer_has_switched(r->o) &&
+           !replayer_stopping(r->o) && find_included(r) == included)
         usleep(POLL_US);
 }
 

@@ -6,14 +6,14 @@
  *   replayer_trial.c    one orphan: what its policies come to, and taking care of it by itself
  *   replayer_waiting.c  orphans that are put off, and whose turn it is
  */
-#ifndef KATENA_MERGE_ORPHANS_THREAD_H
-#define KATENA_MERGE_ORPHANS_THREAD_H
+#ifndef KATENA_MERGE_REPLAYER_THREAD_H
+#define KATENA_MERGE_REPLAYER_THREAD_H
 
 #include "base/thread.h"
 #include "merge/replayer_internal.h"
 #include "merge/replayer_rights.h"
 
-#define ORPHANS_UNTOLD_MAX 1024
+#define REPLAYER_UNREPORTED_MAX 1024
 
 /* An orphan that is not done. */
 struct waiting {
@@ -42,7 +42,7 @@ struct trial {
     bool awaited;              /* its submitter will hear what becomes of it */
     uint8_t after[TX_ID_SIZE]; /* see struct waiting */
 
-    /* By orphans_sort_out. */
+    /* By replayer_sort_out. */
     bool skip_as_is;
     bool lets_go;       /* nobody replays what is left of it */
     bool tells;         /* what is lost of it is told */
@@ -67,7 +67,7 @@ struct api_orphans {
     bool backward; /* versions would run back */
 
     uint64_t newest;        /* the newest number that was looked at */
-    uint64_t surveyed;      /* see orphans_survey */
+    uint64_t surveyed;      /* see replayer_survey */
     uint64_t switches;      /* ledger_switches before that */
     unsigned interruptions; /* rounds in a row that a switch has cut short */
     struct waiting *waiting;
@@ -84,67 +84,67 @@ struct api_orphans {
 
 /* ---- replayer.c ---- */
 
-bool orphans_stopping(struct api_orphans *o);
+bool replayer_stopping(struct api_orphans *o);
 /* Nothing is decided against half a branch, nor while there are orphans that were not looked at. */
-bool orphans_has_switched(const struct api_orphans *o);
+bool replayer_has_switched(const struct api_orphans *o);
 /* The caller's. NULL: it is no orphan any more, or cannot be read (unreadable). */
-struct tx *orphans_read(struct api_orphans *o, uint64_t number);
-void orphans_finish(struct api_orphans *o, uint64_t number);
-void orphans_supersede(struct api_orphans *o, uint64_t number);
+struct tx *replayer_read(struct api_orphans *o, uint64_t number);
+void replayer_finish(struct api_orphans *o, uint64_t number);
+void replayer_supersede(struct api_orphans *o, uint64_t number);
 /* Finishes it; if there are more unwritten Conflicts than untold, only once those are written. */
-void orphans_conclude(struct api_orphans *o, uint64_t number, size_t untold);
+void replayer_conclude(struct api_orphans *o, uint64_t number, size_t untold);
 /* Writes the Conflicts. */
-void orphans_tell(struct api_orphans *o);
+void replayer_report(struct api_orphans *o);
 /* Writes again what would run back. Returns whether to come back to that soon. */
-bool orphans_keep_versions(struct api_orphans *o);
+bool replayer_keep_versions(struct api_orphans *o);
 
 /* ---- replayer_pass.c ---- */
 
 /* All orphans that came since the last call. False: some are left. */
-bool orphans_take_new(struct api_orphans *o);
+bool replayer_take_new(struct api_orphans *o);
 
 /* ---- replayer_trial.c ---- */
 
 /* What the policy of all its parts comes to. One that is dropped is finished, and trial->tx is NULL then. */
-void orphans_sort_out(struct api_orphans *o, struct trial *trial);
+void replayer_sort_out(struct api_orphans *o, struct trial *trial);
 /* In its place for a superseded step of a pod, of which the merge of its Job has to know. */
-void orphans_note_pod(struct api_orphans *o, uint64_t number);
+void replayer_note_pod(struct api_orphans *o, uint64_t number);
 /* Those whose submitter waits are left to the ledger. What it refused meanwhile is no orphan any more. */
-void orphans_leave_awaited(struct api_orphans *o, struct trial *trials, size_t count);
+void replayer_leave_awaited(struct api_orphans *o, struct trial *trials, size_t count);
 /* Finishes one that was tried as it is, or puts it off. takes: this node replays it now, if that is needed.
  */
-void orphans_resolve(struct api_orphans *o, struct trial *trial, int64_t since_us, bool takes);
-void orphans_put_off_unseen(struct api_orphans *o, uint64_t number, int64_t since_us);
+void replayer_resolve(struct api_orphans *o, struct trial *trial, int64_t since_us, bool takes);
+void replayer_put_off_unseen(struct api_orphans *o, uint64_t number, int64_t since_us);
 /* It may be put off once more. */
-void orphans_try_again(struct api_orphans *o, const struct waiting *item);
+void replayer_try_again(struct api_orphans *o, const struct waiting *item);
 
 /* ---- replayer_waiting.c ---- */
 
 /* Also what another node has replayed for this one: that one may never have seen it in a block. */
-bool orphans_is_own(const struct api_orphans *o, const struct trial *trial);
+bool replayer_is_own(const struct api_orphans *o, const struct trial *trial);
 /* As it is, or in a rebased form. */
-bool orphans_is_included(struct api_orphans *o, const uint8_t id[TX_ID_SIZE]);
+bool replayer_is_included(struct api_orphans *o, const uint8_t id[TX_ID_SIZE]);
 /* An orphan that may still come into the chain: not looked at yet, or put off. */
-bool orphans_is_to_come(struct api_orphans *o, const uint8_t id[TX_ID_SIZE]);
+bool replayer_is_to_come(struct api_orphans *o, const uint8_t id[TX_ID_SIZE]);
 /* Whether it has to wait for one that it is built on, or for an earlier change of its node to the same
  * object. They set trial->after. */
-bool orphans_depends(struct api_orphans *o, struct trial *trial);
-bool orphans_overtakes(struct api_orphans *o, struct trial *trial);
+bool replayer_depends(struct api_orphans *o, struct trial *trial);
+bool replayer_overtakes(struct api_orphans *o, struct trial *trial);
 /* Whether it has to follow an earlier one that is put off (rights_must_follow). */
-bool orphans_awaits_rights(struct api_orphans *o, const struct trial *trial);
-void orphans_put_off(struct api_orphans *o, const struct trial *trial, int64_t since_us);
+bool replayer_awaits_rights(struct api_orphans *o, const struct trial *trial);
+void replayer_put_off(struct api_orphans *o, const struct trial *trial, int64_t since_us);
 
 enum turn { TURN_LATER, TURN_NOW, TURN_DONE };
 /* Whether this node is to do what has fallen to a node for so long. */
-enum turn orphans_turn(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE], int64_t age_us);
-bool orphans_is_live_peer(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE]);
+enum turn replayer_turn(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE], int64_t age_us);
+bool replayer_is_live_peer(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE]);
 /* A node that the chain does not know (any more) can sign nothing: its registration may be among the orphans
  * of others. */
-bool orphans_may_sign(struct api_orphans *o);
+bool replayer_may_sign(struct api_orphans *o);
 
 /* Tries those whose turn has come. */
-void orphans_look_again(struct api_orphans *o);
+void replayer_look_again(struct api_orphans *o);
 /* Announces the scopes in a buffer of uint64_t, to which it adds those of this node's orphans that wait. */
-void orphans_announce(struct api_orphans *o, struct buf *scopes);
+void replayer_announce(struct api_orphans *o, struct buf *scopes);
 
 #endif

@@ -17,7 +17,7 @@ static void let_go(struct trial *trial)
     trial->tx = NULL;
 }
 
-void orphans_sort_out(struct api_orphans *o, struct trial *trial)
+void replayer_sort_out(struct api_orphans *o, struct trial *trial)
 {
     bool drop = true;
     trial->lets_go = true;
@@ -53,18 +53,18 @@ void orphans_sort_out(struct api_orphans *o, struct trial *trial)
     json_auto_t *intent = orphan_intent(trial->tx);
     if (orphan_is_revocable(trial->tx, intent))
         trial->skip_as_is |= orphan_revoked(o->server, o->conflicts, trial->tx, intent, trial->fork_rv) ||
-                             orphans_has_switched(o);
+                             replayer_has_switched(o);
     if (drop) {
         log_debug("replay", "%s of %s by %s is out of date", trial->tx->verb,
                   trial->tx->outputs[0].key.resource, trial->tx->user);
-        orphans_finish(o, trial->number);
+        replayer_finish(o, trial->number);
         let_go(trial);
     }
 }
 
-void orphans_note_pod(struct api_orphans *o, uint64_t number)
+void replayer_note_pod(struct api_orphans *o, uint64_t number)
 {
-    struct tx *tx = orphans_read(o, number);
+    struct tx *tx = replayer_read(o, number);
     for (size_t i = 0; tx && orphan_is_by_controller(tx) && i < tx->output_count; i++) {
         struct orphan_part part;
         orphan_part_open(o->server, &part, tx, i);
@@ -74,7 +74,7 @@ void orphans_note_pod(struct api_orphans *o, uint64_t number)
     tx_free(tx);
 }
 
-void orphans_leave_awaited(struct api_orphans *o, struct trial *trials, size_t count)
+void replayer_leave_awaited(struct api_orphans *o, struct trial *trials, size_t count)
 {
     mem_auto struct tx **txs = mem_calloc(count + 1, sizeof(struct tx *));
     mem_auto bool *awaited = mem_calloc(count + 1, sizeof(*awaited));
@@ -85,7 +85,7 @@ void orphans_leave_awaited(struct api_orphans *o, struct trial *trials, size_t c
     for (size_t i = 0; i < count; i++) {
         trials[i].awaited = awaited[i];
         if (txs[i] && !awaited[i] && !blockstore_orphan_number(store, txs[i]->id) &&
-            !orphans_is_included(o, txs[i]->id))
+            !replayer_is_included(o, txs[i]->id))
             let_go(&trials[i]);
     }
 }
@@ -109,10 +109,10 @@ static bool settle(struct api_orphans *o, struct trial *trial, const struct orph
     if ((!cascade && (past->as_is || !trial->tells)) || (past->tx && orphan_ends_transient(past->tx)))
         return true;
     trial->merged = true;
-    if (orphans_depends(o, trial))
+    if (replayer_depends(o, trial))
         return false;
     const uint8_t *key = past->tx ? past->tx->node_key : trial->tx->node_key;
-    enum turn turn = orphans_turn(o, key, clock_mono_us() - since_us);
+    enum turn turn = replayer_turn(o, key, clock_mono_us() - since_us);
     if (turn == TURN_NOW && !past->as_is)
         orphan_tell_past(o->server, &o->aliases, o->conflicts, trial->tx, past);
     if (turn == TURN_NOW && cascade)
@@ -161,11 +161,11 @@ static bool take_care(struct api_orphans *o, struct trial *trial, int64_t since_
     /* It was there when it was submitted: abandoned by now, or this node is behind. */
     if (trial->code == 0 || trial->code == ERR_INCLUDED)
         return false;
-    if (orphans_depends(o, trial) || waits_to_join(trial, since_us))
+    if (replayer_depends(o, trial) || waits_to_join(trial, since_us))
         return false;
     if (!takes)
-        return trial->lets_go && !orphans_is_own(o, trial);
-    if (orphans_overtakes(o, trial) || orphans_has_switched(o) || frees_name(o, trial))
+        return trial->lets_go && !replayer_is_own(o, trial);
+    if (replayer_overtakes(o, trial) || replayer_has_switched(o) || frees_name(o, trial))
         return false;
     rc = orphan_replay(o->server, &o->aliases, o->conflicts, trial->tx, trial->fork_rv, err);
     if (rc == ERR_INCLUDED) { /* another node was faster */
@@ -174,30 +174,30 @@ static bool take_care(struct api_orphans *o, struct trial *trial, int64_t since_
     }
     if (!rc && trial->takes)
         rc = orphan_tell_cascade(o->server, o->conflicts, trial->tx, trial->fork_rv, err);
-    return rc == 0 && !orphans_has_switched(o);
+    return rc == 0 && !replayer_has_switched(o);
 }
 
-void orphans_resolve(struct api_orphans *o, struct trial *trial, int64_t since_us, bool takes)
+void replayer_resolve(struct api_orphans *o, struct trial *trial, int64_t since_us, bool takes)
 {
     struct err err = {0};
     size_t untold = orphan_conflicts_untold(o->conflicts);
     bool done = take_care(o, trial, since_us, takes, &err);
     if (done || orphan_conflicts_untold(o->conflicts) > untold)
-        orphans_conclude(o, trial->number, untold);
+        replayer_conclude(o, trial->number, untold);
     else
-        orphans_put_off(o, trial, since_us);
+        replayer_put_off(o, trial, since_us);
     if (!done && *err.message)
         log_warn("replay", "the replay of a rolled-back transaction is retried later: %s", err.message);
 }
 
-void orphans_put_off_unseen(struct api_orphans *o, uint64_t number, int64_t since_us)
+void replayer_put_off_unseen(struct api_orphans *o, uint64_t number, int64_t since_us)
 {
-    struct trial trial = {.number = number, .tx = orphans_read(o, number), .code = ERR_STALE};
+    struct trial trial = {.number = number, .tx = replayer_read(o, number), .code = ERR_STALE};
     if (trial.tx)
-        orphans_sort_out(o, &trial);
-    orphans_leave_awaited(o, &trial, 1);
+        replayer_sort_out(o, &trial);
+    replayer_leave_awaited(o, &trial, 1);
     if (trial.tx)
-        orphans_put_off(o, &trial, since_us);
+        replayer_put_off(o, &trial, since_us);
     tx_free(trial.tx);
 }
 
@@ -213,22 +213,22 @@ static int submit_as_is(struct api_orphans *o, const struct trial *trial)
     return code;
 }
 
-void orphans_try_again(struct api_orphans *o, const struct waiting *item)
+void replayer_try_again(struct api_orphans *o, const struct waiting *item)
 {
-    struct trial trial = {.number = item->number, .tx = orphans_read(o, item->number)};
+    struct trial trial = {.number = item->number, .tx = replayer_read(o, item->number)};
     if (trial.tx)
-        orphans_sort_out(o, &trial);
+        replayer_sort_out(o, &trial);
     if (item->awaited)
-        orphans_leave_awaited(o, &trial, 1);
+        replayer_leave_awaited(o, &trial, 1);
     if (!trial.tx)
         return;
-    trial.indexed = orphans_is_included(o, item->id);
+    trial.indexed = replayer_is_included(o, item->id);
     if (trial.indexed)
         trial.code = ERR_INCLUDED;
     else if (item->refused) /* to be refused once more takes as long as a block */
         trial.code = orphan_check_inputs(o->server, trial.tx);
     if (!trial.code)
         trial.code = submit_as_is(o, &trial);
-    orphans_resolve(o, &trial, item->since_us, true);
+    replayer_resolve(o, &trial, item->since_us, true);
     tx_free(trial.tx);
 }

@@ -23,7 +23,7 @@ static void subject_of(uint8_t out[HASH_SIZE], const struct tx *tx)
     hash_content(out, bytes.data, bytes.len);
 }
 
-bool orphans_is_own(const struct api_orphans *o, const struct trial *trial)
+bool replayer_is_own(const struct api_orphans *o, const struct trial *trial)
 {
     const uint8_t *self = ledger_node_public(o->server->ledger);
     return !memcmp(trial->tx->node_key, self, TX_KEY_SIZE) || !memcmp(trial->writer.node, self, TX_KEY_SIZE);
@@ -40,13 +40,13 @@ static bool is_refusal(int code)
     return code == ERR_STALE || code == ERR_CONFLICT || code == ERR_EXISTS || code == ERR_NOT_FOUND;
 }
 
-void orphans_put_off(struct api_orphans *o, const struct trial *trial, int64_t since_us)
+void replayer_put_off(struct api_orphans *o, const struct trial *trial, int64_t since_us)
 {
     struct waiting item = {.number = trial->number,
                            .time_us = trial->tx->time_us,
                            .accepted_us = trial->writer.time_us,
                            .rights = trial->rights,
-                           .own = orphans_is_own(o, trial),
+                           .own = replayer_is_own(o, trial),
                            .awaited = trial->awaited,
                            .refused = is_refusal(trial->code),
                            .merged = trial->merged,
@@ -60,7 +60,7 @@ void orphans_put_off(struct api_orphans *o, const struct trial *trial, int64_t s
     waiting_add(o, &item);
 }
 
-bool orphans_is_included(struct api_orphans *o, const uint8_t id[TX_ID_SIZE])
+bool replayer_is_included(struct api_orphans *o, const uint8_t id[TX_ID_SIZE])
 {
     struct blockstore *store = ledger_store(o->server->ledger);
     uint64_t height;
@@ -69,18 +69,18 @@ bool orphans_is_included(struct api_orphans *o, const uint8_t id[TX_ID_SIZE])
            !blockstore_height_of_rebased(store, id, &height, &index, NULL);
 }
 
-bool orphans_is_to_come(struct api_orphans *o, const uint8_t id[TX_ID_SIZE])
+bool replayer_is_to_come(struct api_orphans *o, const uint8_t id[TX_ID_SIZE])
 {
     uint64_t number = blockstore_orphan_number(ledger_store(o->server->ledger), id);
     for (size_t i = 0; number && i < o->told_count; i++)
         if (o->told[i] == number)
             return false;
-    return number && !orphans_is_included(o, id);
+    return number && !replayer_is_included(o, id);
 }
 
 static bool waits_for(struct api_orphans *o, struct trial *trial, const uint8_t id[TX_ID_SIZE])
 {
-    bool waits = orphans_is_to_come(o, id);
+    bool waits = replayer_is_to_come(o, id);
     if (waits)
         memcpy(trial->after, id, TX_ID_SIZE);
     return waits;
@@ -89,7 +89,7 @@ static bool waits_for(struct api_orphans *o, struct trial *trial, const uint8_t 
 /* Whether it is built on something that is to come. The numbers do not tell: what came back and was abandoned
  * a second time has a later one than what was built on it. A deletion that does not wait for its object finds
  * nothing to delete, and the object comes after it. */
-bool orphans_depends(struct api_orphans *o, struct trial *trial)
+bool replayer_depends(struct api_orphans *o, struct trial *trial)
 {
     for (size_t i = 0; i < trial->tx->input_count; i++)
         if (waits_for(o, trial, trial->tx->inputs[i].tx_id))
@@ -99,7 +99,7 @@ bool orphans_depends(struct api_orphans *o, struct trial *trial)
 
 /* Whether an earlier change of its node to the same object is put off. The inputs do not tell: one of
  * somebody else may stand between the two, and be done. */
-bool orphans_overtakes(struct api_orphans *o, struct trial *trial)
+bool replayer_overtakes(struct api_orphans *o, struct trial *trial)
 {
     const struct tx *tx = trial->tx;
     uint8_t subject[HASH_SIZE];
@@ -120,20 +120,20 @@ static bool awaits_rights(struct api_orphans *o, const struct waiting *later)
         const struct waiting *item = &o->waiting[i];
         if (item->accepted_us < later->accepted_us && rights_must_follow(&later->rights, &item->rights) &&
             memcmp(item->after, later->id, TX_ID_SIZE) != 0 &&
-            clock_mono_us() - item->since_us < IN_ORDER_US && orphans_is_to_come(o, item->id))
+            clock_mono_us() - item->since_us < IN_ORDER_US && replayer_is_to_come(o, item->id))
             return true;
     }
     return false;
 }
 
-bool orphans_awaits_rights(struct api_orphans *o, const struct trial *trial)
+bool replayer_awaits_rights(struct api_orphans *o, const struct trial *trial)
 {
     struct waiting item = {.accepted_us = trial->writer.time_us, .rights = trial->rights};
     memcpy(item.id, trial->tx->id, TX_ID_SIZE);
     return awaits_rights(o, &item);
 }
 
-void orphans_announce(struct api_orphans *o, struct buf *scopes)
+void replayer_announce(struct api_orphans *o, struct buf *scopes)
 {
     for (const struct waiting *item = o->waiting; item && item < o->waiting + o->waiting_count; item++)
         if (item->own && !item->merged)
@@ -184,7 +184,7 @@ static enum turn turn_for(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE],
     return chosen || age_us >= 2 * TAKE_OVER_US ? TURN_NOW : TURN_LATER;
 }
 
-enum turn orphans_turn(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE], int64_t age_us)
+enum turn replayer_turn(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE], int64_t age_us)
 {
     struct members members;
     members_read(o, &members);
@@ -193,7 +193,7 @@ enum turn orphans_turn(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE], in
     return turn;
 }
 
-bool orphans_is_live_peer(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE])
+bool replayer_is_live_peer(struct api_orphans *o, const uint8_t key[TX_KEY_SIZE])
 {
     struct members members;
     members_read(o, &members);
@@ -209,18 +209,18 @@ static enum turn turn_of(struct api_orphans *o, const struct waiting *item, cons
 {
     int64_t age_us = now_us - item->since_us;
     if (item->merged && !sodium_is_zero(item->after, TX_ID_SIZE))
-        return orphans_is_to_come(o, item->after) ? TURN_LATER : TURN_NOW;
+        return replayer_is_to_come(o, item->after) ? TURN_LATER : TURN_NOW;
     if (item->merged)
         return age_us < TAKE_OVER_US ? TURN_LATER : TURN_NOW;
-    if (orphans_is_included(o, item->id))
+    if (replayer_is_included(o, item->id))
         return TURN_NOW;
     enum turn turn = item->own ? TURN_NOW : turn_for(o, item->signer, age_us, members);
     bool waits = turn == TURN_NOW && age_us < IN_ORDER_US &&
-                 (orphans_is_to_come(o, item->after) || awaits_rights(o, item));
+                 (replayer_is_to_come(o, item->after) || awaits_rights(o, item));
     return waits ? TURN_LATER : turn;
 }
 
-bool orphans_may_sign(struct api_orphans *o)
+bool replayer_may_sign(struct api_orphans *o)
 {
     struct members members;
     members_read(o, &members);
@@ -240,7 +240,7 @@ static int by_acceptance(const void *a, const void *b)
 }
 
 /* In their order, since later ones may be built on earlier ones. */
-void orphans_look_again(struct api_orphans *o)
+void replayer_look_again(struct api_orphans *o)
 {
     struct members members;
     members_read(o, &members);
@@ -250,19 +250,19 @@ void orphans_look_again(struct api_orphans *o)
     o->waiting_count = 0;
     qsort(list, count, sizeof(*list), by_acceptance);
     for (size_t i = 0; i < count; i++) {
-        enum turn turn = orphans_stopping(o) || orphans_has_switched(o)
+        enum turn turn = replayer_stopping(o) || replayer_has_switched(o)
                              ? TURN_LATER
                              : turn_of(o, &list[i], &members, clock_mono_us());
         if (turn == TURN_NOW) {
-            orphans_keep_versions(o);
-            orphans_try_again(o, &list[i]);
+            replayer_keep_versions(o);
+            replayer_try_again(o, &list[i]);
         } else if (turn == TURN_DONE) {
-            orphans_finish(o, list[i].number);
+            replayer_finish(o, list[i].number);
         } else {
             waiting_add(o, &list[i]);
         }
-        if (i % CHECK_EVERY == 0 && orphan_conflicts_untold(o->conflicts) > ORPHANS_UNTOLD_MAX)
-            orphans_tell(o);
+        if (i % CHECK_EVERY == 0 && orphan_conflicts_untold(o->conflicts) > REPLAYER_UNREPORTED_MAX)
+            replayer_report(o);
     }
     free(list);
     free(members.list);

@@ -6,8 +6,8 @@
 #include "merge/release/release_internal.h"
 #include "merge/report/report.h"
 
-int orphans_each(struct api_server *server, uint64_t after, uint64_t until, orphan_fn fn, void *arg,
-                 struct err *err)
+int replayer_each(struct api_server *server, uint64_t after, uint64_t until, orphan_fn fn, void *arg,
+                  struct err *err)
 {
     while (after < until) {
         struct tx *tx;
@@ -46,19 +46,19 @@ static void note_arrival(void *arg, uint64_t number, const struct tx *tx)
     }
 }
 
-int orphans_survey(struct api_server *server, struct orphan_aliases *aliases, uint64_t *surveyed,
-                   struct err *err)
+int replayer_survey(struct api_server *server, struct orphan_aliases *aliases, uint64_t *surveyed,
+                    struct err *err)
 {
     struct arrivals arrivals = {.orphans = {.after = *surveyed}};
     /* Replay itself reports an orphan that cannot be read, and stops there. */
-    orphans_each(server, *surveyed, UINT64_MAX, note_arrival, &arrivals, err);
+    replayer_each(server, *surveyed, UINT64_MAX, note_arrival, &arrivals, err);
     err_clear(err);
     if (!arrivals.orphans.until)
         return 0;
     merges_note_orphans(server, &arrivals.orphans);
     int rc = arrivals.has_records ? releases_settle(server, aliases, arrivals.orphans.until, err) : 0;
     if (!rc && arrivals.deletes_pods)
-        rc = orphans_delete_records(server, *surveyed, arrivals.orphans.until, err);
+        rc = replayer_delete_records(server, *surveyed, arrivals.orphans.until, err);
     if (!rc)
         *surveyed = arrivals.orphans.until;
     return rc;

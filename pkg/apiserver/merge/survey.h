@@ -11,12 +11,12 @@
 /* Does nothing unless there are orphans above *surveyed, which it raises: replay takes none beyond it. May
  * write to the chain, and removes the orphans that are not to be replayed. After a failure nothing new may be
  * replayed, and it is called again. */
-int orphans_survey(struct api_server *server, struct orphan_aliases *aliases, uint64_t *surveyed,
-                   struct err *err);
+int replayer_survey(struct api_server *server, struct orphan_aliases *aliases, uint64_t *surveyed,
+                    struct err *err);
 
 /* Calls fn with each orphan whose number is in (after, until], in order; tx is valid during the call. */
 typedef void (*orphan_fn)(void *arg, uint64_t number, const struct tx *tx);
-int orphans_each(struct api_server *server, uint64_t after, uint64_t until, orphan_fn fn, void *arg,
-                 struct err *err);
+int replayer_each(struct api_server *server, uint64_t after, uint64_t until, orphan_fn fn, void *arg,
+                  struct err *err);
 
 #endif

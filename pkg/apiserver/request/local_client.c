@@ -49,10 +49,10 @@ static bool enter_branch(struct api_server *server, enum client_in_switch in_swi
     while ((*branch = ledger_branch(server->ledger)) % 2 && in_switch != CLIENT_GO_ON) {
         if (in_switch == CLIENT_FAIL)
             return false;
-        if (hub_await_told(server, clock_mono_us() + RELIEF_US))
+        if (dispatcher_await_published(server, clock_mono_us() + RELIEF_US))
             continue;
         worker_group_begin_wait();
-        if (!hub_await_told(server, INT64_MAX))
+        if (!dispatcher_await_published(server, INT64_MAX))
             return false;
     }
     return true;

@@ -1,8 +1,8 @@
 /*
  * Watches of the in-process client. One thread takes the events of all its watches in turn and calls back;
- * an event's object is parsed once for all in-process watches of its kind (hub_event_value). A watch of
- * metadata reads no more of the text than that; nobody behind one is in a hurry, so while events keep coming
- * it takes them together now and then, and does not wake the thread for each block.
+ * an event's object is parsed once for all in-process watches of its kind (dispatcher_event_value). A watch
+ * of metadata reads no more of the text than that; nobody behind one is in a hurry, so while events keep
+ * coming it takes them together now and then, and does not wake the thread for each block.
  *
  * A watch that falls behind reads the chain (dispatcher_watch.c), so one expires only when its client has
  * been stuck for as long as the chain keeps its history, or when it stands on an abandoned branch from which

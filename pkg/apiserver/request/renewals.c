@@ -212,7 +212,7 @@ static int64_t pass(void *arg)
     r->told_rv = r->shared.table.newest;
     pthread_mutex_unlock(&r->shared.lock);
     if (news)
-        hub_wake_kind(r->server, r->kind);
+        dispatcher_wake_kind(r->server, r->kind);
     for (struct submission *next; ended; ended = next) {
         next = ended->next;
         finish(r, ended);

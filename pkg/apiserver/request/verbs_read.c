@@ -133,7 +133,7 @@ int verbs_watch(struct api_call *call)
     struct api_watch *watch = NULL;
     int rc = renewed_check_read(call);
     if (!rc)
-        rc = hub_watch(call, &watch);
+        rc = dispatcher_watch(call, &watch);
     if (rc)
         return rc;
     call_reply_stream(call, NULL, watch);

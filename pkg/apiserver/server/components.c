@@ -45,14 +45,14 @@ int api_verbs_start(struct api_server *server, struct err *err)
         rc = api_partition_start(server, err);
     server->allocator = allocator_new(server->service_cidr, err);
     if (!rc)
-        rc = server->allocator ? hub_start(server, err) : err->code;
+        rc = server->allocator ? dispatcher_start(server, err) : err->code;
     if (!rc) {
         renewals_start(server);
         rc = bootstrap_run(server, err);
     }
     if (!rc) {
         merges_start(server);
-        rc = orphans_start(server, err);
+        rc = replayer_start(server, err);
     }
     if (!rc)
         rc = advertise_start(server, err);
@@ -66,7 +66,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
 void api_verbs_quiesce(struct api_server *server)
 {
     awaits_stop(server->awaits);
-    hub_end_waits(server);
+    dispatcher_end_waits(server);
     https_pool_stop(server->own_outside);
     https_pool_stop(server->outside);
 }
@@ -79,7 +79,7 @@ void api_verbs_stop(struct api_server *server)
     api_verbs_quiesce(server);
     aggregator_stop(server);
     advertise_stop(server);
-    orphans_stop(server);
+    replayer_stop(server);
     merges_stop(server);
     pthread_mutex_lock(&verbs->lock);
     while (verbs->calls > 0)
@@ -87,7 +87,7 @@ void api_verbs_stop(struct api_server *server)
     pthread_mutex_unlock(&verbs->lock);
     api_partition_stop(server);
     renewals_stop(server);
-    hub_stop(server);
+    dispatcher_stop(server);
     renewals_free(server);
     custom_kinds_stop(server);
     api_events_remove(server, awaits_on_event, server->awaits);

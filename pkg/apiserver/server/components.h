@@ -1,8 +1,8 @@
 /*
  * Start and stop of all rooms but the HTTP edge.
  */
-#ifndef KATENA_API_ROOMS_H
-#define KATENA_API_ROOMS_H
+#ifndef KATENA_SERVER_COMPONENTS_H
+#define KATENA_SERVER_COMPONENTS_H
 
 #include "context/shared.h"
 

@@ -24,8 +24,8 @@ static void server_free(struct api_server *server)
 {
     audit_close(server->audit);
     replay_requests_stop(server);
-    sealing_stop(server);
-    neighbours_free(server->neighbours);
+    key_rotation_stop(server);
+    peer_rpc_free(server->neighbours);
     api_bearers_stop(server);
     if (server->listen_fd)
         close(server->listen_fd);
@@ -53,7 +53,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->cluster_cidr = mem_strdup(options->cluster_cidr ? options->cluster_cidr : "10.42.0.0/16");
     server->dns_address = mem_strdup(options->dns_address);
     server->advertise_address = mem_strdup(options->advertise_address);
-    server->neighbours = neighbours_new(server->node_name, http_neighbours_dial, server);
+    server->neighbours = peer_rpc_new(server->node_name, http_peer_rpc_dial, server);
     server->has_release_key = options->has_release_key;
     server->not_ready_toleration_s = toleration_seconds(options->tolerations.not_ready);
     server->unreachable_toleration_s = toleration_seconds(options->tolerations.unreachable);
@@ -69,7 +69,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     if (!code)
         code = audit_open(&server->audit, &options->audit, err);
     if (!code)
-        code = sealing_start(server, err);
+        code = key_rotation_start(server, err);
     if (!code)
         code = api_verbs_start(server, err);
     if (!code && options->aggregates)
@@ -106,9 +106,9 @@ void api_server_await_lull(struct api_server *server)
 void api_server_end_waits(struct api_server *server)
 {
     https_pool_stop(server->own_outside);
-    hub_end_waits(server);
+    dispatcher_end_waits(server);
     aggregator_interrupt(server);
-    neighbours_interrupt(server->neighbours);
+    peer_rpc_interrupt(server->neighbours);
 }
 
 void api_server_drain(struct api_server *server)
@@ -127,14 +127,14 @@ void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_
     kubelet_gate_set(server->kubelet, ops, kubelet);
 }
 
-struct neighbours *api_server_neighbours(struct api_server *server)
+struct peer_rpc *api_server_neighbours(struct api_server *server)
 {
     return server->neighbours;
 }
 
 json_t *api_server_directions(struct api_server *server, const json_t *names)
 {
-    return http_neighbours_directions(server, names);
+    return http_peer_rpc_directions(server, names);
 }
 
 struct kinds *api_server_kinds(struct api_server *server)

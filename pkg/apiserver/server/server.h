@@ -1,8 +1,8 @@
 /*
  * The API server of a node: what all requests share, and the ways in.
  */
-#ifndef KATENA_API_SERVER_H
-#define KATENA_API_SERVER_H
+#ifndef KATENA_SERVER_H
+#define KATENA_SERVER_H
 
 #include "admission/tolerations.h"
 #include "request/handle.h"
@@ -62,8 +62,8 @@ void api_server_set_peers(struct api_server *server, struct peers *peers);
 
 /* The way to other nodes (blob/peer_rpc.h). It lives as long as the server, and api_server_end_waits
  * interrupts it. */
-struct neighbours *api_server_neighbours(struct api_server *server);
-/* The same for another process: see http_neighbours_directions. */
+struct peer_rpc *api_server_neighbours(struct api_server *server);
+/* The same for another process: see http_peer_rpc_directions. */
 struct json_t *api_server_directions(struct api_server *server, const struct json_t *names);
 
 /* The kinds that are served: whoever makes others publishes a set here (kinds_publish). */

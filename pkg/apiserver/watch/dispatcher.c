@@ -7,18 +7,18 @@
 #include "validator/rbac_policy.h"
 #include "watch/await.h"
 
-static struct hub_channel *find_channel(struct api_hub *hub, const char *group, const char *resource)
+static struct dispatcher_channel *find_channel(struct api_hub *hub, const char *group, const char *resource)
 {
-    struct hub_channel *channel = hub->channels;
+    struct dispatcher_channel *channel = hub->channels;
     while (channel && (strcmp(channel->resource, resource) != 0 || strcmp(channel->group, group) != 0))
         channel = channel->next;
     return channel;
 }
 
 /* One per stored resource, whatever the number of its versions. */
-static struct hub_channel *open_channel(struct api_hub *hub, const struct schema_kind *kind)
+static struct dispatcher_channel *open_channel(struct api_hub *hub, const struct schema_kind *kind)
 {
-    struct hub_channel *channel = find_channel(hub, kind->group, kind->plural);
+    struct dispatcher_channel *channel = find_channel(hub, kind->group, kind->plural);
     if (channel)
         return channel;
     channel = mem_zalloc(sizeof(*channel));
@@ -29,13 +29,13 @@ static struct hub_channel *open_channel(struct api_hub *hub, const struct schema
     return channel;
 }
 
-static void close_channel(struct api_hub *hub, struct hub_channel *channel)
+static void close_channel(struct api_hub *hub, struct dispatcher_channel *channel)
 {
-    struct hub_channel **at = &hub->channels;
+    struct dispatcher_channel **at = &hub->channels;
     while (*at != channel)
         at = &(*at)->next;
     *at = channel->next;
-    hub_window_clear(hub, channel);
+    dispatcher_window_clear(hub, channel);
     free(channel->group);
     free(channel->resource);
     free(channel);
@@ -58,18 +58,19 @@ static bool repeats(const struct state_change *change, const struct state_change
 
 /* before: NULL where each change counts. */
 static void publish_change(struct api_hub *hub, const struct state_change *change,
-                           const struct state_change *before, struct hub_position at)
+                           const struct state_change *before, struct dispatcher_position at)
 {
-    struct hub_channel *channel = find_channel(hub, change->object.key.group, change->object.key.resource);
+    struct dispatcher_channel *channel =
+        find_channel(hub, change->object.key.group, change->object.key.resource);
     if (!channel)
         return;
     if (before && channel->tied == channel->watch_count && repeats(change, before)) {
         channel->thinned = at;
         return;
     }
-    struct hub_event *event = hub_event_new(hub->server, change, channel->selecting > 0);
+    struct dispatcher_event *event = dispatcher_event_new(hub->server, change, channel->selecting > 0);
     event->at = at;
-    hub_window_push(hub, channel, event);
+    dispatcher_window_push(hub, channel, event);
     channel->touched = true;
 }
 
@@ -91,7 +92,7 @@ static void add_waking(struct api_hub *hub, struct api_watch *watch, size_t *cou
 static size_t collect_waking(struct api_hub *hub, bool due, bool all)
 {
     size_t count = 0;
-    for (struct hub_channel *channel = hub->channels; channel; channel = channel->next) {
+    for (struct dispatcher_channel *channel = hub->channels; channel; channel = channel->next) {
         bool reached = channel->awaited_rv && channel->awaited_rv <= hub->head_rv;
         bool touched = channel->touched || reached;
         channel->touched = false;
@@ -132,11 +133,11 @@ static void lock_for_round(struct api_hub *hub)
         pthread_cond_wait(&hub->woken, &hub->lock);
 }
 
-void hub_wake_kind(struct api_server *server, const struct schema_kind *kind)
+void dispatcher_wake_kind(struct api_server *server, const struct schema_kind *kind)
 {
     struct api_hub *hub = server->hub;
     lock_for_round(hub);
-    struct hub_channel *channel = find_channel(hub, kind->group, kind->plural);
+    struct dispatcher_channel *channel = find_channel(hub, kind->group, kind->plural);
     if (channel) {
         channel->touched = true;
         wake_all(hub, collect_waking(hub, false, false));
@@ -144,7 +145,7 @@ void hub_wake_kind(struct api_server *server, const struct schema_kind *kind)
     pthread_mutex_unlock(&hub->lock);
 }
 
-void hub_on_revocation(struct api_server *server, void (*fn)(void *arg), void *arg)
+void dispatcher_on_revocation(struct api_server *server, void (*fn)(void *arg), void *arg)
 {
     pthread_mutex_lock(&server->hub->lock);
     server->hub->on_revocation = fn;
@@ -176,23 +177,23 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
         revokes = may_revoke(&changes[i]);
     if (revokes && hub->on_revocation)
         hub->on_revocation(hub->on_revocation_arg);
-    mem_auto struct state_change *folded = switched ? NULL : hub_fold_block(changes, &count);
+    mem_auto struct state_change *folded = switched ? NULL : dispatcher_fold_block(changes, &count);
     changes = folded ?: changes;
     for (size_t i = 0; i < count; i++) {
-        struct hub_position on_branch = {branch, changes[i].object.rv}, between = {branch - 1, i + 1};
+        struct dispatcher_position on_branch = {branch, changes[i].object.rv}, between = {branch - 1, i + 1};
         publish_change(hub, &changes[i], i && !switched ? &changes[i - 1] : NULL,
                        switched ? between : on_branch);
     }
     hub->head_rv = head_rv;
     if (switched) {
-        hub_listed_compare(hub, changes, count);
+        dispatcher_listed_compare(hub, changes, count);
         hub->branch = branch;
         hub->switch_rv = head_rv;
         pthread_cond_broadcast(&hub->told);
     }
-    hub_window_trim(hub, now);
+    dispatcher_window_trim(hub, now);
     /* After a switch many a client knows only positions that are no more. */
-    bool due = switched || now - hub->bookmarked_us >= HUB_BOOKMARK_US;
+    bool due = switched || now - hub->bookmarked_us >= DISPATCHER_BOOKMARK_US;
     if (due)
         hub->bookmarked_us = now;
     wake_all(hub, collect_waking(hub, due, switched));
@@ -200,7 +201,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     awaits_on_block(hub->server->awaits);
 }
 
-bool hub_await_told(struct api_server *server, int64_t until_us)
+bool dispatcher_await_published(struct api_server *server, int64_t until_us)
 {
     struct api_hub *hub = server->hub;
     struct timespec at = {.tv_sec = until_us / 1000000, .tv_nsec = until_us % 1000000 * 1000};
@@ -214,7 +215,7 @@ bool hub_await_told(struct api_server *server, int64_t until_us)
     return told;
 }
 
-void hub_end_waits(struct api_server *server)
+void dispatcher_end_waits(struct api_server *server)
 {
     struct api_hub *hub = server->hub;
     if (!hub)
@@ -225,7 +226,7 @@ void hub_end_waits(struct api_server *server)
     pthread_mutex_unlock(&hub->lock);
 }
 
-int hub_start(struct api_server *server, struct err *err)
+int dispatcher_start(struct api_server *server, struct err *err)
 {
     (void)err;
     struct api_hub *hub = mem_zalloc(sizeof(*hub));
@@ -252,17 +253,17 @@ int hub_start(struct api_server *server, struct err *err)
 }
 
 /* What nobody watched was not kept: a new channel's window begins now. */
-uint64_t hub_attach(struct api_hub *hub, struct api_watch *watch)
+uint64_t dispatcher_attach(struct api_hub *hub, struct api_watch *watch)
 {
     pthread_mutex_lock(&hub->lock);
-    struct hub_channel *channel = watch->channel = open_channel(hub, watch->kind);
+    struct dispatcher_channel *channel = watch->channel = open_channel(hub, watch->kind);
     uint64_t branch = hub->branch;
-    struct hub_position head = {branch, hub->head_rv};
+    struct dispatcher_position head = {branch, hub->head_rv};
     if (!channel->watch_count++)
         channel->complete_since = channel->old_since = head;
     if (watch->selects && !channel->selecting++)
         channel->old_since = head;
-    watch->entry = (struct hub_position){branch, hub->switch_rv};
+    watch->entry = (struct dispatcher_position){branch, hub->switch_rv};
     watch->next = channel->watches;
     if (watch->next)
         watch->next->previous = watch;
@@ -271,7 +272,7 @@ uint64_t hub_attach(struct api_hub *hub, struct api_watch *watch)
     return branch;
 }
 
-static void detach(struct api_hub *hub, struct hub_channel *channel, struct api_watch *watch)
+static void detach(struct api_hub *hub, struct dispatcher_channel *channel, struct api_watch *watch)
 {
     if (watch->previous)
         watch->previous->next = watch->next;
@@ -297,7 +298,7 @@ void api_watch_on_ready(struct api_watch *watch, void (*wake)(void *arg), void *
     pthread_mutex_unlock(&watch->hub->lock);
 }
 
-void hub_watch_detach(struct api_watch *watch)
+void dispatcher_watch_detach(struct api_watch *watch)
 {
     struct api_hub *hub = watch->hub;
     if (!hub)
@@ -309,7 +310,7 @@ void hub_watch_detach(struct api_watch *watch)
     pthread_mutex_unlock(&hub->lock);
 }
 
-void hub_stop(struct api_server *server)
+void dispatcher_stop(struct api_server *server)
 {
     struct api_hub *hub = server->hub;
     if (!hub)

@@ -15,7 +15,7 @@
 enum { NOW, BEFORE };
 enum asking { NOT_ASKED, ASKED, ANSWERED };
 
-struct hub_custom {
+struct dispatcher_custom {
     struct kinds *kinds; /* that are followed, from the first read on */
     struct kinds_follower follower;
     struct selector *fields; /* NULL: the watch has selected already */
@@ -30,7 +30,7 @@ struct hub_custom {
     bool failed;             /* texts[NOW] is a Status */
 };
 
-void hub_custom_begin(struct api_call *call, struct api_watch *watch)
+void dispatcher_custom_begin(struct api_call *call, struct api_watch *watch)
 {
     watch->custom = mem_zalloc(sizeof(*watch->custom));
     watch->custom->watch = watch;
@@ -41,14 +41,14 @@ void hub_custom_begin(struct api_call *call, struct api_watch *watch)
     selector_parse_fields(&watch->fields, "", call->kind, NULL);
 }
 
-static void drop_texts(struct hub_custom *custom)
+static void drop_texts(struct dispatcher_custom *custom)
 {
     buf_free(&custom->texts[NOW]);
     buf_free(&custom->texts[BEFORE]);
     custom->count = 0;
 }
 
-static void custom_free(struct hub_custom *custom)
+static void custom_free(struct dispatcher_custom *custom)
 {
     drop_texts(custom);
     selector_free(custom->fields);
@@ -56,9 +56,9 @@ static void custom_free(struct hub_custom *custom)
     free(custom);
 }
 
-void hub_custom_end(struct api_watch *watch)
+void dispatcher_custom_end(struct api_watch *watch)
 {
-    struct hub_custom *custom = watch->custom;
+    struct dispatcher_custom *custom = watch->custom;
     if (!custom)
         return;
     if (custom->kinds)
@@ -73,7 +73,7 @@ void hub_custom_end(struct api_watch *watch)
 
 static void on_shown(void *arg, const struct err *err)
 {
-    struct hub_custom *custom = arg;
+    struct dispatcher_custom *custom = arg;
     custom->failed = err->code != 0;
     if (custom->failed) {
         buf_clear(&custom->texts[NOW]);
@@ -91,8 +91,8 @@ static void on_shown(void *arg, const struct err *err)
 
 static void take_event(struct api_watch *watch, const struct api_watch_event *event)
 {
-    struct hub_custom *custom = watch->custom;
-    const struct hub_event *change = watch->current;
+    struct dispatcher_custom *custom = watch->custom;
+    const struct dispatcher_event *change = watch->current;
     custom->type = event->type;
     buf_append(&custom->texts[custom->count++], event->json, event->json_len);
     if (!custom->fields || !strcmp(event->type, "ADDED") || !change || !change->has_old)
@@ -102,7 +102,7 @@ static void take_event(struct api_watch *watch, const struct api_watch_event *ev
         object_splice(&custom->texts[BEFORE], change->old_rv_offset, change->rv);
 }
 
-static bool matches(const struct hub_custom *custom, size_t which)
+static bool matches(const struct dispatcher_custom *custom, size_t which)
 {
     if (!custom->fields)
         return true;
@@ -111,7 +111,7 @@ static bool matches(const struct hub_custom *custom, size_t which)
 }
 
 /* An object that begins to match is new to the watch, and one that ends to is gone. */
-static bool give_selected(const struct hub_custom *custom, struct api_watch_event *out)
+static bool give_selected(const struct dispatcher_custom *custom, struct api_watch_event *out)
 {
     bool gone = !strcmp(custom->type, "DELETED");
     bool now = !gone && matches(custom, NOW);
@@ -127,7 +127,7 @@ static bool give_selected(const struct hub_custom *custom, struct api_watch_even
 
 static bool give_shown(struct api_watch *watch, struct api_watch_event *out)
 {
-    struct hub_custom *custom = watch->custom;
+    struct dispatcher_custom *custom = watch->custom;
     custom->asking = NOT_ASKED;
     watch->ended = custom->failed;
     if (custom->failed)
@@ -141,7 +141,7 @@ static bool give_shown(struct api_watch *watch, struct api_watch_event *out)
 
 static bool next_shown(struct api_watch *watch, struct api_watch_event *out)
 {
-    struct hub_custom *custom = watch->custom;
+    struct dispatcher_custom *custom = watch->custom;
     struct crd_version *to = watch->kind->custom;
     pthread_mutex_lock(&custom->lock);
     enum asking asking = custom->asking;
@@ -150,7 +150,7 @@ static bool next_shown(struct api_watch *watch, struct api_watch_event *out)
         return asking == ANSWERED && give_shown(watch, out);
     drop_texts(custom);
     bool retired = atomic_load(&to->crd->retired); /* asked first: what happened before that is told */
-    if (!hub_watch_next(watch, out)) {
+    if (!dispatcher_watch_next(watch, out)) {
         watch->ended |= retired && !watch->paused;
         return false;
     }
@@ -172,9 +172,9 @@ static void on_other_kinds(void *arg)
         watch->wake(watch->wake_arg);
 }
 
-bool hub_custom_next(struct api_watch *watch, struct api_watch_event *out)
+bool dispatcher_custom_next(struct api_watch *watch, struct api_watch_event *out)
 {
-    struct hub_custom *custom = watch->custom;
+    struct dispatcher_custom *custom = watch->custom;
     if (!custom->kinds && watch->wake && watch->hub) {
         custom->kinds = watch->hub->server->kinds;
         custom->follower = (struct kinds_follower){.fn = on_other_kinds, .arg = watch};

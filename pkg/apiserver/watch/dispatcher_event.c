@@ -6,12 +6,13 @@
 
 #define KEPT_TEXT_MAX ((size_t)256 << 10) /* the value of a longer text is kept only while it is borrowed */
 
-struct hub_event *hub_event_new(struct api_server *server, const struct state_change *change, bool with_old)
+struct dispatcher_event *dispatcher_event_new(struct api_server *server, const struct state_change *change,
+                                              bool with_old)
 {
     size_t namespace_size = strlen(change->object.key.namespace) + 1;
     size_t name_size = strlen(change->object.key.name) + 1;
-    struct hub_event *event = mem_alloc(sizeof(*event) + namespace_size + name_size);
-    *event = (struct hub_event){0};
+    struct dispatcher_event *event = mem_alloc(sizeof(*event) + namespace_size + name_size);
+    *event = (struct dispatcher_event){0};
     atomic_init(&event->references, 1);
     pthread_mutex_init(&event->lock, NULL);
     event->type = change->type;
@@ -27,13 +28,13 @@ struct hub_event *hub_event_new(struct api_server *server, const struct state_ch
     return event;
 }
 
-struct hub_event *hub_event_retain(struct hub_event *event)
+struct dispatcher_event *dispatcher_event_retain(struct dispatcher_event *event)
 {
     atomic_fetch_add_explicit(&event->references, 1, memory_order_relaxed);
     return event;
 }
 
-void hub_event_release(struct hub_event *event)
+void dispatcher_event_release(struct dispatcher_event *event)
 {
     if (!event || atomic_fetch_sub_explicit(&event->references, 1, memory_order_acq_rel) > 1)
         return;
@@ -45,7 +46,7 @@ void hub_event_release(struct hub_event *event)
     free(event);
 }
 
-static const json_t *borrow(struct hub_event *event, json_t **value, const struct buf *text,
+static const json_t *borrow(struct dispatcher_event *event, json_t **value, const struct buf *text,
                             json_t *(*parse)(const void *text, size_t len))
 {
     pthread_mutex_lock(&event->lock);
@@ -57,19 +58,19 @@ static const json_t *borrow(struct hub_event *event, json_t **value, const struc
     return borrowed;
 }
 
-const json_t *hub_event_value(struct hub_event *event)
+const json_t *dispatcher_event_value(struct dispatcher_event *event)
 {
     return borrow(event, &event->value, &event->text, json_parse_lean);
 }
 
 /* Only selectors look at it, and they name no lists. */
-const json_t *hub_event_old_value(struct hub_event *event)
+const json_t *dispatcher_event_old_value(struct dispatcher_event *event)
 {
     return borrow(event, &event->old_value, &event->old, json_parse_outline);
 }
 
 /* event->lock is held. */
-static void drop_values(struct hub_event *event)
+static void drop_values(struct dispatcher_event *event)
 {
     if (!event->stale || event->borrowers > 0)
         return;
@@ -78,7 +79,7 @@ static void drop_values(struct hub_event *event)
     event->value = event->old_value = NULL;
 }
 
-void hub_event_return(struct hub_event *event)
+void dispatcher_event_return(struct dispatcher_event *event)
 {
     pthread_mutex_lock(&event->lock);
     event->borrowers--;
@@ -86,7 +87,7 @@ void hub_event_return(struct hub_event *event)
     pthread_mutex_unlock(&event->lock);
 }
 
-void hub_event_forget(struct hub_event *event)
+void dispatcher_event_forget(struct dispatcher_event *event)
 {
     pthread_mutex_lock(&event->lock);
     event->stale = true;
@@ -94,7 +95,7 @@ void hub_event_forget(struct hub_event *event)
     pthread_mutex_unlock(&event->lock);
 }
 
-size_t hub_event_size(const struct hub_event *event)
+size_t dispatcher_event_size(const struct dispatcher_event *event)
 {
     return sizeof(*event) + event->text.cap + event->old.cap;
 }

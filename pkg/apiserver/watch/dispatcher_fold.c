@@ -13,7 +13,7 @@ static bool replaces_own(const struct state_change *changes, size_t index)
            changes[index].old.rv - changes[0].object.rv < index;
 }
 
-struct state_change *hub_fold_block(const struct state_change *changes, size_t *count)
+struct state_change *dispatcher_fold_block(const struct state_change *changes, size_t *count)
 {
     size_t first = 0, kept = 0;
     while (first < *count && !replaces_own(changes, first))

@@ -21,39 +21,41 @@
  * Locks: hub->lock guards channels, windows and the list of watches. A watch's own state belongs to the
  * thread that reads it. event->lock guards the lazily parsed values and is taken last.
  */
-#ifndef KATENA_WATCH_HUB_INTERNAL_H
-#define KATENA_WATCH_HUB_INTERNAL_H
+#ifndef KATENA_WATCH_DISPATCHER_INTERNAL_H
+#define KATENA_WATCH_DISPATCHER_INTERNAL_H
 
 #include "watch/list.h"
 #include "watch/watch.h"
 
-#define HUB_WINDOW_BYTES (4u << 20)
-#define HUB_WINDOW_KEPT (256u << 10) /* not trimmed below this */
-#define HUB_SWITCH_BYTES (64u << 20) /* more for the changes of switches, which the chain cannot give */
-#define HUB_TRIM_US (50 * 1000)
-#define HUB_PARSED_EVENTS 16 /* the newest of a channel keep their parsed values, nine times the text */
-#define HUB_WINDOW_EVENTS 16384
-#define HUB_BOOKMARK_US (60 * 1000 * 1000)
+#define DISPATCHER_WINDOW_BYTES (4u << 20)
+#define DISPATCHER_WINDOW_KEPT (256u << 10) /* not trimmed below this */
+#define DISPATCHER_SWITCH_BYTES \
+    (64u << 20) /* more for the changes of switches, which the chain cannot give */
+#define DISPATCHER_TRIM_US (50 * 1000)
+#define DISPATCHER_PARSED_EVENTS \
+    16 /* the newest of a channel keep their parsed values, nine times the text */
+#define DISPATCHER_WINDOW_EVENTS 16384
+#define DISPATCHER_BOOKMARK_US (60 * 1000 * 1000)
 
-struct hub_position {
+struct dispatcher_position {
     uint64_t branch; /* even; odd: among the changes that lead to the next one */
     uint64_t rv;
 };
 
-static inline bool hub_before(struct hub_position a, struct hub_position b)
+static inline bool dispatcher_before(struct dispatcher_position a, struct dispatcher_position b)
 {
     return a.branch < b.branch || (a.branch == b.branch && a.rv < b.rv);
 }
 
 /* One change of one object, shared by all watches: counted references, immutable but for the parsed values.
  */
-struct hub_event {
+struct dispatcher_event {
     atomic_uint references;
     enum state_change_type type;
-    struct hub_position at;       /* its place in the window */
-    uint64_t rv;                  /* of the object */
-    const char *namespace, *name; /* behind the event */
-    struct buf text;              /* the object after the change; of a deletion, as it was last */
+    struct dispatcher_position at; /* its place in the window */
+    uint64_t rv;                   /* of the object */
+    const char *namespace, *name;  /* behind the event */
+    struct buf text;               /* the object after the change; of a deletion, as it was last */
     bool has_old;
     struct buf old; /* as it was before, when has_old */
     uint32_t old_rv_offset;
@@ -64,29 +66,30 @@ struct hub_event {
 };
 
 /* with_old: for watches with selectors. */
-struct hub_event *hub_event_new(struct api_server *server, const struct state_change *change, bool with_old);
-struct hub_event *hub_event_retain(struct hub_event *event);
-void hub_event_release(struct hub_event *event);
+struct dispatcher_event *dispatcher_event_new(struct api_server *server, const struct state_change *change,
+                                              bool with_old);
+struct dispatcher_event *dispatcher_event_retain(struct dispatcher_event *event);
+void dispatcher_event_release(struct dispatcher_event *event);
 /* The parsed object, shared and not to be changed; NULL when it is no JSON. It is borrowed until
- * hub_event_return: not counted by jansson, whose counter is read without synchronization. */
-const json_t *hub_event_value(struct hub_event *event);
-const json_t *hub_event_old_value(struct hub_event *event);
-void hub_event_return(struct hub_event *event);
+ * dispatcher_event_return: not counted by jansson, whose counter is read without synchronization. */
+const json_t *dispatcher_event_value(struct dispatcher_event *event);
+const json_t *dispatcher_event_old_value(struct dispatcher_event *event);
+void dispatcher_event_return(struct dispatcher_event *event);
 /* From now on values are kept no longer than they are borrowed. */
-void hub_event_forget(struct hub_event *event);
-size_t hub_event_size(const struct hub_event *event);
+void dispatcher_event_forget(struct dispatcher_event *event);
+size_t dispatcher_event_size(const struct dispatcher_event *event);
 
-struct hub_channel {
-    struct hub_channel *next;
+struct dispatcher_channel {
+    struct dispatcher_channel *next;
     char *group, *resource;
     struct api_watch *watches; /* doubly linked */
     size_t watch_count;
-    size_t selecting;                   /* watches with selectors: they need the old versions */
-    struct hub_position complete_since; /* all changes after this position are in the window */
-    struct hub_position old_since;      /* and after this one with their old versions */
-    size_t tied;                 /* watches that need not hear of each new object: api_watch_only_tied */
-    struct hub_position thinned; /* of the last event that was left out since there were no others */
-    struct hub_event **window;   /* ring */
+    size_t selecting;                          /* watches with selectors: they need the old versions */
+    struct dispatcher_position complete_since; /* all changes after this position are in the window */
+    struct dispatcher_position old_since;      /* and after this one with their old versions */
+    size_t tied; /* watches that need not hear of each new object: api_watch_only_tied */
+    struct dispatcher_position thinned; /* of the last event that was left out since there were no others */
+    struct dispatcher_event **window;   /* ring */
     size_t cap, first, count;
     uint64_t awaited_rv; /* the least position of the watches that wait for the head; 0: none does */
     bool touched;        /* by the block that is being published */
@@ -97,7 +100,7 @@ struct api_hub {
     pthread_mutex_t lock;
     pthread_cond_t woken; /* a round of wake calls has ended */
     pthread_cond_t told;  /* of a switch, or stopping is set */
-    struct hub_channel *channels;
+    struct dispatcher_channel *channels;
     uint64_t branch;    /* that the windows are of */
     uint64_t head_rv;   /* on it */
     uint64_t switch_rv; /* of the head when it was told: what is older is not in a window of this branch */
@@ -111,11 +114,11 @@ struct api_hub {
     void (*on_revocation)(void *arg); /* NULL: nobody listens */
     void *on_revocation_arg;
     bool in_round;
-    bool stopping; /* hub_end_waits */
+    bool stopping; /* dispatcher_end_waits */
 };
 
 /* What a watch of a kind that is renewed has besides. */
-struct hub_renewed {
+struct dispatcher_renewed {
     uint64_t rv;                 /* every renewal up to here is delivered, outdated or none of ours */
     bool holds;                  /* an event of the chain waits for the renewals before it: … */
     struct api_watch_event held; /* … this one */
@@ -125,7 +128,7 @@ struct hub_renewed {
 
 struct api_watch {
     struct api_hub *hub; /* NULL once the hub has stopped */
-    struct hub_channel *channel;
+    struct dispatcher_channel *channel;
     struct api_watch *previous, *next;
     struct crd *crd; /* a reference, for a kind that is not built in and what the selectors have of it */
     const struct schema_kind *kind;
@@ -134,25 +137,25 @@ struct api_watch {
     bool selects; /* some selector has to look at the objects */
     bool tied;    /* counts among its channel's */
 
-    struct hub_custom *custom;   /* NULL: events are given as they are stored */
-    struct hub_renewed *renewed; /* NULL: the chain has all events */
-    struct api_list *initial;    /* still to be delivered as ADDED */
-    bool initial_end;            /* and then a bookmark that says so */
+    struct dispatcher_custom *custom;   /* NULL: events are given as they are stored */
+    struct dispatcher_renewed *renewed; /* NULL: the chain has all events */
+    struct api_list *initial;           /* still to be delivered as ADDED */
+    bool initial_end;                   /* and then a bookmark that says so */
     bool bookmarks;
     bool in_process;
     bool ordered;      /* the client goes by the versions that it is given, so they must increase */
     uint64_t given_rv; /* the greatest of them */
-    struct hub_position position; /* every change up to here is delivered or none of ours */
-    struct hub_position entry;    /* from here on the window leads on */
+    struct dispatcher_position position; /* every change up to here is delivered or none of ours */
+    struct dispatcher_position entry;    /* from here on the window leads on */
     bool untold;    /* position is of a branch that the hub had not been told of when it began */
     bool ahead;     /* position is a client's, and beyond the head: still to be looked at */
     bool listed;    /* position may be that of a list which was read during the switch that follows it */
     bool abandoned; /* position is of a branch that this node left, or hidden (incarnation.h) */
-    struct hub_event **past; /* from the chain, in order; references */
+    struct dispatcher_event **past; /* from the chain, in order; references */
     size_t past_count, past_at, past_cap;
-    struct hub_position past_reached; /* the position after the last of them */
-    struct hub_position announced;    /* the newest position that the client knows */
-    struct hub_event *current;
+    struct dispatcher_position past_reached; /* the position after the last of them */
+    struct dispatcher_position announced;    /* the newest position that the client knows */
+    struct dispatcher_event *current;
     bool current_shared; /* the event given out is current's text */
     struct buf text;     /* the event given out, otherwise */
     bool borrowed;       /* current's value is given out */
@@ -166,47 +169,49 @@ struct api_watch {
     bool armed;  /* the last _next found nothing */
     bool waking; /* its wake is being called */
     bool bookmark_due;
-    struct hub_position passed; /* the position that it has reached in the window */
+    struct dispatcher_position passed; /* the position that it has reached in the window */
 };
 
 /* dispatcher_window.c: the window of a channel; hub->lock is held. */
-void hub_window_push(struct api_hub *hub, struct hub_channel *channel, struct hub_event *event);
-void hub_window_clear(struct api_hub *hub, struct hub_channel *channel);
+void dispatcher_window_push(struct api_hub *hub, struct dispatcher_channel *channel,
+                            struct dispatcher_event *event);
+void dispatcher_window_clear(struct api_hub *hub, struct dispatcher_channel *channel);
 /* Drops what all watches have passed, now and then. */
-void hub_window_trim(struct api_hub *hub, int64_t now_us);
+void dispatcher_window_trim(struct api_hub *hub, int64_t now_us);
 /* The first event after position; NULL when there is none. Borrowed. */
-struct hub_event *hub_window_after(const struct hub_channel *channel, struct hub_position position);
+struct dispatcher_event *dispatcher_window_after(const struct dispatcher_channel *channel,
+                                                 struct dispatcher_position position);
 
 /* dispatcher_listed.c. A list at told_rv, the position before a switch, gives an object of version rv, which
  * is newer than the fork. Takes the lock. */
-void hub_listed_note(struct api_hub *hub, uint64_t told_rv, uint64_t rv);
+void dispatcher_listed_note(struct api_hub *hub, uint64_t told_rv, uint64_t rv);
 /* With the changes of that switch, before the hub goes over to the new branch; the lock is held. */
-void hub_listed_compare(struct api_hub *hub, const struct state_change *changes, size_t count);
+void dispatcher_listed_compare(struct api_hub *hub, const struct state_change *changes, size_t count);
 
 /* api_watch_next for what is stored, and (dispatcher_custom.c) for a client's watch of custom objects. That
  * takes over a field selector that is about more than metadata. */
-bool hub_watch_next(struct api_watch *watch, struct api_watch_event *event);
-void hub_custom_begin(struct api_call *call, struct api_watch *watch);
-bool hub_custom_next(struct api_watch *watch, struct api_watch_event *out);
-void hub_custom_end(struct api_watch *watch);
+bool dispatcher_watch_next(struct api_watch *watch, struct api_watch_event *event);
+void dispatcher_custom_begin(struct api_call *call, struct api_watch *watch);
+bool dispatcher_custom_next(struct api_watch *watch, struct api_watch_event *out);
+void dispatcher_custom_end(struct api_watch *watch);
 
 /* dispatcher_renewed.c: the same with renewals. It begins when the watch has its position; named: by the
  * client. */
-void hub_renewed_begin(struct api_watch *watch, uint64_t named);
-bool hub_renewed_next(struct api_watch *watch, struct api_watch_event *out);
-void hub_renewed_end(struct api_watch *watch);
+void dispatcher_renewed_begin(struct api_watch *watch, uint64_t named);
+bool dispatcher_renewed_next(struct api_watch *watch, struct api_watch_event *out);
+void dispatcher_renewed_end(struct api_watch *watch);
 
 /* Whether an object is one of this watch, by its name and by the selectors. value may be NULL. */
-bool hub_key_matches(const struct api_watch *watch, const char *namespace, const char *name);
-bool hub_value_matches(const struct api_watch *watch, const json_t *value);
+bool dispatcher_key_matches(const struct api_watch *watch, const char *namespace, const char *name);
+bool dispatcher_value_matches(const struct api_watch *watch, const json_t *value);
 
 /* Puts a watch into the channel of its kind. Returns the branch that the hub knows. */
-uint64_t hub_attach(struct api_hub *hub, struct api_watch *watch);
+uint64_t dispatcher_attach(struct api_hub *hub, struct api_watch *watch);
 /* After this the watch is not woken any more. */
-void hub_watch_detach(struct api_watch *watch);
+void dispatcher_watch_detach(struct api_watch *watch);
 
 /* dispatcher_fold.c. The changes of one block with each object once, and none that it created and deleted;
  * the caller frees them, and they borrow from the others. NULL: no object changes twice. */
-struct state_change *hub_fold_block(const struct state_change *changes, size_t *count);
+struct state_change *dispatcher_fold_block(const struct state_change *changes, size_t *count);
 
 #endif

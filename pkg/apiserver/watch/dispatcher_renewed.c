@@ -40,15 +40,16 @@ static bool take_next(struct api_watch *watch, uint64_t until, json_t **object)
     mem_auto char *name = mem_strdup(entry->name);
     pthread_mutex_unlock(&renewed->lock);
     watch->renewed->rv = shown.rv;
-    *object = hub_key_matches(watch, namespace, name) ? read_renewed(watch, namespace, name, &shown) : NULL;
+    *object =
+        dispatcher_key_matches(watch, namespace, name) ? read_renewed(watch, namespace, name, &shown) : NULL;
     return true;
 }
 
 static bool give_renewal(struct api_watch *watch, uint64_t until, struct api_watch_event *out)
 {
-    struct hub_renewed *r = watch->renewed;
+    struct dispatcher_renewed *r = watch->renewed;
     for (json_t *object; take_next(watch, until, &object); json_decref(object)) {
-        if (!hub_value_matches(watch, object))
+        if (!dispatcher_value_matches(watch, object))
             continue;
         r->value = object;
         buf_clear(&r->text);
@@ -62,9 +63,9 @@ static bool give_renewal(struct api_watch *watch, uint64_t until, struct api_wat
     return false;
 }
 
-bool hub_renewed_next(struct api_watch *watch, struct api_watch_event *out)
+bool dispatcher_renewed_next(struct api_watch *watch, struct api_watch_event *out)
 {
-    struct hub_renewed *r = watch->renewed;
+    struct dispatcher_renewed *r = watch->renewed;
     json_decref(r->value);
     r->value = NULL;
     if (!watch->hub)
@@ -73,7 +74,7 @@ bool hub_renewed_next(struct api_watch *watch, struct api_watch_event *out)
     if (watch->ahead) /* it may have named a renewal that was on its way here */
         watch->position.rv = renewed_gap(server, watch->kind, watch->position.rv).head;
     if (!r->holds)
-        r->holds = hub_watch_next(watch, &r->held);
+        r->holds = dispatcher_watch_next(watch, &r->held);
     if (!r->holds) {
         bool waits = watch->paused || watch->ended || watch->ahead || watch->untold;
         return !waits && give_renewal(watch, renewed_gap(server, watch->kind, watch->position.rv).last, out);
@@ -85,7 +86,7 @@ bool hub_renewed_next(struct api_watch *watch, struct api_watch_event *out)
     return true;
 }
 
-void hub_renewed_begin(struct api_watch *watch, uint64_t named)
+void dispatcher_renewed_begin(struct api_watch *watch, uint64_t named)
 {
     watch->renewed = mem_zalloc(sizeof(*watch->renewed));
     if (watch->initial)
@@ -95,7 +96,7 @@ void hub_renewed_begin(struct api_watch *watch, uint64_t named)
             named ? named : renewed_gap(watch->hub->server, watch->kind, watch->position.rv).last;
 }
 
-void hub_renewed_end(struct api_watch *watch)
+void dispatcher_renewed_end(struct api_watch *watch)
 {
     if (!watch->renewed)
         return;

@@ -25,27 +25,27 @@
 
 /* ---- selecting ---- */
 
-bool hub_value_matches(const struct api_watch *watch, const json_t *value)
+bool dispatcher_value_matches(const struct api_watch *watch, const json_t *value)
 {
     return value && selector_matches_labels(watch->labels, json_at(value, "metadata", "labels")) &&
            selector_matches_fields(watch->fields, value);
 }
 
-static bool matches_now(const struct api_watch *watch, struct hub_event *event)
+static bool matches_now(const struct api_watch *watch, struct dispatcher_event *event)
 {
-    bool matches = hub_value_matches(watch, hub_event_value(event));
-    hub_event_return(event);
+    bool matches = dispatcher_value_matches(watch, dispatcher_event_value(event));
+    dispatcher_event_return(event);
     return matches;
 }
 
-static bool matched_before(const struct api_watch *watch, struct hub_event *event)
+static bool matched_before(const struct api_watch *watch, struct dispatcher_event *event)
 {
-    bool matches = hub_value_matches(watch, hub_event_old_value(event));
-    hub_event_return(event);
+    bool matches = dispatcher_value_matches(watch, dispatcher_event_old_value(event));
+    dispatcher_event_return(event);
     return matches;
 }
 
-bool hub_key_matches(const struct api_watch *watch, const char *namespace, const char *name)
+bool dispatcher_key_matches(const struct api_watch *watch, const char *namespace, const char *name)
 {
     return (!*watch->namespace || !strcmp(watch->namespace, namespace)) &&
            (!watch->only_name || !strcmp(watch->only_name, name));
@@ -61,7 +61,7 @@ static void give(struct api_watch *watch, struct api_watch_event *out, const cha
 /* An object that no longer matches is gone for this watch: its old version, at the new position. */
 static void give_left(struct api_watch *watch, struct api_watch_event *out)
 {
-    const struct hub_event *event = watch->current;
+    const struct dispatcher_event *event = watch->current;
     buf_clear(&watch->text);
     buf_append(&watch->text, event->old.data, event->old.len);
     if (event->old_rv_offset)
@@ -74,8 +74,8 @@ static bool give_current(struct api_watch *watch, struct api_watch_event *out)
 {
     static const char *const types[] = {
         [STATE_ADDED] = "ADDED", [STATE_MODIFIED] = "MODIFIED", [STATE_DELETED] = "DELETED"};
-    struct hub_event *event = watch->current;
-    if (!hub_key_matches(watch, event->namespace, event->name))
+    struct dispatcher_event *event = watch->current;
+    if (!dispatcher_key_matches(watch, event->namespace, event->name))
         return false;
     if (!watch->selects) {
         give(watch, out, types[event->type], true);
@@ -172,27 +172,28 @@ static bool on_past(void *arg, const struct state_change *change)
     r->reached = change->object.rv;
     const struct resource_key *key = &change->object.key;
     if (strcmp(key->resource, watch->channel->resource) != 0 ||
-        strcmp(key->group, watch->channel->group) != 0 || !hub_key_matches(watch, key->namespace, key->name))
+        strcmp(key->group, watch->channel->group) != 0 ||
+        !dispatcher_key_matches(watch, key->namespace, key->name))
         return true;
-    struct hub_event *event = hub_event_new(watch->hub->server, change, watch->selects);
+    struct dispatcher_event *event = dispatcher_event_new(watch->hub->server, change, watch->selects);
     if (watch->past_count == watch->past_cap) {
         watch->past_cap = watch->past_cap ? 2 * watch->past_cap : 16;
-        watch->past = mem_reallocarray(watch->past, watch->past_cap, sizeof(struct hub_event *));
+        watch->past = mem_reallocarray(watch->past, watch->past_cap, sizeof(struct dispatcher_event *));
     }
     watch->past[watch->past_count++] = event;
-    r->bytes += hub_event_size(event);
+    r->bytes += dispatcher_event_size(event);
     return true;
 }
 
 static void drop_past(struct api_watch *watch)
 {
     while (watch->past_at < watch->past_count)
-        hub_event_release(watch->past[watch->past_at++]);
+        dispatcher_event_release(watch->past[watch->past_at++]);
     watch->past_count = watch->past_at = 0;
 }
 
 /* Reads the next stretch from position to until of the chain; position moves over what is none of ours. */
-static int read_past(struct api_watch *watch, struct hub_position until, struct err *err)
+static int read_past(struct api_watch *watch, struct dispatcher_position until, struct err *err)
 {
     struct past_reading r = {.watch = watch, .reached = watch->position.rv};
     drop_past(watch);
@@ -205,9 +206,9 @@ static int read_past(struct api_watch *watch, struct hub_position until, struct 
     }
     if (rc)
         return rc;
-    watch->past_reached = (struct hub_position){until.branch, r.full ? r.reached : until.rv};
+    watch->past_reached = (struct dispatcher_position){until.branch, r.full ? r.reached : until.rv};
     for (size_t i = 0; i < watch->past_count; i++)
-        watch->past[i]->at = (struct hub_position){until.branch, watch->past[i]->rv};
+        watch->past[i]->at = (struct dispatcher_position){until.branch, watch->past[i]->rv};
     return 0;
 }
 
@@ -218,10 +219,10 @@ static bool next_past(struct api_watch *watch, struct api_watch_event *out)
         watch->position = watch->current->at;
         if (give_current(watch, out))
             return true;
-        hub_event_release(watch->current);
+        dispatcher_event_release(watch->current);
         watch->current = NULL;
     }
-    if (hub_before(watch->position, watch->past_reached))
+    if (dispatcher_before(watch->position, watch->past_reached))
         watch->position = watch->past_reached;
     return false;
 }
@@ -231,19 +232,19 @@ static bool next_past(struct api_watch *watch, struct api_watch_event *out)
 enum live_result { LIVE_EVENT, LIVE_BEHIND, LIVE_BOOKMARK, LIVE_NOTHING, LIVE_AHEAD, LIVE_LOST };
 
 /* From where on the window has all that a watch needs; the lock is held. */
-static struct hub_position window_since(const struct api_watch *watch)
+static struct dispatcher_position window_since(const struct api_watch *watch)
 {
-    const struct hub_channel *channel = watch->channel;
-    struct hub_position since = watch->selects ? channel->old_since : channel->complete_since;
-    if (!watch->tied && hub_before(since, channel->thinned))
+    const struct dispatcher_channel *channel = watch->channel;
+    struct dispatcher_position since = watch->selects ? channel->old_since : channel->complete_since;
+    if (!watch->tied && dispatcher_before(since, channel->thinned))
         since = channel->thinned;
-    return hub_before(since, watch->entry) ? watch->entry : since;
+    return dispatcher_before(since, watch->entry) ? watch->entry : since;
 }
 
 /* It is woken when the head is there, whatever kinds the blocks are about; the lock is held. */
 static enum live_result await_head(struct api_watch *watch)
 {
-    struct hub_channel *channel = watch->channel;
+    struct dispatcher_channel *channel = watch->channel;
     if (watch->position.rv <= watch->hub->head_rv)
         return LIVE_AHEAD;
     if (!channel->awaited_rv || watch->position.rv < channel->awaited_rv)
@@ -252,10 +253,10 @@ static enum live_result await_head(struct api_watch *watch)
 }
 
 /* What the watch's position is to the hub; the lock is held. LIVE_EVENT: the window has what follows. */
-static enum live_result compare_with_hub(struct api_watch *watch, struct hub_position *until)
+static enum live_result compare_with_hub(struct api_watch *watch, struct dispatcher_position *until)
 {
     const struct api_hub *hub = watch->hub;
-    struct hub_position entry = {hub->branch, hub->switch_rv};
+    struct dispatcher_position entry = {hub->branch, hub->switch_rv};
     bool here = watch->position.branch == hub->branch;
     bool held = ledger_branch(hub->server->ledger) != hub->branch;
     if (watch->abandoned || (watch->listed && watch->position.branch < hub->listed_stale))
@@ -267,22 +268,22 @@ static enum live_result compare_with_hub(struct api_watch *watch, struct hub_pos
         /* Its position may be of blocks that were just being undone. Reading the chain would show that. */
         watch->untold = false;
         watch->entry = entry;
-        if (hub_before(entry, watch->position))
+        if (dispatcher_before(entry, watch->position))
             return LIVE_AHEAD;
     }
     if (watch->ahead && !here)
         return LIVE_LOST; /* whatever it is that the client knows, it may be abandoned */
     if (watch->ahead)
         return held ? LIVE_NOTHING : await_head(watch);
-    struct hub_position since = window_since(watch);
-    if (!hub_before(watch->position, since))
+    struct dispatcher_position since = window_since(watch);
+    if (!dispatcher_before(watch->position, since))
         return LIVE_EVENT;
     if (watch->position.branch % 2)
         return LIVE_LOST; /* between two states: no position of the chain */
     if (held)
         return LIVE_NOTHING;
     watch->entry = entry;
-    *until = hub_before(since, entry) ? entry : since;
+    *until = dispatcher_before(since, entry) ? entry : since;
     return LIVE_BEHIND;
 }
 
@@ -290,24 +291,24 @@ static enum live_result compare_with_hub(struct api_watch *watch, struct hub_pos
 static enum live_result end_of_window(struct api_watch *watch)
 {
     struct api_hub *hub = watch->hub;
-    struct hub_position head = {hub->branch, hub->head_rv};
-    bool moved = hub_before(watch->announced, head);
-    if (hub_before(watch->position, head))
+    struct dispatcher_position head = {hub->branch, hub->head_rv};
+    bool moved = dispatcher_before(watch->announced, head);
+    if (dispatcher_before(watch->position, head))
         watch->position = head;
     enum live_result result = watch->bookmark_due && moved ? LIVE_BOOKMARK : LIVE_NOTHING;
     watch->bookmark_due = false;
     watch->passed = watch->position;
-    hub_window_trim(hub, clock_mono_us());
+    dispatcher_window_trim(hub, clock_mono_us());
     return result;
 }
 
-static enum live_result next_live(struct api_watch *watch, struct hub_position *until)
+static enum live_result next_live(struct api_watch *watch, struct dispatcher_position *until)
 {
     struct api_hub *hub = watch->hub;
     pthread_mutex_lock(&hub->lock);
     enum live_result result = compare_with_hub(watch, until);
-    if (result == LIVE_EVENT && (watch->current = hub_window_after(watch->channel, watch->position))) {
-        hub_event_retain(watch->current);
+    if (result == LIVE_EVENT && (watch->current = dispatcher_window_after(watch->channel, watch->position))) {
+        dispatcher_event_retain(watch->current);
         watch->passed = watch->position;
         watch->position = watch->current->at;
     } else if (result == LIVE_EVENT) {
@@ -338,7 +339,7 @@ static bool give_lost(struct api_watch *watch, struct api_watch_event *out)
  * has them all, at a position that is later than both. No client is told of objects that are not in place. */
 static bool runs_back(const struct api_watch *watch)
 {
-    const struct hub_event *event = watch->current;
+    const struct dispatcher_event *event = watch->current;
     const struct ledger *ledger = watch->hub->server->ledger;
     bool switched = event->at.branch % 2;
     if (switched && !watch->in_process && event->at.branch <= ledger_early_branch(ledger))
@@ -352,7 +353,7 @@ static bool next_change(struct api_watch *watch, struct api_watch_event *out)
     for (;;) {
         if (next_past(watch, out))
             return true;
-        struct hub_position until;
+        struct dispatcher_position until;
         struct err err = {0};
         switch (next_live(watch, &until)) {
         case LIVE_NOTHING:
@@ -379,7 +380,7 @@ static bool next_change(struct api_watch *watch, struct api_watch_event *out)
         case LIVE_EVENT:
             if (give_current(watch, out))
                 return !runs_back(watch) || give_lost(watch, out);
-            hub_event_release(watch->current);
+            dispatcher_event_release(watch->current);
             watch->current = NULL;
         }
     }
@@ -389,15 +390,15 @@ static bool next_change(struct api_watch *watch, struct api_watch_event *out)
 static void end_event(struct api_watch *watch)
 {
     if (watch->borrowed)
-        hub_event_return(watch->current);
+        dispatcher_event_return(watch->current);
     watch->borrowed = false;
     json_decref(watch->value);
     watch->value = NULL;
-    hub_event_release(watch->current);
+    dispatcher_event_release(watch->current);
     watch->current = NULL;
 }
 
-bool hub_watch_next(struct api_watch *watch, struct api_watch_event *event)
+bool dispatcher_watch_next(struct api_watch *watch, struct api_watch_event *event)
 {
     end_event(watch);
     watch->paused = false;
@@ -416,8 +417,8 @@ bool hub_watch_next(struct api_watch *watch, struct api_watch_event *event)
 bool api_watch_next(struct api_watch *watch, struct api_watch_event *event)
 {
     if (watch->renewed)
-        return hub_renewed_next(watch, event);
-    return watch->custom ? hub_custom_next(watch, event) : hub_watch_next(watch, event);
+        return dispatcher_renewed_next(watch, event);
+    return watch->custom ? dispatcher_custom_next(watch, event) : dispatcher_watch_next(watch, event);
 }
 
 void api_watch_bound(struct api_watch *watch)
@@ -457,9 +458,9 @@ const json_t *api_watch_value(struct api_watch *watch, const struct api_watch_ev
         return watch->value;
     }
     if (watch->borrowed)
-        hub_event_return(watch->current);
+        dispatcher_event_return(watch->current);
     watch->borrowed = true;
-    return hub_event_value(watch->current);
+    return dispatcher_event_value(watch->current);
 }
 
 const json_t *api_watch_metadata(struct api_watch *watch, const struct api_watch_event *event)
@@ -473,9 +474,9 @@ void api_watch_close(struct api_watch *watch)
 {
     if (!watch)
         return;
-    hub_custom_end(watch);
-    hub_renewed_end(watch);
-    hub_watch_detach(watch);
+    dispatcher_custom_end(watch);
+    dispatcher_renewed_end(watch);
+    dispatcher_watch_detach(watch);
     end_event(watch);
     drop_past(watch);
     free(watch->past);
@@ -537,7 +538,7 @@ static int parse_selectors(struct api_call *call, struct api_watch *watch)
     bool only_named = name && selector_size(watch->fields) == 1;
     watch->selects = !selector_empty(watch->labels) || (!selector_empty(watch->fields) && !only_named);
     if (custom_is_shown(call))
-        hub_custom_begin(call, watch);
+        dispatcher_custom_begin(call, watch);
     return 0;
 }
 
@@ -609,7 +610,7 @@ static int begin(struct api_call *call, struct api_watch *watch, bool initial, u
     return rc;
 }
 
-int hub_watch(struct api_call *call, struct api_watch **out)
+int dispatcher_watch(struct api_call *call, struct api_watch **out)
 {
     struct api_hub *hub = call->server->hub;
     struct api_watch *watch = mem_zalloc(sizeof(*watch));
@@ -630,13 +631,13 @@ int hub_watch(struct api_call *call, struct api_watch **out)
         uint64_t named = watch->position.rv;
         watch->position.rv = renewed_gap(call->server, call->kind, named).head;
         watch->hub = hub;
-        uint64_t told = hub_attach(hub, watch);
+        uint64_t told = dispatcher_attach(hub, watch);
         rc = begin(call, watch, initial, told);
         watch->untold = watch->position.branch != told;
         if (!rc && !initial && named && incarnation_hides(call, watch->position.rv))
             watch->abandoned = true;
         if (!rc && renewed_kind(call->kind))
-            hub_renewed_begin(watch, named);
+            dispatcher_renewed_begin(watch, named);
     }
     if (rc) {
         api_watch_close(watch);

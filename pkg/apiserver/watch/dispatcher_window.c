@@ -5,44 +5,44 @@
 
 #include <assert.h>
 
-static struct hub_event *at(const struct hub_channel *channel, size_t i)
+static struct dispatcher_event *at(const struct dispatcher_channel *channel, size_t i)
 {
     return channel->window[(channel->first + i) % channel->cap];
 }
 
-static void drop_first(struct api_hub *hub, struct hub_channel *channel)
+static void drop_first(struct api_hub *hub, struct dispatcher_channel *channel)
 {
-    struct hub_event *event = at(channel, 0);
+    struct dispatcher_event *event = at(channel, 0);
     channel->complete_since = event->at;
-    if (hub_before(channel->old_since, event->at))
+    if (dispatcher_before(channel->old_since, event->at))
         channel->old_since = event->at;
-    hub->window_bytes -= hub_event_size(event);
+    hub->window_bytes -= dispatcher_event_size(event);
     hub->window_events--;
     if (event->at.branch % 2) {
-        hub->switch_bytes -= hub_event_size(event);
+        hub->switch_bytes -= dispatcher_event_size(event);
         hub->switch_events--;
     }
     channel->first = (channel->first + 1) % channel->cap;
     channel->count--;
-    hub_event_release(event);
+    dispatcher_event_release(event);
 }
 
 /* The channel with the oldest event gives it up first. */
 static void drop_oldest(struct api_hub *hub)
 {
-    struct hub_channel *oldest = NULL;
-    for (struct hub_channel *channel = hub->channels; channel; channel = channel->next) {
-        if (channel->count > 0 && (!oldest || hub_before(at(channel, 0)->at, at(oldest, 0)->at)))
+    struct dispatcher_channel *oldest = NULL;
+    for (struct dispatcher_channel *channel = hub->channels; channel; channel = channel->next) {
+        if (channel->count > 0 && (!oldest || dispatcher_before(at(channel, 0)->at, at(oldest, 0)->at)))
             oldest = channel;
     }
     assert(oldest);
     drop_first(hub, oldest);
 }
 
-static void grow(struct hub_channel *channel)
+static void grow(struct dispatcher_channel *channel)
 {
     size_t cap = channel->cap ? 2 * channel->cap : 16;
-    struct hub_event **window = mem_calloc(cap, sizeof(struct hub_event *));
+    struct dispatcher_event **window = mem_calloc(cap, sizeof(struct dispatcher_event *));
     for (size_t i = 0; i < channel->count; i++)
         window[i] = at(channel, i);
     free(channel->window);
@@ -54,51 +54,52 @@ static void grow(struct hub_channel *channel)
 /* A switch comes all at once, before any watch can read of it. */
 static bool is_overfull(const struct api_hub *hub)
 {
-    return hub->window_bytes - hub->switch_bytes > HUB_WINDOW_BYTES ||
-           hub->window_events - hub->switch_events > HUB_WINDOW_EVENTS ||
-           hub->switch_bytes > HUB_SWITCH_BYTES;
+    return hub->window_bytes - hub->switch_bytes > DISPATCHER_WINDOW_BYTES ||
+           hub->window_events - hub->switch_events > DISPATCHER_WINDOW_EVENTS ||
+           hub->switch_bytes > DISPATCHER_SWITCH_BYTES;
 }
 
-void hub_window_push(struct api_hub *hub, struct hub_channel *channel, struct hub_event *event)
+void dispatcher_window_push(struct api_hub *hub, struct dispatcher_channel *channel,
+                            struct dispatcher_event *event)
 {
-    assert(!channel->count || hub_before(at(channel, channel->count - 1)->at, event->at));
+    assert(!channel->count || dispatcher_before(at(channel, channel->count - 1)->at, event->at));
     if (channel->count == channel->cap)
         grow(channel);
     channel->window[(channel->first + channel->count++) % channel->cap] = event;
-    if (channel->count > HUB_PARSED_EVENTS)
-        hub_event_forget(at(channel, channel->count - 1 - HUB_PARSED_EVENTS));
-    hub->window_bytes += hub_event_size(event);
+    if (channel->count > DISPATCHER_PARSED_EVENTS)
+        dispatcher_event_forget(at(channel, channel->count - 1 - DISPATCHER_PARSED_EVENTS));
+    hub->window_bytes += dispatcher_event_size(event);
     hub->window_events++;
     if (event->at.branch % 2) {
-        hub->switch_bytes += hub_event_size(event);
+        hub->switch_bytes += dispatcher_event_size(event);
         hub->switch_events++;
     }
     while (hub->window_events > 1 && is_overfull(hub))
         drop_oldest(hub);
 }
 
-static struct hub_position slowest(const struct hub_channel *channel)
+static struct dispatcher_position slowest(const struct dispatcher_channel *channel)
 {
-    struct hub_position passed = {UINT64_MAX, 0};
+    struct dispatcher_position passed = {UINT64_MAX, 0};
     for (const struct api_watch *watch = channel->watches; watch; watch = watch->next)
-        if (hub_before(watch->passed, passed))
+        if (dispatcher_before(watch->passed, passed))
             passed = watch->passed;
     return passed;
 }
 
-void hub_window_trim(struct api_hub *hub, int64_t now_us)
+void dispatcher_window_trim(struct api_hub *hub, int64_t now_us)
 {
-    if (hub->window_bytes <= HUB_WINDOW_KEPT || now_us - hub->trimmed_us < HUB_TRIM_US)
+    if (hub->window_bytes <= DISPATCHER_WINDOW_KEPT || now_us - hub->trimmed_us < DISPATCHER_TRIM_US)
         return;
     hub->trimmed_us = now_us;
-    for (struct hub_channel *channel = hub->channels; channel; channel = channel->next) {
-        struct hub_position passed = slowest(channel);
-        while (channel->count > 0 && !hub_before(passed, at(channel, 0)->at))
+    for (struct dispatcher_channel *channel = hub->channels; channel; channel = channel->next) {
+        struct dispatcher_position passed = slowest(channel);
+        while (channel->count > 0 && !dispatcher_before(passed, at(channel, 0)->at))
             drop_first(hub, channel);
     }
 }
 
-void hub_window_clear(struct api_hub *hub, struct hub_channel *channel)
+void dispatcher_window_clear(struct api_hub *hub, struct dispatcher_channel *channel)
 {
     while (channel->count > 0)
         drop_first(hub, channel);
@@ -107,12 +108,13 @@ void hub_window_clear(struct api_hub *hub, struct hub_channel *channel)
     channel->cap = channel->first = 0;
 }
 
-struct hub_event *hub_window_after(const struct hub_channel *channel, struct hub_position position)
+struct dispatcher_event *dispatcher_window_after(const struct dispatcher_channel *channel,
+                                                 struct dispatcher_position position)
 {
     size_t low = 0, high = channel->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (hub_before(position, at(channel, middle)->at))
+        if (dispatcher_before(position, at(channel, middle)->at))
             high = middle;
         else
             low = middle + 1;

@@ -364,7 +364,7 @@ static bool snapshot_next(struct api_list *list, struct buf *out)
         return end(list);
     uint64_t rv = item.from_past ? list->past.entries[item.past_index].rv : list->ahead.rv;
     if (list->fork_rv && rv > list->fork_rv)
-        hub_listed_note(list->server->hub, list->rv, rv);
+        dispatcher_listed_note(list->server->hub, list->rv, rv);
     buf_clear(&list->last);
     key_encode(&list->last, &item.key);
     if (list->tied_only) {

@@ -38,20 +38,20 @@ const json_t *api_watch_value(struct api_watch *watch, const struct api_watch_ev
  * which is a fraction of the work. */
 const json_t *api_watch_metadata(struct api_watch *watch, const struct api_watch_event *event);
 
-int hub_start(struct api_server *server, struct err *err);
-void hub_stop(struct api_server *server);
+int dispatcher_start(struct api_server *server, struct err *err);
+void dispatcher_stop(struct api_server *server);
 /* Wakes the watches of a kind, for which there are renewals (context/renewed.h). Any thread. */
-void hub_wake_kind(struct api_server *server, const struct schema_kind *kind);
+void dispatcher_wake_kind(struct api_server *server, const struct schema_kind *kind);
 /* Waits for a moment in which no switch of branches is held. False: until_us (monotonic; INT64_MAX: never) or
  * the end of waits came first. Any thread. */
-bool hub_await_told(struct api_server *server, int64_t until_us);
+bool dispatcher_await_published(struct api_server *server, int64_t until_us);
 /* Those who wait there return, and nobody waits again. */
-void hub_end_waits(struct api_server *server);
+void dispatcher_end_waits(struct api_server *server);
 /* fn is called before watches hear of a block that may revoke access: one that changes or deletes a role or a
  * binding, deletes something that tokens are bound to, or switches branches. It must not block or call the
  * hub. There is one; NULL removes it, and returns when no call is under way. */
-void hub_on_revocation(struct api_server *server, void (*fn)(void *arg), void *arg);
+void dispatcher_on_revocation(struct api_server *server, void (*fn)(void *arg), void *arg);
 /* Opens a watch for a request that is authorized. */
-int hub_watch(struct api_call *call, struct api_watch **out);
+int dispatcher_watch(struct api_call *call, struct api_watch **out);
 
 #endif

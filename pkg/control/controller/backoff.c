@@ -5,13 +5,13 @@
 #define LONGEST_US (900 * 1000000LL)
 #define FORGET_US (2 * LONGEST_US)
 
-void delays_init(struct delays *d)
+void backoffs_init(struct backoffs *d)
 {
     pthread_mutex_init(&d->lock, NULL);
     d->items = json_object();
 }
 
-void delays_free(struct delays *d)
+void backoffs_free(struct backoffs *d)
 {
     json_decref(d->items);
     pthread_mutex_destroy(&d->lock);
@@ -22,7 +22,7 @@ static int64_t number_at(const json_t *item, size_t index)
     return json_integer_value(json_array_get(item, index));
 }
 
-static void forget_old(struct delays *d, int64_t now_us)
+static void forget_old(struct backoffs *d, int64_t now_us)
 {
     const char *name;
     json_t *item;
@@ -34,7 +34,7 @@ static void forget_old(struct delays *d, int64_t now_us)
     }
 }
 
-int64_t delays_ask(struct delays *d, const char *name, int64_t now_us)
+int64_t backoffs_ask(struct backoffs *d, const char *name, int64_t now_us)
 {
     pthread_mutex_lock(&d->lock);
     forget_old(d, now_us);

@@ -2,22 +2,22 @@
  * How long to leave alone what keeps failing: a second after the first time, then twice as long each time, up
  * to a quarter of an hour. What has been quiet for half an hour begins anew. Any thread.
  */
-#ifndef KATENA_CONTROLLER_DELAYS_H
-#define KATENA_CONTROLLER_DELAYS_H
+#ifndef KATENA_CONTROLLER_BACKOFF_H
+#define KATENA_CONTROLLER_BACKOFF_H
 
 #include <jansson.h>
 #include <pthread.h>
 #include <stdint.h>
 
-struct delays {
+struct backoffs {
     pthread_mutex_t lock;
     json_t *items; /* name -> [when it failed last, how long to wait from then on] */
 };
 
-void delays_init(struct delays *d);
-void delays_free(struct delays *d);
+void backoffs_init(struct backoffs *d);
+void backoffs_free(struct backoffs *d);
 /* Asks whether to go on with something that has failed. 0: yes, and that counts as a time; else for how long
  * not. */
-int64_t delays_ask(struct delays *d, const char *name, int64_t now_us);
+int64_t backoffs_ask(struct backoffs *d, const char *name, int64_t now_us);
 
 #endif

@@ -182,7 +182,7 @@ static int64_t carry_out(struct turn *t, const struct helm_plan *plan)
     int64_t pause_us = pause_left(t, plan), others_us = others_time_left(t);
     if (pause_us > 0 || others_us > 0)
         return pause_us > others_us ? pause_us : others_us;
-    mem_auto char *program = tool_find("helm");
+    mem_auto char *program = subprocess_find("helm");
     if (!program) {
         mem_auto char *message = mem_printf("node %s has no `helm` binary: install katena's package, which "
                                             "includes it, or put it on the PATH",
@@ -254,7 +254,7 @@ static bool is_for_this_node(struct helm *h, const json_t *chart)
     kube_key(key, chart);
     if (!strcmp(last, h->node))
         return true;
-    mem_auto char *program = tool_find("helm");
+    mem_auto char *program = subprocess_find("helm");
     if (!client_owns(h->client, &charts, key, strlen(key)))
         return offered && program;
     return program || offered || client_liveness(h->client, last) != CLIENT_LIVE;
@@ -264,7 +264,7 @@ static bool is_for_this_node(struct helm *h, const json_t *chart)
 static bool may_stand_in(struct helm *h, const json_t *chart)
 {
     const json_t *ready = kube_condition(chart, "Ready");
-    mem_auto char *program = tool_find("helm");
+    mem_auto char *program = subprocess_find("helm");
     return program &&
            (!strcmp(json_str_or_empty(ready, "reason"), HELM_DEPLOYED) ||
             json_int_or(0, ready, "observedGeneration") != json_int_or(0, chart, "metadata", "generation") ||

@@ -53,9 +53,9 @@ static int run(const struct release *r, json_t *arguments, struct buf *out)
     json_auto_t *words = arguments, *variables = environment(r);
     json_array_insert_new(words, 0, json_string_nocheck(r->program));
     mem_auto const char **argv = vector(words), **env = vector(variables);
-    const struct tool_call call = {
+    const struct subprocess_call call = {
         .argv = argv, .env = env, .dir = r->dir, .timeout_us = r->timeout_us, .cancel_fd = r->cancel_fd};
-    return tool_run(&call, out, r->err);
+    return subprocess_run(&call, out, r->err);
 }
 
 static int uninstall(const struct release *r)

@@ -65,7 +65,7 @@ static int64_t namespace_limit(const struct components *c)
     struct statvfs fs;
     if (c->o.checkpoint_limit)
         return c->o.checkpoint_limit;
-    return statvfs(c->o.data_dir, &fs) == 0 ? (int64_t)space_share(&fs, USUAL_LIMIT_PERCENT) : INT64_MAX;
+    return statvfs(c->o.data_dir, &fs) == 0 ? (int64_t)disk_space_share(&fs, USUAL_LIMIT_PERCENT) : INT64_MAX;
 }
 
 /* Whether a Work may have checkpoints of so many bytes on this node. Those that they replace do not count, so
@@ -300,8 +300,8 @@ int checkpoints_copy(struct components *c, const json_t *work, const json_t *nod
                   "work", known, "checkpoints", json_at(status, "checkpoints"));
     for (size_t i = 0; i < json_array_size(others); i++) {
         name = json_string_value(json_array_get(others, i));
-        if (!neighbours_ask_json(c->o.neighbours, name, SERVICE_CHECKPOINTS, question, COPY_PATIENCE_S, NULL,
-                                 err)) {
+        if (!peer_rpc_ask_json(c->o.neighbours, name, SERVICE_CHECKPOINTS, question, COPY_PATIENCE_S, NULL,
+                               err)) {
             json_object_set_new(status, "copies", json_pack("[ss]", own, name));
             return 0;
         }

@@ -11,7 +11,7 @@ const struct client_resource component_autoscalers = {"autoscaling", "v2", "hori
 static const struct {
     const char *name;
     neighbours_service_fn fn;
-} services[] = {{SERVICE_WITNESS, steward_answer},
+} services[] = {{SERVICE_WITNESS, reconciler_answer},
                 {SERVICE_LEASE, lease_answer},
                 {SERVICE_CHECKPOINTS, checkpoints_answer}};
 
@@ -95,7 +95,7 @@ static int64_t watch_and_pass(void *arg)
         for (size_t i = 0; i < COMPONENT_WATCHES; i++)
             c->watches[i] = client_watch_start_metadata(c->o.client, kinds[i], i ? on_other : on_work, c);
     }
-    return steward_pass(c);
+    return reconciler_pass(c);
 }
 
 static void begin(struct components *c)
@@ -103,8 +103,8 @@ static void begin(struct components *c)
     c->events = event_recorder_new(c->o.client, "component-controller", c->o.node_name);
     c->carried = json_object();
     worker_init(&c->steward, watch_and_pass, c);
-    worker_init(&c->herald, herald_pass, c);
-    worker_init(&c->porter, porter_pass, c);
+    worker_init(&c->herald, leader_file_pass, c);
+    worker_init(&c->porter, work_dir_pass, c);
     worker_start(&c->steward, "steward");
     worker_start(&c->herald, "herald");
     worker_start(&c->porter, "porter");
@@ -150,7 +150,7 @@ struct components *components_start(const struct components_options *options)
     pthread_mutex_init(&c->lock, NULL);
     pthread_mutex_init(&c->shelf_lock, NULL);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        neighbours_serve(c->o.neighbours, services[i].name, services[i].fn, c);
+        peer_rpc_serve(c->o.neighbours, services[i].name, services[i].fn, c);
     c->network_watch = client_watch_start(c->o.lookout, &component_networks, NULL, NULL, on_network, c);
     return c;
 }
@@ -158,7 +158,7 @@ struct components *components_start(const struct components_options *options)
 static void end(struct components *c)
 {
     worker_stop(&c->herald);
-    herald_end(c);
+    leader_file_end(c);
     lease_end(c);
     worker_stop(&c->steward);
     worker_stop(&c->porter);
@@ -178,7 +178,7 @@ void components_stop(struct components *c)
         return;
     client_watch_stop(c->network_watch);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        neighbours_withdraw(c->o.neighbours, services[i].name);
+        peer_rpc_withdraw(c->o.neighbours, services[i].name);
     if (c->begun)
         end(c);
     json_decref(c->terms);

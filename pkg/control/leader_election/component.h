@@ -3,8 +3,8 @@
  * is one watch. It is no controller of the manager: it asks other nodes, and each node has a part in it for
  * its own pods.
  */
-#ifndef KATENA_COMPONENT_COMPONENT_H
-#define KATENA_COMPONENT_COMPONENT_H
+#ifndef KATENA_LEADER_ELECTION_COMPONENT_H
+#define KATENA_LEADER_ELECTION_COMPONENT_H
 
 #include "blob/blob.h"
 #include "client/client.h"
@@ -17,7 +17,7 @@ extern const struct client_resource component_networks;
 struct components_options {
     struct client *client;  /* nobody else's */
     struct client *lookout; /* may watch networks, and has a dispatcher anyway */
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
     struct blobs *blobs;
     const char *data_dir, *node_name;
     int64_t checkpoint_limit; /* bytes on this node for each namespace; 0: a tenth of the disk */
@@ -33,7 +33,7 @@ struct components_options {
 };
 
 struct components *components_start(const struct components_options *options);
-/* Leaders on this node step down. After neighbours_interrupt; NULL is fine. */
+/* Leaders on this node step down. After peer_rpc_interrupt; NULL is fine. */
 void components_stop(struct components *c);
 
 #endif

@@ -2,8 +2,8 @@
  * Three threads, so that none waits for what another does: the steward decides and writes, the herald tells
  * this node's pods whether they lead, and the porter carries their work.
  */
-#ifndef KATENA_COMPONENT_COMPONENT_INTERNAL_H
-#define KATENA_COMPONENT_COMPONENT_INTERNAL_H
+#ifndef KATENA_LEADER_ELECTION_COMPONENT_INTERNAL_H
+#define KATENA_LEADER_ELECTION_COMPONENT_INTERNAL_H
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -57,15 +57,17 @@ void components_tell(struct components *c, const json_t *object, bool warning, c
 
 /* ---- the passes, and what ends them ---- */
 
-int64_t steward_pass(void *arg);
-int64_t herald_pass(void *arg);
-void herald_end(struct components *c);
-int64_t porter_pass(void *arg);
+int64_t reconciler_pass(void *arg);
+int64_t leader_file_pass(void *arg);
+void leader_file_end(struct components *c);
+int64_t work_dir_pass(void *arg);
 
 /* ---- owned_objects.c, for the steward. ERR_INVALID: the network asks for what cannot be ---- */
 
-int belongings_service(struct client *client, const json_t *network, const json_t *leader, struct err *err);
-int belongings_scale(struct client *client, const json_t *network, const json_t *networks, struct err *err);
+int owned_objects_service(struct client *client, const json_t *network, const json_t *leader,
+                          struct err *err);
+int owned_objects_scale(struct client *client, const json_t *network, const json_t *networks,
+                        struct err *err);
 
 /* ---- lease.c, for the herald ---- */
 
@@ -98,7 +100,7 @@ void checkpoints_sweep(struct components *c);
 #define SERVICE_WITNESS "component-witness"
 #define SERVICE_LEASE "component-lease"
 #define SERVICE_CHECKPOINTS "component-checkpoints"
-int steward_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
+int reconciler_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
 int lease_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
 int checkpoints_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
 

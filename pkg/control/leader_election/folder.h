@@ -3,8 +3,8 @@
  * link is followed, and only plain files are opened. Any thread. Descriptors are the caller's; -1, with
  * errno: there is none.
  */
-#ifndef KATENA_COMPONENT_FOLDER_H
-#define KATENA_COMPONENT_FOLDER_H
+#ifndef KATENA_LEADER_ELECTION_FOLDER_H
+#define KATENA_LEADER_ELECTION_FOLDER_H
 
 #include "pack/flow.h"
 

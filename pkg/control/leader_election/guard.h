@@ -3,8 +3,8 @@
  * has a guard: a process that overwrites it when katena is gone, or lets a deadline pass. A guard belongs to
  * one thread.
  */
-#ifndef KATENA_COMPONENT_GUARD_H
-#define KATENA_COMPONENT_GUARD_H
+#ifndef KATENA_LEADER_ELECTION_GUARD_H
+#define KATENA_LEADER_ELECTION_GUARD_H
 
 #include "base/buf.h"
 #include "base/err.h"

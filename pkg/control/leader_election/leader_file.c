@@ -183,7 +183,7 @@ static bool gives_way(const struct components *c, json_t *nodes)
     return others && json_bool_at(nodes, c->o.node_name, "givenUp");
 }
 
-int64_t herald_pass(void *arg)
+int64_t leader_file_pass(void *arg)
 {
     struct components *c = arg;
     struct plan_time time = {clock_mono_us(), WORKER_NEVER};
@@ -214,7 +214,7 @@ int64_t herald_pass(void *arg)
     return plan_time_left(&time, clock_mono_us());
 }
 
-void herald_end(struct components *c)
+void leader_file_end(struct components *c)
 {
     for (const struct post *post = c->posts; post; post = post->next)
         guard_abandon(&post->guard);

@@ -62,7 +62,7 @@ int lease_answer(void *arg, const json_t *question, struct sink answer, struct e
                  "%s: its leader has released the lease, because katena on the leader's node has exited",
                  key);
     }
-    return neighbours_write_json(answer, granted, err);
+    return peer_rpc_write_json(answer, granted, err);
 }
 
 /* ---- asking ---- */
@@ -94,7 +94,7 @@ static int64_t ask(void *arg)
     int64_t asked_us = clock_mono_us();
     struct err err;
     if (client_liveness(c->o.client, v->name) != CLIENT_LIVE ||
-        neighbours_ask_json(c->o.neighbours, v->name, SERVICE_LEASE, question, 2, &granted, &err))
+        peer_rpc_ask_json(c->o.neighbours, v->name, SERVICE_LEASE, question, 2, &granted, &err))
         return wanted ? RENEW_US : WORKER_NEVER;
     const char *key;
     json_t *holder;

@@ -11,7 +11,7 @@ static void ignore(void *arg, struct https_answer *answer, const struct err *err
     (void)arg, (void)answer, (void)err;
 }
 
-void farewell_send(const struct buf *text)
+void lease_release_send(const struct buf *text)
 {
     static const char *const headers[] = {"Content-Type: application/json", NULL};
     struct err err;

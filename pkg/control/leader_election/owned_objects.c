@@ -59,7 +59,7 @@ static int put_service(struct client *client, const json_t *network, const char 
     return client_update(client, &kube_services, NULL, service, NULL, err);
 }
 
-int belongings_service(struct client *client, const json_t *network, const json_t *leader, struct err *err)
+int owned_objects_service(struct client *client, const json_t *network, const json_t *leader, struct err *err)
 {
     const char *name = json_str_or_empty(network, "spec", "leaderService");
     json_auto_t *owned = NULL, *ports = ports_of(leader);
@@ -100,7 +100,7 @@ static int check_alone(struct client *client, const json_t *network, const json_
     return rc;
 }
 
-int belongings_scale(struct client *client, const json_t *network, const json_t *networks, struct err *err)
+int owned_objects_scale(struct client *client, const json_t *network, const json_t *networks, struct err *err)
 {
     const char *name = json_str_or_empty(network, "spec", "scale");
     json_auto_t *deployment = NULL;

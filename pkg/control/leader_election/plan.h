@@ -1,6 +1,6 @@
 /* What is decided about ComponentNetworks and Works. Pure; nodes are as in struct components_options. */
-#ifndef KATENA_COMPONENT_PLAN_H
-#define KATENA_COMPONENT_PLAN_H
+#ifndef KATENA_LEADER_ELECTION_PLAN_H
+#define KATENA_LEADER_ELECTION_PLAN_H
 
 #include "client/kube.h"
 #include "codec/json.h"

@@ -47,12 +47,12 @@ static const json_t *network_named(const struct round *r, const char *wanted)
 
 /* ---- witnesses: one broken link deposes nobody ---- */
 
-int steward_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
+int reconciler_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
     struct components *c = arg;
     json_auto_t *said = json_pack(
         "{sb}", "live", client_liveness(c->o.client, json_str_or_empty(question, "node")) == CLIENT_LIVE);
-    return neighbours_write_json(answer, said, err);
+    return peer_rpc_write_json(answer, said, err);
 }
 
 static bool others_reach(struct round *r, const char *missing)
@@ -66,7 +66,7 @@ static bool others_reach(struct round *r, const char *missing)
         json_auto_t *said = NULL;
         if (json_bool_at(node, "live") && json_bool_at(node, "serves") &&
             strcmp(name, r->c->o.node_name) != 0 && asked++ < WITNESSES &&
-            !neighbours_ask_json(r->c->o.neighbours, name, SERVICE_WITNESS, question, 2, &said, &r->err) &&
+            !peer_rpc_ask_json(r->c->o.neighbours, name, SERVICE_WITNESS, question, 2, &said, &r->err) &&
             json_bool_at(said, "live"))
             return true;
     }
@@ -148,8 +148,8 @@ static void keep_belongings(struct round *r, json_t *network, const json_t *pods
         if (!strcmp(kube_uid(json_array_get(pods, i)), network_leader_uid(network)))
             leader = json_array_get(pods, i);
     struct err other;
-    int rc = belongings_scale(r->c->o.client, network, r->networks, &r->err);
-    int of_service = belongings_service(r->c->o.client, network, leader, rc ? &other : &r->err);
+    int rc = owned_objects_scale(r->c->o.client, network, r->networks, &r->err);
+    int of_service = owned_objects_service(r->c->o.client, network, leader, rc ? &other : &r->err);
     rc = rc ?: of_service;
     if (rc != ERR_INVALID && !went_well(r, rc) && rc != ERR_FORBIDDEN)
         return;
@@ -162,7 +162,7 @@ static void keep_belongings(struct round *r, json_t *network, const json_t *pods
     write_network(r, network, next);
 }
 
-static void keep_members(struct round *r, json_t *network, const json_t *works)
+static void replication_members(struct round *r, json_t *network, const json_t *works)
 {
     json_auto_t *pods = NULL, *next = json_copy(network);
     hear_witnesses(r, json_at(network, "status", "members"));
@@ -254,7 +254,7 @@ static void go_round(struct round *r, const json_t *works, const json_t *labelle
         kube_key(key, item);
         overtake_terms(r, item);
         if (decides(r, key, item))
-            keep_members(r, item, json_at(r->queues, key));
+            replication_members(r, item, json_at(r->queues, key));
     }
     unlabel_others(r, labelled);
     json_array_foreach(r->networks, i, item) label_leader(r, item);
@@ -265,7 +265,7 @@ static void go_round(struct round *r, const json_t *works, const json_t *labelle
     }
 }
 
-int64_t steward_pass(void *arg)
+int64_t reconciler_pass(void *arg)
 {
     struct components *c = arg;
     client_await_settled(c->o.client, &c->steward.stopping);

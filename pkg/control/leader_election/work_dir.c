@@ -174,7 +174,7 @@ static void serve_pod(struct errand *e, const json_t *pod, const json_t *works)
     json_object_foreach(own, name, item) carry(e, all, item);
 }
 
-int64_t porter_pass(void *arg)
+int64_t work_dir_pass(void *arg)
 {
     struct components *c = arg;
     char changes[4096];

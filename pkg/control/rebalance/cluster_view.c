@@ -31,7 +31,7 @@ static void find_live(struct scene *scene, struct ledger *ledger, const uint8_t 
             scene->live[scene->live_count++] = scene->live[i];
 }
 
-void scene_read(struct scene *scene, const struct balance *b, int64_t number)
+void scene_read(struct scene *scene, const struct rebalance *b, int64_t number)
 {
     struct ledger *ledger = b->o.ledger;
     const struct state_store_ops *ops = ledger_store_ops(ledger);
@@ -68,7 +68,7 @@ bool scene_plan_names(const struct scene *scene, const char *node)
     return false;
 }
 
-int scene_view(struct offer_view *view, const struct balance *b, struct err *err)
+int scene_view(struct offer_view *view, const struct rebalance *b, struct err *err)
 {
     struct client *client = b->o.reader;
     mem_auto char *here = mem_printf("spec.nodeName=%s", b->o.node_name);

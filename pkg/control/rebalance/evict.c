@@ -8,7 +8,7 @@
 #define LOOK_MS 50
 
 /* As an eviction does: of two nodes that see a budget's last disruption, one loses the race. */
-static int take_disruption(struct balance *b, const struct offer_view *view, const json_t *pod,
+static int take_disruption(struct rebalance *b, const struct offer_view *view, const json_t *pod,
                            struct err *err)
 {
     json_auto_t *budgets = budgets_of(view->budgets, pod),
@@ -24,7 +24,7 @@ static int take_disruption(struct balance *b, const struct offer_view *view, con
 }
 
 /* The dry run keeps a budget from being charged for a Move that is refused. */
-static int create(struct balance *b, const struct offer_view *view, const json_t *pod, const json_t *move,
+static int create(struct rebalance *b, const struct offer_view *view, const json_t *pod, const json_t *move,
                   struct err *err)
 {
     struct client_request trial = {.verb = CLIENT_CREATE,
@@ -38,14 +38,14 @@ static int create(struct balance *b, const struct offer_view *view, const json_t
 }
 
 /* What a quota or a webhook refuses leaves no failed Move behind, and would be planned for ever. */
-static void bar(struct balance *b, const char *uid)
+static void bar(struct rebalance *b, const char *uid)
 {
     pthread_mutex_lock(&b->lock);
     json_set_int(b->barred, uid, clock_mono_us() + MOVE_KEPT_US);
     pthread_mutex_unlock(&b->lock);
 }
 
-static int depart(struct balance *b, const char *uid, const char *to, long long round, struct err *err)
+static int depart(struct rebalance *b, const char *uid, const char *to, long long round, struct err *err)
 {
     view_auto struct offer_view view = {0};
     const json_t *pod = NULL;
@@ -68,7 +68,7 @@ static int depart(struct balance *b, const char *uid, const char *to, long long 
     return rc;
 }
 
-void depart_follow(struct balance *b, const struct scene *scene)
+void depart_follow(struct rebalance *b, const struct scene *scene)
 {
     bool concerned =
         memcmp(b->seen, scene->round.after, TX_ID_SIZE) != 0 && scene_plan_names(scene, b->o.node_name);
@@ -92,15 +92,15 @@ void depart_follow(struct balance *b, const struct scene *scene)
 /* The word may be here before the block. */
 int depart_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct balance *b = arg;
+    struct rebalance *b = arg;
     for (int look = 0; look < LOOKS; look++) {
         scene_auto struct scene scene;
         scene_read(&scene, b, 0);
         if (json_equal(json_at(scene.plan, "round"), json_at(question, "round")) ||
-            !neighbours_stays(answer, LOOK_MS))
+            !peer_rpc_stays(answer, LOOK_MS))
             break;
     }
     worker_wake(&b->worker);
     json_auto_t *nothing = json_array();
-    return neighbours_write_json(answer, nothing, err);
+    return peer_rpc_write_json(answer, nothing, err);
 }

@@ -8,7 +8,7 @@
 #include "codec/json.h"
 
 struct errand {
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
     const char *node, *service;
     json_t *question, *answer;
     int patience_s;
@@ -18,7 +18,7 @@ static void run_errand(void *errands, size_t i)
 {
     struct errand *e = (struct errand *)errands + i;
     struct err err;
-    if (neighbours_ask_json(e->neighbours, e->node, e->service, e->question, e->patience_s, &e->answer, &err))
+    if (peer_rpc_ask_json(e->neighbours, e->node, e->service, e->question, e->patience_s, &e->answer, &err))
         log_info("balance", "asking %s (%s): %s", e->node, e->service, err.message);
 }
 
@@ -36,7 +36,7 @@ static json_t *run_errands(struct errand *errands, size_t count, size_t items_ma
     return all;
 }
 
-json_t *gather_ask(struct neighbours *n, const json_t *nodes, const char *service, const json_t *question)
+json_t *gather_ask(struct peer_rpc *n, const json_t *nodes, const char *service, const json_t *question)
 {
     size_t count = json_array_size(nodes);
     mem_auto struct errand *errands = mem_calloc(count + 1, sizeof(*errands));
@@ -55,10 +55,10 @@ int gather_answer(void *neighbours, const json_t *question, struct sink answer, 
     if (json_array_size(nodes) > OVERLAY_GROUP_MAX)
         return err_set(err, ERR_INVALID, "a group has at most %d nodes", OVERLAY_GROUP_MAX);
     json_auto_t *reports = gather_ask(neighbours, nodes, SERVICE_REPORT, question);
-    return neighbours_write_json(answer, reports, err);
+    return peer_rpc_write_json(answer, reports, err);
 }
 
-static json_t *ask_groups(struct neighbours *n, const struct plan_round *round, const uint32_t *places,
+static json_t *ask_groups(struct peer_rpc *n, const struct plan_round *round, const uint32_t *places,
                           uint32_t count)
 {
     uint32_t groups = overlay_groups(count);
@@ -78,7 +78,7 @@ static json_t *ask_groups(struct neighbours *n, const struct plan_round *round, 
     return run_errands(errands, groups, OVERLAY_GROUP_MAX);
 }
 
-size_t gather_reports(struct plan_report *out, struct neighbours *n, const struct plan_round *round,
+size_t gather_reports(struct plan_report *out, struct peer_rpc *n, const struct plan_round *round,
                       const uint32_t *places, uint32_t count)
 {
     bool heard[PLAN_NODES_MAX] = {false};

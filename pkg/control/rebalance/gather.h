@@ -1,7 +1,7 @@
 /* Reports on their way over the overlay (overlay.h). Any thread; the calls wait, with a thread for each node
  * that they ask. */
-#ifndef KATENA_BALANCE_GATHER_H
-#define KATENA_BALANCE_GATHER_H
+#ifndef KATENA_REBALANCE_GATHER_H
+#define KATENA_REBALANCE_GATHER_H
 
 #include "blob/peer_rpc.h"
 #include "validator/plan.h"
@@ -11,13 +11,13 @@
 
 /* Asks the nodes at these places. out has room for round->count, and gets the reports that hold,
  * ascending by place. Returns how many. */
-size_t gather_reports(struct plan_report *out, struct neighbours *n, const struct plan_round *round,
+size_t gather_reports(struct plan_report *out, struct peer_rpc *n, const struct plan_round *round,
                       const uint32_t *places, uint32_t count);
 
 /* SERVICE_REPORTS. */
 int gather_answer(void *neighbours, const json_t *question, struct sink answer, struct err *err);
 
 /* Asks a list of nodes the same at once. Returns what their answers, which are lists, hold; the caller's. */
-json_t *gather_ask(struct neighbours *n, const json_t *nodes, const char *service, const json_t *question);
+json_t *gather_ask(struct peer_rpc *n, const json_t *nodes, const char *service, const json_t *question);
 
 #endif

@@ -1,7 +1,7 @@
 /* What pods use, as a moving average over the kubelet's counters. A gauge is a value that never changes.
  * Pure. */
-#ifndef KATENA_BALANCE_GAUGE_H
-#define KATENA_BALANCE_GAUGE_H
+#ifndef KATENA_REBALANCE_MOVING_AVERAGE_H
+#define KATENA_REBALANCE_MOVING_AVERAGE_H
 
 #include "validator/plan.h"
 

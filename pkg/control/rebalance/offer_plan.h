@@ -1,7 +1,7 @@
 /* Which of its pods a node offers to the plan. Pure; objects are borrowed, and what is returned is the
  * caller's. */
-#ifndef KATENA_BALANCE_OFFER_PLAN_H
-#define KATENA_BALANCE_OFFER_PLAN_H
+#ifndef KATENA_REBALANCE_OFFER_PLAN_H
+#define KATENA_REBALANCE_OFFER_PLAN_H
 
 #include "controller/node/move_plan.h"
 #include "validator/plan.h"

@@ -3,8 +3,8 @@
  * (consensus/roles.h), which is cut into groups of equal size; the first of each is its representative. One
  * that fails costs its group a round: the next has another order. Pure.
  */
-#ifndef KATENA_BALANCE_OVERLAY_H
-#define KATENA_BALANCE_OVERLAY_H
+#ifndef KATENA_REBALANCE_OVERLAY_H
+#define KATENA_REBALANCE_OVERLAY_H
 
 #include <stdint.h>
 

@@ -9,20 +9,20 @@ static bool has_majority(const struct scene *scene)
     return scene->live_count > 1 && scene->live_count > scene->round.count / 2;
 }
 
-void producer_tell(struct balance *b, const struct scene *scene)
+void producer_tell(struct rebalance *b, const struct scene *scene)
 {
     if (!has_majority(scene))
         return;
     const char *producer = scene->round.nodes[scene->live[0]]->name;
     json_auto_t *question = json_pack("{sI}", "round", (json_int_t)scene->round.number);
     struct err err;
-    if (neighbours_ask_json(b->o.neighbours, producer, SERVICE_NEWS, question, OVERLAY_MEMBER_S, NULL, &err))
+    if (peer_rpc_ask_json(b->o.neighbours, producer, SERVICE_NEWS, question, OVERLAY_MEMBER_S, NULL, &err))
         log_info("balance", "cannot send an update to %s: %s", producer, err.message);
 }
 
 int producer_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct balance *b = arg;
+    struct rebalance *b = arg;
     (void)answer;
     if (!scene_round_is_fresh(json_int_or(0, question, "round")))
         return err_set(err, ERR_INVALID, CLOCKS_DIFFER);
@@ -32,7 +32,7 @@ int producer_answer(void *arg, const json_t *question, struct sink answer, struc
 }
 
 /* One that does not hear it finds the plan when it measures next. */
-static void tell_sources(struct balance *b, const json_t *plan)
+static void tell_sources(struct rebalance *b, const json_t *plan)
 {
     json_auto_t *sources = json_array(), *question = json_pack("{sO}", "round", json_at(plan, "round")),
                 *told = json_object();
@@ -47,7 +47,7 @@ static void tell_sources(struct balance *b, const json_t *plan)
     json_decref(gather_ask(b->o.neighbours, sources, SERVICE_PLANNED, question));
 }
 
-static int produce(struct balance *b, const struct scene *scene, struct err *err)
+static int produce(struct rebalance *b, const struct scene *scene, struct err *err)
 {
     const struct plan_round *round = &scene->round;
     mem_auto struct plan_report *reports = mem_calloc(round->count, sizeof(*reports));
@@ -70,7 +70,7 @@ static int produce(struct balance *b, const struct scene *scene, struct err *err
     return rc;
 }
 
-void producer_run(struct balance *b)
+void producer_run(struct rebalance *b)
 {
     scene_auto struct scene scene;
     struct err err;

@@ -12,7 +12,7 @@ static const struct {
 } services[] = {
     {SERVICE_REPORT, survey_answer}, {SERVICE_NEWS, producer_answer}, {SERVICE_PLANNED, depart_answer}};
 
-static int64_t look_after_pods(struct balance *b)
+static int64_t look_after_pods(struct rebalance *b)
 {
     scene_auto struct scene scene;
     scene_read(&scene, b, scene_round_now());
@@ -27,7 +27,7 @@ static int64_t look_after_pods(struct balance *b)
     return b->measure_due_us;
 }
 
-static int64_t look_after_news(struct balance *b)
+static int64_t look_after_news(struct rebalance *b)
 {
     if (!b->wanted)
         return WORKER_NEVER;
@@ -43,7 +43,7 @@ static int64_t look_after_news(struct balance *b)
 
 static int64_t pass(void *arg)
 {
-    struct balance *b = arg;
+    struct rebalance *b = arg;
     if (!b->on) {
         survey_forget(b);
         b->measure_due_us = 0;
@@ -57,19 +57,19 @@ static int64_t pass(void *arg)
     return due_us == WORKER_NEVER ? due_us : MAX(due_us - now_us, 0);
 }
 
-static void begin(struct balance *b)
+static void begin(struct rebalance *b)
 {
     worker_init(&b->worker, pass, b);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        neighbours_serve(b->o.neighbours, services[i].name, services[i].fn, b);
-    neighbours_serve(b->o.neighbours, SERVICE_REPORTS, gather_answer, b->o.neighbours);
+        peer_rpc_serve(b->o.neighbours, services[i].name, services[i].fn, b);
+    peer_rpc_serve(b->o.neighbours, SERVICE_REPORTS, gather_answer, b->o.neighbours);
     worker_start(&b->worker, "balance");
     b->begun = true;
 }
 
 static void on_policy(void *arg, enum client_event event, const json_t *policy)
 {
-    struct balance *b = arg;
+    struct rebalance *b = arg;
     char key[KUBE_KEY_MAX];
     if (!policy)
         return;
@@ -85,24 +85,24 @@ static void on_policy(void *arg, enum client_event event, const json_t *policy)
         begin(b);
 }
 
-struct balance *balance_start(const struct balance_options *options)
+struct rebalance *rebalance_start(const struct rebalance_options *options)
 {
-    struct balance *b = mem_alloc(sizeof(*b));
-    *b = (struct balance){
+    struct rebalance *b = mem_alloc(sizeof(*b));
+    *b = (struct rebalance){
         .o = *options, .policies = json_object(), .barred = json_object(), .rests = SURVEY_RESTS};
     pthread_mutex_init(&b->lock, NULL);
     b->watch = client_watch_start(b->o.reader, &kube_move_policies, NULL, NULL, on_policy, b);
     return b;
 }
 
-void balance_stop(struct balance *b)
+void rebalance_stop(struct rebalance *b)
 {
     client_watch_stop(b->watch);
     if (b->begun) {
         worker_stop(&b->worker);
-        neighbours_withdraw(b->o.neighbours, SERVICE_REPORTS);
+        peer_rpc_withdraw(b->o.neighbours, SERVICE_REPORTS);
         for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-            neighbours_withdraw(b->o.neighbours, services[i].name);
+            peer_rpc_withdraw(b->o.neighbours, services[i].name);
         worker_free(&b->worker);
     }
     json_decref(b->policies);

@@ -1,7 +1,7 @@
 /* What the parts of balancing share. Answers run on the threads of blob/peer_rpc.h, the rest on the
  * worker's. */
-#ifndef KATENA_BALANCE_INTERNAL_H
-#define KATENA_BALANCE_INTERNAL_H
+#ifndef KATENA_REBALANCE_INTERNAL_H
+#define KATENA_REBALANCE_INTERNAL_H
 
 #include "rebalance/rebalance.h"
 #include "rebalance/gather.h"
@@ -27,8 +27,8 @@ struct standing {
     uint8_t rest[HASH_SIZE]; /* of all else that bears on a plan */
 };
 
-struct balance {
-    struct balance_options o;
+struct rebalance {
+    struct rebalance_options o;
     struct worker worker;
     atomic_bool on;     /* some policy asks for it */
     atomic_bool wanted; /* a node has news for this one */
@@ -63,34 +63,34 @@ struct scene {
 
 int64_t scene_round_now(void);
 bool scene_round_is_fresh(int64_t number);
-void scene_read(struct scene *scene, const struct balance *b, int64_t number);
+void scene_read(struct scene *scene, const struct rebalance *b, int64_t number);
 void scene_free(struct scene *scene);
 /* Whether the plan is fresh, and moves a pod from the node or to it. */
 bool scene_plan_names(const struct scene *scene, const char *node);
 
 extern const struct client_resource scene_budgets;
 #define view_auto __attribute__((cleanup(scene_view_free)))
-int scene_view(struct offer_view *view, const struct balance *b,
+int scene_view(struct offer_view *view, const struct rebalance *b,
                struct err *err); /* to be freed in any case */
 void scene_view_free(struct offer_view *view);
 
 /* ---- survey.c ---- */
 
 #define SURVEY_RESTS 2 /* a pod's use of the processor is known from the second measurement on */
-void survey_measure(struct balance *b, const struct scene *scene);
-void survey_forget(struct balance *b);
-bool survey_has_news(struct balance *b);
+void survey_measure(struct rebalance *b, const struct scene *scene);
+void survey_forget(struct rebalance *b);
+bool survey_has_news(struct rebalance *b);
 int survey_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
 
 /* ---- producer.c ---- */
 
-void producer_tell(struct balance *b, const struct scene *scene);
+void producer_tell(struct rebalance *b, const struct scene *scene);
 int producer_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
-void producer_run(struct balance *b);
+void producer_run(struct rebalance *b);
 
 /* ---- evict.c ---- */
 
-void depart_follow(struct balance *b, const struct scene *scene);
+void depart_follow(struct rebalance *b, const struct scene *scene);
 int depart_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
 
 #endif

@@ -9,7 +9,7 @@
  * died. */
 #define REMIND_US (30 * ROUND_US)
 
-static void drop_barred(struct balance *b, json_t *pods)
+static void drop_barred(struct rebalance *b, json_t *pods)
 {
     const char *uid;
     json_t *until;
@@ -48,7 +48,7 @@ static struct standing standing_of(const struct scene *scene, const struct offer
     return standing;
 }
 
-void survey_forget(struct balance *b)
+void survey_forget(struct rebalance *b)
 {
     pthread_mutex_lock(&b->lock);
     json_decref(b->gauge);
@@ -57,7 +57,7 @@ void survey_forget(struct balance *b)
     pthread_mutex_unlock(&b->lock);
 }
 
-void survey_measure(struct balance *b, const struct scene *scene)
+void survey_measure(struct rebalance *b, const struct scene *scene)
 {
     view_auto struct offer_view view = {0};
     json_auto_t *summary = NULL;
@@ -83,7 +83,7 @@ void survey_measure(struct balance *b, const struct scene *scene)
     pthread_mutex_unlock(&b->lock);
 }
 
-bool survey_has_news(struct balance *b)
+bool survey_has_news(struct rebalance *b)
 {
     pthread_mutex_lock(&b->lock);
     const struct standing *now = &b->standing, *told = &b->reported;
@@ -95,7 +95,7 @@ bool survey_has_news(struct balance *b)
 
 /* ---- the report ---- */
 
-static int fill_report(struct balance *b, struct plan_report *report, const struct plan_round *round,
+static int fill_report(struct rebalance *b, struct plan_report *report, const struct plan_round *round,
                        const json_t *gauge, struct err *err)
 {
     view_auto struct offer_view view = {0};
@@ -122,7 +122,7 @@ static int fill_report(struct balance *b, struct plan_report *report, const stru
     return 0;
 }
 
-static int send_report(const struct balance *b, struct plan_report *report, const struct plan_round *round,
+static int send_report(const struct rebalance *b, struct plan_report *report, const struct plan_round *round,
                        struct sink answer, struct err *err)
 {
     uint8_t secret_key[NODE_KEY_SIZE];
@@ -132,12 +132,12 @@ static int send_report(const struct balance *b, struct plan_report *report, cons
     plan_report_sign(report, round, secret_key);
     explicit_bzero(secret_key, sizeof(secret_key));
     json_auto_t *list = json_pack("[o]", plan_report_dump(report, round));
-    return neighbours_write_json(answer, list, err);
+    return peer_rpc_write_json(answer, list, err);
 }
 
 int survey_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct balance *b = arg;
+    struct rebalance *b = arg;
     int64_t number = json_int_or(0, question, "round");
     if (!scene_round_is_fresh(number))
         return err_set(err, ERR_INVALID, CLOCKS_DIFFER);

@@ -274,7 +274,7 @@ static void lose_pod(struct trial *t, const json_t *pod)
         return;
     if (forecast_stays(pod)) {
         add_outcome(t, pod, "it tolerates an unreachable node indefinitely", NULL);
-    } else if (forced || away_matters(pod)) {
+    } else if (forced || unreachable_matters(pod)) {
         remove_pod(t, pod);
         const char *waits = "once the node is removed or tainted out-of-service, or the pod deleted by force";
         replace(t, pod, forced ?: has_claims(pod) ? waits : NULL);

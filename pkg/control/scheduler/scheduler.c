@@ -549,9 +549,9 @@ static int check_doubt(struct scheduler *s, const json_t *pod, struct err *err)
 {
     json_auto_t *away = NULL;
     bool doubtful;
-    if (!away_matters(pod))
+    if (!unreachable_matters(pod))
         return 0;
-    int rc = away_find(s->client, &away, &doubtful, err);
+    int rc = unreachable_find(s->client, &away, &doubtful, err);
     return rc || !doubtful ? rc : err_set(err, ERR_UNAVAILABLE, "a node may be back in a moment");
 }
 

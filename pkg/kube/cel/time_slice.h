@@ -3,8 +3,8 @@
  * and end, all evaluations of the calling thread together get so many steps, and fail beyond. Once the ration
  * is spent nothing may be concluded from any result: the work has to be done anew, elsewhere.
  */
-#ifndef KATENA_CEL_RATION_H
-#define KATENA_CEL_RATION_H
+#ifndef KATENA_CEL_TIME_SLICE_H
+#define KATENA_CEL_TIME_SLICE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* What the kubelet, the controllers and the scheduler have to agree on about volumes of CSI drivers. Any
  * thread. */
-#ifndef KATENA_CLIENT_CSI_H
-#define KATENA_CLIENT_CSI_H
+#ifndef KATENA_HELPERS_CSI_H
+#define KATENA_HELPERS_CSI_H
 
 #include "client/client.h"
 

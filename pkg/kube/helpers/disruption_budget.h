@@ -2,8 +2,8 @@
  * What a PodDisruptionBudget says, for all who keep to it: the API when it evicts, the scheduler when it
  * makes room, the controller that counts. Pure.
  */
-#ifndef KATENA_CLIENT_BUDGET_H
-#define KATENA_CLIENT_BUDGET_H
+#ifndef KATENA_HELPERS_DISRUPTION_BUDGET_H
+#define KATENA_HELPERS_DISRUPTION_BUDGET_H
 
 #include <jansson.h>
 #include <stdbool.h>

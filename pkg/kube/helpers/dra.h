@@ -1,6 +1,6 @@
 /* The claims of devices through a client; object/dra.h reads them. Any thread. */
-#ifndef KATENA_CLIENT_DRA_H
-#define KATENA_CLIENT_DRA_H
+#ifndef KATENA_HELPERS_DRA_H
+#define KATENA_HELPERS_DRA_H
 
 #include "client/client.h"
 #include "object/dra.h"

@@ -2,8 +2,8 @@
  * Moves (docs/workloads/live-migration.md): what the API, their controller and the kubelet agree on. Pure;
  * objects are borrowed.
  */
-#ifndef KATENA_CLIENT_MOVE_H
-#define KATENA_CLIENT_MOVE_H
+#ifndef KATENA_HELPERS_MOVE_H
+#define KATENA_HELPERS_MOVE_H
 
 #include "client/client.h"
 

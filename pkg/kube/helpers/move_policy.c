@@ -46,12 +46,12 @@ int move_policies_check(const json_t *policies, const json_t *to, struct err *er
 static bool balances(const json_t *policy, int64_t since_us, int64_t now_us)
 {
     const char *text = json_str_or_empty(policy, "spec", "hours");
-    struct hours hours;
+    struct time_window hours;
     int64_t pause_us;
     return move_policy_when(policy) == MOVE_BALANCE &&
            timefmt_duration(json_str_or_empty(policy, "spec", "notMoreOftenThan"), &pause_us) &&
            now_us >= since_us + pause_us &&
-           (!*text || (hours_parse(&hours, text) && hours_contain(hours, now_us)));
+           (!*text || (time_window_parse(&hours, text) && time_window_contain(hours, now_us)));
 }
 
 bool move_policies_balance(const json_t *policies, int64_t since_us, int64_t now_us)

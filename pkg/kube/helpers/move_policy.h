@@ -1,6 +1,6 @@
 /* What the MovePolicies of a pod say together (docs/workloads/rebalancing.md). Pure; objects are borrowed. */
-#ifndef KATENA_CLIENT_MOVE_POLICY_H
-#define KATENA_CLIENT_MOVE_POLICY_H
+#ifndef KATENA_HELPERS_MOVE_POLICY_H
+#define KATENA_HELPERS_MOVE_POLICY_H
 
 #include "helpers/move.h"
 

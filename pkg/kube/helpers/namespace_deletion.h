@@ -3,8 +3,8 @@
  * CustomResourceDefinition. A merge may put a new one of that name in its place at any moment, so the API
  * server answers such a request with ERR_CONFLICT unless it finds one of the two still terminating.
  */
-#ifndef KATENA_CLIENT_CLEARING_H
-#define KATENA_CLIENT_CLEARING_H
+#ifndef KATENA_HELPERS_NAMESPACE_DELETION_H
+#define KATENA_HELPERS_NAMESPACE_DELETION_H
 
 #define CLEARING_MANAGER "katena-clearing"
 

@@ -2,8 +2,8 @@
  * What objects say about the network, for the components that have to agree on it: kubelet, controllers and
  * the service proxy. Pure; strings are borrowed from the object.
  */
-#ifndef KATENA_CLIENT_NETWORK_H
-#define KATENA_CLIENT_NETWORK_H
+#ifndef KATENA_HELPERS_NETWORK_H
+#define KATENA_HELPERS_NETWORK_H
 
 #include "base/ip.h"
 #include "client/client.h"

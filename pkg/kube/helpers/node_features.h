@@ -4,8 +4,8 @@
  * tells nothing can nothing of it. The scheduler keeps such pods off other nodes, and the kubelet starts none
  * weaker than it is written. Pure.
  */
-#ifndef KATENA_CLIENT_NEEDS_H
-#define KATENA_CLIENT_NEEDS_H
+#ifndef KATENA_HELPERS_NODE_FEATURES_H
+#define KATENA_HELPERS_NODE_FEATURES_H
 
 #include <jansson.h>
 #include <stdbool.h>

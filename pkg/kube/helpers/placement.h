@@ -2,8 +2,8 @@
  * Which nodes a pod may be on by what it says itself: node selector, required node affinity, tolerations.
  * labels and taints are the node's, and may be NULL. Pure.
  */
-#ifndef KATENA_CLIENT_PLACEMENT_H
-#define KATENA_CLIENT_PLACEMENT_H
+#ifndef KATENA_HELPERS_PLACEMENT_H
+#define KATENA_HELPERS_PLACEMENT_H
 
 #include <jansson.h>
 #include <stdbool.h>

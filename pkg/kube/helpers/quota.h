@@ -5,8 +5,8 @@
  * Amounts are an object with thousandths by the names that quotas have for resources ("pods",
  * "requests.cpu", "count/jobs.batch"): {"pods": 1000}.
  */
-#ifndef KATENA_CLIENT_QUOTA_H
-#define KATENA_CLIENT_QUOTA_H
+#ifndef KATENA_HELPERS_QUOTA_H
+#define KATENA_HELPERS_QUOTA_H
 
 #include "base/buf.h"
 

@@ -7,8 +7,8 @@
  * or else the work of the thread that crashed. Being at work when a SIGKILL comes is no evidence. The second
  * death with the same suspect convicts it.
  */
-#ifndef KATENA_CLIENT_CRASH_RECORD_H
-#define KATENA_CLIENT_CRASH_RECORD_H
+#ifndef KATENA_QUARANTINE_CRASH_RECORD_H
+#define KATENA_QUARANTINE_CRASH_RECORD_H
 
 #include <stdbool.h>
 

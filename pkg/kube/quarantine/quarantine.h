@@ -10,8 +10,8 @@
  *
  * The state is that of the process. Without quarantine_open nothing is recorded or refused. Any thread.
  */
-#ifndef KATENA_CLIENT_QUARANTINE_H
-#define KATENA_CLIENT_QUARANTINE_H
+#ifndef KATENA_QUARANTINE_H
+#define KATENA_QUARANTINE_H
 
 #include "client/client.h"
 

@@ -41,22 +41,22 @@ struct blockstore *blockstore_new(const struct blockstore_options *options)
     pthread_mutex_init(&store->filter_lock, NULL);
     pthread_cond_init(&store->pool_changed, NULL);
     pthread_mutex_init(&store->commit_lock, NULL);
-    pthread_mutex_init(&store->keeper_lock, NULL);
+    pthread_mutex_init(&store->maintenance_lock, NULL);
     pthread_mutex_init(&store->checkpoint_lock, NULL);
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&store->keeper_wake, &monotonic);
+    pthread_cond_init(&store->maintenance_wake, &monotonic);
     pthread_condattr_destroy(&monotonic);
-    store->keeper_deadline = deadline_new("ChainPruning", NULL, NULL, NULL);
+    store->maintenance_deadline = deadline_new("ChainPruning", NULL, NULL, NULL);
     return store;
 }
 
 void blockstore_free(struct blockstore *store)
 {
-    bool ran = store->keeper_started; /* so `recent` is whole */
+    bool ran = store->maintenance_started; /* so `recent` is whole */
     lmdb_batch_stop(store);
-    keeper_stop(store);
+    maintenance_stop(store);
     if (ran && store->pin)
         lmdb_ids_leave(store);
     struct err err;
@@ -81,10 +81,10 @@ void blockstore_free(struct blockstore *store)
     pthread_mutex_destroy(&store->filter_lock);
     pthread_cond_destroy(&store->pool_changed);
     pthread_mutex_destroy(&store->commit_lock);
-    pthread_mutex_destroy(&store->keeper_lock);
+    pthread_mutex_destroy(&store->maintenance_lock);
     pthread_mutex_destroy(&store->checkpoint_lock);
-    pthread_cond_destroy(&store->keeper_wake);
-    deadline_free(store->keeper_deadline);
+    pthread_cond_destroy(&store->maintenance_wake);
+    deadline_free(store->maintenance_deadline);
     free(store->dir);
     free(store);
 }
@@ -208,7 +208,7 @@ static int pin_opened(struct blockstore *store, uint64_t saved_txn, struct err *
 {
     MDB_envinfo info;
     mdb_env_info(store->env, &info);
-    return keeper_pin_first(store, saved_txn && info.me_last_txnid == saved_txn, err);
+    return maintenance_pin_first(store, saved_txn && info.me_last_txnid == saved_txn, err);
 }
 
 /* Reads the head; *found: there is one. */
@@ -347,10 +347,10 @@ static int open_writable(struct blockstore *store, struct err *err)
     if (!rc)
         rc = open_log(store, err);
     if (!rc)
-        rc = set_aside_adopt(store, err);
+        rc = salvage_adopt(store, err);
     if (!rc)
         rc = lmdb_batch_start(store, err);
-    return rc < 0 ? rc : keeper_start(store, err);
+    return rc < 0 ? rc : maintenance_start(store, err);
 }
 
 /* Whether reading needs a recovery first: nobody writes, and LMDB's pages may be mixed. */

@@ -139,10 +139,10 @@ struct blockstore {
 
     /* The keeper: a thread that makes checkpoints, prepares segments and prunes. */
     pthread_t keeper;
-    bool keeper_started;
-    pthread_mutex_t keeper_lock;
-    pthread_cond_t keeper_wake;
-    struct deadline *keeper_deadline;
+    bool maintenance_started;
+    pthread_mutex_t maintenance_lock;
+    pthread_cond_t maintenance_wake;
+    struct deadline *maintenance_deadline;
     _Atomic bool stopping;
     bool dirty;                 /* something was committed since the last checkpoint */
     int64_t dirty_since_us;     /* monotonic */
@@ -288,7 +288,7 @@ void blockstore_free(struct blockstore *store);
 int import_complete(int dir_fd, struct err *err);
 
 /* salvage.c: what was saved of a store that was damaged becomes orphans of this one. */
-int set_aside_adopt(struct blockstore *store, struct err *err);
+int salvage_adopt(struct blockstore *store, struct err *err);
 /* blockstore_write.c; the committing thread. Whether a record is the last of the log, and synced. */
 bool blockstore_is_synced(const struct blockstore *store, const struct log_place *place);
 /* One orphan, durably. */
@@ -332,14 +332,14 @@ int lmdb_batch_settle(struct blockstore *store, struct err *err);
 void lmdb_batch_stop(struct blockstore *store);
 
 /* maintenance.c */
-int keeper_start(struct blockstore *store, struct err *err);
-void keeper_stop(struct blockstore *store);
-void keeper_note_commit(struct blockstore *store, uint64_t log_bytes);
-void keeper_note_failure(struct blockstore *store);
+int maintenance_start(struct blockstore *store, struct err *err);
+void maintenance_stop(struct blockstore *store);
+void maintenance_note_commit(struct blockstore *store, uint64_t log_bytes);
+void maintenance_note_failure(struct blockstore *store);
 /* ERR_IO when the state is lost. */
-int keeper_check(struct blockstore *store, struct err *err);
+int maintenance_check(struct blockstore *store, struct err *err);
 /* Pins what is in LMDB now as a checkpoint, and saves it unless `saved` says that the file is of this state.
  */
-int keeper_pin_first(struct blockstore *store, bool saved, struct err *err);
+int maintenance_pin_first(struct blockstore *store, bool saved, struct err *err);
 
 #endif

@@ -179,7 +179,7 @@ int blockstore_replay(void *arg, const struct blocklog_record *found, struct err
         rc = replay_note(store, &place, err);
     if (!rc) {
         store->final_height = store->head.final;
-        keeper_note_commit(store, found->len);
+        maintenance_note_commit(store, found->len);
     }
     return rc;
 }

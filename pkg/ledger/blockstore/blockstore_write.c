@@ -18,7 +18,7 @@ static int begin(struct blockstore *store, enum log_record_type type, const void
                              {.iov_base = (void *)bytes, .iov_len = len}};
     int skip = type == LOG_RECORD_BLOCK;
     bool may_wait = skip || type == LOG_RECORD_TENTATIVE || type == LOG_RECORD_NOTE;
-    int rc = keeper_check(store, err);
+    int rc = maintenance_check(store, err);
     if (!rc)
         rc = may_wait ? lmdb_batch_make_room(store, err) : lmdb_batch_settle(store, err);
     if (rc < 0)
@@ -43,13 +43,13 @@ static int settle(struct blockstore *store, int rc, size_t len)
 {
     struct err err;
     if (!rc) {
-        keeper_note_commit(store, len);
+        maintenance_note_commit(store, len);
         return 0;
     }
     if (blocklog_undo(store->log, &err) < 0)
         log_error("blockstore", "%s", err.message);
     if (store->ahead)
-        keeper_note_failure(store);
+        maintenance_note_failure(store);
     return rc;
 }
 
@@ -184,7 +184,7 @@ int blockstore_finalize(struct blockstore *store, uint64_t height, struct err *e
     if (height <= store->final_height)
         return 0;
     store->final_height = height;
-    keeper_note_commit(store, 0);
+    maintenance_note_commit(store, 0);
     return 0;
 }
 

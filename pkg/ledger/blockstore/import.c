@@ -373,7 +373,7 @@ static int make_store(struct blockstore_import *import, struct err *err)
     if (!rc)
         rc = put_all(&making, err);
     if (!rc)
-        rc = keeper_pin_first(making.store, false, err);
+        rc = maintenance_pin_first(making.store, false, err);
     if (!rc)
         rc = make_log(&making, dir, err);
     claim_sums_free(&making.claims);

@@ -74,7 +74,7 @@ static int write_blocks(struct blockstore *store, struct late_block **blocks, si
         return rc;
     if (count)
         lmdb_pool_uncover(store, blocks[count - 1]->header.height);
-    keeper_note_commit(store, bytes);
+    maintenance_note_commit(store, bytes);
     return 0;
 }
 

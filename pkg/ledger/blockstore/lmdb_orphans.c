@@ -394,7 +394,7 @@ int blockstore_orphan_done(struct blockstore *store, uint64_t number, struct err
         return 0; /* it came to be on the chain */
     if (rc)
         return lmdb_error(err, rc, "write to the state store");
-    keeper_note_commit(store, 0);
+    maintenance_note_commit(store, 0);
     return 0;
 }
 

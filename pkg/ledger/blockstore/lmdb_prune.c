@@ -63,7 +63,7 @@ struct step {
     MDB_txn *txn;
     struct forgetting next; /* holds once txn is committed */
     bool changed;
-    struct trails trails;
+    struct retained_ids trails;
 };
 
 static int trails_get(struct step *step)
@@ -72,19 +72,19 @@ static int trails_get(struct step *step)
     int rc = mdb_get(step->txn, step->store->dbs.meta, &key, &value);
     if (rc)
         return rc == MDB_NOTFOUND ? 0 : rc;
-    return trails_decode(&step->trails, value.mv_data, value.mv_size) ? 0 : MDB_CORRUPTED;
+    return retained_ids_decode(&step->trails, value.mv_data, value.mv_size) ? 0 : MDB_CORRUPTED;
 }
 
 static int trails_put(struct step *step)
 {
     buf_auto struct buf bytes = BUF_INIT;
-    trails_encode(&bytes, &step->trails);
+    retained_ids_encode(&bytes, &step->trails);
     MDB_val key = lmdb_val("trails", 6), value = lmdb_val(buf_str(&bytes), bytes.len);
     return mdb_put(step->txn, step->store->dbs.meta, &key, &value, 0);
 }
 
 /* Who was removed does not come back. */
-static void keep_members(struct step *step)
+static void replication_members(struct step *step)
 {
     struct blockstore *store = step->store;
     buf_auto struct buf keys = BUF_INIT;
@@ -93,7 +93,7 @@ static void keep_members(struct step *step)
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     store->options.members(snapshot, &keys);
     lmdb_snapshot_end(snapshot);
-    trails_keep(&step->trails, (const uint8_t *)keys.data, keys.len / TX_KEY_SIZE);
+    retained_ids_keep(&step->trails, (const uint8_t *)keys.data, keys.len / TX_KEY_SIZE);
 }
 
 static int forget_header(struct step *step, uint64_t height)
@@ -104,7 +104,7 @@ static int forget_header(struct step *step, uint64_t height)
     if (lmdb_block_get(step->store, step->txn, height, &block, NULL) ||
         block_header_decode(&header, block.header, sizeof(block.header), NULL))
         return MDB_CORRUPTED;
-    trails_pass(&step->trails, &header);
+    retained_ids_pass(&step->trails, &header);
     bytes_put64_be(height_be, height);
     MDB_val key = lmdb_val(height_be, 8);
     return mdb_del(step->txn, step->store->dbs.blocks, &key, NULL);
@@ -118,7 +118,7 @@ static int forget_headers(struct step *step)
     for (int i = 0; !rc && i < STEP_HEADERS && first < step->next.first; i++)
         rc = forget_header(step, first++);
     if (!rc && first >= step->next.first) {
-        keep_members(step);
+        replication_members(step);
         step->next.stage = FORGET_IDS;
     }
     step->changed = true;
@@ -146,7 +146,7 @@ static int find_old_ids(struct step *step, struct buf *ids)
             break;
         }
         uint64_t height = bytes_get64(value.mv_data);
-        if (height < first && !trails_cover(&step->trails, height))
+        if (height < first && !retained_ids_cover(&step->trails, height))
             buf_append(ids, key.mv_data, HASH_SIZE);
     }
     mdb_cursor_close(cursor);
@@ -193,7 +193,7 @@ static int commit_step(struct step *step, struct err *err)
 {
     static int (*const stages[])(struct step *) = {
         [FORGET_HEADERS] = forget_headers, [FORGET_IDS] = forget_ids, [FORGET_OTHERS] = forget_others};
-    int rc = keeper_check(step->store, err);
+    int rc = maintenance_check(step->store, err);
     if (rc || (rc = lmdb_writable(step->store, err)))
         return rc;
     rc = mdb_txn_begin(step->store->env, NULL, 0, &step->txn);
@@ -220,6 +220,6 @@ int lmdb_forget_step(struct blockstore *store, struct err *err)
         log_info("blockstore", "pruned the headers and ids of old blocks");
     store->forgetting = step->next;
     if (step->changed)
-        keeper_note_commit(store, 0);
+        maintenance_note_commit(store, 0);
     return 0;
 }

@@ -3,7 +3,7 @@
  * forgets their blocks. It sleeps without a timer while nothing changes, so an idle node writes nothing and
  * wakes nobody.
  *
- * Locks, in this order: checkpoint_lock, commit_lock, keeper_lock.
+ * Locks, in this order: checkpoint_lock, commit_lock, maintenance_lock.
  */
 #include "base/thread.h"
 #include "blockstore/blocklog_segment.h"
@@ -91,7 +91,7 @@ static int write_out_gently(struct blockstore *store)
     return rc;
 }
 
-int keeper_check(struct blockstore *store, struct err *err)
+int maintenance_check(struct blockstore *store, struct err *err)
 {
     return store->lost
                ? err_set(err, ERR_IO,
@@ -183,7 +183,7 @@ static int complete_or_distrust(struct blockstore *store, const struct checkpoin
         return rc;
     struct err why;
     log_error("blockstore", "%s", err ? err->message : "the state is lost");
-    keeper_check(store, &why);
+    maintenance_check(store, &why);
     log_error("blockstore", "%s", why.message);
     return checkpoint_distrust(store->dir_fd, err);
 }
@@ -194,12 +194,12 @@ int blockstore_checkpoint(struct blockstore *store, struct err *err)
     MDB_txn *pin;
     pthread_mutex_lock(&store->checkpoint_lock);
     pthread_mutex_lock(&store->commit_lock);
-    pthread_mutex_lock(&store->keeper_lock);
+    pthread_mutex_lock(&store->maintenance_lock);
     bool due = store->dirty, ahead = store->ahead || store->lost;
     store->dirty = false;
     store->dirty_bytes = 0;
     store->urgent = false;
-    pthread_mutex_unlock(&store->keeper_lock);
+    pthread_mutex_unlock(&store->maintenance_lock);
     int rc = due && !ahead ? save_final(store, err) : 0;
     if (due && !ahead && !rc)
         rc = capture(store, &checkpoint, &pin, err);
@@ -208,17 +208,17 @@ int blockstore_checkpoint(struct blockstore *store, struct err *err)
         rc = ahead ? checkpoint_distrust(store->dir_fd, err)
                    : complete_or_distrust(store, &checkpoint, pin, err);
     if (rc < 0) {
-        pthread_mutex_lock(&store->keeper_lock);
+        pthread_mutex_lock(&store->maintenance_lock);
         store->dirty = true;
         store->dirty_since_us = clock_mono_us();
-        pthread_mutex_unlock(&store->keeper_lock);
+        pthread_mutex_unlock(&store->maintenance_lock);
     }
     pthread_mutex_unlock(&store->checkpoint_lock);
     checkpoint_free(&checkpoint);
     return rc;
 }
 
-int keeper_pin_first(struct blockstore *store, bool saved, struct err *err)
+int maintenance_pin_first(struct blockstore *store, bool saved, struct err *err)
 {
     struct checkpoint checkpoint = {0};
     MDB_txn *pin;
@@ -293,11 +293,11 @@ static uint64_t grown_bytes(struct blockstore *store)
     return info.me_last_pgno > pages ? (info.me_last_pgno - pages) * store->page_size : 0;
 }
 
-void keeper_note_commit(struct blockstore *store, uint64_t log_bytes)
+void maintenance_note_commit(struct blockstore *store, uint64_t log_bytes)
 {
     uint64_t grown = grown_bytes(store);
     bool work = blocklog_wants_next(store->log) || store->head_time_us >= store->prune_at_us;
-    pthread_mutex_lock(&store->keeper_lock);
+    pthread_mutex_lock(&store->maintenance_lock);
     bool wake = !store->dirty;
     if (!store->dirty)
         store->dirty_since_us = clock_mono_us();
@@ -307,29 +307,29 @@ void keeper_note_commit(struct blockstore *store, uint64_t log_bytes)
     wake |= store->urgent || (work && !store->work);
     store->work |= work;
     if (wake)
-        deadline_tighten(store->keeper_deadline, clock_mono_us() + CHORE_LIMIT_US);
-    pthread_mutex_unlock(&store->keeper_lock);
+        deadline_tighten(store->maintenance_deadline, clock_mono_us() + CHORE_LIMIT_US);
+    pthread_mutex_unlock(&store->maintenance_lock);
     if (wake)
-        pthread_cond_signal(&store->keeper_wake);
+        pthread_cond_signal(&store->maintenance_wake);
 }
 
-void keeper_note_failure(struct blockstore *store)
+void maintenance_note_failure(struct blockstore *store)
 {
-    pthread_mutex_lock(&store->keeper_lock);
+    pthread_mutex_lock(&store->maintenance_lock);
     store->dirty = store->urgent = true;
-    pthread_mutex_unlock(&store->keeper_lock);
-    pthread_cond_signal(&store->keeper_wake);
+    pthread_mutex_unlock(&store->maintenance_lock);
+    pthread_cond_signal(&store->maintenance_wake);
 }
 
 /* Waits until something may be due: without limit when all is clean. */
-static void keeper_sleep(struct blockstore *store, int64_t until_us)
+static void maintenance_sleep(struct blockstore *store, int64_t until_us)
 {
     if (until_us == INT64_MAX) {
-        pthread_cond_wait(&store->keeper_wake, &store->keeper_lock);
+        pthread_cond_wait(&store->maintenance_wake, &store->maintenance_lock);
         return;
     }
     struct timespec until = {.tv_sec = until_us / 1000000, .tv_nsec = until_us % 1000000 * 1000};
-    pthread_cond_timedwait(&store->keeper_wake, &store->keeper_lock, &until);
+    pthread_cond_timedwait(&store->maintenance_wake, &store->maintenance_lock, &until);
 }
 
 /* When a burst of writes is over, what it took of the heap goes back as well, whichever threads and
@@ -339,13 +339,13 @@ static void give_memory_back(struct blockstore *store)
 {
     if (store->dirty || store->stopping)
         return;
-    pthread_mutex_unlock(&store->keeper_lock);
+    pthread_mutex_unlock(&store->maintenance_lock);
     mem_trim();
-    pthread_mutex_lock(&store->keeper_lock);
+    pthread_mutex_lock(&store->maintenance_lock);
 }
 
-/* The keeper's chores. Each is done without keeper_lock, and returns the time before which it is not done
- * again. */
+/* The keeper's chores. Each is done without maintenance_lock, and returns the time before which it is not
+ * done again. */
 
 static int64_t tend_log(struct blockstore *store)
 {
@@ -387,9 +387,9 @@ static int64_t tend_indexes(struct blockstore *store)
 
 static int64_t unlocked(struct blockstore *store, int64_t (*chore)(struct blockstore *))
 {
-    pthread_mutex_unlock(&store->keeper_lock);
+    pthread_mutex_unlock(&store->maintenance_lock);
     int64_t not_before = chore(store);
-    pthread_mutex_lock(&store->keeper_lock);
+    pthread_mutex_lock(&store->maintenance_lock);
     return not_before;
 }
 
@@ -401,17 +401,17 @@ static int64_t checkpoint_due(const struct blockstore *store, int64_t not_before
     return due > not_before ? due : not_before;
 }
 
-static void *keeper_run(void *arg)
+static void *maintenance_run(void *arg)
 {
     struct blockstore *store = arg;
     int64_t work_not_before = 0, checkpoint_not_before = 0, step_not_before = 0;
-    pthread_mutex_lock(&store->keeper_lock);
+    pthread_mutex_lock(&store->maintenance_lock);
     while (!store->stopping) {
         int64_t now = clock_mono_us(), checkpoint_at = checkpoint_due(store, checkpoint_not_before);
         int64_t step_at = store->forgetting.stage == FORGET_NOTHING ? INT64_MAX : step_not_before;
         int64_t work_at = store->work ? work_not_before : INT64_MAX;
         int64_t next = MIN(work_at, MIN(checkpoint_at, step_at));
-        deadline_set(store->keeper_deadline,
+        deadline_set(store->maintenance_deadline,
                      next == INT64_MAX ? DEADLINE_NONE : MAX(next, now) + CHORE_LIMIT_US);
         if (work_at <= now) {
             store->work = false;
@@ -422,29 +422,29 @@ static void *keeper_run(void *arg)
         } else if (step_at <= now) {
             step_not_before = unlocked(store, tend_indexes);
         } else {
-            keeper_sleep(store, next);
+            maintenance_sleep(store, next);
         }
     }
-    pthread_mutex_unlock(&store->keeper_lock);
+    pthread_mutex_unlock(&store->maintenance_lock);
     return NULL;
 }
 
-int keeper_start(struct blockstore *store, struct err *err)
+int maintenance_start(struct blockstore *store, struct err *err)
 {
     store->prune_at_us = INT64_MIN; /* looked at after the first commit */
-    int rc = thread_start(&store->keeper, THREAD("store-keeper"), keeper_run, store, err);
-    store->keeper_started = !rc;
+    int rc = thread_start(&store->keeper, THREAD("store-keeper"), maintenance_run, store, err);
+    store->maintenance_started = !rc;
     return rc;
 }
 
-void keeper_stop(struct blockstore *store)
+void maintenance_stop(struct blockstore *store)
 {
-    if (!store->keeper_started)
+    if (!store->maintenance_started)
         return;
-    pthread_mutex_lock(&store->keeper_lock);
+    pthread_mutex_lock(&store->maintenance_lock);
     store->stopping = true;
-    pthread_cond_signal(&store->keeper_wake);
-    pthread_mutex_unlock(&store->keeper_lock);
+    pthread_cond_signal(&store->maintenance_wake);
+    pthread_mutex_unlock(&store->maintenance_lock);
     pthread_join(store->keeper, NULL);
-    store->keeper_started = false;
+    store->maintenance_started = false;
 }

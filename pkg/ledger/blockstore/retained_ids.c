@@ -7,7 +7,7 @@
 
 #define TRAIL_SIZE (TX_KEY_SIZE + 3 * 8)
 
-static struct trail *place_of(struct trails *trails, const uint8_t producer[TX_KEY_SIZE])
+static struct trail *place_of(struct retained_ids *trails, const uint8_t producer[TX_KEY_SIZE])
 {
     struct trail *oldest = trails->items;
     for (struct trail *trail = trails->items; trail < trails->items + trails->count; trail++) {
@@ -16,10 +16,10 @@ static struct trail *place_of(struct trails *trails, const uint8_t producer[TX_K
         if (trail->made < oldest->made)
             oldest = trail;
     }
-    return trails->count < TRAILS_MAX ? &trails->items[trails->count++] : oldest;
+    return trails->count < RETAINED_IDS_MAX ? &trails->items[trails->count++] : oldest;
 }
 
-void trails_pass(struct trails *trails, const struct block_header *header)
+void retained_ids_pass(struct retained_ids *trails, const struct block_header *header)
 {
     for (struct trail *trail = trails->items; trail < trails->items + trails->count; trail++) {
         if (trail->after >= TRAIL_AFTER)
@@ -40,7 +40,7 @@ static bool is_among(const uint8_t key[TX_KEY_SIZE], const uint8_t *keys, size_t
     return false;
 }
 
-void trails_keep(struct trails *trails, const uint8_t *keys, size_t count)
+void retained_ids_keep(struct retained_ids *trails, const uint8_t *keys, size_t count)
 {
     size_t kept = 0;
     for (size_t i = 0; i < trails->count; i++)
@@ -49,7 +49,7 @@ void trails_keep(struct trails *trails, const uint8_t *keys, size_t count)
     trails->count = kept;
 }
 
-bool trails_cover(const struct trails *trails, uint64_t height)
+bool retained_ids_cover(const struct retained_ids *trails, uint64_t height)
 {
     for (const struct trail *trail = trails->items; trail < trails->items + trails->count; trail++)
         if (height + TRAIL_BEFORE >= trail->made && height <= trail->until)
@@ -57,7 +57,7 @@ bool trails_cover(const struct trails *trails, uint64_t height)
     return false;
 }
 
-void trails_encode(struct buf *out, const struct trails *trails)
+void retained_ids_encode(struct buf *out, const struct retained_ids *trails)
 {
     for (const struct trail *trail = trails->items; trail < trails->items + trails->count; trail++) {
         buf_append(out, trail->producer, TX_KEY_SIZE);
@@ -67,9 +67,9 @@ void trails_encode(struct buf *out, const struct trails *trails)
     }
 }
 
-bool trails_decode(struct trails *out, const void *bytes, size_t len)
+bool retained_ids_decode(struct retained_ids *out, const void *bytes, size_t len)
 {
-    if (len % TRAIL_SIZE || len / TRAIL_SIZE > TRAILS_MAX)
+    if (len % TRAIL_SIZE || len / TRAIL_SIZE > RETAINED_IDS_MAX)
         return false;
     struct wire_reader in = wire_reader(bytes, len);
     out->count = len / TRAIL_SIZE;

@@ -7,15 +7,15 @@
  * around the newest forgotten block of its making: that moves on with those who are there, and stays with who
  * is not.
  */
-#ifndef KATENA_BLOCKSTORE_TRAILS_H
-#define KATENA_BLOCKSTORE_TRAILS_H
+#ifndef KATENA_BLOCKSTORE_RETAINED_IDS_H
+#define KATENA_BLOCKSTORE_RETAINED_IDS_H
 
 #include "base/buf.h"
 #include "chain/block.h"
 
-#define TRAIL_BEFORE 2048  /* blocks before that one */
-#define TRAIL_AFTER 131072 /* blocks and transactions behind it, together */
-#define TRAILS_MAX 512     /* then the oldest makes way */
+#define TRAIL_BEFORE 2048    /* blocks before that one */
+#define TRAIL_AFTER 131072   /* blocks and transactions behind it, together */
+#define RETAINED_IDS_MAX 512 /* then the oldest makes way */
 
 struct trail {
     uint8_t producer[TX_KEY_SIZE];
@@ -24,21 +24,21 @@ struct trail {
     uint64_t after; /* counted towards TRAIL_AFTER */
 };
 
-struct trails {
-    struct trail items[TRAILS_MAX];
+struct retained_ids {
+    struct trail items[RETAINED_IDS_MAX];
     size_t count;
 };
 
 /* A block is forgotten; they come in their order. */
-void trails_pass(struct trails *trails, const struct block_header *header);
+void retained_ids_pass(struct retained_ids *trails, const struct block_header *header);
 
 /* Drops those of all other producers. */
-void trails_keep(struct trails *trails, const uint8_t *keys, size_t count);
+void retained_ids_keep(struct retained_ids *trails, const uint8_t *keys, size_t count);
 
-bool trails_cover(const struct trails *trails, uint64_t height);
+bool retained_ids_cover(const struct retained_ids *trails, uint64_t height);
 
 /* Of each the key, then its numbers as u64. False: these are no trails. */
-void trails_encode(struct buf *out, const struct trails *trails);
-bool trails_decode(struct trails *out, const void *bytes, size_t len);
+void retained_ids_encode(struct buf *out, const struct retained_ids *trails);
+bool retained_ids_decode(struct retained_ids *out, const void *bytes, size_t len);
 
 #endif

@@ -193,7 +193,7 @@ static int adopt_all(struct blockstore *store, const struct buf *saved, struct e
     return rc;
 }
 
-int set_aside_adopt(struct blockstore *store, struct err *err)
+int salvage_adopt(struct blockstore *store, struct err *err)
 {
     buf_auto struct buf saved = BUF_INIT;
     if (store->head_time_us == INT64_MIN)

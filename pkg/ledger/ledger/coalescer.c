@@ -23,19 +23,19 @@ struct seen {
     uint64_t rv;        /* the newer one's; 0: it did not exist */
 };
 
-struct fold {
+struct coalescer {
     struct arena arena;
     struct bytemap map; /* key bytes -> place in seen */
     struct seen *seen;
     size_t count, cap, bytes;
 };
 
-struct fold *fold_new(void)
+struct coalescer *coalescer_new(void)
 {
-    return mem_zalloc(sizeof(struct fold));
+    return mem_zalloc(sizeof(struct coalescer));
 }
 
-void fold_free(struct fold *fold)
+void coalescer_free(struct coalescer *fold)
 {
     if (!fold)
         return;
@@ -45,13 +45,13 @@ void fold_free(struct fold *fold)
     free(fold);
 }
 
-static struct seen *seen_find(struct fold *fold, const struct buf *key)
+static struct seen *seen_find(struct coalescer *fold, const struct buf *key)
 {
     uint32_t place = bytemap_get(&fold->map, key->data, key->len);
     return place == BYTEMAP_NONE ? NULL : &fold->seen[place];
 }
 
-static struct seen *seen_add(struct fold *fold, const struct buf *key)
+static struct seen *seen_add(struct coalescer *fold, const struct buf *key)
 {
     if (fold->count == fold->cap) {
         fold->cap = fold->cap ? 2 * fold->cap : 64;
@@ -65,7 +65,7 @@ static struct seen *seen_add(struct fold *fold, const struct buf *key)
     return seen;
 }
 
-static struct record record_make(struct fold *fold, const struct state_object *object)
+static struct record record_make(struct coalescer *fold, const struct state_object *object)
 {
     buf_auto struct buf bytes = BUF_INIT;
     state_record_encode(&bytes, object);
@@ -73,7 +73,7 @@ static struct record record_make(struct fold *fold, const struct state_object *o
     return (struct record){arena_dup(&fold->arena, bytes.data, bytes.len), bytes.len};
 }
 
-void fold_note(struct fold *fold, const struct state_change *change)
+void coalescer_note(struct coalescer *fold, const struct state_change *change)
 {
     buf_auto struct buf key = BUF_INIT;
     key_encode(&key, &change->object.key);
@@ -86,11 +86,11 @@ void fold_note(struct fold *fold, const struct state_change *change)
     seen->rv = change->old.rv;
 }
 
-void fold_note_undone(struct fold *fold, const struct state_change *change)
+void coalescer_note_undone(struct coalescer *fold, const struct state_change *change)
 {
     buf_auto struct buf key = BUF_INIT;
     key_encode(&key, &change->object.key);
-    fold_note(fold, change);
+    coalescer_note(fold, change);
     struct seen *seen = seen_find(fold, &key);
     if (!change->has_old || change->old.rv <= seen->rv)
         return;
@@ -98,7 +98,7 @@ void fold_note_undone(struct fold *fold, const struct state_change *change)
     seen->rv = change->old.rv;
 }
 
-size_t fold_bytes(const struct fold *fold)
+size_t coalescer_bytes(const struct coalescer *fold)
 {
     return fold->bytes;
 }
@@ -148,8 +148,9 @@ static int compare_changes(const void *a, const void *b)
     return (x_rv > y_rv) - (x_rv < y_rv);
 }
 
-int fold_difference(struct fold *fold, const struct state_store_ops *ops, struct state_snapshot *snapshot,
-                    uint64_t told_rv, fold_fn fn, void *arg, struct err *err)
+int coalescer_difference(struct coalescer *fold, const struct state_store_ops *ops,
+                         struct state_snapshot *snapshot, uint64_t told_rv, fold_fn fn, void *arg,
+                         struct err *err)
 {
     struct difference d = {.told_rv = told_rv};
     d.changes = mem_calloc(2 * fold->count + 1, sizeof(*d.changes));
@@ -184,7 +185,8 @@ static const struct record *seen_last(const struct seen *seen)
 }
 
 /* Each as its lengths, its key with a NUL, and its record. */
-void fold_copy_told(const struct fold *fold, const void *prefix, size_t prefix_len, struct buf *out)
+void coalescer_copy_published(const struct coalescer *fold, const void *prefix, size_t prefix_len,
+                              struct buf *out)
 {
     for (size_t i = 0; i < fold->count; i++) {
         const struct seen *seen = &fold->seen[i];
@@ -198,7 +200,7 @@ void fold_copy_told(const struct fold *fold, const void *prefix, size_t prefix_l
     }
 }
 
-void fold_read_told(const struct buf *copy, fold_told_fn fn, void *arg)
+void coalescer_read_published(const struct buf *copy, fold_told_fn fn, void *arg)
 {
     for (const char *p = copy->data; p && p < copy->data + copy->len;) {
         struct state_object object;

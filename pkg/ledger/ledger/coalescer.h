@@ -2,39 +2,41 @@
  * What subscribers have not been told yet, folded: for each object that changed, how they last saw it. While
  * blocks are exchanged for others the state goes back and forth; told is only the difference that is left.
  */
-#ifndef KATENA_LEDGER_FOLD_H
-#define KATENA_LEDGER_FOLD_H
+#ifndef KATENA_LEDGER_COALESCER_H
+#define KATENA_LEDGER_COALESCER_H
 
 #include "base/buf.h"
 #include "state/state_store.h"
 
-struct fold;
+struct coalescer;
 
-struct fold *fold_new(void);
-void fold_free(struct fold *fold); /* takes NULL */
+struct coalescer *coalescer_new(void);
+void coalescer_free(struct coalescer *fold); /* takes NULL */
 
 /* A change, of a block or of a block undone, that subscribers are not told. */
-void fold_note(struct fold *fold, const struct state_change *change);
+void coalescer_note(struct coalescer *fold, const struct state_change *change);
 
 /* The same of a block undone. Where one switch follows another, what it takes back may be newer than what
  * subscribers saw, and somebody may have read it meanwhile: it counts as seen then. */
-void fold_note_undone(struct fold *fold, const struct state_change *change);
+void coalescer_note_undone(struct coalescer *fold, const struct state_change *change);
 
-size_t fold_bytes(const struct fold *fold);
+size_t coalescer_bytes(const struct coalescer *fold);
 
 /* Calls fn once with the changes that lead from what subscribers saw to a snapshot: deletions with the
  * resourceVersion told_rv, then the others ascending by resourceVersion. An object that is as it was is not
  * among them; one that is another object of the same name is deleted and added. */
 typedef void (*fold_fn)(void *arg, const struct state_change *changes, size_t count);
-int fold_difference(struct fold *fold, const struct state_store_ops *ops, struct state_snapshot *snapshot,
-                    uint64_t told_rv, fold_fn fn, void *arg, struct err *err);
+int coalescer_difference(struct coalescer *fold, const struct state_store_ops *ops,
+                         struct state_snapshot *snapshot, uint64_t told_rv, fold_fn fn, void *arg,
+                         struct err *err);
 
 /* Copies how the objects whose key bytes begin with prefix were last seen, by subscribers or readers, for
- * fold_read_told. */
-void fold_copy_told(const struct fold *fold, const void *prefix, size_t prefix_len, struct buf *out);
+ * coalescer_read_published. */
+void coalescer_copy_published(const struct coalescer *fold, const void *prefix, size_t prefix_len,
+                              struct buf *out);
 
 /* object NULL: not at all. */
 typedef void (*fold_told_fn)(void *arg, const void *key, size_t key_len, const struct state_object *object);
-void fold_read_told(const struct buf *copy, fold_told_fn fn, void *arg);
+void coalescer_read_published(const struct buf *copy, fold_told_fn fn, void *arg);
 
 #endif

@@ -93,7 +93,7 @@ struct held_answer {
 
 /* From the first block that is abandoned until subscribers are told. */
 struct hold {
-    struct fold *fold;           /* NULL: nothing is held */
+    struct coalescer *fold;      /* NULL: nothing is held */
     int64_t begun_us, latest_us; /* monotonic; told by the latter in any case */
     bool switched;               /* the new branch is whole */
     bool moved;                  /* it has come nearer to its end since the last look */

@@ -59,9 +59,9 @@ void ledger_mark_undone(struct ledger *ledger, const struct state_change *change
     pthread_mutex_lock(&ledger->told_lock);
     prolong(ledger);
     if (marks_undo(&ledger->marks, change, ledger->undone_rv, ledger->hold.number))
-        fold_note_undone(ledger->hold.fold, change);
+        coalescer_note_undone(ledger->hold.fold, change);
     else
-        fold_note(ledger->hold.fold, change);
+        coalescer_note(ledger->hold.fold, change);
     atomic_store(&ledger->has_marks, true);
     pthread_mutex_unlock(&ledger->told_lock);
 }
@@ -371,8 +371,8 @@ bool ledger_told(struct ledger *ledger, const void *prefix, size_t prefix_len, s
     bool held = ledger->hold.fold != NULL;
     *told = (struct ledger_told){ledger->told_rv, ledger->hold.fork_rv};
     if (held)
-        fold_copy_told(ledger->hold.fold, prefix, prefix_len, &copy);
+        coalescer_copy_published(ledger->hold.fold, prefix, prefix_len, &copy);
     pthread_mutex_unlock(&ledger->told_lock);
-    fold_read_told(&copy, fn, arg);
+    coalescer_read_published(&copy, fn, arg);
     return held;
 }

@@ -74,7 +74,7 @@ static void hold_begin(struct ledger *ledger, uint64_t fork_rv)
     pthread_mutex_lock(&ledger->told_lock);
     if (!hold->fold) {
         *hold = (struct hold){
-            .fold = fold_new(), .begun_us = now, .answers_us = now + ANSWERS_US, .fork_rv = fork_rv};
+            .fold = coalescer_new(), .begun_us = now, .answers_us = now + ANSWERS_US, .fork_rv = fork_rv};
         hold->number = ++ledger->holds;
         hold->last = &hold->first;
         branch--; /* even to odd; from odd to odd otherwise */
@@ -139,13 +139,13 @@ static void hold_end(struct ledger *ledger)
     struct delivery d = {ledger, head.header.height, ops->snapshot_rv(snapshot)};
     atomic_fetch_add(&ledger->branch, 1);
     if (!rc)
-        rc = fold_difference(hold.fold, ops, snapshot, ledger->told_rv, on_difference, &d, &err);
+        rc = coalescer_difference(hold.fold, ops, snapshot, ledger->told_rv, on_difference, &d, &err);
     if (rc < 0) {
         log_error("ledger", "cannot determine what a reorg changed: %s", err.message);
         notify(ledger, d.height, d.head_rv, NULL, 0);
     }
     ops->snapshot_end(snapshot);
-    fold_free(hold.fold);
+    coalescer_free(hold.fold);
     if (atomic_load(&ledger->final_count))
         ledger_finals_check(ledger, clock_mono_us());
     give_held_answers(ledger, hold.first);
@@ -217,10 +217,10 @@ static void tell(struct ledger *ledger, const struct state_update *update)
     }
     pthread_mutex_lock(&ledger->told_lock);
     for (size_t i = 0; i < update->change_count; i++)
-        fold_note(ledger->hold.fold, &update->changes[i]);
+        coalescer_note(ledger->hold.fold, &update->changes[i]);
     pthread_mutex_unlock(&ledger->told_lock);
     ledger->hold.moved |= !ledger->hold.switched || consensus_behind(ledger->core);
-    if (fold_bytes(ledger->hold.fold) > FOLD_BYTES_MAX)
+    if (coalescer_bytes(ledger->hold.fold) > FOLD_BYTES_MAX)
         hold_end(ledger);
 }
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-struct roster ledger_roster(struct ledger *ledger)
+struct member_view ledger_roster(struct ledger *ledger)
 {
     const struct state_store_ops *ops = blockstore_ops();
     mem_auto struct registry_validator *registry = NULL;
@@ -17,12 +17,12 @@ struct roster ledger_roster(struct ledger *ledger)
 
     size_t count = consensus_validators(ledger->core, NULL, 0);
     mem_auto struct consensus_validator *found = mem_calloc(count, sizeof(*found));
-    struct roster roster = {.members = mem_calloc(count, sizeof(*roster.members)),
-                            .count = consensus_validators(ledger->core, found, count),
-                            .quorum = consensus_quorum(ledger->core),
-                            .given_up = ledger->stuck_said};
+    struct member_view roster = {.members = mem_calloc(count, sizeof(*roster.members)),
+                                 .count = consensus_validators(ledger->core, found, count),
+                                 .quorum = consensus_quorum(ledger->core),
+                                 .given_up = ledger->stuck_said};
     for (size_t i = 0; i < count; i++) {
-        struct roster_member *member = &roster.members[i];
+        struct member_view_member *member = &roster.members[i];
         const struct registry_validator *v = registry_find(registry, registered, found[i].key);
         memcpy(member->key, found[i].key, TX_KEY_SIZE);
         snprintf(member->name, sizeof(member->name), "%s", v ? v->name : "");

@@ -1,11 +1,11 @@
 /* The members and finality, for callbacks of the ledger, which must not wait for the core. */
-#ifndef KATENA_LEDGER_ROSTER_H
-#define KATENA_LEDGER_ROSTER_H
+#ifndef KATENA_LEDGER_MEMBER_VIEW_H
+#define KATENA_LEDGER_MEMBER_VIEW_H
 
 #include "ledger/ledger.h"
 #include "validator/registry.h"
 
-struct roster_member {
+struct member_view_member {
     char name[REGISTRY_NAME_MAX]; /* "": the first node, before it has registered */
     uint8_t key[TX_KEY_SIZE];
     bool self, acting, live;
@@ -13,15 +13,15 @@ struct roster_member {
     uint64_t common_height; /* the newest block of this node's branch that it has acknowledged */
 };
 
-struct roster {
-    struct roster_member *members; /* registered at the head; the caller frees them */
+struct member_view {
+    struct member_view_member *members; /* registered at the head; the caller frees them */
     size_t count;
     uint32_t quorum;
     bool given_up; /* this node has asked the others to count it as down, for its disk */
 };
 
 /* Only in a callback of the ledger, or of ledger_with_core. */
-struct roster ledger_roster(struct ledger *ledger);
+struct member_view ledger_roster(struct ledger *ledger);
 
 /* Runs fn like a callback of the ledger, and waits for it. Not from such a callback. */
 void ledger_with_core(struct ledger *ledger, void (*fn)(void *arg), void *arg);

@@ -51,7 +51,7 @@ bool contact_is_direct(const struct contact *contact)
     return contact->conn && !contact->conn->relay;
 }
 
-bool book_misses(const struct peers *peers)
+bool address_book_misses(const struct peers *peers)
 {
     for (const struct contact *contact = peers->contacts; contact; contact = contact->next)
         if (!contact_is_direct(contact))
@@ -208,7 +208,7 @@ static bool contact_in_use(const struct peers *peers, const struct contact *cont
     return false;
 }
 
-void book_recheck(struct peers *peers)
+void address_book_recheck(struct peers *peers)
 {
     int64_t now = clock_mono_us();
     struct contact **at = &peers->contacts;
@@ -229,7 +229,7 @@ void book_recheck(struct peers *peers)
     net_rearm(peers);
 }
 
-void book_free(struct peers *peers)
+void address_book_free(struct peers *peers)
 {
     for (struct route *route = peers->routes, *next; route; route = next) {
         next = route->next;

@@ -132,7 +132,7 @@ static int64_t route_ready(struct peers *peers, struct route *route, int64_t now
     const char *reason;
     if (route->self || route->conn || (contact && contact_is_direct(contact)))
         return INT64_MAX; /* its end makes it due */
-    if (route->sources == ROUTE_HINT && !book_misses(peers))
+    if (route->sources == ROUTE_HINT && !address_book_misses(peers))
         return INT64_MAX;
     if (route->due_us > now_us)
         return route->due_us;

@@ -119,7 +119,7 @@ void peers_run_commands(struct peers *peers)
             command_learn(peers, command);
             break;
         case COMMAND_RECHECK:
-            book_recheck(peers);
+            address_book_recheck(peers);
             break;
         case COMMAND_STREAM:
             stream_open(peers, command->node.name, command->fd);
@@ -286,7 +286,7 @@ static void peers_free(struct peers *peers)
             close(command->fd);
         free(command);
     }
-    book_free(peers);
+    address_book_free(peers);
     pthread_mutex_destroy(&peers->lock);
     pthread_mutex_destroy(&peers->listener_lock);
     sodium_memzero(peers->secret_key, sizeof(peers->secret_key));

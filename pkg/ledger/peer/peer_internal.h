@@ -272,7 +272,7 @@ const char *contact_label(const struct contact *contact);
 const char *key_label(const uint8_t key[PEER_KEY_SIZE]);
 /* Whether it is connected, and not by way of another node; and whether any node is not. */
 bool contact_is_direct(const struct contact *contact);
-bool book_misses(const struct peers *peers);
+bool address_book_misses(const struct peers *peers);
 
 struct route *route_add(struct peers *peers, const char *text, struct contact *contact, unsigned source);
 /* The addresses of a node from one source are these and no others. */
@@ -284,8 +284,8 @@ bool routes_are_news(const struct peers *peers, const struct contact *contact);
 /* Those of a contact, at once. */
 void routes_hurry(struct peers *peers, const struct contact *contact, int64_t now_us);
 /* Nodes that are no longer allowed are closed, or forgotten. */
-void book_recheck(struct peers *peers);
-void book_free(struct peers *peers);
+void address_book_recheck(struct peers *peers);
+void address_book_free(struct peers *peers);
 
 /* ---- conn.c ---- */
 

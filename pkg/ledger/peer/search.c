@@ -94,7 +94,7 @@ void search_end(struct peers *peers)
 
 int64_t search_tick(struct peers *peers, int64_t now_us)
 {
-    if (!peers->searches || !book_misses(peers)) {
+    if (!peers->searches || !address_book_misses(peers)) {
         search_end(peers);
         return INT64_MAX;
     }

@@ -3,8 +3,8 @@
  * thread of its own, while the caller does something else. It cannot fail: what is not done here is done
  * later.
  */
-#ifndef KATENA_PEER_WARM_H
-#define KATENA_PEER_WARM_H
+#ifndef KATENA_PEER_TLS_WARMUP_H
+#define KATENA_PEER_TLS_WARMUP_H
 
 #include <pthread.h>
 #include <stdbool.h>

@@ -17,19 +17,19 @@ static int compare(const void *a, const void *b)
     return strcmp(((const struct holder *)a)->tenant, ((const struct holder *)b)->tenant);
 }
 
-static struct holder *find(const struct share *share, const char *tenant)
+static struct holder *find(const struct fair_share *share, const char *tenant)
 {
     struct holder **found = tfind(&(struct holder){.tenant = (char *)tenant}, &share->holders, compare);
     return found ? *found : NULL;
 }
 
-bool share_allows(const struct share *share, const char *tenant, int64_t more, int64_t size)
+bool fair_share_allows(const struct fair_share *share, const char *tenant, int64_t more, int64_t size)
 {
     const struct holder *holder = find(share, tenant);
     return (holder ? holder->held : 0) + more <= size - share->total;
 }
 
-void share_add(struct share *share, const char *tenant, int64_t change)
+void fair_share_add(struct fair_share *share, const char *tenant, int64_t change)
 {
     struct holder *holder = find(share, tenant);
     if (!holder) {

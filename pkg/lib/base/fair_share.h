@@ -4,20 +4,20 @@
  *
  * Not thread-safe. All zeros is an empty one, and one to which everything was returned owns no memory.
  */
-#ifndef KATENA_BASE_SHARE_H
-#define KATENA_BASE_SHARE_H
+#ifndef KATENA_BASE_FAIR_SHARE_H
+#define KATENA_BASE_FAIR_SHARE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-struct share {
+struct fair_share {
     int64_t total; /* held by all tenants */
     void *holders;
 };
 
 /* Whether the tenant may take `more` of a resource of this size. */
-bool share_allows(const struct share *share, const char *tenant, int64_t more, int64_t size);
+bool fair_share_allows(const struct fair_share *share, const char *tenant, int64_t more, int64_t size);
 /* Takes, without a check; or returns, if change is negative. tenant is copied. */
-void share_add(struct share *share, const char *tenant, int64_t change);
+void fair_share_add(struct fair_share *share, const char *tenant, int64_t change);
 
 #endif

@@ -21,7 +21,7 @@
 #define COMPLAINT_MAX 900 /* an Event has room for 1024 */
 #define NOT_RUN 127
 
-char *tool_find(const char *name)
+char *subprocess_find(const char *name)
 {
     mem_auto char *self = mem_strdup(child_installed());
     mem_auto char *dirs =
@@ -36,7 +36,7 @@ char *tool_find(const char *name)
     return NULL;
 }
 
-char *tool_find_data(const char *name)
+char *subprocess_find_data(const char *name)
 {
     mem_auto char *self = mem_strdup(child_installed());
     mem_auto char *path = mem_printf("%s/../share/katena/%s", dirname(self), name);
@@ -44,7 +44,7 @@ char *tool_find_data(const char *name)
 }
 
 /* In the child: nothing but system calls. */
-static void become(const struct tool_call *call, int output, int errors)
+static void become(const struct subprocess_call *call, int output, int errors)
 {
     sigset_t none;
     sigemptyset(&none);
@@ -63,7 +63,7 @@ static void become(const struct tool_call *call, int output, int errors)
 }
 
 /* False: it had to be ended. */
-static bool await_end(const struct tool_call *call, pid_t pid, int *status)
+static bool await_end(const struct subprocess_call *call, pid_t pid, int *status)
 {
     struct pollfd fds[] = {{(int)syscall(SYS_pidfd_open, pid, 0), POLLIN, 0},
                            {call->cancel_fd ?: -1, POLLIN, 0}};
@@ -81,7 +81,7 @@ static bool await_end(const struct tool_call *call, pid_t pid, int *status)
 }
 
 /* One line of ASCII, whatever was printed. */
-static int complaint(const struct tool_call *call, int errors, int status, struct err *err)
+static int complaint(const struct subprocess_call *call, int errors, int status, struct err *err)
 {
     char text[COMPLAINT_MAX];
     off_t size = lseek(errors, 0, SEEK_END);
@@ -98,7 +98,7 @@ static int complaint(const struct tool_call *call, int errors, int status, struc
                : err_set(err, ERR_INVALID, "%s was killed by signal %d", call->argv[0], WTERMSIG(status));
 }
 
-static int run(const struct tool_call *call, int output, int errors, struct err *err)
+static int run(const struct subprocess_call *call, int output, int errors, struct err *err)
 {
     int status = 0;
     pid_t pid = output >= 0 && errors >= 0 ? fork() : -1;
@@ -111,7 +111,7 @@ static int run(const struct tool_call *call, int output, int errors, struct err 
     return status ? complaint(call, errors, status, err) : 0;
 }
 
-int tool_run(const struct tool_call *call, struct buf *out, struct err *err)
+int subprocess_run(const struct subprocess_call *call, struct buf *out, struct err *err)
 {
     int output = memfd_create("output", MFD_CLOEXEC), errors = memfd_create("errors", MFD_CLOEXEC);
     int rc = run(call, output, errors, err);

@@ -1,17 +1,17 @@
 /* Other programs that katena has do something: haproxy, Helm, kubectl. An edge facility; any thread. */
-#ifndef KATENA_BASE_TOOL_H
-#define KATENA_BASE_TOOL_H
+#ifndef KATENA_BASE_SUBPROCESS_H
+#define KATENA_BASE_SUBPROCESS_H
 
 #include "base/buf.h"
 #include "base/err.h"
 
 /* Where a program is: among those that come with katena (../libexec/katena, seen from this program), on the
  * PATH, or in /usr/sbin. The caller frees it; NULL: nowhere. */
-char *tool_find(const char *name);
+char *subprocess_find(const char *name);
 /* The same for a file that comes with katena, in ../share/katena. */
-char *tool_find_data(const char *name);
+char *subprocess_find_data(const char *name);
 
-struct tool_call {
+struct subprocess_call {
     const char *const *argv; /* its path first, NULL-terminated */
     const char *const *env;  /* all that it gets, NULL-terminated; NULL: ours */
     const char *dir;         /* where it runs; NULL: where we do */
@@ -22,6 +22,6 @@ struct tool_call {
 
 /* Runs it to its end, and appends what it printed to out, which may be NULL. ERR_INVALID: it failed, and the
  * message is the end of what it complained of. ERR_TIMEOUT: it was ended. It does not outlive the caller. */
-int tool_run(const struct tool_call *call, struct buf *out, struct err *err);
+int subprocess_run(const struct subprocess_call *call, struct buf *out, struct err *err);
 
 #endif

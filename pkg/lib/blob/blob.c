@@ -41,12 +41,12 @@ struct blob blob_of(const void *data, size_t len)
     return name_by(&hash, len);
 }
 
-struct blobs *blobs_new(const char *data_dir, struct neighbours *neighbours)
+struct blobs *blobs_new(const char *data_dir, struct peer_rpc *neighbours)
 {
     struct blobs *b = mem_alloc(sizeof(*b));
     *b = (struct blobs){mem_printf("%s/blobs", data_dir), neighbours};
     if (neighbours)
-        neighbours_serve(neighbours, BLOB_SERVICE, blob__serve, b);
+        peer_rpc_serve(neighbours, BLOB_SERVICE, blob__serve, b);
     return b;
 }
 
@@ -55,7 +55,7 @@ void blobs_free(struct blobs *b)
     if (!b)
         return;
     if (b->neighbours)
-        neighbours_withdraw(b->neighbours, BLOB_SERVICE);
+        peer_rpc_withdraw(b->neighbours, BLOB_SERVICE);
     free(b->root);
     free(b);
 }
@@ -80,10 +80,10 @@ static bool make_directory(const char *path)
 
 static int check_room(const char *path, size_t len, struct err *err)
 {
-    if (!room_lacking(path, len))
+    if (!disk_reserve_lacking(path, len))
         return 0;
     return err_set(err, ERR_TOO_LARGE, "the disk is too full: %d %% of it is reserved for pods",
-                   ROOM_SPARE_PERCENT);
+                   DISK_RESERVE_SPARE_PERCENT);
 }
 
 static int add_to_hash(void *arg, const void *data, size_t len, struct err *err)

@@ -27,7 +27,7 @@ struct blob blob_of(const void *data, size_t len);
 struct blobs;
 
 /* Touches no disk. neighbours outlives it; NULL: there are no other nodes. */
-struct blobs *blobs_new(const char *data_dir, struct neighbours *neighbours);
+struct blobs *blobs_new(const char *data_dir, struct peer_rpc *neighbours);
 void blobs_free(struct blobs *b); /* NULL is fine */
 
 /* ---- writing ---- */
@@ -45,7 +45,7 @@ int blob_commit(struct blobs *b, const char *shelf, const struct blob *list, siz
 
 /* Gets those that are not here from the same shelf of a node, and checks them. What has come before a failure
  * is not sent again, by whichever node. ERR_NOT_FOUND: it lacks one; ERR_CORRUPT: it sent something else;
- * others as neighbours_ask. */
+ * others as peer_rpc_ask. */
 int blob_fetch(struct blobs *b, const char *node, const char *shelf, const struct blob *list, size_t count,
                struct err *err);
 /* The same for a service whose asker waits: waiting (may be NULL) is written no bytes now and then while some

@@ -11,7 +11,7 @@
 
 struct blobs {
     char *root;
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
 };
 
 struct blob_writer {

@@ -104,18 +104,18 @@ static int receive_one(struct batch *batch, const struct blob *blob, struct sour
 /* *again: it is worth another try at once. */
 static int fetch_batch(struct batch *batch, bool *again, struct err *err)
 {
-    struct neighbours *n = batch->blobs->neighbours;
-    struct neighbours_call *call = NULL;
+    struct peer_rpc *n = batch->blobs->neighbours;
+    struct peer_rpc_call *call = NULL;
     json_auto_t *question = json_pack("{ss sO}", "shelf", batch->shelf, "blobs", batch->wishes);
     size_t whole = 0;
-    int rc = n ? neighbours_ask(n, batch->node, batch->service, question, PATIENCE_S, &call, err)
+    int rc = n ? peer_rpc_ask(n, batch->node, batch->service, question, PATIENCE_S, &call, err)
                : err_set(err, ERR_UNAVAILABLE, "there are no other nodes");
     while (!rc && whole < batch->count) {
-        batch->answer = neighbours_source(call);
+        batch->answer = peer_rpc_source(call);
         rc = receive_one(batch, &batch->wanted[whole], (struct source){read_and_tell, batch}, err);
         whole += !rc;
     }
-    neighbours_hang_up(call);
+    peer_rpc_hang_up(call);
     *again = rc == ERR_STALE;
     return blob_commit(batch->blobs, batch->shelf, batch->wanted, whole, err) ?: rc;
 }

@@ -16,8 +16,8 @@
 #define WRITE_MS 60000
 #define LOOK_MS 200 /* whether the node stops */
 
-struct neighbours_service {
-    struct neighbours_service *next;
+struct peer_rpc_service {
+    struct peer_rpc_service *next;
     const char *name;
     neighbours_service_fn fn;
     void *arg;
@@ -25,33 +25,33 @@ struct neighbours_service {
 };
 
 struct answer {
-    struct neighbours *n;
-    struct neighbours_service *service;
+    struct peer_rpc *n;
+    struct peer_rpc_service *service;
     json_t *question;
     int fd;
 };
 
-struct neighbours *neighbours_new(const char *own_name, neighbours_dial_fn dial, void *arg)
+struct peer_rpc *peer_rpc_new(const char *own_name, neighbours_dial_fn dial, void *arg)
 {
-    struct neighbours *n = mem_alloc(sizeof(*n));
-    *n = (struct neighbours){.own_name = mem_strdup(own_name), .dial = dial, .dial_arg = arg};
+    struct peer_rpc *n = mem_alloc(sizeof(*n));
+    *n = (struct peer_rpc){.own_name = mem_strdup(own_name), .dial = dial, .dial_arg = arg};
     pthread_mutex_init(&n->lock, NULL);
     pthread_cond_init(&n->answered, NULL);
     return n;
 }
 
-void neighbours_interrupt(struct neighbours *n)
+void peer_rpc_interrupt(struct peer_rpc *n)
 {
     if (n)
         n->interrupted = true;
 }
 
-bool neighbours_interrupted(struct neighbours *n)
+bool peer_rpc_interrupted(struct peer_rpc *n)
 {
     return n->interrupted;
 }
 
-void neighbours_free(struct neighbours *n)
+void peer_rpc_free(struct peer_rpc *n)
 {
     if (!n)
         return;
@@ -62,7 +62,7 @@ void neighbours_free(struct neighbours *n)
     free(n);
 }
 
-int neighbours__wait(struct neighbours *n, int fd, short events, int ms, struct err *err)
+int peer_rpc__wait(struct peer_rpc *n, int fd, short events, int ms, struct err *err)
 {
     struct pollfd wait = {.fd = fd, .events = events};
     for (int left = ms; !n->interrupted; left -= LOOK_MS) {
@@ -76,28 +76,28 @@ int neighbours__wait(struct neighbours *n, int fd, short events, int ms, struct 
 
 /* ---- services ---- */
 
-static struct neighbours_service **place_of(struct neighbours *n, const char *name)
+static struct peer_rpc_service **place_of(struct peer_rpc *n, const char *name)
 {
-    struct neighbours_service **place = &n->services;
+    struct peer_rpc_service **place = &n->services;
     while (*place && strcmp((*place)->name, name) != 0)
         place = &(*place)->next;
     return place;
 }
 
-void neighbours_serve(struct neighbours *n, const char *service, neighbours_service_fn fn, void *arg)
+void peer_rpc_serve(struct peer_rpc *n, const char *service, neighbours_service_fn fn, void *arg)
 {
-    const struct neighbours_service made = {.name = service, .fn = fn, .arg = arg};
+    const struct peer_rpc_service made = {.name = service, .fn = fn, .arg = arg};
     pthread_mutex_lock(&n->lock);
-    struct neighbours_service **place = place_of(n, service);
+    struct peer_rpc_service **place = place_of(n, service);
     assert(!*place);
     *place = mem_dup(&made, sizeof(made));
     pthread_mutex_unlock(&n->lock);
 }
 
-void neighbours_withdraw(struct neighbours *n, const char *service)
+void peer_rpc_withdraw(struct peer_rpc *n, const char *service)
 {
     pthread_mutex_lock(&n->lock);
-    struct neighbours_service **place = place_of(n, service), *found = *place;
+    struct peer_rpc_service **place = place_of(n, service), *found = *place;
     if (found)
         *place = found->next;
     while (found && found->answers)
@@ -113,7 +113,7 @@ static int send_all(struct answer *a, const void *data, size_t len, struct err *
 {
     int rc = 0;
     for (size_t done = 0; !rc && done < len;) {
-        rc = neighbours__wait(a->n, a->fd, POLLOUT, WRITE_MS, err);
+        rc = peer_rpc__wait(a->n, a->fd, POLLOUT, WRITE_MS, err);
         ssize_t n = rc ? 0 : send(a->fd, (const char *)data + done, len - done, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && errno != EAGAIN && errno != EINTR)
             rc = err_set(err, ERR_UNAVAILABLE, "the requesting node has disconnected");
@@ -130,7 +130,7 @@ static int write_frame(void *arg, const void *data, size_t len, struct err *err)
     return send_all(arg, &head, sizeof(head), err) ?: send_all(arg, data, len, err);
 }
 
-int neighbours_write_json(struct sink answer, const json_t *value, struct err *err)
+int peer_rpc_write_json(struct sink answer, const json_t *value, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT, out = BUF_INIT;
     json_dump_buf(&text, value);
@@ -138,16 +138,16 @@ int neighbours_write_json(struct sink answer, const json_t *value, struct err *e
     return answer.write(answer.arg, out.data, out.len, err);
 }
 
-bool neighbours_stays(struct sink answer, int ms)
+bool peer_rpc_stays(struct sink answer, int ms)
 {
     assert(answer.write == write_frame);
     struct answer *a = answer.arg;
-    return neighbours__wait(a->n, a->fd, 0, ms, NULL) == ERR_TIMEOUT;
+    return peer_rpc__wait(a->n, a->fd, 0, ms, NULL) == ERR_TIMEOUT;
 }
 
-int neighbours_linger(struct sink answer, int ms, struct err *err)
+int peer_rpc_linger(struct sink answer, int ms, struct err *err)
 {
-    neighbours_stays(answer, ms);
+    peer_rpc_stays(answer, ms);
     return answer.write(answer.arg, "", 0, err);
 }
 
@@ -155,7 +155,7 @@ static void answer_free(struct answer *a)
 {
     json_decref(a->question);
     flow_close(&a->fd);
-    struct neighbours *n = a->n;
+    struct peer_rpc *n = a->n;
     pthread_mutex_lock(&n->lock);
     a->service->answers--;
     free(a);
@@ -178,11 +178,10 @@ static void *answer_main(void *arg)
     return NULL;
 }
 
-int neighbours_answer(struct neighbours *n, const char *service, const json_t *question, int *fd,
-                      struct err *err)
+int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *question, int *fd, struct err *err)
 {
     pthread_mutex_lock(&n->lock);
-    struct neighbours_service *found = *place_of(n, service);
+    struct peer_rpc_service *found = *place_of(n, service);
     bool room = found && found->answers < ANSWERS_MAX;
     if (room)
         found->answers++;

@@ -5,23 +5,23 @@
  *
  * Nothing runs while nobody asks. Any thread; the calls wait.
  */
-#ifndef KATENA_BLOB_NEIGHBOURS_H
-#define KATENA_BLOB_NEIGHBOURS_H
+#ifndef KATENA_BLOB_PEER_RPC_H
+#define KATENA_BLOB_PEER_RPC_H
 
 #include "pack/flow.h"
 
 #include <jansson.h>
 
-struct neighbours;
+struct peer_rpc;
 
-/* Brings a question to neighbours_answer of another node, and gives a socket with what comes from there. */
+/* Brings a question to peer_rpc_answer of another node, and gives a socket with what comes from there. */
 typedef int (*neighbours_dial_fn)(void *arg, const char *node, const char *service, const json_t *question,
                                   int *fd, struct err *err);
-struct neighbours *neighbours_new(const char *own_name, neighbours_dial_fn dial, void *arg);
+struct peer_rpc *peer_rpc_new(const char *own_name, neighbours_dial_fn dial, void *arg);
 /* From now on all that waits for another node fails. Before those who ask and serve are stopped. */
-void neighbours_interrupt(struct neighbours *n); /* NULL is fine */
-void neighbours_free(struct neighbours *n);      /* NULL is fine; no service is left */
-bool neighbours_interrupted(struct neighbours *n);
+void peer_rpc_interrupt(struct peer_rpc *n); /* NULL is fine */
+void peer_rpc_free(struct peer_rpc *n);      /* NULL is fine; no service is left */
+bool peer_rpc_interrupted(struct peer_rpc *n);
 
 /* ---- answering ---- */
 
@@ -29,35 +29,35 @@ bool neighbours_interrupted(struct neighbours *n);
  * one has left, or takes nothing for a minute; a write of no bytes tells it that the work goes on. */
 typedef int (*neighbours_service_fn)(void *arg, const json_t *question, struct sink answer, struct err *err);
 /* service: static; small letters and "-". At most 64 questions to each are answered at once. */
-void neighbours_serve(struct neighbours *n, const char *service, neighbours_service_fn fn, void *arg);
-void neighbours_withdraw(struct neighbours *n, const char *service); /* waits for the answers under way */
-int neighbours_write_json(struct sink answer, const json_t *value, struct err *err);
+void peer_rpc_serve(struct peer_rpc *n, const char *service, neighbours_service_fn fn, void *arg);
+void peer_rpc_withdraw(struct peer_rpc *n, const char *service); /* waits for the answers under way */
+int peer_rpc_write_json(struct sink answer, const json_t *value, struct err *err);
 /* For a service that waits: sleeps, and tells that the work goes on. Fails as soon as nobody listens. */
-int neighbours_linger(struct sink answer, int ms, struct err *err);
+int peer_rpc_linger(struct sink answer, int ms, struct err *err);
 /* The same without a word, for one who asked and does not read: whether it is still there after so long. */
-bool neighbours_stays(struct sink answer, int ms);
+bool peer_rpc_stays(struct sink answer, int ms);
 
 /* For the API: begins an answer, without waiting. *fd is the caller's. */
-int neighbours_answer(struct neighbours *n, const char *service, const json_t *question, int *fd,
-                      struct err *err);
+int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *question, int *fd,
+                    struct err *err);
 
 /* ---- asking ---- */
 
-struct neighbours_call;
+struct peer_rpc_call;
 
 /* node may be this one. The question has at most 1 MiB. patience_s: how long the other may be silent.
  * ERR_METHOD: it has no such service, as with an older program. ERR_UNAVAILABLE, ERR_TIMEOUT, ERR_TOO_MANY:
- * worth another try. The service's own error comes with a read, or with neighbours_finish. */
-int neighbours_ask(struct neighbours *n, const char *node, const char *service, const json_t *question,
-                   int patience_s, struct neighbours_call **out, struct err *err);
-struct source neighbours_source(struct neighbours_call *call);
-int neighbours_read_json(struct source from, json_t **out, struct err *err); /* *out is the caller's */
+ * worth another try. The service's own error comes with a read, or with peer_rpc_finish. */
+int peer_rpc_ask(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
+                 int patience_s, struct peer_rpc_call **out, struct err *err);
+struct source peer_rpc_source(struct peer_rpc_call *call);
+int peer_rpc_read_json(struct source from, json_t **out, struct err *err); /* *out is the caller's */
 /* Waits for the end of an answer that was read, and tells how the service ended. */
-int neighbours_finish(struct neighbours_call *call, struct err *err);
-void neighbours_hang_up(struct neighbours_call *call); /* frees it; NULL is fine */
+int peer_rpc_finish(struct peer_rpc_call *call, struct err *err);
+void peer_rpc_hang_up(struct peer_rpc_call *call); /* frees it; NULL is fine */
 
 /* All of that for an answer that is one value, the caller's; or nothing, with out NULL. */
-int neighbours_ask_json(struct neighbours *n, const char *node, const char *service, const json_t *question,
-                        int patience_s, json_t **out, struct err *err);
+int peer_rpc_ask_json(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
+                      int patience_s, json_t **out, struct err *err);
 
 #endif

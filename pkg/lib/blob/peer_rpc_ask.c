@@ -11,26 +11,26 @@
 
 #define JSON_MAX ((size_t)4 * 1024 * 1024)
 
-struct neighbours_call {
-    struct neighbours *n;
+struct peer_rpc_call {
+    struct peer_rpc *n;
     int fd, patience_ms;
     uint64_t left; /* of the frame; FRAME_END behind the last */
 };
 
-int neighbours_ask(struct neighbours *n, const char *node, const char *service, const json_t *question,
-                   int patience_s, struct neighbours_call **out, struct err *err)
+int peer_rpc_ask(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
+                 int patience_s, struct peer_rpc_call **out, struct err *err)
 {
-    struct neighbours_call call = {.n = n, .patience_ms = patience_s * 1000};
+    struct peer_rpc_call call = {.n = n, .patience_ms = patience_s * 1000};
     if (n->interrupted)
         return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", n->own_name);
-    int rc = !strcmp(node, n->own_name) ? neighbours_answer(n, service, question, &call.fd, err)
+    int rc = !strcmp(node, n->own_name) ? peer_rpc_answer(n, service, question, &call.fd, err)
                                         : n->dial(n->dial_arg, node, service, question, &call.fd, err);
     if (!rc)
         *out = mem_dup(&call, sizeof(call));
     return rc;
 }
 
-void neighbours_hang_up(struct neighbours_call *call)
+void peer_rpc_hang_up(struct peer_rpc_call *call)
 {
     if (call)
         close(call->fd);
@@ -39,14 +39,14 @@ void neighbours_hang_up(struct neighbours_call *call)
 
 static int receive(void *arg, void *out, size_t len, struct err *err)
 {
-    struct neighbours_call *call = arg;
+    struct peer_rpc_call *call = arg;
     int rc = 0;
     for (size_t done = 0; !rc && done < len;) {
         ssize_t n = recv(call->fd, (char *)out + done, len - done, MSG_DONTWAIT);
         if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
             rc = err_set(err, ERR_UNAVAILABLE, "the response of the other node was interrupted");
         else if (n < 0 || call->n->interrupted)
-            rc = neighbours__wait(call->n, call->fd, POLLIN, call->patience_ms, err);
+            rc = peer_rpc__wait(call->n, call->fd, POLLIN, call->patience_ms, err);
         done += n > 0 ? (size_t)n : 0;
     }
     return rc;
@@ -63,7 +63,7 @@ static int read_end(struct source wire, struct err *err)
 }
 
 /* To the next byte of the answer, or behind its end. */
-static int advance(struct neighbours_call *call, struct err *err)
+static int advance(struct peer_rpc_call *call, struct err *err)
 {
     struct source wire = {receive, call};
     int rc = 0;
@@ -77,7 +77,7 @@ static int advance(struct neighbours_call *call, struct err *err)
 
 static int read_answer(void *arg, void *out, size_t len, struct err *err)
 {
-    struct neighbours_call *call = arg;
+    struct peer_rpc_call *call = arg;
     for (size_t done = 0; done < len;) {
         int rc = advance(call, err);
         if (rc || call->left == FRAME_END)
@@ -92,12 +92,12 @@ static int read_answer(void *arg, void *out, size_t len, struct err *err)
     return 0;
 }
 
-struct source neighbours_source(struct neighbours_call *call)
+struct source peer_rpc_source(struct peer_rpc_call *call)
 {
     return (struct source){read_answer, call};
 }
 
-int neighbours_finish(struct neighbours_call *call, struct err *err)
+int peer_rpc_finish(struct peer_rpc_call *call, struct err *err)
 {
     int rc = advance(call, err);
     return rc || call->left == FRAME_END
@@ -105,7 +105,7 @@ int neighbours_finish(struct neighbours_call *call, struct err *err)
                : err_set(err, ERR_CORRUPT, "the response of the other node is too large");
 }
 
-int neighbours_read_json(struct source from, json_t **out, struct err *err)
+int peer_rpc_read_json(struct source from, json_t **out, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
     int rc = flow_read_text(from, &text, JSON_MAX, err);
@@ -113,18 +113,18 @@ int neighbours_read_json(struct source from, json_t **out, struct err *err)
     return rc || *out ? rc : err_set(err, ERR_CORRUPT, "the response of the other node is not JSON");
 }
 
-int neighbours_ask_json(struct neighbours *n, const char *node, const char *service, const json_t *question,
-                        int patience_s, json_t **out, struct err *err)
+int peer_rpc_ask_json(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
+                      int patience_s, json_t **out, struct err *err)
 {
-    struct neighbours_call *call = NULL;
+    struct peer_rpc_call *call = NULL;
     json_auto_t *value = NULL;
-    int rc = neighbours_ask(n, node, service, question, patience_s, &call, err);
+    int rc = peer_rpc_ask(n, node, service, question, patience_s, &call, err);
     if (!call)
         return rc;
     if (out)
-        rc = neighbours_read_json(neighbours_source(call), &value, err);
-    rc = rc ?: neighbours_finish(call, err);
-    neighbours_hang_up(call);
+        rc = peer_rpc_read_json(peer_rpc_source(call), &value, err);
+    rc = rc ?: peer_rpc_finish(call, err);
+    peer_rpc_hang_up(call);
     if (!rc && out)
         *out = json_incref(value);
     return rc;

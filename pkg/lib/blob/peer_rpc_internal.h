@@ -2,8 +2,8 @@
  * An answer on its way is frames: a number (flow.h) and so many bytes. The last has the number FRAME_END, the
  * service's error code without its sign, and its message as a text.
  */
-#ifndef KATENA_BLOB_NEIGHBOURS_INTERNAL_H
-#define KATENA_BLOB_NEIGHBOURS_INTERNAL_H
+#ifndef KATENA_BLOB_PEER_RPC_INTERNAL_H
+#define KATENA_BLOB_PEER_RPC_INTERNAL_H
 
 #include "blob/peer_rpc.h"
 
@@ -12,17 +12,17 @@
 
 #define FRAME_END UINT64_MAX
 
-struct neighbours {
+struct peer_rpc {
     char *own_name;
     neighbours_dial_fn dial;
     void *dial_arg;
     atomic_bool interrupted;
     pthread_mutex_t lock;
     pthread_cond_t answered;
-    struct neighbours_service *services; /* under lock */
+    struct peer_rpc_service *services; /* under lock */
 };
 
 /* Until fd is ready. ERR_TIMEOUT; ERR_UNAVAILABLE: interrupted. */
-int neighbours__wait(struct neighbours *n, int fd, short events, int ms, struct err *err);
+int peer_rpc__wait(struct peer_rpc *n, int fd, short events, int ms, struct err *err);
 
 #endif

@@ -35,7 +35,7 @@ static bool has_said_hello(gnutls_session_t session)
 static int on_hello(gnutls_session_t session, gnutls_buffer_t extension)
 {
     (void)extension;
-    belief_ignore_key_usage(session);
+    x509_ignore_key_usage(session);
     return 0;
 }
 
@@ -57,16 +57,16 @@ static int on_remark(CURL *curl, curl_infotype type, char *text, size_t len, voi
 static int check_server(struct transfer *transfer, const gnutls_datum_t *shown, unsigned count)
 {
     const struct https_judge *judge = transfer->judge;
-    struct belief_terms terms = {judge->bundle, transfer->host, clock_wall_us() / 1000000};
+    struct x509_terms terms = {judge->bundle, transfer->host, clock_wall_us() / 1000000};
     buf_auto struct buf bundle = BUF_INIT;
     if (!judge->after_library)
-        return belief_check_server(shown, count, &terms, &transfer->disbelief);
+        return x509_check_server(shown, count, &terms, &transfer->disbelief);
     if (judge->bundle_path) {
         if (file_read(&bundle, judge->bundle_path, &transfer->disbelief))
             return ERR_UNAVAILABLE;
         terms.bundle = buf_str(&bundle);
     }
-    return belief_check_name_constraints(shown, count, &terms, &transfer->disbelief);
+    return x509_check_name_constraints(shown, count, &terms, &transfer->disbelief);
 }
 
 /* Before each request. One over a connection that was kept is not judged again for what was last believed. */
@@ -106,7 +106,7 @@ void https__set_judge(struct transfer *transfer, struct https_judge *judge, cons
     transfer->judge = judge;
     transfer->host = https_url_host(url) ?: mem_strdup("");
     if (!judge->after_library) {
-        https__set_terms(transfer->curl, BELIEF_PRIORITY);
+        https__set_terms(transfer->curl, X509_PRIORITY);
         curl_easy_setopt(transfer->curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     }
     curl_easy_setopt(transfer->curl, CURLOPT_SSL_SESSIONID_CACHE, 0L); /* each connection shows its own */

@@ -33,11 +33,11 @@ struct lane {
     /* Under the pool's lock. */
     struct lane *next;
     struct exchange *arrived;
-    struct share count, bytes; /* of all that are not done */
+    struct fair_share count, bytes; /* of all that are not done */
 
     /* The thread's own. */
-    struct exchange *taken; /* the oldest first */
-    struct share begun;     /* of them */
+    struct exchange *taken;  /* the oldest first */
+    struct fair_share begun; /* of them */
     int64_t used_us;
 };
 
@@ -63,9 +63,9 @@ static void append(struct exchange **list, struct exchange *more)
     *list = more;
 }
 
-static bool has_room(const struct share *share, const char *tenant, int64_t size)
+static bool has_room(const struct fair_share *share, const char *tenant, int64_t size)
 {
-    return *tenant ? share_allows(share, tenant, 1, size) : share->total < size;
+    return *tenant ? fair_share_allows(share, tenant, 1, size) : share->total < size;
 }
 
 static void lane_free(struct lane *lane)
@@ -84,15 +84,15 @@ static void finish(struct lane *lane, struct exchange *exchange, bool stopping)
     CURL *curl = exchange->transfer.curl;
     if (exchange->begun) {
         curl_multi_remove_handle(lane->multi, curl);
-        share_add(&lane->begun, exchange->tenant, -1);
+        fair_share_add(&lane->begun, exchange->tenant, -1);
     }
     https__end(&exchange->transfer, exchange->ended ? exchange->code : CURLE_OPERATION_TIMEDOUT, &err);
     curl_easy_cleanup(curl);
     if (stopping && !exchange->ended)
         stopped(&err);
     pthread_mutex_lock(&lane->pool->lock);
-    share_add(&lane->count, exchange->tenant, -1);
-    share_add(&lane->bytes, exchange->tenant, -(int64_t)exchange->body.len);
+    fair_share_add(&lane->count, exchange->tenant, -1);
+    fair_share_add(&lane->bytes, exchange->tenant, -(int64_t)exchange->body.len);
     pthread_mutex_unlock(&lane->pool->lock);
     exchange->done(exchange->arg, &exchange->answer, &err);
     https_answer_free(&exchange->answer);
@@ -139,7 +139,7 @@ static int advance(struct lane *lane, bool stopping)
         if (!exchange->begun && has_room(&lane->begun, exchange->tenant, HTTPS_LANE_CONNECTIONS_MAX)) {
             curl_multi_add_handle(lane->multi, exchange->transfer.curl);
             exchange->begun = true;
-            share_add(&lane->begun, exchange->tenant, 1);
+            fair_share_add(&lane->begun, exchange->tenant, 1);
         }
         if (exchange->until_us < next_us)
             next_us = exchange->until_us;
@@ -233,8 +233,8 @@ static void put(struct lane *lane, const char *tenant, struct https_request requ
     }
     https__begin(&exchange->transfer, curl_easy_init(), lane->client, &request, &exchange->answer);
     lane->pool->requests++;
-    share_add(&lane->count, tenant, 1);
-    share_add(&lane->bytes, tenant, (int64_t)exchange->body.len);
+    fair_share_add(&lane->count, tenant, 1);
+    fair_share_add(&lane->bytes, tenant, (int64_t)exchange->body.len);
     append(&lane->arrived, exchange);
     curl_multi_wakeup(lane->multi);
 }

@@ -21,7 +21,7 @@
 #define FAILED "tls: failed to verify certificate: x509: %s"
 
 struct search {
-    const struct belief_terms *terms;
+    const struct x509_terms *terms;
     struct certificates shown, roots;
     const struct certificate *path[SHOWN_MAX]; /* of those shown, from the server's own on */
     unsigned signatures;
@@ -41,7 +41,7 @@ static int on_certificate(gnutls_session_t session, unsigned type, unsigned when
     return 0;
 }
 
-void belief_ignore_key_usage(gnutls_session_t session)
+void x509_ignore_key_usage(gnutls_session_t session)
 {
     gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_CERTIFICATE_PKT, GNUTLS_HOOK_PRE,
                                        on_certificate);
@@ -169,8 +169,8 @@ static int judge(struct search *s, struct err *err)
     return err_set(err, ERR_UNAVAILABLE, "%s", s->roots.count ? s->hint : UNKNOWN " (no root certificates)");
 }
 
-int belief_check_server(const gnutls_datum_t *shown, unsigned count, const struct belief_terms *terms,
-                        struct err *err)
+int x509_check_server(const gnutls_datum_t *shown, unsigned count, const struct x509_terms *terms,
+                      struct err *err)
 {
     struct search s = {.terms = terms, .hint = UNKNOWN};
     struct err why;
@@ -184,8 +184,8 @@ int belief_check_server(const gnutls_datum_t *shown, unsigned count, const struc
     return rc ? err_set(err, rc, FAILED, why.message) : 0;
 }
 
-int belief_check_name_constraints(const gnutls_datum_t *shown, unsigned count,
-                                  const struct belief_terms *terms, struct err *err)
+int x509_check_name_constraints(const gnutls_datum_t *shown, unsigned count, const struct x509_terms *terms,
+                                struct err *err)
 {
     struct search s = {.terms = terms, .only_name_constraints = true};
     bool readable = count && count <= SHOWN_MAX;

@@ -3,8 +3,8 @@
  * crypto/x509: what charts and operators make is made for those, and GnuTLS has others in both directions.
  * docs/reference/admission.md lists them. Any thread.
  */
-#ifndef KATENA_HTTPS_BELIEF_H
-#define KATENA_HTTPS_BELIEF_H
+#ifndef KATENA_HTTPS_X509_VERIFY_H
+#define KATENA_HTTPS_X509_VERIFY_H
 
 #include "base/err.h"
 
@@ -12,24 +12,24 @@
 #include <stdint.h>
 
 /* What Go's client agrees to. */
-#define BELIEF_PRIORITY "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1:-RSA:-DHE-RSA"
+#define X509_PRIORITY "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1:-RSA:-DHE-RSA"
 
 /* Go takes the signature of a handshake whatever the keyUsage of the other side's certificate says. So does
  * this session, whose hook of handshakes it takes. */
-void belief_ignore_key_usage(gnutls_session_t session);
+void x509_ignore_key_usage(gnutls_session_t session);
 
-struct belief_terms {
+struct x509_terms {
     const char *bundle; /* PEM, in which all but certificates is skipped; NULL: the CAs of the host */
     const char *host;   /* a name or an address, which may be in brackets */
     int64_t now_s;
 };
 
 /* shown is DER, the server's own certificate first. ERR_UNAVAILABLE in the words of Go's client. */
-int belief_check_server(const gnutls_datum_t *shown, unsigned count, const struct belief_terms *terms,
-                        struct err *err);
+int x509_check_server(const gnutls_datum_t *shown, unsigned count, const struct x509_terms *terms,
+                      struct err *err);
 /* For certificates that GnuTLS has verified by its own rules: fails likewise when name constraints forbid
  * each path from them to the bundle. */
-int belief_check_name_constraints(const gnutls_datum_t *shown, unsigned count,
-                                  const struct belief_terms *terms, struct err *err);
+int x509_check_name_constraints(const gnutls_datum_t *shown, unsigned count, const struct x509_terms *terms,
+                                struct err *err);
 
 #endif

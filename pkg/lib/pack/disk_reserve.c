@@ -8,24 +8,24 @@
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static _Atomic uint64_t reserved; /* changed under lock */
 
-uint64_t room_lacking_urgently(const char *path, uint64_t bytes, unsigned spare_percent)
+uint64_t disk_reserve_lacking_urgently(const char *path, uint64_t bytes, unsigned spare_percent)
 {
     struct statvfs disk;
     if (statvfs(path, &disk) != 0 || !disk.f_blocks)
         return 0;
-    uint64_t needed = bytes + space_share(&disk, spare_percent);
-    return needed > space_free(&disk) ? needed - space_free(&disk) : 0;
+    uint64_t needed = bytes + disk_space_share(&disk, spare_percent);
+    return needed > disk_space_free(&disk) ? needed - disk_space_free(&disk) : 0;
 }
 
-uint64_t room_lacking(const char *path, uint64_t bytes)
+uint64_t disk_reserve_lacking(const char *path, uint64_t bytes)
 {
-    return room_lacking_urgently(path, bytes + reserved, ROOM_SPARE_PERCENT);
+    return disk_reserve_lacking_urgently(path, bytes + reserved, DISK_RESERVE_SPARE_PERCENT);
 }
 
-uint64_t room_reserve(struct room *room, const char *path, uint64_t bytes)
+uint64_t disk_reserve_take(struct disk_reserve *room, const char *path, uint64_t bytes)
 {
     pthread_mutex_lock(&lock);
-    uint64_t lacking = bytes ? room_lacking(path, bytes) : 0;
+    uint64_t lacking = bytes ? disk_reserve_lacking(path, bytes) : 0;
     if (!lacking) {
         room->bytes += bytes;
         reserved += bytes;
@@ -34,7 +34,7 @@ uint64_t room_reserve(struct room *room, const char *path, uint64_t bytes)
     return lacking;
 }
 
-void room_give_back(struct room *room, uint64_t bytes)
+void disk_reserve_give_back(struct disk_reserve *room, uint64_t bytes)
 {
     pthread_mutex_lock(&lock);
     bytes = bytes < room->bytes ? bytes : room->bytes;

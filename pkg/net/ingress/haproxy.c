@@ -129,7 +129,7 @@ static void remove_keys(const char *dir, json_t *files)
 
 int haproxy_start(const char *dir, const struct haproxy_setup *setup, int before, struct err *err)
 {
-    mem_auto char *program = tool_find("haproxy");
+    mem_auto char *program = subprocess_find("haproxy");
     if (!program)
         return err_set(err, ERR_NOT_FOUND, "haproxy is not installed: apt install haproxy");
     /* A socket of the same name would be taken over, too, and for a moment either process would answer there.
@@ -140,8 +140,9 @@ int haproxy_start(const char *dir, const struct haproxy_setup *setup, int before
     json_auto_t *files = haproxy_config_files(setup, own);
     const char *const argv[] = {program, "-D", "-f", config, before ? "-x" : NULL, admin, "-sf", pid, NULL};
     const char *const env[] = {NULL};
-    const struct tool_call call = {.argv = argv, .env = env, .dir = dir, .timeout_us = START_TIMEOUT_US};
-    int rc = write_files(dir, files, err) ?: tool_run(&call, NULL, err);
+    const struct subprocess_call call = {
+        .argv = argv, .env = env, .dir = dir, .timeout_us = START_TIMEOUT_US};
+    int rc = write_files(dir, files, err) ?: subprocess_run(&call, NULL, err);
     if (!rc && rename(own, admin) != 0)
         rc = err_set_errno(err, "cannot rename %s", own);
     unlink(own);

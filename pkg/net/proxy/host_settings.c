@@ -89,10 +89,10 @@ bool host_find_address(struct ip *address)
 static void load_module(const char *name)
 {
     struct err err;
-    mem_auto char *modprobe = tool_find("modprobe");
+    mem_auto char *modprobe = subprocess_find("modprobe");
     const char *const argv[] = {modprobe, name, NULL};
     if (modprobe)
-        tool_run(&(struct tool_call){.argv = argv, .timeout_us = MODULE_US}, NULL, &err);
+        subprocess_run(&(struct subprocess_call){.argv = argv, .timeout_us = MODULE_US}, NULL, &err);
 }
 
 bool host_filter_bridges(enum ip_family family)

@@ -33,7 +33,7 @@
 #define TOLD_MAX 1000
 #define OLD_TABLE "katena" /* that all nodes used before each had its own */
 
-enum trouble { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, POLICIES, FLOWS, TROUBLES };
+enum problem { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, POLICIES, FLOWS, PROBLEMS };
 
 struct kernel {
     struct thread_owner owner; /* between kernel_open and kernel_close */
@@ -59,7 +59,7 @@ struct kernel {
     struct health *health;
     uint32_t others; /* nft_changes_of_others at the last look */
     bool routes_due, begun, mended, has_host_ports;
-    char *told[TROUBLES];          /* NULL: there is none */
+    char *told[PROBLEMS];          /* NULL: there is none */
     struct event_recorder *events; /* NULL as long as there was nothing to tell */
 };
 
@@ -99,17 +99,17 @@ static void replace(json_t **place, json_t *value)
 }
 
 /* Says what is wrong, once; NULL: nothing is. */
-static void tell(struct kernel *k, enum trouble trouble, const char *text)
+static void tell(struct kernel *k, enum problem problem, const char *text)
 {
     const char *name = k->options->node_name;
-    if (text && (!k->told[trouble] || strcmp(k->told[trouble], text) != 0)) {
+    if (text && (!k->told[problem] || strcmp(k->told[problem], text) != 0)) {
         json_auto_t *node = json_pack("{s{ss ss}}", "metadata", "name", name, "uid", name);
         log_warn("proxy", "%s", text);
         event_record_kind(recorder(k), "v1", "Node", node, EVENT_WARNING, "PodNetwork", "%.*s", TOLD_MAX,
                           text);
     }
-    free(k->told[trouble]);
-    k->told[trouble] = mem_strdup(text);
+    free(k->told[problem]);
+    k->told[problem] = mem_strdup(text);
 }
 
 /* Of a node that was not connected since the start, its address has to tell. */
@@ -202,7 +202,7 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
 {
     THREAD_ASSERT_OWNER(&k->owner);
     admit_services(k, m);
-    guests_follow(m);
+    migrated_ips_follow(m);
     host_endpoints_follow(m, k->options->node_name);
     if (m->stale_nodes && k->options->far_nodes)
         find_far(k, m);
@@ -218,8 +218,8 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
         free(k->far.items);
         k->far = routes_far(m, &k->ruleset, ways);
         host_endpoints_add_routes(&k->routes, m, k->options->node_name, ways);
-        guests_add_routes(&k->routes, m, &k->ruleset, json_array_get(ways, IP_V4));
-        guests_add_far(&k->far, m, k->options->node_name);
+        migrated_ips_add_routes(&k->routes, m, &k->ruleset, json_array_get(ways, IP_V4));
+        migrated_ips_add_far(&k->far, m, k->options->node_name);
         k->routes_due = true;
     }
     if (k->ruleset.bridge_bypasses && json_object_size(m->policies))
@@ -470,7 +470,7 @@ void kernel_close(struct kernel *k)
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);
     free(k->routes.items);
-    for (size_t i = 0; i < TROUBLES; i++)
+    for (size_t i = 0; i < PROBLEMS; i++)
         free(k->told[i]);
     free(k);
 }

@@ -23,7 +23,7 @@ static void add_loans(json_t *loans, const char *name, const json_t *node)
     }
 }
 
-void guests_follow(struct proxy_model *m)
+void migrated_ips_follow(struct proxy_model *m)
 {
     if (!m->lends || !(m->stale_nodes || m->stale_policies))
         return;
@@ -55,8 +55,8 @@ static void add_answer_rules(struct routes *routes, const struct ip *guest, cons
     }
 }
 
-void guests_add_routes(struct routes *routes, const struct proxy_model *m,
-                       const struct ruleset_options *options, const json_t *ways)
+void migrated_ips_add_routes(struct routes *routes, const struct proxy_model *m,
+                             const struct ruleset_options *options, const json_t *ways)
 {
     struct ip own, cluster;
     const char *address;
@@ -80,7 +80,7 @@ void guests_add_routes(struct routes *routes, const struct proxy_model *m,
     }
 }
 
-void guests_add_far(struct far_networks *far, const struct proxy_model *m, const char *node_name)
+void migrated_ips_add_far(struct far_networks *far, const struct proxy_model *m, const char *node_name)
 {
     size_t count = far->count ? json_object_size(m->guests) : 0;
     const char *address;
@@ -165,8 +165,8 @@ static void add_ways_back(json_t *t, const struct ruleset_scope *s, const struct
                s->cluster);
 }
 
-void guests_add_rules(json_t *table, const struct ruleset_scope *scope, const struct proxy_model *m,
-                      const json_t *ways)
+void migrated_ips_add_rules(json_t *table, const struct ruleset_scope *scope, const struct proxy_model *m,
+                            const json_t *ways)
 {
     const char *address;
     json_t *host;

@@ -41,7 +41,7 @@ struct policy_turn *policy_turns(json_t *policies, const char *direction)
     return turns;
 }
 
-bool policy_room_take(json_t *used, const char *namespace, int64_t cost)
+bool policy_limit_take(json_t *used, const char *namespace, int64_t cost)
 {
     int64_t all = json_int_or(0, used, ALL) + cost, own = json_int_or(0, used, namespace) + cost;
     if (all > POLICY_ROOM || own > POLICY_NAMESPACE_ROOM)

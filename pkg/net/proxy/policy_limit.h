@@ -4,8 +4,8 @@
  * Costs count in addresses of a set; a rule is worth many. A namespace gets only a part of the room, and
  * small policies are served first, so that a huge one harms only the pods that it selects.
  */
-#ifndef KATENA_PROXY_POLICY_ROOM_H
-#define KATENA_PROXY_POLICY_ROOM_H
+#ifndef KATENA_PROXY_POLICY_LIMIT_H
+#define KATENA_PROXY_POLICY_LIMIT_H
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -26,6 +26,6 @@ struct policy_turn {
 struct policy_turn *policy_turns(json_t *policies, const char *direction);
 
 /* Notes a cost in used, an object that begins empty. False, and nothing is noted: it does not fit. */
-bool policy_room_take(json_t *used, const char *namespace, int64_t cost);
+bool policy_limit_take(json_t *used, const char *namespace, int64_t cost);
 
 #endif

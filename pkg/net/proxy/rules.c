@@ -111,7 +111,7 @@ static void plan_family(struct family *f, const struct proxy_model *m, const jso
         const json_t *own = json_array_get(ways, f->scope.family);
         replace(&f->returns, ruleset_return(&f->scope, m, own));
         host_endpoints_add_rules(f->returns, &f->scope, m, own);
-        guests_add_rules(f->returns, &f->scope, m, own);
+        migrated_ips_add_rules(f->returns, &f->scope, m, own);
     }
     replace(&f->planned.table, join_parts(f));
     replace(&f->planned.udp_services, ruleset_destinations(&f->scope, m, "udp"));

@@ -288,7 +288,7 @@ static bool add_rules(const struct work *w, const json_t *rules)
     {
         size_t before = json_object_size(table);
         add_rule(&trial, rule, i);
-        if (!policy_room_take(w->used, w->namespace, (int64_t)(json_object_size(table) - before)))
+        if (!policy_limit_take(w->used, w->namespace, (int64_t)(json_object_size(table) - before)))
             return false;
     }
     add_chain(&trial, w->chain, w->rules);
@@ -313,7 +313,7 @@ static void add_policy(struct work *w, const struct policy_turn *turn)
         return;
     table_name(w->chain, "policy", "%s %s", turn->name, w->direction->name);
     int64_t jumps = (int64_t)json_object_size(w->selected) * POLICY_RULE_COST;
-    bool allows = turn->cost && policy_room_take(w->used, w->namespace, turn->cost + jumps) &&
+    bool allows = turn->cost && policy_limit_take(w->used, w->namespace, turn->cost + jumps) &&
                   add_rules(w, json_at(spec, w->direction->name));
     if (turn->cost && !allows)
         json_object_set_new(w->too_large, turn->name, json_true());

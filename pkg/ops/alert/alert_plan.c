@@ -12,11 +12,11 @@ struct plan {
     json_t *alerts, *record;
 };
 
-static bool is_due(struct plan *plan, const char *id, const json_t *trouble, const char *state)
+static bool is_due(struct plan *plan, const char *id, const json_t *problem, const char *state)
 {
     const struct alert_facts *facts = plan->facts;
     int64_t since_us = json_int_or(facts->now_us, plan->before, id, state), wait_us = facts->after_us;
-    bool mine = !strcmp(json_str(trouble, "node") ?: json_str_or_empty(trouble, "by"), facts->self);
+    bool mine = !strcmp(json_str(problem, "node") ?: json_str_or_empty(problem, "by"), facts->self);
     const char *name;
     const json_t *live;
     json_object_foreach(facts->members, name, live)
@@ -43,21 +43,21 @@ static const char *title_member(const char *reason)
 /* NULL: the entry is not katena's, or has a reason of a later release. */
 static const char *title_of(const json_t *entry)
 {
-    bool known = trouble_reason_named(json_str_or_empty(entry, "reason")) != TROUBLE_REASONS;
+    bool known = problem_reason_named(json_str_or_empty(entry, "reason")) != PROBLEM_REASONS;
     return json_str(entry, "title") ?: known ? json_str(entry, "summary") : NULL;
 }
 
-static void begin(struct plan *plan, const char *id, const json_t *trouble)
+static void begin(struct plan *plan, const char *id, const json_t *problem)
 {
-    const char *reason = json_str_or_empty(trouble, "reason");
-    bool away = !strcmp(reason, trouble_reason_name(TROUBLE_NODE_AWAY));
+    const char *reason = json_str_or_empty(problem, "reason");
+    bool away = !strcmp(reason, problem_reason_name(PROBLEM_NODE_AWAY));
     json_auto_t *entry = json_pack("{s:s, s:s, s:s*, s:s*}", "reason", reason, title_member(reason),
-                                   json_str_or_empty(trouble, "title"), "node", json_str(trouble, "node"),
+                                   json_str_or_empty(problem, "title"), "node", json_str(problem, "node"),
                                    "by", away ? plan->facts->self : NULL);
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, entry);
     json_set_str(plan->record, id, buf_str(&text));
-    json_t *alert = json_deep_copy(trouble);
+    json_t *alert = json_deep_copy(problem);
     json_object_del(alert, "urgent");
     json_set_str(alert, "id", id);
     json_set_str(alert, "status", "firing");
@@ -82,38 +82,38 @@ static void end(struct plan *plan, const char *id, const json_t *entry)
 
 /* The troubles of one reason that have not been told, by their ids. *told_count: how many others there are.
  */
-static json_t *untold_of(struct plan *plan, enum trouble_reason reason, size_t *told_count)
+static json_t *untold_of(struct plan *plan, enum problem_reason reason, size_t *told_count)
 {
-    json_t *untold = json_object(), *trouble;
+    json_t *untold = json_object(), *problem;
     const char *key;
     *told_count = 0;
-    json_object_foreach(plan->facts->found, key, trouble)
+    json_object_foreach(plan->facts->found, key, problem)
     {
         char id[FINGERPRINT_MAX];
-        if (strcmp(json_str_or_empty(trouble, "reason"), trouble_reason_name(reason)) != 0)
+        if (strcmp(json_str_or_empty(problem, "reason"), problem_reason_name(reason)) != 0)
             continue;
         fingerprint(id, key, strlen(key));
         if (json_object_del(plan->gone, id) == 0)
             ++*told_count;
         else
-            json_object_set(untold, id, trouble);
+            json_object_set(untold, id, problem);
     }
     return untold;
 }
 
-static void begin_all_of(struct plan *plan, enum trouble_reason reason)
+static void begin_all_of(struct plan *plan, enum problem_reason reason)
 {
     size_t count;
     json_auto_t *untold = untold_of(plan, reason, &count);
     const char *id;
-    const json_t *trouble;
+    const json_t *problem;
     if (plan->facts->ignored >> reason & 1)
         return;
-    json_object_foreach(untold, id, trouble)
+    json_object_foreach(untold, id, problem)
     {
-        bool has_room = count < ALERT_TOLD_MAX || !*json_str_or_empty(trouble, "object", "namespace");
-        if (has_room && is_due(plan, id, trouble, "found")) {
-            begin(plan, id, trouble);
+        bool has_room = count < ALERT_TOLD_MAX || !*json_str_or_empty(problem, "object", "namespace");
+        if (has_room && is_due(plan, id, problem, "found")) {
+            begin(plan, id, problem);
             count++;
         }
     }
@@ -127,7 +127,7 @@ json_t *alert_plan(const struct alert_facts *facts, json_t *since)
     const char *id;
     const json_t *value;
     json_object_clear(since);
-    for (enum trouble_reason reason = 0; reason < TROUBLE_REASONS; reason++)
+    for (enum problem_reason reason = 0; reason < PROBLEM_REASONS; reason++)
         begin_all_of(&plan, reason);
     json_object_foreach(gone, id, value)
     {

@@ -55,7 +55,7 @@ static bool all_are_well(json_t *counts)
     return true;
 }
 
-static json_t *find_troubles(struct alerts *alerts)
+static json_t *find_problems(struct alerts *alerts)
 {
     struct ledger_state state;
     ledger_state(alerts->server->ledger, &state);
@@ -63,7 +63,7 @@ static json_t *find_troubles(struct alerts *alerts)
         clock_mono_us() - alerts->judged_us > (alerts->starting ? STARTING_AGING_US : AGING_US)) {
         json_auto_t *counts = json_object();
         json_object_clear(alerts->of_objects);
-        survey_objects(&(struct sight){alerts->server, NULL}, "", alerts->of_objects, counts);
+        survey_objects(&(struct visible_objects){alerts->server, NULL}, "", alerts->of_objects, counts);
         alerts->starting = !all_are_well(counts);
         memcpy(alerts->head, state.head_hash, TX_ID_SIZE);
         alerts->judged_us = clock_mono_us();
@@ -124,7 +124,7 @@ static int64_t pass(void *arg)
     struct alerts *alerts = arg;
     if (!client_settled(alerts->client))
         return alerts->look_us;
-    json_auto_t *found = find_troubles(alerts), *members = find_members(alerts), *told = read_told(alerts);
+    json_auto_t *found = find_problems(alerts), *members = find_members(alerts), *told = read_told(alerts);
     const struct alert_facts facts = {
         alerts->server->node_name, members, found, told, alerts->options.after_us, clock_mono_us(),
         alerts->options.ignored};

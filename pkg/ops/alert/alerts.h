@@ -16,7 +16,7 @@ struct alert_options {
     const char *smtp; /* URL of the mail server; NULL: this host's */
     const char *from; /* the sender of mails; NULL: the login, if that is an address, else the receiver */
     int64_t after_us; /* 0: a minute */
-    uint64_t ignored; /* a bit for each enum trouble_reason that is not alerted */
+    uint64_t ignored; /* a bit for each enum problem_reason that is not alerted */
 };
 
 /* Takes the option "alerts", "alerts-smtp", "alerts-from", "alerts-after" or "alerts-ignore". value is

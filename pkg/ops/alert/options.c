@@ -10,7 +10,7 @@
 #define AFTER_MIN_US 1000000
 #define AFTER_MAX_US INT64_C(86400000000)
 
-_Static_assert(TROUBLE_REASONS <= 64, "alert_options.ignored has a bit for each reason");
+_Static_assert(PROBLEM_REASONS <= 64, "alert_options.ignored has a bit for each reason");
 
 /* With or without an s behind the scheme. */
 static bool is_url(const char *text, const char *scheme)
@@ -26,11 +26,11 @@ static int take_ignored(struct alert_options *options, const char *value, struct
     mem_auto char *list = mem_strdup(value);
     char *rest = NULL;
     for (const char *name = strtok_r(list, ", ", &rest); name; name = strtok_r(NULL, ", ", &rest)) {
-        enum trouble_reason reason = trouble_reason_named(name);
-        if (reason == TROUBLE_REASONS) {
+        enum problem_reason reason = problem_reason_named(name);
+        if (reason == PROBLEM_REASONS) {
             buf_auto struct buf all = BUF_INIT;
-            for (reason = 0; reason < TROUBLE_REASONS; reason++)
-                buf_printf(&all, "%s%s", reason ? ", " : "", trouble_reason_name(reason));
+            for (reason = 0; reason < PROBLEM_REASONS; reason++)
+                buf_printf(&all, "%s%s", reason ? ", " : "", problem_reason_name(reason));
             return err_set(err, ERR_INVALID, "takes some of %s", buf_str(&all));
         }
         options->ignored |= UINT64_C(1) << reason;

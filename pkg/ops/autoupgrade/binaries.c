@@ -24,7 +24,7 @@ static json_t *installed_stamp(void)
     return json_sprintf("%jd %jd", (intmax_t)st.st_size, (intmax_t)st.st_mtime);
 }
 
-json_t *programs_state(const char *data_dir)
+json_t *binaries_state(const char *data_dir)
 {
     mem_auto char *path = mem_printf(FOLDER "/" STATE, data_dir);
     buf_auto struct buf text = BUF_INIT;
@@ -56,12 +56,12 @@ static int save(const char *data_dir, const json_t *state, struct err *err)
     return rc;
 }
 
-int programs_offer(const char *data_dir, const struct buf *program, json_t *trial, struct err *err)
+int binaries_offer(const char *data_dir, const struct buf *program, json_t *trial, struct err *err)
 {
     mem_auto char *all = mem_printf(FOLDER, data_dir),
                   *own = mem_printf("%s/%s", all, json_str(trial, "digest"));
     mem_auto char *path = mem_printf("%s/katena", own);
-    json_auto_t *state = programs_state(data_dir);
+    json_auto_t *state = binaries_state(data_dir);
     mkdir(all, 0700);
     mkdir(own, 0700);
     if (file_replace_durably(path, buf_str(program), program->len, err) || chmod(path, 0700) != 0)
@@ -83,9 +83,9 @@ static void fail(const char *data_dir, json_t *state, const char *why)
         log_error("update", "%s", err.message);
 }
 
-void programs_withdraw(const char *data_dir, const char *why)
+void binaries_withdraw(const char *data_dir, const char *why)
 {
-    json_auto_t *state = programs_state(data_dir);
+    json_auto_t *state = binaries_state(data_dir);
     if (json_at(state, "trial") && !json_at(state, "trial", "begun"))
         fail(data_dir, state, why);
 }
@@ -113,9 +113,9 @@ static bool begin_trial(const char *data_dir, json_t *state)
     return true;
 }
 
-char *programs_choose(const char *data_dir, bool starts)
+char *binaries_choose(const char *data_dir, bool starts)
 {
-    json_auto_t *state = programs_state(data_dir);
+    json_auto_t *state = binaries_state(data_dir);
     if (starts)
         alarm(0);
     if (!json_object_size(state))
@@ -138,15 +138,15 @@ char *programs_choose(const char *data_dir, bool starts)
     return current;
 }
 
-bool programs_on_trial(const json_t *state)
+bool binaries_on_trial(const json_t *state)
 {
     const char *digest = json_str(state, "trial", "digest");
     return digest && strstr(child_program(), digest);
 }
 
-int programs_pass(const char *data_dir, struct err *err)
+int binaries_pass(const char *data_dir, struct err *err)
 {
-    json_auto_t *state = programs_state(data_dir);
+    json_auto_t *state = binaries_state(data_dir);
     json_object_set(state, "current", json_at(state, "trial"));
     json_object_del(state, "trial");
     int rc = save(data_dir, state, err);

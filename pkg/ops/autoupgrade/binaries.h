@@ -13,27 +13,27 @@
  *
  * One thread at a time.
  */
-#ifndef KATENA_UPDATE_PROGRAMS_H
-#define KATENA_UPDATE_PROGRAMS_H
+#ifndef KATENA_AUTOUPGRADE_BINARIES_H
+#define KATENA_AUTOUPGRADE_BINARIES_H
 
 #include "base/buf.h"
 #include "base/err.h"
 
 #include <jansson.h>
 
-json_t *programs_state(const char *data_dir); /* the caller's; never NULL */
+json_t *binaries_state(const char *data_dir); /* the caller's; never NULL */
 
 /* The next start tries this program. Durable, as all changes here. */
-int programs_offer(const char *data_dir, const struct buf *program, json_t *trial, struct err *err);
+int binaries_offer(const char *data_dir, const struct buf *program, json_t *trial, struct err *err);
 /* Takes back an offer that was not begun. */
-void programs_withdraw(const char *data_dir, const char *why);
+void binaries_withdraw(const char *data_dir, const char *why);
 
 /* For the installed program: the path of the one that is to run, the caller's; NULL: it does itself. With
  * `starts`, a trial begins, and SIGALRM ends the process unless it is passed in time; or one that was begun
  * has failed. */
-char *programs_choose(const char *data_dir, bool starts);
+char *binaries_choose(const char *data_dir, bool starts);
 
-bool programs_on_trial(const json_t *state);
-int programs_pass(const char *data_dir, struct err *err);
+bool binaries_on_trial(const json_t *state);
+int binaries_pass(const char *data_dir, struct err *err);
 
 #endif

@@ -9,8 +9,8 @@
  *
  * Who may write it chooses when, and among what was signed.
  */
-#ifndef KATENA_UPDATE_ORDER_H
-#define KATENA_UPDATE_ORDER_H
+#ifndef KATENA_AUTOUPGRADE_ORDER_H
+#define KATENA_AUTOUPGRADE_ORDER_H
 
 #include "base/err.h"
 

@@ -5,8 +5,8 @@
  *
  * Keys and signatures are written in hexadecimal.
  */
-#ifndef KATENA_UPDATE_RELEASE_H
-#define KATENA_UPDATE_RELEASE_H
+#ifndef KATENA_AUTOUPGRADE_RELEASE_H
+#define KATENA_AUTOUPGRADE_RELEASE_H
 
 #include "blob/blob.h"
 

@@ -139,7 +139,7 @@ static int64_t begin(const struct step *s)
                                    (json_int_t)((s->times.trial_us + s->times.timeout_us) / SECOND_US),
                                    "peers", live_among(s->u, s->others));
     if (blob_read(o->blobs, ORDER_SHELF, &s->program, &program, &err) ||
-        programs_offer(o->data_dir, &program, trial, &err)) {
+        binaries_offer(o->data_dir, &program, trial, &err)) {
         err_wrap(&err, "could not be installed");
         return give_up(s, err.message);
     }
@@ -185,7 +185,7 @@ static int64_t judge(struct updater *u, const json_t *trial)
         return left_us;
     if (json_object_size(json_at(trial, "peers")) && !json_object_size(live))
         return WORKER_NEVER;
-    if (!programs_pass(u->o.data_dir, &err))
+    if (!binaries_pass(u->o.data_dir, &err))
         return 0;
     log_warn("update", "%s", err.message);
     return RETRY_US;
@@ -194,10 +194,10 @@ static int64_t judge(struct updater *u, const json_t *trial)
 static int64_t pass(void *arg)
 {
     struct updater *u = arg;
-    json_auto_t *state = programs_state(u->o.data_dir), *order = NULL;
+    json_auto_t *state = binaries_state(u->o.data_dir), *order = NULL;
     struct err err;
     if (json_at(state, "trial")) /* else it is about to be started, or withdrawn */
-        return programs_on_trial(state) ? judge(u, json_at(state, "trial")) : SECOND_US;
+        return binaries_on_trial(state) ? judge(u, json_at(state, "trial")) : SECOND_US;
     client_await_settled(u->o.client, &u->worker.stopping);
     int rc = client_get(u->o.client, &kube_configmaps, ORDER_NAMESPACE, ORDER_NAME, &order, &err);
     if (rc)

@@ -4,8 +4,8 @@
  *
  * Only a node with a release key has one. It has a thread, which sleeps while there is no order.
  */
-#ifndef KATENA_UPDATE_UPDATER_H
-#define KATENA_UPDATE_UPDATER_H
+#ifndef KATENA_AUTOUPGRADE_UPDATER_H
+#define KATENA_AUTOUPGRADE_UPDATER_H
 
 #include "blob/blob.h"
 #include "client/client.h"

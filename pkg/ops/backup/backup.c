@@ -49,7 +49,7 @@ struct backup {
     bool abandoned; /* the worker has not ended in time */
 
     /* The worker's. */
-    struct vault vault;
+    struct repository vault;
     int64_t round_us, prune_us, retry_us;
 
     pthread_mutex_t lock; /* for what follows, for the condition, and for round_hold_node */
@@ -163,7 +163,8 @@ static int make_point(struct backup *b, struct round *round, struct err *err)
     json_auto_t *restored = NULL, *before = NULL, *stored = json_object();
     numbers_auto struct numbers times = {0};
     int64_t before_us;
-    if (restored_load(&restored, b->setup.data_dir, err) || vault_numbers(&b->vault, POINTS, &times, err))
+    if (restored_load(&restored, b->setup.data_dir, err) ||
+        repository_numbers(&b->vault, POINTS, &times, err))
         return err->code;
     int64_t newest_us = numbers_until(&times, INT64_MAX);
     int rc = point_load_restored(&b->vault, INT64_MAX, restored, &before, &before_us, err);
@@ -188,7 +189,8 @@ static int make_point(struct backup *b, struct round *round, struct err *err)
         return err_set(err, ERR_CONFLICT, "files disappeared from the backup while it was being written");
     int64_t now_us = journal_time(b->journal),
             after_us = MAX(newest_us, json_int_or(0, restored, "data", "time"));
-    return vault_put_json(&b->vault, vault_numbered(POINTS, MAX(now_us, after_us + 1)).text, point, err);
+    return repository_put_json(&b->vault, repository_numbered(POINTS, MAX(now_us, after_us + 1)).text, point,
+                               err);
 }
 
 static void prune(struct backup *b, struct round *round)
@@ -202,7 +204,7 @@ static void prune(struct backup *b, struct round *round)
         err_wrap(&err, "cannot remove backups that are older than backup-keep");
         log_warn("backup", "%s", err.message);
         round_failed(round, &err);
-    } else if (vault_purge(&b->vault, clock_wall_us() - keep_us, &err)) {
+    } else if (repository_purge(&b->vault, clock_wall_us() - keep_us, &err)) {
         log_warn("backup", "old versions stay in the bucket, so give it a lifecycle rule: %s", err.message);
     }
 }
@@ -213,7 +215,7 @@ static int claim(struct backup *b, struct round *round, struct err *err)
         return err->code;
     mem_auto char *cluster = journal_cluster(&b->setup, err);
     round_release_node(round);
-    return cluster ? vault_claim(&b->vault, cluster, err) : err->code;
+    return cluster ? repository_claim(&b->vault, cluster, err) : err->code;
 }
 
 /* Pruning needs no room, and is the way out when the target is full. */
@@ -323,7 +325,7 @@ struct backup *backup_start(const struct backup_setup *setup)
     for (enum part which = OBJECTS; which < PARTS; which++)
         b->parts[which].deadline = deadline_new("Backup", part_names[which], on_deadline, b);
     expect_round(b, first_us);
-    vault_open(&b->vault, &b->options, b->node_name, &b->give_up);
+    repository_open(&b->vault, &b->options, b->node_name, &b->give_up);
     b->journal = journal_start(&b->setup, &b->give_up, b->parts[OBJECTS].deadline, on_journal, b);
     worker_init(&b->worker, pass, b);
     b->worker.fd = open_socket(setup->data_dir, true);
@@ -372,7 +374,7 @@ static void *release(void *backup)
     journal_free(b->journal);
     flow_close(&b->worker.fd);
     worker_free(&b->worker);
-    vault_close(&b->vault);
+    repository_close(&b->vault);
     if (b->runtime)
         cri_disconnect(b->runtime);
     pthread_mutex_destroy(&b->lock);

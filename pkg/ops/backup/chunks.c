@@ -14,20 +14,20 @@
 #define CHUNK_MAX (2u << 20)
 
 /* In sixteen folders: few to list. */
-static struct vault_name file_of(const char *chunk)
+static struct repository_name file_of(const char *chunk)
 {
-    struct vault_name name;
+    struct repository_name name;
     snprintf(name.text, sizeof(name.text), "chunks/%.1s/%.40s", chunk, chunk);
     return name;
 }
 
-int chunks_list(struct vault *vault, json_t *names, struct err *err)
+int chunks_list(struct repository *vault, json_t *names, struct err *err)
 {
     int rc = 0;
     for (const char *digit = "0123456789abcdef"; *digit && !rc; digit++) {
         char folder[16];
         snprintf(folder, sizeof(folder), "chunks/%c", *digit);
-        rc = vault_list(vault, folder, names, err);
+        rc = repository_list(vault, folder, names, err);
     }
     return rc;
 }
@@ -54,10 +54,10 @@ static int store(struct chunks *to, const void *bytes, size_t len, uint8_t id[CH
     if (to->deadline_us && clock_mono_us() > to->deadline_us)
         return err_set(err, ERR_TIMEOUT, "it timed out");
     if (json_object_get(to->stored, name))
-        return vault_may_go_on(to->vault, err);
+        return repository_may_go_on(to->vault, err);
     if (to->spool)
         return spool_add(to->spool, bytes, len, err);
-    int rc = vault_put(to->vault, file_of(name).text, bytes, len, err);
+    int rc = repository_put(to->vault, file_of(name).text, bytes, len, err);
     if (!rc)
         json_object_set_new(to->stored, name, json_true());
     return rc;
@@ -125,10 +125,10 @@ int chunks_finish(struct chunk_writer *w, char stream[CHUNK_NAME_MAX], struct er
 
 /* ---- reading ---- */
 
-int chunks_open(struct chunk_reader *r, struct vault *vault, const char *stream, struct err *err)
+int chunks_open(struct chunk_reader *r, struct repository *vault, const char *stream, struct err *err)
 {
     *r = (struct chunk_reader){.vault = vault};
-    return vault_get(vault, file_of(stream).text, &r->ids, err);
+    return repository_get(vault, file_of(stream).text, &r->ids, err);
 }
 
 void chunk_reader_free(struct chunk_reader *r)
@@ -151,7 +151,7 @@ int chunks_next(struct chunk_reader *r, struct err *err)
     char name[CHUNK_NAME_MAX];
     buf_clear(&r->chunk);
     r->taken = 0;
-    return next_name(r, name) ? vault_get(r->vault, file_of(name).text, &r->chunk, err) : 0;
+    return next_name(r, name) ? repository_get(r->vault, file_of(name).text, &r->chunk, err) : 0;
 }
 
 int chunks_read(void *reader, void *out, size_t len, struct err *err)
@@ -167,15 +167,15 @@ int chunks_read(void *reader, void *out, size_t len, struct err *err)
     return 0;
 }
 
-int chunks_check(struct vault *vault, const char *chunk, struct err *err)
+int chunks_check(struct repository *vault, const char *chunk, struct err *err)
 {
     buf_auto struct buf bytes = BUF_INIT;
-    return vault_get(vault, file_of(chunk).text, &bytes, err);
+    return repository_get(vault, file_of(chunk).text, &bytes, err);
 }
 
 /* ---- forgetting ---- */
 
-int chunks_mark(struct vault *vault, const char *stream, json_t *used, struct err *err)
+int chunks_mark(struct repository *vault, const char *stream, json_t *used, struct err *err)
 {
     if (json_object_get(used, stream))
         return 0;
@@ -187,7 +187,7 @@ int chunks_mark(struct vault *vault, const char *stream, json_t *used, struct er
     return rc;
 }
 
-int chunks_sweep(struct vault *vault, const json_t *used, struct err *err)
+int chunks_sweep(struct repository *vault, const json_t *used, struct err *err)
 {
     json_auto_t *stored = json_object();
     uint8_t id[CHUNK_ID_SIZE];
@@ -197,7 +197,7 @@ int chunks_sweep(struct vault *vault, const json_t *used, struct err *err)
     json_object_foreach(stored, name, value)
     {
         if (!rc && hex_decode(id, sizeof(id), name) && !json_object_get(used, name))
-            rc = vault_remove(vault, file_of(name).text, err);
+            rc = repository_remove(vault, file_of(name).text, err);
     }
     return rc;
 }

@@ -15,11 +15,11 @@
 #define CHUNK_NAME_MAX (2 * CHUNK_ID_SIZE + 1)
 
 /* Makes the names of the chunks that a vault has members of `names`. */
-int chunks_list(struct vault *vault, json_t *names, struct err *err);
+int chunks_list(struct repository *vault, json_t *names, struct err *err);
 
 /* Where streams are written to. */
 struct chunks {
-    struct vault *vault;
+    struct repository *vault;
     json_t *stored;      /* of chunks_list; what is stored is added */
     struct spool *spool; /* where new chunks wait; NULL: they are stored at once */
     int64_t deadline_us; /* monotonic, after which writing is ERR_TIMEOUT; 0: none */
@@ -39,21 +39,21 @@ void chunk_writer_free(struct chunk_writer *writer);
 #define chunk_writer_auto __attribute__((cleanup(chunk_writer_free)))
 
 struct chunk_reader {
-    struct vault *vault;
+    struct repository *vault;
     struct buf ids, chunk;
     size_t next, taken; /* of these */
 };
-int chunks_open(struct chunk_reader *reader, struct vault *vault, const char *stream, struct err *err);
+int chunks_open(struct chunk_reader *reader, struct repository *vault, const char *stream, struct err *err);
 int chunks_next(struct chunk_reader *reader, struct err *err); /* into chunk, which is empty at the end */
 int chunks_read(void *reader, void *out, size_t len, struct err *err); /* or as a struct source */
 void chunk_reader_free(struct chunk_reader *reader);
 #define chunk_reader_auto __attribute__((cleanup(chunk_reader_free)))
 
 /* Makes the names of all chunks that a stream needs members of `used`. */
-int chunks_mark(struct vault *vault, const char *stream, json_t *used, struct err *err);
+int chunks_mark(struct repository *vault, const char *stream, json_t *used, struct err *err);
 /* Reads one. ERR_CORRUPT or ERR_NOT_FOUND: it is lost. */
-int chunks_check(struct vault *vault, const char *chunk, struct err *err);
+int chunks_check(struct repository *vault, const char *chunk, struct err *err);
 /* Removes all that are not used. */
-int chunks_sweep(struct vault *vault, const json_t *used, struct err *err);
+int chunks_sweep(struct repository *vault, const json_t *used, struct err *err);
 
 #endif

@@ -57,7 +57,7 @@ static char *stream_of(const char *text)
     return mem_strndup(text, strcspn(text, " "));
 }
 
-int copy_file_back(struct vault *vault, const char *text, int fd, struct err *err)
+int copy_file_back(struct repository *vault, const char *text, int fd, struct err *err)
 {
     mem_auto char *stream = stream_of(text), *piece = mem_alloc(PACK_PIECE);
     chunk_reader_auto struct chunk_reader reader;
@@ -72,7 +72,7 @@ int copy_file_back(struct vault *vault, const char *text, int fd, struct err *er
     return rc;
 }
 
-int copy_file_mark(struct vault *vault, const char *text, json_t *used, struct err *err)
+int copy_file_mark(struct repository *vault, const char *text, json_t *used, struct err *err)
 {
     mem_auto char *stream = stream_of(text);
     return chunks_mark(vault, stream, used, err);
@@ -126,7 +126,7 @@ int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **co
     return rc;
 }
 
-int copy_folder_index(struct vault *vault, const json_t *copy, json_t **index, struct err *err)
+int copy_folder_index(struct repository *vault, const json_t *copy, json_t **index, struct err *err)
 {
     chunk_reader_auto struct chunk_reader reader;
     buf_auto struct buf text = BUF_INIT;
@@ -143,7 +143,7 @@ static int get_large(void *vault, int fd, const struct buf *note, struct err *er
     return copy_file_back(vault, text, fd, err);
 }
 
-int copy_folder_back(struct vault *vault, const json_t *copy, const char *path, struct err *err)
+int copy_folder_back(struct repository *vault, const json_t *copy, const char *path, struct err *err)
 {
     const struct pack_elsewhere large = {.get = get_large, .arg = vault};
     const struct pack_options options = {.durable = true, .elsewhere = &large};
@@ -152,7 +152,7 @@ int copy_folder_back(struct vault *vault, const json_t *copy, const char *path, 
     return rc ? rc : pack_unpack(path, (struct source){chunks_read, &reader}, &options, err);
 }
 
-int copy_folder_mark(struct vault *vault, const json_t *copy, json_t *used, struct err *err)
+int copy_folder_mark(struct repository *vault, const json_t *copy, json_t *used, struct err *err)
 {
     json_auto_t *index = NULL;
     const char *listed = json_str_or_empty(copy, "index"), *stamp;

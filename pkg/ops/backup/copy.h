@@ -15,14 +15,14 @@
 
 int copy_file(struct chunks *to, int fd, uint64_t size, struct buf *text, struct err *err);
 /* Into a new file that has its size. */
-int copy_file_back(struct vault *vault, const char *text, int fd, struct err *err);
-int copy_file_mark(struct vault *vault, const char *text, json_t *used, struct err *err);
+int copy_file_back(struct repository *vault, const char *text, int fd, struct err *err);
+int copy_file_mark(struct repository *vault, const char *text, json_t *used, struct err *err);
 
 /* *index is that of an earlier copy, or NULL, and becomes this one's. */
 int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **copy, struct err *err);
-int copy_folder_index(struct vault *vault, const json_t *copy, json_t **index, struct err *err);
+int copy_folder_index(struct repository *vault, const json_t *copy, json_t **index, struct err *err);
 /* Into a folder that is there; durable. */
-int copy_folder_back(struct vault *vault, const json_t *copy, const char *path, struct err *err);
-int copy_folder_mark(struct vault *vault, const json_t *copy, json_t *used, struct err *err);
+int copy_folder_back(struct repository *vault, const json_t *copy, const char *path, struct err *err);
+int copy_folder_mark(struct repository *vault, const json_t *copy, json_t *used, struct err *err);
 
 #endif

@@ -34,7 +34,7 @@ struct journal {
     struct worker worker;
 
     /* The thread's. */
-    struct vault vault;
+    struct repository vault;
     int64_t run, number; /* of the part at hand; run 0: none */
     json_t *head;        /* as the target has it */
     struct buf part;
@@ -133,7 +133,7 @@ static int write_head(struct journal *j, struct err *err)
         add_keys(files, j->setup->data_dir, err) ?: add_file(files, j->setup->data_dir, "node.json", err);
     rc = rc ?: add_file(files, j->setup->data_dir, "image-pulls.json", err);
     if (!rc && !json_equal(head, j->head))
-        rc = vault_put_json(&j->vault, vault_numbered(RUN_HEADS, j->run).text, head, err);
+        rc = repository_put_json(&j->vault, repository_numbered(RUN_HEADS, j->run).text, head, err);
     if (!rc)
         json_object_set(j->head, "files", files);
     return rc;
@@ -172,7 +172,7 @@ static int spool_state(struct journal *j, struct spool *spool, json_t *head, str
 static int put_base_part(void *arg, const void *bytes, size_t len, struct err *err)
 {
     struct journal *j = arg;
-    return vault_put(&j->vault, run_part_name(j->run, j->number++).text, bytes, len, err);
+    return repository_put(&j->vault, run_part_name(j->run, j->number++).text, bytes, len, err);
 }
 
 /* The uid of kube-system names a cluster: it outlives resets, restores and new certificates. */
@@ -198,8 +198,8 @@ static int write_base(struct journal *j, struct err *err)
     json_auto_t *restored = NULL;
     struct block_header genesis;
     mem_auto char *cluster = journal_cluster(s, err);
-    if (!cluster || restored_load(&restored, s->data_dir, err) || vault_claim(&j->vault, cluster, err) ||
-        vault_numbers(&j->vault, RUN_HEADS, &runs, err) ||
+    if (!cluster || restored_load(&restored, s->data_dir, err) || repository_claim(&j->vault, cluster, err) ||
+        repository_numbers(&j->vault, RUN_HEADS, &runs, err) ||
         blockstore_header_at(ledger_store(s->ledger), 0, &genesis, err) || spool_state(j, &spool, head, err))
         return err->code;
     j->run = time_after(j, numbers_until(&runs, INT64_MAX));
@@ -211,7 +211,7 @@ static int write_base(struct journal *j, struct err *err)
     if (!rc)
         return write_head(j, err);
     struct err ignored; /* what stays is pruned after the next whole run */
-    while (--j->number && !vault_remove(&j->vault, run_part_name(j->run, j->number).text, &ignored))
+    while (--j->number && !repository_remove(&j->vault, run_part_name(j->run, j->number).text, &ignored))
         ;
     return rc;
 }
@@ -236,9 +236,9 @@ static int write_part(struct journal *j, struct err *err)
 {
     if (!j->unwritten)
         return 0;
-    int rc =
-        write_head(j, err)
-            ?: vault_put(&j->vault, run_part_name(j->run, j->number).text, j->part.data, j->part.len, err);
+    int rc = write_head(j, err)
+                 ?: repository_put(&j->vault, run_part_name(j->run, j->number).text, j->part.data,
+                                   j->part.len, err);
     j->unwritten = rc;
     if (!rc && j->part.len >= PART_FULL) {
         buf_free(&j->part);
@@ -267,7 +267,7 @@ static int look_for_run(struct journal *j, struct err *err)
 {
     buf_auto struct buf head = BUF_INIT;
     j->looked_us = clock_mono_us();
-    int rc = vault_get(&j->vault, vault_numbered(RUN_HEADS, j->run).text, &head, err);
+    int rc = repository_get(&j->vault, repository_numbered(RUN_HEADS, j->run).text, &head, err);
     return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? ERR_EXPIRED : rc;
 }
 
@@ -346,7 +346,7 @@ struct journal *journal_start(const struct backup_setup *setup, const atomic_boo
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&j->answered, &monotonic);
-    vault_open(&j->vault, setup->options, setup->node_name, give_up);
+    repository_open(&j->vault, setup->options, setup->node_name, give_up);
     worker_init(&j->worker, pass, j);
     ledger_subscribe(setup->ledger, on_block, j);
     worker_start(&j->worker, "backup-objects");
@@ -365,7 +365,7 @@ void journal_stop(struct journal *j)
 void journal_free(struct journal *j)
 {
     worker_free(&j->worker);
-    vault_close(&j->vault);
+    repository_close(&j->vault);
     json_decref(j->head);
     buf_free(&j->part);
     buf_free(&j->waiting);

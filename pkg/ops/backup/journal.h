@@ -24,7 +24,7 @@ struct journal *journal_start(const struct backup_setup *setup, const atomic_boo
 /* Waits until the target has all changes so far. timeout_s 0: however long, or until journal_stop. */
 int journal_sync(struct journal *journal, int timeout_s, struct err *err);
 
-/* What vault_claim takes for the node's cluster, the caller's; NULL: ERR_UNAVAILABLE. */
+/* What repository_claim takes for the node's cluster, the caller's; NULL: ERR_UNAVAILABLE. */
 char *journal_cluster(const struct backup_setup *setup, struct err *err);
 
 /* Now, but later than all that the backup has, whatever the clock says. */

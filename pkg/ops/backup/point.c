@@ -8,24 +8,26 @@
 
 const char *const point_folders[] = {"manifests", "registries", "pod-manifests", NULL};
 
-int point_load_restored(struct vault *vault, int64_t at_us, const json_t *restored, json_t **point,
+int point_load_restored(struct repository *vault, int64_t at_us, const json_t *restored, json_t **point,
                         int64_t *time_us, struct err *err)
 {
     numbers_auto struct numbers times = {0};
-    int rc = vault_numbers(vault, POINTS, &times, err);
+    int rc = repository_numbers(vault, POINTS, &times, err);
     *point = NULL;
     *time_us = numbers_until(&times, at_us);
     if (*time_us < json_int_or(0, restored, "data", "time"))
         *time_us = numbers_until(&times, MIN(at_us, json_int_or(at_us, restored, "data", "at")));
-    return rc || !*time_us ? rc : vault_get_json(vault, vault_numbered(POINTS, *time_us).text, point, err);
+    return rc || !*time_us
+               ? rc
+               : repository_get_json(vault, repository_numbered(POINTS, *time_us).text, point, err);
 }
 
-int point_load(struct vault *vault, int64_t at_us, json_t **point, int64_t *time_us, struct err *err)
+int point_load(struct repository *vault, int64_t at_us, json_t **point, int64_t *time_us, struct err *err)
 {
     return point_load_restored(vault, at_us, NULL, point, time_us, err);
 }
 
-static int mark(struct vault *vault, const json_t *point, json_t *used, struct err *err)
+static int mark(struct repository *vault, const json_t *point, json_t *used, struct err *err)
 {
     const char *name;
     json_t *copy;
@@ -39,7 +41,7 @@ static int mark(struct vault *vault, const json_t *point, json_t *used, struct e
     return rc;
 }
 
-int point_verify(struct vault *vault, const json_t *point, struct err *err)
+int point_verify(struct repository *vault, const json_t *point, struct err *err)
 {
     json_auto_t *used = json_object();
     const char *chunk;
@@ -49,19 +51,19 @@ int point_verify(struct vault *vault, const json_t *point, struct err *err)
     return rc;
 }
 
-int points_prune(struct vault *vault, int64_t keep_us, struct err *err)
+int points_prune(struct repository *vault, int64_t keep_us, struct err *err)
 {
     numbers_auto struct numbers times = {0};
     json_auto_t *used = json_object();
-    int rc = vault_numbers(vault, POINTS, &times, err);
+    int rc = repository_numbers(vault, POINTS, &times, err);
     size_t expired = numbers_expired(&times, keep_us);
     for (size_t i = 0; !rc && i < times.count; i++) {
-        const struct vault_name name = vault_numbered(POINTS, times.at[i]);
+        const struct repository_name name = repository_numbered(POINTS, times.at[i]);
         json_auto_t *point = NULL;
         if (i < expired)
-            rc = vault_remove(vault, name.text, err);
+            rc = repository_remove(vault, name.text, err);
         else
-            rc = vault_get_json(vault, name.text, &point, err) ?: mark(vault, point, used, err);
+            rc = repository_get_json(vault, name.text, &point, err) ?: mark(vault, point, used, err);
     }
     return rc || !times.count ? rc : chunks_sweep(vault, used, err);
 }

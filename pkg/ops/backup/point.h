@@ -18,18 +18,18 @@
 extern const char *const point_folders[];
 
 /* The one that held at a time, the caller's; NULL, and time 0, when there is none. */
-int point_load(struct vault *vault, int64_t at_us, json_t **point, int64_t *time_us, struct err *err);
+int point_load(struct repository *vault, int64_t at_us, json_t **point, int64_t *time_us, struct err *err);
 
 /* The same for a node whose data may have been restored (ledger/restored.h; NULL: it was not). Until its next
  * point it has that of the restored moment, and none of those that the backup got afterwards. */
-int point_load_restored(struct vault *vault, int64_t at_us, const json_t *restored, json_t **point,
+int point_load_restored(struct repository *vault, int64_t at_us, const json_t *restored, json_t **point,
                         int64_t *time_us, struct err *err);
 
 /* Reads every chunk that it needs. */
-int point_verify(struct vault *vault, const json_t *point, struct err *err);
+int point_verify(struct repository *vault, const json_t *point, struct err *err);
 
 /* Removes points that have expired (numbers_expired), and chunks that no other needs. Nobody may write chunks
  * meanwhile. No chunk goes while a point cannot be read. */
-int points_prune(struct vault *vault, int64_t keep_us, struct err *err);
+int points_prune(struct repository *vault, int64_t keep_us, struct err *err);
 
 #endif

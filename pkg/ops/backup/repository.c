@@ -23,32 +23,32 @@
 #define PATIENCE_US INT64_C(60000000)
 #define PAUSE_S 3
 
-void vault_open(struct vault *vault, const struct backup_options *options, const char *node,
-                const atomic_bool *give_up)
+void repository_open(struct repository *vault, const struct backup_options *options, const char *node,
+                     const atomic_bool *give_up)
 {
     int ready = sodium_init();
     assert(ready >= 0);
-    *vault = (struct vault){.target = *options->target != '/' ? target_s3(options, give_up)
-                                      : options->by_helper    ? target_helper(options->target, give_up)
-                                                              : target_folder(options->target, NULL),
-                            .node = node,
-                            .give_up = give_up};
+    *vault = (struct repository){.target = *options->target != '/' ? target_s3(options, give_up)
+                                           : options->by_helper    ? target_helper(options->target, give_up)
+                                                                   : target_folder(options->target, NULL),
+                                 .node = node,
+                                 .give_up = give_up};
     crypto_kdf_derive_from_key(vault->seal_key, BACKUP_KEY_SIZE, 1, "k-backup", options->key_bytes);
     crypto_kdf_derive_from_key(vault->chunk_key, BACKUP_KEY_SIZE, 2, "k-backup", options->key_bytes);
 }
 
-void vault_close(struct vault *vault)
+void repository_close(struct repository *vault)
 {
     vault->target->close(vault->target);
     explicit_bzero(vault, sizeof(*vault));
 }
 
-int vault_may_go_on(const struct vault *vault, struct err *err)
+int repository_may_go_on(const struct repository *vault, struct err *err)
 {
     return vault->give_up && *vault->give_up ? err_set(err, ERR_UNAVAILABLE, "the node is stopping") : 0;
 }
 
-int vault_put(struct vault *vault, const char *name, const void *bytes, size_t len, struct err *err)
+int repository_put(struct repository *vault, const char *name, const void *bytes, size_t len, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s", vault->node, name);
     buf_auto struct buf file = BUF_INIT;
@@ -65,10 +65,10 @@ int vault_put(struct vault *vault, const char *name, const void *bytes, size_t l
     crypto_aead_xchacha20poly1305_ietf_encrypt(body, NULL, body, LENGTH + packed, (const uint8_t *)path,
                                                strlen(path), NULL, head + 1, vault->seal_key);
     file.len = HEAD + LENGTH + packed + TAG;
-    return vault_may_go_on(vault, err) ?: vault->target->put(vault->target, path, &file, err);
+    return repository_may_go_on(vault, err) ?: vault->target->put(vault->target, path, &file, err);
 }
 
-static bool unseal(const struct vault *vault, const char *path, struct buf *file, struct buf *out)
+static bool unseal(const struct repository *vault, const char *path, struct buf *file, struct buf *out)
 {
     if (file->len < HEAD + LENGTH + TAG || *file->data != FORMAT)
         return false;
@@ -87,7 +87,7 @@ static bool unseal(const struct vault *vault, const char *path, struct buf *file
     return true;
 }
 
-static int fetch(struct vault *vault, const char *path, struct buf *file, struct err *err)
+static int fetch(struct repository *vault, const char *path, struct buf *file, struct err *err)
 {
     int64_t until_us = clock_mono_us() + PATIENCE_US;
     int rc = vault->target->get(vault->target, path, file, err);
@@ -103,64 +103,64 @@ static int fetch(struct vault *vault, const char *path, struct buf *file, struct
     return rc;
 }
 
-int vault_get(struct vault *vault, const char *name, struct buf *out, struct err *err)
+int repository_get(struct repository *vault, const char *name, struct buf *out, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s", vault->node, name);
     buf_auto struct buf file = BUF_INIT;
     buf_clear(out);
-    int rc = vault_may_go_on(vault, err) ?: fetch(vault, path, &file, err);
+    int rc = repository_may_go_on(vault, err) ?: fetch(vault, path, &file, err);
     if (!rc && !unseal(vault, path, &file, out))
         rc = err_set(err, ERR_CORRUPT, "%s of the backup is damaged, or was made with another backup-key",
                      path);
     return rc;
 }
 
-int vault_put_json(struct vault *vault, const char *name, const json_t *value, struct err *err)
+int repository_put_json(struct repository *vault, const char *name, const json_t *value, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, value);
-    return vault_put(vault, name, text.data, text.len, err);
+    return repository_put(vault, name, text.data, text.len, err);
 }
 
-int vault_get_json(struct vault *vault, const char *name, json_t **out, struct err *err)
+int repository_get_json(struct repository *vault, const char *name, json_t **out, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
-    int rc = vault_get(vault, name, &text, err);
+    int rc = repository_get(vault, name, &text, err);
     *out = rc ? NULL : json_parse_stored(text.data, text.len, err);
     return rc || *out ? rc : ERR_CORRUPT;
 }
 
-int vault_remove(struct vault *vault, const char *name, struct err *err)
+int repository_remove(struct repository *vault, const char *name, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s", vault->node, name);
-    return vault_may_go_on(vault, err) ?: vault->target->remove(vault->target, path, err);
+    return repository_may_go_on(vault, err) ?: vault->target->remove(vault->target, path, err);
 }
 
-int vault_list(struct vault *vault, const char *folder, json_t *names, struct err *err)
+int repository_list(struct repository *vault, const char *folder, json_t *names, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s/", vault->node, folder);
-    return vault_may_go_on(vault, err) ?: vault->target->list(vault->target, path, names, err);
+    return repository_may_go_on(vault, err) ?: vault->target->list(vault->target, path, names, err);
 }
 
-int vault_purge(struct vault *vault, int64_t before_us, struct err *err)
+int repository_purge(struct repository *vault, int64_t before_us, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/", vault->node);
     return vault->target->purge ? vault->target->purge(vault->target, path, before_us, err) : 0;
 }
 
-int vault_nodes(struct vault *vault, json_t *names, struct err *err)
+int repository_nodes(struct repository *vault, json_t *names, struct err *err)
 {
     int rc = vault->target->list(vault->target, "", names, err);
     json_object_del(names, "lost+found");
     return rc;
 }
 
-int vault_claim(struct vault *vault, const char *cluster, struct err *err)
+int repository_claim(struct repository *vault, const char *cluster, struct err *err)
 {
     buf_auto struct buf owner = BUF_INIT;
-    int rc = vault_get(vault, VAULT_CLUSTER, &owner, err);
+    int rc = repository_get(vault, REPOSITORY_CLUSTER, &owner, err);
     if (rc == ERR_NOT_FOUND)
-        return vault_put(vault, VAULT_CLUSTER, cluster, strlen(cluster), err);
+        return repository_put(vault, REPOSITORY_CLUSTER, cluster, strlen(cluster), err);
     if (!rc && strcmp(buf_str(&owner), cluster) != 0)
         rc = err_set(err, ERR_CONFLICT,
                      "the existing backup of %s belongs to another cluster: restore that cluster with "
@@ -171,9 +171,9 @@ int vault_claim(struct vault *vault, const char *cluster, struct err *err)
 
 /* ---- numbers ---- */
 
-struct vault_name vault_numbered(const char *folder, int64_t number)
+struct repository_name repository_numbered(const char *folder, int64_t number)
 {
-    struct vault_name name;
+    struct repository_name name;
     snprintf(name.text, sizeof(name.text), "%.50s/%0*" PRId64, folder, DIGITS, number);
     return name;
 }
@@ -183,11 +183,11 @@ void numbers_free(struct numbers *numbers)
     free(numbers->at);
 }
 
-int vault_numbers(struct vault *vault, const char *folder, struct numbers *out, struct err *err)
+int repository_numbers(struct repository *vault, const char *folder, struct numbers *out, struct err *err)
 {
     json_auto_t *names = json_object();
     size_t count;
-    int rc = vault_list(vault, folder, names, err);
+    int rc = repository_list(vault, folder, names, err);
     if (rc)
         return rc;
     mem_auto const char **sorted = json_sorted_keys(names, &count);

@@ -12,16 +12,16 @@
  * So nothing is decoded that was not written with the key, under that very name.
  * Threads: one at a time; calls block. ERR_CORRUPT: damaged, or of another key.
  */
-#ifndef KATENA_BACKUP_VAULT_H
-#define KATENA_BACKUP_VAULT_H
+#ifndef KATENA_BACKUP_REPOSITORY_H
+#define KATENA_BACKUP_REPOSITORY_H
 
 #include "backup/target.h"
 
 #include <stdio.h>
 
-#define VAULT_CLUSTER "cluster"
+#define REPOSITORY_CLUSTER "cluster"
 
-struct vault {
+struct repository {
     struct target *target;
     const char *node;
     const atomic_bool *give_up; /* may be NULL */
@@ -30,34 +30,35 @@ struct vault {
 };
 
 /* Nothing is asked yet. What is passed in outlives the vault. */
-void vault_open(struct vault *vault, const struct backup_options *options, const char *node,
-                const atomic_bool *give_up);
-void vault_close(struct vault *vault);
+void repository_open(struct repository *vault, const struct backup_options *options, const char *node,
+                     const atomic_bool *give_up);
+void repository_close(struct repository *vault);
 
 /* ERR_UNAVAILABLE once give_up is set, as from all calls below. */
-int vault_may_go_on(const struct vault *vault, struct err *err);
+int repository_may_go_on(const struct repository *vault, struct err *err);
 
-int vault_put(struct vault *vault, const char *name, const void *bytes, size_t len, struct err *err);
-int vault_get(struct vault *vault, const char *name, struct buf *out,
-              struct err *err); /* empties out first */
-int vault_put_json(struct vault *vault, const char *name, const json_t *value, struct err *err);
-int vault_get_json(struct vault *vault, const char *name, json_t **out, struct err *err);
-int vault_remove(struct vault *vault, const char *name, struct err *err);
-int vault_list(struct vault *vault, const char *folder, json_t *names, struct err *err);
-int vault_purge(struct vault *vault, int64_t before_us, struct err *err); /* see target.h */
-/* As vault_list, for the names of all nodes that have a backup in the place. */
-int vault_nodes(struct vault *vault, json_t *names, struct err *err);
+int repository_put(struct repository *vault, const char *name, const void *bytes, size_t len,
+                   struct err *err);
+int repository_get(struct repository *vault, const char *name, struct buf *out,
+                   struct err *err); /* empties out first */
+int repository_put_json(struct repository *vault, const char *name, const json_t *value, struct err *err);
+int repository_get_json(struct repository *vault, const char *name, json_t **out, struct err *err);
+int repository_remove(struct repository *vault, const char *name, struct err *err);
+int repository_list(struct repository *vault, const char *folder, json_t *names, struct err *err);
+int repository_purge(struct repository *vault, int64_t before_us, struct err *err); /* see target.h */
+/* As repository_list, for the names of all nodes that have a backup in the place. */
+int repository_nodes(struct repository *vault, json_t *names, struct err *err);
 
 /* Before anything is written: ERR_CONFLICT when it is another cluster's. A box that was installed anew must
  * not bury what it is to be restored from. */
-int vault_claim(struct vault *vault, const char *cluster, struct err *err);
+int repository_claim(struct repository *vault, const char *cluster, struct err *err);
 
 /* ---- files that are named by a time or a count ---- */
 
-struct vault_name {
+struct repository_name {
     char text[80];
 };
-struct vault_name vault_numbered(const char *folder, int64_t number);
+struct repository_name repository_numbered(const char *folder, int64_t number);
 
 struct numbers {
     int64_t *at; /* ascending; owned */
@@ -65,7 +66,7 @@ struct numbers {
 };
 void numbers_free(struct numbers *numbers);
 #define numbers_auto __attribute__((cleanup(numbers_free)))
-int vault_numbers(struct vault *vault, const char *folder, struct numbers *out, struct err *err);
+int repository_numbers(struct repository *vault, const char *folder, struct numbers *out, struct err *err);
 
 /* The greatest that is not above limit; 0: none. */
 int64_t numbers_until(const struct numbers *numbers, int64_t limit);

@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 struct restore {
-    struct vault *vault;
+    struct repository *vault;
     const char *data_dir;
     int64_t at_us;   /* RESTORED_NEWEST: none is named, so that of a restored cluster may take its place */
     bool joins;      /* the node is to join a cluster that lives */

@@ -20,9 +20,9 @@
 /* ---- the backups of other nodes ---- */
 
 /* It shares the target and the key, and is not closed. Nothing waits for it. */
-static struct vault vault_of(const struct vault *own, const char *node)
+static struct repository vault_of(const struct repository *own, const char *node)
 {
-    struct vault other = *own;
+    struct repository other = *own;
     other.node = node;
     other.patient = NULL;
     return other;
@@ -43,19 +43,19 @@ static bool is_absent(int rc)
 }
 
 /* Makes the nodes of the same cluster that have a backup in the place members of `nodes`. */
-static int find_nodes(struct vault *vault, json_t *nodes, struct err *err)
+static int find_nodes(struct repository *vault, json_t *nodes, struct err *err)
 {
     buf_auto struct buf own = BUF_INIT, its = BUF_INIT;
     json_auto_t *names = json_object();
     const char *name;
     json_t *value;
-    int rc = vault_get(vault, VAULT_CLUSTER, &own, err) ?: vault_nodes(vault, names, err);
+    int rc = repository_get(vault, REPOSITORY_CLUSTER, &own, err) ?: repository_nodes(vault, names, err);
     if (rc)
         return is_absent(rc) ? 0 : rc;
     json_object_foreach(names, name, value)
     {
-        struct vault other = vault_of(vault, name);
-        rc = vault_get(&other, VAULT_CLUSTER, &its, err);
+        struct repository other = vault_of(vault, name);
+        rc = repository_get(&other, REPOSITORY_CLUSTER, &its, err);
         if (!rc && !strcmp(buf_str(&own), buf_str(&its)))
             json_object_set_new(nodes, name, json_true());
         if (rc == ERR_UNAVAILABLE) /* a stray file or another user's folder is no reason to fail */
@@ -83,9 +83,9 @@ static bool has_joined(const json_t *head, const json_t *cluster)
 }
 
 /* A restore was a trial when the original node has gone on with its backup afterwards. */
-static int read_record(struct vault *vault, json_t **cluster, struct err *err)
+static int read_record(struct repository *vault, json_t **cluster, struct err *err)
 {
-    int rc = vault_get_json(vault, RECORD, cluster, err);
+    int rc = repository_get_json(vault, RECORD, cluster, err);
     if (rc)
         return is_absent(rc) ? 0 : rc;
     moment_auto struct moment newest;
@@ -98,7 +98,7 @@ static int read_record(struct vault *vault, json_t **cluster, struct err *err)
 }
 
 /* The last restore that the place knows of, the caller's; NULL: none. */
-static int find_restore(struct vault *vault, json_t **last, struct err *err)
+static int find_restore(struct repository *vault, json_t **last, struct err *err)
 {
     json_auto_t *nodes = json_object();
     const char *name;
@@ -106,7 +106,7 @@ static int find_restore(struct vault *vault, json_t **last, struct err *err)
     int rc = find_nodes(vault, nodes, err);
     json_object_foreach(nodes, name, value)
     {
-        struct vault other = vault_of(vault, name);
+        struct repository other = vault_of(vault, name);
         json_auto_t *cluster = NULL;
         rc = rc ?: read_record(&other, &cluster, err);
         if (cluster && json_int_or(0, cluster, "time") > json_int_or(-1, *last, "time")) {
@@ -189,7 +189,8 @@ void restore_begin_cluster(struct restore *r, const uint8_t chain_id[HASH_SIZE])
 static void tell_others(const struct restore *r)
 {
     struct err err;
-    if (json_object_size(json_at(r->cluster, "nodes")) && vault_put_json(r->vault, RECORD, r->cluster, &err))
+    if (json_object_size(json_at(r->cluster, "nodes")) &&
+        repository_put_json(r->vault, RECORD, r->cluster, &err))
         fprintf(r->report,
                 "warning: the restore point cannot be recorded in the backup, so pass it with --at on the "
                 "other nodes: %s\n",

@@ -27,7 +27,7 @@ static json_t *names_of(const Cri__Image *image)
 
 static int export_to(struct round *r, const char *path, json_t *names, struct err *err)
 {
-    mem_auto char *ctr = tool_find("ctr");
+    mem_auto char *ctr = subprocess_find("ctr");
     if (!ctr)
         return err_set(err, ERR_UNAVAILABLE, "containerd's ctr command is not installed");
     const char *const fixed[FIXED_ARGUMENTS] = {ctr,      "--address", r->setup->runtime, "--namespace",
@@ -36,8 +36,9 @@ static int export_to(struct round *r, const char *path, json_t *names, struct er
     const char **next = mempcpy(argv, fixed, sizeof(fixed)), *name;
     json_t *value;
     json_object_foreach(names, name, value) *next++ = name;
-    return tool_run(&(struct tool_call){.argv = argv, .timeout_us = EXPORT_MAX_US, .cancel_fd = r->stop_fd},
-                    NULL, err);
+    return subprocess_run(
+        &(struct subprocess_call){.argv = argv, .timeout_us = EXPORT_MAX_US, .cancel_fd = r->stop_fd}, NULL,
+        err);
 }
 
 static json_t *copy_image(struct round *r, const Cri__Image *image, json_t *names, struct err *err)

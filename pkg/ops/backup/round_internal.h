@@ -32,7 +32,7 @@ static inline void round_failed(struct round *round, const struct err *err)
 static inline int round_hold_node(struct round *round, struct err *err)
 {
     pthread_mutex_lock(round->node_lock);
-    int rc = vault_may_go_on(round->chunks.vault, err);
+    int rc = repository_may_go_on(round->chunks.vault, err);
     if (rc)
         pthread_mutex_unlock(round->node_lock);
     return rc;

@@ -21,9 +21,9 @@ void run_put_entry(struct buf *part, int64_t time_us, bool deleted, const struct
     wire_put_bytes(part, record.data, record.len);
 }
 
-struct vault_name run_part_name(int64_t run, int64_t number)
+struct repository_name run_part_name(int64_t run, int64_t number)
 {
-    return vault_numbered(vault_numbered(PARTS, run).text, number);
+    return repository_numbered(repository_numbered(PARTS, run).text, number);
 }
 
 /* ---- reading ---- */
@@ -69,14 +69,15 @@ static int way_out(int rc, int64_t whole_us, struct err *err)
                : rc;
 }
 
-static int read_parts(struct moment *moment, struct vault *vault, int64_t run, int64_t at_us, struct err *err)
+static int read_parts(struct moment *moment, struct repository *vault, int64_t run, int64_t at_us,
+                      struct err *err)
 {
     numbers_auto struct numbers parts = {0};
     buf_auto struct buf part = BUF_INIT;
-    int rc = vault_numbers(vault, vault_numbered(PARTS, run).text, &parts, err);
+    int rc = repository_numbers(vault, repository_numbered(PARTS, run).text, &parts, err);
     int64_t base = json_int_or(0, moment->head, "base"), last = numbers_until(&parts, INT64_MAX);
     for (int64_t n = 1; !rc && (n <= base || (n <= last && moment->time_us < at_us)); n++) {
-        rc = vault_get(vault, run_part_name(run, n).text, &part, err);
+        rc = repository_get(vault, run_part_name(run, n).text, &part, err);
         if (rc)
             return way_out(rc, n <= base ? run - 1 : moment->time_us, err);
         rc = moment_apply(moment, part.data, part.len, at_us, err);
@@ -84,12 +85,12 @@ static int read_parts(struct moment *moment, struct vault *vault, int64_t run, i
     return rc < 0 ? rc : 0;
 }
 
-int moment_load(struct moment *out, struct vault *vault, int64_t at_us, struct err *err)
+int moment_load(struct moment *out, struct repository *vault, int64_t at_us, struct err *err)
 {
     numbers_auto struct numbers runs = {0};
     char first[TIMEFMT_MAX];
     *out = (struct moment){.records = json_object()};
-    int rc = vault_numbers(vault, RUN_HEADS, &runs, err);
+    int rc = repository_numbers(vault, RUN_HEADS, &runs, err);
     if (rc || !runs.count)
         return rc ?: err_set(err, ERR_NOT_FOUND, "there is no backup of %s", vault->node);
     int64_t run = out->time_us = numbers_until(&runs, at_us);
@@ -97,17 +98,17 @@ int moment_load(struct moment *out, struct vault *vault, int64_t at_us, struct e
     if (!run)
         return err_set(err, ERR_NOT_FOUND, "the oldest restore point in the backup of %s is %s", vault->node,
                        first);
-    rc = vault_get_json(vault, vault_numbered(RUN_HEADS, run).text, &out->head, err);
+    rc = repository_get_json(vault, repository_numbered(RUN_HEADS, run).text, &out->head, err);
     out->rv = (uint64_t)json_int_or(0, out->head, "rv");
     return rc ? rc : read_parts(out, vault, run, at_us, err);
 }
 
-int run_newest_head(struct vault *vault, json_t **head, struct err *err)
+int run_newest_head(struct repository *vault, json_t **head, struct err *err)
 {
     numbers_auto struct numbers runs = {0};
-    return vault_numbers(vault, RUN_HEADS, &runs, err)
-               ?: vault_get_json(vault, vault_numbered(RUN_HEADS, numbers_until(&runs, INT64_MAX)).text, head,
-                                 err);
+    return repository_numbers(vault, RUN_HEADS, &runs, err)
+               ?: repository_get_json(
+                      vault, repository_numbered(RUN_HEADS, numbers_until(&runs, INT64_MAX)).text, head, err);
 }
 
 static int by_key(const void *a, const void *b)
@@ -132,21 +133,22 @@ struct state_object *moment_objects(const struct moment *moment, size_t *count)
 /* ---- forgetting ---- */
 
 /* The head first: a run that has one is whole. */
-static int remove_run(struct vault *vault, int64_t run, struct err *err)
+static int remove_run(struct repository *vault, int64_t run, struct err *err)
 {
     numbers_auto struct numbers parts = {0};
-    int rc = vault_remove(vault, vault_numbered(RUN_HEADS, run).text, err);
+    int rc = repository_remove(vault, repository_numbered(RUN_HEADS, run).text, err);
     if (!rc)
-        rc = vault_numbers(vault, vault_numbered(PARTS, run).text, &parts, err);
+        rc = repository_numbers(vault, repository_numbered(PARTS, run).text, &parts, err);
     for (size_t i = 0; !rc && i < parts.count; i++)
-        rc = vault_remove(vault, run_part_name(run, parts.at[i]).text, err);
+        rc = repository_remove(vault, run_part_name(run, parts.at[i]).text, err);
     return rc;
 }
 
-int runs_prune(struct vault *vault, int64_t keep_us, struct err *err)
+int runs_prune(struct repository *vault, int64_t keep_us, struct err *err)
 {
     numbers_auto struct numbers whole = {0}, begun = {0};
-    int rc = vault_numbers(vault, RUN_HEADS, &whole, err) ?: vault_numbers(vault, PARTS, &begun, err);
+    int rc =
+        repository_numbers(vault, RUN_HEADS, &whole, err) ?: repository_numbers(vault, PARTS, &begun, err);
     if (rc || !whole.count)
         return rc;
     int64_t oldest = whole.at[numbers_expired(&whole, keep_us)], newest = whole.at[whole.count - 1];

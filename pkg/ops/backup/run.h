@@ -23,7 +23,7 @@
 
 /* Appends an entry. Pure. */
 void run_put_entry(struct buf *part, int64_t time_us, bool deleted, const struct state_object *object);
-struct vault_name run_part_name(int64_t run, int64_t number);
+struct repository_name run_part_name(int64_t run, int64_t number);
 
 /* The cluster at a moment. All is owned. */
 struct moment {
@@ -39,15 +39,15 @@ void moment_free(struct moment *moment);
 int moment_apply(struct moment *moment, const void *part, size_t len, int64_t until_us, struct err *err);
 
 /* ERR_NOT_FOUND: the backup does not reach back so far, or is empty. *out is to be freed in any case. */
-int moment_load(struct moment *out, struct vault *vault, int64_t at_us, struct err *err);
+int moment_load(struct moment *out, struct repository *vault, int64_t at_us, struct err *err);
 
 /* The head of the newest run, the caller's. */
-int run_newest_head(struct vault *vault, json_t **head, struct err *err);
+int run_newest_head(struct repository *vault, json_t **head, struct err *err);
 
 /* The objects in the order of their keys. They point into the moment; the caller frees the array. */
 struct state_object *moment_objects(const struct moment *moment, size_t *count);
 
 /* Removes runs that have expired (numbers_expired), and those that never became whole. */
-int runs_prune(struct vault *vault, int64_t keep_us, struct err *err);
+int runs_prune(struct repository *vault, int64_t keep_us, struct err *err);
 
 #endif

@@ -33,13 +33,13 @@ static int too_full(const char *dir, struct err *err)
 
 int spool_check_room(const char *dir, uint64_t bytes, struct err *err)
 {
-    return room_lacking(dir, ROOM_LEFT + bytes) ? too_full(dir, err) : 0;
+    return disk_reserve_lacking(dir, ROOM_LEFT + bytes) ? too_full(dir, err) : 0;
 }
 
 /* Also on a disk that is nearly full: objects and volumes are to be had nowhere else. */
 int spool_add(struct spool *spool, const void *bytes, size_t len, struct err *err)
 {
-    if (room_lacking_urgently(spool->dir, ROOM_LEFT + len, 0))
+    if (disk_reserve_lacking_urgently(spool->dir, ROOM_LEFT + len, 0))
         return too_full(spool->dir, err);
     if (!spool->file)
         spool->file = open_nameless(spool->dir);

@@ -35,14 +35,14 @@ static int write_settings(const char *path, bool connections, const char *more, 
     return containerd__write_file(path, text, 0600, err);
 }
 
-bool carry_possible(void)
+bool criu_possible(void)
 {
-    mem_auto char *criu = tool_find("criu");
+    mem_auto char *criu = subprocess_find("criu");
     return criu != NULL;
 }
 
 /* Asks about a page that has just been written. */
-bool carry_tracks_memory(void)
+bool criu_tracks_memory(void)
 {
     uint64_t entry = 0;
     off_t at = (off_t)((uintptr_t)&entry / (uintptr_t)getpagesize() * sizeof(entry));
@@ -53,7 +53,7 @@ bool carry_tracks_memory(void)
 /* On which runc finds our CRIU, and CRIU finds tar. */
 static char *search_path(void)
 {
-    mem_auto char *criu = tool_find("criu");
+    mem_auto char *criu = subprocess_find("criu");
     return mem_printf("%s:/usr/sbin:/usr/bin:/sbin:/bin", criu ? dirname(criu) : "/usr/local/sbin");
 }
 
@@ -62,12 +62,12 @@ static char *in_bundle(const char *data_dir, const char *id, const char *name)
     return mem_printf("%s/containerd/state/io.containerd.runtime.v2.task/k8s.io/%s/%s", data_dir, id, name);
 }
 
-char *carry_shared_memory(const char *data_dir, const char *sandbox_id)
+char *criu_shared_memory(const char *data_dir, const char *sandbox_id)
 {
     return mem_printf("%s/containerd/state/io.containerd.grpc.v1.cri/sandboxes/%s/shm", data_dir, sandbox_id);
 }
 
-int carry_upper_dir(const char *data_dir, const char *id, char **out, struct err *err)
+int criu_upper_dir(const char *data_dir, const char *id, char **out, struct err *err)
 {
     mem_auto char *named = in_bundle(data_dir, id, "rootfs"), *root = realpath(named, NULL);
     FILE *mounts = root ? setmntent("/proc/self/mounts", "re") : NULL;
@@ -87,7 +87,7 @@ int carry_upper_dir(const char *data_dir, const char *id, char **out, struct err
                 : err_set(err, ERR_INVALID, "the data directory's file system does not support overlayfs");
 }
 
-int carry_explain(const char *dir, const char *log, struct err *err)
+int criu_explain(const char *dir, const char *log, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s", dir, log), *text = containerd__read_file(path);
     buf_auto struct buf said = BUF_INIT;
@@ -133,17 +133,18 @@ static int checkpoint(const char *id, const char *dir, const char *option, bool 
     const char *const env[] = {path, config, NULL};
     if (containerd__make_dirs(dir, err) || write_settings(settings, connections, "", err))
         return err->code;
-    int rc = tool_run(&(struct tool_call){.argv = argv, .env = env, .timeout_us = SAVE_US}, NULL, err);
-    return rc ? carry_explain(dir, "dump.log", err) : 0;
+    int rc =
+        subprocess_run(&(struct subprocess_call){.argv = argv, .env = env, .timeout_us = SAVE_US}, NULL, err);
+    return rc ? criu_explain(dir, "dump.log", err) : 0;
 }
 
-int carry_save(const char *id, const char *dir, const char *ahead, bool connections, struct err *err)
+int criu_checkpoint(const char *id, const char *dir, const char *ahead, bool connections, struct err *err)
 {
     mem_auto char *option = mem_printf("--parent-path=%s", ahead ?: "");
     return checkpoint(id, dir, option, connections, err);
 }
 
-int carry_save_ahead(const char *id, const char *dir, struct err *err)
+int criu_pre_copy(const char *id, const char *dir, struct err *err)
 {
     return checkpoint(id, dir, "--pre-dump", true, err);
 }
@@ -157,31 +158,31 @@ static int set_parent(const char *dir, const char *parent, struct err *err)
     return 0;
 }
 
-int carry_join(const char *dir, const char *ahead, struct err *err)
+int criu_join(const char *dir, const char *ahead, struct err *err)
 {
     mem_auto char *first = ahead ? mem_printf("%s/%s", dir, ahead) : NULL;
     int rc = set_parent(dir, ahead, err);
     return rc || !first ? rc : set_parent(first, NULL, err);
 }
 
-bool carry_under_way(const char *dir)
+bool criu_under_way(const char *dir)
 {
     flow_auto_fd int fd = open(dir, O_RDONLY | O_CLOEXEC);
     return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB);
 }
 
-char *carry_pages(const char *dir, uint64_t number)
+char *criu_pages(const char *dir, uint64_t number)
 {
     return mem_printf("%s/pages-%ju.img", dir, (uintmax_t)number);
 }
 
 static char *order_path_of(const char *data_dir, const char *id)
 {
-    return mem_printf("%s/containerd/" CARRY_ORDERS "/%s", data_dir, id);
+    return mem_printf("%s/containerd/" CRIU_ORDERS "/%s", data_dir, id);
 }
 
-int carry_order(const char *data_dir, const char *id, const char *layer, const char *memory, bool connections,
-                struct err *err)
+int criu_order(const char *data_dir, const char *id, const char *layer, const char *memory, bool connections,
+               struct err *err)
 {
     mem_auto char *dir = order_path_of(data_dir, ""), *path = order_path_of(data_dir, id);
     mem_auto char *places = search_path();
@@ -193,7 +194,7 @@ int carry_order(const char *data_dir, const char *id, const char *layer, const c
     return rc ? rc : file_replace(path, text.data, text.len, err);
 }
 
-void carry_order_remove(const char *data_dir, const char *id)
+void criu_order_remove(const char *data_dir, const char *id)
 {
     mem_auto char *path = order_path_of(data_dir, id);
     unlink(path);
@@ -259,7 +260,7 @@ static char **restore_arguments(char **argv, char **verb, const char *memory)
     return out;
 }
 
-int carry_obey(const char *order_path, const char *bundle, char ***argv, struct err *err)
+int criu_obey(const char *order_path, const char *bundle, char ***argv, struct err *err)
 {
     char **verb = *argv + 1;
     while (*verb && strcmp(*verb, "create") != 0 && strcmp(*verb, "start") != 0)
@@ -285,7 +286,7 @@ int carry_obey(const char *order_path, const char *bundle, char ***argv, struct 
     return write_settings(settings, json_bool_at(order, "connections"), "leave-stopped\n", err);
 }
 
-int carry_verify(const char *data_dir, const char *id, const json_t *pids, struct err *err)
+int criu_verify(const char *data_dir, const char *id, const json_t *pids, struct err *err)
 {
     mem_auto char *path = in_bundle(data_dir, id, "config.json"),
                   *overrides = in_bundle(data_dir, id, OVERRIDES);

@@ -6,12 +6,12 @@
  * start.
  *
  * connections: those of TCP go along, which takes the same address. Else they are found closed.
- * ahead: a folder of carry_save_ahead, as a path relative to dir; NULL: there is none.
+ * ahead: a folder of criu_pre_copy, as a path relative to dir; NULL: there is none.
  *
  * Any thread; the calls block. Texts that come out are the caller's.
  */
-#ifndef KATENA_CRI_CARRY_H
-#define KATENA_CRI_CARRY_H
+#ifndef KATENA_CRI_CHECKPOINT_RESTORE_H
+#define KATENA_CRI_CHECKPOINT_RESTORE_H
 
 #include "base/err.h"
 
@@ -19,46 +19,46 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CARRY_ORDERS "orders"               /* a folder in containerd's */
-#define CARRY_ORDER_VARIABLE "KATENA_ORDER" /* tells the runtime the path of one */
+#define CRIU_ORDERS "orders"               /* a folder in containerd's */
+#define CRIU_ORDER_VARIABLE "KATENA_ORDER" /* tells the runtime the path of one */
 
 /* Whether the node has CRIU. */
-bool carry_possible(void);
-/* Whether its kernel tracks which pages a process writes, which carry_save_ahead needs. */
-bool carry_tracks_memory(void);
+bool criu_possible(void);
+/* Whether its kernel tracks which pages a process writes, which criu_pre_copy needs. */
+bool criu_tracks_memory(void);
 
 /* Where the writable layer of a running container is, until that is removed. */
-int carry_upper_dir(const char *data_dir, const char *id, char **out, struct err *err);
+int criu_upper_dir(const char *data_dir, const char *id, char **out, struct err *err);
 /* Where a sandbox has its /dev/shm. */
-char *carry_shared_memory(const char *data_dir, const char *sandbox_id);
+char *criu_shared_memory(const char *data_dir, const char *sandbox_id);
 
 /* Saves the processes of a frozen container into a new folder, and leaves them frozen. To interrupt CRIU
  * would damage them, so it goes on when this process ends: nobody may thaw them while it is under way. */
-int carry_save(const char *id, const char *dir, const char *ahead, bool connections, struct err *err);
+int criu_checkpoint(const char *id, const char *dir, const char *ahead, bool connections, struct err *err);
 /* The same for only the memory of a container that runs, and goes on. A save can leave out what has not been
  * written since the last of these. */
-int carry_save_ahead(const char *id, const char *dir, struct err *err);
-bool carry_under_way(const char *dir);
+int criu_pre_copy(const char *id, const char *dir, struct err *err);
+bool criu_under_way(const char *dir);
 /* The path of a file of a save that has pages of memory. They are numbered from 1, and CRIU only appends. */
-char *carry_pages(const char *dir, uint64_t number);
+char *criu_pages(const char *dir, uint64_t number);
 /* Puts what CRIU has complained of in a log of dir, if anything, in the place of err's message. */
-int carry_explain(const char *dir, const char *log, struct err *err);
+int criu_explain(const char *dir, const char *log, struct err *err);
 
 /* Has a save that came from another node take the rest of its pages from ahead, whatever it says itself. */
-int carry_join(const char *dir, const char *ahead, struct err *err);
+int criu_join(const char *dir, const char *ahead, struct err *err);
 
 /* The container that was created is to start with a packed layer, and from memory, a folder of
- * carry_save (NULL: afresh). Processes that are restored are stopped until they get SIGCONT. */
-int carry_order(const char *data_dir, const char *id, const char *layer, const char *memory, bool connections,
-                struct err *err);
-void carry_order_remove(const char *data_dir, const char *id);
+ * criu_checkpoint (NULL: afresh). Processes that are restored are stopped until they get SIGCONT. */
+int criu_order(const char *data_dir, const char *id, const char *layer, const char *memory, bool connections,
+               struct err *err);
+void criu_order_remove(const char *data_dir, const char *id);
 
 /* For the runtime, with runc's arguments: carries an order out. *argv become those that runc is to have, for
  * the life of the process; NULL: nothing is left to do. bundle: NULL where they name none. */
-int carry_obey(const char *order_path, const char *bundle, char ***argv, struct err *err);
+int criu_obey(const char *order_path, const char *bundle, char ***argv, struct err *err);
 
 /* Ends a restore. ERR_FORBIDDEN unless all of these restored processes keep within the container's
  * configuration. */
-int carry_verify(const char *data_dir, const char *id, const json_t *pids, struct err *err);
+int criu_verify(const char *data_dir, const char *id, const json_t *pids, struct err *err);
 
 #endif

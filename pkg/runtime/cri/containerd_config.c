@@ -94,7 +94,7 @@ static char *found_runc;
 
 static void look_for_runc(void)
 {
-    found_runc = tool_find("runc");
+    found_runc = subprocess_find("runc");
 }
 
 /* Where containerd is looked for, too, so that newer ones of both can be put before Debian's. */
@@ -140,8 +140,7 @@ static void begin_script(struct buf *out, const struct containerd__paths *paths)
 {
     buf_puts(out, "#!/bin/sh\nfor id; do :; done\norder=");
     put_word(out, paths->dir);
-    buf_puts(out,
-             "/" CARRY_ORDERS "/$id\n[ ! -f \"$order\" ] || export " CARRY_ORDER_VARIABLE "=\"$order\"\n");
+    buf_puts(out, "/" CRIU_ORDERS "/$id\n[ ! -f \"$order\" ] || export " CRIU_ORDER_VARIABLE "=\"$order\"\n");
 }
 
 /* Scripts, since containerd gives no arguments of ours to a runtime. Only programs with a piped stdin, sealed

@@ -35,13 +35,14 @@ static void *feed(void *arg)
 
 static int run_ctr(const char *endpoint, int input, struct err *err)
 {
-    mem_auto char *ctr = tool_find("ctr");
+    mem_auto char *ctr = subprocess_find("ctr");
     const char *const argv[] = {ctr,      "--address", endpoint, "--namespace", "k8s.io",
                                 "images", "import",    "-",      NULL};
     if (!ctr)
         return err_set(err, ERR_NOT_FOUND, "ctr is not installed");
-    return tool_run(&(struct tool_call){.argv = argv, .input_fd = input, .timeout_us = IMPORT_TIMEOUT_US},
-                    NULL, err);
+    return subprocess_run(
+        &(struct subprocess_call){.argv = argv, .input_fd = input, .timeout_us = IMPORT_TIMEOUT_US}, NULL,
+        err);
 }
 
 static int import_from(struct archive_reader *reader, const char *endpoint, struct err *err)

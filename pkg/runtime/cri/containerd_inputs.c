@@ -56,7 +56,7 @@ static void add_places(struct buf *out, const char *variable, const char *usual,
 static void fingerprint_inputs(char out[FINGERPRINT_MAX], const struct containerd__paths *paths)
 {
     buf_auto struct buf inputs = BUF_INIT;
-    mem_auto char *binary = tool_find("containerd"), *config = containerd__read_file(paths->config);
+    mem_auto char *binary = subprocess_find("containerd"), *config = containerd__read_file(paths->config);
     buf_puts(&inputs, config ?: "");
     add_file(&inputs, binary ?: "");
     for (size_t i = 0; i < sizeof(variables) / sizeof(*variables); i++)

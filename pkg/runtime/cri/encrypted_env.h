@@ -9,8 +9,8 @@
  *
  * under a key that is derived from the one that seals Secrets.
  */
-#ifndef KATENA_CRI_SEALED_H
-#define KATENA_CRI_SEALED_H
+#ifndef KATENA_CRI_ENCRYPTED_ENV_H
+#define KATENA_CRI_ENCRYPTED_ENV_H
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -19,15 +19,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SEALED_KEY_SIZE 32
-#define SEALED_PREFIX "katena-sealed:"
+#define ENCRYPTED_ENV_KEY_SIZE 32
+#define ENCRYPTED_ENV_PREFIX "katena-sealed:"
 
 /* Appends the sealed form of a text. */
-void sealed_put(struct buf *out, const uint8_t key[SEALED_KEY_SIZE], const char *text, size_t len);
+void encrypted_env_put(struct buf *out, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE], const char *text,
+                       size_t len);
 
-bool sealed_is(const char *text);
+bool encrypted_env_is_encrypted(const char *text);
 
 /* Appends what a sealed text holds. ERR_CORRUPT: it is none, or was made with another key. */
-int sealed_open(struct buf *out, const uint8_t key[SEALED_KEY_SIZE], const char *text, struct err *err);
+int encrypted_env_decrypt(struct buf *out, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE], const char *text,
+                          struct err *err);
 
 #endif

@@ -23,11 +23,11 @@ static int open_text(json_t *list, size_t i, bool named, const uint8_t *key, str
     const char *text = json_string_value(json_array_get(list, i));
     const char *equals = text && named ? strchr(text, '=') : NULL;
     const char *value = named ? (equals ? equals + 1 : NULL) : text;
-    if (!value || !sealed_is(value))
+    if (!value || !encrypted_env_is_encrypted(value))
         return 0;
     buf_auto struct buf opened = BUF_INIT;
     buf_append(&opened, text, (size_t)(value - text));
-    int rc = sealed_open(&opened, key, value, err);
+    int rc = encrypted_env_decrypt(&opened, key, value, err);
     if (!rc)
         json_array_set_new(list, i, json_stringn_nocheck(buf_str(&opened), opened.len));
     return rc;
@@ -44,7 +44,7 @@ static int open_process(json_t *process, const uint8_t *key, struct err *err)
     return rc;
 }
 
-int oci_runtime_open(struct buf *json, const uint8_t key[SEALED_KEY_SIZE], const char *bundle,
+int oci_runtime_open(struct buf *json, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE], const char *bundle,
                      struct err *err)
 {
     json_auto_t *document = json_loadb(json->data, json->len, JSON_ALLOW_NUL, NULL);
@@ -137,7 +137,7 @@ static int open_create(char **argv, const uint8_t *key, struct err *err)
     buf_auto struct buf json = BUF_INIT;
     mem_auto char *config = mem_printf("%s/config.json", *bundle);
     int rc = read_file(&json, config, err);
-    if (rc || !json.len || !memmem(json.data, json.len, SEALED_PREFIX, strlen(SEALED_PREFIX)))
+    if (rc || !json.len || !memmem(json.data, json.len, ENCRYPTED_ENV_PREFIX, strlen(ENCRYPTED_ENV_PREFIX)))
         return rc;
     rc = oci_runtime_open(&json, key, *bundle, err);
     return rc ? rc : point_bundle(bundle, &json, err);
@@ -150,7 +150,7 @@ static int open_exec(char **argv, const uint8_t *key, struct err *err)
         return 0;
     buf_auto struct buf json = BUF_INIT;
     int rc = read_file(&json, *process, err);
-    if (rc || !json.len || !memmem(json.data, json.len, SEALED_PREFIX, strlen(SEALED_PREFIX)))
+    if (rc || !json.len || !memmem(json.data, json.len, ENCRYPTED_ENV_PREFIX, strlen(ENCRYPTED_ENV_PREFIX)))
         return rc;
     rc = oci_runtime_open(&json, key, NULL, err);
     int fd = rc ? rc : memory_file(&json, err);
@@ -160,11 +160,12 @@ static int open_exec(char **argv, const uint8_t *key, struct err *err)
     return 0;
 }
 
-int oci_runtime_exec(const char *runc, const uint8_t key[SEALED_KEY_SIZE], char **argv, struct err *err)
+int oci_runtime_exec(const char *runc, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE], char **argv,
+                     struct err *err)
 {
-    const char *order = getenv(CARRY_ORDER_VARIABLE);
+    const char *order = getenv(CRIU_ORDER_VARIABLE);
     char **bundle = option_value(argv, "--bundle", "-b");
-    if (order && carry_obey(order, bundle ? *bundle : NULL, &argv, err))
+    if (order && criu_obey(order, bundle ? *bundle : NULL, &argv, err))
         return err->code;
     if (!argv)
         _exit(0);

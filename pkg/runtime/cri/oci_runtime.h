@@ -21,11 +21,12 @@
 /* Opens what is sealed in `env` and `args` of a process, either the whole document (exec) or its member
  * "process" (create, with bundle, on which a relative root.path is made to stand). Replaces *json by the
  * text. */
-int oci_runtime_open(struct buf *json, const uint8_t key[SEALED_KEY_SIZE], const char *bundle,
+int oci_runtime_open(struct buf *json, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE], const char *bundle,
                      struct err *err);
 
 /* Becomes runc with these arguments (NULL-terminated, the first one a placeholder for runc's name). Returns
  * only when that fails. key: NULL where nothing is sealed. */
-int oci_runtime_exec(const char *runc, const uint8_t key[SEALED_KEY_SIZE], char **argv, struct err *err);
+int oci_runtime_exec(const char *runc, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE], char **argv,
+                     struct err *err);
 
 #endif

@@ -131,8 +131,8 @@ static int write_archive(void *arg, const void *data, size_t len, struct err *er
 {
     struct archive *a = arg;
     struct sink pipe = sink_of_fd(&a->fd);
-    return neighbours_interrupted(a->images->sharing.neighbours) ? ERR_UNAVAILABLE
-                                                                 : pipe.write(pipe.arg, data, len, err);
+    return peer_rpc_interrupted(a->images->sharing.neighbours) ? ERR_UNAVAILABLE
+                                                               : pipe.write(pipe.arg, data, len, err);
 }
 
 static int put_file(struct archive *a, const char *name, struct source from, uint64_t size)
@@ -192,12 +192,12 @@ static void *archive_main(void *arg)
 static int ctr(const struct images *images, const char *namespace, const char *const *words, int input,
                struct err *err)
 {
-    mem_auto char *program = tool_find("ctr");
+    mem_auto char *program = subprocess_find("ctr");
     const char *argv[11] = {program, "--address", images->endpoint, "--namespace", namespace, "images"};
     for (size_t i = 0; words[i]; i++)
         argv[6 + i] = words[i];
-    struct tool_call call = {.argv = argv, .timeout_us = CTR_US, .input_fd = input};
-    return program ? tool_run(&call, NULL, err) : err_set(err, ERR_NOT_FOUND, "ctr is not installed");
+    struct subprocess_call call = {.argv = argv, .timeout_us = CTR_US, .input_fd = input};
+    return program ? subprocess_run(&call, NULL, err) : err_set(err, ERR_NOT_FOUND, "ctr is not installed");
 }
 
 static int import(struct archive *a, struct err *err)

@@ -16,7 +16,7 @@ int image_offer_serve(void *arg, const json_t *question, struct sink answer, str
         return err_set(err, ERR_NOT_FOUND, "the image is not on this node");
     json_object_del(pull, "unasked");
     json_auto_t *offer = json_pack("{sO sO}", "pull", pull, "content", content);
-    return neighbours_write_json(answer, offer, err);
+    return peer_rpc_write_json(answer, offer, err);
 }
 
 struct inquiry {
@@ -29,8 +29,8 @@ static void inquire(void *inquiries, size_t i)
 {
     struct inquiry *q = (struct inquiry *)inquiries + i;
     json_auto_t *question = json_pack("{ss ss}", "name", q->name, "machine", q->images->machine);
-    neighbours_ask_json(q->images->sharing.neighbours, q->node, IMAGE_OFFER_SERVICE, question, PATIENCE_S,
-                        &q->offer, NULL);
+    peer_rpc_ask_json(q->images->sharing.neighbours, q->node, IMAGE_OFFER_SERVICE, question, PATIENCE_S,
+                      &q->offer, NULL);
 }
 
 /* What a tag means is the neighbour's word; what a digest means is not. */

@@ -35,21 +35,21 @@ json_t *image_nodes(struct images *images, const char *key)
     return names;
 }
 
-struct neighbours_call *image_turn_ask(struct images *images, const json_t *nodes, const char *key,
-                                       bool *waited)
+struct peer_rpc_call *image_turn_ask(struct images *images, const json_t *nodes, const char *key,
+                                     bool *waited)
 {
     json_auto_t *question = json_pack("{ss ss}", "key", key, "node", images->node);
     for (size_t i = 0; i < json_array_size(nodes) && i < GIVERS_TRIED; i++) {
-        struct neighbours_call *call = NULL;
+        struct peer_rpc_call *call = NULL;
         json_auto_t *answer = NULL;
         const char *giver = json_string_value(json_array_get(nodes, i));
-        int rc = neighbours_ask(images->sharing.neighbours, giver, IMAGE_TURN_SERVICE, question, PATIENCE_S,
-                                &call, NULL);
-        rc = rc ?: neighbours_read_json(neighbours_source(call), &answer, NULL);
+        int rc = peer_rpc_ask(images->sharing.neighbours, giver, IMAGE_TURN_SERVICE, question, PATIENCE_S,
+                              &call, NULL);
+        rc = rc ?: peer_rpc_read_json(peer_rpc_source(call), &answer, NULL);
         *waited = json_bool_at(answer, "waited");
         if (!rc)
             return call;
-        neighbours_hang_up(call);
+        peer_rpc_hang_up(call);
     }
     return NULL;
 }
@@ -62,12 +62,12 @@ int image_turn_serve(void *arg, const json_t *question, struct sink answer, stru
     bool waited = false;
     for (; !keyed_mutex_try_lock(&images->fetching, key, waited ? LOOK_S * INT64_C(1000000) : 0);
          waited = true)
-        if (neighbours_linger(answer, 0, err))
+        if (peer_rpc_linger(answer, 0, err))
             return err->code;
     json_auto_t *word = json_pack("{sb}", "waited", waited);
-    int rc = neighbours_write_json(answer, word, err);
+    int rc = peer_rpc_write_json(answer, word, err);
     int64_t until_us = clock_mono_us() + TURN_MAX_US;
-    while (!rc && neighbours_stays(answer, LOOK_S * 1000) && clock_mono_us() < until_us &&
+    while (!rc && peer_rpc_stays(answer, LOOK_S * 1000) && clock_mono_us() < until_us &&
            client_liveness(images->sharing.client, json_str_or_empty(question, "node")) != CLIENT_DOWN)
         ;
     keyed_mutex_unlock(&images->fetching, key);

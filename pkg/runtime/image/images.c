@@ -31,9 +31,9 @@ struct images *images_new(const struct images_options *options)
     pthread_mutex_init(&images->lock, NULL);
     keyed_mutex_init(&images->fetching);
     if (images->sharing.neighbours) {
-        neighbours_serve(images->sharing.neighbours, IMAGE_TURN_SERVICE, image_turn_serve, images);
-        neighbours_serve(images->sharing.neighbours, IMAGE_OFFER_SERVICE, image_offer_serve, images);
-        neighbours_serve(images->sharing.neighbours, IMAGE_BLOB_SERVICE, image_content_serve, images);
+        peer_rpc_serve(images->sharing.neighbours, IMAGE_TURN_SERVICE, image_turn_serve, images);
+        peer_rpc_serve(images->sharing.neighbours, IMAGE_OFFER_SERVICE, image_offer_serve, images);
+        peer_rpc_serve(images->sharing.neighbours, IMAGE_BLOB_SERVICE, image_content_serve, images);
     }
     return images;
 }
@@ -43,9 +43,9 @@ void images_free(struct images *images)
     if (!images)
         return;
     if (images->sharing.neighbours) {
-        neighbours_withdraw(images->sharing.neighbours, IMAGE_TURN_SERVICE);
-        neighbours_withdraw(images->sharing.neighbours, IMAGE_OFFER_SERVICE);
-        neighbours_withdraw(images->sharing.neighbours, IMAGE_BLOB_SERVICE);
+        peer_rpc_withdraw(images->sharing.neighbours, IMAGE_TURN_SERVICE);
+        peer_rpc_withdraw(images->sharing.neighbours, IMAGE_OFFER_SERVICE);
+        peer_rpc_withdraw(images->sharing.neighbours, IMAGE_BLOB_SERVICE);
     }
     keyed_mutex_destroy(&images->fetching);
     pthread_mutex_destroy(&images->lock);
@@ -215,15 +215,15 @@ static int pull_together(const struct pulling *p, const json_t *nodes, struct er
 {
     bool waited = false;
     sweep(p->images);
-    struct neighbours_call *turn = image_turn_ask(p->images, nodes, p->key, &waited);
+    struct peer_rpc_call *turn = image_turn_ask(p->images, nodes, p->key, &waited);
     json_auto_t *offers = image_offers(p->images, nodes, p->wish->name);
     if (waited && json_array_size(offers)) {
-        neighbours_hang_up(turn);
+        peer_rpc_hang_up(turn);
         turn = NULL;
     }
     bool staged = stage(p, offers, !json_array_size(p->wish->logins));
     int rc = ask_registry(p, err);
-    neighbours_hang_up(turn);
+    peer_rpc_hang_up(turn);
     if (rc && image_registry_is_away(err->message) &&
         (fall_back_on(p, stage(p, offers, true)) || fall_back_on_own(p)))
         rc = 0;

@@ -18,7 +18,7 @@ struct images;
 
 /* Only with the node's own containerd. */
 struct images_sharing {
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
     struct blobs *blobs;
     struct client *client; /* may list Nodes */
 };

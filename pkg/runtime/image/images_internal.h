@@ -46,8 +46,8 @@ void image_record_failed(struct images *images, const char *name);
 /* The nodes that can be reached, this one too, in an order that all find for the key; the caller's. */
 json_t *image_nodes(struct images *images, const char *key);
 /* In the cluster, until it is hung up. NULL: nobody gives turns. */
-struct neighbours_call *image_turn_ask(struct images *images, const json_t *nodes, const char *key,
-                                       bool *waited);
+struct peer_rpc_call *image_turn_ask(struct images *images, const json_t *nodes, const char *key,
+                                     bool *waited);
 int image_turn_serve(void *images, const json_t *question, struct sink answer, struct err *err);
 
 /* ---- image_offers.c ---- */

@@ -9,8 +9,8 @@
  *
  * Any thread; the calls block.
  */
-#ifndef KATENA_KEEP_BASELINE_H
-#define KATENA_KEEP_BASELINE_H
+#ifndef KATENA_REPLICATION_BASELINE_H
+#define KATENA_REPLICATION_BASELINE_H
 
 #include "pack/flow.h"
 

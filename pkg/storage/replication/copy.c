@@ -107,7 +107,7 @@ struct restoring {
 /* Not for a snapshot, whose folder may have a size of its own, and may fill that. */
 static int check_room(const struct restoring *r, struct err *err)
 {
-    if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || !room_lacking(r->folder, 0))
+    if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || !disk_reserve_lacking(r->folder, 0))
         return 0;
     return err_set(err, ERR_TOO_LARGE, "not enough disk space for the volume");
 }

@@ -5,8 +5,8 @@
  *
  * Any thread, as blob/blob.h; the calls block.
  */
-#ifndef KATENA_KEEP_COPY_H
-#define KATENA_KEEP_COPY_H
+#ifndef KATENA_REPLICATION_COPY_H
+#define KATENA_REPLICATION_COPY_H
 
 #include "blob/blob.h"
 

@@ -2,8 +2,8 @@
  * Each blob of a copy is a frame of zstd with at most PACK_PIECE bytes. The note of a large file is its
  * pieces; the index is the number of the pack's pieces (flow.h), these, and those of all files.
  */
-#ifndef KATENA_KEEP_COPY_INTERNAL_H
-#define KATENA_KEEP_COPY_INTERNAL_H
+#ifndef KATENA_REPLICATION_COPY_INTERNAL_H
+#define KATENA_REPLICATION_COPY_INTERNAL_H
 
 #include "replication/copy.h"
 #include "pack/pack.h"

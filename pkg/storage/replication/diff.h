@@ -3,8 +3,8 @@
  * entry in the order of pack/walk.h, its path, mode, size, modification time and checksum, and then an empty
  * path (pack/flow.h). Any thread; the calls block.
  */
-#ifndef KATENA_KEEP_DIFF_H
-#define KATENA_KEEP_DIFF_H
+#ifndef KATENA_REPLICATION_DIFF_H
+#define KATENA_REPLICATION_DIFF_H
 
 #include "replication/baseline.h"
 

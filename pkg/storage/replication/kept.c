@@ -10,8 +10,8 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define RETRY_MIN_US KEEP_SECOND
-#define RETRY_MAX_US (120 * KEEP_SECOND)
+#define RETRY_MIN_US REPLICATION_SECOND
+#define RETRY_MAX_US (120 * REPLICATION_SECOND)
 
 bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us)
 {
@@ -22,7 +22,7 @@ bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us)
     return now >= *since_us + us;
 }
 
-int keep_write(struct kept_pass *p, struct err *err)
+int replication_write(struct kept_pass *p, struct err *err)
 {
     json_t *written = NULL;
     int rc = client_update(p->keep->client, &keep_volumes, NULL, p->view.volume, &written, err);
@@ -38,7 +38,7 @@ int kept_write(struct kept_pass *p, struct err *err)
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, p->view.state);
     json_set_str(json_at(p->view.volume, "metadata", "annotations"), STORAGE_COPIES, buf_str(&text));
-    return keep_write(p, err);
+    return replication_write(p, err);
 }
 
 /* At the claim, where its user looks. */
@@ -52,7 +52,7 @@ void kept_tell(struct kept_pass *p, const char *type, const char *reason, const 
         event_record_kind(p->keep->events, "v1", "PersistentVolumeClaim", claim, type, reason, "%s", message);
 }
 
-int kept_delete_pod(struct keep *k, const json_t *pod, struct err *err)
+int kept_delete_pod(struct replication *k, const json_t *pod, struct err *err)
 {
     if (kube_deleting(pod) && !pod_evicted_as_unreachable(pod)) /* an eviction would be revoked */
         return 0;
@@ -69,7 +69,7 @@ static void note_liveness(struct kept_pass *p, const char *node)
 
 static int look(struct kept_pass *p, struct err *err)
 {
-    struct keep *k = p->keep;
+    struct replication *k = p->keep;
     struct kept_view *v = &p->view;
     json_auto_t *nodes = NULL;
     size_t i;
@@ -81,7 +81,7 @@ static int look(struct kept_pass *p, struct err *err)
     v->state = kept_state(v->volume);
     client_partition(k->watcher, json_str(v->volume, "spec", "claimRef", "namespace"), &v->partition);
     rc = local_volume_keeping(v->volume, &p->keeping, err);
-    rc = rc ?: keep_pods_of(k, v->volume, NULL, &v->pods, err);
+    rc = rc ?: replication_pods_of(k, v->volume, NULL, &v->pods, err);
     rc = rc ?: client_list(k->client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
     json_array_foreach(nodes, i, node)
     {
@@ -122,7 +122,7 @@ static int play_part(struct kept_pass *p, struct err *err)
 }
 
 /* The names of a pod's files may be any bytes. */
-void keep_plain(char *message)
+void replication_plain(char *message)
 {
     for (; *message; message++)
         if (*message < ' ' || *message > '~')
@@ -137,17 +137,17 @@ static void note_outcome(struct kept_pass *p, int rc, struct err *err)
     if (!rc)
         return;
     kept_waited(p, &kept->failed_us, kept->retry_us);
-    keep_plain(err->message);
+    replication_plain(err->message);
     if (kept->retry_us > 2 * RETRY_MIN_US && !p->keep->stopping) /* it is more than a race that was lost */
         kept_tell(p, EVENT_WARNING, "VolumeNotKept", err->message);
 }
 
 int64_t kept_pass(struct kept *kept)
 {
-    struct keep *k = kept->keep;
-    if (!keep_take_shelf(k, kept->shelf)) {
+    struct replication *k = kept->keep;
+    if (!replication_take_shelf(k, kept->shelf)) {
         kept->spare_since_us = 0;
-        return clock_mono_us() + KEEP_SECOND;
+        return clock_mono_us() + REPLICATION_SECOND;
     }
     struct kept_pass p = {.keep = k,
                           .kept = kept,
@@ -156,7 +156,7 @@ int64_t kept_pass(struct kept *kept)
                           .due_us = POOL_NEVER};
     struct err err = {0};
     int rc = look(&p, &err) ?: play_part(&p, &err);
-    keep_leave_shelf(k, kept->shelf);
+    replication_leave_shelf(k, kept->shelf);
     rc = rc ?: retained_mind(&p, &err);
     note_outcome(&p, rc ?: kept_mind_strays(&p, &err), &err);
     bool gone = !p.view.volume && p.due_us == POOL_NEVER;

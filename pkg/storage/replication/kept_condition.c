@@ -10,7 +10,7 @@
 #include <sys/param.h>
 
 #define REASON_OVERDUE "CheckOverdue"
-#define CHECK_MIN_US (30 * KEEP_SECOND)
+#define CHECK_MIN_US (30 * REPLICATION_SECOND)
 
 int64_t kept_check_limit_us(int64_t every_us)
 {
@@ -38,7 +38,7 @@ static bool needs_update(const json_t *shown, const json_t *wanted, bool checked
     return !json_equal(json_at(shown, "message"), json_at(wanted, "message"));
 }
 
-static int write_condition(struct keep *k, const json_t *volume, json_t *wanted, bool checked,
+static int write_condition(struct replication *k, const json_t *volume, json_t *wanted, bool checked,
                            struct err *err)
 {
     const json_t *ref = json_at(volume, "spec", "claimRef");
@@ -51,7 +51,7 @@ static int write_condition(struct keep *k, const json_t *volume, json_t *wanted,
     if (strcmp(json_str_or_empty(claim, "spec", "volumeName"), kube_name(volume)) != 0 ||
         !needs_update(shown, wanted, checked))
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    timefmt_seconds(now, clock_wall_us() / KEEP_SECOND);
+    timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     json_set_str(wanted, "lastProbeTime", now);
     if (!json_equal(json_at(shown, "status"), json_at(wanted, "status")))
         json_set_str(wanted, "lastTransitionTime", now);
@@ -65,13 +65,13 @@ static int write_condition(struct keep *k, const json_t *volume, json_t *wanted,
 int kept_show(struct kept_pass *p, struct err *err)
 {
     struct kept *kept = p->kept;
-    json_auto_t *wanted = kept_condition(&p->view, *kept->trouble ? kept->trouble : NULL);
+    json_auto_t *wanted = kept_condition(&p->view, *kept->problem ? kept->problem : NULL);
     if (deadline_missed(kept->deadline) && !is_false(wanted))
         return 0;
     return write_condition(p->keep, p->view.volume, wanted, kept->copied_us && !kept->copy_retry_us, err);
 }
 
-int kept_show_overdue(struct keep *k, const char *name)
+int kept_show_overdue(struct replication *k, const char *name)
 {
     json_auto_t *volume = NULL;
     struct err err;

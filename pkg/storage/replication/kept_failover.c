@@ -13,7 +13,7 @@
 
 #include <unistd.h>
 
-#define RANK_US (300 * KEEP_SECOND) /* for each node that comes first, and may be unable to */
+#define RANK_US (300 * REPLICATION_SECOND) /* for each node that comes first, and may be unable to */
 
 char *kept_unfinished_path(const struct kept_pass *p)
 {
@@ -90,7 +90,7 @@ static char *loss_text(const struct kept_pass *p, const json_t *copy)
     const json_t *ready = kube_condition(json_object_get(p->view.nodes, holder), "Ready");
     bool lost = kept_node_lost(&p->view, holder);
     int64_t end_us = lost ? kube_time(json_str(ready, "lastTransitionTime")) : 0;
-    int64_t missing_s = ((end_us ?: clock_wall_us()) - kube_time(made)) / KEEP_SECOND;
+    int64_t missing_s = ((end_us ?: clock_wall_us()) - kube_time(made)) / REPLICATION_SECOND;
     char missing[TIMEFMT_MAX];
     timefmt_age(missing, missing_s < 0 ? 0 : missing_s);
     return mem_printf("Node %s %s. The volume fails over to node %s from the copy of %s: the writes of at "
@@ -139,7 +139,7 @@ static int go_on(struct kept_pass *p, struct err *err)
     }
     const char *holder = local_volume_node(v->volume);
     if (kept_node_lost(v, holder))
-        contest_prepare(p->keep, path);
+        split_brain_prepare(p->keep, path);
     if (kept_node_lost(v, holder) && check_still_lost(p, err))
         return err->code;
     bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));

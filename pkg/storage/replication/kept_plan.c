@@ -304,7 +304,7 @@ json_t *kept_note(const json_t *volume, const char *base, bool held)
                      json_at(spec, "storageClassName"), "base", base, "held", held);
 }
 
-json_t *kept_condition(const struct kept_view *v, const char *trouble)
+json_t *kept_condition(const struct kept_view *v, const char *problem)
 {
     json_auto_t *order = newest_first(json_object_get(v->state, "on"));
     buf_auto struct buf text = BUF_INIT;
@@ -317,10 +317,10 @@ json_t *kept_condition(const struct kept_view *v, const char *trouble)
         buf_printf(&text, "%s %s (%s)", reached++ ? "," : ", copied to", name,
                    json_str_or_empty(v->state, "on", name, "time"));
     }
-    buf_printf(&text, "%s%s%s", reached ? "" : " only", trouble ? ": " : "", trouble ?: "");
-    return json_pack("{ss ss ss ss}", "type", "Kept", "status", reached && !trouble ? "True" : "False",
+    buf_printf(&text, "%s%s%s", reached ? "" : " only", problem ? ": " : "", problem ?: "");
+    return json_pack("{ss ss ss ss}", "type", "Kept", "status", reached && !problem ? "True" : "False",
                      "reason",
-                     trouble   ? "CopyFailed"
+                     problem   ? "CopyFailed"
                      : reached ? "Copied"
                                : "NoCopy",
                      "message", buf_str(&text));

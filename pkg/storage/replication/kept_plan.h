@@ -17,8 +17,8 @@
  * volume has named it, "stale": it was replaced for that}. volume/local/kept_lineage.h and split_brain_plan.h
  * describe further members of copies and notes.
  */
-#ifndef KATENA_KEEP_KEPT_PLAN_H
-#define KATENA_KEEP_KEPT_PLAN_H
+#ifndef KATENA_REPLICATION_KEPT_PLAN_H
+#define KATENA_REPLICATION_KEPT_PLAN_H
 
 #include "client/partition.h"
 #include "volume/local/kept_lineage.h"
@@ -82,6 +82,6 @@ bool kept_is_spare(const struct kept_view *v, const char *path, const json_t *no
 json_t *kept_note(const json_t *volume, const char *base, bool held);
 
 /* The claim's condition, without a time. trouble may be NULL. */
-json_t *kept_condition(const struct kept_view *v, const char *trouble);
+json_t *kept_condition(const struct kept_view *v, const char *problem);
 
 #endif

@@ -9,8 +9,8 @@
 #include "helpers/partition/eviction.h"
 
 #define PATIENCE_S 120
-#define RETRY_MIN_US KEEP_SECOND
-#define LOOK_US KEEP_SECOND /* whether the kubelet has cleared away a pod that is gone */
+#define RETRY_MIN_US REPLICATION_SECOND
+#define LOOK_US REPLICATION_SECOND /* whether the kubelet has cleared away a pod that is gone */
 
 static int note_held(struct kept_pass *p, struct err *err)
 {
@@ -50,7 +50,7 @@ static int spread(struct kept_pass *p, const json_t *keepers, const char *id, js
     for (size_t i = 0; i < json_array_size(keepers) && json_array_size(have) < p->keeping.copies; i++) {
         const char *node = json_string_value(json_array_get(keepers, i));
         if (!strcmp(json_str_or_empty(p->view.state, "on", node, "id"), id) ||
-            !neighbours_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question, PATIENCE_S, NULL, err))
+            !peer_rpc_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question, PATIENCE_S, NULL, err))
             json_array_append_new(have, json_string(node));
         else
             rc = err_wrap(err, "copy to node %s", node);
@@ -72,12 +72,12 @@ static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, str
     json_auto_t *newest_file = kept_lineage_newest(local_volume_path(v->volume));
     struct blob index;
     char now[TIMEFMT_MAX];
-    int rc = keep_copy(p->keep, &p->place, v->volume, &p->kept->memory, known, &index, err);
+    int rc = replication_copy(p->keep, &p->place, v->volume, &p->kept->memory, known, &index, err);
     if (rc) {
         clear_shelf(p, known);
         return rc;
     }
-    timefmt_seconds(now, clock_wall_us() / KEEP_SECOND);
+    timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     mem_auto char *id = copy_id(&index);
     json_auto_t *copy = json_pack("{ss ss ss}", "id", id, "time", now, "of", local_volume_path(v->volume));
     json_auto_t *only = json_pack("[s]", id);
@@ -116,7 +116,7 @@ static bool is_due(struct kept_pass *p, const json_t *keepers, bool last)
     struct kept *kept = p->kept;
     if (!json_array_size(keepers))
         return false;
-    if (last && !strcmp(kept->trouble, KEEP_TOO_SLOW)) /* no pod is left to stand still */
+    if (last && !strcmp(kept->problem, REPLICATION_TOO_SLOW)) /* no pod is left to stand still */
         return true;
     if (kept->copy_retry_us)
         return kept_waited(p, &kept->copied_us, kept->copy_retry_us);
@@ -136,13 +136,13 @@ static void copy_when_due(struct kept_pass *p, const json_t *keepers, bool used,
     kept->at_rest = !rc && !used;
     kept->copied_us = clock_mono_us();
     kept->copy_retry_us = rc ? worker_backoff(kept->copy_retry_us, RETRY_MIN_US, p->keeping.every_us) : 0;
-    if (rc && !strcmp(err.message, KEEP_TOO_SLOW))
+    if (rc && !strcmp(err.message, REPLICATION_TOO_SLOW))
         kept->copy_retry_us = p->keeping.every_us;
     bool lasts = kept->copy_retry_us > 2 * RETRY_MIN_US || kept->copy_retry_us == p->keeping.every_us;
-    snprintf(kept->trouble, sizeof(kept->trouble), "%.500s", lasts && !p->keep->stopping ? err.message : "");
-    keep_plain(kept->trouble);
-    if (*kept->trouble)
-        kept_tell(p, EVENT_WARNING, "VolumeNotKept", kept->trouble);
+    snprintf(kept->problem, sizeof(kept->problem), "%.500s", lasts && !p->keep->stopping ? err.message : "");
+    replication_plain(kept->problem);
+    if (*kept->problem)
+        kept_tell(p, EVENT_WARNING, "VolumeNotKept", kept->problem);
     p->due_us = kept->copied_us; /* with a new view: this may have taken long */
 }
 
@@ -162,8 +162,8 @@ static void renew_deadline(const struct kept_pass *p, const json_t *keepers)
 static int replace_stale(struct kept_pass *p, struct err *err)
 {
     int rc = kept_replace_stale(p, err);
-    snprintf(p->kept->trouble, sizeof(p->kept->trouble), "%.500s", rc ? err->message : "");
-    keep_plain(p->kept->trouble);
+    snprintf(p->kept->problem, sizeof(p->kept->problem), "%.500s", rc ? err->message : "");
+    replication_plain(p->kept->problem);
     kept_show(p, &(struct err){0}); /* the next pass tries again */
     return rc;
 }

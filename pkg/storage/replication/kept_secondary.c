@@ -3,13 +3,13 @@
 
 #include "base/mem.h"
 
-#define SPARE_US (3600 * KEEP_SECOND) /* longer than a volume is away while histories are merged */
+#define SPARE_US (3600 * REPLICATION_SECOND) /* longer than a volume is away while histories are merged */
 #define BUSY_MS 100
 #define BUSY_LOOKS 300
 
 /* What either node believes to be here stays until the volume says otherwise. */
-static int take_copy(struct keep *k, const struct copy_place *at, const json_t *question, const json_t *state,
-                     struct sink answer, struct err *err)
+static int take_copy(struct replication *k, const struct copy_place *at, const json_t *question,
+                     const json_t *state, struct sink answer, struct err *err)
 {
     const char *holder = json_str_or_empty(question, "holder"), *id = json_str(question, "id");
     struct blob index;
@@ -30,7 +30,7 @@ static int take_copy(struct keep *k, const struct copy_place *at, const json_t *
 }
 
 /* A node that comes back may believe for a moment that the volume is still its own. */
-static int read_volume(struct keep *k, const json_t *question, json_t **volume, struct err *err)
+static int read_volume(struct replication *k, const json_t *question, json_t **volume, struct err *err)
 {
     int rc = client_get(k->client, &keep_volumes, NULL, json_str_or_empty(question, "volume"), volume, err);
     if (rc ||
@@ -41,14 +41,14 @@ static int read_volume(struct keep *k, const json_t *question, json_t **volume, 
 }
 
 /* After a partition two holders may ask each other, each with its own shelf taken. */
-static int await_shelf(struct keep *k, const char *shelf, const json_t *question, struct sink answer,
+static int await_shelf(struct replication *k, const char *shelf, const json_t *question, struct sink answer,
                        struct err *err)
 {
-    for (int looks = 0; !keep_take_shelf(k, shelf); looks++) {
+    for (int looks = 0; !replication_take_shelf(k, shelf); looks++) {
         json_auto_t *volume = NULL;
         if (read_volume(k, question, &volume, err))
             return err->code;
-        if (looks == BUSY_LOOKS || neighbours_linger(answer, BUSY_MS, NULL))
+        if (looks == BUSY_LOOKS || peer_rpc_linger(answer, BUSY_MS, NULL))
             return err_set(err, ERR_TOO_MANY, "it is busy with the volume");
     }
     return 0;
@@ -56,7 +56,7 @@ static int await_shelf(struct keep *k, const char *shelf, const json_t *question
 
 int kept_serve(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     mem_auto char *shelf = mem_printf(KEPT_SHELF "%s", json_str_or_empty(question, "volume"));
     json_auto_t *volume = NULL;
     if (await_shelf(k, shelf, question, answer, err))
@@ -71,14 +71,14 @@ int kept_serve(void *arg, const json_t *question, struct sink answer, struct err
             ?: take_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
                          question, state, answer, err);
     if (!rc)
-        contest_keep_baseline(k, volume, json_at(note, "origin"), answer);
-    keep_leave_shelf(k, shelf);
+        split_brain_keep_baseline(k, volume, json_at(note, "origin"), answer);
+    replication_leave_shelf(k, shelf);
     return rc;
 }
 
 void kept_drop_copies(struct kept_pass *p)
 {
-    contest_drop_baselines(p->keep, p->kept->name);
+    split_brain_drop_baselines(p->keep, p->kept->name);
     copy_keep_only(&p->place, NULL);
 }
 

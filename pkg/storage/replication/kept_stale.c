@@ -14,12 +14,12 @@
 #include <unistd.h>
 
 #define RUN_LEN 12
-#define LOOK_US KEEP_SECOND
+#define LOOK_US REPLICATION_SECOND
 /* A node that was restored from a backup has no notes. The volume may then name copies that the other nodes
  * have lost, too, and withdraw when they see it. */
-#define WITHDRAWAL_US (10 * KEEP_SECOND)
+#define WITHDRAWAL_US (10 * REPLICATION_SECOND)
 
-void keep_find_reverted(const char *data_dir)
+void replication_find_reverted(const char *data_dir)
 {
     mem_auto char *root = mem_printf("%s/storage", data_dir);
     json_auto_t *notes = kept_notes(root, NULL);
@@ -73,7 +73,7 @@ static bool newer_copy_exists(const struct kept_pass *p, const json_t *note)
 static int announce(struct kept_pass *p, const char *path, const char *consequence, struct err *err)
 {
     char now[TIMEFMT_MAX];
-    timefmt_seconds(now, clock_wall_us() / KEEP_SECOND);
+    timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     json_object_set_new(p->view.state, "stale",
                         json_pack("{ss ss* ss}", "node", p->keep->node, "path", path, "time", now));
     mem_auto char *text =

@@ -16,8 +16,8 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define DOUBT_US (3 * KEEP_SECOND) /* the chain may switch once more */
-#define LOOK_US KEEP_SECOND
+#define DOUBT_US (3 * REPLICATION_SECOND) /* the chain may switch once more */
+#define LOOK_US REPLICATION_SECOND
 
 json_t *kept_notes(const char *root, const char *volume)
 {
@@ -49,7 +49,7 @@ int kept_note_write(const char *path, const json_t *note, struct err *err)
 /* The new volume's own task gives it a claim (retained.c). */
 static int set_aside(struct kept_pass *p, const char *path, const json_t *note, struct err *err)
 {
-    struct keep *k = p->keep;
+    struct replication *k = p->keep;
     const json_t *verdict = json_at(p->view.state, "displaced", path);
     json_auto_t *record = retained_record_new(k, json_bool_at(note, "stale") ? RETAINED_STALE
                                                  : verdict                   ? RETAINED_DIVERGED
@@ -68,7 +68,7 @@ static int set_aside(struct kept_pass *p, const char *path, const json_t *note, 
         return rc;
     if (rename(path, local_volume_path(volume)) != 0 || !flow_sync(k->root))
         return err_set_errno(err, "rename %s", path);
-    keep_copy_soon(k, kube_name(volume));
+    replication_copy_soon(k, kube_name(volume));
     return 0;
 }
 
@@ -122,13 +122,13 @@ int kept_end_pods_here(struct kept_pass *p, struct err *err)
 static int end_pods_at(struct kept_pass *p, const char *path, struct err *err)
 {
     json_auto_t *pods = NULL;
-    return keep_pods_at(p->keep, p->view.volume, path, &pods, err) ?: end_pods_among(p, pods, err);
+    return replication_pods_at(p->keep, p->view.volume, path, &pods, err) ?: end_pods_among(p, pods, err);
 }
 
 /* The Event of this node's failover says that the volume is here. */
 static void withdraw_events(struct kept_pass *p)
 {
-    struct keep *k = p->keep;
+    struct replication *k = p->keep;
     const json_t *claim = json_at(p->view.volume, "spec", "claimRef");
     const char *namespace = json_str_or_empty(claim, "namespace");
     mem_auto char *selector =
@@ -147,7 +147,7 @@ static void withdraw_events(struct kept_pass *p)
 
 static int mind_stray(struct kept_pass *p, const char *path, const json_t *note, struct err *err)
 {
-    bool used = keep_in_use(p->keep, p->view.volume, path);
+    bool used = replication_in_use(p->keep, p->view.volume, path);
     bool served = local_volume_is_here(p->view.volume, p->keep->node) ||
                   !strcmp(kept_follows_to(&p->view) ?: "", p->keep->node);
     int rc = !served ? kept_end_pods_here(p, err) : used ? end_pods_at(p, path, err) : 0;
@@ -199,10 +199,11 @@ static bool is_certain(struct kept_pass *p)
     const json_t *volume = p->view.volume;
     if (!kept_waited(p, &p->kept->stray_since_us, DOUBT_US))
         return false;
-    bool certain = (volume ? storage_is_kept(volume) || client_is_final(p->keep->watcher, volume)
-                           : !mount_guard_holds(p->keep->guard, p->kept->name)) &&
-                   (clock_mono_us() > keep_members(p->keep).last_return_us + KEEP_MERGE_MAX_US ||
-                    keep_is_merged(p->keep));
+    bool certain =
+        (volume ? storage_is_kept(volume) || client_is_final(p->keep->watcher, volume)
+                : !mount_guard_holds(p->keep->guard, p->kept->name)) &&
+        (clock_mono_us() > replication_members(p->keep).last_return_us + REPLICATION_MERGE_MAX_US ||
+         replication_is_merged(p->keep));
     if (!certain)
         kept_waited(p, &(int64_t){0}, LOOK_US);
     return certain;
@@ -226,7 +227,7 @@ int kept_mind_strays(struct kept_pass *p, struct err *err)
     if (!is_certain(p))
         return 0;
     if (needs_comparison(p, notes))
-        return contest_decide(p, err);
+        return split_brain_decide(p, err);
     json_object_foreach(notes, path, note) rc = rc ?: mind_stray(p, path, note, err);
     return rc;
 }

@@ -19,14 +19,14 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#define RETRY_MIN_US (KEEP_SECOND / 10)
-#define RETRY_MERGE_US KEEP_SECOND
-#define RETRY_MAX_US (30 * KEEP_SECOND)
-#define POLL_US (KEEP_SECOND / 2)
+#define RETRY_MIN_US (REPLICATION_SECOND / 10)
+#define RETRY_MERGE_US REPLICATION_SECOND
+#define RETRY_MAX_US (30 * REPLICATION_SECOND)
+#define POLL_US (REPLICATION_SECOND / 2)
 
 struct mount_guard {
     struct task task;
-    struct keep *keep;
+    struct replication *keep;
     char *dir;
     pthread_mutex_t lock;
     json_t *records;   /* by volume; the task changes it under the lock, and replaces records as a whole */
@@ -40,8 +40,8 @@ struct mount_guard {
 /* One pass. */
 struct round {
     struct mount_guard *guard;
-    struct keep *keep;
-    struct keep_members members;
+    struct replication *keep;
+    struct replication_members members;
     json_t *used; /* by name, the volumes whose claims the pods of this node have */
     bool after_merge;
     bool asked, merged; /* whether all members were found merged in this pass */
@@ -100,7 +100,7 @@ static enum mount_guard_state state_of(const json_t *record)
 
 bool mount_guard_holds(struct mount_guard *g, const char *volume)
 {
-    struct keep_members members = keep_members(g->keep);
+    struct replication_members members = replication_members(g->keep);
     pthread_mutex_lock(&g->lock);
     const json_t *record = json_object_get(g->records, volume);
     bool holds = record && (state_of(record) == GUARD_SUSPECT ||
@@ -138,7 +138,8 @@ static int record_use(struct round *r, const json_t *volume, struct err *err)
         put_record(r->guard, volume, json_at(record, "namespaceUID"), state_of(record));
         return 0;
     }
-    if (keep_get(r->keep, &kube_namespaces, NULL, json_str_or_empty(ref, "namespace"), &namespace, err))
+    if (replication_get(r->keep, &kube_namespaces, NULL, json_str_or_empty(ref, "namespace"), &namespace,
+                        err))
         return err->code;
     bool shared = namespace && !client_created_on_this_side(r->keep->watcher, namespace);
     put_record(r->guard, volume, shared ? json_at(namespace, "metadata", "uid") : NULL, GUARD_INTACT);
@@ -166,10 +167,10 @@ static int note_claim(struct round *r, const char *key, bool running, struct err
     const char *namespace, *name;
     kube_key_split(parts, &namespace, &name);
     json_auto_t *claim = NULL, *volume = NULL;
-    if (keep_get(r->keep, &keep_claims, namespace, name, &claim, err))
+    if (replication_get(r->keep, &keep_claims, namespace, name, &claim, err))
         return err->code;
     const char *bound = json_str_or_empty(claim, "spec", "volumeName");
-    if (*bound && keep_get(r->keep, &keep_volumes, NULL, bound, &volume, err))
+    if (*bound && replication_get(r->keep, &keep_volumes, NULL, bound, &volume, err))
         return err->code;
     if (!volume || strcmp(json_str_or_empty(volume, "spec", "claimRef", "uid"), kube_uid(claim)) != 0)
         return 0;
@@ -215,7 +216,7 @@ static json_t *reason_to_retain(const struct round *r, const struct mount_guard_
 /* An object that is being deleted goes without its data, and is then created again. */
 static int retain(struct round *r, const struct mount_guard_view *v, const json_t *record, struct err *err)
 {
-    struct keep *k = r->keep;
+    struct replication *k = r->keep;
     json_auto_t *volume = json_deep_copy(v->volume ?: v->recorded), *written = NULL;
     bool repairs = !v->volume && mount_guard_claim_is_intact(v);
     if (!repairs) {
@@ -268,8 +269,8 @@ static bool is_known_to_all(struct round *r)
     if (r->members.unreachable)
         return false;
     if (!r->asked) {
-        r->merged = keep_is_merged(r->keep);
-        struct keep_members now = keep_members(r->keep);
+        r->merged = replication_is_merged(r->keep);
+        struct replication_members now = replication_members(r->keep);
         r->merged &= !now.unreachable && now.last_return_us == r->members.last_return_us;
     }
     r->asked = true;
@@ -282,7 +283,7 @@ static bool is_in_use(struct round *r, const json_t *recorded)
 {
     if (json_object_get(r->used, kube_name(recorded)))
         return true;
-    bool mounted = is_local(recorded) && keep_in_use(r->keep, recorded, local_volume_path(recorded));
+    bool mounted = is_local(recorded) && replication_in_use(r->keep, recorded, local_volume_path(recorded));
     r->again |= mounted;
     return mounted;
 }
@@ -306,7 +307,7 @@ static int act(struct round *r, const struct mount_guard_view *v, const json_t *
 
 static int judge(struct round *r, const json_t *record, struct err *err)
 {
-    struct keep *k = r->keep;
+    struct replication *k = r->keep;
     const json_t *recorded = json_at(record, "volume"), *ref = json_at(recorded, "spec", "claimRef");
     json_auto_t *volume = NULL, *claim = NULL;
     struct mount_guard_view v = {
@@ -317,16 +318,16 @@ static int judge(struct round *r, const json_t *record, struct err *err)
             drop_record(r->guard, kube_name(recorded));
         return 0;
     }
-    if (keep_get(k, &keep_volumes, NULL, kube_name(recorded), &volume, err) ||
-        keep_get(k, &keep_claims, json_str_or_empty(ref, "namespace"), json_str_or_empty(ref, "name"), &claim,
-                 err))
+    if (replication_get(k, &keep_volumes, NULL, kube_name(recorded), &volume, err) ||
+        replication_get(k, &keep_claims, json_str_or_empty(ref, "namespace"), json_str_or_empty(ref, "name"),
+                        &claim, err))
         return err->code;
     v.volume = volume;
     v.claim = claim;
     if (claim && (v.after_merge || v.state == GUARD_SUSPECT) &&
         mount_guard_cascades(k, claim, &v.cascades, err))
         return err->code;
-    if (keep_members(k).last_return_us != r->members.last_return_us)
+    if (replication_members(k).last_return_us != r->members.last_return_us)
         return err_set(err, ERR_CONFLICT, "another node has returned");
     return act(r, &v, record, err);
 }
@@ -340,9 +341,9 @@ static int judge_all(struct round *r, struct err *err)
     int rc = 0;
     if (!json_object_size(records))
         return 0;
-    bool merged = !r->after_merge || keep_is_merged(r->keep);
+    bool merged = !r->after_merge || replication_is_merged(r->keep);
     r->again |= !merged;
-    if (!merged && clock_mono_us() < r->members.last_return_us + KEEP_MERGE_MAX_US)
+    if (!merged && clock_mono_us() < r->members.last_return_us + REPLICATION_MERGE_MAX_US)
         return 0;
     json_object_foreach(records, name, record) rc = judge(r, record, err) ?: rc;
     pthread_mutex_lock(&g->lock);
@@ -390,11 +391,11 @@ static int64_t next_poll(const struct round *r)
 static int64_t run(struct task *task)
 {
     struct mount_guard *g = (struct mount_guard *)task;
-    struct keep *k = g->keep;
-    keep_follow_members(k);
+    struct replication *k = g->keep;
+    replication_follow_members(k);
     bool woken = atomic_exchange(&g->woken, false);
     json_auto_t *used = json_object();
-    struct round r = {.guard = g, .keep = k, .members = keep_members(k), .used = used};
+    struct round r = {.guard = g, .keep = k, .members = replication_members(k), .used = used};
     struct err err = {0};
     if (k->stopping || (!r.members.others && !json_object_size(g->records)))
         return POOL_NEVER;
@@ -409,14 +410,14 @@ static int64_t run(struct task *task)
     int rc = note_pods(&r, &err) ?: judge_all(&r, &err);
     if (rc && rc != ERR_CONFLICT && g->retry_us > RETRY_MERGE_US && !k->stopping)
         log_warn("storage", "cannot check the mounted volumes: %s", err.message);
-    bool merging = r.after_merge && clock_mono_us() < r.members.last_return_us + KEEP_MERGE_MAX_US;
+    bool merging = r.after_merge && clock_mono_us() < r.members.last_return_us + REPLICATION_MERGE_MAX_US;
     g->retry_us = rc || r.again
                       ? worker_backoff(g->retry_us, RETRY_MIN_US, merging ? 2 * RETRY_MIN_US : RETRY_MAX_US)
                       : 0;
     return g->retry_us ? clock_mono_us() + g->retry_us : next_poll(&r);
 }
 
-struct mount_guard *mount_guard_new(struct keep *k)
+struct mount_guard *mount_guard_new(struct replication *k)
 {
     struct mount_guard *g = mem_alloc(sizeof(*g));
     *g = (struct mount_guard){.keep = k,

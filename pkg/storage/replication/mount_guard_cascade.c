@@ -9,7 +9,8 @@
 
 static const struct client_resource statefulsets = {"apps", "v1", "statefulsets"};
 
-static int any_owner_goes(struct keep *k, const json_t *object, int depth, bool *goes, struct err *err);
+static int any_owner_goes(struct replication *k, const json_t *object, int depth, bool *goes,
+                          struct err *err);
 
 static bool is_transient(int rc)
 {
@@ -17,8 +18,8 @@ static bool is_transient(int rc)
 }
 
 /* A tenant can name any owner. One that cannot be read must not keep the node from judging its volumes. */
-static int owner_goes(struct keep *k, const json_t *reference, const char *namespace, int depth, bool *goes,
-                      struct err *err)
+static int owner_goes(struct replication *k, const json_t *reference, const char *namespace, int depth,
+                      bool *goes, struct err *err)
 {
     kind_set_auto const struct kind_set *kinds = client_kinds(k->client);
     const struct schema_kind *kind = kind_set_by_api_version(
@@ -27,8 +28,9 @@ static int owner_goes(struct keep *k, const json_t *reference, const char *names
     if (!kind || kind->virtual_)
         return 0;
     kind = schema_stored(kind);
-    int rc = keep_get(k, &(struct client_resource){kind->group, kind->version, kind->plural},
-                      kind->namespaced ? namespace : NULL, json_str_or_empty(reference, "name"), &owner, err);
+    int rc = replication_get(k, &(struct client_resource){kind->group, kind->version, kind->plural},
+                             kind->namespaced ? namespace : NULL, json_str_or_empty(reference, "name"),
+                             &owner, err);
     if (rc)
         return is_transient(rc) ? rc : 0;
     *goes = strcmp(kube_uid(owner), json_str_or_empty(reference, "uid")) != 0 || kube_deleting(owner);
@@ -36,7 +38,7 @@ static int owner_goes(struct keep *k, const json_t *reference, const char *names
 }
 
 /* Only the first owner of an owner is followed, which bounds the work. */
-static int any_owner_goes(struct keep *k, const json_t *object, int depth, bool *goes, struct err *err)
+static int any_owner_goes(struct replication *k, const json_t *object, int depth, bool *goes, struct err *err)
 {
     const json_t *owners = json_at(object, "metadata", "ownerReferences");
     size_t count = depth == 0 ? json_array_size(owners) : depth < OWNERS_DEPTH_MAX && json_array_size(owners);
@@ -46,12 +48,12 @@ static int any_owner_goes(struct keep *k, const json_t *object, int depth, bool 
     return rc;
 }
 
-int mount_guard_cascades(struct keep *k, const json_t *claim, bool *goes, struct err *err)
+int mount_guard_cascades(struct replication *k, const json_t *claim, bool *goes, struct err *err)
 {
     json_auto_t *namespace = NULL, *sets = NULL;
     json_t *set;
     size_t i;
-    if (keep_get(k, &kube_namespaces, NULL, kube_namespace(claim), &namespace, err) ||
+    if (replication_get(k, &kube_namespaces, NULL, kube_namespace(claim), &namespace, err) ||
         client_list(k->client, &statefulsets, kube_namespace(claim), NULL, NULL, &sets, err))
         return err->code;
     *goes = kube_deleting(namespace);

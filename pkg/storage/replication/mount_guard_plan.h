@@ -7,8 +7,8 @@
  *
  * A record is {"volume": the PersistentVolume as it was, "namespaceUID", "state"}.
  */
-#ifndef KATENA_KEEP_MOUNT_GUARD_PLAN_H
-#define KATENA_KEEP_MOUNT_GUARD_PLAN_H
+#ifndef KATENA_REPLICATION_MOUNT_GUARD_PLAN_H
+#define KATENA_REPLICATION_MOUNT_GUARD_PLAN_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -10,9 +10,9 @@
 
 const struct client_resource keep_volumes = {"", "v1", "persistentvolumes"};
 const struct client_resource keep_claims = {"", "v1", "persistentvolumeclaims"};
-const struct client_resource keep_snapshots = {STORAGE_SNAPSHOT_GROUP, "v1alpha1", "claimsnapshots"};
+const struct client_resource replication_snapshots = {STORAGE_SNAPSHOT_GROUP, "v1alpha1", "claimsnapshots"};
 
-bool keep_take_shelf(struct keep *k, const char *shelf)
+bool replication_take_shelf(struct replication *k, const char *shelf)
 {
     pthread_mutex_lock(&k->lock);
     bool taken = !json_object_get(k->busy, shelf);
@@ -21,7 +21,7 @@ bool keep_take_shelf(struct keep *k, const char *shelf)
     return taken;
 }
 
-void keep_leave_shelf(struct keep *k, const char *shelf)
+void replication_leave_shelf(struct replication *k, const char *shelf)
 {
     pthread_mutex_lock(&k->lock);
     json_object_del(k->busy, shelf);
@@ -30,7 +30,8 @@ void keep_leave_shelf(struct keep *k, const char *shelf)
 
 /* ---- a volume at one moment ---- */
 
-int keep_pods_of(struct keep *k, const json_t *volume, const char *node, json_t **pods, struct err *err)
+int replication_pods_of(struct replication *k, const json_t *volume, const char *node, json_t **pods,
+                        struct err *err)
 {
     const json_t *claim = json_at(volume, "spec", "claimRef");
     mem_auto char *there = node ? mem_printf("spec.nodeName=%s", node) : NULL;
@@ -50,14 +51,14 @@ int keep_pods_of(struct keep *k, const json_t *volume, const char *node, json_t 
 }
 
 /* A container that has just started is not frozen; but what it writes is noticed. */
-static int copy_frozen(struct keep *k, const struct copy_place *at, const json_t *volume,
+static int copy_frozen(struct replication *k, const struct copy_place *at, const json_t *volume,
                        struct copy_memory *memory, struct blob *index, struct err *err)
 {
     json_auto_t *pods = NULL;
     json_t *held = NULL;
     struct local_keeping keeping;
     struct copy_place hurried = *at;
-    if (local_volume_keeping(volume, &keeping, err) || keep_pods_of(k, volume, k->node, &pods, err))
+    if (local_volume_keeping(volume, &keeping, err) || replication_pods_of(k, volume, k->node, &pods, err))
         return err->code;
     int64_t began_us = clock_mono_us();
     if (pod_freeze(k->data_dir, pods, &held, err))
@@ -65,12 +66,12 @@ static int copy_frozen(struct keep *k, const struct copy_place *at, const json_t
     hurried.deadline_us = json_array_size(held) ? began_us + keeping.freeze_us : 0;
     int rc = copy_make(&hurried, local_volume_path(volume), memory, clock_wall_us(), index, err);
     pod_thaw(k->data_dir, held);
-    return rc == ERR_TIMEOUT ? err_set(err, rc, KEEP_TOO_SLOW) : rc;
+    return rc == ERR_TIMEOUT ? err_set(err, rc, REPLICATION_TOO_SLOW) : rc;
 }
 
 /* Most is read while the pods run; they stand still for what has changed meanwhile. */
-int keep_copy(struct keep *k, const struct copy_place *at, const json_t *volume, struct copy_memory *memory,
-              const json_t *known, struct blob *index, struct err *err)
+int replication_copy(struct replication *k, const struct copy_place *at, const json_t *volume,
+                     struct copy_memory *memory, const json_t *known, struct blob *index, struct err *err)
 {
     pthread_mutex_lock(&k->copying);
     int rc = size_limit_open(volume, err) ?: copy_make(at, local_volume_path(volume), memory, 0, index, err);
@@ -108,7 +109,7 @@ static int on_deadline(void *arg)
 }
 
 /* A node that was out of reach for some seconds has been Ready all the while. */
-static void wake_all(struct keep *k)
+static void wake_all(struct replication *k)
 {
     pthread_mutex_lock(&k->lock);
     for (struct kept *kept = k->volumes; kept; kept = kept->next)
@@ -118,13 +119,13 @@ static void wake_all(struct keep *k)
 
 static void on_members(void *arg)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     mount_guard_wake(k->guard);
     wake_all(k);
 }
 
 /* The watcher's callback is that of the controllers. */
-void keep_follow_members(struct keep *k)
+void replication_follow_members(struct replication *k)
 {
     if (!atomic_exchange(&k->follows_members, true))
         client_on_members(k->client, on_members, k);
@@ -139,7 +140,7 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
 
 static void on_pod(void *arg, enum client_event event, const json_t *pod)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     size_t len = strlen(kube_namespace(pod));
     pthread_mutex_lock(&k->lock);
     for (struct kept *kept = k->volumes; kept && event != CLIENT_SYNCED; kept = kept->next)
@@ -149,7 +150,7 @@ static void on_pod(void *arg, enum client_event event, const json_t *pod)
     pthread_mutex_unlock(&k->lock);
 }
 
-static struct kept **place_of(struct keep *k, const char *name)
+static struct kept **place_of(struct replication *k, const char *name)
 {
     struct kept **place = &k->volumes;
     while (*place && strcmp((*place)->name, name) != 0)
@@ -157,7 +158,7 @@ static struct kept **place_of(struct keep *k, const char *name)
     return place;
 }
 
-void keep_copy_soon(struct keep *k, const char *volume)
+void replication_copy_soon(struct replication *k, const char *volume)
 {
     pthread_mutex_lock(&k->lock);
     struct kept *kept = *place_of(k, volume);
@@ -171,9 +172,9 @@ void keep_copy_soon(struct keep *k, const char *volume)
 static int64_t run(struct task *task)
 {
     struct kept *kept = (struct kept *)task;
-    struct keep *k = kept->keep;
+    struct replication *k = kept->keep;
     if (!atomic_exchange(&k->watches_kept, true)) {
-        keep_follow_members(k);
+        replication_follow_members(k);
         k->node_watch = client_watch_start(k->watcher, &kube_nodes, NULL, NULL, on_node, k);
         k->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, NULL, on_pod, k);
     }
@@ -204,7 +205,7 @@ static void release(struct task *task)
 }
 
 /* With parameters that are invalid no check is made, and the deadline passes. */
-static int64_t check_limit_of(const struct keep *k, const json_t *volume)
+static int64_t check_limit_of(const struct replication *k, const json_t *volume)
 {
     struct local_keeping keeping;
     if (!storage_is_kept(volume) || !local_volume_is_here(volume, k->node))
@@ -213,7 +214,7 @@ static int64_t check_limit_of(const struct keep *k, const json_t *volume)
 }
 
 /* volume: NULL where only its name is known. */
-static void wake(struct keep *k, const char *name, const json_t *volume)
+static void wake(struct replication *k, const char *name, const json_t *volume)
 {
     const json_t *claim_ref = json_at(volume, "spec", "claimRef");
     pthread_mutex_lock(&k->lock);
@@ -237,7 +238,7 @@ static void wake(struct keep *k, const char *name, const json_t *volume)
 }
 
 /* Its volumes may have gone while this node was away. */
-static void wake_for_disk(struct keep *k)
+static void wake_for_disk(struct replication *k)
 {
     json_auto_t *shelves = blob_shelves(k->blobs, ""), *notes = kept_notes(k->root, NULL);
     const char *path;
@@ -252,7 +253,7 @@ static void wake_for_disk(struct keep *k)
     json_object_foreach(notes, path, note) wake(k, json_str_or_empty(note, "volume"), NULL);
 }
 
-static bool has_task(struct keep *k, const char *name)
+static bool has_task(struct replication *k, const char *name)
 {
     pthread_mutex_lock(&k->lock);
     bool has = *place_of(k, name);
@@ -262,7 +263,7 @@ static bool has_task(struct keep *k, const char *name)
 
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     if (event == CLIENT_SYNCED)
         wake_for_disk(k);
     else
@@ -275,11 +276,11 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
 
 static bool holds(void *arg, const char *volume)
 {
-    const struct keep *k = arg;
+    const struct replication *k = arg;
     return mount_guard_holds(k->guard, volume);
 }
 
-struct local_volumes_copies keep_hooks(struct keep *k)
+struct local_volumes_copies replication_hooks(struct replication *k)
 {
     return (struct local_volumes_copies){on_volume, snapshots_fill, holds, k};
 }
@@ -289,51 +290,51 @@ static const struct {
     neighbours_service_fn fn;
 } services[] = {
     {KEPT_SERVICE, kept_serve},
-    {KEEP_REPLICAS_SERVICE, contest_serve_replicas},
-    {KEEP_CHANGES_SERVICE, contest_serve_changes},
-    {KEEP_BASELINE_SERVICE, contest_serve_baseline},
-    {KEEP_PACK_SERVICE, retained_serve_pack},
+    {REPLICATION_REPLICAS_SERVICE, split_brain_serve_replicas},
+    {REPLICATION_CHANGES_SERVICE, split_brain_serve_changes},
+    {REPLICATION_BASELINE_SERVICE, split_brain_serve_baseline},
+    {REPLICATION_PACK_SERVICE, retained_serve_pack},
     {STORAGE_DIFF_SERVICE, retained_serve_diff},
-    {KEEP_LISTING_SERVICE, retained_serve_listing},
+    {REPLICATION_LISTING_SERVICE, retained_serve_listing},
 };
 
-struct keep *keep_start(const struct keep_options *options)
+struct replication *replication_start(const struct replication_options *options)
 {
-    struct keep *k = mem_alloc(sizeof(*k));
-    *k = (struct keep){.watcher = options->client,
-                       .client = client_as(options->client, KEEP_ACCOUNT),
-                       .retention = client_as(options->client, KEEP_RETENTION_ACCOUNT),
-                       .cluster = options->cluster,
-                       .neighbours = options->neighbours,
-                       .blobs = options->blobs,
-                       .data_dir = mem_strdup(options->data_dir),
-                       .root = mem_printf("%s/storage", options->data_dir),
-                       .node = mem_strdup(options->node_name),
-                       .pool = task_pool_new("replication"),
-                       .busy = json_object()};
-    k->events = event_recorder_new(k->client, KEEP_ACCOUNT, k->node);
+    struct replication *k = mem_alloc(sizeof(*k));
+    *k = (struct replication){.watcher = options->client,
+                              .client = client_as(options->client, REPLICATION_ACCOUNT),
+                              .retention = client_as(options->client, REPLICATION_RETENTION_ACCOUNT),
+                              .cluster = options->cluster,
+                              .neighbours = options->neighbours,
+                              .blobs = options->blobs,
+                              .data_dir = mem_strdup(options->data_dir),
+                              .root = mem_printf("%s/storage", options->data_dir),
+                              .node = mem_strdup(options->node_name),
+                              .pool = task_pool_new("replication"),
+                              .busy = json_object()};
+    k->events = event_recorder_new(k->client, REPLICATION_ACCOUNT, k->node);
     pthread_mutex_init(&k->lock, NULL);
     pthread_mutex_init(&k->copying, NULL);
     task_init(&k->snapshots, snapshots_run, NULL);
     k->guard = mount_guard_new(k);
     mount_guard_start(k->guard);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        neighbours_serve(k->neighbours, services[i].name, services[i].fn, k);
+        peer_rpc_serve(k->neighbours, services[i].name, services[i].fn, k);
     return k;
 }
 
-void keep_interrupt(struct keep *k)
+void replication_interrupt(struct replication *k)
 {
     if (k)
         k->stopping = true;
 }
 
-void keep_stop(struct keep *k)
+void replication_stop(struct replication *k)
 {
     if (!k)
         return;
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        neighbours_withdraw(k->neighbours, services[i].name);
+        peer_rpc_withdraw(k->neighbours, services[i].name);
     pool_stop(k->pool);
     client_on_members(k->client, NULL, NULL);
     mount_guard_free(k->guard);

@@ -5,49 +5,49 @@
  *
  * It hears of volumes from their provisioner, and watches and runs nothing before there is one.
  */
-#ifndef KATENA_KEEP_KEEP_H
-#define KATENA_KEEP_KEEP_H
+#ifndef KATENA_REPLICATION_H
+#define KATENA_REPLICATION_H
 
 #include "blob/blob.h"
 #include "volume/local/local_volumes.h"
 
-#define KEEP_ACCOUNT "volume-copies"
-#define KEEP_RETENTION_ACCOUNT "volume-retention"
+#define REPLICATION_ACCOUNT "volume-copies"
+#define REPLICATION_RETENTION_ACCOUNT "volume-retention"
 
-struct keep;
+struct replication;
 
-struct keep_members {
+struct replication_members {
     size_t others, unreachable;
     int64_t
         last_return_us; /* monotonic: when one has last become reachable, before any of its changes came */
 };
 
 /* Any thread. All NULL: this node is the whole cluster. */
-struct keep_cluster {
-    void (*members)(void *arg, struct keep_members *out);
+struct replication_cluster {
+    void (*members)(void *arg, struct replication_members *out);
     /* Whether this node has all changes that the reachable members have accepted. It asks them. */
     bool (*is_merged)(void *arg);
     void *arg;
 };
 
 /* Texts are copied; the rest outlives it. */
-struct keep_options {
+struct replication_options {
     struct client
         *client; /* that of the controllers: what it does to lost nodes is undone by a merge, as theirs */
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
     struct blobs *blobs;
     const char *data_dir, *node_name;
-    struct keep_cluster cluster;
+    struct replication_cluster cluster;
 };
 
 /* Marks the directories of kept volumes that were emptied or restored while the node was not running. Call it
  * before the kubelet starts. */
-void keep_find_reverted(const char *data_dir);
+void replication_find_reverted(const char *data_dir);
 
-struct keep *keep_start(const struct keep_options *options);
-struct local_volumes_copies keep_hooks(struct keep *k);
+struct replication *replication_start(const struct replication_options *options);
+struct local_volumes_copies replication_hooks(struct replication *k);
 /* Ends long work, also that for the provisioner, which is stopped between these two. NULL is fine. */
-void keep_interrupt(struct keep *k);
-void keep_stop(struct keep *k);
+void replication_interrupt(struct replication *k);
+void replication_stop(struct replication *k);
 
 #endif

@@ -15,8 +15,8 @@
  *     replication_lookup.c    objects, members and pods, as all of these need them
  *     snapshots.c
  */
-#ifndef KATENA_KEEP_INTERNAL_H
-#define KATENA_KEEP_INTERNAL_H
+#ifndef KATENA_REPLICATION_INTERNAL_H
+#define KATENA_REPLICATION_INTERNAL_H
 
 #include "base/deadline.h"
 #include "base/thread_pool.h"
@@ -33,29 +33,30 @@
 
 #include <pthread.h>
 
-#define KEEP_SECOND INT64_C(1000000)
+#define REPLICATION_SECOND INT64_C(1000000)
 #define KEPT_SERVICE "volume-copy"
-#define KEEP_REPLICAS_SERVICE "volume-replicas"
-#define KEEP_BASELINE_SERVICE "volume-baseline"
-#define KEEP_CHANGES_SERVICE "volume-changes"
-#define KEEP_PACK_SERVICE "volume-pack"
-#define KEEP_LISTING_SERVICE "volume-listing"
-#define KEEP_MERGE_MAX_US (120 * KEEP_SECOND) /* nothing waits longer for the end of a merge */
+#define REPLICATION_REPLICAS_SERVICE "volume-replicas"
+#define REPLICATION_BASELINE_SERVICE "volume-baseline"
+#define REPLICATION_CHANGES_SERVICE "volume-changes"
+#define REPLICATION_PACK_SERVICE "volume-pack"
+#define REPLICATION_LISTING_SERVICE "volume-listing"
+#define REPLICATION_MERGE_MAX_US (120 * REPLICATION_SECOND) /* nothing waits longer for the end of a merge \
+                                                             */
 #define KEPT_LOCKS 2
 #define KEPT_SHELF "volume-"
 #define SNAPSHOT_SHELF "snapshots-"
-/* A failure of keep_copy that has cost the pods their time, and would again. */
-#define KEEP_TOO_SLOW                                                                               \
+/* A failure of replication_copy that has cost the pods their time, and would again. */
+#define REPLICATION_TOO_SLOW                                                                        \
     "the copy takes longer than the pods may stand still: raise the PersistentVolume's annotation " \
     "kept.katena.io/freezeAtMost"
 
-extern const struct client_resource keep_volumes, keep_claims, keep_snapshots;
+extern const struct client_resource keep_volumes, keep_claims, replication_snapshots;
 
-struct keep {
+struct replication {
     struct client *watcher, *client, *retention;
-    struct keep_cluster cluster;
+    struct replication_cluster cluster;
     struct mount_guard *guard;
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
     struct blobs *blobs;
     struct event_recorder *events;
     char *data_dir, *root, *node;
@@ -79,7 +80,7 @@ struct keep {
 /* A kept or retained volume, as each node knows it. Times are monotonic; 0: not so. */
 struct kept {
     struct task task;
-    struct keep *keep;
+    struct replication *keep;
     char *name, *shelf;
     struct deadline *deadline; /* of the holder's next check */
     struct kept *next;         /* under the lock, as are the next three */
@@ -91,7 +92,7 @@ struct kept {
     struct claim_volume_lock locks[KEPT_LOCKS]; /* during a swap */
     struct copy_memory memory;
     int64_t copied_us, copy_retry_us;
-    char trouble[512]; /* of the last copy */
+    char problem[512]; /* of the last copy */
     bool at_rest;      /* no pod had it when it was last copied, nor since */
     int64_t retry_us, failed_us;
     int64_t lost_since_us, wanted_since_us, stray_since_us, spare_since_us;
@@ -102,7 +103,7 @@ struct kept {
 };
 
 struct kept_pass {
-    struct keep *keep;
+    struct replication *keep;
     struct kept *kept;
     struct copy_place place;
     struct kept_view view;
@@ -112,33 +113,35 @@ struct kept_pass {
 
 /* ---- replication.c ---- */
 
-bool keep_take_shelf(struct keep *k, const char *shelf); /* false: somebody has it */
-void keep_leave_shelf(struct keep *k, const char *shelf);
+bool replication_take_shelf(struct replication *k, const char *shelf); /* false: somebody has it */
+void replication_leave_shelf(struct replication *k, const char *shelf);
 /* The pods of a volume's claim that have not ended, on a node or (NULL) anywhere; the caller's. */
-int keep_pods_of(struct keep *k, const json_t *volume, const char *node, json_t **pods, struct err *err);
+int replication_pods_of(struct replication *k, const json_t *volume, const char *node, json_t **pods,
+                        struct err *err);
 /* Copies a volume of this node as it is at one moment. known (may be NULL): ids of copies; if it is like one
  * of them, no pod is stopped. */
-int keep_copy(struct keep *k, const struct copy_place *at, const json_t *volume, struct copy_memory *memory,
-              const json_t *known, struct blob *index, struct err *err);
+int replication_copy(struct replication *k, const struct copy_place *at, const json_t *volume,
+                     struct copy_memory *memory, const json_t *known, struct blob *index, struct err *err);
 
-void keep_copy_soon(struct keep *k, const char *volume);
-void keep_follow_members(struct keep *k);
+void replication_copy_soon(struct replication *k, const char *volume);
+void replication_follow_members(struct replication *k);
 
 /* ---- replication_lookup.c ---- */
 
 /* As client_get; where there is no such object, *out stays NULL. */
-int keep_get(struct keep *k, const struct client_resource *resource, const char *namespace, const char *name,
-             json_t **out, struct err *err);
+int replication_get(struct replication *k, const struct client_resource *resource, const char *namespace,
+                    const char *name, json_t **out, struct err *err);
 /* Likewise the volume that a claim is bound to. */
-int keep_volume_of(struct keep *k, const char *namespace, const char *claim, json_t **volume,
-                   struct err *err);
+int replication_volume_of(struct replication *k, const char *namespace, const char *claim, json_t **volume,
+                          struct err *err);
 /* The pods of this node, in the volume's namespace, that have the directory and have not ended; the caller's.
  */
-int keep_pods_at(struct keep *k, const json_t *volume, const char *path, json_t **pods, struct err *err);
+int replication_pods_at(struct replication *k, const json_t *volume, const char *path, json_t **pods,
+                        struct err *err);
 /* Whether there is such a pod, or a container that has outlived its pod. True when it cannot tell. */
-bool keep_in_use(struct keep *k, const json_t *volume, const char *path);
-struct keep_members keep_members(struct keep *k);
-bool keep_is_merged(struct keep *k);
+bool replication_in_use(struct replication *k, const json_t *volume, const char *path);
+struct replication_members replication_members(struct replication *k);
+bool replication_is_merged(struct replication *k);
 
 /* ---- kept.c ---- */
 
@@ -149,11 +152,11 @@ bool kept_is_over(const json_t *volume);
 /* Whether so much time has passed since *since_us, which is now at first; else sees to a pass then. */
 bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us);
 /* Write the volume of the view, unless somebody has changed it: as it is, or with the state of the view. */
-int keep_write(struct kept_pass *p, struct err *err);
+int replication_write(struct kept_pass *p, struct err *err);
 int kept_write(struct kept_pass *p, struct err *err);
 void kept_tell(struct kept_pass *p, const char *type, const char *reason, const char *message);
-int kept_delete_pod(struct keep *k, const json_t *pod, struct err *err);
-void keep_plain(char *message); /* makes it fit for an object */
+int kept_delete_pod(struct replication *k, const json_t *pod, struct err *err);
+void replication_plain(char *message); /* makes it fit for an object */
 
 int kept_hold(struct kept_pass *p, struct err *err);
 int kept_mind_copy(struct kept_pass *p, struct err *err);
@@ -181,7 +184,7 @@ int kept_replace_stale(struct kept_pass *p, struct err *err);
 /* How long after one check the next has to be finished. */
 int64_t kept_check_limit_us(int64_t every_us);
 int kept_show(struct kept_pass *p, struct err *err);
-int kept_show_overdue(struct keep *k, const char *name); /* touches nothing that a pass may hang on */
+int kept_show_overdue(struct replication *k, const char *name); /* touches nothing that a pass may hang on */
 
 /* ---- kept_stray.c ---- */
 
@@ -196,28 +199,29 @@ int kept_mind_strays(struct kept_pass *p, struct err *err);
 /* ---- split_brain.c ---- */
 
 /* Writes the baseline of a directory that no pod has had yet. */
-void contest_prepare(struct keep *k, const char *path);
+void split_brain_prepare(struct replication *k, const char *path);
 /* Appends the baseline that base names: {"volume", "node", "path"}. */
-int contest_fetch_baseline(struct keep *k, const json_t *base, struct progress *progress, struct buf *out,
-                           struct err *err);
+int split_brain_fetch_baseline(struct replication *k, const json_t *base, struct progress *progress,
+                               struct buf *out, struct err *err);
 /* Afterwards the view is outdated. */
-int contest_decide(struct kept_pass *p, struct err *err);
-int contest_serve_replicas(void *keep, const json_t *question, struct sink answer, struct err *err);
-int contest_serve_baseline(void *keep, const json_t *question, struct sink answer, struct err *err);
-int contest_serve_changes(void *keep, const json_t *question, struct sink answer, struct err *err);
+int split_brain_decide(struct kept_pass *p, struct err *err);
+int split_brain_serve_replicas(void *keep, const json_t *question, struct sink answer, struct err *err);
+int split_brain_serve_baseline(void *keep, const json_t *question, struct sink answer, struct err *err);
+int split_brain_serve_changes(void *keep, const json_t *question, struct sink answer, struct err *err);
 
 /* ---- split_brain_baselines.c ---- */
 
 /* Fetches the holder's baseline, unless it is here. origin (may be NULL): from the holder's note. A failure
  * is logged, and the next copy tries again. */
-void contest_keep_baseline(struct keep *k, const json_t *volume, const json_t *origin, struct sink waiting);
+void split_brain_keep_baseline(struct replication *k, const json_t *volume, const json_t *origin,
+                               struct sink waiting);
 /* The notes of those that are here, by their paths; the caller's. */
-json_t *contest_baselines(const struct keep *k, const char *volume);
-void contest_drop_baselines(const struct keep *k, const char *volume);
+json_t *split_brain_baselines(const struct replication *k, const char *volume);
+void split_brain_drop_baselines(const struct replication *k, const char *volume);
 
 /* ---- mount_guard.c, mount_guard_cascade.c ---- */
 
-struct mount_guard *mount_guard_new(struct keep *k);
+struct mount_guard *mount_guard_new(struct replication *k);
 void mount_guard_start(struct mount_guard *g);
 void mount_guard_free(struct mount_guard *g); /* after the pool has stopped */
 void mount_guard_wake(struct mount_guard *g);
@@ -225,12 +229,12 @@ void mount_guard_wake(struct mount_guard *g);
 bool mount_guard_holds(struct mount_guard *g, const char *volume);
 /* Of the namespace in which this node has mounted it, the caller's; NULL: not known. Any thread. */
 json_t *mount_guard_namespace_uid(struct mount_guard *g, const char *volume);
-int mount_guard_cascades(struct keep *k, const json_t *claim, bool *goes, struct err *err);
+int mount_guard_cascades(struct replication *k, const json_t *claim, bool *goes, struct err *err);
 
 /* ---- retained*.c ---- */
 
-json_t *retained_record_new(const struct keep *k, const char *reason); /* the caller's */
-void retained_announce(struct keep *k, const json_t *volume);
+json_t *retained_record_new(const struct replication *k, const char *reason); /* the caller's */
+void retained_announce(struct replication *k, const json_t *volume);
 int retained_mind(struct kept_pass *p, struct err *err);
 int retained_follow_pods(struct kept_pass *p, struct err *err);
 int retained_fetch(struct kept_pass *p, struct err *err);
@@ -243,7 +247,7 @@ int retained_serve_diff(void *keep, const json_t *question, struct sink answer, 
 /* ---- snapshots.c ---- */
 
 int64_t snapshots_run(struct task *task);
-void snapshots_tidy(struct keep *k);
+void snapshots_tidy(struct replication *k);
 int snapshots_fill(void *keep, const json_t *claim, const char *folder, struct err *err);
 
 #endif

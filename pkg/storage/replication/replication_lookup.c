@@ -3,26 +3,28 @@
 
 #include "base/mem.h"
 
-int keep_get(struct keep *k, const struct client_resource *resource, const char *namespace, const char *name,
-             json_t **out, struct err *err)
+int replication_get(struct replication *k, const struct client_resource *resource, const char *namespace,
+                    const char *name, json_t **out, struct err *err)
 {
     int rc = *name ? client_get(k->client, resource, namespace, name, out, err) : 0;
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* Any tenant can write a claim that names another's volume. */
-int keep_volume_of(struct keep *k, const char *namespace, const char *claim, json_t **volume, struct err *err)
+int replication_volume_of(struct replication *k, const char *namespace, const char *claim, json_t **volume,
+                          struct err *err)
 {
     json_auto_t *found = NULL, *named = NULL;
-    if (keep_get(k, &keep_claims, namespace, claim, &found, err) ||
-        keep_get(k, &keep_volumes, NULL, json_str_or_empty(found, "spec", "volumeName"), &named, err))
+    if (replication_get(k, &keep_claims, namespace, claim, &found, err) ||
+        replication_get(k, &keep_volumes, NULL, json_str_or_empty(found, "spec", "volumeName"), &named, err))
         return err->code;
     if (named && !strcmp(json_str_or_empty(named, "spec", "claimRef", "uid"), kube_uid(found)))
         *volume = json_incref(named);
     return 0;
 }
 
-int keep_pods_at(struct keep *k, const json_t *volume, const char *path, json_t **pods, struct err *err)
+int replication_pods_at(struct replication *k, const json_t *volume, const char *path, json_t **pods,
+                        struct err *err)
 {
     mem_auto char *here = mem_printf("spec.nodeName=%s", k->node);
     json_auto_t *all = NULL;
@@ -39,23 +41,23 @@ int keep_pods_at(struct keep *k, const json_t *volume, const char *path, json_t 
     return rc;
 }
 
-bool keep_in_use(struct keep *k, const json_t *volume, const char *path)
+bool replication_in_use(struct replication *k, const json_t *volume, const char *path)
 {
     json_auto_t *pods = NULL;
     struct err err;
-    return claim_volume_used(k->data_dir, path) && (keep_pods_at(k, volume, path, &pods, &err) ||
+    return claim_volume_used(k->data_dir, path) && (replication_pods_at(k, volume, path, &pods, &err) ||
                                                     json_array_size(pods) || kept_directory_is_mounted(path));
 }
 
-struct keep_members keep_members(struct keep *k)
+struct replication_members replication_members(struct replication *k)
 {
-    struct keep_members members = {0};
+    struct replication_members members = {0};
     if (k->cluster.members)
         k->cluster.members(k->cluster.arg, &members);
     return members;
 }
 
-bool keep_is_merged(struct keep *k)
+bool replication_is_merged(struct replication *k)
 {
     return !k->cluster.is_merged || k->cluster.is_merged(k->cluster.arg);
 }

@@ -14,14 +14,14 @@
 
 static const struct client_resource conflicts = {"katena.io", "v1alpha1", "conflicts"};
 
-json_t *retained_record_new(const struct keep *k, const char *reason)
+json_t *retained_record_new(const struct replication *k, const char *reason)
 {
     char now[TIMEFMT_MAX];
-    timefmt_seconds(now, clock_wall_us() / KEEP_SECOND);
+    timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     return json_pack("{ss ss ss}", "reason", reason, "node", k->node, "time", now);
 }
 
-void retained_announce(struct keep *k, const json_t *volume)
+void retained_announce(struct replication *k, const json_t *volume)
 {
     json_auto_t *record = retained_record(volume);
     json_auto_t *claim = json_pack("{sO*}", "metadata", json_at(volume, "spec", "claimRef"));
@@ -54,16 +54,16 @@ static int add_size(struct kept_pass *p, struct err *err)
         return 0;
     json_set_int(record, "bytes", bytes);
     retained_set_record(volume, record);
-    return keep_write(p, err);
+    return replication_write(p, err);
 }
 
 /* A claim of that name that somebody else has made does not get the volume. */
-static int create_claim(struct keep *k, const json_t *volume, json_t **claim, struct err *err)
+static int create_claim(struct replication *k, const json_t *volume, json_t **claim, struct err *err)
 {
     json_auto_t *wanted = retained_claim(volume, NULL), *found = NULL;
     int rc = client_create(k->client, &keep_claims, namespace_of(volume), wanted, &found, err);
     if (rc == ERR_EXISTS)
-        rc = keep_get(k, &keep_claims, namespace_of(volume), kube_name(wanted), &found, err);
+        rc = replication_get(k, &keep_claims, namespace_of(volume), kube_name(wanted), &found, err);
     if (!kube_deleting(found) && !strcmp(json_str_or_empty(found, "spec", "volumeName"), kube_name(volume)))
         *claim = json_incref(found);
     return rc == ERR_FORBIDDEN ? 0 : rc; /* by a quota: then there is only the volume */
@@ -72,12 +72,12 @@ static int create_claim(struct keep *k, const json_t *volume, json_t **claim, st
 /* While the old claim waits for a pod to end, it keeps the volume. */
 static int give_claim(struct kept_pass *p, struct err *err)
 {
-    struct keep *k = p->keep;
+    struct replication *k = p->keep;
     json_t *volume = p->view.volume;
     json_auto_t *namespace = NULL, *old = NULL, *claim = NULL;
-    if (keep_get(k, &kube_namespaces, NULL, namespace_of(volume), &namespace, err) ||
-        keep_get(k, &keep_claims, namespace_of(volume), json_str_or_empty(volume, "spec", "claimRef", "name"),
-                 &old, err))
+    if (replication_get(k, &kube_namespaces, NULL, namespace_of(volume), &namespace, err) ||
+        replication_get(k, &keep_claims, namespace_of(volume),
+                        json_str_or_empty(volume, "spec", "claimRef", "name"), &old, err))
         return err->code;
     if (!strcmp(json_str_or_empty(old, "spec", "volumeName"), kube_name(volume)) ||
         !retained_may_claim(volume, namespace))
@@ -88,7 +88,7 @@ static int give_claim(struct kept_pass *p, struct err *err)
     json_auto_t *former = json_pack("{sO}", "metadata", json_at(volume, "spec", "claimRef"));
     json_object_set_new(json_object_get(volume, "spec"), "claimRef", retained_claim_ref(claim));
     json_object_del(json_at(volume, "metadata", "annotations"), STORAGE_GIVEN_UP);
-    if (keep_write(p, err))
+    if (replication_write(p, err))
         return err->code;
     log_warn("storage", "%s is retained in the claim %s/%s", p->kept->name, kube_namespace(claim),
              kube_name(claim));
@@ -102,13 +102,13 @@ static int give_claim(struct kept_pass *p, struct err *err)
 /* ---- the Conflict ---- */
 
 /* In the claim's namespace if its tenant may see it, and it takes new objects. */
-static int raise_conflict(struct keep *k, const json_t *volume, struct err *err)
+static int raise_conflict(struct replication *k, const json_t *volume, struct err *err)
 {
     mem_auto char *name = retained_conflict_name(volume);
     json_auto_t *namespace = NULL, *there = NULL;
-    if (keep_get(k, &conflicts, FALLBACK_NAMESPACE, name, &there, err) ||
-        (!there && keep_get(k, &conflicts, namespace_of(volume), name, &there, err)) ||
-        keep_get(k, &kube_namespaces, NULL, namespace_of(volume), &namespace, err))
+    if (replication_get(k, &conflicts, FALLBACK_NAMESPACE, name, &there, err) ||
+        (!there && replication_get(k, &conflicts, namespace_of(volume), name, &there, err)) ||
+        replication_get(k, &kube_namespaces, NULL, namespace_of(volume), &namespace, err))
         return err->code;
     if (there)
         return 0;
@@ -118,7 +118,7 @@ static int raise_conflict(struct keep *k, const json_t *volume, struct err *err)
     return rc == ERR_EXISTS || rc == ERR_FORBIDDEN ? 0 : rc; /* forbidden beside a member of release 0.1.0 */
 }
 
-static int end_conflict(struct keep *k, const json_t *volume, struct err *err)
+static int end_conflict(struct replication *k, const json_t *volume, struct err *err)
 {
     mem_auto char *name = retained_conflict_name(volume);
     const char *const places[] = {FALLBACK_NAMESPACE, namespace_of(volume)};
@@ -135,13 +135,13 @@ static int end_conflict(struct keep *k, const json_t *volume, struct err *err)
 static int end_retention(struct kept_pass *p, struct err *err)
 {
     if (mount_guard_holds(p->keep->guard, p->kept->name)) {
-        kept_waited(p, &(int64_t){0}, KEEP_SECOND);
+        kept_waited(p, &(int64_t){0}, REPLICATION_SECOND);
         return 0;
     }
     if (end_conflict(p->keep, p->view.volume, err))
         return err->code;
     retained_unmark(p->view.volume);
-    return keep_write(p, err);
+    return replication_write(p, err);
 }
 
 static int mind_own(struct kept_pass *p, struct err *err)

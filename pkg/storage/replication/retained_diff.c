@@ -11,7 +11,7 @@
  * listing is empty. */
 int retained_serve_listing(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     const char *name = json_str_or_empty(question, "volume");
     json_auto_t *volume = NULL;
     if (client_get(k->client, &keep_volumes, NULL, name, &volume, err))
@@ -24,7 +24,7 @@ int retained_serve_listing(void *arg, const json_t *question, struct sink answer
     return size_limit_open(volume, err) ?: diff_list(local_volume_path(volume), &progress, answer, err);
 }
 
-static int ask_listing(struct keep *k, const json_t *volume, bool probe, struct neighbours_call **call,
+static int ask_listing(struct replication *k, const json_t *volume, bool probe, struct peer_rpc_call **call,
                        struct err *err)
 {
     const char *node = local_volume_node(volume);
@@ -33,34 +33,34 @@ static int ask_listing(struct keep *k, const json_t *volume, bool probe, struct 
         return err_set(err, ERR_BAD_REQUEST,
                        "%s is not a local volume of katena: mount it in a pod to see its files",
                        kube_name(volume));
-    int rc = neighbours_ask(k->neighbours, node, KEEP_LISTING_SERVICE, question, PATIENCE_S, call, err);
+    int rc = peer_rpc_ask(k->neighbours, node, REPLICATION_LISTING_SERVICE, question, PATIENCE_S, call, err);
     if (rc == ERR_METHOD)
         return err_set(err, ERR_BAD_REQUEST, "node %s, which has %s, runs an earlier release", node,
                        kube_name(volume));
     return rc ? err_wrap(err, "node %s, which has %s", node, kube_name(volume)) : 0;
 }
 
-static int compare(struct keep *k, const json_t *retained, const json_t *volume, bool probe,
+static int compare(struct replication *k, const json_t *retained, const json_t *volume, bool probe,
                    struct sink answer, struct err *err)
 {
-    struct neighbours_call *ours = NULL, *theirs = NULL;
+    struct peer_rpc_call *ours = NULL, *theirs = NULL;
     json_auto_t *result = NULL;
     int rc = ask_listing(k, retained, probe, &ours, err)
                  ?: volume ? ask_listing(k, volume, probe, &theirs, err)
                            : 0;
     if (!rc) {
-        struct source a = neighbours_source(theirs ?: ours), b = neighbours_source(ours);
+        struct source a = peer_rpc_source(theirs ?: ours), b = peer_rpc_source(ours);
         rc = diff_compare(theirs ? &a : NULL, &b,
                           &(struct progress){.stopping = &k->stopping, .waiting = &answer}, &result, err);
     }
-    neighbours_hang_up(ours);
-    neighbours_hang_up(theirs);
-    return rc ?: neighbours_write_json(answer, result, err);
+    peer_rpc_hang_up(ours);
+    peer_rpc_hang_up(theirs);
+    return rc ?: peer_rpc_write_json(answer, result, err);
 }
 
 int retained_serve_diff(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     const char *name = json_str_or_empty(question, "volume");
     json_auto_t *retained = NULL, *volume = NULL;
     if (client_get(k->client, &keep_volumes, NULL, name, &retained, err))
@@ -68,8 +68,8 @@ int retained_serve_diff(void *arg, const json_t *question, struct sink answer, s
     if (!retained_is(retained))
         return err_set(err, ERR_BAD_REQUEST, "%s is not retained", name);
     json_auto_t *record = retained_record(retained);
-    if (keep_volume_of(k, json_str_or_empty(retained, "spec", "claimRef", "namespace"),
-                       json_str_or_empty(record, "claim"), &volume, err))
+    if (replication_volume_of(k, json_str_or_empty(retained, "spec", "claimRef", "namespace"),
+                              json_str_or_empty(record, "claim"), &volume, err))
         return err->code;
     bool other = volume && strcmp(kube_name(volume), name) != 0;
     return compare(k, retained, other ? volume : NULL, json_bool_at(question, "probe"), answer, err);

@@ -19,7 +19,7 @@
 
 /* ---- sending ---- */
 
-static int check_sendable(struct keep *k, const json_t *volume, struct err *err)
+static int check_sendable(struct replication *k, const json_t *volume, struct err *err)
 {
     const char *path = local_volume_path(volume);
     if (!retained_is(volume) || !local_volume_is_here(volume, k->node))
@@ -28,13 +28,15 @@ static int check_sendable(struct keep *k, const json_t *volume, struct err *err)
         return err->code;
     if (strncmp(path, k->root, strlen(k->root)) != 0 || strrchr(path, '/') != path + strlen(k->root))
         return err_set(err, ERR_INVALID, "%s is in a nodePath of its class", kube_name(volume));
-    return keep_in_use(k, volume, path) ? err_set(err, ERR_CONFLICT, "a pod uses %s", kube_name(volume)) : 0;
+    return replication_in_use(k, volume, path)
+               ? err_set(err, ERR_CONFLICT, "a pod uses %s", kube_name(volume))
+               : 0;
 }
 
 /* The answer is the number of bytes in the files, and a pack. */
 int retained_serve_pack(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     json_auto_t *volume = NULL;
     buf_auto struct buf head = BUF_INIT;
     int64_t bytes;
@@ -56,17 +58,17 @@ int retained_serve_pack(void *arg, const json_t *question, struct sink answer, s
 static int download(struct kept_pass *p, const char *folder, struct err *err)
 {
     json_auto_t *question = json_pack("{ss}", "volume", p->kept->name);
-    struct neighbours_call *call = NULL;
+    struct peer_rpc_call *call = NULL;
     uint64_t bytes = 0;
     int rc = volume_make_dirs(folder, 0755, err)
-                 ?: neighbours_ask(p->keep->neighbours, local_volume_node(p->view.volume), KEEP_PACK_SERVICE,
-                                   question, PATIENCE_S, &call, err);
-    rc = rc ?: flow_read_number(neighbours_source(call), &bytes, err);
-    if (!rc && room_lacking(folder, bytes))
+                 ?: peer_rpc_ask(p->keep->neighbours, local_volume_node(p->view.volume),
+                                 REPLICATION_PACK_SERVICE, question, PATIENCE_S, &call, err);
+    rc = rc ?: flow_read_number(peer_rpc_source(call), &bytes, err);
+    if (!rc && disk_reserve_lacking(folder, bytes))
         rc = err_set(err, ERR_TOO_LARGE, "the disk of node %s has not enough space for it", p->keep->node);
-    rc = rc ?: pack_unpack(folder, neighbours_source(call), &(struct pack_options){.durable = true}, err);
-    rc = rc ?: neighbours_finish(call, err);
-    neighbours_hang_up(call);
+    rc = rc ?: pack_unpack(folder, peer_rpc_source(call), &(struct pack_options){.durable = true}, err);
+    rc = rc ?: peer_rpc_finish(call, err);
+    peer_rpc_hang_up(call);
     return rc;
 }
 
@@ -123,7 +125,7 @@ static int node_beside(struct kept_pass *p, const json_t *pod, char **node, stru
         bool own;
         mem_auto char *claim = storage_pod_claim(pod, entry, &own);
         json_auto_t *volume = NULL;
-        if (claim && keep_volume_of(p->keep, kube_namespace(pod), claim, &volume, err))
+        if (claim && replication_volume_of(p->keep, kube_namespace(pod), claim, &volume, err))
             return err->code;
         if (!*local_volume_node(volume) || (retained_is(volume) && strcmp(kube_name(volume), lowest) >= 0))
             continue;

@@ -17,8 +17,8 @@
  * Releases before 0.4.0 write only the label. Only the volume counts: tenants can write what they like on
  * claims.
  */
-#ifndef KATENA_KEEP_RETAINED_PLAN_H
-#define KATENA_KEEP_RETAINED_PLAN_H
+#ifndef KATENA_REPLICATION_RETAINED_PLAN_H
+#define KATENA_REPLICATION_RETAINED_PLAN_H
 
 #include "base/err.h"
 

@@ -18,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOOK_US (KEEP_SECOND / 4)
+#define LOOK_US (REPLICATION_SECOND / 4)
 
 void retained_unlock(struct kept *kept)
 {
@@ -34,13 +34,13 @@ static int stop_pods(struct kept_pass *p, const json_t *volume, struct claim_vol
     json_auto_t *pods = NULL;
     json_t *pod;
     size_t i;
-    int rc = claim_volume_lock(lock, path, err) ?: keep_pods_at(p->keep, volume, path, &pods, err);
+    int rc = claim_volume_lock(lock, path, err) ?: replication_pods_at(p->keep, volume, path, &pods, err);
     json_array_foreach(pods, i, pod)
     {
         if (!rc)
             rc = kept_delete_pod(p->keep, pod, err);
     }
-    *stopped = !rc && !keep_in_use(p->keep, volume, path);
+    *stopped = !rc && !replication_in_use(p->keep, volume, path);
     if (!*stopped)
         kept_waited(p, &(int64_t){0}, LOOK_US);
     return rc;
@@ -97,12 +97,12 @@ static int exchange(const json_t *retained, const json_t *volume, struct err *er
 static int exchange_between_copies(struct kept_pass *p, const json_t *volume, struct err *err)
 {
     mem_auto char *shelf = mem_printf(KEPT_SHELF "%s", kube_name(volume));
-    if (!keep_take_shelf(p->keep, shelf))
+    if (!replication_take_shelf(p->keep, shelf))
         return err_set(err, ERR_CONFLICT, "the volume is being copied");
     int rc = exchange(p->view.volume, volume, err);
-    keep_leave_shelf(p->keep, shelf);
-    keep_copy_soon(p->keep, kube_name(volume));
-    keep_copy_soon(p->keep, p->kept->name);
+    replication_leave_shelf(p->keep, shelf);
+    replication_copy_soon(p->keep, kube_name(volume));
+    replication_copy_soon(p->keep, p->kept->name);
     return rc;
 }
 
@@ -124,7 +124,7 @@ static int finish(struct kept_pass *p, char *failure, struct err *err)
     json_auto_t *record = retained_record(p->view.volume);
     retained_unlock(p->kept);
     if (failure) {
-        keep_plain(failure);
+        replication_plain(failure);
         json_set_str(annotations, RETAINED_SWAP_ERROR, failure);
     } else {
         swap_members(record, "changedBytes", "volumeChangedBytes");
@@ -133,7 +133,7 @@ static int finish(struct kept_pass *p, char *failure, struct err *err)
         retained_set_record(p->view.volume, record);
     }
     json_object_del(annotations, RETAINED_SWAP);
-    return keep_write(p, err);
+    return replication_write(p, err);
 }
 
 static int carry_out(struct kept_pass *p, const json_t *volume, struct err *err)
@@ -170,8 +170,8 @@ int retained_swap(struct kept_pass *p, struct err *err)
     bool here = local_volume_is_here(p->view.volume, p->keep->node);
     if (here && is_exchanged(p->view.volume))
         return finish(p, NULL, err);
-    if (keep_volume_of(p->keep, json_str_or_empty(p->view.volume, "spec", "claimRef", "namespace"),
-                       json_str_or_empty(record, "claim"), &volume, err))
+    if (replication_volume_of(p->keep, json_str_or_empty(p->view.volume, "spec", "claimRef", "namespace"),
+                              json_str_or_empty(record, "claim"), &volume, err))
         return err->code;
     if (!here && !local_volume_is_here(volume, p->keep->node)) {
         retained_unlock(p->kept);

@@ -9,9 +9,9 @@
 #include "base/timefmt.h"
 #include "base/worker.h"
 
-#define RETRY_MIN_US KEEP_SECOND
-#define RETRY_MAX_US (60 * KEEP_SECOND)
-#define DOUBT_US (30 * KEEP_SECOND) /* an object may be away while histories are merged */
+#define RETRY_MIN_US REPLICATION_SECOND
+#define RETRY_MAX_US (60 * REPLICATION_SECOND)
+#define DOUBT_US (30 * REPLICATION_SECOND) /* an object may be away while histories are merged */
 
 static char *shelf_of(const json_t *snapshot)
 {
@@ -21,7 +21,7 @@ static char *shelf_of(const json_t *snapshot)
 /* ---- making ---- */
 
 /* *volume is NULL unless it is on this node. */
-static int find_volume(struct keep *k, const json_t *snapshot, json_t **volume, struct err *err)
+static int find_volume(struct replication *k, const json_t *snapshot, json_t **volume, struct err *err)
 {
     json_auto_t *claim = NULL, *found = NULL;
     int rc = client_get(k->client, &keep_claims, kube_namespace(snapshot),
@@ -35,29 +35,30 @@ static int find_volume(struct keep *k, const json_t *snapshot, json_t **volume, 
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int copy_volume(struct keep *k, const json_t *volume, json_t **status, struct err *err)
+static int copy_volume(struct replication *k, const json_t *volume, json_t **status, struct err *err)
 {
     mem_auto char *shelf = mem_printf(SNAPSHOT_SHELF "%s", kube_name(volume));
     struct copy_memory memory = {0};
     struct blob index;
     char now[TIMEFMT_MAX];
-    if (!keep_take_shelf(k, shelf))
+    if (!replication_take_shelf(k, shelf))
         return err_set(err, ERR_CONFLICT, "another snapshot of the volume is being restored");
-    int rc = keep_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
-                       volume, &memory, NULL, &index, err);
-    keep_leave_shelf(k, shelf);
+    int rc =
+        replication_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
+                         volume, &memory, NULL, &index, err);
+    replication_leave_shelf(k, shelf);
     copy_forget(&memory);
     if (rc)
         return rc;
     mem_auto char *id = copy_id(&index);
-    timefmt_seconds(now, clock_wall_us() / KEEP_SECOND);
+    timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     *status = json_pack("{sb ss ss ss ss sO*}", "readyToUse", true, "node", k->node, "volume",
                         kube_name(volume), "copy", id, "creationTime", now, "restoreSize",
                         json_at(volume, "spec", "capacity", "storage"));
     return 0;
 }
 
-static int make(struct keep *k, json_t *snapshot, struct err *err)
+static int make(struct replication *k, json_t *snapshot, struct err *err)
 {
     json_auto_t *volume = NULL, *status = NULL;
     int rc = find_volume(k, snapshot, &volume, err);
@@ -66,24 +67,24 @@ static int make(struct keep *k, json_t *snapshot, struct err *err)
     k->snapshots_littered = true;
     rc = copy_volume(k, volume, &status, err);
     if (rc) {
-        keep_plain(err->message);
+        replication_plain(err->message);
         status = json_pack("{sb ss}", "readyToUse", false, "message", err->message);
     }
     if (kube_equal(status, json_object_get(snapshot, "status")))
         return rc;
     json_object_set(snapshot, "status", status);
-    return client_update(k->client, &keep_snapshots, "status", snapshot, NULL, err) ?: rc;
+    return client_update(k->client, &replication_snapshots, "status", snapshot, NULL, err) ?: rc;
 }
 
 /* One that took too long is not tried again: its pods would stand still for nothing, time after time. */
 static bool is_open(const json_t *snapshot)
 {
     return !json_bool_at(snapshot, "status", "readyToUse") && !kube_deleting(snapshot) &&
-           strcmp(json_str_or_empty(snapshot, "status", "message"), KEEP_TOO_SLOW) != 0;
+           strcmp(json_str_or_empty(snapshot, "status", "message"), REPLICATION_TOO_SLOW) != 0;
 }
 
 /* After a failure not at once, though writing it down wakes the task. Returns when to come again. */
-static int64_t make_all(struct keep *k, const json_t *snapshots)
+static int64_t make_all(struct replication *k, const json_t *snapshots)
 {
     struct err err;
     bool failed = false;
@@ -104,7 +105,7 @@ static int64_t make_all(struct keep *k, const json_t *snapshots)
 /* ---- removing ---- */
 
 /* By shelf, the ids of the copies that are this node's to keep. */
-static json_t *wanted_copies(const struct keep *k, const json_t *snapshots)
+static json_t *wanted_copies(const struct replication *k, const json_t *snapshots)
 {
     json_t *wanted = json_object(), *snapshot;
     size_t i;
@@ -118,7 +119,7 @@ static json_t *wanted_copies(const struct keep *k, const json_t *snapshots)
 }
 
 /* What was wanted when the doubt began stays for one more round. False: there is more to do. */
-static bool sweep(struct keep *k, const json_t *wanted)
+static bool sweep(struct replication *k, const json_t *wanted)
 {
     json_auto_t *shelves = blob_shelves(k->blobs, SNAPSHOT_SHELF);
     bool done = json_equal(wanted, k->snapshots_wanted);
@@ -126,19 +127,19 @@ static bool sweep(struct keep *k, const json_t *wanted)
         const char *shelf = json_string_value(json_array_get(shelves, i));
         json_t *ids = json_array_ensure(k->snapshots_wanted, shelf);
         json_array_extend(ids, json_object_get(wanted, shelf));
-        if (!keep_take_shelf(k, shelf)) {
+        if (!replication_take_shelf(k, shelf)) {
             done = false;
             continue;
         }
         copy_keep_only(&(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
                        ids);
-        keep_leave_shelf(k, shelf);
+        replication_leave_shelf(k, shelf);
     }
     return done;
 }
 
 /* Returns when to come again. */
-static int64_t sweep_when_due(struct keep *k, const json_t *snapshots)
+static int64_t sweep_when_due(struct replication *k, const json_t *snapshots)
 {
     json_auto_t *wanted = wanted_copies(k, snapshots);
     if (clock_mono_us() < k->sweep_due_us) {
@@ -165,7 +166,7 @@ static int64_t sweep_when_due(struct keep *k, const json_t *snapshots)
 
 static void on_snapshot(void *arg, enum client_event event, const json_t *snapshot)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     (void)event;
     (void)snapshot;
     pool_schedule(k->pool, &k->snapshots, 0);
@@ -173,13 +174,14 @@ static void on_snapshot(void *arg, enum client_event event, const json_t *snapsh
 
 int64_t snapshots_run(struct task *task)
 {
-    struct keep *k = (struct keep *)((char *)task - offsetof(struct keep, snapshots));
+    struct replication *k = (struct replication *)((char *)task - offsetof(struct replication, snapshots));
     json_auto_t *snapshots = NULL;
     struct err err;
     if (!k->snapshot_watch)
-        k->snapshot_watch = client_watch_start(k->watcher, &keep_snapshots, NULL, NULL, on_snapshot, k);
+        k->snapshot_watch =
+            client_watch_start(k->watcher, &replication_snapshots, NULL, NULL, on_snapshot, k);
     client_await_settled(k->watcher, &k->stopping);
-    if (k->stopping || client_list(k->client, &keep_snapshots, NULL, NULL, NULL, &snapshots, &err))
+    if (k->stopping || client_list(k->client, &replication_snapshots, NULL, NULL, NULL, &snapshots, &err))
         return clock_mono_us() + DOUBT_US;
     int64_t make_us = make_all(k, snapshots), sweep_us = sweep_when_due(k, snapshots);
     return make_us < sweep_us ? make_us : sweep_us;
@@ -189,11 +191,11 @@ int64_t snapshots_run(struct task *task)
 
 int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct err *err)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     const char *name = storage_snapshot_of(claim);
     json_auto_t *snapshot = NULL;
     struct blob index;
-    int rc = client_get(k->client, &keep_snapshots, kube_namespace(claim), name, &snapshot, err);
+    int rc = client_get(k->client, &replication_snapshots, kube_namespace(claim), name, &snapshot, err);
     if (rc || !copy_named(&index, json_str(snapshot, "status", "copy")))
         return rc ?: err_set(err, ERR_UNAVAILABLE, "the snapshot %s is not ready to use", name);
     json_auto_t *size = json_pack("{sO*}", "storage", json_at(snapshot, "status", "restoreSize"));
@@ -202,16 +204,16 @@ int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct er
                        json_str_or_empty(size, "storage"), name);
     mem_auto char *shelf = shelf_of(snapshot);
     const struct copy_place at = {.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping};
-    if (!keep_take_shelf(k, shelf))
+    if (!replication_take_shelf(k, shelf))
         return err_set(err, ERR_CONFLICT, "another snapshot of its volume is being created");
     rc = copy_fetch(&at, json_str_or_empty(snapshot, "status", "node"), &index, NULL, err);
     rc = rc ?: copy_restore(&at, &index, folder, err);
-    keep_leave_shelf(k, shelf);
+    replication_leave_shelf(k, shelf);
     snapshots_tidy(k);
     return rc;
 }
 
-void snapshots_tidy(struct keep *k)
+void snapshots_tidy(struct replication *k)
 {
     k->snapshots_littered = true;
     pool_schedule(k->pool, &k->snapshots, 0);

@@ -23,7 +23,7 @@ static char *baseline_file(const char *path)
 }
 
 /* Without one the volume fails over all the same, and the holder's replica stays. */
-void contest_prepare(struct keep *k, const char *path)
+void split_brain_prepare(struct replication *k, const char *path)
 {
     mem_auto char *file = baseline_file(path);
     buf_auto struct buf baseline = BUF_INIT;
@@ -38,9 +38,9 @@ void contest_prepare(struct keep *k, const char *path)
 
 /* ---- answering ---- */
 
-int contest_serve_replicas(void *arg, const json_t *question, struct sink answer, struct err *err)
+int split_brain_serve_replicas(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     const char *name = json_str_or_empty(question, "volume"), *path;
     json_auto_t *volume = NULL, *replicas = json_array(), *notes = kept_notes(k->root, name);
     json_t *note;
@@ -55,9 +55,9 @@ int contest_serve_replicas(void *arg, const json_t *question, struct sink answer
         if (access(path, F_OK) == 0)
             json_array_append_new(replicas, json_pack("{ss ss sO sb sb}", "node", k->node, "path", path,
                                                       "note", note, "baseline", access(file, F_OK) == 0,
-                                                      "running", keep_in_use(k, volume, path)));
+                                                      "running", replication_in_use(k, volume, path)));
     }
-    json_auto_t *baselines = contest_baselines(k, name);
+    json_auto_t *baselines = split_brain_baselines(k, name);
     json_object_foreach(baselines, path, note)
     {
         mem_auto char *file = baseline_file(path);
@@ -65,11 +65,11 @@ int contest_serve_replicas(void *arg, const json_t *question, struct sink answer
                               json_pack("{ss ss sO sb sb}", "node", k->node, "path", path, "note", note,
                                         "baseline", access(file, F_OK) == 0, "baselineOnly", true));
     }
-    return neighbours_write_json(answer, replicas, err);
+    return peer_rpc_write_json(answer, replicas, err);
 }
 
 /* Only directories with a note are read, whatever a question names. */
-static int check_replica(const struct keep *k, const json_t *question, struct err *err)
+static int check_replica(const struct replication *k, const json_t *question, struct err *err)
 {
     json_auto_t *notes = kept_notes(k->root, json_str_or_empty(question, "volume"));
     return json_object_get(notes, json_str_or_empty(question, "path"))
@@ -77,11 +77,11 @@ static int check_replica(const struct keep *k, const json_t *question, struct er
                : err_set(err, ERR_NOT_FOUND, "node %s has no such replica", k->node);
 }
 
-int contest_serve_baseline(void *arg, const json_t *question, struct sink answer, struct err *err)
+int split_brain_serve_baseline(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
     mem_auto char *file = baseline_file(json_str_or_empty(question, "path"));
     buf_auto struct buf baseline = BUF_INIT, length = BUF_INIT;
-    json_auto_t *others = contest_baselines(arg, json_str_or_empty(question, "volume"));
+    json_auto_t *others = split_brain_baselines(arg, json_str_or_empty(question, "volume"));
     bool of_another = json_object_get(others, json_str_or_empty(question, "path"));
     if ((!of_another && check_replica(arg, question, err)) || file_read(&baseline, file, err))
         return err->code;
@@ -107,28 +107,28 @@ static int read_baseline(struct source from, struct progress *progress, struct b
     return rc;
 }
 
-int contest_fetch_baseline(struct keep *k, const json_t *base, struct progress *progress, struct buf *out,
-                           struct err *err)
+int split_brain_fetch_baseline(struct replication *k, const json_t *base, struct progress *progress,
+                               struct buf *out, struct err *err)
 {
-    struct neighbours_call *call = NULL;
-    int rc = neighbours_ask(k->neighbours, json_str_or_empty(base, "node"), KEEP_BASELINE_SERVICE, base,
-                            PATIENCE_S, &call, err);
-    rc = rc ?: read_baseline(neighbours_source(call), progress, out, err);
-    neighbours_hang_up(call);
+    struct peer_rpc_call *call = NULL;
+    int rc = peer_rpc_ask(k->neighbours, json_str_or_empty(base, "node"), REPLICATION_BASELINE_SERVICE, base,
+                          PATIENCE_S, &call, err);
+    rc = rc ?: read_baseline(peer_rpc_source(call), progress, out, err);
+    peer_rpc_hang_up(call);
     return rc;
 }
 
-int contest_serve_changes(void *arg, const json_t *question, struct sink answer, struct err *err)
+int split_brain_serve_changes(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
-    struct keep *k = arg;
+    struct replication *k = arg;
     struct progress progress = {.stopping = &k->stopping, .waiting = &answer};
     buf_auto struct buf baseline = BUF_INIT;
     int64_t changed = 0;
     int rc = check_replica(k, question, err);
-    rc = rc ?: contest_fetch_baseline(k, json_at(question, "base"), &progress, &baseline, err);
+    rc = rc ?: split_brain_fetch_baseline(k, json_at(question, "base"), &progress, &baseline, err);
     rc = rc ?: baseline_count(&baseline, json_str_or_empty(question, "path"), &progress, &changed, err);
     json_auto_t *result = json_pack("{sI}", "changed", (json_int_t)changed);
-    return rc ?: neighbours_write_json(answer, result, err);
+    return rc ?: peer_rpc_write_json(answer, result, err);
 }
 
 /* ---- deciding ---- */
@@ -181,18 +181,18 @@ static int gather(struct kept_pass *p, json_t *volume, struct lineup *f, struct 
     json_object_foreach(nodes, node, value)
     {
         json_auto_t *found = NULL;
-        int rc = neighbours_ask_json(p->keep->neighbours, node, KEEP_REPLICAS_SERVICE, question, PATIENCE_S,
-                                     &found, err);
+        int rc = peer_rpc_ask_json(p->keep->neighbours, node, REPLICATION_REPLICAS_SERVICE, question,
+                                   PATIENCE_S, &found, err);
         bool needed = !strcmp(node, p->keep->node) || !strcmp(node, local_volume_node(volume));
         if (rc && rc != ERR_METHOD && needed)
             return err_wrap(err, "compare with the replica on node %s", node);
         add_replicas(f, found);
     }
-    f->base = f->holder ? contest_base(f->replicas, f->baselines, f->holder) : NULL;
+    f->base = f->holder ? split_brain_base(f->replicas, f->baselines, f->holder) : NULL;
     return 0;
 }
 
-static int measure(struct keep *k, struct lineup *f, struct err *err)
+static int measure(struct replication *k, struct lineup *f, struct err *err)
 {
     const char *name = kube_name(f->volume);
     json_t *replica;
@@ -200,14 +200,14 @@ static int measure(struct keep *k, struct lineup *f, struct err *err)
     json_array_foreach(f->replicas, i, replica)
     {
         const char *node = json_str_or_empty(replica, "node");
-        if (!f->base || !contest_descends(replica, f->base))
+        if (!f->base || !split_brain_descends(replica, f->base))
             continue;
         json_auto_t *answer = NULL;
         json_auto_t *question =
             json_pack("{ss sO s{ss sO sO}}", "volume", name, "path", json_at(replica, "path"), "base",
                       "volume", name, "node", json_at(f->base, "node"), "path", json_at(f->base, "path"));
-        if (neighbours_ask_json(k->neighbours, node, KEEP_CHANGES_SERVICE, question, PATIENCE_S, &answer,
-                                err))
+        if (peer_rpc_ask_json(k->neighbours, node, REPLICATION_CHANGES_SERVICE, question, PATIENCE_S, &answer,
+                              err))
             return err_wrap(err, "count the changes of the replica on node %s", node);
         json_set_int(replica, "changed", json_int_or(0, answer, "changed"));
     }
@@ -229,7 +229,7 @@ static int find_siblings(struct kept_pass *p, json_t *siblings, struct err *err)
             bool own;
             mem_auto char *claim = storage_pod_claim(pod, entry, &own);
             json_auto_t *volume = NULL;
-            if (claim && keep_volume_of(p->keep, kube_namespace(pod), claim, &volume, err))
+            if (claim && replication_volume_of(p->keep, kube_namespace(pod), claim, &volume, err))
                 return err->code;
             if (storage_is_kept(volume) && strcmp(kube_name(volume), p->kept->name) != 0 &&
                 json_object_get(p->view.live, local_volume_node(volume)))
@@ -308,7 +308,7 @@ static int write_verdict(struct kept_pass *p, const json_t *replicas, const json
         return err->code;
     trial.view.volume = json_deep_copy(p->view.volume);
     trial.view.state = json_deep_copy(p->view.state);
-    contest_record(&trial.view, replicas, winner, base);
+    split_brain_record(&trial.view, replicas, winner, base);
     int rc = kept_write(&trial, err);
     json_decref(trial.view.volume);
     json_decref(trial.view.state);
@@ -333,7 +333,7 @@ static void announce(struct kept_pass *p, const json_t *replicas, const json_t *
     kept_tell(p, EVENT_NORMAL, "ReplicaChosen", text.data);
 }
 
-int contest_decide(struct kept_pass *p, struct err *err)
+int split_brain_decide(struct kept_pass *p, struct err *err)
 {
     lineup_auto struct lineup f = {0};
     json_auto_t *siblings = json_object();
@@ -341,12 +341,13 @@ int contest_decide(struct kept_pass *p, struct err *err)
     int rc = gather(p, p->view.volume, &f, err) ?: find_siblings(p, siblings, err);
     rc = rc ?: consult_siblings(p, siblings, &f, &leader, err);
     rc = rc ?: measure(p->keep, &f, err);
-    const json_t *winner = contest_winner(f.replicas, f.holder, leader ? local_volume_node(leader) : NULL);
+    const json_t *winner =
+        split_brain_winner(f.replicas, f.holder, leader ? local_volume_node(leader) : NULL);
     for (int tries = 0; tries ? rc == ERR_CONFLICT && tries < WRITE_TRIES : !rc; tries++)
         rc = write_verdict(p, f.replicas, winner, f.base, err);
     if (!rc && f.base)
         announce(p, f.replicas, winner);
     if (rc == ERR_STALE)
-        kept_waited(p, &(int64_t){0}, KEEP_SECOND);
+        kept_waited(p, &(int64_t){0}, REPLICATION_SECOND);
     return rc == ERR_STALE ? 0 : rc;
 }

@@ -13,26 +13,26 @@
 #include "base/tree_remove.h"
 #include "volume/volume.h"
 
-static char *folder_of(const struct keep *k, const char *volume)
+static char *folder_of(const struct replication *k, const char *volume)
 {
     return mem_printf("%s/baselines/%s", k->data_dir, volume);
 }
 
-json_t *contest_baselines(const struct keep *k, const char *volume)
+json_t *split_brain_baselines(const struct replication *k, const char *volume)
 {
     mem_auto char *folder = folder_of(k, volume);
     return kept_notes(folder, volume);
 }
 
-void contest_drop_baselines(const struct keep *k, const char *volume)
+void split_brain_drop_baselines(const struct replication *k, const char *volume)
 {
     mem_auto char *folder = folder_of(k, volume);
     tree_remove(folder);
 }
 
-static void drop_outdated(const struct keep *k, const char *volume, const json_t *state)
+static void drop_outdated(const struct replication *k, const char *volume, const json_t *state)
 {
-    json_auto_t *notes = contest_baselines(k, volume);
+    json_auto_t *notes = split_brain_baselines(k, volume);
     const char *path;
     json_t *note;
     json_object_foreach(notes, path, note)
@@ -50,7 +50,8 @@ static int store(const char *path, const json_t *note, const struct buf *baselin
     return file_replace_durably(file, baseline->data, baseline->len, err) ?: kept_note_write(path, note, err);
 }
 
-void contest_keep_baseline(struct keep *k, const json_t *volume, const json_t *origin, struct sink waiting)
+void split_brain_keep_baseline(struct replication *k, const json_t *volume, const json_t *origin,
+                               struct sink waiting)
 {
     const char *name = kube_name(volume), *holder = local_volume_node(volume);
     json_auto_t *state = kept_state(volume);
@@ -69,7 +70,7 @@ void contest_keep_baseline(struct keep *k, const json_t *volume, const json_t *o
     struct progress progress = {.stopping = &k->stopping, .waiting = &waiting};
     struct err err;
     drop_outdated(k, name, state);
-    int rc = contest_fetch_baseline(k, base, &progress, &baseline, &err);
+    int rc = split_brain_fetch_baseline(k, base, &progress, &baseline, &err);
     rc = rc ?: volume_make_dirs(folder, 0700, &err) ?: store(path, note, &baseline, &err);
     if (rc && rc != ERR_NOT_FOUND) /* the holder has none */
         log_warn("storage", "%s: cannot keep the checksums of node %s: %s", name, holder, err.message);

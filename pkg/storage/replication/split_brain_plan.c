@@ -14,7 +14,7 @@ static int64_t generation(const json_t *replica)
     return json_int_or(-1, replica, "note", "origin", "number");
 }
 
-bool contest_descends(const json_t *replica, const json_t *base)
+bool split_brain_descends(const json_t *replica, const json_t *base)
 {
     const json_t *note = json_at(replica, "note"), *origin = json_at(base, "note", "origin");
     const char *path = json_str_or_empty(replica, "path");
@@ -35,9 +35,9 @@ static const json_t *best_base(const json_t *bases, const json_t *replicas, cons
     json_array_foreach(bases, i, base)
     {
         size_t count = 0;
-        if (!json_bool_at(base, "baseline") || generation(base) < 0 || !contest_descends(holder, base))
+        if (!json_bool_at(base, "baseline") || generation(base) < 0 || !split_brain_descends(holder, base))
             continue;
-        json_array_foreach(replicas, k, replica) count += contest_descends(replica, base);
+        json_array_foreach(replicas, k, replica) count += split_brain_descends(replica, base);
         if (count > *most || (best && count == *most && generation(base) > generation(best))) {
             best = base;
             *most = count;
@@ -46,7 +46,7 @@ static const json_t *best_base(const json_t *bases, const json_t *replicas, cons
     return best;
 }
 
-const json_t *contest_base(const json_t *replicas, const json_t *baselines, const json_t *holder)
+const json_t *split_brain_base(const json_t *replicas, const json_t *baselines, const json_t *holder)
 {
     size_t most = 1;
     const json_t *best = best_base(replicas, replicas, holder, &most);
@@ -75,7 +75,7 @@ static bool beats(const json_t *a, const json_t *b, const char *node)
     return json_int_or(0, a, "note", "origin", "restored") < json_int_or(0, b, "note", "origin", "restored");
 }
 
-const json_t *contest_winner(const json_t *replicas, const json_t *holder, const char *node)
+const json_t *split_brain_winner(const json_t *replicas, const json_t *holder, const char *node)
 {
     const json_t *best = holder, *replica;
     size_t i;
@@ -97,7 +97,7 @@ static void change_holder(struct kept_view *v, const json_t *winner)
     local_volume_place(v->volume, json_str_or_empty(winner, "node"), json_str_or_empty(winner, "path"));
 }
 
-void contest_record(struct kept_view *v, const json_t *replicas, const json_t *winner, const json_t *base)
+void split_brain_record(struct kept_view *v, const json_t *replicas, const json_t *winner, const json_t *base)
 {
     json_t *displaced = json_object_ensure(v->state, "displaced"), *replica;
     size_t i;

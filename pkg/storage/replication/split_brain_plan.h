@@ -7,23 +7,24 @@
  * "beside": the same of the pod's other volumes on that node}. The note's "origin" is the copy that the
  * directory was restored from, with "restored", the time of that.
  */
-#ifndef KATENA_KEEP_CONTEST_PLAN_H
-#define KATENA_KEEP_CONTEST_PLAN_H
+#ifndef KATENA_REPLICATION_SPLIT_BRAIN_PLAN_H
+#define KATENA_REPLICATION_SPLIT_BRAIN_PLAN_H
 
 #include "replication/kept_plan.h"
 
 /* The replica whose origin is the last copy that most have in common, the holder's among them; NULL: none.
  * baselines (may be NULL) are like replicas without a directory. One is taken if more have its origin. */
-const json_t *contest_base(const json_t *replicas, const json_t *baselines, const json_t *holder);
+const json_t *split_brain_base(const json_t *replicas, const json_t *baselines, const json_t *holder);
 /* Whether a replica has had the origin of base, so that its changes can be counted from there. */
-bool contest_descends(const json_t *replica, const json_t *base);
+bool split_brain_descends(const json_t *replica, const json_t *base);
 
 /* The one with most changed bytes. On a tie the original, unless that is unchanged and unused. The holder's
  * stays if it was not measured. node (may be NULL): where another volume of the pod stays, and so this one.
  */
-const json_t *contest_winner(const json_t *replicas, const json_t *holder, const char *node);
+const json_t *split_brain_winner(const json_t *replicas, const json_t *holder, const char *node);
 
 /* Lets the volume name the winner, and lists the others in its state as "displaced". base may be NULL. */
-void contest_record(struct kept_view *v, const json_t *replicas, const json_t *winner, const json_t *base);
+void split_brain_record(struct kept_view *v, const json_t *replicas, const json_t *winner,
+                        const json_t *base);
 
 #endif

@@ -171,7 +171,7 @@ static void crash_some(struct cluster_world *w, uint32_t percent)
     cluster_crash(w, node, down);
 }
 
-static void trouble(struct cluster_world *w, enum phase phase)
+static void problem(struct cluster_world *w, enum phase phase)
 {
     if (phase == PHASE_ONE_WAY || phase == PHASE_BRIDGE)
         links_draw(w, phase);
@@ -357,9 +357,9 @@ static void mixed_phase(struct cluster_world *w)
     for (uint32_t i = 0; i < w->o.nodes; i++)
         w->group[i] = cluster_draw(w, 2);
     cut(w);
-    trouble(w, PHASE_CALM);
+    problem(w, PHASE_CALM);
     cluster_heal(w);
-    trouble(w, PHASE_CALM);
+    problem(w, PHASE_CALM);
     all_up(w);
 }
 
@@ -380,7 +380,7 @@ static void lost_phase(struct cluster_world *w)
     if (cluster_draw(w, 3) == 0)
         return;
     if (cluster_draw(w, 2))
-        trouble(w, PHASE_CRASHES);
+        problem(w, PHASE_CRASHES);
     traffic(w, NOTICE_US, 30);
     while (!w->failed && cluster_lose(w, by, who))
         traffic(w, NOTICE_US, 30);
@@ -449,7 +449,7 @@ static void phase_play(struct cluster_world *w, enum phase phase)
         power_cut_phase(w);
         break;
     default:
-        trouble(w, phase);
+        problem(w, phase);
     }
     w->o.write_fails = write_fails;
 }

@@ -105,7 +105,7 @@ static void crash_some(struct net_world *w, uint32_t percent)
     net_crash(w, node, down);
 }
 
-static void trouble(struct net_world *w, enum phase phase)
+static void problem(struct net_world *w, enum phase phase)
 {
     if (phase == PHASE_ONE_WAY || phase == PHASE_BRIDGE)
         links_draw(w, phase);
@@ -159,7 +159,7 @@ bool net_play(struct net_world *w)
         if (phase == PHASE_CUT)
             cut_phase(w);
         else
-            trouble(w, phase);
+            problem(w, phase);
         net_check_answered(w);
         all_up(w);
         net_run(w, 1000000);

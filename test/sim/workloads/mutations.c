@@ -82,9 +82,9 @@ WRAP(enum mount_guard_state, mount_guard_decide, const struct mount_guard_view *
     return chosen == DELETE_DATA && state == GUARD_SUSPECT ? GUARD_RELEASED : state;
 }
 
-WRAP(const json_t *, contest_winner, const json_t *replicas, const json_t *holder, const char *node)
+WRAP(const json_t *, split_brain_winner, const json_t *replicas, const json_t *holder, const char *node)
 {
-    return chosen == KEEP_HOLDER ? holder : __real_contest_winner(replicas, holder, node);
+    return chosen == KEEP_HOLDER ? holder : __real_split_brain_winner(replicas, holder, node);
 }
 
 /* ---- suspicion ends with the partition ---- */

@@ -286,7 +286,7 @@ WRAP(int, witness_probe, const char *witness, int stop_fd, struct err *err)
 }
 
 /* Copies of volumes. An answer that has begun arrives at once. */
-WRAP(int, http_neighbours_dial, void *server, const char *name, const char *service, const json_t *question,
+WRAP(int, http_peer_rpc_dial, void *server, const char *name, const char *service, const json_t *question,
      int *fd, struct err *err)
 {
     struct sim_node *from = node_here(), *to = node_named(name);
@@ -297,7 +297,7 @@ WRAP(int, http_neighbours_dial, void *server, const char *name, const char *serv
         return err_set(err, ERR_UNAVAILABLE, "node %s cannot be reached", name);
     }
     struct host *own = fiber_move_to(&to->process);
-    int rc = neighbours_answer(api_server_neighbours(to->api), service, question, fd, err);
+    int rc = peer_rpc_answer(api_server_neighbours(to->api), service, question, fd, err);
     fiber_move_to(own);
     return rc;
 }

@@ -25,7 +25,7 @@ static void abandon(struct api_server *server, const char *resource, const struc
 {
     struct api_hub *hub = server->hub;
     pthread_mutex_lock(&hub->lock);
-    struct hub_channel *channel = hub->channels;
+    struct dispatcher_channel *channel = hub->channels;
     while (strcmp(channel->resource, resource) != 0)
         channel = channel->next;
     struct api_watch *watch = channel->watches;
@@ -34,7 +34,7 @@ static void abandon(struct api_server *server, const char *resource, const struc
     watch->abandoned = true;
     const struct schema_kind *kind = watch->kind;
     pthread_mutex_unlock(&hub->lock);
-    hub_wake_kind(server, kind);
+    dispatcher_wake_kind(server, kind);
 }
 
 static void test_the_node_is_started_again(void **state)

@@ -200,7 +200,7 @@ static char *runtime_text(const struct buf *text, const uint8_t *seal_key)
 {
     struct buf out = BUF_INIT;
     if (seal_key)
-        sealed_put(&out, seal_key, buf_str(text), text->len);
+        encrypted_env_put(&out, seal_key, buf_str(text), text->len);
     else
         buf_append(&out, text->data, text->len);
     buf_reserve(&out, 1);

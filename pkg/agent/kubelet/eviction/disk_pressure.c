@@ -27,8 +27,8 @@ static void measure(const char *path, struct disk_state *out)
 {
     struct statvfs fs = {0};
     statvfs(path, &fs);
-    *out = (struct disk_state){.bytes = (int64_t)space_whole(&fs),
-                               .bytes_free = (int64_t)space_free(&fs),
+    *out = (struct disk_state){.bytes = (int64_t)disk_space_whole(&fs),
+                               .bytes_free = (int64_t)disk_space_free(&fs),
                                .inodes = (int64_t)fs.f_files,
                                .inodes_free = (int64_t)fs.f_favail};
 }

@@ -39,7 +39,7 @@ static json_t *declared_features(const struct kubelet *k)
     if (k->moves)
         json_array_append_new(list, json_string(MOVE_FEATURE));
     /* A checkpoint has the labels of the node that it comes from. */
-    if (k->moves && carry_possible() && !k->selinux_label)
+    if (k->moves && criu_possible() && !k->selinux_label)
         json_array_append_new(list, json_string(MOVE_FEATURE_MEMORY));
     return list;
 }

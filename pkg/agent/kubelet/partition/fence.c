@@ -287,7 +287,7 @@ static bool awaits_replacement(const struct turn *turn)
 {
     const struct kubelet_pod *pod = turn->pod;
     struct fence *f = pod->kubelet->fence;
-    if (!pod->sandbox_id || !away_matters(turn->object))
+    if (!pod->sandbox_id || !unreachable_matters(turn->object))
         return false;
     pthread_mutex_lock(&f->lock);
     bool recent = fence_clock_us() < f->confirmed_us + RESUME_US;

@@ -201,7 +201,7 @@ static bool is_created_apart(const struct turn *turn)
 {
     const struct kubelet_pod *pod = turn->pod;
     struct partition_view view;
-    if (!kube_controller(turn->object) || !(needs_volumes(turn->object) || away_matters(turn->object)))
+    if (!kube_controller(turn->object) || !(needs_volumes(turn->object) || unreachable_matters(turn->object)))
         return false;
     client_partition(pod->kubelet->client, NULL, &view);
     if (pod->suspicion.created_apart)

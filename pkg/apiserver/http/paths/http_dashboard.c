@@ -14,7 +14,7 @@
 
 #define WINDOW_GZIP (15 + 16)
 
-bool http_page_handles(const struct http_request *request)
+bool http_dashboard_handles(const struct http_request *request)
 {
     return request->route.what == ROUTE_PAGE || request->route.what == ROUTE_PAGE_VIEW;
 }
@@ -84,15 +84,15 @@ static const char *argument(struct http_request *request, const char *name)
     return http_argument(request, name) ?: "";
 }
 
-static json_t *self(struct http_request *request, const struct sight *sight)
+static json_t *self(struct http_request *request, const struct visible_objects *sight)
 {
     (void)request;
     return view_self(sight);
 }
 
-static json_t *troubles(struct http_request *request, const struct sight *sight)
+static json_t *problems(struct http_request *request, const struct visible_objects *sight)
 {
-    return view_troubles(sight, argument(request, "namespace"));
+    return view_problems(sight, argument(request, "namespace"));
 }
 
 static json_t *partition(struct http_request *request)
@@ -102,37 +102,37 @@ static json_t *partition(struct http_request *request)
     return json_pack("{ss*}", "message", report);
 }
 
-static json_t *search(struct http_request *request, const struct sight *sight)
+static json_t *search(struct http_request *request, const struct visible_objects *sight)
 {
     return view_search(sight, http_kinds(request), argument(request, "text"));
 }
 
-static json_t *history(struct http_request *request, const struct sight *sight)
+static json_t *history(struct http_request *request, const struct visible_objects *sight)
 {
     const struct resource_key key = {argument(request, "group"), argument(request, "resource"),
                                      argument(request, "namespace"), argument(request, "name")};
     return view_history(sight, &key, argument(request, "from"), &request->err);
 }
 
-static json_t *chain(struct http_request *request, const struct sight *sight)
+static json_t *chain(struct http_request *request, const struct visible_objects *sight)
 {
     json_t *value = view_chain(sight, &request->err);
     if (value)
-        json_object_set_new(value, "cuts", cuts_read(request->http->cuts));
+        json_object_set_new(value, "cuts", partition_log_read(request->http->cuts));
     return value;
 }
 
 static const struct question {
     const char *method, *name;
     json_t *(*at_once)(struct http_request *request);
-    json_t *(*aside)(struct http_request *request, const struct sight *sight);
+    json_t *(*aside)(struct http_request *request, const struct visible_objects *sight);
 } questions[] = {
     {"POST", "link", http_session_link, NULL},
     {"POST", "session", http_session_begin, NULL},
     {"DELETE", "session", http_session_end, NULL},
     {"GET", "self", NULL, self},
     {"GET", "partition", partition, NULL},
-    {"GET", "troubles", NULL, troubles},
+    {"GET", "troubles", NULL, problems},
     {"GET", "search", NULL, search},
     {"GET", "history", NULL, history},
     {"GET", "chain", NULL, chain},
@@ -150,15 +150,15 @@ static void work_out(struct http_request *request)
 {
     const struct question *question = question_of(request);
     const struct api_user user = api_identity_user(request->who);
-    json_auto_t *value = question->at_once
-                             ? question->at_once(request)
-                             : question->aside(request, &(struct sight){request->http->server, &user});
+    json_auto_t *value =
+        question->at_once ? question->at_once(request)
+                          : question->aside(request, &(struct visible_objects){request->http->server, &user});
     if (value)
         json_dump_buf(&request->answer.body, value);
     http_meet_done(request);
 }
 
-enum MHD_Result http_page_run(struct http_request *request)
+enum MHD_Result http_dashboard_run(struct http_request *request)
 {
     if (request->route.what == ROUTE_PAGE)
         return reply_file(request);
@@ -169,14 +169,14 @@ enum MHD_Result http_page_run(struct http_request *request)
         return reply_not_found(request);
     if (question->at_once)
         work_out(request);
-    else if (!http_aside_begin(request, work_out, false))
+    else if (!http_offload_begin(request, work_out, false))
         return http_reply_err(request);
-    return http_meet_wait(request) ? http_page_resume(request) : MHD_YES;
+    return http_meet_wait(request) ? http_dashboard_resume(request) : MHD_YES;
 }
 
-enum MHD_Result http_page_resume(struct http_request *request)
+enum MHD_Result http_dashboard_resume(struct http_request *request)
 {
-    http_aside_end(request);
+    http_offload_end(request);
     if (request->watches)
         return http_watches_reply(request);
     if (request->err.code)

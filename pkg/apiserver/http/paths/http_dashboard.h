@@ -3,16 +3,16 @@
  * /katena/v1/ui is for anybody who has a name, since each answer has only what RBAC lets that user see. On
  * the connection's thread.
  */
-#ifndef KATENA_HTTP_HTTP_PAGE_H
-#define KATENA_HTTP_HTTP_PAGE_H
+#ifndef KATENA_HTTP_DASHBOARD_H
+#define KATENA_HTTP_DASHBOARD_H
 
 #include "http/http_internal.h"
 
 /* ---- http_dashboard.c ---- */
 
-bool http_page_handles(const struct http_request *request);
-enum MHD_Result http_page_run(struct http_request *request);
-enum MHD_Result http_page_resume(struct http_request *request);
+bool http_dashboard_handles(const struct http_request *request);
+enum MHD_Result http_dashboard_run(struct http_request *request);
+enum MHD_Result http_dashboard_resume(struct http_request *request);
 
 /* ---- http_dashboard_session.c ---- */
 

@@ -110,9 +110,9 @@ enum MHD_Result http_watches_run(struct http_request *request)
     if (!all->count || argument(all, "path", WATCHES_MAX))
         err_set(&request->err, ERR_BAD_REQUEST, "specify 1 to %d collections, as path0, path1 and so on",
                 WATCHES_MAX);
-    if (request->err.code || !http_aside_begin(request, open_all, false))
+    if (request->err.code || !http_offload_begin(request, open_all, false))
         return http_reply_err(request);
-    return http_meet_wait(request) ? http_page_resume(request) : MHD_YES;
+    return http_meet_wait(request) ? http_dashboard_resume(request) : MHD_YES;
 }
 
 void http_watches_free(struct http_watches *all)

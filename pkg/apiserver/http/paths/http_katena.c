@@ -133,7 +133,7 @@ static int rotate_node(struct http_work *work)
 static int rotate_sealing_key(struct http_work *work)
 {
     struct http_request *request = work->request;
-    int code = sealing_rotate(request->http->server, &request->err);
+    int code = key_rotation_run(request->http->server, &request->err);
     if (!code)
         put_success(&work->body);
     return code;

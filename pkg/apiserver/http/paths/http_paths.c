@@ -275,10 +275,10 @@ static void make_metrics(struct http_request *request, struct buf *body)
     metrics_process(body);
 }
 
-static void make_metrics_with_troubles(struct http_request *request, struct buf *body)
+static void make_metrics_with_problems(struct http_request *request, struct buf *body)
 {
     make_metrics(request, body);
-    survey_trouble_metrics(request->http->server, body);
+    survey_problem_metrics(request->http->server, body);
 }
 
 /* Counting troubles reads every pod, so it is done only for who asks. */
@@ -286,7 +286,7 @@ static enum MHD_Result reply_metrics(struct http_request *request)
 {
     struct buf body = BUF_INIT;
     if (!strcmp(http_argument(request, "troubles") ?: "", "true"))
-        return http_reply_made(request, METRICS_TYPE, "", make_metrics_with_troubles);
+        return http_reply_made(request, METRICS_TYPE, "", make_metrics_with_problems);
     make_metrics(request, &body);
     return http_reply(request, MHD_HTTP_OK, METRICS_TYPE, &body);
 }

@@ -26,10 +26,10 @@ static int begin_answer(struct http_request *request, int *fd, struct err *err)
     json_auto_t *question = json_parse_without_nul(buf_str(&request->body), request->body.len, err);
     if (!question)
         return err->code;
-    return neighbours_answer(request->http->server->neighbours, request->route.name, question, fd, err);
+    return peer_rpc_answer(request->http->server->neighbours, request->route.name, question, fd, err);
 }
 
-enum MHD_Result http_neighbours_run(struct http_request *request)
+enum MHD_Result http_peer_rpc_run(struct http_request *request)
 {
     int fd = -1;
     return begin_answer(request, &fd, &request->err) ? http_reply_err(request)
@@ -51,7 +51,7 @@ static int find_address(char out[NODE_LINK_ADDRESS_MAX], struct api_server *serv
     return rc && member_address(out, NODE_LINK_ADDRESS_MAX, server, node) ? 0 : rc;
 }
 
-json_t *http_neighbours_directions(struct api_server *server, const json_t *names)
+json_t *http_peer_rpc_directions(struct api_server *server, const json_t *names)
 {
     mem_auto char *cert = NULL, *key = NULL;
     struct err err;
@@ -69,8 +69,8 @@ json_t *http_neighbours_directions(struct api_server *server, const json_t *name
 }
 
 /* By HTTP/1.0, whose answer has no framing of its own. */
-int http_neighbours_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
-                         struct err *err)
+int http_peer_rpc_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
+                       struct err *err)
 {
     char address[NODE_LINK_ADDRESS_MAX];
     buf_auto struct buf body = BUF_INIT, request = BUF_INIT;

@@ -1,6 +1,6 @@
 /* How the questions of blob/peer_rpc.h travel: POST /katena/v1/neighbours/SERVICE, by node_link.h. */
-#ifndef KATENA_HTTP_NEIGHBOURS_H
-#define KATENA_HTTP_NEIGHBOURS_H
+#ifndef KATENA_HTTP_PEER_RPC_H
+#define KATENA_HTTP_PEER_RPC_H
 
 #include "blob/peer_rpc.h"
 
@@ -10,15 +10,15 @@ struct api_server;
 struct http_request;
 
 /* On the connection's thread. */
-enum MHD_Result http_neighbours_run(struct http_request *request);
+enum MHD_Result http_peer_rpc_run(struct http_request *request);
 
 /* A neighbours_dial_fn for a struct api_server. */
-int http_neighbours_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
-                         struct err *err);
+int http_peer_rpc_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
+                       struct err *err);
 
 /* What a process without this server needs to ask the nodes of an array, for some minutes and not through the
  * tunnel: {"ca", "cert", "key", "path", "addresses": {NAME: "HOST:PORT"}}, the caller's; NULL: no
  * certificate. */
-json_t *http_neighbours_directions(struct api_server *server, const json_t *names);
+json_t *http_peer_rpc_directions(struct api_server *server, const json_t *names);
 
 #endif

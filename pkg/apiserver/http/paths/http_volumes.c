@@ -28,8 +28,8 @@ int http_volumes_diff(struct http_work *work)
         return request->err.code;
     if (!question || !*request->route.name || !server->neighbours)
         return err_set(&request->err, ERR_NOT_FOUND, "there is no such volume");
-    int rc = neighbours_ask_json(server->neighbours, node, STORAGE_DIFF_SERVICE, question, PATIENCE_S,
-                                 &answer, &request->err);
+    int rc = peer_rpc_ask_json(server->neighbours, node, STORAGE_DIFF_SERVICE, question, PATIENCE_S, &answer,
+                               &request->err);
     if (rc == ERR_METHOD)
         return err_set(&request->err, ERR_BAD_REQUEST,
                        "node %s runs an earlier release, or has storage disabled", node);

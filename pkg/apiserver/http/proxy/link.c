@@ -119,7 +119,7 @@ static int begin_tls(struct link *link, const struct link_to *to)
     if (rc >= 0)
         rc = gnutls_init(&link->session, GNUTLS_CLIENT | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL);
     if (rc >= 0)
-        rc = gnutls_priority_set_direct(link->session, BELIEF_PRIORITY, NULL);
+        rc = gnutls_priority_set_direct(link->session, X509_PRIORITY, NULL);
     if (rc >= 0 && to->server_name)
         rc = gnutls_server_name_set(link->session, GNUTLS_NAME_DNS, to->server_name, strlen(to->server_name));
     return rc < 0 ? rc : gnutls_credentials_set(link->session, GNUTLS_CRD_CERTIFICATE, link->credentials);
@@ -129,8 +129,8 @@ static int judge_server(struct link *link, const struct link_to *to, struct err 
 {
     unsigned count = 0;
     const gnutls_datum_t *shown = gnutls_certificate_get_peers(link->session, &count);
-    struct belief_terms terms = {to->ca_pem, to->server_name, clock_wall_us() / 1000000};
-    if (!belief_check_server(shown, shown ? count : 0, &terms, err))
+    struct x509_terms terms = {to->ca_pem, to->server_name, clock_wall_us() / 1000000};
+    if (!x509_check_server(shown, shown ? count : 0, &terms, err))
         return 0;
     return err_wrap(err, "the server at %s does not have a certificate of %s", to->address, to->server_name);
 }
@@ -140,7 +140,7 @@ static int shake_hands(struct link *link, const struct link_to *to, struct err *
     int rc = begin_tls(link, to);
     if (rc < 0)
         return err_set(err, ERR_INTERNAL, "TLS: %s", gnutls_strerror(rc));
-    belief_ignore_key_usage(link->session);
+    x509_ignore_key_usage(link->session);
     gnutls_transport_set_int(link->session, link->fd);
     while ((rc = gnutls_handshake(link->session)) < 0 && !gnutls_error_is_fatal(rc)) {
         if (!wait_for(link, gnutls_record_get_direction(link->session) ? POLLOUT : POLLIN, HANDSHAKE_MS))

@@ -201,7 +201,7 @@ static enum MHD_Result reply_not_final(struct http_request *request)
 static enum MHD_Result answer(struct http_request *request)
 {
     struct api_response *response = request->response;
-    http_aside_end(request);
+    http_offload_end(request);
     assert(response);
     if (response->retry) {
         request->response = NULL;
@@ -253,7 +253,7 @@ static enum MHD_Result call(struct http_request *request)
     request->api.may_block = atomic_load(&request->http->active) == 1;
     request->api.submitted = false;
     bool handled = !http_call_costs(request) && handle_here(request);
-    if (!handled && !http_aside_begin(request, handle, false))
+    if (!handled && !http_offload_begin(request, handle, false))
         return http_reply_err(request);
     request->in_ledger = !request->aside && request->api.submitted;
     return http_meet_wait(request) ? answer(request) : MHD_YES;

@@ -273,14 +273,15 @@ static int settle(struct dropping *d, uint64_t until, struct err *err)
     struct api_server *server = d->units.server;
     uint64_t switches = ledger_switches(server->ledger);
     bool any_lost = false;
-    int rc = check_branch(server, switches, err) ?: orphans_each(server, 0, until, remove_claim, server, err);
+    int rc =
+        check_branch(server, switches, err) ?: replayer_each(server, 0, until, remove_claim, server, err);
     rc = rc ?: release_units_read(&d->units, until, err);
     for (size_t i = 0; !rc && i < d->units.count; i++) {
         rc = release_decide(server, &d->units.items[i], err);
         any_lost |= d->units.items[i].rival != NULL;
     }
     if (!rc && any_lost)
-        rc = orphans_each(server, 0, until, select_orphan, d, err);
+        rc = replayer_each(server, 0, until, select_orphan, d, err);
     rc = rc ?: check_branch(server, switches, err);
     if (rc || !any_lost)
         return rc;

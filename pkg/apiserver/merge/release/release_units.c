@@ -239,7 +239,7 @@ static void note_orphan(void *arg, uint64_t number, const struct tx *tx)
 int release_units_read(struct release_units *units, uint64_t until, struct err *err)
 {
     units->with_claims = json_object();
-    return orphans_each(units->server, 0, until, note_orphan, units, err);
+    return replayer_each(units->server, 0, until, note_orphan, units, err);
 }
 
 void release_units_free(struct release_units *units)

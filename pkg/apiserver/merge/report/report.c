@@ -148,7 +148,7 @@ void merges_note_orphans(struct api_server *server, const struct merge_orphans *
     if (contact_was_partition(&m->contact, orphans->earliest_us, now_us) || witness_was_used(m, orphans)) {
         uint64_t fork_rv = ledger_orphan_fork(server->ledger, orphans->earliest, orphans->earliest_us);
         note_partition(m, orphans->earliest_us, block_time_of_rv(fork_rv), now_us);
-        if (orphans_each(server, orphans->after, orphans->until, note_orphan, m, &err))
+        if (replayer_each(server, orphans->after, orphans->until, note_orphan, m, &err))
             json_object_set_new(m->journal, "incomplete", json_true());
         m->changes++;
         save(m);

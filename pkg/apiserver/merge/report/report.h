@@ -10,7 +10,7 @@
 #include "context/shared.h"
 #include "chain/tx.h"
 
-/* Around orphans_start and orphans_stop. Goes on with the report that an earlier run left unwritten. */
+/* Around replayer_start and replayer_stop. Goes on with the report that an earlier run left unwritten. */
 void merges_start(struct api_server *server);
 void merges_stop(struct api_server *server); /* takes a server without any */
 

@@ -20,7 +20,7 @@ static const struct client_resource daemonsets = {"apps", "v1", "daemonsets"};
 struct daemonset_controller {
     struct adopter adopter; /* of pods */
     struct orphans revisions;
-    struct delays failed_pods;
+    struct backoffs failed_pods;
     json_t *nodes; /* name -> what sets look at. The dispatcher's thread only */
 };
 
@@ -29,7 +29,7 @@ static void daemonset_start(struct controller *self)
     struct daemonset_controller *c = (struct daemonset_controller *)self;
     adopter_start(self);
     orphans_init(&c->revisions);
-    delays_init(&c->failed_pods);
+    backoffs_init(&c->failed_pods);
     c->nodes = json_object();
 }
 
@@ -37,7 +37,7 @@ static void daemonset_stop(struct controller *self)
 {
     struct daemonset_controller *c = (struct daemonset_controller *)self;
     json_decref(c->nodes);
-    delays_free(&c->failed_pods);
+    backoffs_free(&c->failed_pods);
     orphans_free(&c->revisions);
     adopter_stop(self);
 }
@@ -99,7 +99,7 @@ static void judge_ended(struct daemonset_controller *c, const struct daemonset_v
         const char *node = daemonset_pod_node(pod);
         mem_auto char *name = mem_printf("%s/%lld/%s", kube_uid(view->ds),
                                          (long long)json_int_or(0, view->ds, "metadata", "generation"), node);
-        int64_t wait_us = failed ? delays_ask(&c->failed_pods, name, view->now_us) : 0;
+        int64_t wait_us = failed ? backoffs_ask(&c->failed_pods, name, view->now_us) : 0;
         if (wait_us && (!*again_us || wait_us < *again_us))
             *again_us = wait_us;
         if (wait_us)

@@ -71,7 +71,7 @@ static int plan_without_away(struct statefulset_plan *plan, struct client *clien
 {
     json_auto_t *away = NULL;
     bool doubtful;
-    int rc = away_find(client, &away, &doubtful, err);
+    int rc = unreachable_find(client, &away, &doubtful, err);
     if (rc || !json_object_size(away))
         return rc;
     statefulset_plan_free(plan);

@@ -20,7 +20,7 @@ static const struct client_resource autoscalers = {"autoscaling", "v2", "horizon
 
 struct autoscaler_controller {
     struct controller base;
-    struct readings *readings;
+    struct metrics_client *readings;
     pthread_mutex_t lock;
     json_t *specs;     /* namespace -> name -> spec, of all autoscalers */
     json_t *selectors; /* key -> the selector of its target, as it was read last */
@@ -36,7 +36,7 @@ static void autoscaler_start(struct controller *self)
 {
     struct autoscaler_controller *c = (struct autoscaler_controller *)self;
     pthread_mutex_init(&c->lock, NULL);
-    c->readings = readings_new(&self->options->metrics, on_reading, self);
+    c->readings = metrics_client_new(&self->options->metrics, on_reading, self);
     c->specs = json_object();
     c->selectors = json_object();
     c->histories = json_object();
@@ -45,7 +45,7 @@ static void autoscaler_start(struct controller *self)
 static void autoscaler_stop(struct controller *self)
 {
     struct autoscaler_controller *c = (struct autoscaler_controller *)self;
-    readings_free(c->readings);
+    metrics_client_free(c->readings);
     json_decref(c->specs);
     json_decref(c->selectors);
     json_decref(c->histories);
@@ -85,7 +85,7 @@ static void autoscaler_left_out(struct controller *self, const char *key)
     bool none = !json_object_size(c->histories);
     pthread_mutex_unlock(&c->lock);
     if (none)
-        readings_forget(c->readings, INT64_MAX);
+        metrics_client_forget(c->readings, INT64_MAX);
 }
 
 /* ---- the target ---- */
@@ -172,14 +172,14 @@ static json_t *read_metrics(struct autoscaler_controller *c, const struct autosc
     int64_t began_us = json_int_or(view->mono_us, view->history, "began");
     json_auto_t *answers = json_array();
     size_t i;
-    readings_forget(c->readings, view->mono_us - READINGS_KEPT_US);
+    metrics_client_forget(c->readings, view->mono_us - READINGS_KEPT_US);
     json_array_foreach(metrics, i, metric)
     {
         buf_auto struct buf path = BUF_INIT;
         struct err err;
         json_t *answer = autoscaler_path(&path, view, metric, kinds, &err)
                              ? json_string(err.message)
-                             : readings_get(c->readings, buf_str(&path), began_us - SHARED_US, key);
+                             : metrics_client_get(c->readings, buf_str(&path), began_us - SHARED_US, key);
         if (answer)
             json_array_append_new(answers, answer);
     }

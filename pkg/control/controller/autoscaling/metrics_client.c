@@ -13,12 +13,12 @@
 /* One that is queued, or being taken. */
 struct reading {
     struct task task;
-    struct readings *readings;
+    struct metrics_client *readings;
     char *path;
     LIST_ENTRY(reading) link;
 };
 
-struct readings {
+struct metrics_client {
     struct metrics_source source;
     void (*ready)(void *arg, const char *key);
     void *arg;
@@ -36,22 +36,22 @@ static void reading_free(struct task *task)
     free(reading);
 }
 
-struct readings *readings_new(const struct metrics_source *source, void (*ready)(void *arg, const char *key),
-                              void *arg)
+struct metrics_client *metrics_client_new(const struct metrics_source *source,
+                                          void (*ready)(void *arg, const char *key), void *arg)
 {
     static const struct pool_options options = {.thread.name = "readings", .threads_max = THREADS_MAX};
-    struct readings *r = mem_alloc(sizeof(*r));
-    *r = (struct readings){.source = *source,
-                           .ready = ready,
-                           .arg = arg,
-                           .pool = pool_new(&options),
-                           .taken = json_object(),
-                           .waiting = json_object()};
+    struct metrics_client *r = mem_alloc(sizeof(*r));
+    *r = (struct metrics_client){.source = *source,
+                                 .ready = ready,
+                                 .arg = arg,
+                                 .pool = pool_new(&options),
+                                 .taken = json_object(),
+                                 .waiting = json_object()};
     pthread_mutex_init(&r->lock, NULL);
     return r;
 }
 
-void readings_free(struct readings *r)
+void metrics_client_free(struct metrics_client *r)
 {
     pool_free(r->pool);
     for (struct reading *reading = LIST_FIRST(&r->pending), *next; reading; reading = next) {
@@ -67,7 +67,7 @@ void readings_free(struct readings *r)
 static int64_t take(struct task *task)
 {
     struct reading *reading = (struct reading *)task;
-    struct readings *r = reading->readings;
+    struct metrics_client *r = reading->readings;
     const char *path = reading->path;
     struct err err = {0};
     json_t *answer = NULL, *unused;
@@ -85,7 +85,7 @@ static int64_t take(struct task *task)
 }
 
 /* False: there is no thread for it. The lock is held. */
-static bool ask(struct readings *r, const char *path)
+static bool ask(struct metrics_client *r, const char *path)
 {
     struct reading *reading = mem_alloc(sizeof(*reading));
     *reading = (struct reading){.readings = r, .path = mem_strdup(path)};
@@ -99,7 +99,7 @@ static bool ask(struct readings *r, const char *path)
     return false;
 }
 
-json_t *readings_get(struct readings *r, const char *path, int64_t since_us, const char *key)
+json_t *metrics_client_get(struct metrics_client *r, const char *path, int64_t since_us, const char *key)
 {
     json_t *answer = NULL;
     if (!r->source.get)
@@ -115,7 +115,7 @@ json_t *readings_get(struct readings *r, const char *path, int64_t since_us, con
     return answer;
 }
 
-void readings_forget(struct readings *r, int64_t before_us)
+void metrics_client_forget(struct metrics_client *r, int64_t before_us)
 {
     const char *path;
     json_t *reading;

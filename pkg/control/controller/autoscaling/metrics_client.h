@@ -3,8 +3,8 @@
  * their own do it, which exist only meanwhile: no controller's worker waits, and all who want the same path
  * at about the same time share one reading. Any thread.
  */
-#ifndef KATENA_CONTROLLER_READINGS_H
-#define KATENA_CONTROLLER_READINGS_H
+#ifndef KATENA_CONTROLLER_METRICS_CLIENT_H
+#define KATENA_CONTROLLER_METRICS_CLIENT_H
 
 #include "base/err.h"
 
@@ -18,18 +18,19 @@ struct metrics_source {
     void *arg;
 };
 
-struct readings;
+struct metrics_client;
 
-struct readings *readings_new(const struct metrics_source *source, void (*ready)(void *arg, const char *key),
-                              void *arg);
+struct metrics_client *metrics_client_new(const struct metrics_source *source,
+                                          void (*ready)(void *arg, const char *key), void *arg);
 /* Waits for those under way. */
-void readings_free(struct readings *readings);
+void metrics_client_free(struct metrics_client *readings);
 
 /* A reading that came at since_us (monotonic) or later: the answer, or a text that says why there is none.
  * The reference is the caller's, the value is shared. NULL: it is being taken, and ready will be called with
  * key. */
-json_t *readings_get(struct readings *readings, const char *path, int64_t since_us, const char *key);
+json_t *metrics_client_get(struct metrics_client *readings, const char *path, int64_t since_us,
+                           const char *key);
 /* Drops those that came before a time. */
-void readings_forget(struct readings *readings, int64_t before_us);
+void metrics_client_forget(struct metrics_client *readings, int64_t before_us);
 
 #endif

@@ -15,24 +15,24 @@
 
 #define KEY "all"
 
-struct balancer {
+struct service_lb {
     struct controller base;
     pthread_mutex_t lock;
     json_t *services;   /* "ns/name" of those that it concerns, to whether their slices count */
-    json_t *host_ports; /* of balancer_view */
+    json_t *host_ports; /* of service_lb_view */
 };
 
-static void balancer_start(struct controller *self)
+static void service_lb_start(struct controller *self)
 {
-    struct balancer *b = (struct balancer *)self;
+    struct service_lb *b = (struct service_lb *)self;
     pthread_mutex_init(&b->lock, NULL);
     b->services = json_object();
     b->host_ports = json_object();
 }
 
-static void balancer_stop(struct controller *self)
+static void service_lb_stop(struct controller *self)
 {
-    struct balancer *b = (struct balancer *)self;
+    struct service_lb *b = (struct service_lb *)self;
     pthread_mutex_destroy(&b->lock);
     json_decref(b->services);
     json_decref(b->host_ports);
@@ -47,15 +47,16 @@ static bool keep(json_t *map, const json_t *object, json_t *value)
 }
 
 /* Returns whether the plan may be another now. The lock is held. */
-static bool note(struct balancer *b, const struct watched *kind, const json_t *object, bool gone)
+static bool note(struct service_lb *b, const struct watched *kind, const json_t *object, bool gone)
 {
     char key[KUBE_KEY_MAX];
     switch (kind->id) {
     case KIND_SERVICE:
         return keep(b->services, object,
-                    !gone && balancer_concerns(object) ? json_boolean(balancer_needs_slices(object)) : NULL);
+                    !gone && service_lb_concerns(object) ? json_boolean(service_lb_needs_slices(object))
+                                                         : NULL);
     case KIND_POD:
-        return keep(b->host_ports, object, gone ? NULL : balancer_host_ports(object));
+        return keep(b->host_ports, object, gone ? NULL : service_lb_host_ports(object));
     case KIND_ENDPOINTSLICE:
         snprintf(key, sizeof(key), "%s/%s", kube_namespace(object),
                  json_str_or_empty(object, "metadata", "labels", "kubernetes.io/service-name"));
@@ -65,10 +66,10 @@ static bool note(struct balancer *b, const struct watched *kind, const json_t *o
     }
 }
 
-static void balancer_event(struct controller *self, const struct watched *kind, enum client_event event,
-                           const json_t *object)
+static void service_lb_event(struct controller *self, const struct watched *kind, enum client_event event,
+                             const json_t *object)
 {
-    struct balancer *b = (struct balancer *)self;
+    struct service_lb *b = (struct service_lb *)self;
     pthread_mutex_lock(&b->lock);
     bool due = note(b, kind, object, event == CLIENT_DELETED) && json_object_size(b->services);
     pthread_mutex_unlock(&b->lock);
@@ -87,7 +88,7 @@ static int read_service(struct controller *self, const char *key, json_t *servic
     if (rc)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     json_array_append(services, service);
-    if (!balancer_needs_slices(service))
+    if (!service_lb_needs_slices(service))
         return 0;
     mem_auto char *selector = mem_printf("kubernetes.io/service-name=%s", name);
     rc = client_list(self->client, &kube_endpointslices, namespace, selector, NULL, &own, err);
@@ -102,16 +103,16 @@ static int write_status(struct controller *self, const json_t *service, struct e
     int rc = client_update(self->client, &kube_services, "status", service, NULL, err);
     if (!rc && reason)
         event_record_kind(self->events, "v1", "Service", service,
-                          strcmp(reason, BALANCER_SERVED) ? EVENT_WARNING : EVENT_NORMAL, reason, "%s",
+                          strcmp(reason, SERVICE_LB_SERVED) ? EVENT_WARNING : EVENT_NORMAL, reason, "%s",
                           json_str_or_empty(condition, "message"));
     return rc;
 }
 
-static int balancer_sync(struct controller *self, const struct sync_in *in, int64_t *again_us,
-                         struct err *err)
+static int service_lb_sync(struct controller *self, const struct sync_in *in, int64_t *again_us,
+                           struct err *err)
 {
     (void)again_us;
-    struct balancer *b = (struct balancer *)self;
+    struct service_lb *b = (struct service_lb *)self;
     json_auto_t *services = json_array(), *slices = json_array(), *nodes = NULL;
     const char *key;
     json_t *item;
@@ -123,12 +124,12 @@ static int balancer_sync(struct controller *self, const struct sync_in *in, int6
     json_object_foreach(keys, key, item) rc = rc ? rc : read_service(self, key, services, slices, err);
     if (rc)
         return rc;
-    const struct balancer_view view = {.services = services,
-                                       .nodes = nodes,
-                                       .slices = slices,
-                                       .host_ports = host_ports,
-                                       .now_us = in->now_us};
-    json_auto_t *changed = balancer_plan(&view);
+    const struct service_lb_view view = {.services = services,
+                                         .nodes = nodes,
+                                         .slices = slices,
+                                         .host_ports = host_ports,
+                                         .now_us = in->now_us};
+    json_auto_t *changed = service_lb_plan(&view);
     json_array_foreach(changed, i, item)
     {
         if (write_status(self, item, err))
@@ -142,10 +143,10 @@ const struct controller_type balancer_controller = {
     .component = "service-controller",
     .account = "service-controller",
     .needs = NEEDS(KIND_SERVICE) | NEEDS(KIND_NODE) | NEEDS(KIND_POD) | NEEDS(KIND_ENDPOINTSLICE),
-    .size = sizeof(struct balancer),
+    .size = sizeof(struct service_lb),
     .kind = &kube_servicecidrs,
-    .start = balancer_start,
-    .stop = balancer_stop,
-    .event = balancer_event,
-    .sync = balancer_sync,
+    .start = service_lb_start,
+    .stop = service_lb_stop,
+    .event = service_lb_event,
+    .sync = service_lb_sync,
 };

@@ -23,7 +23,7 @@
 #define LISTED_PORTS_MAX 1000 /* beyond it only the first entry of the status lists the ports */
 
 struct plan {
-    const struct balancer_view *view;
+    const struct service_lb_view *view;
     json_t *taken;   /* node to {port: by whom}, of the nodes that can be balancers */
     json_t *ingress; /* node to {port: by whom}, of those that its ingress has */
     bool only_named; /* some nodes say that they are, so the others are not */
@@ -34,12 +34,12 @@ static bool is_balanced(const json_t *service)
     return !strcmp(json_str_or_empty(service, "spec", "type"), "LoadBalancer");
 }
 
-bool balancer_concerns(const json_t *service)
+bool service_lb_concerns(const json_t *service)
 {
     return is_balanced(service) || kube_condition(service, NETWORK_BALANCED);
 }
 
-bool balancer_needs_slices(const json_t *service)
+bool service_lb_needs_slices(const json_t *service)
 {
     return !strcmp(json_str_or_empty(service, "spec", "externalTrafficPolicy"), "Local");
 }
@@ -58,7 +58,7 @@ static char *port_key(char out[PORT_KEY_MAX], const json_t *port, const char *me
     return out;
 }
 
-json_t *balancer_host_ports(const json_t *pod)
+json_t *service_lb_host_ports(const json_t *pod)
 {
     json_auto_t *ports = network_pod_ports(pod);
     json_t *taken = NULL, *port;
@@ -270,7 +270,7 @@ static struct condition outcome(bool served, bool waits, const struct buf *clash
     if (clash->len)
         return (struct condition){NETWORK_BALANCED, served, "PortTaken", buf_str(clash)};
     if (served)
-        return (struct condition){NETWORK_BALANCED, true, BALANCER_SERVED,
+        return (struct condition){NETWORK_BALANCED, true, SERVICE_LB_SERVED,
                                   "the nodes accept its traffic at their own addresses"};
     if (waits)
         return (struct condition){NETWORK_BALANCED, false, "NoEndpoints",
@@ -287,7 +287,7 @@ static const struct condition too_large = {NETWORK_BALANCED, false, "TooManyRule
 static void place(const struct plan *plan, json_t *service)
 {
     json_auto_t *serving =
-        balancer_needs_slices(service) ? nodes_with_endpoints(plan->view->slices, service) : NULL;
+        service_lb_needs_slices(service) ? nodes_with_endpoints(plan->view->slices, service) : NULL;
     json_auto_t *candidates = nodes_for(plan, service), *nodes = json_array();
     struct buf clash buf_auto = BUF_INIT;
     bool waits = false, holder = has_its_ports(service), fits = !exceeds(service, candidates, NODE_PORTS_MAX);
@@ -330,7 +330,7 @@ static void plan_service(const struct plan *plan, json_t *service)
         json_object_del(json_at(service, "status", "loadBalancer"), "ingress");
 }
 
-json_t *balancer_plan(const struct balancer_view *view)
+json_t *service_lb_plan(const struct service_lb_view *view)
 {
     json_auto_t *taken = json_object(), *ingress = json_object(), *by_rank = json_object();
     struct plan plan = {.view = view, .taken = taken, .ingress = ingress};

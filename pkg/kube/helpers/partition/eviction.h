@@ -9,8 +9,8 @@
  *
  * Threads: any thread. Functions without a client are pure; the others block, and need the in-process client.
  */
-#ifndef KATENA_CLIENT_EVICTION_H
-#define KATENA_CLIENT_EVICTION_H
+#ifndef KATENA_HELPERS_EVICTION_H
+#define KATENA_HELPERS_EVICTION_H
 
 #include "client/client.h"
 

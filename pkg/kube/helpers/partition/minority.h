@@ -3,8 +3,8 @@
  * (docs/internals/requests.md, "In a partition"). They leave such work until the function given to
  * client_on_members is called. Any thread.
  */
-#ifndef KATENA_CLIENT_MINORITY_H
-#define KATENA_CLIENT_MINORITY_H
+#ifndef KATENA_HELPERS_MINORITY_H
+#define KATENA_HELPERS_MINORITY_H
 
 #include "client/partition.h"
 

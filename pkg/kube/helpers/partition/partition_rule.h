@@ -1,6 +1,6 @@
 /* The rule that says whether a side of a partition is the majority (docs/concepts/partitions.md). Pure. */
-#ifndef KATENA_CLIENT_PARTITION_RULE_H
-#define KATENA_CLIENT_PARTITION_RULE_H
+#ifndef KATENA_HELPERS_PARTITION_RULE_H
+#define KATENA_HELPERS_PARTITION_RULE_H
 
 #include "client/partition.h"
 

@@ -151,7 +151,7 @@ int start_check_begin(struct start_check *check, struct start_gate *gate, struct
     int rc = client_list(client, &kube_nodes, NULL, NULL, NULL, &check->nodes, err);
     if (rc)
         return rc;
-    check->away = away_among(client, check->nodes, &check->facts.doubtful);
+    check->away = unreachable_among(client, check->nodes, &check->facts.doubtful);
     check->merging = ago_us >= 0 && (ago_us < REJOIN_US || any_returning(check));
     if (ago_us >= 0 && !check->merging)
         remember(gate, kube_uid(owner), START_NOW);

@@ -5,8 +5,8 @@
  *
  * Threads: a gate may be used by any, a check by one. Calls with a client block, and fail as it does.
  */
-#ifndef KATENA_CLIENT_START_GATE_H
-#define KATENA_CLIENT_START_GATE_H
+#ifndef KATENA_HELPERS_START_GATE_H
+#define KATENA_HELPERS_START_GATE_H
 
 #include "helpers/partition/start_plan.h"
 

@@ -2,8 +2,8 @@
  * Whether this side of a partition may start a pod of a Job, a CronJob or a StatefulSet, which the other side
  * may start as well (docs/concepts/partitions.md). Pure.
  */
-#ifndef KATENA_CLIENT_START_PLAN_H
-#define KATENA_CLIENT_START_PLAN_H
+#ifndef KATENA_HELPERS_START_PLAN_H
+#define KATENA_HELPERS_START_PLAN_H
 
 #include "client/partition.h"
 
@@ -18,7 +18,7 @@ enum start_verdict {
 struct start_case {
     struct partition_view view;
     bool new_owner; /* created on this side since the fork */
-    bool doubtful;  /* see away_find */
+    bool doubtful;  /* see unreachable_find */
     bool fits_here; /* on a reachable node */
     bool fits_away; /* on an unreachable one */
 };

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-json_t *away_among(struct client *client, const json_t *nodes, bool *doubtful)
+json_t *unreachable_among(struct client *client, const json_t *nodes, bool *doubtful)
 {
     json_t *names = json_object(), *node;
     size_t i;
@@ -23,15 +23,15 @@ json_t *away_among(struct client *client, const json_t *nodes, bool *doubtful)
     return names;
 }
 
-int away_find(struct client *client, json_t **names, bool *doubtful, struct err *err)
+int unreachable_find(struct client *client, json_t **names, bool *doubtful, struct err *err)
 {
     json_auto_t *nodes = NULL;
     int rc = client_list(client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
-    *names = away_among(client, nodes, doubtful);
+    *names = unreachable_among(client, nodes, doubtful);
     return rc;
 }
 
-bool away_matters(const json_t *pod)
+bool unreachable_matters(const json_t *pod)
 {
     return !strcmp(json_str_or_empty(kube_controller(pod), "kind"), "StatefulSet");
 }

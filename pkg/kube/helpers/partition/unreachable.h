@@ -2,18 +2,18 @@
  * Nodes that cannot be reached from here. What runs there nobody can tell, and a pod that must not run twice
  * has to wait for that.
  */
-#ifndef KATENA_CLIENT_AWAY_H
-#define KATENA_CLIENT_AWAY_H
+#ifndef KATENA_HELPERS_UNREACHABLE_H
+#define KATENA_HELPERS_UNREACHABLE_H
 
 #include "client/client.h"
 
 /* *names: an object with a member for each, the caller's, also after a failure. *doubtful: one of them has
  * not been found lost yet. It may be back in a moment, with what was done there meanwhile. */
-int away_find(struct client *client, json_t **names, bool *doubtful, struct err *err);
+int unreachable_find(struct client *client, json_t **names, bool *doubtful, struct err *err);
 /* The same of Nodes that have been read. */
-json_t *away_among(struct client *client, const json_t *nodes, bool *doubtful);
+json_t *unreachable_among(struct client *client, const json_t *nodes, bool *doubtful);
 
 /* Whether a pod must not run twice: it is a StatefulSet's. */
-bool away_matters(const json_t *pod);
+bool unreachable_matters(const json_t *pod);
 
 #endif

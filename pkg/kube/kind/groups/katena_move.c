@@ -64,7 +64,7 @@ static void validate_policy(struct field_errors *errors, const json_t *object, c
     const struct where *at = AT(NULL, "spec");
     const json_t *spec = json_object_get(object, "spec");
     const char *mode = text_at(spec, "mode"), *pause = text_at(spec, "notMoreOftenThan");
-    struct hours hours;
+    struct time_window hours;
     int64_t pause_us;
     if (!json_is_object(json_at(spec, "selector")))
         error_required(errors, AT(at, "selector"), "{} selects all pods of the namespace");
@@ -75,7 +75,7 @@ static void validate_policy(struct field_errors *errors, const json_t *object, c
     if (!timefmt_duration(pause, &pause_us))
         error_invalid_text(errors, AT(at, "notMoreOftenThan"), pause,
                            "must be a duration such as 10m or 1h30m");
-    if (*text_at(spec, "hours") && !hours_parse(&hours, text_at(spec, "hours")))
+    if (*text_at(spec, "hours") && !time_window_parse(&hours, text_at(spec, "hours")))
         error_invalid_text(errors, AT(at, "hours"), text_at(spec, "hours"),
                            "must be two different times of the day, such as 22:00-05:30");
 }

@@ -14,12 +14,12 @@ int host_program_run(const char **argv, int cancel_fd, struct err *err)
 int host_program_read(const char **argv, int cancel_fd, struct buf *out, struct err *err)
 {
     const char *name = argv[0];
-    mem_auto char *path = *name == '/' ? mem_strdup(name) : tool_find(name);
+    mem_auto char *path = *name == '/' ? mem_strdup(name) : subprocess_find(name);
     if (!path)
         return err_set(err, ERR_UNAVAILABLE, "%s is not installed on the node", name);
     argv[0] = path;
-    int rc = tool_run(&(struct tool_call){.argv = argv, .timeout_us = PATIENCE_US, .cancel_fd = cancel_fd},
-                      out, err);
+    int rc = subprocess_run(
+        &(struct subprocess_call){.argv = argv, .timeout_us = PATIENCE_US, .cancel_fd = cancel_fd}, out, err);
     argv[0] = name;
     return rc;
 }

@@ -30,7 +30,7 @@
 
 int iscsi_check_host(struct err *err)
 {
-    mem_auto char *program = tool_find("iscsiadm");
+    mem_auto char *program = subprocess_find("iscsiadm");
     return program ? 0
                    : err_set(err, ERR_UNAVAILABLE,
                              "iscsiadm is not installed on the node: install the package open-iscsi there");

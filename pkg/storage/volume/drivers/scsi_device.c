@@ -109,7 +109,7 @@ static bool opens(const char *device, int flags)
 int scsi_device_await(char **device, json_t *(*paths_of)(const json_t *disk), const json_t *disk,
                       int cancel_fd, struct err *err)
 {
-    mem_auto char *daemon = tool_find("multipathd");
+    mem_auto char *daemon = subprocess_find("multipathd");
     bool several = json_array_size(json_at(disk, "iscsi", "portals")) > 1 ||
                    json_array_size(json_object_get(disk, "links")) > 1;
     for (int left = LOOKS; left >= 0; left--) {

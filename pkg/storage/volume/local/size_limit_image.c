@@ -43,7 +43,7 @@ static int allocate(const char *image, int64_t bytes, struct err *err)
     if (fstat(fd, &st) != 0 || fstatvfs(fd, &fs) != 0)
         rc = err_set_errno(err, "stat %s", image);
     else if (bytes > st.st_size &&
-             (uint64_t)(bytes - st.st_size) + space_share(&fs, SPARE_PERCENT) > space_free(&fs))
+             (uint64_t)(bytes - st.st_size) + disk_space_share(&fs, SPARE_PERCENT) > disk_space_free(&fs))
         rc = err_set(err, ERR_TOO_LARGE, "the disk of %s has no space for %lld bytes", image,
                      (long long)bytes);
     else if (fallocate(fd, 0, 0, bytes) != 0 || fsync(fd) != 0)

@@ -50,9 +50,9 @@ static void test_blocks_that_are_kept_back(void **state)
 {
     (void)state;
     struct statvfs fs = {.f_frsize = 1000, .f_blocks = 252, .f_bfree = 197, .f_bavail = 37};
-    assert_int_equal(space_free(&fs), 37000);
-    assert_int_equal(space_whole(&fs), 92000);
-    assert_int_equal(space_share(&fs, 15), 13800);
+    assert_int_equal(disk_space_free(&fs), 37000);
+    assert_int_equal(disk_space_whole(&fs), 92000);
+    assert_int_equal(disk_space_share(&fs, 15), 13800);
 }
 
 static void expect_excess(const char *containers, const char *volumes, int64_t bytes, const char *wanted)

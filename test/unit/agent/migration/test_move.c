@@ -24,7 +24,7 @@ struct side {
 };
 struct node {
     struct side own, disk, other;
-    uint8_t heard, trouble, copy;
+    uint8_t heard, problem, copy;
 };
 struct world {
     struct node nodes[2];
@@ -62,7 +62,7 @@ static struct move_step plan_of(const struct search *s, struct world w, int i, i
     struct move_step step = s->plan(&(struct move_view){.own = side_of(n->own),
                                                         .other = side_of(n->other),
                                                         .heard = n->heard,
-                                                        .trouble = n->trouble,
+                                                        .problem = n->problem,
                                                         .late = way & 1,
                                                         .ahead = way & 2,
                                                         .streams = way & 4});
@@ -122,7 +122,7 @@ static void explore_node(struct search *s, struct world w, int i)
     const struct node *n = &w.nodes[i];
     struct world next = w;
     next.nodes[i] = (struct node){
-        .own = n->disk, .disk = n->disk, .copy = n->copy, .trouble = !move_at_rest(n->disk.state)};
+        .own = n->disk, .disk = n->disk, .copy = n->copy, .problem = !move_at_rest(n->disk.state)};
     reach(s, next); /* killed */
     reach(s, offered(w, i));
     if (n->own.state == MOVE_HERE && n->own.attempt < ATTEMPTS) {
@@ -135,10 +135,10 @@ static void explore_node(struct search *s, struct world w, int i)
         next = step.action == MOVE_LISTEN ? listened(w, i) : acted(s, w, i, step.action);
         reach(s, entered(next, i, step.next, false));
         reach(s, entered(next, i, step.next, move_at_rest(step.next)));
-        next.nodes[i].trouble = true;
+        next.nodes[i].problem = true;
         reach(s, next);
     }
-    w.nodes[i].trouble = !move_at_rest(n->own.state);
+    w.nodes[i].problem = !move_at_rest(n->own.state);
     reach(s, w);
 }
 

@@ -543,8 +543,8 @@ static void test_behind_the_window(void **state)
         api_do(&f, 201, API_CREATE, "configmaps", "default", "", body);
     }
     free(body);
-    assert_true(f.server->hub->window_bytes <= HUB_WINDOW_BYTES);
-    assert_true(hub_before(w->position, w->channel->complete_since));
+    assert_true(f.server->hub->window_bytes <= DISPATCHER_WINDOW_BYTES);
+    assert_true(dispatcher_before(w->position, w->channel->complete_since));
     for (int i = 0; i < count; i++) {
         char expected[32];
         snprintf(expected, sizeof(expected), "ADDED big%02d", i);
@@ -564,7 +564,7 @@ static void test_bookmark_when_due(void **state)
     f.extra.allow_bookmarks = true;
     struct api_watch *w = api_watch_configs(&f, NULL);
     EXPECT(w, "");
-    f.server->hub->bookmarked_us -= HUB_BOOKMARK_US;
+    f.server->hub->bookmarked_us -= DISPATCHER_BOOKMARK_US;
     json_t *made = api_ok(&f, 201, API_CREATE, "secrets", "default", "", "{\"metadata\":{\"name\":\"s\"}}");
     struct api_watch_event event;
     assert_true(api_watch_next(w, &event));
@@ -576,7 +576,7 @@ static void test_bookmark_when_due(void **state)
     json_decref(made);
     EXPECT(w, "");
     /* Nothing new: no bookmark. */
-    f.server->hub->bookmarked_us -= HUB_BOOKMARK_US;
+    f.server->hub->bookmarked_us -= DISPATCHER_BOOKMARK_US;
     make(&f, "a", "1");
     EXPECT(w, "ADDED a");
     EXPECT(w, "");

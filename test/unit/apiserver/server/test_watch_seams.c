@@ -74,7 +74,7 @@ static void test_a_watch_that_begins_in_a_switch_which_another_follows(void **st
 /* Who is lost here cannot go on by the chain, and a component of the node would not hear of the deletion. */
 static void test_a_switch_that_is_larger_than_the_window(void **state)
 {
-    enum { SIZE = HUB_WINDOW_BYTES / 5 };
+    enum { SIZE = DISPATCHER_WINDOW_BYTES / 5 };
     struct api_switch *t = *state;
     mem_auto char *text = memset(mem_zalloc(SIZE + 1), 'x', SIZE);
     switch_make(t->loser, "configmaps", "gone");

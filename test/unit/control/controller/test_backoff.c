@@ -8,22 +8,22 @@
 static void test_waits_double(void **state)
 {
     (void)state;
-    struct delays d;
-    delays_init(&d);
+    struct backoffs d;
+    backoffs_init(&d);
     int64_t now = 1000 * SECOND;
-    assert_int_equal(delays_ask(&d, "a", now), 0);
-    assert_int_equal(delays_ask(&d, "a", now), SECOND);
-    assert_int_equal(delays_ask(&d, "b", now), 0);
+    assert_int_equal(backoffs_ask(&d, "a", now), 0);
+    assert_int_equal(backoffs_ask(&d, "a", now), SECOND);
+    assert_int_equal(backoffs_ask(&d, "b", now), 0);
     now += SECOND;
-    assert_int_equal(delays_ask(&d, "a", now), 0);
-    assert_int_equal(delays_ask(&d, "a", now + SECOND / 2), SECOND * 3 / 2);
+    assert_int_equal(backoffs_ask(&d, "a", now), 0);
+    assert_int_equal(backoffs_ask(&d, "a", now + SECOND / 2), SECOND * 3 / 2);
     for (int i = 0; i < 20; i++)
-        now += delays_ask(&d, "a", now);
-    assert_int_equal(delays_ask(&d, "a", now), 900 * SECOND);
-    assert_int_equal(delays_ask(&d, "a", now + 2000 * SECOND), 0);
-    assert_int_equal(delays_ask(&d, "a", now + 2000 * SECOND), SECOND);
+        now += backoffs_ask(&d, "a", now);
+    assert_int_equal(backoffs_ask(&d, "a", now), 900 * SECOND);
+    assert_int_equal(backoffs_ask(&d, "a", now + 2000 * SECOND), 0);
+    assert_int_equal(backoffs_ask(&d, "a", now + 2000 * SECOND), SECOND);
     assert_int_equal(json_object_size(d.items), 1);
-    delays_free(&d);
+    backoffs_free(&d);
 }
 
 static const struct CMUnitTest tests[] = {cmocka_unit_test(test_waits_double)};

@@ -33,11 +33,12 @@ static void test_readings_are_queued_and_shared(void **state)
     sem_init(&asked, 0, 0);
     sem_init(&answer, 0, 0);
     sem_init(&ready, 0, 0);
-    struct readings *readings = readings_new(&(struct metrics_source){.get = get}, on_ready, NULL);
+    struct metrics_client *readings =
+        metrics_client_new(&(struct metrics_source){.get = get}, on_ready, NULL);
     for (int i = 0; i < PATHS; i++) {
         const char path[] = {'/', (char)('a' + i), 0};
-        assert_null(readings_get(readings, path, 0, "one"));
-        assert_null(readings_get(readings, path, 0, "two"));
+        assert_null(metrics_client_get(readings, path, 0, "one"));
+        assert_null(metrics_client_get(readings, path, 0, "two"));
     }
     for (int i = 0; i < AT_ONCE; i++)
         sem_wait(&asked);
@@ -47,17 +48,17 @@ static void test_readings_are_queued_and_shared(void **state)
     for (int i = 0; i < 2 * PATHS; i++)
         sem_wait(&ready);
     assert_int_equal(calls, PATHS);
-    json_auto_t *taken = readings_get(readings, "/c", 0, "three");
+    json_auto_t *taken = metrics_client_get(readings, "/c", 0, "three");
     assert_string_equal(json_string_value(json_object_get(taken, "path")), "/c");
 
     /* Those that are still queued at the end are freed. */
     for (int i = 0; i < PATHS; i++) {
         const char path[] = {'/', (char)('A' + i), 0};
-        assert_null(readings_get(readings, path, 0, "one"));
+        assert_null(metrics_client_get(readings, path, 0, "one"));
     }
     for (int i = 0; i < PATHS; i++)
         sem_post(&answer);
-    readings_free(readings);
+    metrics_client_free(readings);
 }
 
 static const struct CMUnitTest tests[] = {

@@ -38,7 +38,7 @@ static json_t *make_service(int ports)
 static bool plan(json_t *service, const json_t *nodes)
 {
     json_auto_t *services = json_pack("[O]", service);
-    json_auto_t *changed = balancer_plan(&(struct balancer_view){.services = services, .nodes = nodes});
+    json_auto_t *changed = service_lb_plan(&(struct service_lb_view){.services = services, .nodes = nodes});
     return json_object_set(service, "status", json_at(json_array_get(changed, 0), "status")) == 0;
 }
 

@@ -148,7 +148,7 @@ static void test_rules(void **state)
 
 /* ---- the overlay ---- */
 
-static struct neighbours *hosts[NODES];
+static struct peer_rpc *hosts[NODES];
 
 /* The representative of the last of three groups is down. */
 static int dial(void *arg, const char *node, const char *service, const json_t *question, int *fd,
@@ -157,7 +157,7 @@ static int dial(void *arg, const char *node, const char *service, const json_t *
     (void)arg;
     uint32_t place = plan_place(&the_round, node);
     return place == 30 ? err_set(why, ERR_UNAVAILABLE, "down")
-                       : neighbours_answer(hosts[place], service, question, fd, why);
+                       : peer_rpc_answer(hosts[place], service, question, fd, why);
 }
 
 /* One speaks in another's name, one offers more than it has. */
@@ -168,7 +168,7 @@ static int answer_report(void *arg, const json_t *question, struct sink answer, 
     struct plan_report report = report_of(place == 20 ? 3 : place, place, place == 21, 100);
     plan_report_sign(&report, &the_round, secrets[place]);
     json_auto_t *list = json_pack("[o]", plan_report_dump(&report, &the_round));
-    return neighbours_write_json(answer, list, why);
+    return peer_rpc_write_json(answer, list, why);
 }
 
 static void test_representatives_bring_reports(void **state)
@@ -179,9 +179,9 @@ static void test_representatives_bring_reports(void **state)
     open_round(none, NODES);
     for (uint32_t i = 0; i < NODES; i++) {
         places[i] = i;
-        hosts[i] = neighbours_new(registry[i].name, dial, NULL);
-        neighbours_serve(hosts[i], SERVICE_REPORT, answer_report, registry[i].name);
-        neighbours_serve(hosts[i], SERVICE_REPORTS, gather_answer, hosts[i]);
+        hosts[i] = peer_rpc_new(registry[i].name, dial, NULL);
+        peer_rpc_serve(hosts[i], SERVICE_REPORT, answer_report, registry[i].name);
+        peer_rpc_serve(hosts[i], SERVICE_REPORTS, gather_answer, hosts[i]);
     }
     size_t count = 0;
     for (int tries = 0; tries < 10 && count < 28; tries++) /* on a busy machine some come late */
@@ -190,10 +190,10 @@ static void test_representatives_bring_reports(void **state)
     for (size_t i = 0; i < count; i++)
         assert_int_equal(reports[i].uses.cpu_milli, i < 20 ? i : i + 2);
     for (uint32_t i = 0; i < NODES; i++)
-        neighbours_withdraw(hosts[i], SERVICE_REPORTS);
+        peer_rpc_withdraw(hosts[i], SERVICE_REPORTS);
     for (uint32_t i = 0; i < NODES; i++) {
-        neighbours_withdraw(hosts[i], SERVICE_REPORT);
-        neighbours_free(hosts[i]);
+        peer_rpc_withdraw(hosts[i], SERVICE_REPORT);
+        peer_rpc_free(hosts[i]);
     }
 }
 

@@ -140,7 +140,7 @@ static int setup(void **state)
     is_removed = true;
     copy(&origin, &dir);
     store = open_at(&dir);
-    keeper_stop(store);
+    maintenance_stop(store);
     return 0;
 }
 
@@ -259,7 +259,7 @@ static void test_power_is_lost_after_each_step(void **state)
             assert_int_equal(blockstore_checkpoint(store, NULL), 0);
         copy(&dir, &left);
         struct blockstore *again = open_at(&left);
-        keeper_stop(again);
+        maintenance_stop(again);
         store_fixture_dump(&found, again);
         assert_string_equal(buf_str(&found), buf_str(&expected));
         assert_int_equal(forget(again), first);

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static struct trails trails;
+static struct retained_ids trails;
 static uint64_t height;
 
 static int setup(void **state)
@@ -22,34 +22,34 @@ static void pass(uint32_t blocks, uint32_t producers)
         struct block_header header = {.height = ++height, .tx_count = 3};
         uint32_t producer = i % producers;
         memcpy(header.producer, &producer, sizeof(producer));
-        trails_pass(&trails, &header);
+        retained_ids_pass(&trails, &header);
     }
 }
 
 static void expect_stretch(uint64_t from, uint64_t until)
 {
-    assert_false(trails_cover(&trails, from - 1));
-    assert_true(trails_cover(&trails, from) && trails_cover(&trails, until));
-    assert_false(trails_cover(&trails, until + 1));
+    assert_false(retained_ids_cover(&trails, from - 1));
+    assert_true(retained_ids_cover(&trails, from) && retained_ids_cover(&trails, until));
+    assert_false(retained_ids_cover(&trails, until + 1));
 }
 
 static void test_stays_with_who_is_away(void **state)
 {
     (void)state;
-    static struct trails read;
+    static struct retained_ids read;
     buf_auto struct buf bytes = BUF_INIT;
     pass(9000, 3);
     expect_stretch(8998 - TRAIL_BEFORE, 9000);
     pass(1000, 2);
-    trails_encode(&bytes, &trails);
-    assert_false(trails_decode(&read, bytes.data, bytes.len - 1));
-    assert_true(trails_decode(&read, bytes.data, bytes.len));
+    retained_ids_encode(&bytes, &trails);
+    assert_false(retained_ids_decode(&read, bytes.data, bytes.len - 1));
+    assert_true(retained_ids_decode(&read, bytes.data, bytes.len));
     trails = read;
     pass(90000, 2);
     expect_stretch(9000 - TRAIL_BEFORE, 9000 + TRAIL_AFTER / 4);
     expect_stretch(99999 - TRAIL_BEFORE, 100000);
     pass(3, 3);
-    assert_false(trails_cover(&trails, 9000));
+    assert_false(retained_ids_cover(&trails, 9000));
 }
 
 static void test_goes_with_who_is_removed(void **state)
@@ -58,8 +58,8 @@ static void test_goes_with_who_is_removed(void **state)
     const uint8_t members[2][TX_KEY_SIZE] = {{0}, {1}};
     pass(3, 3);
     pass(9000, 2);
-    assert_true(trails_cover(&trails, 3));
-    trails_keep(&trails, (const uint8_t *)members, 2);
+    assert_true(retained_ids_cover(&trails, 3));
+    retained_ids_keep(&trails, (const uint8_t *)members, 2);
     expect_stretch(9002 - TRAIL_BEFORE, 9003);
 }
 
@@ -67,8 +67,8 @@ static void test_the_oldest_makes_way(void **state)
 {
     (void)state;
     height = 5000;
-    pass(TRAILS_MAX + 10, UINT32_MAX);
-    assert_int_equal(trails.count, TRAILS_MAX);
+    pass(RETAINED_IDS_MAX + 10, UINT32_MAX);
+    assert_int_equal(trails.count, RETAINED_IDS_MAX);
     expect_stretch(5011 - TRAIL_BEFORE, height);
 }
 

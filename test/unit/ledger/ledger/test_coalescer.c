@@ -56,7 +56,7 @@ static uint64_t world_rv(struct state_snapshot *snapshot)
 static const struct state_store_ops ops = {.get = world_get, .snapshot_rv = world_rv};
 
 /* One change of a world, noted. */
-static void change_by(void (*note)(struct fold *, const struct state_change *), struct fold *fold,
+static void change_by(void (*note)(struct coalescer *, const struct state_change *), struct coalescer *fold,
                       struct world *world, size_t i, struct thing to)
 {
     struct thing *thing = &world->things[i];
@@ -68,9 +68,9 @@ static void change_by(void (*note)(struct fold *, const struct state_change *), 
     *thing = to;
 }
 
-static void change_to(struct fold *fold, struct world *world, size_t i, struct thing to)
+static void change_to(struct coalescer *fold, struct world *world, size_t i, struct thing to)
 {
-    change_by(fold_note, fold, world, i, to);
+    change_by(coalescer_note, fold, world, i, to);
 }
 
 struct told {
@@ -127,12 +127,13 @@ static void expect_same(const struct world *a, const struct world *b)
     }
 }
 
-static void tell(struct fold *fold, struct world *seen, const struct world *now, struct told *told)
+static void tell(struct coalescer *fold, struct world *seen, const struct world *now, struct told *told)
 {
     struct err err;
     *told = (struct told){.world = seen, .told_rv = 777};
     assert_int_equal(
-        fold_difference(fold, &ops, (struct state_snapshot *)(uintptr_t)now, 777, on_told, told, &err), 0);
+        coalescer_difference(fold, &ops, (struct state_snapshot *)(uintptr_t)now, 777, on_told, told, &err),
+        0);
     expect_same(seen, now);
 }
 
@@ -157,7 +158,7 @@ static void test_any_way_leads_there(void **state)
                 now.things[i] = (struct thing){rv++, uid++};
         seen = now;
         struct world saved[3] = {now, now, now};
-        struct fold *fold = fold_new();
+        struct coalescer *fold = coalescer_new();
         for (int steps = (int)draw(20); steps > 0; steps--) {
             size_t i = draw(NAMES), from = draw(3);
             struct thing to = {rv++, now.things[i].rv ? now.things[i].uid : uid++};
@@ -177,7 +178,7 @@ static void test_any_way_leads_there(void **state)
                 saved[from] = now;
         }
         tell(fold, &seen, &now, &told);
-        fold_free(fold);
+        coalescer_free(fold);
         rng = seed;
     }
 }
@@ -187,17 +188,17 @@ static void test_nothing_without_a_difference(void **state)
 {
     (void)state;
     struct world now = {.things = {{5, 1}, {6, 2}}}, seen = now;
-    struct fold *fold = fold_new();
+    struct coalescer *fold = coalescer_new();
     struct told told;
-    assert_int_equal(fold_bytes(fold), 0);
+    assert_int_equal(coalescer_bytes(fold), 0);
     change_to(fold, &now, 0, (struct thing){0});
     change_to(fold, &now, 0, (struct thing){5, 1});
     change_to(fold, &now, 3, (struct thing){9, 3});
     change_to(fold, &now, 3, (struct thing){0});
-    assert_true(fold_bytes(fold) > 0);
+    assert_true(coalescer_bytes(fold) > 0);
     tell(fold, &seen, &now, &told);
     assert_int_equal(told.count, 0);
-    fold_free(fold);
+    coalescer_free(fold);
 }
 
 /* Another object of the same name is one that goes and one that comes. */
@@ -205,13 +206,13 @@ static void test_same_name(void **state)
 {
     (void)state;
     struct world now = {.things = {{5, 1}, {6, 2}}}, seen = now;
-    struct fold *fold = fold_new();
+    struct coalescer *fold = coalescer_new();
     struct told told;
     change_to(fold, &now, 1, (struct thing){0});
     change_to(fold, &now, 1, (struct thing){8, 7});
     tell(fold, &seen, &now, &told);
     assert_int_equal(told.count, 2);
-    fold_free(fold);
+    coalescer_free(fold);
 }
 
 static void on_read(void *arg, const void *key, size_t key_len, const struct state_object *object)
@@ -226,20 +227,20 @@ static void test_what_was_read_between_two_switches(void **state)
 {
     (void)state;
     struct world now = {.things = {{5, 1}}}, seen = now;
-    struct fold *fold = fold_new();
+    struct coalescer *fold = coalescer_new();
     struct told told;
     uint64_t read = 0;
     buf_auto struct buf copy = BUF_INIT;
-    change_by(fold_note_undone, fold, &now, 0, (struct thing){3, 1});
+    change_by(coalescer_note_undone, fold, &now, 0, (struct thing){3, 1});
     change_to(fold, &now, 0, (struct thing){9, 1});
-    change_by(fold_note_undone, fold, &now, 0, (struct thing){3, 1});
+    change_by(coalescer_note_undone, fold, &now, 0, (struct thing){3, 1});
     change_to(fold, &now, 0, (struct thing){7, 1});
-    fold_copy_told(fold, "", 0, &copy);
-    fold_read_told(&copy, on_read, &read);
+    coalescer_copy_published(fold, "", 0, &copy);
+    coalescer_read_published(&copy, on_read, &read);
     assert_int_equal(read, 9);
     tell(fold, &seen, &now, &told);
     assert_int_equal(told.count, 1);
-    fold_free(fold);
+    coalescer_free(fold);
 }
 
 static void number_id(uint8_t id[TX_ID_SIZE], unsigned number)

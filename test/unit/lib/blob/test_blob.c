@@ -13,7 +13,7 @@
 
 static struct side {
     struct scratch dir;
-    struct neighbours *neighbours;
+    struct peer_rpc *neighbours;
     struct blobs *blobs;
 } here, there;
 static atomic_size_t line_left; /* of the service "metered": after so many bytes its line breaks */
@@ -23,7 +23,7 @@ static int dial(void *arg, const char *node, const char *service, const json_t *
 {
     (void)arg;
     (void)node;
-    return neighbours_answer(there.neighbours, service, question, fd, err);
+    return peer_rpc_answer(there.neighbours, service, question, fd, err);
 }
 
 static int write_metered(void *arg, const void *data, size_t len, struct err *err)
@@ -46,20 +46,20 @@ static int silent(void *arg, const json_t *question, struct sink answer, struct 
 {
     (void)arg;
     (void)question;
-    return neighbours_linger(answer, 3600 * 1000, err);
+    return peer_rpc_linger(answer, 3600 * 1000, err);
 }
 
 static void side_begin(struct side *side, const char *name)
 {
     scratch_make_in_memory(&side->dir);
-    side->neighbours = neighbours_new(name, dial, NULL);
+    side->neighbours = peer_rpc_new(name, dial, NULL);
     side->blobs = blobs_new(side->dir.path, side->neighbours);
 }
 
 static void side_end(struct side *side)
 {
     blobs_free(side->blobs);
-    neighbours_free(side->neighbours);
+    peer_rpc_free(side->neighbours);
     scratch_remove(&side->dir);
 }
 
@@ -68,14 +68,14 @@ static int begin(void **state)
     (void)state;
     side_begin(&here, "here");
     side_begin(&there, "there");
-    neighbours_serve(there.neighbours, "metered", metered, NULL);
+    peer_rpc_serve(there.neighbours, "metered", metered, NULL);
     return 0;
 }
 
 static int end(void **state)
 {
     (void)state;
-    neighbours_withdraw(there.neighbours, "metered");
+    peer_rpc_withdraw(there.neighbours, "metered");
     side_end(&here);
     side_end(&there);
     return 0;
@@ -176,7 +176,7 @@ static void a_question_names_no_path(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         json_auto_t *q =
             json_pack("{ss s{s{si}}}", "shelf", cases[i].shelf, "blobs", cases[i].digest, "size", 0);
-        assert_int_equal(neighbours_ask_json(here.neighbours, "there", "blobs", q, 60, NULL, NULL),
+        assert_int_equal(peer_rpc_ask_json(here.neighbours, "there", "blobs", q, 60, NULL, NULL),
                          cases[i].code);
     }
 }
@@ -184,17 +184,15 @@ static void a_question_names_no_path(void **state)
 static void nobody_waits_for_ever(void **state)
 {
     (void)state;
-    struct neighbours_call *call;
-    assert_int_equal(neighbours_ask_json(here.neighbours, "there", "silent", NULL, 0, NULL, NULL),
-                     ERR_METHOD);
-    neighbours_serve(there.neighbours, "silent", silent, NULL);
-    assert_int_equal(neighbours_ask_json(here.neighbours, "there", "silent", NULL, 0, NULL, NULL),
-                     ERR_TIMEOUT);
-    assert_int_equal(neighbours_ask(here.neighbours, "there", "silent", NULL, 3600, &call, NULL), 0);
-    neighbours_interrupt(here.neighbours);
-    assert_int_equal(neighbours_finish(call, NULL), ERR_UNAVAILABLE);
-    neighbours_hang_up(call);
-    neighbours_withdraw(there.neighbours, "silent"); /* its answers have ended with those who asked */
+    struct peer_rpc_call *call;
+    assert_int_equal(peer_rpc_ask_json(here.neighbours, "there", "silent", NULL, 0, NULL, NULL), ERR_METHOD);
+    peer_rpc_serve(there.neighbours, "silent", silent, NULL);
+    assert_int_equal(peer_rpc_ask_json(here.neighbours, "there", "silent", NULL, 0, NULL, NULL), ERR_TIMEOUT);
+    assert_int_equal(peer_rpc_ask(here.neighbours, "there", "silent", NULL, 3600, &call, NULL), 0);
+    peer_rpc_interrupt(here.neighbours);
+    assert_int_equal(peer_rpc_finish(call, NULL), ERR_UNAVAILABLE);
+    peer_rpc_hang_up(call);
+    peer_rpc_withdraw(there.neighbours, "silent"); /* its answers have ended with those who asked */
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)

@@ -160,17 +160,17 @@ static void room_is_reserved_once(void **state)
 {
     (void)state;
     const uint64_t mib = 1 << 20;
-    struct room first = {0}, second = {0};
+    struct disk_reserve first = {0}, second = {0};
     assert_int_equal(mount("tmpfs", "a", "tmpfs", 0, "size=100m"), 0);
-    assert_int_equal(room_reserve(&first, "a", 60 * mib), 0);
-    assert_int_equal(room_reserve(&second, "a", 60 * mib), 26 * mib);
-    assert_int_equal(room_lacking("a", 35 * mib), mib);
-    assert_int_equal(room_lacking_urgently("a", 95 * mib, 5), 0);
-    room_give_back(&first, 26 * mib);
-    assert_int_equal(room_reserve(&second, "a", 60 * mib), 0);
-    room_give_back(&first, ROOM_ALL);
-    room_give_back(&second, ROOM_ALL);
-    assert_int_equal(room_lacking("a", 95 * mib), mib);
+    assert_int_equal(disk_reserve_take(&first, "a", 60 * mib), 0);
+    assert_int_equal(disk_reserve_take(&second, "a", 60 * mib), 26 * mib);
+    assert_int_equal(disk_reserve_lacking("a", 35 * mib), mib);
+    assert_int_equal(disk_reserve_lacking_urgently("a", 95 * mib, 5), 0);
+    disk_reserve_give_back(&first, 26 * mib);
+    assert_int_equal(disk_reserve_take(&second, "a", 60 * mib), 0);
+    disk_reserve_give_back(&first, DISK_RESERVE_ALL);
+    disk_reserve_give_back(&second, DISK_RESERVE_ALL);
+    assert_int_equal(disk_reserve_lacking("a", 95 * mib), mib);
     assert_int_equal(umount("a"), 0);
 }
 

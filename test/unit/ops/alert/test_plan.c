@@ -18,12 +18,12 @@
 #define DAY_S INT64_C(86400)
 
 /* Takes the object. */
-static bool judge(json_t *troubles, const char *resource, json_t *object, int minute)
+static bool judge(json_t *problems, const char *resource, json_t *object, int minute)
 {
-    const struct trouble_judge *row = trouble_judges;
+    const struct problem_judge *row = problem_judges;
     while (strcmp(row->resource, resource) != 0)
         row++;
-    bool well = row->judge(troubles, object, minute * MINUTE_US);
+    bool well = row->judge(problems, object, minute * MINUTE_US);
     json_decref(object);
     return well;
 }
@@ -40,27 +40,27 @@ static json_t *crashed_pod(const char *name, int restarts)
 static void test_pods_fail_between_crashes_too(void **state)
 {
     (void)state;
-    json_auto_t *troubles = json_object();
-    assert_true(judge(troubles, "pods", crashed_pod("once", 1), 2));
-    assert_true(judge(troubles, "pods", crashed_pod("long-ago", 9), 12));
-    assert_false(judge(troubles, "pods", crashed_pod("a", 3), 2));
-    assert_false(judge(troubles, "pods", crashed_pod("b", 3), 2));
-    assert_int_equal(json_object_size(troubles), 1);
-    assert_int_equal(json_int_or(0, troubles, "PodFailing/ReplicaSet/shop/web", "count"), 2);
+    json_auto_t *problems = json_object();
+    assert_true(judge(problems, "pods", crashed_pod("once", 1), 2));
+    assert_true(judge(problems, "pods", crashed_pod("long-ago", 9), 12));
+    assert_false(judge(problems, "pods", crashed_pod("a", 3), 2));
+    assert_false(judge(problems, "pods", crashed_pod("b", 3), 2));
+    assert_int_equal(json_object_size(problems), 1);
+    assert_int_equal(json_int_or(0, problems, "PodFailing/ReplicaSet/shop/web", "count"), 2);
 }
 
 static void test_backups_and_updates(void **state)
 {
     (void)state;
-    json_auto_t *troubles = json_object();
-    judge(troubles, "nodes",
+    json_auto_t *problems = json_object();
+    judge(problems, "nodes",
           jq("{'metadata':{'name':'barn'},'status':{'conditions':"
              "[{'type':'BackupLate','status':'True','message':'no\\ndisk'}]}}"),
           0);
-    assert_string_equal(json_str_or_empty(troubles, "BackupLate/barn", "detail"), "no disk");
+    assert_string_equal(json_str_or_empty(problems, "BackupLate/barn", "detail"), "no disk");
     assert_true(
-        judge(troubles, "configmaps", jq("{'metadata':{'namespace':'shop'},'data':{'failed':'x'}}"), 0));
-    assert_false(judge(troubles, "configmaps",
+        judge(problems, "configmaps", jq("{'metadata':{'namespace':'shop'},'data':{'failed':'x'}}"), 0));
+    assert_false(judge(problems, "configmaps",
                        jq("{'metadata':{'namespace':'kube-system'},'data':{'failed':'x'}}"), 0));
 }
 
@@ -69,10 +69,10 @@ static void test_a_volume_that_is_not_kept(void **state)
     (void)state;
     static const char claim[] = "{'kind':'PersistentVolumeClaim','metadata':{'namespace':'shop','name':'db'},"
                                 "'status':{'conditions':[{'type':'Kept','status':'%s','message':'why'}]}}";
-    json_auto_t *troubles = json_object();
-    assert_true(judge(troubles, "persistentvolumeclaims", jq(claim, "True"), 0));
-    assert_false(judge(troubles, "persistentvolumeclaims", jq(claim, "False"), 0));
-    assert_string_equal(json_str_or_empty(troubles, "VolumeNotKept/PersistentVolumeClaim/shop/db", "detail"),
+    json_auto_t *problems = json_object();
+    assert_true(judge(problems, "persistentvolumeclaims", jq(claim, "True"), 0));
+    assert_false(judge(problems, "persistentvolumeclaims", jq(claim, "False"), 0));
+    assert_string_equal(json_str_or_empty(problems, "VolumeNotKept/PersistentVolumeClaim/shop/db", "detail"),
                         "why");
 }
 
@@ -85,10 +85,10 @@ static size_t publish_deadlines(json_t *node)
     return json_array_size(changes);
 }
 
-static void test_a_late_task_is_a_condition_a_trouble_and_a_metric(void **state)
+static void test_a_late_task_is_a_condition_a_problem_and_a_metric(void **state)
 {
     (void)state;
-    json_auto_t *node = jq("{'metadata':{'name':'barn'}}"), *troubles = json_object(), *own = json_object();
+    json_auto_t *node = jq("{'metadata':{'name':'barn'}}"), *problems = json_object(), *own = json_object();
     struct deadline *deadline = deadline_new("ImageGC", NULL, NULL, NULL);
     buf_auto struct buf before = BUF_INIT, after = BUF_INIT;
     assert_int_equal(publish_deadlines(node), 0);
@@ -99,8 +99,8 @@ static void test_a_late_task_is_a_condition_a_trouble_and_a_metric(void **state)
     assert_int_equal(publish_deadlines(node), 1);
     assert_int_equal(publish_deadlines(node), 0);
     assert_string_equal(kube_condition_status(node, "ImageGCOnTime"), "False");
-    judge(troubles, "nodes", json_incref(node), 0);
-    assert_non_null(json_object_get(troubles, "TaskLate/barn/ImageGC"));
+    judge(problems, "nodes", json_incref(node), 0);
+    assert_non_null(json_object_get(problems, "TaskLate/barn/ImageGC"));
     late_judge_self(own, "barn");
     assert_string_equal(json_str_or_empty(own, "TaskLate/barn/ImageGC", "node"), "barn");
     late_metrics(&after);
@@ -114,8 +114,8 @@ static void test_a_late_task_is_a_condition_a_trouble_and_a_metric(void **state)
 
 static bool ends(int days, int today)
 {
-    json_auto_t *troubles = json_object();
-    return trouble_of_certificate(troubles, "x", &(struct trouble_lifetime){0, days * DAY_S},
+    json_auto_t *problems = json_object();
+    return problem_of_certificate(problems, "x", &(struct problem_lifetime){0, days * DAY_S},
                                   today * DAY_S * 1000000);
 }
 
@@ -160,7 +160,7 @@ static void test_one_node_tells(void **state)
 {
     (void)state;
     json_auto_t *found = json_object(), *none = json_object(), *told = json_object();
-    trouble_add(found, TROUBLE_POD_FAILING, "x", "", "fails");
+    problem_add(found, PROBLEM_POD_FAILING, "x", "", "fails");
     assert_string_equal(run("abc", found, told), "a1");
     assert_string_equal(run("abc", found, told), ""); /* all have started again */
     assert_string_equal(run("bc", none, told), "b2");
@@ -170,11 +170,11 @@ static void test_one_node_tells(void **state)
 static void test_every_reason_is_alerted_unless_it_is_ignored(void **state)
 {
     (void)state;
-    for (enum trouble_reason reason = 0; reason < TROUBLE_REASONS; reason++) {
+    for (enum problem_reason reason = 0; reason < PROBLEM_REASONS; reason++) {
         json_auto_t *found = json_object(), *none = json_object(), *told = json_object();
         struct alert_options options = {0};
-        assert_int_equal(alert_options_take(&options, "alerts-ignore", trouble_reason_name(reason), NULL), 0);
-        trouble_add(found, reason, "x", "", "wrong");
+        assert_int_equal(alert_options_take(&options, "alerts-ignore", problem_reason_name(reason), NULL), 0);
+        problem_add(found, reason, "x", "", "wrong");
         ignored = options.ignored;
         assert_string_equal(run("a", found, told), "");
         ignored = 0;
@@ -193,17 +193,17 @@ static void test_a_load_balancer_without_an_address(void **state)
     (void)state;
     static const char service[] = "{'kind':'Service','metadata':{'namespace':'shop','name':'web'},"
                                   "'spec':{'type':'%s'},'status':{'loadBalancer':{'ingress':[%s]}}}";
-    json_auto_t *troubles = json_object();
-    assert_true(judge(troubles, "services", jq(service, "NodePort", ""), 0));
-    assert_true(judge(troubles, "services", jq(service, "LoadBalancer", "{'ip':'192.0.2.1'}"), 0));
-    assert_false(judge(troubles, "services", jq(service, "LoadBalancer", ""), 0));
-    assert_non_null(json_object_get(troubles, "LoadBalancerPending/Service/shop/web"));
+    json_auto_t *problems = json_object();
+    assert_true(judge(problems, "services", jq(service, "NodePort", ""), 0));
+    assert_true(judge(problems, "services", jq(service, "LoadBalancer", "{'ip':'192.0.2.1'}"), 0));
+    assert_false(judge(problems, "services", jq(service, "LoadBalancer", ""), 0));
+    assert_non_null(json_object_get(problems, "LoadBalancerPending/Service/shop/web"));
 }
 
 /* Takes the object. */
 static void index_add(json_t *index, const char *resource, json_t *object)
 {
-    const struct trouble_ingress_source *source = trouble_ingress_sources;
+    const struct problem_ingress_source *source = problem_ingress_sources;
     while (strcmp(source->resource, resource) != 0)
         source++;
     source->add(index, object);
@@ -212,14 +212,14 @@ static void index_add(json_t *index, const char *resource, json_t *object)
 
 static bool is_served(const json_t *index, const char *class, const char *port, const char *address)
 {
-    json_auto_t *troubles = json_object();
+    json_auto_t *problems = json_object();
     json_auto_t *ingress =
         jq("{'kind':'Ingress','metadata':{'namespace':'shop','name':'web'},'spec':{'ingressClassName':'%s',"
            "'rules':[{'http':{'paths':[{'backend':{'service':{'name':'web','port':{%s}}}}]}}]},"
            "'status':{'loadBalancer':{'ingress':[%s]}}}",
            class, port, address);
-    bool well = trouble_judge_ingress(troubles, ingress, index);
-    assert_int_equal(!json_object_get(troubles, "IngressUnavailable/Ingress/shop/web"), well);
+    bool well = problem_judge_ingress(problems, ingress, index);
+    assert_int_equal(!json_object_get(problems, "IngressUnavailable/Ingress/shop/web"), well);
     return well;
 }
 
@@ -250,8 +250,8 @@ static void test_only_the_witness_ends_it(void **state)
 {
     (void)state;
     json_auto_t *found = json_object(), *none = json_object(), *told = json_object();
-    json_set_str(trouble_add(found, TROUBLE_DISK_FILLS, "c", "", "fills"), "node", "c");
-    trouble_add(found, TROUBLE_NODE_AWAY, "d", "", "away");
+    json_set_str(problem_add(found, PROBLEM_DISK_FILLS, "c", "", "fills"), "node", "c");
+    problem_add(found, PROBLEM_NODE_AWAY, "d", "", "away");
     assert_string_equal(run("c", found, told), "c1c3");
     assert_string_equal(run("ab", none, told), "");
     assert_string_equal(run("abc", none, told), "c1");
@@ -264,7 +264,7 @@ static void test_what_flickers_is_not_told(void **state)
 {
     (void)state;
     json_auto_t *found = json_object(), *none = json_object(), *since = json_object();
-    trouble_add(found, TROUBLE_NODE_AWAY, "b", "", "away");
+    problem_add(found, PROBLEM_NODE_AWAY, "b", "", "away");
     for (int i = 0; i < 6; i++)
         assert_null(alert_plan(
             &(struct alert_facts){"a", none, i % 2 ? found : none, none, MINUTE_US, i * MINUTE_US, 0},
@@ -277,13 +277,13 @@ static void test_many_pods_hide_no_node(void **state)
     json_auto_t *found = json_object(), *told = json_object();
     for (int i = 0; i < ALERT_TOLD_MAX + 9; i++) {
         mem_auto char *name = mem_printf("%d", i);
-        json_object_set_new(trouble_add(found, TROUBLE_POD_FAILING, name, "", "fails"), "object",
+        json_object_set_new(problem_add(found, PROBLEM_POD_FAILING, name, "", "fails"), "object",
                             jq("{'namespace':'shop'}"));
     }
-    trouble_add(found, TROUBLE_NODE_AWAY, "d", "", "away");
+    problem_add(found, PROBLEM_NODE_AWAY, "d", "", "away");
     assert_string_equal(run("a", found, told), "a1");
     assert_int_equal(json_object_size(told), ALERT_TOLD_MAX + 1);
-    json_object_set_new(trouble_add(found, TROUBLE_VOLUME_LOST, "db", "", "lost"), "object",
+    json_object_set_new(problem_add(found, PROBLEM_VOLUME_LOST, "db", "", "lost"), "object",
                         jq("{'namespace':'shop'}"));
     assert_string_equal(run("a", found, told), "a1");
     assert_int_equal(json_object_size(told), ALERT_TOLD_MAX + 2);
@@ -308,7 +308,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_pods_fail_between_crashes_too),
     cmocka_unit_test(test_backups_and_updates),
     cmocka_unit_test(test_a_volume_that_is_not_kept),
-    cmocka_unit_test(test_a_late_task_is_a_condition_a_trouble_and_a_metric),
+    cmocka_unit_test(test_a_late_task_is_a_condition_a_problem_and_a_metric),
     cmocka_unit_test(test_certificates),
     cmocka_unit_test(test_one_node_tells),
     cmocka_unit_test(test_every_reason_is_alerted_unless_it_is_ignored),

@@ -14,21 +14,21 @@
 #define ok(call) assert_int_equal(call, 0)
 
 static struct scratch scratch;
-static struct vault vault;
+static struct repository vault;
 static struct err err;
 
 static int begin(void **state)
 {
     (void)state;
     scratch_make(&scratch);
-    vault_open(&vault, &(struct backup_options){.target = scratch.path, .key_bytes = {1}}, "node", NULL);
+    repository_open(&vault, &(struct backup_options){.target = scratch.path, .key_bytes = {1}}, "node", NULL);
     return chdir(scratch.path) || system("mkdir a b");
 }
 
 static int end(void **state)
 {
     (void)state;
-    vault_close(&vault);
+    repository_close(&vault);
     scratch_remove(&scratch);
     return 0;
 }
@@ -37,12 +37,12 @@ static void a_file_opens_only_whole_and_under_its_name(void **state)
 {
     buf_auto struct buf back = BUF_INIT;
     (void)state;
-    ok(vault_put(&vault, "one", "text", 4, &err));
-    ok(vault_get(&vault, "one", &back, &err));
+    ok(repository_put(&vault, "one", "text", 4, &err));
+    ok(repository_get(&vault, "one", &back, &err));
     assert_string_equal(back.data, "text");
     sh("cp node/one node/two; truncate -s -1 node/one");
-    assert_int_equal(vault_get(&vault, "one", &back, &err), ERR_CORRUPT);
-    assert_int_equal(vault_get(&vault, "two", &back, &err), ERR_CORRUPT);
+    assert_int_equal(repository_get(&vault, "one", &back, &err), ERR_CORRUPT);
+    assert_int_equal(repository_get(&vault, "two", &back, &err), ERR_CORRUPT);
 }
 
 /* Returns how many chunks there are then. */
@@ -53,7 +53,7 @@ static size_t make_point(int64_t time_us)
     ok(chunks_list(&vault, stored, &err));
     ok(copy_folder(&to, "a", &index, &copy, &err));
     json_auto_t *point = json_pack("{s{sO}}", "volumes", "v", copy);
-    ok(vault_put_json(&vault, vault_numbered(POINTS, time_us).text, point, &err));
+    ok(repository_put_json(&vault, repository_numbered(POINTS, time_us).text, point, &err));
     return json_object_size(stored);
 }
 
@@ -97,7 +97,7 @@ static void put_part(int64_t number, int64_t time_us, bool deleted, const char *
         .key = {"", "pods", "shop", name}, .uid = "u", .content = none, .lock = none, .terms = none};
     buf_auto struct buf part = BUF_INIT;
     run_put_entry(&part, time_us, deleted, &object);
-    ok(vault_put(&vault, run_part_name(100, number).text, part.data, part.len, &err));
+    ok(repository_put(&vault, run_part_name(100, number).text, part.data, part.len, &err));
 }
 
 static int objects_at(int64_t time_us)
@@ -114,7 +114,7 @@ static void a_gap_tells_the_last_whole_moment(void **state)
     put_part(2, 110, false, "b");
     put_part(3, 120, true, "a");
     put_part(5, 140, true, "b");
-    ok(vault_put_json(&vault, vault_numbered(RUN_HEADS, 100).text, head, &err));
+    ok(repository_put_json(&vault, repository_numbered(RUN_HEADS, 100).text, head, &err));
     assert_int_equal(objects_at(99), ERR_NOT_FOUND);
     assert_int_equal(objects_at(109), 1);
     assert_int_equal(objects_at(110), 2);
@@ -140,7 +140,7 @@ static void a_restore_needs_no_right_to_the_backups_of_others(void **state)
                         .moment.records = json_object(),
                         .lock = -1};
     (void)state;
-    ok(vault_claim(&vault, "uid", &err));
+    ok(repository_claim(&vault, "uid", &err));
     vault.target->list = refuse_list;
     ok(restore_choose_moment(&r, &err));
     assert_null(r.cluster);

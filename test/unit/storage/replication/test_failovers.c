@@ -12,14 +12,14 @@
 #include "replication/retained_plan.h"
 #include "scratch.h"
 
-#define PATIENCE_US (120 * KEEP_SECOND)
+#define PATIENCE_US (120 * REPLICATION_SECOND)
 #define NODES 3
 
 struct node {
     char name[2];
     struct scratch dir;
-    struct keep_options options;
-    struct keep *keep;
+    struct replication_options options;
+    struct replication *keep;
     struct local_volumes_copies hooks;
     struct client_watch *watch;
     atomic_bool up;
@@ -53,7 +53,7 @@ static int dial(void *arg, const char *node, const char *service, const json_t *
     (void)arg;
     *fd = -1;
     return node_named(node)->up
-               ? neighbours_answer(node_named(node)->options.neighbours, service, question, fd, err)
+               ? peer_rpc_answer(node_named(node)->options.neighbours, service, question, fd, err)
                : err_set(err, ERR_UNAVAILABLE, "it is down");
 }
 
@@ -83,8 +83,8 @@ static void set_up_or_down(struct node *node, bool up)
 
 static void start(struct node *node)
 {
-    node->keep = keep_start(&node->options);
-    node->hooks = keep_hooks(node->keep);
+    node->keep = replication_start(&node->options);
+    node->hooks = replication_hooks(node->keep);
     set_up_or_down(node, true);
     node->watch =
         client_watch_start(&t.api->base, &keep_volumes, NULL, NULL, node->hooks.on_volume, node->hooks.arg);
@@ -93,8 +93,8 @@ static void start(struct node *node)
 static void stop(struct node *node)
 {
     client_watch_stop(node->watch);
-    keep_interrupt(node->keep);
-    keep_stop(node->keep);
+    replication_interrupt(node->keep);
+    replication_stop(node->keep);
     set_up_or_down(node, false);
 }
 
@@ -129,8 +129,8 @@ static int set_up(void **state)
     for (struct node *node = t.nodes; node < t.nodes + NODES; node++) {
         *node->name = (char)('a' + (node - t.nodes));
         scratch_make_in_memory(&node->dir);
-        struct neighbours *neighbours = neighbours_new(node->name, dial, NULL);
-        node->options = (struct keep_options){
+        struct peer_rpc *neighbours = peer_rpc_new(node->name, dial, NULL);
+        node->options = (struct replication_options){
             &t.api->base, neighbours, blobs_new(node->dir.path, neighbours), node->dir.path, node->name, {0}};
         json_auto_t *object = json_pack("{s{ss} s{s[s]}}", "metadata", "name", node->name, "status",
                                         "declaredFeatures", NEEDS_COPIES);
@@ -150,7 +150,7 @@ static int tear_down(void **state)
             stop(&t.nodes[i]);
     for (size_t i = 0; i < NODES; i++) {
         blobs_free(t.nodes[i].options.blobs);
-        neighbours_free(t.nodes[i].options.neighbours);
+        peer_rpc_free(t.nodes[i].options.neighbours);
         scratch_remove(&t.nodes[i].dir);
     }
     fake_client_free(t.api);

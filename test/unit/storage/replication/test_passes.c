@@ -9,14 +9,14 @@
 #include "replication/replication_internal.h"
 #include "scratch.h"
 
-#define PATIENCE_US (20 * KEEP_SECOND)
+#define PATIENCE_US (20 * REPLICATION_SECOND)
 
 static struct {
     struct scratch dir;
     struct fake_client *api;
     struct client_ops ops;
-    struct keep_options options;
-    struct keep *keep;
+    struct replication_options options;
+    struct replication *keep;
     client_members_fn on_members;
     void *members_arg;
     atomic_bool reached, asked; /* node b */
@@ -56,20 +56,20 @@ static int set_up(void **state)
     t.ops.liveness = liveness;
     t.ops.on_members = on_members;
     t.api->base.ops = &t.ops;
-    struct neighbours *neighbours = neighbours_new("a", dial, NULL);
-    t.options = (struct keep_options){&t.api->base, neighbours, blobs_new(t.dir.path, neighbours),
-                                      t.dir.path,   "a",        {0}};
-    t.keep = keep_start(&t.options);
+    struct peer_rpc *neighbours = peer_rpc_new("a", dial, NULL);
+    t.options = (struct replication_options){&t.api->base, neighbours, blobs_new(t.dir.path, neighbours),
+                                             t.dir.path,   "a",        {0}};
+    t.keep = replication_start(&t.options);
     return 0;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    keep_interrupt(t.keep);
-    keep_stop(t.keep);
+    replication_interrupt(t.keep);
+    replication_stop(t.keep);
     blobs_free(t.options.blobs);
-    neighbours_free(t.options.neighbours);
+    peer_rpc_free(t.options.neighbours);
     fake_client_free(t.api);
     scratch_remove(&t.dir);
     return 0;
@@ -90,7 +90,7 @@ static void make_volume(void)
     assert_int_equal(client_create(&t.api->base, &keep_volumes, NULL, volume, NULL, NULL), 0);
     json_set_str(json_at(claim, "spec"), "volumeName", kube_name(volume));
     assert_int_equal(client_create(&t.api->base, &keep_claims, "n", claim, NULL, NULL), 0);
-    struct local_volumes_copies hooks = keep_hooks(t.keep);
+    struct local_volumes_copies hooks = replication_hooks(t.keep);
     hooks.on_volume(hooks.arg, CLIENT_ADDED, volume);
 }
 
@@ -176,7 +176,7 @@ static void a_check_that_hangs_is_shown_by_another_thread(void **state)
     t.on_members(t.members_arg);
     await(is_kept);
     pthread_mutex_lock(&t.keep->lock);
-    t.keep->volumes->check_limit_us = KEEP_SECOND / 10;
+    t.keep->volumes->check_limit_us = REPLICATION_SECOND / 10;
     pthread_mutex_unlock(&t.keep->lock);
     t.on_members(t.members_arg);
     await(is_overdue);

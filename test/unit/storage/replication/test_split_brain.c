@@ -105,7 +105,7 @@ static const char *winner_of(json_t *replicas, const int *changed, size_t holder
 {
     for (size_t i = 0; i < 3; i++)
         json_set_int(json_array_get(replicas, i), "changed", changed[i]);
-    return json_str(contest_winner(replicas, json_array_get(replicas, holder), beside), "node");
+    return json_str(split_brain_winner(replicas, json_array_get(replicas, holder), beside), "node");
 }
 
 static void the_fork_choice_does_not_pick_the_data(void **state)
@@ -113,7 +113,7 @@ static void the_fork_choice_does_not_pick_the_data(void **state)
     (void)state;
     json_auto_t *replicas = three_replicas();
     for (size_t holder = 0; holder < 3; holder++) {
-        assert_ptr_equal(contest_base(replicas, NULL, json_array_get(replicas, holder)),
+        assert_ptr_equal(split_brain_base(replicas, NULL, json_array_get(replicas, holder)),
                          json_array_get(replicas, 1));
         assert_string_equal(winner_of(replicas, (int[]){900, 5, 5}, holder, NULL), "a");
         assert_string_equal(winner_of(replicas, (int[]){4, 5, 900}, holder, NULL), "c");
@@ -133,11 +133,11 @@ static void a_replica_without_the_common_copy_does_not_compete(void **state)
     json_t *original = json_array_get(replicas, 0), *twin = json_array_get(replicas, 1);
     json_set_int(json_array_get(json_at(original, "note", "lineage", "runs"), 0), "serial",
                  4); /* an older image */
-    assert_false(contest_descends(original, twin));
+    assert_false(split_brain_descends(original, twin));
     json_array_remove(replicas, 1);
     json_t *holder = json_array_get(replicas, 1);
-    assert_null(contest_base(replicas, NULL, holder));
-    assert_ptr_equal(contest_winner(replicas, holder, NULL), holder);
+    assert_null(split_brain_base(replicas, NULL, holder));
+    assert_ptr_equal(split_brain_winner(replicas, holder, NULL), holder);
 }
 
 static void store(struct kept_view *v)
@@ -160,7 +160,7 @@ static void the_verdict_is_in_the_volume(void **state)
     assert_true(kept_is_undecided(&v, "/a/v_0", json_at(original, "note")));
     assert_int_equal(replica_verdict(volume, "a"), REPLICA_UNDECIDED);
 
-    contest_record(&v, replicas, original, twin);
+    split_brain_record(&v, replicas, original, twin);
     store(&v);
     assert_string_equal(local_volume_path(volume), "/a/v_0");
     assert_int_equal(replica_verdict(volume, "a"), REPLICA_STAYS);
