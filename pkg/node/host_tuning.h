@@ -1,6 +1,6 @@
 /*
- * What a node that runs pods sets on its host, as Kubernetes' kubelet does (docs/internals/kubelet.md).
- * Failures are logged: a node runs without these settings, too.
+ * The host settings that a node with pods applies, as Kubernetes' kubelet does (docs/internals/kubelet.md).
+ * Failures are only logged: a node also runs without these settings.
  */
 #ifndef KATENA_NODE_HOST_TUNING_H
 #define KATENA_NODE_HOST_TUNING_H

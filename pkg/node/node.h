@@ -1,10 +1,10 @@
 /*
- * A node: all components joined, in the order of their start and stop. Nothing else knows more than its
- * neighbours.
+ * A node: wires all components together, and starts and stops them in order. Every other component knows only
+ * those that it works with directly.
  *
  *   start: (joining) -> PKI -> ledger -> peers -> API server -> scheduler, controllers -> (DNS ->
  *          containerd -> service proxy -> kubelet -> ingress) -> manifests, Helm
- *   stop:  the same backwards; containers, their shims, containerd and haproxy go on running.
+ *   stop:  the same in reverse; containers, their shims, containerd and haproxy keep running.
  */
 #ifndef KATENA_NODE_NODE_H
 #define KATENA_NODE_NODE_H

@@ -1,5 +1,7 @@
-/* The networks of the cluster and the addresses of this node, from options, record and host; see
- * node_internal.h. */
+/*
+ * Determines the cluster's networks and this node's addresses, from the options, the node record and the
+ * host; see node_internal.h.
+ */
 #include "node/node_internal.h"
 
 #include "base/log.h"

@@ -1,8 +1,8 @@
 /*
- * What a running node has taken from its host can change: the address (DHCP that comes late, another
- * network), and the time (a clock that is set right), by which certificates are valid. The kernel tells of
- * both; nothing is polled but the end of certificates. The node is to be started again then, which takes
- * about a second and no pod notices. So it is when one of its components has lost a watch (local_watch.c).
+ * Waits for changes that require a restart of the node: of the host's IP address (late DHCP, another
+ * network), or of its time (a corrected clock), on which the validity of certificates depends. The kernel
+ * reports both; only certificate expiry is polled. The restart takes about a second and does not affect pods.
+ * It is also needed when one of the node's components has lost a watch (local_watch.c).
  */
 #include "node/node_internal.h"
 

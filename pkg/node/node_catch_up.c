@@ -1,4 +1,7 @@
-/* Waiting for what other nodes have: the chain itself, or its newest blocks. See node_peers.h. */
+/*
+ * Waits until this node has caught up with its peers: has the chain itself, or its newest blocks. See
+ * node_peers.h.
+ */
 #include "node/node_peers_internal.h"
 
 #include "base/clock.h"

@@ -1,4 +1,4 @@
-/* The chain on this node's disk: opened, made again, or fetched from the others. See node_internal.h. */
+/* Opens the chain on this node's disk, rebuilds it, or fetches it from peers. See node_internal.h. */
 #include "node/node_internal.h"
 
 #include "base/log.h"

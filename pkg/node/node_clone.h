@@ -1,6 +1,6 @@
 /*
- * A node that peers refuse because another machine has its key (peer/clone.h): which of the two has to stop.
- * Pure; times are monotonic.
+ * Cloned nodes: when peers refuse a node because another machine has its key (peer/clone.h), decides which of
+ * the two has to stop. Pure; times are monotonic.
  */
 #ifndef KATENA_NODE_CLONE_H
 #define KATENA_NODE_CLONE_H

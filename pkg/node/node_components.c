@@ -1,4 +1,4 @@
-/* ComponentNetworks, and what they are told of the nodes. */
+/* Starts leader election (ComponentNetworks), and provides it with the state of the nodes. */
 #include "node/node_internal.h"
 
 #include "base/mem.h"

@@ -1,4 +1,7 @@
-/* How a node tells another that it is no member, and when that one believes it. See node_peers_internal.h. */
+/*
+ * Membership denials: how a node informs another that it is not a member, and when that one trusts the
+ * denial. See node_peers_internal.h.
+ */
 #include "node/node_peers_internal.h"
 
 #include "base/clock.h"

@@ -1,7 +1,7 @@
 /*
- * The Service kube-dns has no endpoints: only the node's own rules know where its address leads (dns/dns.h).
- * A network plugin that serves Services itself, as Cilium does, would refuse the pods' questions before those
- * rules see them. Kubernetes' label for that case has it leave the Service alone.
+ * Keeps network plugins from handling the Service kube-dns. It has no endpoints: only the node's own rules
+ * route its address (dns/dns.h). A plugin that implements Services itself, as Cilium does, would reject the
+ * pods' DNS queries before those rules see them. Kubernetes' label for that case makes it ignore the Service.
  */
 #include "node/node_internal.h"
 

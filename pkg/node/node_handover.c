@@ -1,4 +1,7 @@
-/* A clone that has to stop sends the writes that only it has through a member to the machine that stays. */
+/*
+ * A cloned node that has to stop sends the writes that only it has, through a member, to the machine that
+ * stays.
+ */
 #include "node/node_internal.h"
 
 #include "base/file.h"

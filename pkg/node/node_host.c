@@ -1,4 +1,4 @@
-/* What a node takes from its host: name, address, and the networks made from its options. */
+/* Detects a node's name and address on its host, and derives the networks from its options. */
 #include "node/node_internal.h"
 
 #include "base/mem.h"

@@ -1,5 +1,4 @@
-/* Images without a registry: archives that lie in <data-dir>/images are imported at the start, as k3s does
- * it. */
+/* Air-gapped image import: archives in <data-dir>/images are imported at startup, as in k3s. */
 #include "node/node_internal.h"
 
 #include "base/log.h"

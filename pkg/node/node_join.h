@@ -1,6 +1,7 @@
 /*
- * The joining side of api/join.h: asks a node of the cluster to be admitted and lays down under the data
- * directory what it answers. Everything is checked against the hash in the token before anything is said.
+ * The client side of the join protocol (pkg/apiserver/cluster/join.h): asks a node of the cluster to be
+ * admitted, and stores the response in the data directory. The server is verified against the hash in the
+ * token before anything is disclosed to it.
  */
 #ifndef KATENA_NODE_JOIN_H
 #define KATENA_NODE_JOIN_H

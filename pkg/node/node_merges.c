@@ -1,6 +1,8 @@
-/* Whether a merge may be under way, for pkg/storage/replication. This node asks each reachable member for its
- * head: when all heads are in this node's chain and nobody has orphans, it has seen all that they have
- * accepted. */
+/*
+ * Detects whether a merge may be in progress, for pkg/storage/replication. This node asks each reachable
+ * member for its head: when all heads are in this node's chain and nobody has rolled-back transactions
+ * (orphans), it has seen all writes that they have accepted.
+ */
 #include "node/node_merges.h"
 
 #include "base/clock.h"

@@ -1,5 +1,7 @@
-/* What pkg/storage/replication has to know of merges, and this node's answers to the other members about its
- * own. */
+/*
+ * The merge status that pkg/storage/replication needs, and this node's responses to other members about its
+ * own status.
+ */
 #ifndef KATENA_NODE_MERGES_H
 #define KATENA_NODE_MERGES_H
 

@@ -1,4 +1,4 @@
-/* How a node becomes one of its network: see node_internal.h. */
+/* Connects a node to its cluster's peer network: see node_internal.h. */
 #include "node/node_internal.h"
 
 #include "server/server.h"

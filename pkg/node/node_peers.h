@@ -1,11 +1,11 @@
 /*
- * A node's part in the network: the peer manager joined to the ledger, and the list of who belongs to the
- * cluster, which the chain has.
+ * A node's part in the peer network: connects the peer manager to the ledger, and to the list of members in
+ * the chain.
  *
- * Frames go to the ledger that is attached, or, while this node has no chain, to the client that fetches one
- * (ledger/sync.h). A thread of its own, which sleeps until something changes, tells the peer manager of new
- * addresses, keeps the record on disk current, and notices that this node was removed from the cluster, or
- * that it lacks what only a snapshot can give it.
+ * Frames go to the attached ledger or, while this node has no chain, to the client that fetches one
+ * (ledger/sync.h). A dedicated thread, which sleeps until something changes, passes new addresses to the peer
+ * manager, keeps the record on disk current, and detects that this node was removed from the cluster, or that
+ * it can catch up only from a snapshot.
  */
 #ifndef KATENA_NODE_PEERS_H
 #define KATENA_NODE_PEERS_H

@@ -1,10 +1,10 @@
 /*
- * Inside node_peers: node_peers.c joins peers and ledger and keeps the list of members, node_catch_up.c waits
- * for what other nodes have, node_denial.c finds out that the node is no member any more.
+ * The internals of node_peers: node_peers.c connects peers and ledger and keeps the list of members,
+ * node_catch_up.c waits until the node has caught up, node_denial.c detects that it is no longer a member.
  *
- * Locks: target_lock is held while a callback of the peer manager hands something on, and taken for writing
+ * Locks: target_lock is held while a callback of the peer manager forwards something, and taken for writing
  * by attach and detach; members_lock guards the list of validators. A block callback, which may run under
- * target_lock, takes wake_lock alone.
+ * target_lock, takes only wake_lock.
  */
 #ifndef KATENA_NODE_PEERS_INTERNAL_H
 #define KATENA_NODE_PEERS_INTERNAL_H

@@ -1,4 +1,4 @@
-/* What the service proxy asks of the node; see node_internal.h. */
+/* The node's callbacks for the service proxy; see node_internal.h. */
 #include "node/node_internal.h"
 
 #include "base/ip_lenient.h"

@@ -1,4 +1,4 @@
-/* What is in quarantine when the node starts: checked against the API, and reported. */
+/* Checks the quarantined objects against the API when the node starts, and reports them. */
 #include "node/node_internal.h"
 
 #include "base/log.h"

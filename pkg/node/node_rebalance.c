@@ -1,4 +1,4 @@
-/* Balancing, and what it gets of the node. */
+/* Starts and stops rebalancing (the descheduler), and passes it its dependencies. */
 #include "node/node_internal.h"
 
 #include "rebalance/rebalance.h"

@@ -1,7 +1,7 @@
 /*
- * What a node remembers of its place in the cluster, in <data-dir>/node.json (mode 0600): what it was told
- * when it joined, or decided at its first start, so that it needs no flag at the next; and where other nodes
- * were last seen, for the day on which its own chain cannot be read.
+ * The node record, in <data-dir>/node.json (mode 0600): the settings that a node received when it joined, or
+ * chose at its first start, so that later starts need no flags; and the last known addresses of other nodes,
+ * in case its own chain cannot be read.
  */
 #ifndef KATENA_NODE_RECORD_H
 #define KATENA_NODE_RECORD_H

@@ -1,7 +1,7 @@
 /*
- * `katena server --cluster-reset`: what a stopped node does to become the only member of its cluster. The
- * chain's part is ledger/ledger_reset.h; this is the order of steps, in which a crash anywhere leaves a node
- * that can be started, before the reset or after it.
+ * `katena server --cluster-reset`: makes a stopped node the only member of its cluster. The chain's part is
+ * in ledger/ledger_reset.h. This file orders the steps so that a crash at any point leaves a node that can be
+ * started, in the state before the reset or after it.
  */
 #ifndef KATENA_NODE_RESET_H
 #define KATENA_NODE_RESET_H

@@ -1,7 +1,7 @@
 /*
- * A new key for a running node (katena node rotate-keys). The chain knows a node's key by its name and does
- * not change it, so the node leaves, under the rules for any change of the validators, and joins again under
- * its name. Its data, its pods and its other keys stay.
+ * Key rotation for a running node (katena node rotate-keys). The chain binds a node's key to its name and
+ * does not change it, so the node leaves, under the rules for any change of the validators, and rejoins under
+ * the same name. Its data, its pods and its other keys stay.
  */
 #include "node/node_internal.h"
 

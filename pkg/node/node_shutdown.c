@@ -1,4 +1,4 @@
-/* The end of a node whose host is switched off, or that has left its cluster; see node.h. */
+/* Graceful shutdown of a node whose host is powering off, or that has left its cluster; see node.h. */
 #include "node/node_internal.h"
 
 #include "base/log.h"

@@ -1,4 +1,4 @@
-/* The cluster's CA, as the controller of CertificateSigningRequests sees it. */
+/* Provides the cluster's CA as a signer to the controller of CertificateSigningRequests. */
 #include "node/node_internal.h"
 
 #include "base/clock.h"

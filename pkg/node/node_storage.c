@@ -1,7 +1,7 @@
 /*
- * The class local-path makes way when the last node stops making volumes, since the chart of Rancher's
- * provisioner brings one of that name. A ConfigMap tells that no user has deleted it, so it comes back when a
- * node makes volumes again.
+ * Removes the StorageClass local-path when the last node stops provisioning volumes, since the chart of
+ * Rancher's provisioner installs one of that name. A ConfigMap records that no user deleted it, so it is
+ * restored when a node provisions volumes again.
  */
 #include "node/node_internal.h"
 

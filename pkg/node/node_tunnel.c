@@ -1,4 +1,4 @@
-/* Joins the pods' network to the peers' tunnel; see node_internal.h. */
+/* Connects the pod network to the tunnel between peers; see node_internal.h. */
 #include "node/node_internal.h"
 
 #include "base/mem.h"

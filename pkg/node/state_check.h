@@ -1,7 +1,7 @@
 /*
- * Whether the disk still has the state as it was written: LMDB has no checksums, and a node that misses some
- * objects would do harm in the whole cluster. So each start has the state read again (katena chain verify
- * --state), by a process of its own beside the node.
+ * An integrity check of the state on disk: LMDB has no checksums, and a node that lacks some objects would
+ * harm the whole cluster. So each start verifies the state (katena chain verify --state), in a separate
+ * process while the node runs.
  */
 #ifndef KATENA_NODE_STATE_CHECK_H
 #define KATENA_NODE_STATE_CHECK_H

@@ -1,6 +1,6 @@
 /*
- * Admission: who has a say about an object on its way into the chain, and when. The steps themselves are in
- * admission_*.c, or beside what they belong to.
+ * The admission chain: which admission steps run for a write, and in which order. The steps themselves are in
+ * admission_*.c, or next to the feature that they belong to.
  */
 #include "admission/admission.h"
 #include "admission/allocate.h"

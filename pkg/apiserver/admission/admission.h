@@ -1,6 +1,6 @@
 /*
- * Admission: the steps that change or refuse an object on its way into the chain. They run on the thread of
- * the call, read under its snapshot, and refuse by a negative return with call->err set.
+ * Admission control: the steps that mutate or reject an object before it is written to the chain. They run on
+ * the request's thread, read from its snapshot, and reject by a negative return with call->err set.
  */
 #ifndef KATENA_ADMISSION_H
 #define KATENA_ADMISSION_H

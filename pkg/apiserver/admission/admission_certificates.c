@@ -1,4 +1,7 @@
-/* CertificateSigningRequests: who has asked, and who may approve and sign for a signer. */
+/*
+ * Admission of CertificateSigningRequests: records the requester, and checks who may approve and sign for a
+ * signer.
+ */
 #include "admission/admission.h"
 
 #include "admission/join_approval.h"

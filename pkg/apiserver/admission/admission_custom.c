@@ -1,4 +1,7 @@
-/* CustomResourceDefinitions get their names when they are written; one that goes takes no new objects. */
+/*
+ * Admission of CustomResourceDefinitions: their names are accepted when they are written, and a terminating
+ * one allows no new objects.
+ */
 #include "admission/admission.h"
 
 #include "context/custom_kinds.h"

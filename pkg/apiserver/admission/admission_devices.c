@@ -1,4 +1,6 @@
-/* adminAccess reaches devices that others have, so only namespaces that are labelled for it may ask for it.
+/*
+ * Admission of device requests with adminAccess. It reaches devices that are allocated to others, so only
+ * namespaces that are labelled for it may request it.
  */
 #include "admission/admission.h"
 

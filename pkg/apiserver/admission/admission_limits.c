@@ -1,4 +1,4 @@
-/* LimitRanger: each LimitRange of the namespace has its say, in the order of their names. */
+/* LimitRanger admission: applies each LimitRange of the namespace, in the order of their names. */
 #include "admission/admission.h"
 
 #include "admission/limits.h"

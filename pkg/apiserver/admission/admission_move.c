@@ -1,4 +1,7 @@
-/* Moves and their policies: whether who asks may do this to the pod, and what stands in the way. */
+/*
+ * Admission of live migrations (Moves) and their policies: whether the user may migrate the pod, and what
+ * prevents the migration.
+ */
 #include "admission/admission.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* TaintNodesByCondition: no pod goes to a node that was never ready. */
+/* TaintNodesByCondition admission: no pod is scheduled on a node that has never been ready. */
 #include "admission/admission.h"
 
 #include "client/kube.h"

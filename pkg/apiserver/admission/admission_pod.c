@@ -1,4 +1,6 @@
-/* DefaultTolerationSeconds, and the labels that selectors of other pods refer to. */
+/*
+ * Pod admission: DefaultTolerationSeconds, and merging a pod's label values into its selectors of other pods.
+ */
 #include "admission/admission.h"
 
 #include "admission/counters.h"

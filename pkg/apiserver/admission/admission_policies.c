@@ -1,7 +1,7 @@
 /*
- * ValidatingAdmissionPolicies: each binding that is for a request has its policy judge it, once with each of
- * its parameters. Policies, bindings and parameters are those of the call's snapshot. All are heard, for
- * their warnings and audit annotations; the first denial is the answer.
+ * ValidatingAdmissionPolicies: for each binding that matches a request, its policy is evaluated once with
+ * each of its parameters. Policies, bindings and parameters come from the request's snapshot. All are
+ * evaluated, for their warnings and audit annotations; the first denial is the response.
  */
 #include "admission/attributes.h"
 #include "admission/match.h"

@@ -1,4 +1,7 @@
-/* Priority: what the class of a pod says becomes part of the pod; and there is one default class at most. */
+/*
+ * Priority admission: copies the values of a pod's PriorityClass into the pod, and allows at most one default
+ * class.
+ */
 #include "admission/admission.h"
 
 #include "context/guards.h"

@@ -1,7 +1,7 @@
 /*
- * Nobody grants more than they hold: a role may have only rules that its author has, and a binding only a
- * role whose rules the author has, unless they may "escalate" or "bind" (Kubernetes' RBAC: "Privilege
- * escalation prevention and bootstrapping").
+ * RBAC privilege escalation prevention: a role may contain only rules that its author holds, and a binding
+ * may refer only to a role whose rules the author holds, unless they may "escalate" or "bind" (Kubernetes'
+ * RBAC: "Privilege escalation prevention and bootstrapping").
  */
 #include "admission/admission.h"
 

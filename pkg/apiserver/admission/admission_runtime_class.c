@@ -1,4 +1,4 @@
-/* RuntimeClass: what the class of a pod costs, and where it can run, becomes part of the pod. */
+/* RuntimeClass admission: copies the overhead and scheduling constraints of a pod's class into the pod. */
 #include "admission/admission.h"
 
 #include "client/kube.h"

@@ -1,7 +1,7 @@
 /*
- * PodSecurity: the labels of a namespace say which of the Pod Security Standards its pods have to keep, and
- * which its users are to be warned of (kubernetes.io: "Pod Security Admission"). A template is only warned
- * of: it is its pods that are refused. The audit labels say what is noted in the audit log.
+ * PodSecurity admission: the labels of a namespace say which of the Pod Security Standards are enforced for
+ * its pods, and which cause warnings (kubernetes.io: "Pod Security Admission"). A pod template only gets a
+ * warning; its pods are rejected. The audit labels select what is recorded in the audit log.
  */
 #include "admission/admission.h"
 

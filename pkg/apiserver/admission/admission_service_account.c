@@ -1,6 +1,6 @@
 /*
- * ServiceAccount: each pod runs as one, and finds its token, the cluster's CA and its namespace in a
- * projected volume (KEP-1205).
+ * ServiceAccount admission: each pod runs as a service account, and gets its token, the cluster's CA and its
+ * namespace in a projected volume (KEP-1205).
  */
 #include "admission/admission.h"
 

@@ -1,7 +1,7 @@
 /*
- * PersistentVolumes and their claims: neither goes while it is used (StorageObjectInUseProtection), a claim
- * that names no class gets the default one (DefaultStorageClass), and asks for more only where its class
- * allows it (PersistentVolumeClaimResize).
+ * Admission of PersistentVolumes and their claims: neither is removed while in use
+ * (StorageObjectInUseProtection), a claim that names no class gets the default one (DefaultStorageClass), and
+ * it may be expanded only if its class allows that (PersistentVolumeClaimResize).
  */
 #include "admission/admission.h"
 

@@ -1,5 +1,7 @@
-/* PodTopologyLabels: a pod that has a node also has the labels that say where that is, so that its containers
- * can read them (KEP-4742). */
+/*
+ * PodTopologyLabels admission: a pod that is bound to a node gets the node's topology labels, so that its
+ * containers can read them (KEP-4742).
+ */
 #include "admission/admission.h"
 
 #include "object/registry.h"

@@ -1,6 +1,6 @@
 /*
- * Mutating webhooks, one after the other, and validating ones, all at once. They are asked by
- * context/external_call.h: these steps run again with each answer, and come one webhook further.
+ * Admission webhooks: mutating ones are called in sequence, validating ones in parallel. The calls go through
+ * context/external_call.h: these steps run again after each response, and get one webhook further.
  */
 #include "admission/attributes.h"
 #include "admission/match.h"

@@ -1,6 +1,7 @@
 /*
- * Addresses and ports of Services. What is taken is in the state (index terms "clusterIP" and "nodePort");
- * what is being taken is in a table of this process, so that two creates at once do not choose the same.
+ * Allocation of cluster IPs and node ports for Services. Allocated values are in the state (index terms
+ * "clusterIP" and "nodePort"). Pending allocations are in a table of this process, so that two concurrent
+ * creates do not choose the same value.
  */
 #ifndef KATENA_ADMISSION_ALLOCATE_H
 #define KATENA_ADMISSION_ALLOCATE_H

@@ -1,5 +1,7 @@
-/* The families and addresses of a Service. What is malformed, or a change of what stays, is left as it is for
- * validation to refuse. */
+/*
+ * Allocates the IP families and cluster IPs of a Service. Malformed values and changes of immutable ones are
+ * left as they are, for validation to reject.
+ */
 #include "admission/allocate.h"
 #include "context/external_call.h"
 #include "context/call.h"

@@ -1,4 +1,4 @@
-/* What a Service gets from the cluster: node ports, and addresses (allocate_address.c). */
+/* Allocates the node ports of a Service, and its cluster IPs (allocate_address.c). */
 #include "admission/allocate.h"
 #include "context/external_call.h"
 #include "context/call.h"

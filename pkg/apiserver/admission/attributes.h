@@ -1,6 +1,7 @@
 /*
- * A request as webhooks and policies see it. `object` is that of the step, and NULL for a deletion; `form` is
- * what match_rules has given. On the thread of the call; errors are in call->err.
+ * Admission attributes: a request as webhooks and policies see it. `object` is that of the admission step,
+ * and NULL for a deletion; `form` is the result of match_rules. On the request's thread; errors are in
+ * call->err.
  */
 #ifndef KATENA_ADMISSION_ATTRIBUTES_H
 #define KATENA_ADMISSION_ATTRIBUTES_H

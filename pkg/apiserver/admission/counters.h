@@ -1,9 +1,10 @@
 /*
- * What a written object takes of others (kind_rules.takes), as claims on their counters (state/counter.h).
+ * Resource accounting: what a written object consumes of other objects (kind_rules.takes), as claims on their
+ * counters (state/counter.h).
  *
- * A claim that is new or larger carries a limit, which the chain keeps: of two writes that both saw the last
- * unit free, on whichever nodes, one is stale and is handled again. Objects that an earlier program wrote
- * take without a claim. The limit is less by that, so nothing has to be written anew at an upgrade.
+ * A new or larger claim carries a limit, which the chain enforces: of two writes that both saw the last unit
+ * free, on whichever nodes, one is stale and is retried. Objects that an earlier release wrote consume
+ * without a claim. The limit is reduced by that amount, so an upgrade has to rewrite nothing.
  */
 #ifndef KATENA_ADMISSION_COUNTERS_H
 #define KATENA_ADMISSION_COUNTERS_H

@@ -1,6 +1,6 @@
 /*
- * What no two objects of a kind may have (kind_rules.has_alone), as claims of 1 with the limit 1 on a counter
- * that is named after the kind; see counters.h.
+ * Uniqueness constraints: values that no two objects of a kind may share (kind_rules.has_alone), as claims of
+ * 1 with the limit 1 on a counter that is named after the kind; see counters.h.
  */
 #include "admission/counters.h"
 

@@ -1,4 +1,4 @@
-/* The admission of Jobs. In the thread of the call. */
+/* Admission of Jobs. On the request's thread. */
 #ifndef KATENA_ADMISSION_JOBS_H
 #define KATENA_ADMISSION_JOBS_H
 

@@ -1,12 +1,12 @@
 /*
- * Who may let nodes join. A join token is worth the cluster's keys, so it takes more than the right to write
- * its Secret: the verb "post" on JOIN_TOKENS_PATH. Whoever writes the Secret is asked for that right, and the
- * node that accepts the write adds its approval: a keyed hash over the Secret's uid and all that the token is
- * good for (pki/join_secret.h). So a copy of a deleted token's Secret holds only if somebody with the right
- * made it.
+ * Authorization of join tokens. A join token gives access to the cluster's keys, so it requires more than
+ * permission to write its Secret: the verb "post" on JOIN_TOKENS_PATH. The Secret's writer is checked for
+ * that permission, and the node that accepts the write adds its approval: a keyed hash over the Secret's uid
+ * and everything that the token allows (pki/join_secret.h). So a copy of a deleted token's Secret is valid
+ * only if a user with that permission created it.
  *
- * A node of the first release adds no approval. Where there is none, the right of whoever wrote the Secret
- * last counts, for as long as the chain keeps that transaction.
+ * A node of 0.1.0 adds no approval. Without one, the permission of the Secret's last writer counts, for as
+ * long as the chain retains that transaction.
  */
 #include "admission/join_approval.h"
 

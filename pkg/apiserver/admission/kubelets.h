@@ -1,7 +1,7 @@
 /*
- * Kubelets that come from outside (system:node:NAME in system:nodes) are confined to their own node, as by
- * Kubernetes' Node authorizer and NodeRestriction: the role of their group is that of the nodes' own
- * kubelets, which read every Secret. kubelets_scope.c has which objects they reach, kubelets_writes.c what
+ * Node authorization: external kubelets (system:node:NAME in system:nodes) are confined to their own node, as
+ * by Kubernetes' Node authorizer and NodeRestriction. Their group has the same role as the built-in kubelets,
+ * which read every Secret. kubelets_scope.c decides which objects they may access, kubelets_writes.c what
  * they may write there. Any thread.
  */
 #ifndef KATENA_ADMISSION_KUBELETS_H

@@ -1,4 +1,4 @@
-/* What the LimitRanges of a namespace make of a new pod or claim: defaults first, a refusal later. Pure. */
+/* Applies the LimitRanges of a namespace to a new pod or claim: defaults first, validation later. Pure. */
 #ifndef KATENA_ADMISSION_LIMITS_H
 #define KATENA_ADMISSION_LIMITS_H
 

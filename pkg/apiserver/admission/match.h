@@ -1,6 +1,6 @@
 /*
- * Which requests a webhook or a policy is for. `object` is that of the step, and NULL for a deletion. On the
- * thread of the call.
+ * Matches requests against the rules of a webhook or a policy. `object` is that of the admission step, and
+ * NULL for a deletion. On the request's thread.
  */
 #ifndef KATENA_ADMISSION_MATCH_H
 #define KATENA_ADMISSION_MATCH_H

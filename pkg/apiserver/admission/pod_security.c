@@ -1,9 +1,9 @@
 /*
  * See pod_security.h.
  *
- * A rule looks at the security contexts of the pod and of its containers, or at the spec itself, and notes in
- * an offence who breaks it and by which values. From that it words the detail; the table at the end has the
- * order.
+ * A rule checks the security contexts of the pod and of its containers, or the spec itself, and records in an
+ * offence who violates it and with which values. The detail message is built from that. The table at the end
+ * defines the order of the rules.
  */
 #include "admission/pod_security.h"
 

@@ -1,9 +1,9 @@
 /*
- * The Pod Security Standards of Kubernetes: what a pod may ask of the node that runs it, at the levels
- * "baseline" (nothing that is known to lead out of the pod) and "restricted" (hardened). Pure.
+ * The Pod Security Standards of Kubernetes: what a pod may request from its node, at the levels "baseline"
+ * (no known way to escape from the pod) and "restricted" (hardened). Pure.
  *
- * The rules are those of the newest version of the standards, whichever version a namespace names. Pods with
- * hostUsers=false get no relief, since not every node can give them a user namespace.
+ * The rules are those of the newest version of the standards, whichever version a namespace names. They are
+ * not relaxed for pods with hostUsers=false, since not every node can give them a user namespace.
  */
 #ifndef KATENA_ADMISSION_POD_SECURITY_H
 #define KATENA_ADMISSION_POD_SECURITY_H

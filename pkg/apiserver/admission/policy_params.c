@@ -1,6 +1,6 @@
 /*
- * Finds parameters, and sees to who may name them: a message can quote them, so whoever writes a policy or a
- * binding must be allowed to read them.
+ * Looks up the parameters of admission policies, and checks who may refer to them: a message can quote them,
+ * so the author of a policy or a binding must be allowed to read them.
  */
 #include "admission/policy_params.h"
 

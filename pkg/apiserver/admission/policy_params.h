@@ -1,4 +1,4 @@
-/* The parameters of admission policies. On the thread of the call; errors are in call->err. */
+/* The parameters of admission policies. On the request's thread; errors are in call->err. */
 #ifndef KATENA_ADMISSION_POLICY_PARAMS_H
 #define KATENA_ADMISSION_POLICY_PARAMS_H
 

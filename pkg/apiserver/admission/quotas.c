@@ -1,14 +1,14 @@
 /*
- * ResourceQuotas: what is written takes something of them, in the same transaction.
+ * ResourceQuota admission: a write is charged to the quotas in the same transaction.
  *
- * That consumes the version of the quota that it was decided on. So of two writes that both see the last free
- * unit, on whichever nodes, one is stale and is handled again; and the controller, which names the version
- * that it counted for, never overlooks an object.
+ * The transaction consumes the version of the quota that it was checked against. So of two writes that both
+ * see the last free unit, on whichever nodes, one is stale and is retried; and the quota controller, which
+ * names the version that it counted for, never misses an object.
  *
- * Many writes at once would have to wait for each other's block. So a node remembers what its writes that are
- * on their way will make of the quotas of a namespace, and decides the next one on that: they form a *line*,
- * each names the one before it as its input, and a block takes them all. When one does not hold, those behind
- * it are stale, and the next one begins a new line from what the store has.
+ * Concurrent writes would have to wait for each other's block. So a node remembers the usage that its pending
+ * writes will leave in the quotas of a namespace, and checks the next write against that. They form a *line*:
+ * each names the previous one as its input, and one block takes them all. When one is invalid, those after it
+ * are stale, and the next write begins a new line from the stored state.
  */
 #include "context/call.h"
 

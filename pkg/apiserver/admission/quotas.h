@@ -1,6 +1,4 @@
-/*
- * What is written takes something of ResourceQuotas, in the same transaction. Any thread.
- */
+/* ResourceQuota admission: a write is charged to the quotas in the same transaction. Any thread. */
 #ifndef KATENA_ADMISSION_QUOTAS_H
 #define KATENA_ADMISSION_QUOTAS_H
 

@@ -1,4 +1,4 @@
-/* For how long a pod that says nothing else tolerates a node that is not ready, or unreachable. */
+/* Default toleration seconds: how long a pod tolerates a node that is not ready, or unreachable. */
 #ifndef KATENA_ADMISSION_TOLERATIONS_H
 #define KATENA_ADMISSION_TOLERATIONS_H
 

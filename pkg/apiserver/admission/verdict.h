@@ -1,4 +1,7 @@
-/* What an admission webhook says: the response of an AdmissionReview, which a stranger has written. Pure. */
+/*
+ * Parses the verdict of an admission webhook: the response of an AdmissionReview, which is untrusted input.
+ * Pure.
+ */
 #ifndef KATENA_ADMISSION_VERDICT_H
 #define KATENA_ADMISSION_VERDICT_H
 

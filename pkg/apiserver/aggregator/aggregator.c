@@ -1,4 +1,4 @@
-/* See aggregator.h: the thread, and what it knows of each server. */
+/* See aggregator.h: the thread, and its state for each aggregated API server. */
 #include "aggregator/aggregator_internal.h"
 
 #include "base/clock.h"

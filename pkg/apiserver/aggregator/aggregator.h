@@ -1,9 +1,11 @@
 /*
- * API groups that other servers serve: APIServices (docs/reference/aggregation.md).
+ * API aggregation: API groups that other servers serve, registered by APIServices
+ * (docs/reference/aggregation.md).
  *
- * Each node asks these servers what they serve, for its own discovery. One node writes down what it found,
- * lists the groups of the API itself, and publishes by what such servers recognize the API. Requests are
- * passed on by the edge (http/proxy/http_aggregate.c). Without such servers nothing runs.
+ * Each node fetches these servers' resource lists for its own discovery. One node records the result,
+ * registers the API server's own groups, and publishes the configuration with which such servers authenticate
+ * the API server. The HTTP layer proxies the requests (http/proxy/http_aggregate.c). Without such servers
+ * nothing runs.
  *
  * Threads: any.
  */

@@ -1,4 +1,7 @@
-/* The ties of the objects that another server has (client/other_servers.h). */
+/*
+ * Lists the objects of an aggregated API server, reduced to their ownership and deletion metadata ("ties" in
+ * client/other_servers.h).
+ */
 #include "aggregator/aggregator_internal.h"
 
 #include "base/mem.h"

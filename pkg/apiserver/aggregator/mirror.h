@@ -1,6 +1,7 @@
 /*
- * The ties of all objects of one resource of another server (client/other_servers.h), kept up to date by a
- * thread that lists and watches. After any failure it lists again, and tells the difference.
+ * A metadata cache of all objects of one resource of an aggregated API server ("ties" in
+ * client/other_servers.h), kept up to date by a thread that lists and watches. After any failure it lists
+ * again, and reports the difference.
  *
  * Threads: any; start, stop and free by one at a time.
  */

@@ -1,4 +1,4 @@
-/* What other servers have in a namespace that is being deleted. */
+/* Deletes the objects that aggregated API servers have in a terminating namespace. */
 #include "aggregator/aggregator_internal.h"
 
 #include "base/mem.h"

@@ -1,9 +1,9 @@
 /*
- * What other servers offer, put into the documents of discovery. Pure.
+ * Merges the resources of aggregated API servers into the discovery documents. Pure.
  *
  * An offer is {"spec": of its APIService, "resources": of its APIResourceList}; without resources the server
- * is not available. It takes the place of what the API itself has of that group version. Groups and
- * versions stand where their priorities say.
+ * is unavailable. It replaces the API server's own entry for that group version. Groups and versions are
+ * ordered by their priorities.
  */
 #ifndef KATENA_AGGREGATOR_OFFERS_H
 #define KATENA_AGGREGATOR_OFFERS_H

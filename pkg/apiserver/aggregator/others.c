@@ -1,4 +1,4 @@
-/* client/other_servers.h: which resources are mirrored, and requests for their objects. */
+/* Implements client/other_servers.h: which resources are mirrored, and requests for their objects. */
 #include "aggregator/mirror.h"
 
 #include "base/clock.h"

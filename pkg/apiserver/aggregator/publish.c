@@ -1,4 +1,4 @@
-/* What the aggregator writes. */
+/* The aggregator's writes: local APIServices, the authentication configuration, and APIService conditions. */
 #include "aggregator/aggregator_internal.h"
 
 #include "base/clock.h"

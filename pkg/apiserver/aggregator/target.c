@@ -1,4 +1,4 @@
-/* Reaching the server of an APIService. */
+/* Connects to the server of an APIService. */
 #include "aggregator/aggregator_internal.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * The audit log of a node: one Event of audit.k8s.io/v1 in each line. A file that is full gets the time into
- * its name (audit-2026-01-02T03-04-05.000.log), and the oldest of those go. Any thread.
+ * The audit log of a node: one Event of audit.k8s.io/v1 per line. A full file is rotated to a name with the
+ * time (audit-2026-01-02T03-04-05.000.log), and the oldest rotated files are deleted. Any thread.
  */
 #ifndef KATENA_AUDIT_AUDIT_H
 #define KATENA_AUDIT_AUDIT_H

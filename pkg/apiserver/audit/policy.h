@@ -1,4 +1,4 @@
-/* A Policy of audit.k8s.io/v1: what is recorded of which request. Pure. */
+/* The audit policy (a Policy of audit.k8s.io/v1): what is recorded for which request. Pure. */
 #ifndef KATENA_AUDIT_POLICY_H
 #define KATENA_AUDIT_POLICY_H
 

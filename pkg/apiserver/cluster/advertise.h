@@ -1,10 +1,11 @@
 /*
- * Where pods reach the API: the endpoints of the kubernetes Service. A start of this node puts its address
- * there (bootstrap.c); this keeps them right from then on, by a thread that sleeps while nothing changes:
+ * The endpoint reconciler of the kubernetes Service, through which pods reach the API. A node adds its
+ * address at startup (bootstrap.c). From then on a thread, which sleeps while nothing changes, keeps the
+ * endpoints correct:
  *
- *   - Each node sees to its own address, which the other side of a cut may have taken out.
- *   - What belongs to a node that is gone for some seconds is taken out by one of those that are left; so on
- *     each side of a cut, pods find the API.
+ *   - Each node restores its own address, which the other side of a partition may have removed.
+ *   - The address of a node that has been unreachable for some seconds is removed by one of the remaining
+ *     nodes, so pods find the API on each side of a partition.
  */
 #ifndef KATENA_CLUSTER_ADVERTISE_H
 #define KATENA_CLUSTER_ADVERTISE_H

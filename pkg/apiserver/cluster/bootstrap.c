@@ -1,9 +1,9 @@
 /*
- * What every cluster begins with: its namespaces, the built-in roles (api/bootstrap, compiled in),
- * priority classes, a class for storage, and the Services of the API itself and of the cluster's DNS. Each
- * start makes what is missing and changes nothing that is there, so an idle restart writes nothing.
+ * Creates the bootstrap objects of a cluster: its namespaces, the built-in roles (api/bootstrap, compiled
+ * in), priority classes, a StorageClass, and the Services of the API and of the cluster's DNS. Each start
+ * creates what is missing and changes nothing that exists, so an idle restart writes nothing.
  *
- * A first start writes more than a hundred objects, several at once, so that they share blocks.
+ * The first start writes more than a hundred objects, several at once, so that they share blocks.
  */
 #include "context/call.h"
 #include "cluster/endpoints.h"

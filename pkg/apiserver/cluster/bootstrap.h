@@ -1,6 +1,6 @@
 /*
- * What every cluster has: namespaces, built-in roles, the Service of the API. Written at a start, where
- * missing.
+ * The bootstrap objects of every cluster: namespaces, built-in roles, the Service of the API. Missing ones
+ * are created at startup.
  */
 #ifndef KATENA_CLUSTER_BOOTSTRAP_H
 #define KATENA_CLUSTER_BOOTSTRAP_H

@@ -1,11 +1,11 @@
 /*
- * The endpoints of the kubernetes Service: where pods reach the API. Each node puts its own address there, in
- * the Endpoints "kubernetes" and in an EndpointSlice.
+ * The endpoints of the kubernetes Service, through which pods reach the API. Each node adds its own address
+ * to the Endpoints "kubernetes" and to an EndpointSlice.
  *
- * A subset of Endpoints, and a whole EndpointSlice, has one port for all its addresses. Nodes whose APIs have
- * another port have a list of their own: a further subset, and the slice "kubernetes-PORT". The slice
- * "kubernetes" is whose port it has, for as long as anybody is in it: a node that knows nothing of further
- * slices sees only this one, and only the addresses with its own port, and rests when it is among them.
+ * A subset of Endpoints, and a whole EndpointSlice, has one port for all its addresses. Nodes whose APIs use
+ * another port get their own list: a further subset, and the slice "kubernetes-PORT". The slice "kubernetes"
+ * keeps its port for as long as it has any address: a node that does not know of further slices reads only
+ * this one, and only the addresses with its own port, and writes nothing when it is among them.
  */
 #ifndef KATENA_CLUSTER_ENDPOINTS_H
 #define KATENA_CLUSTER_ENDPOINTS_H

@@ -1,4 +1,4 @@
-/* Which addresses belong into which list of endpoints. See endpoints.h. Pure. */
+/* Decides which addresses belong in which list of endpoints. See endpoints.h. Pure. */
 #include "cluster/endpoints.h"
 
 #include "codec/json.h"

@@ -1,4 +1,4 @@
-/* Taking out a node that is gone for good, also where its own vote is the one that a quorum lacks. */
+/* Forced removal of a permanently lost node, even if its own vote is the one that a quorum lacks. */
 #ifndef KATENA_CLUSTER_FORCED_REMOVAL_H
 #define KATENA_CLUSTER_FORCED_REMOVAL_H
 

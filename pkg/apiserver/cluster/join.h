@@ -1,16 +1,16 @@
 /*
- * Joining, in what two nodes say to each other. The one that joins:
+ * The join protocol between two nodes. The joining node sends:
  *
- *     GET  /katena/v1/ca      the cluster's CA (PEM), from whomever: compared with the hash in the token
- *     GET  /katena/v1/join    {"version":1,"challenge":"64 hex digits"}: from here on over TLS by that CA
- *     POST /katena/v1/join    join_request: who it is, its token, and a signature by its node key
+ *     GET  /katena/v1/ca      the cluster's CA (PEM), unverified: compared with the hash in the token
+ *     GET  /katena/v1/join    {"version":1,"challenge":"64 hex digits"}: from here on TLS verified by that CA
+ *     POST /katena/v1/join    join_request: its identity, its token, and a signature by its node key
  *
- * and is answered with join_answer: everything that makes it a node of the cluster. The first two need no
- * authentication, the third is authenticated by the token in it. The signature covers the challenge, the
- * token's id, and name, key and addresses, so that nobody registers a key that is not theirs.
+ * The response is join_answer: everything that it needs to be a node of the cluster. The first two requests
+ * need no authentication, the third is authenticated by the token in it. The signature covers the challenge,
+ * the token's id, and name, key and addresses, so that nobody registers a key that is not theirs.
  *
- * This file has the two messages and their JSON; it does no I/O. What the admitting node checks is in
- * join_admit.c, what the joining node does in pkg/node.
+ * This file has the two messages and their JSON; it does no I/O. The admitting node's checks are in
+ * join_admit.c, the joining node's steps in pkg/node.
  */
 #ifndef KATENA_CLUSTER_JOIN_H
 #define KATENA_CLUSTER_JOIN_H

@@ -1,4 +1,4 @@
-/* The admitting side of joining: what a request to join is checked against, and what it is answered with. */
+/* The server side of the join protocol: validates a join request, and builds the response. */
 #ifndef KATENA_CLUSTER_JOIN_ADMIT_H
 #define KATENA_CLUSTER_JOIN_ADMIT_H
 

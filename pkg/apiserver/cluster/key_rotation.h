@@ -1,8 +1,8 @@
 /*
- * A new key for Secrets while requests go on: every node keeps it, then every node seals with it, then each
- * Secret is written again. Wherever that is broken off, every node can read everything.
+ * Online rotation of the key for encryption at rest: every node stores the new key, then every node encrypts
+ * with it, then each Secret is rewritten. Wherever that is interrupted, every node can read everything.
  *
- * The key goes from node to node and never through the chain, which the old key opens.
+ * The key is sent from node to node and never through the chain, which the old key can decrypt.
  */
 #ifndef KATENA_CLUSTER_KEY_ROTATION_H
 #define KATENA_CLUSTER_KEY_ROTATION_H

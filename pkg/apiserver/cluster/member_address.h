@@ -1,4 +1,4 @@
-/* Where to ask a member that runs no pods, and so has no Node that would say it. Any thread. */
+/* Finds the address of a member that runs no pods, and so has no Node object with its address. Any thread. */
 #ifndef KATENA_CLUSTER_MEMBER_ADDRESS_H
 #define KATENA_CLUSTER_MEMBER_ADDRESS_H
 

@@ -1,4 +1,6 @@
-/* See nodes.h. The chain says who belongs to the cluster, the ledger who acts, the peer manager who is there.
+/*
+ * See nodes.h. Membership comes from the chain, voting status from the ledger, and reachability from the peer
+ * manager.
  */
 #include "cluster/nodes.h"
 

@@ -1,4 +1,7 @@
-/* The nodes of the cluster, their part in the chain, and how they look from here: for people and metrics. */
+/*
+ * The status of the cluster's nodes, for users and metrics: their role in the chain, and their state as this
+ * node sees it.
+ */
 #ifndef KATENA_CLUSTER_NODES_H
 #define KATENA_CLUSTER_NODES_H
 

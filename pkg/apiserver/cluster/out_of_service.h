@@ -1,4 +1,4 @@
-/* A node that runs is not out of service: it removes that taint from its Node, and records a Conflict. */
+/* A running node removes the out-of-service taint from its own Node, and records a Conflict. */
 #ifndef KATENA_CLUSTER_OUT_OF_SERVICE_H
 #define KATENA_CLUSTER_OUT_OF_SERVICE_H
 

@@ -1,8 +1,8 @@
 /*
- * What a node does for its view of a partition (context/partition_state.h) that may block: it probes the
- * witness, publishes its gateway, notices when it has caught up after a partition, saves its record, and
- * drops its own out-of-service taint. Its thread starts when there is a second member, and sleeps while
- * nothing changes.
+ * The blocking work behind a node's partition state (context/partition_state.h): it probes the witness,
+ * publishes its gateway, detects when it has caught up after a partition, saves its record, and removes its
+ * own out-of-service taint. Its thread starts when there is a second member, and sleeps while nothing
+ * changes.
  */
 #ifndef KATENA_CLUSTER_PARTITION_AGENT_H
 #define KATENA_CLUSTER_PARTITION_AGENT_H

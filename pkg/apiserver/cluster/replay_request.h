@@ -1,7 +1,7 @@
 /*
- * POST /katena/v1/tx?action=replay, with {"node": NAME, "transactions": [base64 of an encoding, …]}. A clone
- * sends it to any member, which passes it on to the node of that name: orphans are replayed by their signer
- * (ledger/handover.h).
+ * POST /katena/v1/tx?action=replay, with {"node": NAME, "transactions": [base64 of an encoding, …]}. A cloned
+ * node sends it to any member, which forwards it to the node of that name: rolled-back transactions (orphans)
+ * are replayed by their signer (ledger/handover.h).
  */
 #ifndef KATENA_CLUSTER_REPLAY_REQUEST_H
 #define KATENA_CLUSTER_REPLAY_REQUEST_H

@@ -1,5 +1,7 @@
-/* Programs of different versions in one cluster: who can what, and the end of an upgrade
- * (validator/upgrade.h). */
+/*
+ * Version skew in a cluster: what each node's release supports, and finishing an upgrade
+ * (validator/upgrade.h).
+ */
 #ifndef KATENA_CLUSTER_UPGRADE_H
 #define KATENA_CLUSTER_UPGRADE_H
 

@@ -1,4 +1,4 @@
-/* When the answers of a witness make a half the majority. Pure; times are monotonic. */
+/* Decides when the responses of a witness make half of the nodes the majority. Pure; times are monotonic. */
 #ifndef KATENA_CLUSTER_WITNESS_PLAN_H
 #define KATENA_CLUSTER_WITNESS_PLAN_H
 

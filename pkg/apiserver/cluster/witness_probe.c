@@ -1,4 +1,4 @@
-/* See witness_probe.h. Each probe has sockets of its own, so that no earlier answer counts. */
+/* See witness_probe.h. Each probe uses new sockets, so that a response to an earlier one does not count. */
 #include "cluster/witness_probe.h"
 
 #include "base/clock.h"

@@ -1,4 +1,6 @@
-/* Asks whether a witness is there (docs/concepts/partitions.md), and finds the default one. Any thread. */
+/*
+ * Probes whether a witness is reachable (docs/concepts/partitions.md), and finds the default one. Any thread.
+ */
 #ifndef KATENA_CLUSTER_WITNESS_PROBE_H
 #define KATENA_CLUSTER_WITNESS_PROBE_H
 

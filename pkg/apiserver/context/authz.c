@@ -1,4 +1,4 @@
-/* Authorization: RBAC over the policy of the current head, and the words of a refusal. */
+/* Authorization: RBAC with the policy at the current head, and the messages for denied requests. */
 #include "context/call.h"
 
 #include "base/mem.h"

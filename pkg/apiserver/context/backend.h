@@ -1,5 +1,7 @@
-/* Where the API reaches a Service: at one of its endpoints, so that a node needs no service proxy for that.
- * Any thread. */
+/*
+ * Resolves a Service to one of its endpoints, so that the API server reaches it without a service proxy. Any
+ * thread.
+ */
 #ifndef KATENA_CONTEXT_BACKEND_H
 #define KATENA_CONTEXT_BACKEND_H
 

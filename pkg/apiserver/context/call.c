@@ -1,4 +1,4 @@
-/* One call: what it reads, how it fails, how it answers. */
+/* The request context (call.h): reads, errors and responses. */
 #include "context/call.h"
 
 #include "base/mem.h"

@@ -1,16 +1,17 @@
 /*
- * One call in progress, from its request to its answer: what it reads, how it fails, how it answers.
+ * The request context (a "call"): the state of one request while it is handled, with its reads, errors and
+ * response.
  *
- * A call takes one path: api_handle authorizes it and picks the verb's function, which reads under one
- * snapshot, decides, and ends in exactly one of
+ * Every request takes the same path: api_handle authorizes it and picks the verb's function, which reads from
+ * one snapshot, decides, and ends in exactly one of
  *
- *     a negative return with call->err set       api_handle answers with a Status
- *     ERR_WAITS (external_call.h)                           api_handle has it wait, and the request comes
- * again call_reply_*(call, …) and return 0          answered call_commit(call, …) and return 0 handed to the
- * ledger, answered when the block is durable
+ *     a negative return with call->err set    api_handle responds with a Status
+ *     ERR_WAITS (external_call.h)             api_handle suspends the request, and handles it again later
+ *     call_reply_*(call, …) and return 0      the response is complete
+ *     call_commit(call, …) and return 0       submitted to the ledger; responds when the block is durable
  *
- * After the last two the call is gone. Until then it belongs to the thread that called api_handle; its end
- * after call_commit runs on the ledger's thread.
+ * After the last two the context is gone. Until then it belongs to the thread that called api_handle; its
+ * completion after call_commit runs on the ledger's thread.
  */
 #ifndef KATENA_CONTEXT_CALL_H
 #define KATENA_CONTEXT_CALL_H

@@ -1,10 +1,9 @@
 /*
- * Objects that many requests consult, such as the configurations of webhooks: parsed and compiled once for
- * each version. Who asks gets just those of his snapshot, so one holds from the moment at which its write is
- * answered, and after a switch of chains there is nothing to follow. Where there are none, that costs one
- * look into the store.
+ * A cache of objects that many requests consult, such as webhook configurations: each version is parsed and
+ * compiled once. A caller gets exactly those of its snapshot, so an object takes effect as soon as its write
+ * is acknowledged, and a reorg needs no invalidation. If there are none, the cost is one lookup in the store.
  *
- * Threads: any. A set never changes, and neither may what it has.
+ * Threads: any. A set is immutable, and its contents must not be changed either.
  */
 #ifndef KATENA_CONTEXT_COMPILED_H
 #define KATENA_CONTEXT_COMPILED_H

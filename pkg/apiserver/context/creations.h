@@ -1,6 +1,6 @@
 /*
- * Which objects were created in the blocks that are not final, and which members must have those blocks. The
- * blocks are read when somebody asks, each once, so this costs nothing until then and needs no storage.
+ * Tracks which objects were created in blocks that are not final, and which members are known to have those
+ * blocks. The blocks are read on demand, each once, so this costs nothing until then and needs no storage.
  * Any thread.
  */
 #ifndef KATENA_CONTEXT_CREATIONS_H

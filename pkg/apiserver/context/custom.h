@@ -1,9 +1,9 @@
 /*
- * Custom objects between the store and a request. An object is stored in the version that was for storage
- * when it was written, as the schema of that time had it. A request has it in the version that it names,
- * pruned by the schema of now; defaults are those of the stored version, and in a write those of both. The
- * node's own components read what is stored: they look at metadata, and must not depend on a webhook to do
- * so.
+ * Converts custom resources between the store and a request. An object is stored in the version that was the
+ * storage version when it was written, under the schema of that time. A request gets it in the version that
+ * it names, pruned by the current schema; defaults are those of the stored version, and in a write those of
+ * both. The node's own components read the stored form: they use metadata, and must not depend on a webhook
+ * for that.
  */
 #ifndef KATENA_CONTEXT_CUSTOM_H
 #define KATENA_CONTEXT_CUSTOM_H

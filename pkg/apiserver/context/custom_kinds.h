@@ -1,11 +1,11 @@
 /*
- * Keeps the kinds of a server those that the chain defines. A block that changes a CustomResourceDefinition,
- * and a switch of chains, wake a thread, which reads the definitions that changed and publishes a set.
+ * Keeps the served kinds in sync with the CustomResourceDefinitions in the chain. A block that changes a
+ * definition, or a reorg, wakes a thread, which reads the changed definitions and publishes a kind set.
  *
- * Objects may outlive their definition: its finalizer was taken away, or they were made on the other side of
- * a partition. Hidden kinds stand in for it, so that they still go with their namespaces and owners. They do
- * so for a while after every deletion, too: the garbage collector takes nothing for gone whose kind it does
- * not know.
+ * Objects may outlive their definition: its finalizer was removed, or they were created on the other side of
+ * a partition. Hidden kinds stand in for it, so that they are still deleted with their namespaces and owners.
+ * Hidden kinds also exist for a while after every deletion: the garbage collector does not treat an object as
+ * deleted if it does not know its kind.
  */
 #ifndef KATENA_CONTEXT_CUSTOM_KINDS_H
 #define KATENA_CONTEXT_CUSTOM_KINDS_H

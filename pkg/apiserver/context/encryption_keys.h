@@ -1,8 +1,9 @@
 /*
- * The keys that seal Secrets: the cluster's first one (pki.h), and those that it has taken since, which lie
- * in pki/seal-later.json as {"keys": [HEX], "inUse": HEX}. One seals; all open, since history has them all.
+ * The keys for encryption at rest of Secrets: the cluster's first one (pki.h), and later ones, which are
+ * stored in pki/seal-later.json as {"keys": [HEX], "inUse": HEX}. One key encrypts; all decrypt, since the
+ * history has data of each.
  *
- * Any thread. Reading takes no lock, and a key stays in its place for as long as the whole.
+ * Any thread. Reading takes no lock, and a key stays at its address for the lifetime of the set.
  */
 #ifndef KATENA_CONTEXT_ENCRYPTION_KEYS_H
 #define KATENA_CONTEXT_ENCRYPTION_KEYS_H

@@ -1,16 +1,16 @@
 /*
- * A request that waits for somebody outside.
+ * External calls: suspends a request while it waits for the response of an external server.
  *
- * Whoever needs an answer asks for it. The first time there is none: he returns ERR_WAITS like any error, the
- * call ends, and the questions go out. The request holds no thread, snapshot or address meanwhile. When all
- * are answered it is handled again from the start, as after a lost race, and the same question finds its
- * answer. If the object has become another one, so has the question: nothing is stored on an answer about
- * something else.
+ * A step that needs a response asks for it. The first time there is none: the step returns ERR_WAITS like any
+ * error, the request context ends, and the calls are sent. The request holds no thread, snapshot or address
+ * meanwhile. When all have returned, it is handled again from the start, as after a lost race, and the same
+ * call finds its response. If the object has changed, so has the call: nothing is stored based on a response
+ * about a different object.
  *
- * So a request has to come to the same object each time. Its time, call->now_us, stands still once it has
- * asked, and what is left to chance is drawn once (request->drawn).
+ * So a request must produce the same object each time. Its time, call->now_us, is frozen after its first
+ * external call, and random values are drawn once (request->drawn).
  *
- * Threads: that of the call.
+ * Threads: the request's.
  */
 #ifndef KATENA_CONTEXT_EXTERNAL_CALL_H
 #define KATENA_CONTEXT_EXTERNAL_CALL_H

@@ -1,13 +1,13 @@
 /*
- * The guards of a request are the other objects that decide about it: the binding and role that allow it,
- * the definition of its kind, and all that admission reads. A switch of branches may have undone changes of
- * them that clients have seen, and that are on their way back (docs/internals/requests.md).
+ * Request dependencies ("guards"): the other objects that decide a request's outcome. These are the binding
+ * and role that allow it, the definition of its kind, and all that admission reads. A reorg may have rolled
+ * back changes of them that clients have seen, and that wait for replay (docs/internals/requests.md).
  *
- * Whoever reads such an object notes it here. If it is displaced, the call fails at its next call_check_left,
- * and api_handle has the request wait for that object (watch/await.h).
+ * Code that reads such an object records it here. If it waits for replay (is "displaced"), the request fails
+ * at its next call_check_left, and api_handle makes it wait for that object (watch/await.h).
  *
- * Only calls of outside clients are concerned, so the merge never waits for itself. Threads: that of the
- * call.
+ * This applies only to requests of external clients, so the merge never waits for itself. Threads: the
+ * request's.
  */
 #ifndef KATENA_CONTEXT_GUARDS_H
 #define KATENA_CONTEXT_GUARDS_H

@@ -1,4 +1,4 @@
-/* See node_events.h. The lock is held during the calls: that makes removal wait for them. */
+/* See node_events.h. The lock is held while listeners run, so removing one waits for them. */
 #include "context/node_events.h"
 
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /*
- * What the ledger tells about the other nodes and about orphans, passed on to everyone in the API who asked.
- * The API server subscribes to the ledger once. Listeners are called on the thread that has the core, so they
- * must only wake somebody.
+ * Distributes the ledger's notifications about other nodes and about rolled-back transactions (orphans) to
+ * listeners in the API server, which subscribes to the ledger once. Listeners are called on the thread that
+ * runs the consensus core, so they must only wake another thread.
  */
 #ifndef KATENA_CONTEXT_NODE_EVENTS_H
 #define KATENA_CONTEXT_NODE_EVENTS_H

@@ -1,9 +1,9 @@
 /*
- * The bytes of objects: the canonical text that goes into the chain, the resourceVersion that is put into it
- * when it is read, and the sealing of Secrets.
+ * Object serialization: the canonical text that is stored in the chain, the resourceVersion that is inserted
+ * when it is read, and the encryption at rest of Secrets.
  *
- * The writer is our own, since every write and every event passes through it and jansson's callback per token
- * costs several times as much.
+ * The JSON writer is our own, since every write and every event passes through it and jansson's callback per
+ * token costs several times as much.
  */
 #include "context/call.h"
 

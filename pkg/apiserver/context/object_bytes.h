@@ -1,6 +1,6 @@
 /*
- * Objects as the chain holds them: canonical text, sealed for some kinds, with a placeholder for the version.
- * Any thread.
+ * The storage encoding of objects in the chain: canonical text, encrypted at rest for some kinds, with a
+ * placeholder for the resourceVersion. Any thread.
  */
 #ifndef KATENA_CONTEXT_OBJECT_BYTES_H
 #define KATENA_CONTEXT_OBJECT_BYTES_H

@@ -1,6 +1,6 @@
 /*
- * Looking into an object's canonical text without parsing it. The text is our own (object_bytes.c): compact,
- * valid JSON; the scanner stays inside it even if it were not.
+ * Scans an object's canonical text without parsing it. The text is our own (object_bytes.c): compact, valid
+ * JSON. The scanner stays within bounds even if it is not.
  */
 #include "context/call.h"
 

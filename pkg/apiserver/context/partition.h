@@ -1,4 +1,4 @@
-/* The calls of client/partition.h, for the API itself. Any thread; none blocks. */
+/* The functions of client/partition.h, for the API server itself. Any thread; none blocks. */
 #ifndef KATENA_CONTEXT_PARTITION_H
 #define KATENA_CONTEXT_PARTITION_H
 

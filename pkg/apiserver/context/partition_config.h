@@ -1,5 +1,5 @@
 /*
- * What the chain has about partitions (docs/internals/chain-format.md, section 11): the cluster's policy and
+ * The partition settings in the chain (docs/internals/chain-format.md, section 11): the cluster's policy and
  * witness, the labels of namespaces, and the members with their gateways. Any thread.
  */
 #ifndef KATENA_CONTEXT_PARTITION_CONFIG_H

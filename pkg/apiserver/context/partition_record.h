@@ -1,5 +1,5 @@
 /*
- * What a node has to know of a partition after a restart, in <data-dir>/partition.json
+ * The partition state that a node keeps across restarts, in <data-dir>/partition.json
  * (docs/internals/replay.md, "Sides of a partition"). Any thread.
  */
 #ifndef KATENA_CONTEXT_PARTITION_RECORD_H

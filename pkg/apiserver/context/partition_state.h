@@ -1,6 +1,7 @@
 /*
- * What the views of context/partition.h are made from, for the parts of the API that start, feed and report
- * them. Callbacks of the ledger keep it current; it has no thread and no timer. Any thread, unless noted.
+ * The partition state behind the views of context/partition.h, for the parts of the API server that start,
+ * update and report them. Callbacks of the ledger keep it current; it has no thread and no timer. Any thread,
+ * unless noted.
  */
 #ifndef KATENA_CONTEXT_PARTITION_STATE_H
 #define KATENA_CONTEXT_PARTITION_STATE_H

@@ -1,6 +1,7 @@
 /*
- * Objects as they are shown after renewals that the chain does not have (docs/internals/leases.md). The table
- * is read here, and kept by request/renewals.h. Any thread; who has a snapshot takes that first.
+ * Overlays in-memory Lease renewals, which are not in the chain, on stored objects
+ * (docs/internals/leases.md). The table is read here, and maintained by request/renewals.h. Any thread; a
+ * caller that uses a snapshot takes the snapshot first.
  */
 #ifndef KATENA_CONTEXT_RENEWED_H
 #define KATENA_CONTEXT_RENEWED_H

@@ -1,8 +1,8 @@
 /*
- * One request to the API, free of HTTP: the edge (http_*.c) and the in-process client (local_client.c) make
- * them, the verbs (verbs_*.c) answer them.
+ * An API request, independent of HTTP: the HTTP layer (http_*.c) and the in-process client (local_client.c)
+ * create requests, and the verbs (verbs_*.c) handle them.
  *
- * A request is asynchronous, since a write is answered when its block is durable: api_handle calls done
+ * A request is asynchronous, since a write is acknowledged when its block is durable: api_handle calls done
  * exactly once, either before it returns or later on the ledger's thread, where it must not block.
  */
 #ifndef KATENA_CONTEXT_REQUEST_H

@@ -1,7 +1,7 @@
 /*
- * What the rooms of the API share (docs/internals/architecture.md): the server, authorization, and the text
- * of failures. pkg/apiserver/server makes the server; each room keeps its state behind a pointer of its own
- * there.
+ * What the components of the API server share (docs/internals/architecture.md): the server, authorization,
+ * and error messages. pkg/apiserver/server creates the server; each component keeps its state behind its own
+ * pointer in it.
  */
 #ifndef KATENA_CONTEXT_SHARED_H
 #define KATENA_CONTEXT_SHARED_H

@@ -1,4 +1,4 @@
-/* Status objects (meta/v1): how every failed request and some successful ones are answered. */
+/* Status objects (meta/v1): the response to every failed request and to some successful ones. */
 #include "context/shared.h"
 
 #include "codec/json.h"

@@ -1,6 +1,6 @@
 /*
- * The unit by which a node's resources are shared: a user, or all service accounts of one namespace, since
- * whoever may edit a namespace can create any number of them. Pure.
+ * Tenants, between which a node's resources are shared. A tenant is a user, or all service accounts of one
+ * namespace, since whoever may edit a namespace can create any number of them. Pure.
  */
 #ifndef KATENA_CONTEXT_TENANT_H
 #define KATENA_CONTEXT_TENANT_H

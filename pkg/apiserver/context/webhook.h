@@ -1,9 +1,9 @@
 /*
- * Asking a webhook, for admission or conversion: a review goes to where a clientConfig points, and its
- * response comes back. A verb asks by external_call.h, which holds no thread meanwhile.
+ * The webhook client, for admission and conversion: sends a review to the target of a clientConfig, and
+ * returns its response. A verb calls it through external_call.h, which holds no thread meanwhile.
  *
- * Errors are those of https/pool.h. ERR_TOO_MANY and ERR_GONE are this server's, and say nothing of the
- * webhook.
+ * Errors are those of https/pool.h. ERR_TOO_MANY and ERR_GONE come from this server, and say nothing about
+ * the webhook.
  */
 #ifndef KATENA_CONTEXT_WEBHOOK_H
 #define KATENA_CONTEXT_WEBHOOK_H

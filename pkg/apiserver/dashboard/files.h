@@ -1,4 +1,4 @@
-/* The files of the page, which cmake/bundle_page.py makes of ui/. */
+/* The static files of the dashboard, which cmake/bundle_page.py builds from ui/. */
 #ifndef KATENA_DASHBOARD_FILES_H
 #define KATENA_DASHBOARD_FILES_H
 

@@ -1,5 +1,7 @@
-/* The cuts and merges that this node has seen since its start, which the chain does not keep: it has only the
- * branch that won. Any thread. */
+/*
+ * The partitions and merges that this node has seen since its start. The chain does not record them: it has
+ * only the winning branch. Any thread.
+ */
 #ifndef KATENA_DASHBOARD_PARTITION_LOG_H
 #define KATENA_DASHBOARD_PARTITION_LOG_H
 

@@ -1,7 +1,8 @@
 /*
- * Who is signed in to the page. A user asks for a link, whose secret is good once and for some minutes; the
- * browser trades it for that of a session. Both live in this node's memory only, and stand for the credential
- * that asked: they end no later than its certificate, and its token is checked again at each request.
+ * Dashboard sessions. A user requests a sign-in link, whose secret is valid once and for some minutes; the
+ * browser exchanges it for a session secret. Both exist only in this node's memory, and represent the
+ * credential that requested the link: they expire no later than its certificate, and its token is checked
+ * again at each request.
  *
  * Any thread.
  */

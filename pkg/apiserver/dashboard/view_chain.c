@@ -1,4 +1,4 @@
-/* The views of the past: the versions of one object, and the newest blocks. See views.h. */
+/* The dashboard's history views: the versions of one object, and the newest blocks. See views.h. */
 #include "dashboard/views.h"
 
 #include "base/hex.h"

@@ -1,4 +1,4 @@
-/* The views of the present: who asks, what is wrong, and search. See views.h. */
+/* The dashboard's views of the current state: the user's identity, problems, and search. See views.h. */
 #include "dashboard/views.h"
 
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /*
- * What the page shows and Kubernetes' API has no words for. Each has only what the user could learn from the
- * rest of the API. They take their time (health/visible_objects.h); results are the caller's, and NULL with
- * an error.
+ * The dashboard's views that have no equivalent in Kubernetes' API. Each contains only what the user could
+ * learn from the rest of the API. They may be slow (health/visible_objects.h). The caller owns the results,
+ * which are NULL on error.
  */
 #ifndef KATENA_DASHBOARD_VIEWS_H
 #define KATENA_DASHBOARD_VIEWS_H

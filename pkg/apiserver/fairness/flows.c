@@ -1,4 +1,6 @@
-/* See flows.h. Most schemas fail by their subjects, so these stand in one array, in the order of precedence.
+/*
+ * See flows.h. Most schemas fail to match by their subjects, so these are in one array, in order of
+ * precedence.
  */
 #include "fairness/flows.h"
 

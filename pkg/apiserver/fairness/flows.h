@@ -1,4 +1,4 @@
-/* FlowSchemas: to which priority level, and to which flow there, a request belongs. Pure. */
+/* API Priority and Fairness, FlowSchemas: classifies a request into a priority level and a flow. Pure. */
 #ifndef KATENA_FAIRNESS_FLOWS_H
 #define KATENA_FAIRNESS_FLOWS_H
 

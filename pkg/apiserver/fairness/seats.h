@@ -1,9 +1,10 @@
 /*
- * PriorityLevelConfigurations: which requests are worked on now, which wait, and which are turned away.
+ * API Priority and Fairness, PriorityLevelConfigurations: which requests execute, which are queued, and which
+ * are rejected.
  *
  * The seats are divided among the levels by their shares. A level always gets its own, and borrows what
- * others lend and do not use at the moment. Within a level each flow has a queue of its own, and flows take
- * turns: who sends one request waits for one of each other flow, however many those have sent.
+ * others lend and are not using. Within a level each flow has its own queue, and flows are served
+ * round-robin: a flow with one request waits for one of each other flow, however many those have queued.
  *
  * Pure, and for one thread at a time.
  */

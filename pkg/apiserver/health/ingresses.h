@@ -1,8 +1,8 @@
 /*
- * Whether Ingresses can be served, which depends on other objects. Pure.
+ * Checks whether Ingresses can be served, which depends on other objects. Pure.
  *
- * The index is a JSON object, empty at first, that holds only what is needed of them. It is given the
- * objects of each resource of problem_ingress_sources before the Ingresses are judged.
+ * The index is a JSON object, empty at first, that holds only what is needed of those objects. The objects of
+ * each resource of problem_ingress_sources are added to it before the Ingresses are checked.
  */
 #ifndef KATENA_HEALTH_INGRESSES_H
 #define KATENA_HEALTH_INGRESSES_H

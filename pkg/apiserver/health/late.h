@@ -1,5 +1,7 @@
-/* Periodic tasks that have missed their deadline (base/deadline.h), as Node conditions, troubles and metrics.
- * Any thread. What is returned is the caller's. */
+/*
+ * Periodic tasks that have missed their deadline (base/deadline.h), as Node conditions, problems and metrics.
+ * Any thread. The caller owns the results.
+ */
 #ifndef KATENA_HEALTH_LATE_H
 #define KATENA_HEALTH_LATE_H
 

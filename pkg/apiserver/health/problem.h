@@ -1,13 +1,15 @@
 /*
- * What counts as wrong. The page shows it, alerts tell it, and metrics count it. Pure.
+ * Health checks: what counts as a problem. The dashboard shows problems, alerts report them, and metrics
+ * count them. Pure.
  *
- * Troubles are a JSON object. Each has a key that is the same on all nodes and for as long as it lasts:
+ * Problems are the members of a JSON object. Each has a key that is the same on all nodes and for as long as
+ * it lasts:
  *
  *     "PodFailing/ReplicaSet/shop/web-5d9": {"reason": "PodFailing", "urgent": true, "count": 3,
  *         "title": "Pod shop/web-5d9-x keeps failing", "detail": "…", "node": "barn",
  *         "object": {"apiVersion": "v1", "kind": "Pod", "namespace": "shop", "name": "web-5d9-x"}}
  *
- * Pods of one owner are one trouble, which counts them. `node` is there when only that node can see it.
+ * The pods of one owner are one problem, which counts them. `node` is set when only that node can see it.
  */
 #ifndef KATENA_HEALTH_PROBLEM_H
 #define KATENA_HEALTH_PROBLEM_H

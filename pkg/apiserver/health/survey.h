@@ -1,4 +1,4 @@
-/* Looks for troubles (problem.h), and adds them to those of the caller. Any thread that may take its time. */
+/* Runs the health checks (problem.h), and adds the problems to the caller's. Any thread that may block. */
 #ifndef KATENA_HEALTH_SURVEY_H
 #define KATENA_HEALTH_SURVEY_H
 

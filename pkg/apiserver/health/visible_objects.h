@@ -1,5 +1,7 @@
-/* The stored objects that a user may list, whatever namespaces that is. It reads much: not on a thread that
- * serves connections. */
+/*
+ * The stored objects that a user may list, in all namespaces. It reads a lot, so do not call it on an HTTP
+ * thread.
+ */
 #ifndef KATENA_HEALTH_VISIBLE_OBJECTS_H
 #define KATENA_HEALTH_VISIBLE_OBJECTS_H
 

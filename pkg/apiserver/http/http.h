@@ -1,6 +1,4 @@
-/*
- * The HTTP edge: connections, authentication, routing, representations, streams.
- */
+/* The HTTP layer of the API server: connections, authentication, routing, representations, streams. */
 #ifndef KATENA_HTTP_H
 #define KATENA_HTTP_H
 

@@ -1,6 +1,6 @@
 /*
- * How an answer leaves: headers, representation, layout, compression. The last three are done on another
- * thread where the answer is large (http_offload.c).
+ * Sends a response: headers, representation, pretty-printing, compression. For a large response the last
+ * three are done on another thread (http_offload.c).
  */
 #include "http/http_internal.h"
 

@@ -1,4 +1,4 @@
-/* See http_audit.h. One event grows with its request, and is written at each stage. */
+/* See http_audit.h. One event is filled in as its request proceeds, and is written at each stage. */
 #include "http/http_audit.h"
 
 #include "audit/audit.h"

@@ -1,5 +1,7 @@
-/* What the audit log (audit/audit.h) is told of a request. Without one, or at the level None, all of these
- * return at once. */
+/*
+ * Records a request in the audit log (audit/audit.h). Without an audit log, or at the level None, all these
+ * functions return at once.
+ */
 #ifndef KATENA_HTTP_HTTP_AUDIT_H
 #define KATENA_HTTP_HTTP_AUDIT_H
 

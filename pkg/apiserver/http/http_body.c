@@ -1,7 +1,7 @@
 /*
- * The body of a request. It is kept only for somebody who may do what the request asks, and bodies share a
- * pool: so neither who has no rights nor many at once can take the memory of the node. A body that
- * is refused is still read to its end (within bounds), since a client that is cut off while it sends sees a
+ * Reads request bodies. A body is buffered only if the request is authorized, and all bodies share a memory
+ * pool, so neither unauthorized clients nor many concurrent ones can exhaust the node's memory. A rejected
+ * body is still read to its end (within limits), since a client that is disconnected while it sends sees a
  * broken connection instead of the reason.
  */
 #include "http/http_internal.h"

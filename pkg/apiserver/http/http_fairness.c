@@ -1,4 +1,4 @@
-/* See http_fairness.h. Lock order: this one's, then libmicrohttpd's. */
+/* See http_fairness.h. Lock order: this file's lock, then libmicrohttpd's. */
 #include "http/http_fairness.h"
 
 #include "base/clock.h"

@@ -1,10 +1,9 @@
 /*
- * Priority and fairness at the edge: a request that is whole gets a seat (fairness/seats.h) before it is
- * worked on. It keeps that while a serving thread computes it and while its block is made. Whatever else it
- * may wait for (a webhook, the threads for what costs much, events) has bounds of its own, and must keep
- * nobody out.
+ * API Priority and Fairness in the HTTP layer: a fully received request gets a seat (fairness/seats.h) before
+ * it executes. It keeps the seat while an HTTP thread computes it and while its block is produced. Its other
+ * waits (a webhook, the worker pool, events) have their own limits, and must not block other requests.
  *
- * All on the connection's thread.
+ * Everything runs on the connection's thread.
  */
 #ifndef KATENA_HTTP_HTTP_FAIRNESS_H
 #define KATENA_HTTP_HTTP_FAIRNESS_H

@@ -1,9 +1,9 @@
 /*
- * What a long answer (a watch, a followed log, exec, a proxied stream) was granted on: the service account
- * behind its token, and its RBAC rights, those to impersonate included. The answer ends when one of them is
- * gone.
+ * Revocation of long-running requests (a watch, a followed log, exec, a proxied stream). A grant records what
+ * one was authorized by: the service account behind its token, and its RBAC permissions, including those to
+ * impersonate. The response ends when one of them is gone.
  *
- * The poller checks all grants shortly after a block that may have revoked something. A watch also asks
+ * The poller checks all grants shortly after a block that may have revoked something. A watch also checks
  * before each event, so it shows nothing that was written after the revocation.
  */
 #ifndef KATENA_HTTP_GRANT_H

@@ -1,6 +1,6 @@
 /*
- * Compressed answers, for links that are slow or paid for (RFC 9110, 8.4.1.3): what is larger than one block
- * is compressed for clients that accept gzip, as those of Kubernetes do.
+ * Response compression, for slow or metered links (RFC 9110, 8.4.1.3): a response that is larger than one
+ * block is compressed for clients that accept gzip, as those of Kubernetes do.
  */
 #ifndef KATENA_HTTP_GZIP_H
 #define KATENA_HTTP_GZIP_H

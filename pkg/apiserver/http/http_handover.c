@@ -1,8 +1,8 @@
 /*
- * The port goes to the next program. Connections cannot go along, so that takes a moment at which no request
- * is being worked on. To bring one about, answers end their connections, and new ones are left waiting in the
- * socket. While a slow request puts that moment off, they are let in round by round, so that they do not wait
- * for it.
+ * Hands the listening socket over to the next binary in a reload. Connections cannot be handed over, so that
+ * needs a moment at which no request is in progress. To reach one, responses close their connections, and new
+ * connections are left in the listen queue. While a slow request delays that moment, they are accepted in
+ * rounds, so that they do not wait for it.
  */
 #include "http/http_internal.h"
 

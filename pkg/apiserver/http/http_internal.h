@@ -1,37 +1,37 @@
 /*
- * The HTTP edge over libmicrohttpd.
+ * The HTTP layer of the API server, on libmicrohttpd.
  *
- *     http_server.c    the daemon: start, stop, connections, limits
- *     http_share.c     how much of the node's pools a tenant may hold
- *     http_grant.c     answers that end when their account or right is gone
- *     http_handover.c  how its port goes to the next program
- *     http_request.c   one request, from its headers to its answer
- *     http_body.c      what a client sends, and from whom it is taken
- *     http_answer.c    how an answer leaves
- *     http_resource.c  requests for resources: parameters, the call to api_handle, its response
- *     http_paths.c     everything else: health, version, discovery, OpenAPI, metrics
- *     http_stream.c    answers that wait for events: suspension, hang-ups, deadlines
- *     http_list.c, http_watch.c, http_logs.c, http_upgrade.c, http_gzip.c
- *     http_offload.c     what costs much, and where it is computed instead
- *     http_pump.c      the same for answers that are made while they are sent
- *     http_chain.c     katena chain, for those who are not on the node
- *     http_katena.c    joining, the nodes of the cluster, what became of a transaction
- *     http_dashboard.c      the page, with http_dashboard_session.c and http_dashboard_watch.c
- *     http_final.c     answers that wait until a change is final
- *     http_work.c      answers that a thread of their own works out
- *     http_usage.c     one of them: what nodes and pods use
- *     http_relay.c     answers of other servers; http_proxy.c finds them for the subresource proxy
+ *     http_server.c             the daemon: start, stop, connections, limits
+ *     http_share.c              how much of the node's pools a tenant may hold
+ *     http_grant.c              ends responses whose account or permission is revoked
+ *     http_handover.c           hands the listening socket to the next binary
+ *     http_request.c            one request, from its headers to its response
+ *     http_body.c               request bodies, and from whom they are accepted
+ *     http_answer.c             sends a response; http_gzip.c compresses it
+ *     http_stream.c             responses that wait for events: suspension, hang-ups, deadlines
+ *     http_offload.c            moves expensive work to the worker pool
+ *     http_pump.c               the same for responses that are generated while they are sent
+ *     http_work.c               responses that are computed on a dedicated thread
+ *     resource/http_resource.c  resource requests: parameters, the call to api_handle, its response
+ *     resource/http_final.c     responses that wait until a change is final
+ *     resource/http_list.c, resource/http_watch.c, proxy/http_logs.c, proxy/http_upgrade.c
+ *     paths/http_paths.c        non-resource paths: health, version, discovery, OpenAPI, metrics
+ *     paths/http_chain.c        katena chain, for remote clients
+ *     paths/http_katena.c       joining, the nodes of the cluster, the status of a transaction
+ *     paths/http_dashboard.c    the dashboard, with http_dashboard_session.c and http_dashboard_watch.c
+ *     paths/http_usage.c        resource metrics of nodes and pods, through http_work.c
+ *     proxy/http_relay.c        responses of other servers; http_proxy.c finds them for the proxy subresource
  *
  * Threads. libmicrohttpd runs a pool of threads, each with its own connections, and calls http_access on
- * them; such a thread never waits for anything but the processor, and never has that for long. A request that
- * must wait (for its block, an event, the container runtime) or that costs much (http_offload.c) suspends its
- * connection, and whoever has the news resumes it:
+ * them. Such a thread never blocks, and never computes for long. A request that must wait (for its block, an
+ * event, the container runtime) or is expensive (http_offload.c) suspends its connection, and the thread that
+ * has the result resumes it:
  *
- *     connection thread:  store RUNNING; start the work; is it DONE? answer at once
+ *     connection thread:  store RUNNING; start the work; is it DONE? respond at once
  *                         else suspend; exchange SUSPENDED; was it DONE already? resume
  *     other thread:       exchange DONE; was it SUSPENDED? resume
  *
- * So each suspension meets exactly one resumption, whichever side is first.
+ * So each suspension is matched by exactly one resumption, whichever side is first.
  *
  * Locks: http->lock guards the lists of connections, streams and upgrades, and the shares; nothing else is
  * locked under it but libmicrohttpd's own locks.

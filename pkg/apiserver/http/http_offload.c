@@ -1,7 +1,7 @@
 /*
- * What costs much is computed beside the threads that serve connections, or one request would hold up all
- * other clients of its thread. Handing it over takes some 100 µs, so what is cheap stays where it is; which
- * is which has to be known before: by the size of what comes in and of what is there.
+ * Offloads expensive work from the HTTP threads to the worker pool; otherwise one request would delay all
+ * other clients of its thread. The handover takes about 100 µs, so cheap work stays on its thread. The cost
+ * has to be estimated in advance, from the size of the request and of the stored data.
  */
 #include "http/http_internal.h"
 

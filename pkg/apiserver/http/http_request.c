@@ -1,9 +1,9 @@
 /*
- * One request, from its headers to its answer.
+ * The lifecycle of an HTTP request, from its headers to its response.
  *
  * libmicrohttpd calls http_access first with the headers, then for each piece of the body, then once more
- * when the request is whole, and again after each suspension. Who asks, and whether they may, is settled
- * before the first byte of a body is kept (http_body.c).
+ * when the request is complete, and again after each suspension. Authentication and authorization are done
+ * before the first byte of a body is buffered (http_body.c).
  */
 #include "http/http_internal.h"
 #include "http/paths/http_kubelet.h"

@@ -1,11 +1,11 @@
 /*
- * How a connection's TLS records reach its socket.
+ * Write coalescing for the TLS records of a connection.
  *
- * libmicrohttpd sends the head and the body of an answer as two TLS records with a system call each, and a
- * client that waits wakes up for both. A sender that knows that a body follows at once holds the head's
- * record back, and both leave together. Whatever is sent next takes held bytes with it.
+ * libmicrohttpd sends the headers and the body of a response as two TLS records with a system call each, and
+ * a waiting client wakes up for both. A sender that knows that a body follows at once holds back the record
+ * with the headers, and both are sent together. Any later send includes the held bytes.
  *
- * A sender belongs to its connection, and is used by whoever has the connection at the moment.
+ * A sender belongs to its connection, and is used by the thread that currently has the connection.
  */
 #ifndef KATENA_HTTP_SEND_H
 #define KATENA_HTTP_SEND_H

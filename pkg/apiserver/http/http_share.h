@@ -1,10 +1,10 @@
 /*
- * How the node's pools (enum http_pool) are shared between tenants (context/tenant.h), so that none can lock
- * the others out. base/fair_share.h has the rule. Administrators are exempt from it, and a sixteenth of each
- * pool is theirs alone.
+ * Per-tenant limits on the node's pools (enum http_pool, context/tenant.h), so that no tenant can lock the
+ * others out. base/fair_share.h has the rule. Administrators are exempt from it, and a sixteenth of each pool
+ * is reserved for them.
  *
- * A connection counts for the tenant who authenticated on it last. What a request holds counts for the user
- * that it acts as, so a request that another node forwards counts for the one who sent it there.
+ * A connection is charged to the tenant who last authenticated on it. What a request holds is charged to the
+ * user that it acts as, so a request that another node forwards is charged to its original sender.
  */
 #ifndef KATENA_HTTP_SHARE_H
 #define KATENA_HTTP_SHARE_H

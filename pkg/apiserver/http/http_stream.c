@@ -1,9 +1,9 @@
 /*
- * Streams: answers whose bytes come when there are some (watches, followed logs).
+ * Streaming responses, whose data is sent as it becomes available (watches, followed logs).
  *
- * A stream that has nothing to send suspends its connection, so it costs no thread and is in no poll set.
- * What would go unnoticed then, one thread watches for all of them, asleep in epoll until something happens:
- * the client hangs up, the time is over, a log has more. On a node without streams it never wakes.
+ * A stream that has nothing to send suspends its connection, so it costs no thread and is in no poll set. One
+ * thread, asleep in epoll, detects for all streams what would then go unnoticed: a client's hang-up, a
+ * timeout, new log data. On a node without streams it never wakes.
  */
 #include "http/http_internal.h"
 

@@ -1,4 +1,4 @@
-/* Answers that take a moment to work out: on a thread of their own, while the connection is suspended. */
+/* Slow responses that are computed on a dedicated thread, while the connection is suspended. */
 #include "http/http_internal.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * From a method and a path to what is asked for (the URL layout of the Kubernetes API: /api/v1/…,
- * /apis/GROUP/V/…, and the paths beside the resources). Pure.
+ * Request routing: parses a method and a path (the URL layout of the Kubernetes API: /api/v1/…,
+ * /apis/GROUP/V/…, and the non-resource paths). Pure.
  */
 #ifndef KATENA_HTTP_ROUTE_H
 #define KATENA_HTTP_ROUTE_H

@@ -1,4 +1,4 @@
-/* See merge_plan.h: the order of the steps, and what each is to its object. */
+/* See merge_plan.h: the order of the steps, and the role of each step for its object. */
 #include "merge/merge_plan.h"
 
 #include "base/mem.h"

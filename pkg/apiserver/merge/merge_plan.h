@@ -1,9 +1,9 @@
 /*
- * The plan of a merge: from the transactions of abandoned branches to what is replayed, in which order, and
- * what goes into one block (docs/internals/replay.md).
+ * The merge plan: decides which transactions of abandoned branches are replayed, in which order, and which of
+ * them share a block (docs/internals/replay.md).
  *
- * Pure and deterministic. Only headers are looked at, and none is kept, so a plan takes a few hundred bytes
- * for each transaction, and n log n steps. One thread at a time.
+ * Pure and deterministic. Only headers are read, and none is kept, so a plan takes a few hundred bytes for
+ * each transaction, and n log n time. One thread at a time.
  */
 #ifndef KATENA_MERGE_MERGE_PLAN_H
 #define KATENA_MERGE_MERGE_PLAN_H

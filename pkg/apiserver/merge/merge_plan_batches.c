@@ -1,7 +1,8 @@
 /*
- * Which steps share a block. As many as fit do. A merge that is too large is cut between namespaces, a
- * namespace that is too large between families (an owner with its dependents, a claim with its volume), and
- * only a family that is too large between its steps. Within a batch the steps keep their order.
+ * Divides the steps of a merge into batches, each with as many as fit in a block. A merge that is too large
+ * is split between namespaces, a namespace that is too large between families (an owner with its dependents,
+ * a claim with its volume), and only a family that is too large between its steps. Within a batch the steps
+ * keep their order.
  */
 #include "merge/merge_plan.h"
 

@@ -1,4 +1,4 @@
-/* See replayer.h: the thread, when it looks, and when it is done with an orphan. */
+/* See replayer.h: the thread, when it runs, and when a rolled-back transaction (orphan) is finished. */
 #include "merge/replayer_thread.h"
 
 #include "base/log.h"

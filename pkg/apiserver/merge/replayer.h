@@ -1,17 +1,19 @@
 /*
- * Orphans: what becomes of transactions whose blocks were abandoned in a switch of chains
+ * The replayer: replays the rolled-back transactions (orphans) whose blocks were abandoned in a reorg
  * (docs/internals/replay.md). One thread, which sleeps while there are none:
  *
- *   1. New orphans are planned (merge_plan.h) and brought back in batches, a block for each, by every node
- * that has them: as they are where they hold, else rebased by a three-way merge of their fields
- *      (replay/replay.h), signed anew, naming the original. The chain takes one form of each.
- *   2. What the branch created and deleted again is never seen.
- *   3. What a batch could not decide is put off, and replayed by the node that signed it. Where that node is
- *      away, another one does it after two seconds, chosen by rendezvous, or after four whoever has it.
- *   4. What is lost becomes a Conflict (api/katena) and an Event on the object.
+ *   1. Every node that has new orphans plans them (merge_plan.h) and replays them in batches, one block each:
+ *      unchanged if they are still valid, else rebased by a three-way merge of their fields
+ *      (replay/replay.h) and signed again, naming the original. The chain accepts one form of each.
+ *   2. Objects that the branch created and deleted again never become visible.
+ *   3. What a batch could not decide is deferred, and replayed by the node that signed it. If that node is
+ *      unreachable, another one, chosen by rendezvous hashing, does it after two seconds, and any node that
+ *      has it after four.
+ *   4. A lost change becomes a Conflict (api/katena) and an Event on the object.
  *
- * An orphan is done when it, or its rebased form, is in the chain, or when there is nothing to be done; and
- * not before what it lost is in the chain, too. So after a crash in between the next run tells it.
+ * An orphan is finished when it, or its rebased form, is in the chain, or when there is nothing to do; and
+ * not before the report of what it lost is in the chain too. So after a crash in between, the next run
+ * reports it.
  */
 #ifndef KATENA_MERGE_REPLAYER_H
 #define KATENA_MERGE_REPLAYER_H

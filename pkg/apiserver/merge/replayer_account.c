@@ -1,8 +1,8 @@
 /*
- * Writes with a token that the prevailing side has revoked, by deleting its service account or its Secret.
- * The chain's rules check a user's rights by name only. So replay looks for such deletions in what the chain
- * has since the fork: by the uids in the intent, or by the account's name where that has none (release 0.2.0
- * and earlier, an impersonated account).
+ * Detects writes made with a token that the prevailing side has revoked, by deleting its service account or
+ * its Secret. The chain's rules check a user's permissions by name only. So replay searches the chain since
+ * the fork for such deletions: by the uids in the intent, or by the account's name if that has none (release
+ * 0.2.0 and earlier, an impersonated account).
  *
  * A token's pod or node does not count: the prevailing side deletes those for being unreachable.
  */

@@ -1,7 +1,7 @@
 /*
- * Objects that a switch of chains left in an older version than clients have seen of them are written again
- * as they are (ledger_backward). Every node that has shown such a version does that; whoever comes second
- * finds nothing left to be done.
+ * Keeps resourceVersions monotonic: objects that a reorg left at an older version than clients have seen are
+ * rewritten unchanged (ledger_backward). Every node that has served such a version does that; the second one
+ * finds nothing left to do.
  */
 #include "merge/replayer_internal.h"
 

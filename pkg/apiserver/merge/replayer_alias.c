@@ -1,4 +1,4 @@
-/* Objects that were made twice under one name, and which of the two stays. */
+/* Name collisions in a merge: two objects that were created with one name, and which of them stays. */
 #include "merge/replayer_internal.h"
 
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /*
- * What the controllers of Jobs and CronJobs wrote on the abandoned branch. Unlike other controllers they
- * cannot find it again by looking: it says which work is done. kind/groups/batch_merge.h decides; this file
- * reads what that needs of both branches.
+ * Replays what the Job and CronJob controllers wrote on the abandoned branch. Unlike other controllers they
+ * cannot recompute it by reconciling: it records which work is done. kind/groups/batch_merge.h decides; this
+ * file reads its inputs from both branches.
  */
 #include "merge/replayer_batch.h"
 

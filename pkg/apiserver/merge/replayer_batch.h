@@ -1,4 +1,7 @@
-/* Orphans of the Job and CronJob controllers. For the thread of replayer.c; all arguments are borrowed. */
+/*
+ * Replays the rolled-back transactions (orphans) of the Job and CronJob controllers. For the thread of
+ * replayer.c; all arguments are borrowed.
+ */
 #ifndef KATENA_MERGE_REPLAYER_BATCH_H
 #define KATENA_MERGE_REPLAYER_BATCH_H
 

@@ -1,10 +1,10 @@
 /*
- * Deletions that take other objects along: a namespace its contents, an owner its dependents. What one side
- * of a cut wrote there while the other deleted goes, too, and whoever wrote it is told, as where two changes
- * of one object meet. Controllers delete it in any case, and know nothing of this.
+ * Cascading deletion in a merge: a namespace takes its contents along, an owner its dependents. What one side
+ * of a partition wrote there while the other side deleted is deleted too, and reported to its writer as lost,
+ * like two conflicting changes of one object. Controllers delete it in any case, and know nothing of this.
  *
- *   the deletion is the orphan   what the chain had from others, since the fork, when it came in
- *   the write is the orphan      it is let go at once, before it comes in to be deleted
+ *   the deletion was rolled back   reports what others wrote to the chain between the fork and its replay
+ *   the write was rolled back      it is dropped at once, instead of being replayed and then deleted
  */
 #include "merge/replayer_internal.h"
 

@@ -1,10 +1,10 @@
 /*
- * What was lost, told: a Conflict that stays in the chain for a week, and an Event on the object. The name of
- * a Conflict follows from the transaction, so two nodes that come to the same end tell it once. Of a Secret
- * the fields are named and no value is.
+ * Reports the changes that a merge lost: a Conflict that stays in the chain for a week, and an Event on the
+ * object. The name of a Conflict is derived from the transaction, so two nodes that reach the same result
+ * report it once. For a Secret it names the fields but no values.
  *
- * They are written together after a batch: whoever wrote a field ten times on the side that lost has lost the
- * last value; the nine before it were his own to replace.
+ * They are written together after a batch: a user who wrote a field ten times on the losing side has lost
+ * only the last value, and replaced the other nine themselves.
  */
 #include "merge/replayer_internal.h"
 

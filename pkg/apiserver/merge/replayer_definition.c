@@ -1,6 +1,7 @@
 /*
- * Custom objects that the losing branch created while the prevailing one deleted their definition and created
- * another. They went with the old one. No transaction names its definition, so the chain's history is read.
+ * Detects custom objects that the losing branch created while the prevailing one deleted and recreated their
+ * CustomResourceDefinition. They count as deleted with the old one. No transaction names its definition, so
+ * the chain's history is read.
  */
 #include "merge/replayer_internal.h"
 

@@ -1,8 +1,8 @@
 /*
  * A draft: the transactions of a merge that are to share a block, and the state as it will be after them.
- * Orphans are decided against it one after the other, though none is in the chain yet.
+ * Rolled-back transactions (orphans) are decided against it one by one, though none is in the chain yet.
  *
- * A thread has at most one open, and the functions that read show it to that thread alone.
+ * A thread has at most one open draft, and the read functions show it only to that thread.
  */
 #ifndef KATENA_MERGE_REPLAYER_DRAFT_H
 #define KATENA_MERGE_REPLAYER_DRAFT_H

@@ -1,9 +1,9 @@
 /*
- * The Event of a Conflict, for who looks at the object. Its name follows from the Conflict's, so that a node
- * that crashed between the two writes makes up for it, and nothing is told twice. It is of the newer form
- * (eventTime), which may stand in another namespace than its object: that may be gone.
+ * Writes the Event of a Conflict, for users who look at the object. Its name is derived from the Conflict's,
+ * so that a node that crashed between the two writes can complete them, and nothing is reported twice. It has
+ * the newer form (eventTime), which may be in another namespace than its object, whose namespace may be gone.
  *
- * It has no values: those who may read Events may not be allowed to read the object, or its Conflict.
+ * It contains no values: those who may read Events may not be allowed to read the object, or its Conflict.
  */
 #include "merge/replayer_internal.h"
 

@@ -1,4 +1,7 @@
-/* Rebased forms that need no merge of fields, and what the intent of a rebased form says of its merge. */
+/*
+ * Builds the rebased transactions that need no merge of fields, and records the merge in a rebased
+ * transaction's intent.
+ */
 #include "merge/replayer_internal.h"
 
 #include "base/hex.h"

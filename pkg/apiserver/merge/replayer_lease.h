@@ -1,6 +1,6 @@
 /*
- * Leases in a merge. The side that held the elections may lose the fork choice: it was the majority by a
- * witness or a taint, or its Lease was exempt. Its take-overs and its last renewals are then replayed, so
+ * Leases in a merge. The side that held the leader elections may lose the fork choice: it was the majority by
+ * a witness or a taint, or its Lease was exempt. Its takeovers and its last renewals are then replayed, so
  * that the Lease neither goes back to an earlier holder nor looks expired. On the merge's thread.
  */
 #ifndef KATENA_MERGE_REPLAYER_LEASE_H

@@ -1,8 +1,8 @@
 /*
- * Custom objects that a merge has brought together with a definition that would not take them: either side
- * may have written the one or the other. They stay, since they were answered, and are told of. Only the end
- * counts, so this looks at the store once all orphans are back; the served kinds may still be those of
- * before.
+ * Reports custom objects that their CustomResourceDefinition would reject after a merge; either side may have
+ * written the object or the definition. They stay, since their writes were acknowledged. Only the final state
+ * counts, so this reads the store once all rolled-back transactions are replayed; the served kinds may still
+ * be the earlier ones.
  */
 #include "merge/replayer_refused.h"
 

@@ -1,4 +1,4 @@
-/* An output of an orphan, with what it was built on. */
+/* One output of a rolled-back transaction (orphan), with the base version that it was built on. */
 #include "merge/replayer_internal.h"
 
 #include "admission/quotas.h"

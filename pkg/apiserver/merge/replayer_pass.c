@@ -1,4 +1,7 @@
-/* See replayer_pass.h. A pass that ends early leaves the rest as orphans, and the next one plans anew. */
+/*
+ * See replayer_pass.h. A pass that ends early leaves the remaining orphans to the next one, which plans
+ * again.
+ */
 #include "merge/replayer_pass.h"
 
 #include "base/clock.h"

@@ -1,6 +1,7 @@
 /*
- * A pass over new orphans: their plan (merge_plan.h), and how far each step is. replayer_pass.c goes through
- * the batches, and replayer_round.c brings one into the chain. All of it belongs to the thread of replayer.c.
+ * A replay pass over new rolled-back transactions (orphans): their plan (merge_plan.h), and the progress of
+ * each step. replayer_pass.c iterates over the batches, and replayer_round.c commits one to the chain. All of
+ * it belongs to the thread of replayer.c.
  */
 #ifndef KATENA_MERGE_REPLAYER_PASS_H
 #define KATENA_MERGE_REPLAYER_PASS_H

@@ -1,5 +1,7 @@
-/* Orphans that are in the chain already, in another form: who put it there may not have lived to tell what
- * was lost with it. */
+/*
+ * Handles rolled-back transactions (orphans) that are already in the chain in a rebased form: the node that
+ * replayed one may have crashed before it reported the lost changes.
+ */
 #include "merge/replayer_internal.h"
 
 #include "blockstore/blockstore.h"

@@ -1,8 +1,8 @@
 /*
- * What users said is merged and its losses are told. What the cluster's own components wrote follows from
- * what they saw, and they look again after a switch; so it comes back where it still holds, and otherwise
- * goes without a word. Some of it must not even come back: how the other nodes looked while they could not
- * be reached.
+ * The replay policy for each kind of writer. Users' writes are merged, and their losses are reported. The
+ * writes of the cluster's own components derive from what they observed, and they reconcile again after a
+ * reorg; so such a write is replayed if it is still valid, and otherwise dropped silently. Some must never be
+ * replayed: those that describe the other nodes while they were unreachable.
  */
 #include "merge/replayer_internal.h"
 

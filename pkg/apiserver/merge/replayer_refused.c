@@ -1,4 +1,4 @@
-/* See replayer_refused.h. It goes by transactions, the newest first: policies ask who has written. */
+/* See replayer_refused.h. It iterates over transactions, the newest first, since policies need the writer. */
 #include "merge/replayer_refused.h"
 
 #include "admission/admission.h"

@@ -1,7 +1,8 @@
 /*
- * What was written since a fork, on either side, and would be refused now that the sides are together: by a
- * ValidatingAdmissionPolicy, Pod Security, a LimitRange or a ResourceQuota. It stays, since it was answered,
- * and is told of. No webhook is asked. For the thread of replayer.c, once all orphans are back.
+ * Reports what was written since a fork, on either side, and would be rejected in the merged state: by a
+ * ValidatingAdmissionPolicy, Pod Security, a LimitRange or a ResourceQuota. It stays, since the write was
+ * acknowledged. No webhook is called. For the thread of replayer.c, once all rolled-back transactions are
+ * replayed.
  */
 #ifndef KATENA_MERGE_REPLAYER_REFUSED_H
 #define KATENA_MERGE_REPLAYER_REFUSED_H

@@ -1,8 +1,8 @@
 /*
- * An object that the losing branch created in place of one that is still being deleted here. The end of the
- * old one does not come back by itself: controllers and kubelets wrote it, and they would look again too
- * late. So the merge ends it. Of a namespace or a CustomResourceDefinition that takes what is left in it,
- * which only the prevailing side can have written.
+ * Replays an object that the losing branch recreated while the old one is still terminating here. The removal
+ * of the old one is not replayed by itself: controllers and kubelets wrote it, and they would reconcile too
+ * late. So the merge removes it. For a namespace or a CustomResourceDefinition that includes its remaining
+ * contents, which only the prevailing side can have written.
  */
 #include "merge/replayer_internal.h"
 

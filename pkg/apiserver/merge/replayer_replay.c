@@ -1,6 +1,6 @@
 /*
- * Replays one orphan: each of its outputs against what stands there now, all in one new transaction that
- * names the original. The state may change meanwhile; then all of it is decided again.
+ * Replays one rolled-back transaction (orphan): each of its outputs against the current object, all in one
+ * new transaction that names the original. If the state changes meanwhile, all of it is decided again.
  */
 #include "merge/replayer_internal.h"
 

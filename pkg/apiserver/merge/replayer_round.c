@@ -1,9 +1,9 @@
 /*
- * One round of a batch: each open step is decided against the draft, the draft is submitted, and what came in
- * is concluded. A step that lost a race stays open, with all that was built on it.
+ * One round of a replay batch: each open step is decided against the draft, the draft is submitted, and the
+ * steps that were included are finished. A step that lost a race stays open, with all that was built on it.
  *
- * Several nodes may do this with the same orphans at once. They come to the same decisions, and the chain
- * takes one form of each orphan.
+ * Several nodes may do this concurrently with the same rolled-back transactions (orphans). They reach the
+ * same decisions, and the chain accepts one form of each.
  */
 #include "merge/replayer_pass.h"
 

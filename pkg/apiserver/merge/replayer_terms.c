@@ -1,6 +1,6 @@
 /*
- * What no two objects may have: the addresses and ports of Services. Two sides of a cut may give one to two
- * of them; the chain does not know, so it is looked for here, and the object that comes later gets another
+ * Resolves duplicate addresses and ports of Services. The two sides of a partition may allocate the same one
+ * to two Services. The chain does not check that, so it is detected here, and the later object gets another
  * one.
  */
 #include "merge/replayer_internal.h"

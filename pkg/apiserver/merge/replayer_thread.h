@@ -1,10 +1,11 @@
 /*
- * What the thread of replayer.c works with. All of it is that thread's own, unless it says otherwise.
+ * The state of the thread of replayer.c, which replays rolled-back transactions (orphans). All of it is
+ * private to that thread, unless noted.
  *
- *   replayer.c          the thread: when it looks, and when it is done with an orphan
+ *   replayer.c          the thread: when it runs, and when an orphan is finished
  *   replayer_pass.c     new orphans, by a plan and in batches; replayer_round.c does one batch
- *   replayer_trial.c    one orphan: what its policies come to, and taking care of it by itself
- *   replayer_waiting.c  orphans that are put off, and whose turn it is
+ *   replayer_trial.c    one orphan: evaluates its policies, and replays it individually
+ *   replayer_waiting.c  deferred orphans, and which node replays them
  */
 #ifndef KATENA_MERGE_REPLAYER_THREAD_H
 #define KATENA_MERGE_REPLAYER_THREAD_H

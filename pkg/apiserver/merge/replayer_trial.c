@@ -1,4 +1,7 @@
-/* One orphan: what its policies come to, and taking care of it by itself. See replayer_thread.h. */
+/*
+ * Evaluates the replay policies of one rolled-back transaction (orphan), and replays it individually. See
+ * replayer_thread.h.
+ */
 #include "merge/replayer_thread.h"
 
 #include "base/clock.h"

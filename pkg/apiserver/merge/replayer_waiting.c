@@ -1,4 +1,7 @@
-/* Orphans that are put off: what each waits for, and which node's turn it is. See replayer_thread.h. */
+/*
+ * Deferred rolled-back transactions (orphans): what each waits for, and which node replays it. See
+ * replayer_thread.h.
+ */
 #include "merge/replayer_thread.h"
 
 #include "base/clock.h"

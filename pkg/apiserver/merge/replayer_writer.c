@@ -1,7 +1,8 @@
 /*
- * Who wrote a value, and when. What one node accepted of one user and field manager has an order, whichever
- * branches it went into and however often it was replayed. So it is no conflict with itself: the last value
- * stays. Who wrote what stands in a field now is found by going back through the object's transactions.
+ * Finds who wrote a value, and when. The writes that one node accepted from one user and field manager have
+ * an order, whichever branches they went into and however often they were replayed. So they do not conflict
+ * with each other: the last value stays. The writer of a field's current value is found by going back through
+ * the object's transactions.
  */
 #include "merge/replayer_internal.h"
 

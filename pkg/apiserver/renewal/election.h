@@ -1,6 +1,6 @@
 /*
- * Who may renew or take over a Lease while nodes are unreachable, under the partition policies Safe and
- * Strict (docs/internals/leases.md, "In a partition"). Pure.
+ * Leader election in a partition: who may renew or take over a Lease while nodes are unreachable, under the
+ * partition policies Safe and Strict (docs/internals/leases.md, "In a partition"). Pure.
  */
 #ifndef KATENA_RENEWAL_ELECTION_H
 #define KATENA_RENEWAL_ELECTION_H

@@ -1,9 +1,10 @@
 /*
- * What nodes tell each other of a renewal, on PEER_CHANNEL_NOTES; integers little-endian:
+ * The wire format of the messages that replicate a Lease renewal, on PEER_CHANNEL_NOTES; integers
+ * little-endian:
  *
  *   u8 type | u64 head | u64 base | u64 rv | u64 time_us
  *
- * An answer repeats the fields of what it answers. Pure.
+ * A response repeats the fields of its request. Pure.
  */
 #ifndef KATENA_RENEWAL_NOTE_H
 #define KATENA_RENEWAL_NOTE_H

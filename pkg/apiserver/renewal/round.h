@@ -1,6 +1,6 @@
 /*
- * A round: a node asks all members to show a renewal. Whatever keeps one of them from agreeing ends in an
- * ordinary write. Pure; one thread at a time.
+ * A replication round: a node asks all members to serve a Lease renewal. If one of them does not agree, for
+ * any reason, the renewal becomes an ordinary write. Pure; one thread at a time.
  */
 #ifndef KATENA_RENEWAL_ROUND_H
 #define KATENA_RENEWAL_ROUND_H

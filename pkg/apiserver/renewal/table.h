@@ -1,18 +1,18 @@
 /*
- * What one node knows of renewals that the chain does not have, and which it agrees to
+ * A node's table of in-memory Lease renewals, which are not in the chain, and the rules for accepting them
  * (docs/internals/leases.md).
  *
- * A version of the chain may be open: renewals of it are then shown without being written. Three rules keep a
- * write from passing over one that was answered:
+ * A version in the chain may be open: its renewals are then served without being written. Three rules keep a
+ * write from ignoring an acknowledged renewal:
  *
- *   1. A renewal is answered when every member of the cluster shows it (round.h).
- *   2. A node closes a version before it writes over it, and agrees to no renewal of a closed one.
- *   3. A node that may have missed or forgotten renewals of a version is unsure of it, for good.
+ *   1. A renewal is acknowledged when every member of the cluster serves it (round.h).
+ *   2. A node closes a version before it overwrites it, and accepts no renewal of a closed one.
+ *   3. A node that may have missed or forgotten renewals of a version marks it as unsure, permanently.
  *
  * The resourceVersions of renewals lie in the gap between the head and the next block, so that they and the
  * chain's are in one order.
  *
- * Pure; one thread at a time. Zeroed, a table is empty.
+ * Pure; one thread at a time. A zeroed table is empty.
  */
 #ifndef KATENA_RENEWAL_TABLE_H
 #define KATENA_RENEWAL_TABLE_H

@@ -1,4 +1,7 @@
-/* See replay.h: what becomes of an orphan as a whole; replay_merge.c goes into its fields. */
+/*
+ * See replay.h: decides about a rolled-back transaction (orphan) as a whole; replay_merge.c merges its
+ * fields.
+ */
 #include "replay/replay_internal.h"
 
 #include "codec/json.h"

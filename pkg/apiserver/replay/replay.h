@@ -1,19 +1,20 @@
 /*
- * Replay: what becomes of a transaction whose block was abandoned (docs/internals/replay.md, the design's
- * section 3: Bayou's dependency check and merge procedure, by fields as server-side apply knows them).
+ * The merge rules of replay: decide the outcome of a rolled-back transaction (docs/internals/replay.md, the
+ * design's section 3: Bayou's dependency check and merge procedure, with fields divided as in server-side
+ * apply).
  *
- *   replayed as it is     whatever it was built on is still the newest: the caller tried that first
+ *   unchanged, if the versions that it was built on are still the newest: the caller has tried that first
  *   1. same UID, the fields it changed have their base values: applied
- *   2. disjoint fields: merged three ways, lists by their merge keys
+ *   2. disjoint fields: three-way merge, lists by their merge keys
  *   3. same value: nothing to do
  *   4. same field, other value: the winner stays, the loser is a conflict
  *      (but of two values of one writer the later one stays, without a conflict)
- *   5. a create of what exists becomes an apply; a change of what was deleted is a conflict and never
- * resurrects
- *   6. with an explicit resourceVersion it is strict: a conflict, unless only the status or what else
- * controllers maintain has changed
+ *   5. a create of an existing object becomes an apply; a change of a deleted object is a conflict and never
+ *      resurrects it
+ *   6. with an explicit resourceVersion it is strict: a conflict, unless only the status or other fields
+ *      that controllers maintain have changed
  *
- * Pure: objects in, a decision out. Secrets come opened. Deterministic: two nodes decide alike.
+ * Pure: objects in, a decision out. Secrets are passed decrypted. Deterministic: two nodes decide alike.
  */
 #ifndef KATENA_REPLAY_REPLAY_H
 #define KATENA_REPLAY_REPLAY_H

@@ -1,9 +1,9 @@
 /*
- * What the files of replay share: one walk over three versions of an object.
+ * What the files of replay share: the three-way merge's walk over three versions of an object.
  *
- *   base      what the orphan was built on
- *   orphan    what it made
- *   current   what stands there now, and stays wherever there is doubt
+ *   base      what the rolled-back transaction (orphan) was built on
+ *   orphan    what it wrote
+ *   current   what the chain has, which stays in case of doubt
  */
 #ifndef KATENA_REPLAY_INTERNAL_H
 #define KATENA_REPLAY_INTERNAL_H

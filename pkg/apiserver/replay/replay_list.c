@@ -1,10 +1,11 @@
 /*
- * Lists whose items have an identity: keyed lists by their keys, sets by their values. Items that one side
- * added come in, items that one side took away go, and of keyed items that both have the parts are merged.
+ * Three-way merge of lists whose items have an identity: keyed lists by their keys, sets by their values.
+ * Items that one side added are added, items that one side removed are removed, and keyed items that both
+ * have are merged field by field.
  *
- * The order is no field, so it makes no conflict. Where the current list still has the base's order, the
- * orphan's holds; otherwise the current one's. Items of the other side stand after the item that they
- * followed there.
+ * The order is not a field, so it causes no conflict. If the current list still has the base's order, the
+ * order of the rolled-back transaction (orphan) applies; otherwise the current one. Items of the other side
+ * are placed after the item that they followed there.
  */
 #include "replay/replay_internal.h"
 

@@ -1,7 +1,7 @@
 /*
- * Three versions of a value into one. Values are taken apart as far as their parts have names: structs and
- * maps by member, lists by key or by value. What cannot be taken apart further goes as a whole: it is the
- * orphan's where the current value is still what the orphan was built on, and otherwise it stays.
+ * Three-way merge of a value. Values are divided as far as their parts have names: structs and maps by
+ * member, lists by key or by value. What cannot be divided further is atomic: it gets the value of the
+ * rolled-back transaction (orphan) if the current value still equals the base, and otherwise it stays.
  */
 #include "replay/replay_internal.h"
 

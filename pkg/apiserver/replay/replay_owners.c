@@ -1,7 +1,7 @@
 /*
- * Who owns the fields of a merged object. The current managers keep what is theirs; what the orphan brought
- * belongs to those who owned it there, by the same operation, so that a later apply of theirs finds its own
- * fields; what they gave up there they give up here.
+ * Field ownership (managedFields) of a merged object. The current managers keep their fields. Fields from the
+ * rolled-back transaction (orphan) belong to the managers that owned them there, with the same operation, so
+ * that their next apply finds its own fields. Fields that they gave up there, they give up here.
  */
 #include "replay/replay_internal.h"
 

@@ -1,6 +1,7 @@
 /*
- * Whether a write that named a resourceVersion has a rival. During a partition every version moves on: the
- * other side's controllers report what they see. That is no edit which the writer should have known of.
+ * Decides whether a write with a resourceVersion precondition conflicts with another edit. During a partition
+ * every version advances, because the other side's controllers report what they observe. That is not an edit
+ * that the writer should have known of.
  */
 #include "replay/replay_internal.h"
 

@@ -1,7 +1,7 @@
 /*
- * Fields that are not merged like others. Metadata that the server keeps is no part of a change; a status is
- * what somebody saw and will see again, so it never makes a conflict; addresses and ports that two servers
- * gave to two objects of one name differ without anybody having wanted it.
+ * Fields with special merge rules. Metadata that the server maintains is not part of a change. A status is an
+ * observation that will be repeated, so it never causes a conflict. Addresses and ports that two servers
+ * allocated to two objects of one name differ without anybody's intention.
  */
 #include "replay/replay_internal.h"
 

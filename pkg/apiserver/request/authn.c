@@ -1,9 +1,8 @@
 /*
- * Identities, and service account tokens (the claims of Kubernetes' bound tokens, KEP-1205).
+ * Authentication: identities, and service account tokens (the claims of Kubernetes' bound tokens, KEP-1205).
  *
- * A token is as good as what it is bound to: its service account, and the pod, node or secret that it names,
- * must still live with the same UID. That is a lookup in the state, so a deleted account is locked out at
- * once.
+ * A token is valid only while its service account, and the pod, node or secret that it is bound to, still
+ * exist with the same UID. That is a lookup in the state, so a deleted account is locked out at once.
  */
 #include "request/authn.h"
 

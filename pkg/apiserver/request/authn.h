@@ -1,4 +1,4 @@
-/* Who a connection and a request belong to. Any thread. */
+/* Authentication: the user of a connection and of a request. Any thread. */
 #ifndef KATENA_REQUEST_AUTHN_H
 #define KATENA_REQUEST_AUTHN_H
 

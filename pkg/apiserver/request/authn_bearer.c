@@ -1,4 +1,5 @@
-/* Bearer tokens of all sorts: from a file, for the bootstrap of kubelets, of OpenID Connect, of service
+/*
+ * Bearer token authentication: static token files, kubelet bootstrap tokens, OpenID Connect, and service
  * accounts.
  */
 #include "request/authn.h"

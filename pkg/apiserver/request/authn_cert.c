@@ -1,4 +1,4 @@
-/* Client certificates. GnuTLS has the CA that it verifies against; see http_server.c. */
+/* Client certificate authentication. GnuTLS has the CA that it verifies against; see http_server.c. */
 #include "request/authn.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * Acting as somebody else (kubectl --as): each part of the wanted identity is authorized with the verb
- * "impersonate" on users, groups, serviceaccounts, uids and userextras, for the one who asks.
+ * User impersonation (kubectl --as): for each part of the requested identity, the requester needs the verb
+ * "impersonate" on users, groups, serviceaccounts, uids or userextras.
  */
 #include "request/authn.h"
 

@@ -1,4 +1,7 @@
-/* Whose bearer tokens a node accepts beside the cluster's own: as kube-apiserver's options of these names. */
+/*
+ * Authentication options: which bearer tokens a node accepts besides the cluster's own. They work like
+ * kube-apiserver's options of the same names.
+ */
 #ifndef KATENA_REQUEST_AUTHN_OPTIONS_H
 #define KATENA_REQUEST_AUTHN_OPTIONS_H
 

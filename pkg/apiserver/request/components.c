@@ -1,5 +1,7 @@
-/* ComponentStatuses, which are never stored. The components are threads of the node that answers: they work
- * as long as its chain does. */
+/*
+ * ComponentStatuses, which are never stored. The components are threads of the responding node: they are
+ * healthy as long as its chain is.
+ */
 #include "request/verbs.h"
 
 #include "object/selector/selector.h"

@@ -1,8 +1,8 @@
 /*
- * A drain that keeps state: the eviction of a pod with MOVE_ANNOTATION from a cordoned node makes a Move.
+ * Draining by live migration: evicting a pod with MOVE_ANNOTATION from a cordoned node creates a Move.
  *
- * Who drains asks again after 429, and takes 404 for "it is gone". So these are the answers while the pod
- * moves, and when it has left; 201 would have him wait for a deletion. call->live is the pod.
+ * A draining client retries after 429, and treats 404 as "the pod is gone". So these are the responses during
+ * the migration and after it; 201 would make the client wait for a deletion. call->live is the pod.
  */
 #ifndef KATENA_REQUEST_EVICTION_MOVE_H
 #define KATENA_REQUEST_EVICTION_MOVE_H

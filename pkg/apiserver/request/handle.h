@@ -1,6 +1,4 @@
-/*
- * The way in for requests (context/request.h), from any thread.
- */
+/* The entry point for API requests (context/request.h), from any thread. */
 #ifndef KATENA_REQUEST_HANDLE_H
 #define KATENA_REQUEST_HANDLE_H
 

@@ -1,6 +1,4 @@
-/*
- * The client of those who run in this process: its requests take the whole way but for HTTP.
- */
+/* The in-process API client: its requests go through the whole pipeline except HTTP. */
 #ifndef KATENA_REQUEST_LOCAL_H
 #define KATENA_REQUEST_LOCAL_H
 

@@ -1,10 +1,10 @@
 /*
- * The API in process: client.h over api_handle, with the whole pipeline but no HTTP. A request waits on a
- * condition variable for its answer, and is run again when it lost a race. Watches are in local_watch.c. What
- * is asked about other nodes, the ledger knows.
+ * The in-process API client: client.h over api_handle, with the whole pipeline but no HTTP. A request waits
+ * on a condition variable for its response, and is retried when it lost a race. Watches are in local_watch.c.
+ * Queries about other nodes go to the ledger.
  *
- * No answer is of the middle of a chain switch: a request begins when none is held, and is run again if one
- * has overtaken it, unless it has written.
+ * No response shows the middle of a reorg: a request begins when no reorg is being held, and is run again if
+ * one has overtaken it, unless it has written.
  */
 #include "request/local_internal.h"
 

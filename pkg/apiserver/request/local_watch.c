@@ -1,16 +1,16 @@
 /*
- * Watches of the in-process client. One thread takes the events of all its watches in turn and calls back;
- * an event's object is parsed once for all in-process watches of its kind (dispatcher_event_value). A watch
- * of metadata reads no more of the text than that; nobody behind one is in a hurry, so while events keep
- * coming it takes them together now and then, and does not wake the thread for each block.
+ * Watches of the in-process client. One thread reads the events of all its watches in turn and runs the
+ * callbacks; an event's object is parsed once for all in-process watches of its kind
+ * (dispatcher_event_value). A metadata-only watch parses only the metadata. Its consumers are not urgent, so
+ * while events keep coming it takes them in batches, and does not wake the thread for each block.
  *
- * A watch that falls behind reads the chain (dispatcher_watch.c), so one expires only when its client has
- * been stuck for as long as the chain keeps its history, or when it stands on an abandoned branch from which
- * the window does not lead on. It is opened again then, and all objects come again as CLIENT_ADDED. What was
- * deleted meanwhile could only be told from a copy of all that each watch has given; instead the server's
- * owner hears of it (watch_lost), and starts its components again.
+ * A watch that falls behind reads the chain (dispatcher_watch.c). So it expires only when its client has been
+ * stuck for as long as the chain retains its history, or when its position is on an abandoned branch and the
+ * window has no events from there. It is then reopened, and all objects are delivered again as CLIENT_ADDED.
+ * Finding what was deleted meanwhile would need a copy of all that each watch has delivered; instead the
+ * server's owner is notified (watch_lost), and restarts its components.
  *
- * Lock order: client->lock before the hub's.
+ * Lock order: client->lock before the watch dispatcher's.
  */
 #include "request/local_internal.h"
 

@@ -1,9 +1,9 @@
 /*
- * ID tokens of an OpenID Connect provider.
+ * Authentication by the ID tokens of an OpenID Connect provider.
  *
- * Its keys are fetched when a token names one that is not known, or they are an hour old; nobody waits for
- * that. They are kept in a file, so that a node that starts without a way to the provider still knows its
- * users. Any thread.
+ * Its keys are fetched when a token names an unknown one, or when they are an hour old; no request waits for
+ * that. They are cached in a file, so that a node that starts while the provider is unreachable can still
+ * authenticate its users. Any thread.
  */
 #ifndef KATENA_REQUEST_OIDC_H
 #define KATENA_REQUEST_OIDC_H

@@ -1,9 +1,8 @@
 /*
- * What a client may ask for beside the object: meta/v1 CreateOptions, UpdateOptions, PatchOptions,
- * DeleteOptions and ListOptions, by Kubernetes' rules. All findings are told at once, as those about an
- * object are.
+ * Validates request options: meta/v1 CreateOptions, UpdateOptions, PatchOptions, DeleteOptions and
+ * ListOptions, by Kubernetes' rules. All errors are reported at once, as for an object.
  *
- * The options object of a request has no name, but is what its Status is about: `ListOptions.meta.k8s.io ""
+ * The options object of a request has no name, but is the subject of its Status: `ListOptions.meta.k8s.io ""
  * is invalid: …`.
  */
 #include "request/verbs.h"

@@ -1,4 +1,4 @@
-/* What users are told while this node has no quorum. Any thread. */
+/* The messages that users get while this node has no quorum. Any thread. */
 #ifndef KATENA_REQUEST_QUORUM_H
 #define KATENA_REQUEST_QUORUM_H
 

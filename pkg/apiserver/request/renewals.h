@@ -1,9 +1,10 @@
 /*
- * Renewals of Leases that are told and not written (docs/internals/leases.md): joins pkg/apiserver/renewal
- * with the ledger, the other nodes and the hub. Its thread begins with the first open version.
+ * Lease renewals that are replicated in memory instead of written (docs/internals/leases.md): connects
+ * pkg/apiserver/renewal to the ledger, the other nodes and the watch dispatcher. Its thread starts with the
+ * first open version.
  *
- * Any thread. The lock of struct api_renewed guards all; the link is called under it, the hub and submitters'
- * callbacks are not.
+ * Any thread. The lock of struct api_renewed guards everything; the link is called under it, the dispatcher
+ * and submitters' callbacks are not.
  */
 #ifndef KATENA_REQUEST_RENEWALS_H
 #define KATENA_REQUEST_RENEWALS_H

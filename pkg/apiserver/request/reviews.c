@@ -1,4 +1,4 @@
-/* The virtual kinds: questions about who one is and what one may do, answered and never stored. */
+/* The review kinds: queries about a user's identity and permissions, which are evaluated and never stored. */
 #include "request/verbs.h"
 
 #include "admission/admission.h"

@@ -1,6 +1,6 @@
 /*
- * The verbs, and the steps of which they are made. Each works on a call (context/call.h), on its thread.
- * Replay after a partition (pkg/apiserver/merge) writes by the same steps.
+ * The API verbs, and the steps that they consist of. Each works on a request context (context/call.h), on its
+ * thread. Replay after a partition (pkg/apiserver/merge) writes with the same steps.
  */
 #ifndef KATENA_REQUEST_VERBS_H
 #define KATENA_REQUEST_VERBS_H

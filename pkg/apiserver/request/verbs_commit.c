@@ -1,8 +1,8 @@
 /*
- * From a decided write to its transaction and its answer.
+ * Commits a write: builds its transaction and its response.
  *
- * One write is one transaction with one output. The content in the chain carries the placeholder of the
- * resourceVersion; the answer is the same text with the digits that the block gave it.
+ * One write is one transaction with one output. The content in the chain has a placeholder for the
+ * resourceVersion; the response is the same text with the version that the block assigned.
  */
 #include "request/verbs.h"
 

@@ -1,5 +1,7 @@
-/* Where the verbs differ for custom objects, which are stored in one version and asked for in any. See
- * context/custom.h. */
+/*
+ * Where the verbs differ for custom resources, which are stored in one version and requested in any. See
+ * context/custom.h.
+ */
 #include "request/verbs.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * From the bytes of a body to an object: by content type, then by the schema. The texts are the API
- * server's, since clients and people match on them.
+ * Decodes a request body into an object: by content type, then by the schema. The error messages are
+ * kube-apiserver's, since clients and people match on them.
  */
 #include "request/verbs.h"
 

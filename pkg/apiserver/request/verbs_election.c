@@ -1,7 +1,6 @@
 /*
- * Gathers what renewal/election.h decides by, and answers accordingly. A Lease's pin is two index terms of
- * its version: clients can neither see nor set them, and a renewal that leaves them as they are needs no
- * write.
+ * Collects the inputs of renewal/election.h, and responds as it decides. A Lease's pin is two index terms of
+ * its version: clients can neither see nor set them, and a renewal that leaves them unchanged needs no write.
  */
 #include "request/verbs_partition.h"
 

@@ -1,10 +1,11 @@
 /*
- * Evicting a pod: a deletion that the disruption budget of the pod has to allow.
+ * Pod eviction: a deletion that the pod's PodDisruptionBudget has to allow.
  *
  * Two writes, in this order: the budget's status counts the disruption and names the pod, and the pod is
- * deleted. Each replaces the version that was read, so of two evictions that both see the last disruption, on
- * whichever nodes, one loses the race and asks again. Between the writes the request is handled from the
- * start: it remembers for which pod it has asked, and the budget whether the answer is in the chain.
+ * deleted. Each replaces the version that was read, so of two evictions that both see the last allowed
+ * disruption, on whichever nodes, one loses the race and retries. Between the writes the request is handled
+ * from the start: it remembers for which pod it has asked, and the budget shows whether the approval is in
+ * the chain.
  */
 #include "request/verbs.h"
 

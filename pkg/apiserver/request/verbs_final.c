@@ -1,6 +1,7 @@
 /*
- * The answer to a write that waited until it was irreversible. Histories may have been merged meanwhile: then
- * the change is in another block, with another resourceVersion, or in a rebased form, with what others said.
+ * The response to a write that waited for finality. Branches may have been merged meanwhile: then the change
+ * is in another block, with another resourceVersion, or in a rebased form that includes the changes of
+ * others.
  */
 #include "request/verbs.h"
 

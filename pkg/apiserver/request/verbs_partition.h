@@ -1,6 +1,6 @@
 /*
- * What the partition policy makes of a write (docs/internals/requests.md, "In a partition"). Steps of the
- * verbs, on the call's thread; they fill call->partition.
+ * Applies the partition policy to a write (docs/internals/requests.md, "In a partition"). These are steps of
+ * the verbs, on the request's thread; they fill call->partition.
  */
 #ifndef KATENA_REQUEST_VERBS_PARTITION_H
 #define KATENA_REQUEST_VERBS_PARTITION_H

@@ -1,4 +1,6 @@
-/* What a write over an object that can be renewed comes to: see docs/internals/leases.md. */
+/*
+ * Decides whether a write to a renewable object (a Lease) counts as a renewal: see docs/internals/leases.md.
+ */
 #include "request/verbs.h"
 
 #include "codec/json_clone.h"

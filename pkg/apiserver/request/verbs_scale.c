@@ -1,5 +1,7 @@
-/* The scale subresource: autoscaling/v1 Scale over spec.replicas of its kind, or what a custom one has
- * instead. */
+/*
+ * The scale subresource: autoscaling/v1 Scale over spec.replicas, or over the equivalent field of a custom
+ * resource.
+ */
 #include "request/verbs.h"
 
 #include "admission/admission.h"

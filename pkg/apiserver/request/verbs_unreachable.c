@@ -1,5 +1,5 @@
 /*
- * See verbs_unreachable.h. A pod and its record change in one transaction. Revoking and restoring pass no
+ * See verbs_unreachable.h. A pod and its record change in one transaction. Revoking and restoring skip
  * admission: the pod was admitted once and still runs, whatever a quota or a webhook says.
  */
 #include "request/verbs_unreachable.h"

@@ -1,6 +1,6 @@
 /*
- * The server's side of evictions from unreachable nodes (helpers/partition/eviction.h). Only components in
- * process can ask for them; what users write can end an eviction's revocability, but never begin it.
+ * The server side of evictions from unreachable nodes (helpers/partition/eviction.h). Only in-process
+ * components can request them; a user's write can make an eviction irrevocable, but never revocable.
  */
 #ifndef KATENA_REQUEST_VERBS_UNREACHABLE_H
 #define KATENA_REQUEST_VERBS_UNREACHABLE_H

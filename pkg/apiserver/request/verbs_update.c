@@ -1,4 +1,4 @@
-/* Update: a whole object, or its status, over the live one. */
+/* Update: replaces the live object, or its status, as a whole. */
 #include "request/verbs.h"
 
 #include "admission/admission.h"

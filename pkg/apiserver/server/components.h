@@ -1,6 +1,4 @@
-/*
- * Start and stop of all rooms but the HTTP edge.
- */
+/* Starts and stops all components of the API server except the HTTP layer. */
 #ifndef KATENA_SERVER_COMPONENTS_H
 #define KATENA_SERVER_COMPONENTS_H
 

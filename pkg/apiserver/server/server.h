@@ -1,6 +1,4 @@
-/*
- * The API server of a node: what all requests share, and the ways in.
- */
+/* The API server of a node: the state that all requests share, and the entry points. */
 #ifndef KATENA_SERVER_H
 #define KATENA_SERVER_H
 

@@ -1,9 +1,10 @@
 /*
- * A read that names a version which this node does not have yet waits for it, for as long as kube-apiserver's
- * cache does, and is then handled again. Refused at once, a client would ask again without a version, and go
- * back in time. A request waits as long for its guards, for all of them together.
+ * See await.h. A read that names a resourceVersion which this node does not have yet waits for it, as long as
+ * kube-apiserver's watch cache does, and is then handled again. If it were refused at once, the client would
+ * retry without a version, and see an older state. A request waits equally long for its dependencies
+ * (guards), for all of them together.
  *
- * One thread ends all waits. It begins with the first of them, so a node that never lags has none.
+ * One thread ends all waits. It starts with the first of them, so a node that never lags has none.
  */
 #include "context/call.h"
 

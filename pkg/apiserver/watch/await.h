@@ -1,6 +1,6 @@
 /*
- * Requests that wait, without a thread: for a version that they name and this node does not have yet, or for
- * a guard that a switch of branches has displaced (context/guards.h).
+ * Suspends requests without holding a thread: until this node has the resourceVersion that they name, or
+ * until a dependency that a reorg has rolled back is replayed (context/guards.h).
  */
 #ifndef KATENA_WATCH_AWAIT_H
 #define KATENA_WATCH_AWAIT_H

@@ -1,4 +1,7 @@
-/* The hub: takes each block's changes from the ledger and tells the watches. See dispatcher_internal.h. */
+/*
+ * The watch dispatcher: takes each block's changes from the ledger and publishes them to the watches. See
+ * dispatcher_internal.h.
+ */
 #include "watch/dispatcher_internal.h"
 
 #include "base/clock.h"

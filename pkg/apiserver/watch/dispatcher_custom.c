@@ -1,6 +1,6 @@
 /*
- * A client's watch of custom objects: the events of what is stored, in the client's version
- * (context/custom.h). Selectable fields are those of that version, so they are looked at here. See
+ * A client's watch of custom resources: converts the events of stored objects to the client's version
+ * (context/custom.h). Selectable fields are those of that version, so they are matched here. See
  * dispatcher_internal.h.
  */
 #include "watch/dispatcher_internal.h"

@@ -1,4 +1,4 @@
-/* Events: the text of a change, spliced and opened once for all who watch. */
+/* Watch events: the text of a change gets its resourceVersion and is decrypted once for all watchers. */
 #include "watch/dispatcher_internal.h"
 
 #include "base/mem.h"

@@ -1,6 +1,7 @@
 /*
- * Watches see the result of a block, not its steps. Only a merge puts several changes of one object into a
- * block (merge/replayer_pass.c), and whoever acted on those between would do again what is long done.
+ * Coalesces the changes of one object in a block: watches see the result of a block, not its steps. A merge
+ * puts several changes of one object into a block (merge/replayer_pass.c), and a client that acted on the
+ * intermediate ones would repeat work that is long done.
  */
 #include "watch/dispatcher_internal.h"
 

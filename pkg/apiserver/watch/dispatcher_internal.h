@@ -1,22 +1,22 @@
 /*
- * The watch hub: from the changes of each block to the events of each watch.
+ * The watch dispatcher (`hub` in identifiers): turns the changes of each block into the events of each watch.
  *
  *     ledger thread ── hub_publish ──► channel (one per kind) ── window of events ──► api_watch_next
  *                                            │                                            ▲
  *                                            └ wakes the watches that found nothing       │
  *                       chain ── ledger_history ── what is older than the window ─────────┘
  *
- * A channel is there only while somebody watches its kind. Its window is complete for all positions after
- * complete_since; a watch that stands earlier reads the gap from the chain. So the seam between a list, the
- * history and the live events is a comparison of positions: an event is delivered exactly when it is greater
- * than the watch's position.
+ * A channel exists only while its kind is watched. Its window is complete for all positions after
+ * complete_since; a watch at an earlier position reads the gap from the chain. So the transition between a
+ * list, the history and the live events is a comparison of positions: an event is delivered exactly when it
+ * is greater than the watch's position.
  *
- * A position is a branch (ledger_branch) and a resourceVersion on it. When the chain was exchanged for
- * another branch, the changes that lead from the one state to the other stand in the window between the two
- * branches: at (the new branch - 1, their place). So a watch that follows the window comes over without
- * reading the chain, and one that reads the chain begins behind them, at switch_rv or later: that is its
- * entry, and until it is there the window is of no use to it, however many switches follow. Between the
- * switch and the ledger's telling of it nobody reads the chain: it is not yet the one that the window is of.
+ * A position is a branch (ledger_branch) and a resourceVersion on it. After a reorg, the changes that lead
+ * from the old state to the new one are in the window between the two branches: at (the new branch - 1, their
+ * index). So a watch that follows the window crosses over without reading the chain. One that reads the chain
+ * begins after them, at switch_rv or later: that is its entry, and until it gets there it cannot use the
+ * window, however many reorgs follow. Between a reorg and its publication by the ledger no watch reads the
+ * chain, which does not match the window then.
  *
  * Locks: hub->lock guards channels, windows and the list of watches. A watch's own state belongs to the
  * thread that reads it. event->lock guards the lazily parsed values and is taken last.

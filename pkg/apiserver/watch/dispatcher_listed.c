@@ -1,8 +1,9 @@
 /*
- * What lists show while a switch is held. They have the position that watches know, but may have newer
- * objects, and the switch tells only the difference between its two ends. If it names each of these versions,
- * as the one before or after, it brings such a list to the new state. One that has come and gone in between
- * would stay with its client for good, so the watches that go on from these lists are lost then.
+ * Tracks the versions that lists return while a reorg is held back from watches. Such lists have the position
+ * that watches know, but may contain newer objects, and the reorg publishes only the difference between its
+ * two ends. If that names each of these versions, as the old or the new one, it brings such a list to the new
+ * state. A version that appeared and disappeared in between would stay with its client forever, so the
+ * watches that continue from these lists expire then.
  */
 #include "watch/dispatcher_internal.h"
 

@@ -1,7 +1,7 @@
 /*
- * Renewals that the chain does not have, among the events of a watch (docs/internals/leases.md). They are in
- * no window: before each event of the chain, and when there is none, the watch takes from the table those
- * that come earlier. So one that lags gets only the newest of each object.
+ * Inserts in-memory Lease renewals among the events of a watch (docs/internals/leases.md). They are in no
+ * window: before each event of the chain, and when there is none, the watch takes the earlier ones from the
+ * table. So a watch that lags gets only the newest renewal of each object.
  */
 #include "watch/dispatcher_internal.h"
 

@@ -1,5 +1,7 @@
-/* Reading a watch: initial objects, then what the chain has since, then what comes. See
- * dispatcher_internal.h. */
+/*
+ * Reads a watch: initial objects, then later changes from the chain, then live events. See
+ * dispatcher_internal.h.
+ */
 #include "watch/dispatcher_internal.h"
 
 #include "base/clock.h"

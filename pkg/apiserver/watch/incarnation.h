@@ -1,6 +1,7 @@
 /*
- * A namespace that is deleted and created again may belong to another tenant. Rights granted in it must not
- * reach back into the history of the earlier namespace of that name.
+ * Isolates the history of recreated namespaces. A namespace that is deleted and created again may belong to
+ * another tenant, so permissions in it must not give access to the history of the earlier namespace of that
+ * name.
  */
 #ifndef KATENA_WATCH_INCARNATION_H
 #define KATENA_WATCH_INCARNATION_H

@@ -1,10 +1,9 @@
 /*
- * Lists: objects in key order out of one state, one by one.
+ * Lists: iterates in key order over the objects of one consistent state.
  *
- * A snapshot keeps the store from reusing pages, so none is held for long: a reader that is slower than
- * LIST_HOLD_US, like a page that continues an earlier one, goes on in the newest snapshot with the changes
- * since the list's position undone (list_past.h). So a list shows one state, whatever its size and its
- * reader.
+ * A snapshot keeps the store from reusing pages, so none is held for long. A reader that is slower than
+ * LIST_HOLD_US, like a continued page of a list, goes on in the newest snapshot with the changes since the
+ * list's position undone (list_past.h). So a list shows one state, whatever its size and its reader's speed.
  */
 #include "context/call.h"
 #include "context/custom.h"

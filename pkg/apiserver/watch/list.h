@@ -1,6 +1,4 @@
-/*
- * Lists. One belongs to the thread that reads it, which may be another than the one that opened it.
- */
+/* List iterators. Each belongs to the thread that reads it, which need not be the one that opened it. */
 #ifndef KATENA_WATCH_LIST_H
 #define KATENA_WATCH_LIST_H
 

@@ -1,6 +1,7 @@
 /*
- * How many objects there are of a kind, for the first page of a list: counted once, and from then on kept
- * right by what the chain says has changed, so that a page costs the same whatever follows it. Any thread.
+ * Caches the number of objects of a kind, for the first page of a list. They are counted once, and the count
+ * is then updated from the chain's changes, so that a page costs the same however many objects follow it. Any
+ * thread.
  */
 #ifndef KATENA_WATCH_LIST_COUNT_H
 #define KATENA_WATCH_LIST_COUNT_H

@@ -1,10 +1,10 @@
 /*
- * Indexes in memory for lists with a selector. The first list that asks for a label or field looks at every
- * object, and notes each one's value on its way. Later lists, for whichever value, add what the chain says
- * has changed since, and look only at the objects that may match.
+ * In-memory indexes for lists with a selector. The first list that selects by a label or field scans every
+ * object, and records each one's value. Later lists, for any value, add the chain's changes since then, and
+ * read only the objects that may match.
  *
- * Entries are only ever added, so an index names too many objects and never too few. Any thread; what is
- * being made or was found belongs to one.
+ * Entries are only ever added, so an index may name too many objects but never too few. Any thread; an index
+ * under construction or a lookup result belongs to one thread.
  */
 #ifndef KATENA_WATCH_LIST_INDEX_H
 #define KATENA_WATCH_LIST_INDEX_H

@@ -1,6 +1,6 @@
 /*
- * The objects of one kind as they stood at an older position: what has changed since, undone. A page of a
- * list that continues, or a list at an exact resourceVersion, is the newest snapshot with these laid over it.
+ * The objects of one kind as they were at an older position, with the later changes undone. A continued page
+ * of a list, or a list at an exact resourceVersion, is the newest snapshot with these overlaid.
  */
 #ifndef KATENA_WATCH_LIST_PAST_H
 #define KATENA_WATCH_LIST_PAST_H

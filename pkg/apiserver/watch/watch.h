@@ -1,5 +1,6 @@
 /*
- * Watches, and the hub that feeds them from the ledger. A watch belongs to the thread that reads it.
+ * Watches, and the watch dispatcher that feeds them from the ledger. A watch belongs to the thread that reads
+ * it.
  */
 #ifndef KATENA_WATCH_H
 #define KATENA_WATCH_H

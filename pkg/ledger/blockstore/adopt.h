@@ -1,4 +1,4 @@
-/* Orphans that come from another store. */
+/* Adopts rolled-back transactions (orphans) that come from another store. */
 #ifndef KATENA_BLOCKSTORE_ADOPT_H
 #define KATENA_BLOCKSTORE_ADOPT_H
 

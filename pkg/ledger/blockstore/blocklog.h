@@ -1,17 +1,18 @@
 /*
- * The block log: an append-only file of records in segments, and the one thing that is synced per block.
+ * The block log: a write-ahead log of records in append-only segment files, and the only thing that is synced
+ * per block.
  *
  *   DIR/log-00000001.seg   64-byte segment header, then records, then zeros
  *   DIR/log-00000002.seg   ...
  *
- * Segments are written full of zeros before they are used: overwriting blocks that a file already has needs
- * no journal commit, so pwrite + fdatasync takes half as long as appending. They start at 1 MiB and double up
- * to 16 MiB, so that an empty node stays small; the next one is prepared in the background.
+ * Segments are filled with zeros before they are used: overwriting blocks that a file already has needs no
+ * journal commit, so pwrite + fdatasync takes half as long as appending. They start at 1 MiB and double up to
+ * 16 MiB, so that an empty node stays small; the next one is prepared in the background.
  *
- * A record carries its sequence number, a type that the log's user chooses, and a checksum keyed by a
- * random salt of its segment, so nothing that a client stored can pass for a record. One write goes out after
- * the other is durable, so a crash can only tear the last record. A record that is broken while whole ones
- * follow it is damage, and is reported as such rather than cut off.
+ * A record carries its sequence number, a type that the log's user chooses, and a checksum keyed by a random
+ * salt of its segment, so no data that a client stored can be mistaken for a record. A write starts only when
+ * the previous one is durable, so a crash can only tear the last record. A broken record that is followed by
+ * intact ones is corruption, and is reported as such rather than truncated.
  *
  * Threads: begin, finish, append, undo and recover by one thread at a time; read, prepare_next and prune by
  * any.

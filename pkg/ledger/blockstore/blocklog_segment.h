@@ -1,4 +1,4 @@
-/* The segment files of a block log: names, headers, making, finding. For blocklog.c and the keeper. */
+/* The segment files of a block log: names, headers, creation and lookup. For blocklog.c and maintenance.c. */
 #ifndef KATENA_BLOCKSTORE_BLOCKLOG_SEGMENT_H
 #define KATENA_BLOCKSTORE_BLOCKLOG_SEGMENT_H
 

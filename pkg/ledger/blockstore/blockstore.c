@@ -1,4 +1,4 @@
-/* Opening with recovery, and closing. See blockstore.h. */
+/* Opens the block store, with crash recovery, and closes it. See blockstore.h. */
 #include "blockstore/blockstore_internal.h"
 
 #include "base/deadline.h"

@@ -1,19 +1,20 @@
 /*
- * The blocks store of a node: the block log (blocklog.h), which is what makes a block durable, and an LMDB
- * environment with the current state and all indexes, which can always be brought up to the log again.
+ * The block store, a node's datastore: the block log (blocklog.h), a write-ahead log that makes a block
+ * durable, and an LMDB environment with the current state and all indexes, which can always catch up from the
+ * log.
  *
- *   DIR/log-*.seg     blocks and what else is durable (log_record.h), one fdatasync each
+ *   DIR/log-*.seg     blocks and the other durable records (log_record.h), one fdatasync each
  *   DIR/data.mdb      LMDB without syncs: state, headers, indexes
- *   DIR/checkpoint    how data.mdb looked when it was last synced (checkpoint.h)
+ *   DIR/checkpoint    the state of data.mdb when it was last synced (checkpoint.h)
  *   DIR/lock          held by the process that writes
  *
- * A commit is: block to the log, fdatasync, and what it changes is laid over LMDB for readers (overlay.h).
- * Some milliseconds later several blocks go into LMDB in one transaction. A process that is killed leaves
- * LMDB whole, some blocks behind the log. A machine that loses power can leave LMDB's pages written in any
- * order; then the checkpoint is restored and the log behind it replayed. See docs/internals/datastore.md.
+ * A commit appends the block to the log, calls fdatasync, and shows its changes to readers in an overlay on
+ * LMDB (overlay.h). Some milliseconds later several blocks go into LMDB in one transaction. A killed process
+ * leaves LMDB consistent, some blocks behind the log. A power loss can leave LMDB's pages written in any
+ * order; then the checkpoint is restored and the log after it is replayed. See docs/internals/datastore.md.
  *
- * Threads: commits, rewinds, records and finalize, and open and close, by one thread at a time; snapshots and
- * block reads, and what concerns orphans, by any.
+ * Threads: commits, rewinds, records, finalize, open and close by one thread at a time; snapshots, block
+ * reads and the functions for rolled-back transactions (orphans) by any.
  */
 #ifndef KATENA_BLOCKSTORE_BLOCKSTORE_H
 #define KATENA_BLOCKSTORE_BLOCKSTORE_H

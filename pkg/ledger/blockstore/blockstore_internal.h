@@ -1,4 +1,4 @@
-/* What the files of the block store share. See blockstore.h for the whole. */
+/* Declarations shared by the files of the block store. See blockstore.h for an overview. */
 #ifndef KATENA_BLOCKSTORE_INTERNAL_H
 #define KATENA_BLOCKSTORE_INTERNAL_H
 

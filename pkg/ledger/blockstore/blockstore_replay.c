@@ -1,4 +1,4 @@
-/* Recovery: what the block log has beyond LMDB. See blockstore.h. */
+/* Crash recovery: replays the records of the block log that are not in LMDB yet. See blockstore.h. */
 #include "blockstore/blockstore_internal.h"
 
 #include <string.h>

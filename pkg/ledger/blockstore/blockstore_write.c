@@ -1,4 +1,4 @@
-/* What is put into the log, and then into LMDB: blocks, rewinds, records. See blockstore.h. */
+/* The write path: blocks, rewinds and records go to the log, and then into LMDB. See blockstore.h. */
 #include "blockstore/blockstore_internal.h"
 
 #include "base/log.h"

@@ -1,6 +1,6 @@
 /*
- * A store of another chain that begins with this one's state: written as a store made of a snapshot is, from
- * chunks, with the new chain's genesis for the snapshot's block. So it is there whole or not at all.
+ * Creates the store of a new chain that begins with this store's state. It is written like a snapshot import,
+ * from chunks, with the new chain's genesis as the snapshot's block. So it is created atomically.
  */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/lmdb_key.h"

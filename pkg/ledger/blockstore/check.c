@@ -1,6 +1,6 @@
 /*
- * Reading the current state again. Neither LMDB nor most file systems have checksums, and flash memory
- * forgets; but the chain says what each object is, and the indexes follow from the objects.
+ * Integrity check of the current state. Neither LMDB nor most file systems have checksums, and flash memory
+ * can lose data; but the chain determines each object, and the indexes follow from the objects.
  */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"

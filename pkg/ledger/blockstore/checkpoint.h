@@ -1,14 +1,14 @@
 /*
  * Checkpoints make an LMDB environment without syncs safe against power loss.
  *
- * LMDB never overwrites a page that a reader may still see, and a commit only becomes visible by one of two
- * meta pages. So while a read transaction from the time of a checkpoint is held, all pages of that state stay
- * as they are. When these pages have been synced, the two meta pages as they were then, put back over
- * whatever a power loss left in their place, give exactly that state again.
+ * LMDB never overwrites a page that a reader may still see, and a commit only becomes visible through one of
+ * two meta pages. So while a read transaction from the time of a checkpoint is held, all pages of that state
+ * stay unchanged. Once these pages are synced, writing the two meta pages of that time back over whatever a
+ * power loss left restores exactly that state.
  *
- * The file: "KATENACP" | version u32 | page size u32 | txn id u64 | height u64 | log segment u32 |
- * log offset u32 | device u64 | inode u64 | size u64 | boot id 40 bytes | two meta pages | BLAKE2b-256 of all
- * before.
+ * The file: "KATENACP" | version u32 | page size u32 | txn id u64 | height u64 | log segment u32 | log offset
+ * u32 | device u64 | inode u64 | size u64 | boot id 40 bytes | two meta pages | BLAKE2b-256 of all preceding
+ * bytes.
  */
 #ifndef KATENA_BLOCKSTORE_CHECKPOINT_H
 #define KATENA_BLOCKSTORE_CHECKPOINT_H

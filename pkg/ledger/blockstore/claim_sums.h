@@ -1,4 +1,4 @@
-/* What the objects of a state take of each node, added up anew from the objects. */
+/* The total resource claims of a state's objects on each node, recomputed from the objects. */
 #ifndef KATENA_BLOCKSTORE_CLAIM_SUMS_H
 #define KATENA_BLOCKSTORE_CLAIM_SUMS_H
 

@@ -1,9 +1,9 @@
 /*
- * Snapshots for others: the state at the final block, out of one LMDB snapshot.
+ * Snapshot export for other nodes: the state at the final block, read from one LMDB snapshot.
  *
- * LMDB has the state at the head. Where blocks above the final one are not final yet, their undo records say
- * what the keys that they changed had at the final block; that is laid over the objects as they are walked.
- * So a node under load exports at any time, and whoever imports gets a state that is never rewound.
+ * LMDB has the state at the head. If there are blocks above the final one, their undo records give the values
+ * that the changed keys had at the final block, and these replace the objects during the iteration. So a node
+ * under load can export at any time, and the importer gets a state that is never rolled back.
  */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"

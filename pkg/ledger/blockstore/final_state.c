@@ -1,5 +1,7 @@
-/* See final_state.h. The first change of an object above the final block has what it was there; any other
- * object is what it is at the head. */
+/*
+ * See final_state.h. An object's first change above the final block records its value at that block; any
+ * other object is the same as at the head.
+ */
 #include "blockstore/final_state.h"
 
 #include "blockstore/blockstore_internal.h"

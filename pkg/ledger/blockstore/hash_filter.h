@@ -1,7 +1,7 @@
 /*
- * A Bloom filter over block hashes: says of nearly every hash that is not among them that it is not. Block
- * hashes that have no index are found by walking over the headers; a peer on another branch asks for many
- * that nobody here has.
+ * A Bloom filter over block hashes, which rules out nearly every unknown hash. Block hashes that are not
+ * indexed are found by scanning the headers, and a peer on another branch asks for many that this node does
+ * not have.
  *
  * One thread at a time.
  */

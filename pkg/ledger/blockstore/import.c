@@ -1,11 +1,11 @@
 /*
- * A store made of a snapshot.
+ * Snapshot import: creates a store from a snapshot.
  *
- *   DIR/import/HASH.chunk   chunks, named by their hash: what is whole there need not be fetched again, for
- *                           whatever manifest
- *   DIR/import/new/         the store, while it is made
- *   DIR/ready/              the store, whole: its files only have to be moved to DIR, which blockstore_open
- *                           does as well
+ *   DIR/import/HASH.chunk   chunks, named by their hash: a complete one need not be fetched again, for any
+ *                           manifest
+ *   DIR/import/new/         the store while it is being built
+ *   DIR/ready/              the complete store: its files only have to be moved to DIR, which
+ *                           blockstore_open does as well
  */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/blocklog_segment.h"

@@ -1,10 +1,9 @@
 /*
- * Brings the blocks of the log into LMDB, those of some time in one transaction. Until then readers see them
- * in the overlay, and a process that is killed reads them from the log again. The consensus manager's
- * records, of which LMDB only knows where the newest one is, come along.
+ * Batched writes to LMDB: the blocks that the log got within an interval go in one transaction. Until then
+ * readers see them in the overlay, and a process that is killed reads them from the log again. The consensus
+ * manager's records are part of the batch; LMDB stores only the position of the newest one.
  *
- * Whatever else is put into the log waits until they are in LMDB: what LMDB has is always what the log says
- * up to some record.
+ * Any other write to the log waits until the batch is in LMDB, so LMDB always reflects a prefix of the log.
  */
 #include "blockstore/blockstore_internal.h"
 

@@ -1,4 +1,4 @@
-/* Lookups of blocks, transactions and what changes replaced. */
+/* Lookups of blocks, transactions, and the object versions that changes replaced. */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 

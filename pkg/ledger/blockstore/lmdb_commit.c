@@ -1,4 +1,4 @@
-/* Blocks and what they do to the state, in LMDB transactions. */
+/* Writes blocks and their state changes in LMDB transactions. */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 #include "blockstore/lmdb_key.h"

@@ -1,4 +1,4 @@
-/* The LMDB environment: opening, its databases, and how its errors read. */
+/* The LMDB environment: opening it, its databases, and its error messages. */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 

@@ -1,9 +1,9 @@
 /*
- * Brings the ids of recent.h into LMDB's index. LMDB copies each page that a transaction changes into memory
- * that it never gives back, and nearly every id is on a page of its own. So they go in a sweep over several
- * commits, each of which takes those that begin alike.
+ * Flushes the ids of recent.h to LMDB's index. LMDB copies each page that a transaction changes into memory
+ * that it never frees, and nearly every id is on a page of its own. So they are written in a sweep over
+ * several commits, each of which takes the ids with a common prefix.
  *
- * A sweep that is broken off leaves ids in the index above `indexed`. They are right, and are put again.
+ * An interrupted sweep leaves ids in the index above `indexed`. They are correct, and are written again.
  */
 #include "blockstore/blockstore_internal.h"
 

@@ -1,5 +1,7 @@
-/* Side blocks, and orphans: what a rewind leaves, within LMDB transactions. Nearly always there are none, so
- * each way through here begins with a look at how many there are. */
+/*
+ * Side blocks and rolled-back transactions (orphans), which a rewind leaves behind, within LMDB transactions.
+ * Nearly always there are none, so each code path here first checks their count.
+ */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 

@@ -1,13 +1,13 @@
 /*
- * The read transactions of a store's readers. One that comes back goes on showing its state until the next
- * one who asks needs a newer one: between two commits, nobody begins anything anew. What lies here holds
- * pages only from the last checkpoint on (lmdb_pool_release), which its pin holds anyway. A process that only
- * reads has no checkpoints, and keeps nothing that would hold another's pages.
+ * A pool of LMDB read transactions for a store's readers. A returned transaction keeps its state until the
+ * next reader needs a newer one, so between two commits none is renewed. Pooled transactions hold pages only
+ * from the last checkpoint on (lmdb_pool_release), which the checkpoint pins anyway. A read-only process has
+ * no checkpoints, and pools nothing that would hold another process's pages.
  *
- * Blocks that are not in LMDB yet are laid over it (overlay.h). What else changes the chain goes into LMDB
- * before it is durable (lmdb_finish). Nobody is to see it before, and LMDB shows its newest state to everyone
- * who asks. So meanwhile readers are given transactions that were begun before, of which there are some in
- * here by then; who comes when all of them are in use waits.
+ * Blocks that are not in LMDB yet are in the overlay (overlay.h). Any other change of the chain goes into
+ * LMDB before it is durable (lmdb_finish). Readers must not see it until then, but LMDB shows its newest
+ * state to every new transaction. So in the meantime readers get transactions that were begun earlier, some
+ * of which are in the pool by then; when all of them are in use, a reader waits.
  */
 #include "blockstore/blockstore_internal.h"
 

@@ -1,10 +1,10 @@
 /*
- * Takes out of LMDB what it has of blocks whose bodies are pruned: their headers, oldest first, and then in a
- * sweep over the index their ids, but for those on a trail (retained_ids.h). The keeper does it in steps,
- * each a small transaction between two commits.
+ * Pruning of LMDB: for blocks whose bodies are pruned, deletes their headers, oldest first, and then their
+ * ids in a sweep over the index, except for those on a trail (retained_ids.h). The maintenance thread does
+ * this in steps, each a small transaction between two commits.
  *
- * Nothing of it is in the log. After each step the store has the shape of one that was made of a snapshot,
- * which every earlier program reads; what a crash takes back or breaks off is done again.
+ * None of this is in the log. After each step the store has the layout of one that was imported from a
+ * snapshot, which every earlier release can read. Steps that a crash reverts or interrupts are repeated.
  */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"

@@ -1,4 +1,4 @@
-/* Going back: the blocks above a height are undone in one LMDB transaction. */
+/* Rollback (rewind): the blocks above a height are undone in one LMDB transaction. */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 

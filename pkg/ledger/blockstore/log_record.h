@@ -1,17 +1,17 @@
 /*
- * What the records of the block log say (blocklog.h frames them). Integers are little-endian.
+ * The record types of the block log (blocklog.h frames them). Integers are little-endian.
  *
  *   type  bytes
  *   1     block: one that is final at once
- *   2     u64 final | block: one that may be rewound
- *   3     u64 final | u64 height | hash 32: the chain ends with that block again
+ *   2     u64 final | block: one that may be rolled back
+ *   3     u64 final | u64 height | hash 32: a rewind, after which the chain ends with that block
  *   4     u64 final | bytes: the consensus manager's record
- *   5     u64 final | transaction: an orphan that was saved from another store (salvage.c)
- *   6     u64 final | u64 height | hash 32: the store was made of a snapshot of that block (import.c); the
- * first record of its log
+ *   5     u64 final | transaction: a rolled-back one (orphan) that was saved from another store (salvage.c)
+ *   6     u64 final | u64 height | hash 32: the store was imported from a snapshot of that block (import.c);
+ *         the first record of its log
  *
- * final is the height up to which blocks were final when the record was written. So all that a store knows
- * follows from its log.
+ * final is the height up to which blocks were final when the record was written. So all of a store's contents
+ * follow from its log.
  */
 #ifndef KATENA_BLOCKSTORE_LOG_RECORD_H
 #define KATENA_BLOCKSTORE_LOG_RECORD_H

@@ -1,7 +1,7 @@
 /*
- * The keeper: a thread beside the commits that makes checkpoints, prepares log segments, prunes them and
- * forgets their blocks. It sleeps without a timer while nothing changes, so an idle node writes nothing and
- * wakes nobody.
+ * The maintenance thread: runs alongside the commits, makes checkpoints, prepares log segments, prunes them
+ * and removes their blocks from LMDB. It sleeps without a timer while nothing changes, so an idle node has no
+ * writes and no wake-ups.
  *
  * Locks, in this order: checkpoint_lock, commit_lock, maintenance_lock.
  */

@@ -1,14 +1,14 @@
 /*
- * Blocks that are durable in the log and not in LMDB yet, and what they made of the state. LMDB takes several
- * of them in one transaction (lmdb_batch.c): each transaction of its own writes some sixteen pages, however
- * little it changes.
+ * The overlay: blocks that are durable in the log but not in LMDB yet, and their state changes. LMDB takes
+ * several of them in one transaction (lmdb_batch.c), because each transaction writes about sixteen pages,
+ * however little it changes.
  *
- * An overlay never changes. A commit makes another one with its block, a batch another one without its
- * blocks, and a snapshot keeps the one that was the newest when it began. Laid over any state of LMDB from
- * the one before its first block to the one of its last, it shows the state of its last block: what its
- * blocks have changed it knows itself, and the rest they have not changed.
+ * An overlay is immutable. A commit makes a new one with its block, a batch makes a new one without its
+ * blocks, and a snapshot keeps the one that was the newest when it began. On top of any LMDB state from the
+ * one before its first block to that of its last, it shows the state of its last block: it holds everything
+ * that its blocks changed, and the rest is the same in all these states.
  *
- * NULL is the empty one. Threads: any.
+ * NULL is the empty overlay. Threads: any.
  */
 #ifndef KATENA_BLOCKSTORE_OVERLAY_H
 #define KATENA_BLOCKSTORE_OVERLAY_H

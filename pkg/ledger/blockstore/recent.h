@@ -1,9 +1,10 @@
 /*
- * Where the newest transactions and blocks are, by id, until there are enough of them for LMDB's index.
+ * An in-memory index of the newest transactions and blocks by id, until there are enough of them to flush to
+ * LMDB's index.
  *
- * Ids are random, so indexing each one with its block would cost every commit a leaf page and the way to it
- * per transaction. Instead a few thousand are kept here and go into LMDB together, in order. They are found
- * again after a crash by reading the blocks that are not indexed yet.
+ * Ids are random, so indexing each one with its block would cost every commit a leaf page and the path to it
+ * per transaction. Instead a few thousand are kept here and go into LMDB together, in order. After a crash
+ * they are recovered by reading the blocks that are not indexed yet.
  *
  * Threads: any; has its own lock.
  */

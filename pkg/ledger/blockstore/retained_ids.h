@@ -1,11 +1,11 @@
 /*
- * Which ids of old blocks stay in the index when the blocks are forgotten. Pure.
+ * Decides which ids of old blocks stay in the index when the blocks are pruned. Pure.
  *
- * A validator that comes back may not know that its last blocks became final. Unless its peers know their
- * hashes and transactions, it takes these for its own and makes them again, over what has happened since. It
- * left soon after the last block that it made, for all take turns. Its trail is the stretch of the chain
- * around the newest forgotten block of its making: that moves on with those who are there, and stays with who
- * is not.
+ * A returning validator may not know that its last blocks became final. Unless its peers know their hashes
+ * and transactions, it considers these unreplicated and applies them again, over later changes. Validators
+ * produce in turn, so it left soon after the last block that it produced. Its trail is the range of the chain
+ * around the newest pruned block that it produced. The trail of a connected validator advances with the
+ * pruning, and that of an absent one stays.
  */
 #ifndef KATENA_BLOCKSTORE_RETAINED_IDS_H
 #define KATENA_BLOCKSTORE_RETAINED_IDS_H

@@ -1,9 +1,9 @@
 /*
- * Making room for a new store where one is damaged.
+ * Salvage of a corrupted store, so that a new store can take its place.
  *
- *   DIR/orphans.saved   the consensus manager's record and the orphans of the damaged store: u8 type (as in
- *                       log_record.h) | u32 length | bytes, one after the other; its last 32 bytes are a
- *                       BLAKE2b-256 of all before
+ *   DIR/orphans.saved   the consensus manager's record and the rolled-back transactions (orphans) of the
+ *                       corrupted store, each as u8 type (as in log_record.h) | u32 length | bytes; the
+ *                       last 32 bytes are a BLAKE2b-256 of all preceding bytes
  */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/blocklog_segment.h"

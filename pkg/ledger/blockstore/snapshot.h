@@ -1,15 +1,16 @@
 /*
- * The encoding of a snapshot of the state: a manifest, and chunks. It is no part of the chain; version 1.
+ * The encoding of a state snapshot: a manifest and chunks. It is not part of the chain format; version 1.
  *
  *   manifest: "KATENASN" | u32 version | header of the genesis 256 |
- *             u64 transactions in the chain up to there |
+ *             u64 transactions in the chain up to the snapshot's block |
  *             varint count | headers 256 each, oldest first; the last is that of the snapshot's block |
- *             varint count | ids of the transactions of recent blocks, newest first: varint how far its block
- * is below | u32 index and kind (recent.h) | id 32 varint count | chunks: u32 length | BLAKE2b-256 of its
- * bytes chunk:    records, each u32 length | record (state/record.h), in the order of the keys
+ *             varint count | ids of the transactions of recent blocks, newest first:
+ *                            varint how far its block is below | u32 index and kind (recent.h) | id 32
+ *             varint count | chunks: u32 length | BLAKE2b-256 of its bytes
+ *   chunk:    records, each u32 length | record (state/record.h), in the order of the keys
  *
- * Where a chunk ends depends on the keys in it, so that chunks of neighbouring blocks' states are mostly the
- * same, and what was fetched of one can be used for the next.
+ * Chunk boundaries depend on the keys (content-defined chunking), so the states of nearby blocks have mostly
+ * the same chunks, and what was fetched for one snapshot can be used for the next.
  */
 #ifndef KATENA_BLOCKSTORE_SNAPSHOT_H
 #define KATENA_BLOCKSTORE_SNAPSHOT_H

@@ -1,4 +1,4 @@
-/* Blocks: sealing, encoding and decoding. See block.h and docs/internals/chain-format.md. */
+/* Blocks: signing, encoding and decoding. See block.h and docs/internals/chain-format.md. */
 #include "chain/block.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* See bls.h: the only file that knows the library. */
+/* See bls.h. This is the only file that uses the library blst. */
 #include "chain/bls.h"
 
 #ifdef KATENA_BLS

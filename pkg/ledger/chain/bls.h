@@ -1,12 +1,12 @@
 /*
- * Signatures that add up: BLS over the curve BLS12-381, with public keys in G1, signatures in G2, and proofs
- * of possession (draft-irtf-cfrg-bls-signature). However many sign one message, their sum is one signature,
- * which is verified at once with the sum of their keys.
+ * Aggregate signatures: BLS over the curve BLS12-381, with public keys in G1, signatures in G2, and proofs of
+ * possession (draft-irtf-cfrg-bls-signature). Any number of signatures of one message aggregate into one
+ * signature, which is verified in one step against the aggregate of the keys.
  *
- * The library behind this, blst, is optional: `./hack/build bls` builds with it. Without it bls_require says
- * so, and nothing else here may be called.
+ * The underlying library, blst, is optional: `./hack/build bls` builds with it. Without it bls_require
+ * returns an error, and nothing else here may be called.
  *
- * A node's secret key is derived from its Ed25519 key, so there is no other one to keep. Pure; any thread.
+ * A node's secret key is derived from its Ed25519 key, so there is no second key to store. Pure; any thread.
  */
 #ifndef KATENA_CHAIN_BLS_H
 #define KATENA_CHAIN_BLS_H

@@ -1,6 +1,6 @@
 /*
- * A map from borrowed byte strings to small numbers, for the sets of one block (ids, key bytes). Nothing
- * depends on the order inside it.
+ * A hash map from borrowed byte strings to small numbers, for the sets of one block (ids, key bytes). Nothing
+ * depends on its internal order.
  */
 #ifndef KATENA_CHAIN_BYTEMAP_H
 #define KATENA_CHAIN_BYTEMAP_H

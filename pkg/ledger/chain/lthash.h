@@ -1,7 +1,7 @@
 /*
  * A homomorphic hash of a set (LtHash, Bellare and Micciancio's additive construction): 1,024 lanes of 16
- * bits, each element expanded by BLAKE2b and added lane by lane. Adding and removing elements costs the
- * same whatever the set's size, and the result does not depend on the order. The state hash is one.
+ * bits, each element expanded by ChaCha20 and added lane by lane. Adding and removing elements costs the same
+ * whatever the set's size, and the result does not depend on the order. The state hash is an LtHash.
  */
 #ifndef KATENA_CHAIN_LTHASH_H
 #define KATENA_CHAIN_LTHASH_H

@@ -1,8 +1,9 @@
 /*
- * Ordering inputs: how a transaction names one that it has to follow, although it changes other objects.
+ * Ordering inputs: how a transaction names another one that it must follow, although it changes other
+ * objects.
  *
- * A block has each transaction after those whose IDs its inputs have (order.h), and an indirect input holds
- * while its object exists, whatever ID it has. So an ordering input is an indirect input with the
+ * In a block, each transaction comes after those whose IDs are in its inputs (order.h), and an indirect input
+ * is valid while its object exists, whatever ID it has. So an ordering input is an indirect input with the
  * predecessor's ID and the key of a namespace that cannot be deleted, in which the transaction writes
  * nothing. A producer includes the transaction only after its predecessor. Block validation does not check
  * this.

@@ -1,4 +1,4 @@
-/* Transactions: making one field by field. See tx.h. */
+/* Builds a transaction field by field. See tx.h. */
 #include "chain/tx_internal.h"
 
 #include "base/mem.h"

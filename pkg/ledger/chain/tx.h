@@ -1,10 +1,10 @@
 /*
- * Transactions: a change of one or more objects, as it stands in the chain.
+ * Transactions: a change of one or more objects, as it is stored in the chain.
  *
- * A transaction consumes or reads earlier outputs (inputs), makes new ones (outputs), and is signed by the
- * node that accepted it on behalf of an authenticated user. API semantics ran before it was made: an
- * output holds the final content. The intent beside it (verb, patch, field manager, base values) is what a
- * replay after a chain switch works from.
+ * A transaction consumes or reads earlier outputs (inputs), creates new ones (outputs), and is signed by the
+ * node that accepted it on behalf of an authenticated user. API semantics are applied before it is built, so
+ * an output holds the final content. Its intent (verb, patch, field manager, base values) is the input for a
+ * replay after a reorg.
  *
  * Encoding is canonical (docs/internals/chain-format.md): one transaction has one encoding. The header
  * commits to the body (contents and intent) by hash, so a body can be pruned; id = SHA-256 of the header.

@@ -1,10 +1,11 @@
 /*
- * Signatures that transactions share.
+ * Batch signatures: one signature shared by several transactions.
  *
- * A node signs all that it accepts at a moment with one signature: over the root of a Merkle tree whose
- * leaves are the ids (merkle.h). Each transaction carries the signature and its own path to the root, so it
- * stands for itself wherever it goes: in a block, as an orphan, in a proof. Making and checking a signature
- * is by far the most expensive thing about a small transaction; so both cost less the more is going on.
+ * A node signs all transactions that it accepts at the same time with one signature, over the root of a
+ * Merkle tree whose leaves are the ids (merkle.h). Each transaction carries the signature and its own path to
+ * the root, so it can be verified on its own: in a block, after a rollback, or in a proof. Signing and
+ * verifying are by far the largest cost of a small transaction, so both get cheaper per transaction as the
+ * load grows.
  */
 #ifndef KATENA_CHAIN_TX_BATCH_H
 #define KATENA_CHAIN_TX_BATCH_H

@@ -3,8 +3,8 @@
  *
  *   header length, witness length | header | witness | body
  *
- * id = SHA-256(header). The witness (signatures and unlocking data) lies outside of the header because it
- * is made over the id, and the body because it can be pruned: the header has its pieces' hashes.
+ * id = SHA-256(header). The witness (signatures and unlocking data) is outside the header because it is
+ * computed over the id, and the body because it can be pruned: the header has the hashes of its parts.
  */
 #include "chain/tx_internal.h"
 

@@ -1,4 +1,4 @@
-/* What the sources of transactions share. */
+/* Declarations shared by the source files that implement tx.h. */
 #ifndef KATENA_CHAIN_TX_INTERNAL_H
 #define KATENA_CHAIN_TX_INTERNAL_H
 

@@ -1,17 +1,19 @@
 /*
- * What validators sign about blocks, proofs that one of them contradicted itself, and certificates.
+ * Votes (the statements that validators sign about blocks), proofs of equivocation, and quorum certificates.
  *
  *   proposal      "the number-th block that I made in this slot is target"; round is the slot
  *   attestation   "in this round my head is target"
  *   checkpoint    "from the justified checkpoint (number, source) to (round, target)"; number is a round
  *
- * A validator contradicts itself by two different statements of one kind in the same place: two blocks
- * (proposals with equal slot and number), two heads or two targets in one round, or by a checkpoint vote that
- * surrounds another: it starts earlier and ends later. An honest one never does, whatever the messages, the
- * clock or a crash do to it (finality.h), so the two signed statements prove guilt to anybody.
+ * A validator equivocates by signing two different statements of one kind for the same position: two blocks
+ * (proposals with equal slot and number), or two heads or two targets in one round. It also does by a
+ * checkpoint vote that surrounds another: it starts earlier and ends later. An honest validator never does,
+ * whatever messages, clock errors or crashes occur (finality.h), so the two signed statements are a proof
+ * that anybody can verify.
  *
- * A vote is encoded in VOTE_SIZE bytes (docs/internals/consensus.md); the signature is Ed25519 over the bytes
- * before it behind a domain text, so that no other signature of a node's key can be taken for a vote.
+ * A vote is encoded in VOTE_SIZE bytes (docs/internals/consensus.md). The signature is Ed25519 over a domain
+ * separation prefix and the preceding bytes, so that no other signature of a node's key can be mistaken for a
+ * vote.
  */
 #ifndef KATENA_CHAIN_VOTE_H
 #define KATENA_CHAIN_VOTE_H

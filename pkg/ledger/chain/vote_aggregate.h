@@ -1,15 +1,15 @@
 /*
- * A certificate whose signatures are added up (bls.h): of one size however many sign, but for a bit for each
- * validator. In clusters that are made for it, it takes the place of the list (vote.h) where more than
- * VOTE_LIST_MAX validators act.
+ * Aggregate certificates: quorum certificates with one BLS signature (bls.h). Their size is constant, except
+ * for one bit per validator. In clusters that were created with this option, they replace the list of
+ * signatures (vote.h) when more than VOTE_LIST_MAX validators are active.
  *
  *   u8 2 | statement as in vote.h | u16 size of the set | a bit for each validator of it | signature
  *
- * The set is all validators that act, ascending by their Ed25519 keys; the lowest bit of the first byte is
- * the first one's, and bits beyond the last one's are zero.
+ * The set is all active validators, in ascending order of their Ed25519 keys. The lowest bit of the first
+ * byte belongs to the first validator, and bits beyond the last validator are zero.
  *
- * What is added up are shares: beside its vote, a validator signs the statement alone, so that all sign the
- * same bytes.
+ * The aggregate is made of signature shares: in addition to its vote, a validator signs the statement alone,
+ * so that all sign the same bytes.
  */
 #ifndef KATENA_CHAIN_VOTE_AGGREGATE_H
 #define KATENA_CHAIN_VOTE_AGGREGATE_H

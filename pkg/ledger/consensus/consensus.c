@@ -1,6 +1,6 @@
 /*
- * See consensus.h, and consensus_internal.h for the parts. At most one thing is on its way to the disk; while
- * it is, transactions gather in the pending changes and blocks of others in the tree.
+ * See consensus.h, and consensus_internal.h for the parts. At most one disk write is in flight. Meanwhile
+ * transactions collect in the pending changes, and other nodes' blocks in the tree.
  */
 #include "consensus/consensus_internal.h"
 

@@ -1,35 +1,35 @@
 /*
- * The consensus manager: one pure step function. An event carrying the time goes in, an update comes out.
+ * The consensus manager: one pure step function. It takes an event with the time, and returns an update.
  *
  *     struct consensus_update update;
  *     consensus_step(c, &event, &update);
  *     1. send update.sends;
- *     2. do update.persist durably, where it is set, and apply it to the store;
+ *     2. if update.persist is set, write it durably and apply it to the store;
  *     3. give the callers their update.answers;
- *     4. report the persisted thing with a CONSENSUS_PERSISTED event, and step again at update.wake_us.
+ *     4. report the completed write with a CONSENSUS_PERSISTED event, and step again at update.wake_us.
  *
- * A block may be sent before it is durable here: that it is, is said by a MESSAGE_HAVE of its own.
+ * A block may be sent before it is durable on this node; a separate MESSAGE_HAVE announces that it is.
  *
- * Transactions come in by CONSENSUS_SUBMIT and wait in the pending changes. With one validator a
- * CONSENSUS_TICK makes a block of them when nothing is on its way to the disk. With several, the producer of
- * the slot does (consensus/roles.h), and the others hand their transactions to it; who takes over when it is
- * not there, and how a slot's last block is handed over, is told in docs/internals/consensus.md.
+ * Transactions arrive with CONSENSUS_SUBMIT and wait in the pending changes. With one validator, a
+ * CONSENSUS_TICK makes a block of them when no disk write is in flight. With several, the producer of the
+ * slot does (consensus/roles.h), and the others forward their transactions to it. docs/internals/consensus.md
+ * describes producer failover, and the handover of a slot's last block.
  *
- * A transaction is answered when its block is durable here and, while another validator is connected, on at
- * least one of theirs. One that is rejected for what another transaction of the same block did is answered
- * with that block, so that who is told "already exists" can see what exists; all others at once. A
- * transaction that the chain has already is answered as included.
+ * A transaction is acknowledged when its block is durable on this node and, while another validator is
+ * connected, on at least one other. A rejection that is caused by another transaction of the same block is
+ * reported with that block, so that a client that gets "already exists" can read the object; all other
+ * rejections are reported at once. A transaction that is already in the chain is acknowledged as included.
  *
- * Blocks of others are kept in a tree (fork_choice.h). When another branch than the current one becomes the
- * best, the core asks for a rewind to the last common block, then for the branch's blocks one by one. What
- * the abandoned blocks held is for the caller to submit again (see the orphans of blockstore.h). The last
- * finalized block is never rewound.
+ * Other nodes' blocks are kept in a tree (fork_choice.h). When another branch becomes the best one, a reorg
+ * follows: the core asks for a rewind to the last common block, then for the branch's blocks one by one. The
+ * caller must resubmit the rolled-back transactions (the orphans of blockstore.h). The last finalized block
+ * is never rolled back.
  *
- * Validators are objects of the chain (validator/registry.h). A chain without any has one: the producer of
- * its genesis. While the set that acts is this node alone, each durable block is final at once, without a
- * vote.
+ * Validators are objects of the chain (validator/registry.h). A chain without such objects has one validator:
+ * the producer of its genesis. While this node is the only active validator, each durable block is final at
+ * once, without a vote.
  *
- * One thread. No clock, no I/O but reading the store through the ops, no randomness.
+ * One thread. No clock, no randomness, and no I/O except for reading the store through the ops.
  */
 #ifndef KATENA_CONSENSUS_CONSENSUS_H
 #define KATENA_CONSENSUS_CONSENSUS_H

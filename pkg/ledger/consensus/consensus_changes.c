@@ -1,6 +1,6 @@
 /*
- * Changes of the validator set: certificates that one is final, the transactions that the core itself makes
- * of them, and liars that have to leave. See consensus_internal.h.
+ * Validator set changes: certificates that a change is final, the transactions that the core itself builds
+ * from them, and the expulsion of validators that equivocate. See consensus_internal.h.
  */
 #include "consensus/consensus_internal.h"
 

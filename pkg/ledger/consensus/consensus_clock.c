@@ -1,12 +1,13 @@
 /*
- * A clock that is hours ahead for a while. See consensus_internal.h.
+ * Handles a clock that is temporarily hours ahead. See consensus_internal.h.
  *
- * A vote in a round that others come to hours later would be this node's last one until then. So it votes
- * only while another member is known to have come about as far.
+ * A vote in a round that the others reach hours later would be this node's last one until then. So it votes
+ * only while another member is known to have reached about the same round.
  *
- * Once the clock is right again, what waits for a time that it has given would wait for hours, and so would
- * the rounds: others count on from where they are. So none of that is remembered, as if this node had just
- * started. Only what it has said holds: it attests nothing before the last round in which it did.
+ * Once the clock is corrected, timers that were set by the wrong time would wait for hours, and so would the
+ * rounds, because the others continue from their own. So all of that is discarded, as if this node had just
+ * started. Only what it has signed still binds it: it attests nothing before the last round in which it
+ * attested.
  */
 #include "consensus/consensus_internal.h"
 

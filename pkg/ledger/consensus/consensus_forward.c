@@ -1,6 +1,6 @@
 /*
- * How transactions come to the producer, and its rejections back. See consensus_internal.h;
- * docs/internals/consensus.md tells why it is so.
+ * Forwards transactions to the producer, and returns its rejections. See consensus_internal.h;
+ * docs/internals/consensus.md gives the reasons.
  */
 #include "consensus/consensus_internal.h"
 

@@ -1,4 +1,4 @@
-/* What is on its way to the disk, and the head that comes of it. See consensus_internal.h. */
+/* The disk write in flight, and the head that results from it. See consensus_internal.h. */
 #include "consensus/consensus_internal.h"
 
 #include "base/mem.h"

@@ -1,27 +1,28 @@
 /*
- * What the sources of the consensus manager share.
+ * Declarations shared by the source files of the consensus manager.
  *
- *   consensus.c             life, the dispatch of a step, when to wake
- *   consensus_clock.c       a clock that is hours ahead for a while
- *   consensus_slow_clock.c       a clock that is behind what a quorum has agreed on
- *   consensus_out.c         what an update carries: answers, messages, blames; who waits for an answer
- *   consensus_inflight.c      what is on its way to the disk, and the head that comes of it
- *   consensus_chain.c       the block tree, bodies of other branches, the choice of the next thing to write
- *   consensus_produce.c     turns, hand-over, making a block
- *   consensus_forward.c     handing transactions to the producer, and its rejections
- *   consensus_votes.c       attestations, checkpoint votes, what they make final, certificates
- *   consensus_pace.c        when this node votes, and in which round; how far away the others are
- *   consensus_changes.c     certificates, changes of the validator set
- *   consensus_shares.c      certificates of many validators, whose signatures are added up
+ *   consensus.c             lifecycle, the dispatch of a step, the next wake-up
+ *   consensus_clock.c       a clock that is temporarily hours ahead
+ *   consensus_slow_clock.c  a clock that is behind the time that a quorum has agreed on
+ *   consensus_out.c         an update's answers, messages and fault reports; who waits for an answer
+ *   consensus_inflight.c    the disk write in flight, and the head that results from it
+ *   consensus_chain.c       the block tree, bodies of other branches, the choice of the next write
+ *   consensus_produce.c     the producer schedule, handover, block production
+ *   consensus_forward.c     forwarding transactions to the producer, and its rejections
+ *   consensus_votes.c       attestations, checkpoint votes, finalization, certificates
+ *   consensus_pace.c        when this node votes, and in which round; the quorum RTT
+ *   consensus_changes.c     certificates, validator set changes
+ *   consensus_shares.c      aggregate certificates for many validators
  *   consensus_seed.c        the seeds of epochs
- *   consensus_record.c      what of the votes has to survive a restart
- *   consensus_sync.c        asking peers for what is missing, and answering them
- *   consensus_lag.c         who is far behind
- *   consensus_invariant.c   what is asserted after each step
+ *   consensus_record.c      the voting state that must survive a restart
+ *   consensus_sync.c        fetching missing data from peers, and serving their requests
+ *   consensus_lag.c         detection of nodes that are far behind
+ *   consensus_invariant.c   the invariants that are asserted after each step
  *   consensus_validators.c  known nodes, the registry at the head, the sets at the blocks of the tree
  *
- * A node is known by its place, a number in this process. While this node acts alone and no peer is there,
- * the tree does not exist, and a step costs what making a block costs.
+ * A node is identified by its place, an index that is local to this process. While this node is the only
+ * active validator and has no peer, the tree does not exist, and a step costs only as much as building a
+ * block.
  */
 #ifndef KATENA_CONSENSUS_INTERNAL_H
 #define KATENA_CONSENSUS_INTERNAL_H

@@ -1,9 +1,9 @@
 /*
- * What holds between any two steps of the core. See consensus_internal.h.
+ * The invariants that hold between any two steps of the core. See consensus_internal.h.
  *
  * A violation is a bug in this process. Nothing here may depend on what a peer sends, what the clock shows or
- * whether the disk is intact. In particular, two conflicting blocks can be finalized when more validators
- * are faulty than the quorum tolerates, so that is not asserted.
+ * whether the disk is intact. In particular, two conflicting blocks can be finalized when more validators are
+ * faulty than the quorum tolerates, so that is not asserted.
  */
 #include "consensus/consensus_internal.h"
 

@@ -1,4 +1,4 @@
-/* Who is far behind: a peer, or this node. See consensus_internal.h. */
+/* Lag detection: whether a peer, or this node, is far behind. See consensus_internal.h. */
 #include "consensus/consensus_internal.h"
 
 #define LAG_BLOCKS 128      /* who lacks more lags, until it is ready again */

@@ -1,4 +1,4 @@
-/* What an update carries, and who waits for an answer. See consensus_internal.h. */
+/* Builds the update that a step returns, and tracks who waits for an answer. See consensus_internal.h. */
 #include "consensus/consensus_internal.h"
 
 #include "base/mem.h"

@@ -1,12 +1,12 @@
 /*
- * When this node votes, and in which round. See consensus_internal.h; docs/internals/consensus.md tells why
- * it is so.
+ * Round pacing: when this node votes, and in which round. See consensus_internal.h;
+ * docs/internals/consensus.md gives the reasons.
  *
- * The clock says when a round may begin, the votes say when it is over. Only votes from one round to the very
- * next make something final, so who went on by the clock before the others' votes are here would never cast
- * such a one. The rounds in which votes are cast may therefore be long past.
+ * The clock determines when a round may begin, and the votes when it ends. Only votes from one round to the
+ * very next finalize a block, so a voter that advanced by the clock before the others' votes arrived would
+ * never cast such a vote. Votes may therefore be cast in rounds that are long past.
  *
- * Nothing here bears on safety: whatever is chosen has to pass the voter's lock (finality.h).
+ * Nothing here affects safety: every vote must still pass the voter's lock (finality.h).
  */
 #include "consensus/consensus_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * Whose turn it is to make blocks, how a slot is handed over, and the making of a block. See
- * consensus_internal.h; docs/internals/consensus.md tells why it is so.
+ * Block production: which validator produces, the handover of a slot, and building a block. See
+ * consensus_internal.h; docs/internals/consensus.md gives the reasons.
  */
 #include "consensus/consensus_internal.h"
 

@@ -1,13 +1,13 @@
 /*
- * What of the votes has to survive a restart: the lock, the checkpoints, and the votes that lead from the one
- * to the other. Were these forgotten by all who had seen them, nobody could show the others what a voter is
- * locked to. A local format:
+ * The vote record, which must survive a restart: the lock, the checkpoints, and the votes that lead from one
+ * checkpoint to the other. If every node that had seen these forgot them, nobody could show the others what a
+ * voter is locked on. A local format:
  *
  *   u8 version | u8 flags (1: the checkpoints are known to others)
- *   lock: u64 source round | u64 target round | u64 up to which round attestations may have been said
+ *   lock: u64 source round | u64 target round | u64 up to which round attestations may have been sent
  *   finalized, justified: u64 round | hash
  *   u16 number of validators at the finalized block: key | u8 phase | name NUL
- *   u8 number of proofs | each u16 length and a MESSAGE_PROOF: what is justified may rest on them
+ *   u8 number of proofs | each u16 length and a MESSAGE_PROOF: the justified checkpoint may depend on them
  *   u16 number of votes | votes
  */
 #include "consensus/consensus_internal.h"

@@ -1,7 +1,7 @@
 /*
- * The seeds of epochs. In an epoch in which the chain is used, those who are first in the order of its first
- * slot evaluate the delay function on the seed before and put the result into the chain; one is enough, and
- * the first that is included counts. See consensus_internal.h.
+ * The seeds of epochs. In each epoch in which the chain is used, the first validators in the order of its
+ * first slot evaluate the verifiable delay function (VDF) on the previous seed and submit the result to the
+ * chain. One result is enough, and the first to be included counts. See consensus_internal.h.
  */
 #include "consensus/consensus_internal.h"
 

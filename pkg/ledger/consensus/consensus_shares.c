@@ -1,15 +1,15 @@
 /*
- * Certificates of many validators, in clusters in which their signatures are added up
+ * Signature shares and aggregate certificates, in clusters that aggregate the signatures of many validators
  * (chain/vote_aggregate.h).
  *
- * Votes are what they are everywhere. Only while a change of the validators waits for a certificate, each
- * voter signs its vote a second time, for the sum, and sends that share right behind the vote. Whoever has
- * the shares of a quorum adds them up. So nothing is signed, sent or verified for the sum as long as the
- * validators stay.
+ * Votes are the same as in other clusters. Only while a validator set change waits for a certificate, each
+ * voter signs its vote a second time, for the aggregate, and sends that share right after the vote. A node
+ * that has the shares of a quorum aggregates them. So nothing is signed, sent or verified for aggregates
+ * while the validator set is stable.
  *
- * Shares are not passed on, so a node knows from whom each is, and only those that are connected to a quorum
- * make certificates; one is enough. What comes too late for its round is made up for by the next one: the
- * rounds go on until there is a certificate.
+ * Shares are not relayed, so a node knows the sender of each, and only nodes that are connected to a quorum
+ * build certificates; one such node is enough. A share that is too late for its round is replaced by that of
+ * the next: the rounds continue until there is a certificate.
  */
 #include "consensus/consensus_internal.h"
 

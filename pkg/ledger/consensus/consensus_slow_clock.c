@@ -1,13 +1,13 @@
 /*
- * A clock that is behind what a quorum has agreed on. See consensus_internal.h.
+ * Handles a clock that is behind the time that a quorum has agreed on. See consensus_internal.h.
  *
- * Such blocks cannot be left, and rounds only go on from theirs. So for as long as the wall clock is behind
- * them, the node goes by a spare one, which begins at their time and runs with the steady clock. Whether it
- * does follows from the chain and the wall clock alone, so nodes that are connected agree on that. They may
- * have noticed it at different moments, so the latest of their spare clocks counts for all.
+ * Those blocks cannot be abandoned, and rounds can only continue from theirs. So while the wall clock is
+ * behind them, the node uses a spare clock, which starts at their time and advances with the monotonic clock.
+ * This condition follows from the chain and the wall clock alone, so connected nodes agree on it. They may
+ * notice it at different moments, so all follow the spare clock that is furthest ahead.
  *
- * A spare clock only ever shows a time that the chain or another node has had. Where the chain's time was
- * right, it is never ahead.
+ * A spare clock only ever shows a time that the chain or another node has had. If the chain's time was
+ * correct, it is never ahead.
  */
 #include "consensus/consensus_internal.h"
 

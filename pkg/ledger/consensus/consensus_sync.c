@@ -1,4 +1,4 @@
-/* Asking peers for what is missing here, and answering them. See consensus_internal.h. */
+/* Fetches what this node lacks from peers, and serves their requests. See consensus_internal.h. */
 #include "consensus/consensus_internal.h"
 
 #include "base/mem.h"

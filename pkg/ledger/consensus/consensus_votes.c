@@ -1,4 +1,4 @@
-/* Attestations, checkpoint votes, what they make final, and certificates. See consensus_internal.h. */
+/* Attestations, checkpoint votes, finalization, and quorum certificates. See consensus_internal.h. */
 #include "consensus/consensus_internal.h"
 
 #include "base/mem.h"

@@ -1,28 +1,28 @@
 /*
- * Finality: which blocks no reorg can undo any more (docs/internals/consensus.md argues why).
+ * Finality: which blocks no reorg can undo any more (docs/internals/consensus.md has the safety argument).
  *
  * A checkpoint is a block in a round. A checkpoint vote goes from a source, the latest justified checkpoint
  * that the voter knows, to a target of a later round on a block that descends from the source's.
  *
  * The first checkpoint is justified. So are the target and the source of votes by a quorum: each quorum has
- * an honest voter, and that starts only from a justified source. A justified checkpoint is finalized when a
+ * an honest voter, which votes only from a justified source. A justified checkpoint is finalized when a
  * quorum votes from it to a target in the very next round.
  *
- * The quorum is of the whole validator set, so at most one part of a network that is cut goes on finalizing
- * (paper 000, theorem 3): more than half, where validators may crash or be cut off; more than two thirds,
- * where up to a third may lie.
+ * The quorum is counted over the whole validator set, so at most one side of a partition keeps finalizing
+ * (paper 000, theorem 3). It is more than half where validators may crash or be partitioned, and more than
+ * two thirds where up to a third may be Byzantine.
  *
- * A voter's lock keeps it from ever contradicting itself: each target is of a later round than all before, no
- * source of an earlier one than any before. The lock is durable before the vote leaves:
+ * A voter's lock keeps it from ever equivocating: each target has a later round than all previous targets,
+ * and no source has an earlier round than a previous source. The lock is durable before the vote is sent:
  *
  *     if (voter_request(&voter, finality_justified(f), &target, &lock))   an event: time has passed
- *         write lock durably                                                    the action
- *     voter_persisted(&voter, &vote), then send vote                            the event of its completion
+ *         write lock durably                                              the action
+ *     voter_persisted(&voter, &vote), then send vote                      the event of its completion
  *
- * A vote that counts twice is no danger to safety (a quorum's intersection has an honest voter), so votes of
- * those who contradicted themselves count here, unlike in the fork choice.
+ * A vote that counts twice does not endanger safety (the intersection of two quorums has an honest voter), so
+ * the votes of equivocators count here, unlike in the fork choice.
  *
- * Pure; one thread. Votes come in verified.
+ * Pure; one thread. Votes must already be verified.
  */
 #ifndef KATENA_CONSENSUS_FINALITY_H
 #define KATENA_CONSENSUS_FINALITY_H

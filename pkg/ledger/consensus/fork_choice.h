@@ -1,16 +1,15 @@
 /*
- * The block tree and the choice of the head in it (docs/internals/consensus.md).
+ * The fork choice rule: the block tree and the choice of its head (docs/internals/consensus.md).
  *
- * From the last justified block downward, at each fork: the branch that the most distinct validators stand
- * for, each by its latest attestation if that is recent; then the branch with the longer chain; then the one
- * whose block has the lower hash. The length of a chain decides nothing by itself: both sides of a cut
- * network go on making blocks at the same pace, but the larger side has more attesters (paper 000,
- * propositions 4 and 5). Who contradicted itself counts for nobody.
+ * Starting at the last justified block, take at each fork the branch that the most distinct validators
+ * support, each by its latest attestation if that is recent. Ties go to the longer chain, then to the block
+ * with the lower hash. Length alone decides nothing: both sides of a partition produce blocks at the same
+ * rate, but the larger side has more attesters (paper 000, propositions 4 and 5). Equivocators do not count.
  *
- * The tree begins at its root, the finalized block; fork_choice_finalize moves the root and drops all that
- * does not descend from it, so no head ever leaves a finalized block.
+ * The root of the tree is the finalized block. fork_choice_finalize moves the root and drops all blocks that
+ * do not descend from it, so no head ever abandons a finalized block.
  *
- * Pure; one thread. Validators are places 0 to n - 1 in the validator set.
+ * Pure; one thread. Validators are identified by their index (place), 0 to n - 1, in the validator set.
  */
 #ifndef KATENA_CONSENSUS_FORK_CHOICE_H
 #define KATENA_CONSENSUS_FORK_CHOICE_H

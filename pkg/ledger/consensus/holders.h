@@ -1,4 +1,4 @@
-/* Who has the blocks of this node's chain. Pure, like consensus.h. */
+/* Which validators have the blocks of this node's chain. Pure, like consensus.h. */
 #ifndef KATENA_CONSENSUS_HOLDERS_H
 #define KATENA_CONSENSUS_HOLDERS_H
 

@@ -1,14 +1,15 @@
 /*
- * Which validators may vote for finality, at each block of a chain (docs/internals/consensus.md).
+ * Membership changes: which validators may vote for finality at each block of a chain
+ * (docs/internals/consensus.md).
  *
- * A block may hold one change: a validator comes or goes. It acts from the first later block that holds a
- * proof that the changing block is final, and until then no other change may follow. So on all chains
- * together there is one sequence of sets, since finalized blocks form one chain; two neighbouring sets differ
- * by one validator, which lets their quorums meet; and sets that are further apart never count for votes that
- * could contradict each other. (A validator that is Lost is the one exception, which the registry has.)
+ * A block may contain one change: a validator joins or leaves. The change takes effect at the first later
+ * block that contains a proof that the block with the change is final, and until then no other change may
+ * follow. So there is one sequence of sets across all branches, since finalized blocks form one chain. Two
+ * adjacent sets differ by one validator, so their quorums intersect; and sets that are further apart never
+ * count for votes that could conflict. (A Lost validator is the one exception, which the registry handles.)
  *
- * Pure values: a block's membership follows from its parent's. Validators are places in a registry that only
- * grows.
+ * Pure values: a block's membership follows from its parent's. Validators are identified by their index
+ * (place) in a registry that only grows.
  */
 #ifndef KATENA_CONSENSUS_MEMBERSHIP_H
 #define KATENA_CONSENSUS_MEMBERSHIP_H

@@ -1,6 +1,6 @@
 /*
- * See message.h. Each type has a function that writes its fields and one that reads them; a message is read
- * whole, and anything that is left over, out of bounds or not the one encoding of its values is refused.
+ * See message.h. Each type has a function that writes its fields and one that reads them. A message is read
+ * completely, and trailing bytes, values out of bounds and non-canonical encodings are refused.
  */
 #include "consensus/message.h"
 

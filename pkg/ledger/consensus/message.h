@@ -1,11 +1,11 @@
 /*
- * What the consensus managers of different nodes say to each other: one struct and one canonical encoding.
+ * The messages between the consensus managers of different nodes: one struct and one canonical encoding.
  *
  *   u8 type | fields of that type, integers little-endian, see docs/internals/consensus.md
  *
- * The peer manager carries the bytes and says from which authenticated peer they come. Decoding checks the
- * grammar; message_verify checks the signatures in it, which is what costs, on whatever thread has the time.
- * A message that decodes and verifies still proves nothing but who said it.
+ * The peer manager carries the bytes and reports which authenticated peer sent them. Decoding checks the
+ * syntax. message_verify checks the signatures, which is the expensive part, on any thread that has time. A
+ * message that decodes and verifies still proves only who signed it.
  */
 #ifndef KATENA_CONSENSUS_MESSAGE_H
 #define KATENA_CONSENSUS_MESSAGE_H

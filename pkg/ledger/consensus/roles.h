@@ -1,14 +1,15 @@
 /*
- * Slots, epochs, and who does what in a slot (paper 004, algorithm 2): a seed that everybody knows and the
- * number of the slot shuffle the validators. The first is the producer, the next ones the committee, the rest
- * validate. The same order says who takes over from a producer that is not there. Every node derives the same
- * roles without a message.
+ * The producer schedule: slots, epochs, and the roles in a slot (paper 004, algorithm 2). A public seed and
+ * the slot number shuffle the validators. The first is the producer, the next ones are the committee, and the
+ * rest validate. The same order determines who takes over from an absent producer. Every node derives the
+ * same roles without a message.
  *
- * The seed of an epoch is the randomness of a verified delay function (vdf.h, vdf_randomness). The shuffle is
- * Fisher and Yates' over the keystream of ChaCha20 with the key BLAKE2b-256("katena roles" || seed || slot);
- * a number below a bound is drawn by rejection, so that no order is likelier than another.
+ * The seed of an epoch is the randomness of a verifiable delay function (vdf.h, vdf_randomness). The shuffle
+ * is Fisher-Yates over the keystream of ChaCha20 with the key BLAKE2b-256("katena roles" || seed || slot).
+ * Numbers below a bound are drawn by rejection sampling, so that all orders are equally likely.
  *
- * Pure: the time comes as an argument. Validators are places 0 to n - 1 in the validator set.
+ * Pure: the time is an argument. Validators are identified by their index (place), 0 to n - 1, in the
+ * validator set.
  */
 #ifndef KATENA_CONSENSUS_ROLES_H
 #define KATENA_CONSENSUS_ROLES_H

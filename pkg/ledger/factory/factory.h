@@ -1,8 +1,8 @@
 /*
- * The block factory: makes a block of pending transactions.
+ * The block factory: builds a block from pending transactions.
  *
- * It takes what fits into a block, brings it into the order of chain/order.h, checks each transaction at its
- * place with the validator, leaves out those that do not hold, and seals the rest. One thread.
+ * It takes as many as fit into a block, sorts them as in chain/order.h, checks each one at its position with
+ * the validator, leaves out the invalid ones, and signs the block of the rest. One thread.
  */
 #ifndef KATENA_FACTORY_FACTORY_H
 #define KATENA_FACTORY_FACTORY_H

@@ -1,4 +1,4 @@
-/* Whether a node has the blocks that its peers have. Pure; any thread. */
+/* Whether a node has caught up with the blocks of its peers. Pure; any thread. */
 #ifndef KATENA_LEDGER_CATCH_UP_H
 #define KATENA_LEDGER_CATCH_UP_H
 

@@ -1,4 +1,4 @@
-/* What the consensus manager reads of the blocks, by the block store. */
+/* The consensus manager's read access to blocks, implemented on the block store. */
 #include "ledger/ledger_internal.h"
 
 #include "validator/validator.h"

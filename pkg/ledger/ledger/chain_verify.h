@@ -1,13 +1,14 @@
 /*
- * Re-checks a whole chain from its genesis, trusting nothing that stands beside the blocks: grammar, hashes,
- * producers' and transactions' signatures, Merkle roots, order, scripts, RBAC, inputs, and the state hash of
- * every block, by replaying all of it into memory with the rules that a node applies to blocks of others.
- * Then the state in the store is read again, object by object (blockstore_check_state).
+ * Verifies a whole chain from its genesis, trusting nothing but the blocks: syntax, hashes, producers' and
+ * transactions' signatures, Merkle roots, order, scripts, RBAC, inputs, and the state hash of every block. It
+ * replays the chain into memory with the rules that a node applies to other nodes' blocks. Then the state in
+ * the store is checked object by object (blockstore_check_state).
  *
- * Where old bodies were pruned the replay cannot start: then headers are checked from the genesis, bodies
- * from the oldest one on (all but inputs, scripts and state), and the store's state against the head. A store
- * that was made of a snapshot, or has forgotten old blocks, lacks headers behind the genesis: they are
- * checked from the oldest that it has. Nor can a chain be replayed whose genesis carries another one's state.
+ * If old bodies were pruned, the replay cannot start. Then headers are checked from the genesis, bodies from
+ * the oldest one on (except for inputs, scripts and state), and the store's state against the head. A store
+ * that was imported from a snapshot, or has pruned old headers, lacks those after the genesis: they are
+ * checked from the oldest that it has. Nor can a chain be replayed whose genesis carries another chain's
+ * state.
  */
 #ifndef KATENA_LEDGER_CHAIN_VERIFY_H
 #define KATENA_LEDGER_CHAIN_VERIFY_H

@@ -1,6 +1,7 @@
 /*
- * What subscribers have not been told yet, folded: for each object that changed, how they last saw it. While
- * blocks are exchanged for others the state goes back and forth; told is only the difference that is left.
+ * Coalesces the changes that are not yet published to subscribers: for each changed object, it keeps the
+ * version that they last saw. During a reorg the state goes back and forth; only the net difference is
+ * published.
  */
 #ifndef KATENA_LEDGER_COALESCER_H
 #define KATENA_LEDGER_COALESCER_H

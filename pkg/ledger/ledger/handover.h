@@ -1,7 +1,7 @@
 /*
- * The changes of a machine that may not rejoin the cluster, since another one has its key. It cannot leave
- * its branch and replay them itself, so the other one takes them as orphans. Any thread; not from a callback
- * of the ledger.
+ * Hands over the changes of a machine that may not rejoin the cluster, because another machine has its key.
+ * It cannot leave its branch and replay them itself, so the other machine adopts them as rolled-back
+ * transactions (orphans). Any thread; not from a callback of the ledger.
  */
 #ifndef KATENA_LEDGER_HANDOVER_H
 #define KATENA_LEDGER_HANDOVER_H

@@ -1,4 +1,4 @@
-/* See known_signed.h: a table in which each thing has one place, by its signature. */
+/* See known_signed.h. A direct-mapped table: the signature determines an entry's only slot. */
 #include "ledger/known_signed.h"
 
 #include "base/mem.h"

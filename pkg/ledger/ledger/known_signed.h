@@ -1,6 +1,6 @@
 /*
- * Signatures that need no check: those that this node has made, and those that it has checked. What was
- * signed comes again, in messages and in blocks, and a signature costs six times as much to check as to make.
+ * A cache of signatures that need no verification: those that this node has made or already verified. Signed
+ * data arrives again, in messages and in blocks, and verifying costs six times as much as signing.
  *
  * Threads: any.
  */

@@ -1,4 +1,4 @@
-/* See ledger.h: opening and closing, and small things. ledger_internal.h says where the rest is. */
+/* See ledger.h: opening, closing and small helpers. ledger_internal.h lists the other files. */
 #include "ledger/ledger_internal.h"
 
 #include "base/clock.h"

@@ -1,9 +1,10 @@
 /*
- * The ledger of a node: the pure core (pending changes, factory, validator, consensus, state) joined with
- * its block store and a thread that steps it. All that other edges see of the chain goes through here.
+ * The ledger of a node: the pure core (pending changes, factory, validator, consensus, state) combined with
+ * its block store and a thread that runs its steps. All other code with side effects accesses the chain
+ * through this interface.
  *
- * Threads: any thread may call any function. Callbacks run on the thread that has the core at that moment,
- * the ledger's own or one that called ledger_submit_inline or ledger_submit_wait; only one runs at a time.
+ * Threads: any thread may call any function. Callbacks run on the thread that has the core at that moment:
+ * the ledger's own, or one that called ledger_submit_inline or ledger_submit_wait. Only one runs at a time.
  * They must not block, and may submit.
  */
 #ifndef KATENA_LEDGER_LEDGER_H

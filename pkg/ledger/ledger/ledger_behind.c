@@ -1,4 +1,7 @@
-/* A node that was away for longer than its peers keep blocks: they have none that it could go on from. */
+/*
+ * Detects that this node cannot catch up: it was offline for longer than its peers retain blocks, so they
+ * have none that it could continue from.
+ */
 #include "ledger/ledger_internal.h"
 
 #include "base/clock.h"

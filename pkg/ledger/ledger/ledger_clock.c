@@ -1,12 +1,13 @@
 /*
- * The clock that the chain goes by: this machine's, or one that is ahead of it.
+ * The chain's clock: this machine's clock, or one that is ahead of it.
  *
- * A node whose clock was ahead when it made its chain has blocks of a time that is still to come when the
- * clock is right. Nodes do not look at blocks from the future, so nobody could join for as long as the clock
- * was ahead, be it years. Instead the chain's time goes on from where it is. A node that is the only member
- * follows its own head; whoever joins is told how far ahead the cluster is (struct ledger_options).
+ * If a node's clock was ahead when it created its chain, its blocks are in the future once the clock is
+ * corrected. Nodes ignore blocks from the future, so nobody could join for as long as the clock had been
+ * ahead, even for years. Instead the chain's time continues from where it is. A node that is the only member
+ * follows its own head; a joining node receives the cluster's offset (struct ledger_options).
  *
- * Where clocks go back later, among several members, the core has a spare one (consensus_spare_lead_us).
+ * If clocks are set back later, in a cluster with several members, the core uses a spare clock
+ * (consensus_spare_lead_us).
  */
 #include "ledger/ledger_internal.h"
 

@@ -1,16 +1,16 @@
 /*
- * Who has the core, and what it is given.
+ * The ledger's event loop: which thread runs the consensus core ("has the core"), and with which events.
  *
- * One thread at a time has the core: the ledger's own thread, which takes all that is queued, makes one block
- * of it, commits it, answers, and looks again; or a thread that brings something and finds the core free,
- * which does one such round and saves itself two hand-offs between threads. Whatever comes while a round is
- * going on waits in the queue, so submissions share the next block's commit.
+ * One thread at a time has the core. The ledger's own thread takes everything that is queued, builds one
+ * block from it, commits it, responds, and checks the queue again. A thread that brings an event and finds
+ * the core free runs one such round itself, which saves two hand-offs between threads. Events that arrive
+ * during a round wait in the queue, so submissions share the next block's commit (group commit).
  *
- * A peer's thread leaves a round to the ledger's where something is to be written and messages go with it: it
- * is the one that sends them, and should do so while the disk writes.
+ * A peer's thread leaves a round to the ledger's thread if the round has both a disk write and messages: the
+ * peer's thread sends the messages, and should do so in parallel with the write.
  *
- * The ledger's thread also keeps the time: it sleeps until the core, a hold of changes, or somebody who waits
- * for a final block wants to be looked at. A node that is alone and idle wants nothing.
+ * The ledger's thread also runs the timers: it sleeps until the next deadline of the core, of held watch
+ * events, or of a caller that waits for a final block. An idle single node has no deadline.
  */
 #include "ledger/ledger_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * Watch history, which is the chain itself: the blocks behind a position give the changes, and the direct
- * inputs of their transactions lead to what each change replaced.
+ * Watch history, read from the chain itself: the blocks after a position give the changes, and the direct
+ * inputs of their transactions lead to the version that each change replaced.
  */
 #include "ledger/ledger_internal.h"
 

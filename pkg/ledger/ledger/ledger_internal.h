@@ -1,22 +1,23 @@
 /*
- * What the files of the ledger share.
+ * Declarations shared by the files of the ledger.
  *
- *   ledger.c          opening, closing, small things
- *   ledger_core.c     who has the core, the queue of events, timers
- *   ledger_clock.c    the time that the core is told
- *   ledger_submit.c   submissions and those who wait for them
- *   ledger_peers.c    peers and their messages
- *   ledger_write.c    what the core asks to persist, and who is told of it
- *   ledger_versions.c versions that must not run back in a switch
- *   ledger_shown.c    the position that lists must not fall behind, and the files of both
- *   ledger_status.c   how far transactions and the chain are
- *   ledger_members.c  validators: who is there, whose work is whose
- *   ledger_quorum.c   whether a quorum is reachable, and has a transaction
- *   ledger_registry.c the validators' objects
- *   ledger_history.c  watch history
- *   ledger_behind.c   whether this node can still come up with others
- *   ledger_merging.c  what merges are about to change, here and on peers
- *   sync_*.c          snapshots for and from other nodes
+ *   ledger.c           opening, closing, small helpers
+ *   ledger_core.c      which thread has the core, the event queue, timers
+ *   ledger_clock.c     the time that is passed to the core
+ *   ledger_submit.c    submissions and the callers that wait for them
+ *   ledger_peers.c     peers and their messages
+ *   ledger_write.c     persisting what the core asks for, and publishing it to subscribers
+ *   ledger_versions.c  resourceVersions that must not go backwards in a reorg
+ *   ledger_shown.c     the position that lists must not fall behind, its file, and the file of the marks
+ *   ledger_status.c    the status of transactions and of the chain
+ *   ledger_members.c   which validators are live, and the assignment of work to them
+ *   ledger_quorum.c    whether a quorum is reachable, and has a transaction
+ *   ledger_registry.c  the validators' objects
+ *   ledger_history.c   watch history
+ *   ledger_behind.c    whether this node can still catch up with its peers
+ *   ledger_stuck.c     a node whose disk accepts no blocks
+ *   ledger_merging.c   what merges are about to change, on this node and on peers
+ *   sync_*.c           snapshots for and from other nodes
  */
 #ifndef KATENA_LEDGER_INTERNAL_H
 #define KATENA_LEDGER_INTERNAL_H

@@ -1,7 +1,7 @@
 /*
- * Who is there, and whose work is whose: rendezvous hashing over the live validators. Each node weighs a
- * piece of work for every node that can do it, and the heaviest has it; so nodes that see the same others
- * agree, and one that goes leaves only its own work to be taken over.
+ * Member liveness and work assignment, by rendezvous hashing over the live validators. Each node computes a
+ * weight of a piece of work for every node that can do it, and the node with the highest weight gets it. So
+ * nodes that see the same members agree, and when a node leaves, only its own work is reassigned.
  */
 #include "ledger/ledger_internal.h"
 

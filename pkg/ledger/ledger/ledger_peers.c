@@ -1,4 +1,7 @@
-/* What peers bring. What costs, decoding and checking signatures, is done on the thread that brings it. */
+/*
+ * Handles messages from peers. The expensive part, decoding and verifying signatures, runs on the thread that
+ * delivers them.
+ */
 #include "ledger/ledger_internal.h"
 
 #include "base/mem.h"

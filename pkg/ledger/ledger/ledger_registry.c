@@ -1,4 +1,4 @@
-/* Changes of the validators' objects (validator/registry.h) that a node makes on its own account. */
+/* Changes of the validators' objects (validator/registry.h) that a node initiates itself. */
 #include "ledger/ledger_internal.h"
 
 #include "base/clock.h"

@@ -1,7 +1,7 @@
 /*
- * Making a node the only member of its cluster, where so many others are lost for good that nothing becomes
- * final any more: a new chain that begins with the state of the old one, less its validators and seeds. The
- * old one is kept beside it. See docs/internals/decisions.md.
+ * Cluster reset: makes a node the only member of its cluster, when so many others are permanently lost that
+ * nothing becomes final any more. It starts a new chain with the state of the old one, without its validators
+ * and seeds. The old chain is kept next to it. See docs/internals/decisions.md.
  *
  * One thread; the node must not run, and cannot be started between begin and free.
  */

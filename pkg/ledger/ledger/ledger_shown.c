@@ -1,7 +1,8 @@
 /*
- * The newest position that this node had shown when it left a branch. Until the head is beyond it no list is
- * to be given, also where the switch was told early, or the process ended in the middle of it. For the latter
- * it stands in a file, which is not synced. The marks (marks.h) have one that is, and tell the position, too.
+ * The newest position (resourceVersion) that this node had shown to clients when it left a branch. No list
+ * may be served until the head is beyond it, even if the reorg was published early or the process ended in
+ * the middle of it. For the latter case the position is kept in a file, which is not synced. The marks
+ * (marks.h) have a file that is synced, and that gives the position too.
  */
 #include "ledger/ledger_internal.h"
 

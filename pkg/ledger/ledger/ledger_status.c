@@ -1,4 +1,4 @@
-/* How far transactions and the chain are, as this node sees it. */
+/* The status of transactions and of the chain, as this node sees it. */
 #include "ledger/ledger_internal.h"
 
 #include "base/clock.h"

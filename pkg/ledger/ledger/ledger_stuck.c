@@ -1,7 +1,8 @@
 /*
- * A node whose disk takes no blocks stays connected, but sees nothing new and can write nothing, not even
- * that this is so. It tells its peers, for whom it counts as down meanwhile: they take its work over, and
- * find its Node lost. The consensus is not concerned. Programs that do not know these frames drop them.
+ * Handles a node whose disk accepts no blocks. It stays connected, but sees no new state and cannot write
+ * anything, not even a report of this condition. It notifies its peers, which count it as down meanwhile:
+ * they take over its work, and consider its Node lost. The consensus is not affected. Releases that do not
+ * know these frames drop them.
  */
 #include "ledger/ledger_internal.h"
 

@@ -1,4 +1,4 @@
-/* Submitting, and waiting for what becomes of it. */
+/* Submitting transactions, and waiting for their outcome. */
 #include "ledger/ledger_internal.h"
 
 #include "base/mem.h"

@@ -1,12 +1,12 @@
 /*
- * resourceVersions that must not run back. A branch that is abandoned may have shown an object in a later
- * version than the one that it has on the new branch, and a later position of the chain. Both would be older
- * now than what clients have seen. So before a switch is told, somebody (ledger_keep_versions) writes such
- * objects again as they are: what stands there for good is then the newest version, too. Which they are, the
- * marks tell (marks.h), also when the switch was told before that, or the process has ended.
+ * Monotonic resourceVersions across a reorg. An abandoned branch may have shown a later version of an object
+ * than the new branch has, and a later position of the chain. Both would then be older than what clients have
+ * seen. So before a reorg is published, a callback (ledger_keep_versions) rewrites such objects unchanged,
+ * which gives the surviving content the newest version. The marks (marks.h) record which objects these are,
+ * even if the reorg was published earlier or the process has ended.
  *
- * Until an object is in place, reads are answered as if there had been no switch (ledger_told), or where that
- * is not known any more, not at all (ledger_withholds).
+ * Until an object is in place (marks.h), reads are served as if there had been no reorg (ledger_told), or, if
+ * that state is no longer known, not at all (ledger_withholds).
  */
 #include "ledger/ledger_internal.h"
 

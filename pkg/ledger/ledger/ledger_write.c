@@ -1,11 +1,11 @@
 /*
- * What the core asks to persist, and who is told of it.
+ * Persists what the core asks for, and publishes the changes to subscribers.
  *
- * A block's changes go to the subscribers as soon as it is durable. When blocks are exchanged for others,
- * they are held: a pod that both branches have would else disappear and come back before the eyes of a
- * kubelet. While it holds, every change is folded (coalescer.h), and answers wait, since whoever is answered
- * may expect to see the change in a watch; but not for long. The hold ends when the new branch is whole and
- * nothing is left of the orphans: what is told then is the difference that is left.
+ * A block's changes go to the subscribers as soon as it is durable. During a reorg they are held back:
+ * otherwise a kubelet would see a pod that both branches have disappear and come back. During this hold,
+ * changes are coalesced (coalescer.h), and acknowledgements wait for a short time, since an acknowledged
+ * client may expect to see its change in a watch. The hold ends when the new branch is complete and no
+ * rolled-back transactions (orphans) are left. Then the net difference is published.
  */
 #include "ledger/ledger_internal.h"
 

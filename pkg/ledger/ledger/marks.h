@@ -1,9 +1,10 @@
 /*
- * The objects that abandoned blocks had changed, and what clients may have seen of each. A mark is in place
- * when no orphan changes its object any more, and that is gone or stands in a version no older than the one
- * seen. Marks have no content, so they can outlast a hold, and the process.
+ * Marks: the objects that rolled-back blocks had changed, and the version of each that clients may have seen.
+ * A mark is "in place" when no rolled-back transaction (orphan) changes its object any more, and the object
+ * is deleted or has a version no older than the one seen. Marks hold no object content, so they can outlast
+ * the hold of watch events in a reorg, and the process.
  *
- * Pure; one thread at a time. Zeroed, there are none.
+ * Pure; one thread at a time. A zeroed struct has no marks.
  */
 #ifndef KATENA_LEDGER_MARKS_H
 #define KATENA_LEDGER_MARKS_H

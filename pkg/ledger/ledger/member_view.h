@@ -1,4 +1,4 @@
-/* The members and finality, for callbacks of the ledger, which must not wait for the core. */
+/* A view of the members and of finality for the ledger's callbacks, which must not wait for the core. */
 #ifndef KATENA_LEDGER_MEMBER_VIEW_H
 #define KATENA_LEDGER_MEMBER_VIEW_H
 

@@ -1,9 +1,10 @@
 /*
- * What a merge is about to change, on this node and on its peers. A node that replays orphans announces their
- * scopes; components wait for these and for nothing else (client_settled_in). An announcement expires unless
- * it is repeated, so nobody waits long for a node that is lost or makes no progress.
+ * Announces what a merge is about to change, on this node and on its peers. A node that replays rolled-back
+ * transactions (orphans) announces their scopes; components wait only for these scopes (client_settled_in).
+ * An announcement expires unless it is repeated, so nobody waits long for a node that is lost or makes no
+ * progress.
  *
- * A scope is a namespace, or the name of an object that has none. Threads: any.
+ * A scope is a namespace, or the name of a cluster-scoped object. Threads: any.
  */
 #ifndef KATENA_LEDGER_MERGING_H
 #define KATENA_LEDGER_MERGING_H

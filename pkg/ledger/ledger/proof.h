@@ -1,14 +1,14 @@
 /*
- * Proofs that a transaction is in a chain, as JSON that can be checked anywhere without the chain:
+ * Inclusion proofs: JSON that proves that a transaction is in a chain, and can be verified without the chain:
  *
  *   {"katenaProof": 1, "chain": HEX,
  *    "transaction": {"id": HEX, "bytes": BASE64, "pruned": bool},
  *    "merkle": {"index": N, "count": N, "path": [HEX, ...]},
  *    "headers": [BASE64, ...]}
  *
- * The first header is that of the transaction's block; the ones behind it, where asked for, lead up to the
- * head, so that a checker who knows only a later block's hash can trust this one. "pruned" leaves the
- * contents and the intent out (the header commits to them by hash).
+ * The first header is that of the transaction's block. The following ones, if requested, lead up to the head,
+ * so that a verifier who knows only a later block's hash can trust this one. "pruned" leaves out the contents
+ * and the intent (the header commits to them by hash).
  */
 #ifndef KATENA_LEDGER_PROOF_H
 #define KATENA_LEDGER_PROOF_H

@@ -1,14 +1,14 @@
 /*
- * What a node knows of restores from a backup, in <data-dir>/restored.json
- * (docs/operations/backup-restore.md):
+ * A node's record of restores from a backup, in <data-dir>/restored.json (docs/operations/backup-restore.md):
  *
  *   "cluster"  the last restore of its cluster, which each node gets when it joins:
- *              {"id": of the chain that it began, "time": when it ran, "at": the moment (absent: the newest),
- *               "nodes": {NAME: true} of that moment, "before": the restore before it}
+ *              {"id": of the chain that it began, "time": when it ran,
+ *               "at": the point in time that was restored (absent: the newest),
+ *               "nodes": {NAME: true} at that point, "before": the previous restore}
  *   "data"     the last restore of this node's own data: a struct restored_data, and "time"
  *   "paths"    what `katena restore --data-only` has written, until the node has joined
  *
- * Times are microseconds since 1970. Any thread; pure but for the functions that take a data directory.
+ * Times are microseconds since 1970. Any thread; pure except for the functions that take a data directory.
  */
 #ifndef KATENA_LEDGER_RESTORED_H
 #define KATENA_LEDGER_RESTORED_H

@@ -1,6 +1,8 @@
-/* When a member has last returned, after which its changes may be merged: it has become reachable, or its
- * transactions have come through another member, which they can before its own link is up. No event
- * announces the latter. */
+/*
+ * The last time that a member returned, after which its changes may be merged. A member returns when it
+ * becomes reachable, or when its transactions arrive through another member, which can happen before its own
+ * connection is up. No event announces the latter.
+ */
 #ifndef KATENA_LEDGER_RETURNS_H
 #define KATENA_LEDGER_RETURNS_H
 

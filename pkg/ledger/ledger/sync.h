@@ -1,7 +1,7 @@
 /*
- * Getting a chain from other nodes: a snapshot of the state at a final block (blockstore.h, "snapshots"), for
- * a node that has nothing yet, or was away for longer than blocks are kept. Everything after that block comes
- * by the consensus manager's own messages.
+ * Snapshot sync: fetches the state at a final block (blockstore.h, "snapshots") from other nodes, for a node
+ * that has no chain yet, or was offline for longer than blocks are retained. Everything after that block
+ * arrives through the consensus manager's own messages.
  *
  * Frames of PEER_CHANNEL_SYNC, integers little-endian:
  *
@@ -10,14 +10,14 @@
  *   u8 3 GET_CHUNK  id 32 | u32 index
  *   u8 4 CHUNK      id 32 | u32 index | the chunk
  *   u8 5 LACK       id 32 (zeros: no manifest): the snapshot is no longer kept; ask for a manifest again
- *   u8 6 STUCK, u8 7 FOLLOWS: the sender's disk takes no blocks, or does again (ledger_stuck.c)
+ *   u8 6 STUCK, u8 7 FOLLOWS: the sender's disk accepts no blocks, or does again (ledger_stuck.c)
  *   u8 8 MERGING    u8 flags (1: all scopes, 2: busy) | u64 height | u64 for each scope: what the sender has
  *                   yet to merge when its head is at that height (merging.h)
  *
- * The serving side is ledger_peer_sync. This is the asking side, which runs while there is no ledger: it asks
- * every peer for its manifest, takes the highest, and asks those that have this same one for chunks, a few at
- * a time, each in turn. A peer that is silent is passed over; when nobody has the snapshot any more it begins
- * again with a newer one. What is fetched stays on the disk, so that a restart goes on.
+ * The server is ledger_peer_sync. This is the client, which runs while there is no ledger. It asks every peer
+ * for its manifest, takes the highest, and requests chunks round-robin from the peers that have the same one,
+ * a few at a time. A peer that does not respond is skipped; when no peer has the snapshot any more, the
+ * client starts again with a newer one. Fetched chunks stay on disk, so the download resumes after a restart.
  *
  * Threads: any; the send function is called without a lock held, and must not call back.
  */

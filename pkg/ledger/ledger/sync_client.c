@@ -1,4 +1,4 @@
-/* The asking side of ledger/sync.h. */
+/* The client of snapshot sync (ledger/sync.h). */
 #include "ledger/sync.h"
 
 #include "base/clock.h"

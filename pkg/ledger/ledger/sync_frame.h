@@ -1,4 +1,4 @@
-/* Frames of PEER_CHANNEL_SYNC, as ledger/sync.h draws them. */
+/* The frames of PEER_CHANNEL_SYNC, as specified in ledger/sync.h. */
 #ifndef KATENA_LEDGER_SYNC_FRAME_H
 #define KATENA_LEDGER_SYNC_FRAME_H
 

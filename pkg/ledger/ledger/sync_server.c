@@ -1,8 +1,8 @@
 /*
- * The serving side of ledger/sync.h: a thread that lives while somebody asks, and for some seconds after. It
- * holds one snapshot at a time, which all who ask share; a new one is made when that is a minute old and
- * nobody fetches from it. While it is held, the store can use no page again: under load it grows by some
- * megabytes a second. So it goes soon once all of it was fetched.
+ * The server of snapshot sync (ledger/sync.h): a thread that runs while there are requests, and for some
+ * seconds after. It holds one snapshot at a time, which all clients share; a new one is made when that is a
+ * minute old and nobody fetches from it. While a snapshot is held, the store cannot reuse pages, and under
+ * load it grows by some megabytes a second. So the snapshot is released soon after all of it was fetched.
  */
 #include "base/thread.h"
 #include "ledger/ledger_internal.h"

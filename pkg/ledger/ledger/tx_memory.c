@@ -1,4 +1,4 @@
-/* See tx_memory.h: a ring of entries in the order of their coming, found through a map of their ids. */
+/* See tx_memory.h. A ring buffer of entries in order of arrival, with a map from their ids. */
 #include "ledger/tx_memory.h"
 
 #include "base/mem.h"

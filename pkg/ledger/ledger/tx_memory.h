@@ -1,6 +1,6 @@
 /*
- * What this node remembers of transactions that are not in the chain: those that wait, and why others were
- * rejected. The newest TX_MEMORY_MAX of them; whoever asks later is told that they are unknown. Any thread.
+ * The status of transactions that are not in the chain: which are pending, and why others were rejected. The
+ * newest TX_MEMORY_MAX are remembered; older ones are reported as unknown. Any thread.
  */
 #ifndef KATENA_LEDGER_TX_MEMORY_H
 #define KATENA_LEDGER_TX_MEMORY_H

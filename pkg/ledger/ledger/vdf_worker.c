@@ -1,9 +1,9 @@
 /*
- * See vdf_worker.h. Two threads: one evaluates, at the lowest priority, and one tells the result.
+ * See vdf_worker.h. Two threads: one evaluates, at the lowest priority, and one reports the result.
  *
- * Where others take all processors, the first may not come to run for long, wherever it stands. So it never
- * holds a lock, and nobody ever waits for it: requests and results lie in places that are exchanged in one
- * step, and it is not waited for at the end; the last who is there frees the worker.
+ * When all CPUs are busy, the first may be starved for a long time at any point. So it never holds a lock,
+ * and nobody ever waits for it: requests and results are passed by atomic exchange, and it is not joined at
+ * the end. The last user frees the worker.
  */
 #include "ledger/vdf_worker.h"
 

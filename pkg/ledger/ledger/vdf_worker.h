@@ -1,7 +1,8 @@
 /*
- * The thread that evaluates delay functions (vdf/vdf.h) for the seeds of epochs. It is there once one was
- * asked for, has the lowest priority, and works in short slices with long pauses: nobody waits for a seed,
- * and a node has better things to do. Nobody waits for this thread either, nor for a lock that it holds.
+ * The background thread that evaluates verifiable delay functions (vdf/vdf.h) for the seeds of epochs. It
+ * starts with the first request, has the lowest priority, and works in short slices with long pauses, because
+ * nobody waits for a seed and the node's other work matters more. Nobody waits for this thread either, nor
+ * for a lock that it holds.
  */
 #ifndef KATENA_LEDGER_VDF_WORKER_H
 #define KATENA_LEDGER_VDF_WORKER_H

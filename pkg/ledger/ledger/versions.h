@@ -1,6 +1,6 @@
 /*
- * What readers ask the ledger so that they show no object in an older state than before
- * (docs/internals/requests.md, "Monotonic resource versions"). Any thread; none of it waits for the core.
+ * Monotonic reads: the queries with which readers avoid showing an object in an older state than before
+ * (docs/internals/requests.md, "Monotonic resource versions"). Any thread; none of them waits for the core.
  */
 #ifndef KATENA_LEDGER_VERSIONS_H
 #define KATENA_LEDGER_VERSIONS_H

@@ -1,4 +1,4 @@
-/* HOST:PORT texts (pure). IPv6 hosts stand in brackets; without a port it is PEER_PORT. */
+/* HOST:PORT strings (pure). IPv6 hosts are in brackets; the default port is PEER_PORT. */
 #ifndef KATENA_PEER_ADDRESS_H
 #define KATENA_PEER_ADDRESS_H
 

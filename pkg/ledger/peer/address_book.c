@@ -1,4 +1,7 @@
-/* Contacts and routes. Changes happen with the lock, which every function here takes itself. */
+/*
+ * The address book: contacts (nodes, by key) and routes (addresses). Changes are made under the lock, which
+ * every function here takes itself.
+ */
 #include "peer/peer_internal.h"
 
 #include "base/clock.h"

@@ -1,6 +1,6 @@
 /*
- * What a node that misses others calls out on its links (docs/internals/peers.md): who it is, and where. The
- * signature covers the chain's id, which is not sent. Pure.
+ * Discovery beacons: the identity and address that a node multicasts on its links while peers are missing
+ * (docs/internals/peers.md). The signature covers the chain's id, which is not sent. Pure.
  */
 #ifndef KATENA_PEER_BEACON_H
 #define KATENA_PEER_BEACON_H

@@ -1,7 +1,8 @@
 /*
- * Tells a clone from a restart. Both look like a second instance of a key that is connected. The connected
- * one is sent a heartbeat: after a restart that resets or outlasts the connection, and the next attempt is
- * admitted. If it is answered, and the second instance comes again after that, both are running.
+ * Distinguishes a cloned node from a restarted one. Both look like a second instance of a connected key. The
+ * connected instance is sent a heartbeat. After a restart, the connection is then reset or times out, and the
+ * next attempt is admitted. If the heartbeat is answered, and the second instance connects again after that,
+ * both are running.
  */
 #include "peer/clone.h"
 

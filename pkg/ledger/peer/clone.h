@@ -1,6 +1,7 @@
 /*
- * Two processes with one node key. A peer keeps the one that it is connected to for as long as that answers,
- * and refuses the other, whose callback `denied` gets one of these reasons (docs/internals/peers.md).
+ * Clone detection: two processes with one node key. A peer keeps the one that it is connected to for as long
+ * as that responds, and refuses the other, whose callback `denied` gets one of these reasons
+ * (docs/internals/peers.md).
  */
 #ifndef KATENA_PEER_CLONE_H
 #define KATENA_PEER_CLONE_H

@@ -1,4 +1,4 @@
-/* The life of one connection. */
+/* The lifecycle of one peer connection. */
 #include "peer/peer_internal.h"
 
 #include "base/clock.h"

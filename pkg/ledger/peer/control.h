@@ -1,10 +1,11 @@
 /*
- * What peer managers say to each other on channel 0 (docs/internals/peers.md). One canonical encoding: a u8
- * type, then the fields of that type, integers little-endian, texts with a NUL behind them. Pure.
+ * Control frames: the messages between peer managers on channel 0 (docs/internals/peers.md). One canonical
+ * encoding: a u8 type, then the fields of that type, with little-endian integers and NUL-terminated strings.
+ * Pure.
  *
- * Both sides say HELLO when the connection stands; each answers the other's with AUTH. The side with the
- * higher key says READY when it accepts the other; then the one with the lower key, which decides between
- * several connections. Any side may say REFUSE instead, and close.
+ * Both sides send HELLO when the connection is established, and each answers the other's with AUTH. The side
+ * with the higher key sends READY when it accepts the other; then so does the side with the lower key, which
+ * chooses among duplicate connections. Either side may send REFUSE instead, and close.
  */
 #ifndef KATENA_PEER_CONTROL_H
 #define KATENA_PEER_CONTROL_H

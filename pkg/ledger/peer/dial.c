@@ -1,6 +1,6 @@
 /*
- * Which address to try when. Names are looked up anew for every round of attempts, and all addresses of a
- * name are tried before the pause grows.
+ * Dialing: which address to try when. Names are resolved again for every round of attempts, and all addresses
+ * of a name are tried before the backoff grows.
  */
 #include "peer/peer_internal.h"
 

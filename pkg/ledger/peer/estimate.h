@@ -1,7 +1,7 @@
 /*
- * What heartbeats say of the other side's clock (pure): of the latest round trips the fastest was delayed
- * least, so its two ways were most alike, and its offset is the best. It is off by at most half that round
- * trip.
+ * Estimates a peer's clock offset from heartbeats (pure). Of the latest round trips, the fastest was delayed
+ * least, so its two directions were most symmetric and its offset is the best estimate. The error is at most
+ * half that round trip.
  */
 #ifndef KATENA_PEER_ESTIMATE_H
 #define KATENA_PEER_ESTIMATE_H

@@ -1,11 +1,11 @@
 /*
- * Frames on the wire: the payloads of a connection's binary WebSocket messages, one after the other, are a
- * stream of frames:
+ * Framing on the wire: the concatenated payloads of a connection's binary WebSocket messages are a stream of
+ * frames:
  *
  *   u8 channel | varint length | payload
  *
- * Where a WebSocket message ends means nothing. So small frames that wait for the socket leave in one
- * message, one TLS record and one segment, and a block of 32 MiB goes out in pieces.
+ * WebSocket message boundaries have no meaning. So small frames that wait for the socket are sent in one
+ * message, one TLS record and one segment, and a block of 32 MiB is sent in pieces.
  *
  * Pure: no sockets, no clock.
  */

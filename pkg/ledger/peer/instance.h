@@ -1,7 +1,8 @@
 /*
- * The number that a node draws when it starts and tells in HELLO, so that others know a new start from a
- * second connection. Its lower half follows from the upper one and the node's key: so others see that this
- * process says in the chain what its program can (validator/program.h). The first release draws both halves.
+ * The instance ID: a random number that a node draws at its start and sends in HELLO, so that peers can
+ * distinguish a restart from a second connection. Its lower half is derived from the upper half and the
+ * node's key, which signals that this process publishes its binary's capabilities in the chain
+ * (validator/program.h). In 0.1.0 both halves are random.
  */
 #ifndef KATENA_PEER_INSTANCE_H
 #define KATENA_PEER_INSTANCE_H

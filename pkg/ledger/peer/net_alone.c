@@ -1,6 +1,7 @@
 /*
- * A node that knows no other one listens, but sets up neither TLS nor libwebsockets: OpenSSL would be a
- * quarter of its memory. Who connects first waits in the socket's queue for the milliseconds that this takes.
+ * The event loop of a node that knows no peer. It listens, but initializes neither TLS nor libwebsockets,
+ * because OpenSSL would be a quarter of its memory. The first connection waits in the socket's backlog for
+ * the milliseconds that the initialization takes.
  */
 #include "peer/peer_internal.h"
 

@@ -1,4 +1,7 @@
-/* The listening socket is our own, so that what is wrong with it is said, and how many come in is limited. */
+/*
+ * The listening socket. It is managed here so that its errors are reported and incoming connections are
+ * limited.
+ */
 #include "peer/peer_internal.h"
 
 #include <errno.h>

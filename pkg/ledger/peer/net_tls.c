@@ -1,4 +1,4 @@
-/* TLS: version 1.3 only, certificates of the cluster's authority on both sides. */
+/* Mutual TLS: version 1.3 only, with certificates of the cluster's CA on both sides. */
 #include "peer/peer_internal.h"
 
 #include "base/log.h"

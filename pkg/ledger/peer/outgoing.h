@@ -1,8 +1,8 @@
 /*
- * Frames on their way out of one connection: a bounded queue for each channel. A lower channel goes first, so
- * that heartbeats and blocks do not wait behind a snapshot; within a channel frames keep their order, and a
- * frame that has begun is finished. The channels from that of snapshots on share what is left, by bytes. Not
- * locked: the owner does that.
+ * The send queues of one connection: a bounded queue of frames for each channel. A lower channel has
+ * priority, so that heartbeats and blocks do not wait behind a snapshot. Within a channel frames keep their
+ * order, and a frame that has begun is finished. The snapshot channel and those above it share the remaining
+ * bandwidth, by bytes. Not thread-safe: the owner locks.
  */
 #ifndef KATENA_PEER_OUTGOING_H
 #define KATENA_PEER_OUTGOING_H

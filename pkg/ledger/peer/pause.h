@@ -1,7 +1,7 @@
 /*
- * Notices that this process has stood still: stopped, frozen with its virtual machine, or suspended. The
- * peers' timer is always about to be due while there are peers, so it is late then. Until the connections are
- * found dead and made anew, the node knows nothing of what has happened meanwhile.
+ * Detects that this process was paused: stopped, frozen with its virtual machine, or suspended. While there
+ * are peers, the peer manager's timer is always due soon, so a pause makes it late. Until the connections are
+ * found dead and reestablished, the node knows nothing of what happened in the meantime.
  */
 #ifndef KATENA_PEER_PAUSE_H
 #define KATENA_PEER_PAUSE_H

@@ -1,29 +1,29 @@
 /*
- * The peer manager: connections to the other nodes of the cluster, and who is there.
+ * The peer manager: connections to the other nodes of the cluster, and their liveness.
  *
- * Peers speak WebSocket over mutually authenticated TLS 1.3 on one port (6444). Both sides show a certificate
- * of the cluster's CA; then each proves that it holds its node key (Ed25519) by signing the other's nonce
- * together with what names the TLS session, and names its chain. A peer of another cluster, of another
- * chain, with a key that `allowed` does not know (unknown or removed), or with a clock that is too far off is
- * told why and closed. Two nodes keep one connection: of two that are being made, the one that the lower key
- * opened stays, and the node with the lower key decides, so both come to the same. docs/internals/peers.md
- * has the protocol.
+ * Peers speak WebSocket over mutually authenticated TLS 1.3 on one port (6444). Both sides present a
+ * certificate of the cluster's CA. Then each proves that it holds its node key (Ed25519) by signing the
+ * other's nonce together with an identifier of the TLS session, and names its chain. A peer of another
+ * cluster, of another chain, with a key that `allowed` does not know (unknown or removed), or with too much
+ * clock skew is sent the reason and disconnected. Two nodes keep one connection: of two simultaneous ones,
+ * the one that the lower key opened stays, and the node with the lower key decides, so both agree.
+ * docs/internals/peers.md has the protocol.
  *
  * Frames: u8 channel | varint length | payload. Channels are 0 (the peer manager's own: hello, heartbeat,
  * addresses) and the users' from 1 on. Frames keep their order within a channel; a lower channel goes first.
- * A frame over PEER_FRAME_MAX closes the connection. Heartbeats go out when nothing else did; a peer that was
- * silent for a while is down. Heartbeats carry the sender's time: the offset of clocks is estimated from the
- * fastest round trip, reported, and never adjusted to.
+ * A frame over PEER_FRAME_MAX closes the connection. Heartbeats are sent when nothing else was; a peer that
+ * is silent for a while is down. Heartbeats carry the sender's time: the clock offset is estimated from the
+ * fastest round trip and reported, but no clock is adjusted.
  *
- * Addresses come from the options, from what the chain says of validators (peers_learn), and from peers.
- * HOST:PORT is looked up again at every attempt, all A and AAAA records. Attempts back off up to 1 s, and up
- * to 5 s when an address has not answered for five minutes.
+ * Addresses come from the options, from the validators' objects in the chain (peers_learn), and from peers.
+ * HOST:PORT is resolved again at every attempt, with all A and AAAA records. Attempts back off up to 1 s, and
+ * up to 5 s when an address has not responded for five minutes.
  *
- * A node that misses others also calls for them by multicast. Two that cannot reach each other connect by way
- * of a third; see tunnel.h for what else nodes carry that are no neighbours.
+ * A node with missing peers also searches for them by multicast. Two nodes that cannot reach each other
+ * connect through a third as a relay. See tunnel.h for the other traffic between nodes on different subnets.
  *
- * One thread of its own runs libwebsockets' loop; callbacks come on it and must not block for long.
- * Everything else may be called from any thread.
+ * One thread of its own runs libwebsockets' loop; callbacks run on it and must not block for long. Everything
+ * else may be called from any thread.
  */
 #ifndef KATENA_PEER_PEER_H
 #define KATENA_PEER_PEER_H

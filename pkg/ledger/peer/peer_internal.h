@@ -1,23 +1,23 @@
 /*
- * Inside the peer manager.
+ * Declarations shared by the files of the peer manager.
  *
- *   peer.c      starting, stopping, and what other threads may call
- *   address_book.c      contacts (nodes, by key) and routes (addresses)
- *   conn.c      the life of one connection: bytes in, bytes out, silence, the end
- *   session.c   the handshake, heartbeats and addresses: what control frames mean
- *   clone.c     two processes with one key
- *   dial.c      which address to try when
- *   search.c    calling for lost nodes by multicast
- *   relay.c, relay_conn.c: connections by way of a third node
- *   tunnel.c, tunnel_stream.c: packets, and connections to the API, of nodes that are no neighbours
- *   report.c    what users and operators are told
- *   net_alone.c the loop of a node that knows no other one
- *   net_loop.c  libwebsockets' context, its callbacks and its timer
- *   net_listen.c, net_tls.c: the listening socket, TLS
+ *   peer.c                     starting, stopping, and what other threads may call
+ *   address_book.c             contacts (nodes, by key) and routes (addresses)
+ *   conn.c                     the lifecycle of one connection: receiving, sending, timeouts, closing
+ *   session.c                  control frames: the handshake, heartbeats and addresses
+ *   clone.c                    two processes with one key
+ *   dial.c                     which address to try when
+ *   search.c                   multicast discovery of missing nodes
+ *   relay.c, relay_conn.c      connections that a third node relays
+ *   tunnel.c, tunnel_stream.c  packets and API connections between nodes on different subnets
+ *   report.c                   reports to users and operators
+ *   net_alone.c                the loop of a node that knows no peer
+ *   net_loop.c                 libwebsockets' context, its callbacks and its timer
+ *   net_listen.c, net_tls.c    the listening socket, TLS
  *
- * One thread, the loop, owns everything here. What other threads read (contacts, routes, counters, queues) it
- * changes only with the lock; it reads without. Users' callbacks run without the lock. Other threads put
- * frames into queues and commands into a list, with the lock, and wake the loop.
+ * One thread, the loop, owns everything here. It changes the data that other threads read (contacts, routes,
+ * counters, queues) only under the lock, and reads it without. Users' callbacks run without the lock. Other
+ * threads put frames into queues and commands into a list, under the lock, and wake the loop.
  */
 #ifndef KATENA_PEER_INTERNAL_H
 #define KATENA_PEER_INTERNAL_H

@@ -1,6 +1,7 @@
 /*
- * Nodes that do not reach each other connect by way of a third, the hub. Each node tells its peers whom it
- * reaches, and passes frames on without keeping anything of them. What is in these is relay_conn.c's.
+ * Relaying: nodes that cannot reach each other connect through a third node, the relay (`hub` in the code).
+ * Each node announces to its peers which nodes it reaches, and forwards frames without keeping any state for
+ * them. relay_conn.c handles their contents.
  */
 #include "peer/peer_internal.h"
 

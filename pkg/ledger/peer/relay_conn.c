@@ -1,7 +1,7 @@
 /*
- * A connection by way of a hub (relay.c): TLS from end to end, whose records travel in frames that the hub
- * passes on. Within it everything is as on a socket, the proof of keys too: the hub can neither read it nor
- * speak for one of the two.
+ * A relayed connection (relay.c): end-to-end TLS, whose records travel in frames that the relay forwards.
+ * Inside it everything works as on a socket, including the proof of the node keys, so the relay can neither
+ * read the traffic nor impersonate either end.
  */
 #include "peer/peer_internal.h"
 

@@ -1,4 +1,4 @@
-/* What users and operators are told. */
+/* The peer manager's reports to its users and to operators. */
 #include "peer/peer_internal.h"
 
 #include "base/clock.h"

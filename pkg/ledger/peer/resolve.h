@@ -1,6 +1,6 @@
 /*
- * Names to addresses without waiting: getaddrinfo may take many seconds, so each look-up has a detached
- * thread, which nobody waits for. An address in digits is answered at once.
+ * Asynchronous DNS resolution: getaddrinfo may take many seconds, so each lookup has a detached thread, which
+ * nobody waits for. A numeric address is resolved at once.
  */
 #ifndef KATENA_PEER_RESOLVE_H
 #define KATENA_PEER_RESOLVE_H

@@ -1,6 +1,6 @@
 /*
- * The small rules of patience, all pure: the score of a peer that breaks rules, the pause between attempts to
- * reach an address, and a bucket that limits how often something may happen. Times are microseconds.
+ * Peer penalties, backoff and rate limiting, all pure: the score of a peer that violates the protocol, the
+ * delay between attempts to reach an address, and a token bucket. Times are microseconds.
  */
 #ifndef KATENA_PEER_SCORE_H
 #define KATENA_PEER_SCORE_H

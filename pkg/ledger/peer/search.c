@@ -1,6 +1,6 @@
 /*
- * Looking for lost nodes on the host's links. Two that have lost each other both miss somebody, so only who
- * does so calls and listens: a whole cluster has no socket for it.
+ * Multicast discovery of missing nodes on the host's links. When two nodes have lost each other, both are
+ * missing a peer, so only such nodes send and listen: a fully connected cluster has no socket for this.
  */
 #include "peer/peer_internal.h"
 

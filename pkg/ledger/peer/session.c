@@ -1,9 +1,9 @@
 /*
- * What control frames mean: the handshake, heartbeats, addresses.
+ * Handles control frames: the handshake, heartbeats and addresses.
  *
- * Each side checks the other, and the node with the higher key says READY when it is content. Both ends could
- * open a connection at once, and each could see the two in another order; so one decides: the node with the
- * lower key answers READY on the connection that is to be used. Until then neither side is up.
+ * Each side checks the other, and the node with the higher key sends READY when it accepts. Both ends could
+ * open a connection at once, and each could see the two in a different order. So the node with the lower key
+ * decides: it answers READY on the connection that is to be used. Until then neither side is up.
  */
 #include "peer/peer_internal.h"
 

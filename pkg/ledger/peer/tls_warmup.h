@@ -1,7 +1,7 @@
 /*
- * OpenSSL builds its tables when it is first used, which is a tenth of a node's start. This has it done on a
- * thread of its own, while the caller does something else. It cannot fail: what is not done here is done
- * later.
+ * Initializes OpenSSL in the background. It builds its tables on first use, which is a tenth of a node's
+ * startup time; this does it on a separate thread while the caller continues. It cannot fail: whatever is not
+ * initialized here is initialized later.
  */
 #ifndef KATENA_PEER_TLS_WARMUP_H
 #define KATENA_PEER_TLS_WARMUP_H

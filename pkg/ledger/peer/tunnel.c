@@ -1,6 +1,7 @@
 /*
- * See tunnel.h. Here two nodes find out whether they are neighbours, and packets pass. Each tells the other
- * its place and gets a verdict; they are neighbours only if both find so, and so use the same way.
+ * See tunnel.h. Determines whether two nodes are on the same subnet, and forwards packets. Each node sends
+ * the other its addresses (TUNNEL_PLACE) and gets a verdict. They count as on the same subnet only if both
+ * verdicts say so, so both use the same path.
  */
 #include "peer/peer_internal.h"
 

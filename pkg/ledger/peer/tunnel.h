@@ -1,7 +1,7 @@
 /*
- * What a peer's connection carries besides the chain, for nodes that are no neighbours: packets of pods, and
- * connections to the other node's API. It makes no difference which of the two has dialed, or whether a third
- * node is between them. Nodes are named as the chain does. Any thread; nothing waits.
+ * The tunnel between nodes on different subnets: besides the chain, their peer connection carries pod packets
+ * and connections to the other node's API. It makes no difference which of the two has dialed, or whether a
+ * third node relays. Nodes are identified by their names in the chain. Any thread; nothing blocks.
  */
 #ifndef KATENA_PEER_TUNNEL_H
 #define KATENA_PEER_TUNNEL_H

@@ -1,5 +1,5 @@
 /*
- * The frames of the tunnel's channels, but for packets (docs/internals/peers.md). Pure.
+ * The frames of the tunnel's channels, except for packets (docs/internals/peers.md). Pure.
  *
  *   u8 type | u8 hop | key, unless hop is 0 | u64 stream | payload
  */

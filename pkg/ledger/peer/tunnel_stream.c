@@ -1,6 +1,7 @@
 /*
- * Connections to a node's API within the connection to that node: at each end a socket, whose bytes go to the
- * other. A socket is read only as far as the other end has room, so one that stalls holds up nothing else.
+ * Connections to a node's API, multiplexed over the peer connection: each end has a socket whose bytes are
+ * forwarded to the other. Flow control reads a socket only as far as the other end has buffer space, so a
+ * stalled stream blocks nothing else.
  */
 #include "peer/peer_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * Pending changes: the transactions that this node has accepted and that wait for a block. First in, first
- * out; limited in number and bytes; no transaction twice. One thread.
+ * Pending changes, the transaction pool: the transactions that this node has accepted and that wait for a
+ * block. First in, first out; limited in number and bytes; no duplicates. One thread.
  */
 #ifndef KATENA_PENDING_PENDING_H
 #define KATENA_PENDING_PENDING_H

@@ -1,4 +1,7 @@
-/* See pending.h. A ring of items that grows; removal from the middle leaves a hole that taking skips. */
+/*
+ * See pending.h. A growing ring buffer; removal from the middle leaves a hole that is skipped when items are
+ * taken.
+ */
 #include "pending/pending.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* See contents.h. Keys begin with group and resource, so it leaps from one resource to the next. */
+/* See contents.h. Keys begin with group and resource, so the scan skips from one resource to the next. */
 #include "state/contents.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
- * What a store holds in a namespace, by resource: also of kinds that this program does not know. A resource
- * costs two look-ups, whatever else it has elsewhere.
+ * The contents of a namespace in a store, by resource, including kinds that this binary does not know. A
+ * resource costs two lookups, however many objects it has in other namespaces.
  */
 #ifndef KATENA_STATE_CONTENTS_H
 #define KATENA_STATE_CONTENTS_H

@@ -1,12 +1,12 @@
 /*
- * Claims on counters: an object holds amounts of something that another one has only so much of.
+ * Claims on counters: an object holds amounts of a limited resource that another object provides.
  *
- * A counter is named by the uid of the object that has it. Claims are index terms of their holders, so every
- * program stores them, snapshots carry them, and they go back with a rewind:
+ * A counter is named by the uid of the object that provides it. Claims are index terms of their holders, so
+ * every release stores them, snapshots carry them, and a rewind rolls them back:
  *
  *   counter   COUNTER                      finds the holders
- *   amount    COUNTER NAME AMOUNT          one for each thing that is held of it
- *   amount    COUNTER NAME AMOUNT LIMIT    the same, if all holders together then have no more than that
+ *   amount    COUNTER NAME AMOUNT          one for each resource that is held of the counter
+ *   amount    COUNTER NAME AMOUNT LIMIT    the same, provided that all holders together stay within LIMIT
  */
 #ifndef KATENA_STATE_COUNTER_H
 #define KATENA_STATE_COUNTER_H

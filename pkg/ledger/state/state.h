@@ -1,9 +1,9 @@
 /*
  * The state manager: turns blocks into changes of a store.
  *
- * A state_view is a snapshot of a store with a block that is being built or checked laid over it. The
- * validator reads through it; an accepted transaction is applied to it; and when the block is whole, the
- * view says what the store has to do, as one struct state_update:
+ * A state_view is a snapshot of a store, overlaid with the block that is being built or checked. The
+ * validator reads through it, and each accepted transaction is applied to it. When the block is complete, the
+ * view returns what the store has to do, as one struct state_update:
  *
  *     snapshot --> state_view --apply tx--> ... --update--> the store's one atomic write --> next snapshot
  *
@@ -11,12 +11,12 @@
  *   - for each change, in order: remove old's index terms and record; unless the change is STATE_DELETED, put
  *     object's record (state/record.h) under its key bytes (chain/key.h), and its index terms (a later change
  *     of the same key has the earlier one's object as its old);
- *   - for each claim total: keep it as the answer of ops->claimed, and drop it when it is zero;
+ *   - for each claim total: keep it as the result of ops->claimed, and drop it when it is zero;
  *   - keep height, block_hash, head_rv and the state hash as the head's.
- * The block itself, its header and its transactions are the store's to keep as well.
+ * The store must also keep the block itself, its header and its transactions.
  *
- * Pointers in an update go into the view's memory, the snapshot's, and the transactions': all have to stay
- * until the store has written it. One thread at a time.
+ * An update points into the memory of the view, the snapshot and the transactions: all must stay valid until
+ * the store has written it. One thread at a time.
  */
 #ifndef KATENA_STATE_STATE_H
 #define KATENA_STATE_STATE_H

@@ -1,9 +1,9 @@
 /*
- * What the state manager needs of a store: a snapshot to read, and one atomic change per block.
+ * The interface between the state manager and a store: a snapshot to read, and one atomic change per block.
  * blockstore implements it on LMDB; state/state_mem.c in memory, for tests and the simulator.
  *
- * The state is content-agnostic: it keeps an output's content as it stands in the chain, and the position
- * (resourceVersion) beside it.
+ * The state is content-agnostic: it keeps an output's content as it is in the chain, together with the
+ * position (resourceVersion).
  */
 #ifndef KATENA_STATE_STATE_STORE_H
 #define KATENA_STATE_STATE_STORE_H

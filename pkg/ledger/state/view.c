@@ -1,9 +1,9 @@
 /*
- * A block laid over a snapshot: see state.h.
+ * The state view: a snapshot overlaid with a block. See state.h.
  *
- * Every object that was looked at has a slot, found by its key bytes; the slot says what is there at this
- * point of the block, be it from the store or from an earlier transaction of the block. So the store is asked
- * at most once for each object of a block, and a parent that a thousand creates name is read once.
+ * Every object that was read has a slot, found by its key bytes. The slot holds the object's state at this
+ * point of the block, from the store or from an earlier transaction of the block. So the store is read at
+ * most once for each object of a block, and a parent that a thousand creates refer to is read once.
  */
 #include "state/entry.h"
 #include "state/state.h"

@@ -1,4 +1,4 @@
-/* The rules of a block on its parent. See validator.h and docs/internals/chain-format.md. */
+/* Validates a block against its parent. See validator.h and docs/internals/chain-format.md. */
 #include "validator/validator_internal.h"
 
 #include "chain/order.h"

@@ -1,6 +1,6 @@
 /*
- * The rules of the validator set. See registry.h; docs/internals/chain-format.md numbers them. All is judged
- * against the registry at the parent, since a block holds at most one change of it.
+ * The rules of the validator set. See registry.h; docs/internals/chain-format.md numbers them. Everything is
+ * checked against the registry at the parent block, since a block contains at most one change of it.
  */
 #include "validator/validator_internal.h"
 

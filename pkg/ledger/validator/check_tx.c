@@ -1,5 +1,7 @@
-/* The rules of one transaction at its place. Each function is one rule; docs/internals/chain-format.md
- * numbers them. */
+/*
+ * Validates one transaction at its position in a block. Each function is one rule;
+ * docs/internals/chain-format.md numbers them.
+ */
 #include "validator/validator_internal.h"
 
 #include "chain/predecessor.h"

@@ -1,4 +1,4 @@
-/* Rounds, and the plan as an object. See plan.h. */
+/* The rounds of rebalancing, and the migration plan as an object. See plan.h. */
 #include "validator/plan.h"
 
 #include "base/mem.h"

@@ -1,11 +1,12 @@
 /*
- * The migration plan, as an object of the chain (docs/workloads/rebalancing.md;
+ * The migration plan of rebalancing, as an object of the chain (docs/workloads/rebalancing.md;
  * docs/internals/chain-format.md numbers its rules):
  *
  *   katena.io / plans / current   {"round":N,"moves":[{"pod":UID,"from":NAME,"to":NAME}],"reports":[…]}
  *
- * The moves follow from the signed reports alone, so checking them takes no pod, no policy and no clock.
- * Everything here is a rule of the chain, the constants too: a change takes a new level (program.h).
+ * The migrations follow from the signed reports alone, so checking them needs no pod, no policy and no clock.
+ * Everything here, including the constants, is a rule of the chain: a change needs a new feature level
+ * (program.h).
  *
  * Pure; any thread.
  */

@@ -1,9 +1,9 @@
 /*
- * Which pods move: the most loaded node gives one to the least loaded that it may go to, and so on. Ties go
- * to the lower place.
+ * Chooses the pods to migrate: the most loaded node gives one to the least loaded node that is eligible for
+ * it, and so on. Ties go to the lower index.
  *
- * After each move both nodes are below what the source had. So the loads, sorted from the top, only fall, and
- * while pods use what they did, plans come to an end.
+ * After each migration both nodes are below the source's previous load. So the loads, sorted in descending
+ * order, only fall, and the plans terminate as long as the pods' usage stays the same.
  */
 #include "validator/plan.h"
 

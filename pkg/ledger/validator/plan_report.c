@@ -1,4 +1,4 @@
-/* The form and the signature of a report. See plan.h. */
+/* The format and the signature of a node's report for rebalancing. See plan.h. */
 #include "validator/plan.h"
 
 #include "base/hex.h"

@@ -1,15 +1,15 @@
 /*
- * What the program of a node can, as the node says it in its validator's object (registry.h):
+ * The capabilities of a node's binary, as the node publishes them in its validator object (registry.h):
  *
  *   "program":{"kinds":"apps:daemonsets,statefulsets batch:jobs","level":1,"version":"0.2.0"}
  *
- *   kinds    what it serves beside the kinds of the first release: groups, each with its resources; the core
+ *   kinds    what it serves in addition to the kinds of 0.1.0: groups, each with its resources; the core
  *            group has no name. Left out when there are none.
- *   level    the newest rules, formats and protocol that it can, as one number; the first release is 0.
- *   version  of the program, for people.
+ *   level    its feature level: the newest rules, formats and protocol that it supports; 0.1.0 has level 0.
+ *   version  of the binary, for people.
  *
- * The first release says nothing, and drops what others say when it writes their objects anew. No rule of the
- * chain looks at any of this.
+ * 0.1.0 publishes nothing, and drops this member when it rewrites other nodes' objects. No rule of the chain
+ * depends on any of this.
  */
 #ifndef KATENA_VALIDATOR_PROGRAM_H
 #define KATENA_VALIDATOR_PROGRAM_H

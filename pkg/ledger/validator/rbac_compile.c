@@ -1,4 +1,4 @@
-/* One RBAC object's JSON to its compiled form. See rbac_internal.h. */
+/* Compiles the JSON of one RBAC object. See rbac_internal.h. */
 #include "validator/rbac_internal.h"
 
 #include "base/mem.h"

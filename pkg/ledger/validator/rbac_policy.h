@@ -1,9 +1,9 @@
 /*
- * Making compiled RBAC policies (rbac.h) from the objects of the chain.
+ * Builds compiled RBAC policies (rbac.h) from the objects of the chain.
  *
  * A policy is immutable: a change makes a new one that shares all other roles and bindings with the old, so a
- * change of one object costs little, and readers in other threads keep what they hold. Roles and bindings are
- * kept by key; objects that cannot be read as what they should be grant nothing.
+ * change of one object is cheap, and readers in other threads keep the policy that they hold. Roles and
+ * bindings are kept by key; malformed objects grant nothing.
  */
 #ifndef KATENA_VALIDATOR_RBAC_POLICY_H
 #define KATENA_VALIDATOR_RBAC_POLICY_H

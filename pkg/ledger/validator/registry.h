@@ -1,17 +1,18 @@
 /*
- * Who is a validator, as objects of the chain: so it forks, merges and becomes final like everything else.
+ * The validator set, stored as objects of the chain, so that it forks, merges and becomes final like
+ * everything else.
  *
  *   katena.io / validators / NAME   {"addresses":["10.0.0.1:6444"],"key":"64 hex digits","phase":"Acting"}
- *                                   also "program":{…}, what the node's program can (program.h), and in
- *                                   clusters whose certificates are aggregates "bls":"384 hex digits"
+ *                                   also "program":{…}, the capabilities of the node's binary (program.h),
+ *                                   and in clusters with aggregate certificates "bls":"384 hex digits"
  *   katena.io / seeds / current     {"epoch":N,"proof":"base64","seed":"64 hex digits"}
  *
- * NAME is the node's. A validator's transactions and blocks hold while its object exists, in any phase.
- * Its votes count for finality in the phases Acting and Leaving. One that joins is Joining, and one
- * that is removed Leaving, until a transaction carries a certificate that the block of that change is final;
- * only then does the next phase (Acting, or the object's deletion) come, and only then may the next change
- * begin (membership.h). One that is Lost leaves as well, but its votes count no more from that block on
- * (PROGRAM_LEVEL_LOST). A certificate stands in the transaction's intent:
+ * NAME is the node's name. A validator's transactions and blocks are valid while its object exists, in any
+ * phase. Its votes count for finality in the phases Acting and Leaving. A new validator is Joining, and one
+ * that is being removed is Leaving, until a transaction carries a certificate that the block with that change
+ * is final. Only then does the next phase follow (Acting, or the object's deletion), and only then may the
+ * next change begin (membership.h). A Lost validator leaves as well, but its votes stop counting from that
+ * block on (PROGRAM_LEVEL_LOST). The certificate is in the transaction's intent:
  *
  *   {"certificate":"base64 of vote.h's encoding"}
  *

@@ -1,12 +1,13 @@
 /*
- * The level of a cluster, as an object of the chain: the newest rules, formats and protocol in use
- * (program.h), which all nodes can.
+ * The feature level of a cluster, as an object of the chain: the newest rules, formats and protocol in use
+ * (program.h), which all nodes support.
  *
  *   katena.io / upgrades / current   {"level":1}
  *
- * Programs of a later level may come and go until the operator ends the upgrade, which raises the level: only
- * then begins what earlier programs can't read or check. Without the object the level is 0, that of the first
- * release, which does not know the object and keeps it like any other.
+ * Binaries with a higher level can be installed and rolled back until the operator finishes the upgrade,
+ * which raises the level. Only then do nodes use anything that earlier releases cannot read or validate.
+ * Without the object the level is 0, that of 0.1.0, which does not know the object and stores it like any
+ * other.
  */
 #ifndef KATENA_VALIDATOR_UPGRADE_H
 #define KATENA_VALIDATOR_UPGRADE_H

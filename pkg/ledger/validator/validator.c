@@ -1,4 +1,7 @@
-/* The life of a validator: applying, restarting, and the policy at its place. See validator.h. */
+/*
+ * The lifecycle of a struct validator: applying transactions, restarting, and the RBAC policy at the current
+ * position in the block. See validator.h.
+ */
 #include "validator/validator_internal.h"
 
 #include "base/mem.h"

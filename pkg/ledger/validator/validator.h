@@ -1,10 +1,10 @@
 /*
- * The consensus rules of transactions and blocks (docs/internals/chain-format.md lists them): the same answer
- * on every node, from the chain alone.
+ * Validation of transactions and blocks by the consensus rules (docs/internals/chain-format.md lists them).
+ * Every node gets the same result, from the chain alone.
  *
- * A struct validator checks the transactions of one block, in order, each at its place: against the state
- * with the block's earlier transactions applied (state/state.h), and against the RBAC policy as it is
- * there. The factory uses it to build a block, block checking to check one.
+ * A struct validator checks the transactions of one block in order, each at its position: against the state
+ * with the block's earlier transactions applied (state/state.h), and against the RBAC policy at that point.
+ * The factory uses it to build a block, and block validation to check one.
  *
  *     validator_check(v, tx) == 0  ->  validator_apply(v, tx)  ->  next transaction
  */

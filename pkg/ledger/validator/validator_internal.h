@@ -1,4 +1,4 @@
-/* What the sources of the validator share. */
+/* Declarations shared by the source files of the validator. */
 #ifndef KATENA_VALIDATOR_INTERNAL_H
 #define KATENA_VALIDATOR_INTERNAL_H
 

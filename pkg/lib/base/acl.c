@@ -1,4 +1,4 @@
-/* See acl.h. The kernel keeps a list as an attribute, with its entries in the order of their tags. */
+/* See acl.h. The kernel stores an ACL as an extended attribute, with its entries sorted by tag. */
 #include "base/acl.h"
 
 #include <endian.h>

@@ -1,4 +1,4 @@
-/* Access control lists of directories. An edge facility; any thread. */
+/* Access control lists (ACLs) of directories. Does I/O; any thread. */
 #ifndef KATENA_BASE_ACL_H
 #define KATENA_BASE_ACL_H
 

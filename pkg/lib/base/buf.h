@@ -1,4 +1,4 @@
-/* A growable byte buffer. Always NUL-terminated behind its length, so a text in it is a C string. */
+/* A growable byte buffer. Always NUL-terminated after its length, so text in it is a C string. */
 #ifndef KATENA_BASE_BUF_H
 #define KATENA_BASE_BUF_H
 

@@ -1,7 +1,7 @@
 /*
- * See byte_queue.h. Fresh memory costs more than the copying: pages that are asked for together take half the
- * time of those that are touched one by one, and huge ones a seventh. Where the kernel knows neither way,
- * they come by the first.
+ * See byte_queue.h. Page faults on fresh memory cost more than the copying: pages that are prefaulted
+ * together take half the time of those that are touched one by one, and huge pages a seventh. If the kernel
+ * supports neither, pages are faulted in one by one.
  */
 #include "base/byte_queue.h"
 

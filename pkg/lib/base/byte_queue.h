@@ -1,8 +1,9 @@
 /*
- * Some megabytes that are put aside for a moment, and taken in the same order. They are never moved, and
- * their memory goes back to the system as they are taken.
+ * A FIFO queue that buffers some megabytes for a short time. The bytes are never moved, and their memory is
+ * returned to the system as they are taken.
  *
- * A queue is empty when zeroed, and belongs to one thread at a time. Without memory the program ends (mem.h).
+ * A zeroed queue is empty. It belongs to one thread at a time. Running out of memory ends the process
+ * (mem.h).
  */
 #ifndef KATENA_BASE_BYTE_QUEUE_H
 #define KATENA_BASE_BYTE_QUEUE_H

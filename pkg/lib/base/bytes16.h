@@ -1,4 +1,4 @@
-/* Sixteen bytes of a text that are compared at once: the compiler makes SSE2 or NEON of it. Pure. */
+/* SIMD comparison of sixteen bytes of text at once, which the compiler turns into SSE2 or NEON. Pure. */
 #ifndef KATENA_BASE_BYTES16_H
 #define KATENA_BASE_BYTES16_H
 

@@ -1,6 +1,6 @@
 /*
- * This very program, run once more beside us. It shares nothing with us but the files: a long reading takes
- * none of our threads, damage that it meets cannot end us, and LMDB is never opened twice in one process.
+ * Runs this same binary as a child process. It shares only the files with us: a long read occupies none of
+ * our threads, corrupted data cannot crash us, and LMDB is never opened twice in one process.
  */
 #ifndef KATENA_BASE_CHILD_H
 #define KATENA_BASE_CHILD_H

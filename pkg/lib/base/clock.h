@@ -1,4 +1,4 @@
-/* The clocks of the host. An edge facility: the core takes the time as an argument. */
+/* The clocks of the host. Not for the pure core, which takes the time as an argument. */
 #ifndef KATENA_BASE_CLOCK_H
 #define KATENA_BASE_CLOCK_H
 

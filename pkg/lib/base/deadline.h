@@ -1,10 +1,10 @@
 /*
- * Deadlines of periodic tasks. A task says by when its next run has to be finished, and the clock decides
- * whether it is late: a task that hangs, or is never woken, cannot hide it.
+ * Deadlines of periodic tasks. A task declares when its next run must be finished, and the clock decides
+ * whether it is late, so a task that hangs or is never woken is still detected.
  *
- * The registry is process-wide, like the log, and does no I/O. A monitor, which has a thread of its own,
- * logs missed deadlines and runs the callbacks. Times are those of clock_mono_us. Threads: any; the
- * registry's lock is the innermost.
+ * The registry is process-wide, like the log, and does no I/O. A monitor, which has a thread of its own, logs
+ * missed deadlines and runs the callbacks. Times are those of clock_mono_us. Threads: any; the registry's
+ * lock is the innermost.
  */
 #ifndef KATENA_BASE_DEADLINE_H
 #define KATENA_BASE_DEADLINE_H

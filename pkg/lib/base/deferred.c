@@ -1,4 +1,4 @@
-/* See deferred.h. The dynamic linker has the only lock: threads that come together find the same address. */
+/* See deferred.h. The only lock is the dynamic linker's: concurrent threads resolve the same address. */
 #include "base/deferred.h"
 
 #include "base/log.h"

@@ -1,10 +1,11 @@
 /*
- * Shared libraries that are loaded when one of their functions is first called: one that is merely loaded
- * takes memory, and most processes never use most of them. Code calls them like any other, on any thread.
+ * Lazy loading of shared libraries, on the first call of one of their functions: a loaded library takes
+ * memory even when unused, and most processes never use most of them. Code calls them like any other, on any
+ * thread.
  *
- * katena_defer (cmake/KatenaDefer.cmake) links a program with a stub for each function (deferred_stubs.S),
- * and with the table of them. A call whose library cannot be loaded ends the process, so one that lives long
- * asks deferred_check first.
+ * katena_defer (cmake/KatenaDefer.cmake) links a binary with a stub for each function (deferred_stubs.S), and
+ * with the table of the stubs. A call whose library cannot be loaded ends the process, so a long-running
+ * process calls deferred_check first.
  */
 #ifndef KATENA_BASE_DEFERRED_H
 #define KATENA_BASE_DEFERRED_H

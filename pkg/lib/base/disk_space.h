@@ -1,6 +1,6 @@
 /*
- * The room on a file system, as df counts it: blocks that are kept back from users are neither free nor a
- * part of the whole, so an empty disk is never full. Pure.
+ * Free disk space of a file system, as df counts it: reserved blocks count neither as free nor towards the
+ * total, so an empty disk is never full. Pure.
  */
 #ifndef KATENA_BASE_DISK_SPACE_H
 #define KATENA_BASE_DISK_SPACE_H

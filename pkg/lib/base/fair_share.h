@@ -1,8 +1,8 @@
 /*
- * A bounded resource that tenants share. A tenant gets more only if it then holds no more than was free: the
- * first can take half, the next half of the rest, and so on.
+ * Fair sharing of a bounded resource among tenants. A tenant gets more only if it then holds no more than was
+ * free: the first can take half, the next half of the rest, and so on.
  *
- * Not thread-safe. All zeros is an empty one, and one to which everything was returned owns no memory.
+ * Not thread-safe. A zeroed struct is empty, and one to which everything was returned owns no memory.
  */
 #ifndef KATENA_BASE_FAIR_SHARE_H
 #define KATENA_BASE_FAIR_SHARE_H

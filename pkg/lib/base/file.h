@@ -1,4 +1,4 @@
-/* Small files as a whole. An edge facility; any thread. */
+/* Reads and writes small files as a whole. Does I/O; any thread. */
 #ifndef KATENA_BASE_FILE_H
 #define KATENA_BASE_FILE_H
 

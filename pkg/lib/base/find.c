@@ -1,4 +1,4 @@
-/* See find.h. Sixteen places at a time are tried by two of the part's bytes. */
+/* See find.h. Tests sixteen positions at a time against two bytes of the substring. */
 #include "base/find.h"
 
 #include "base/bytes16.h"

@@ -1,6 +1,6 @@
 /*
- * memmem for a short part in a text of some hundred bytes, of which lists go through thousands. glibc's makes
- * a table for each call, and its steps wait for each other. Pure.
+ * A fast memmem for a short substring in a text of some hundred bytes; list requests search thousands of
+ * these. glibc's builds a table for each call, and each of its steps depends on the previous one. Pure.
  */
 #ifndef KATENA_BASE_FIND_H
 #define KATENA_BASE_FIND_H

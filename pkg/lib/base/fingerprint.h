@@ -1,5 +1,4 @@
-/* A short text that differs where bytes do: for names, and for telling whether something has changed. Pure.
- */
+/* A short hash of some bytes, as text: for names, and for detecting changes. Pure. */
 #ifndef KATENA_BASE_FINGERPRINT_H
 #define KATENA_BASE_FINGERPRINT_H
 

@@ -1,5 +1,7 @@
-/* FNV-1a: a quick hash, for places in tables and for names. Collisions can be made at will. Names that are
- * stored come from it, so it stays the same from release to release. Pure. */
+/*
+ * FNV-1a: a fast hash for hash tables and for names. It is not collision-resistant. Stored names are derived
+ * from it, so it must stay the same from release to release. Pure.
+ */
 #ifndef KATENA_BASE_FNV_H
 #define KATENA_BASE_FNV_H
 

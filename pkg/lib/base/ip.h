@@ -1,4 +1,4 @@
-/* Addresses and networks, of IPv4 and IPv6 alike. Pure. What parses takes NULL for no address. */
+/* IPv4 and IPv6 addresses and networks. Pure. The parsers treat NULL as not an address. */
 #ifndef KATENA_BASE_IP_H
 #define KATENA_BASE_IP_H
 

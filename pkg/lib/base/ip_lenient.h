@@ -1,6 +1,6 @@
 /*
- * Addresses and networks in every spelling that the API admits, read as Go reads them: white space around the
- * text is ignored, and an IPv4-mapped address (::ffff:10.0.0.1) is one of IPv4. Pure; text may be NULL.
+ * Lenient parsing of IP addresses and networks, in every notation that the API accepts, as in Go: surrounding
+ * white space is ignored, and an IPv4-mapped address (::ffff:10.0.0.1) is IPv4. Pure; text may be NULL.
  */
 #ifndef KATENA_BASE_IP_LENIENT_H
 #define KATENA_BASE_IP_LENIENT_H

@@ -1,4 +1,4 @@
-/* See listener.h. /proc tells the inode of a socket, and which process has that open. */
+/* See listener.h. /proc gives the inode of a socket, and the process that has it open. */
 #include "base/listener.h"
 
 #include "base/file.h"

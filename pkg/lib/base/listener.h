@@ -1,4 +1,4 @@
-/* Who has a TCP port of this host. An edge facility; any thread. */
+/* Finds the process that listens on a TCP port of this host. Does I/O; any thread. */
 #ifndef KATENA_BASE_LISTENER_H
 #define KATENA_BASE_LISTENER_H
 

@@ -1,6 +1,6 @@
 /*
- * The log of a node: one line per event on standard error, "time level component: text".
- * Edges log; the pure core reports through its results.
+ * The log of a node: one line per event on standard error, "time level component: text". Only code with side
+ * effects logs; the pure core reports through its results.
  */
 #ifndef KATENA_BASE_LOG_H
 #define KATENA_BASE_LOG_H

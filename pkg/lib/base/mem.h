@@ -1,7 +1,7 @@
 /*
- * Memory that is there. Running out of memory ends the process with a message: a node that is killed at
- * any instant loses nothing (the chain is on disk before an answer leaves), so a restart is the one
- * recovery path, and no caller carries a branch that can never be tested.
+ * Memory allocation that never fails. Running out of memory ends the process with a message: a node that is
+ * killed at any instant loses nothing (the chain is on disk before a write is acknowledged), so a restart is
+ * the only recovery path, and no caller needs an error branch that can never be tested.
  */
 #ifndef KATENA_BASE_MEM_H
 #define KATENA_BASE_MEM_H

@@ -1,4 +1,4 @@
-/* The allocator's settings for a program whose work is trees of small blocks, as JSON values are. */
+/* Tunes the allocator for a process that mostly allocates trees of small blocks, such as JSON values. */
 #ifndef KATENA_BASE_MEM_TUNE_H
 #define KATENA_BASE_MEM_TUNE_H
 

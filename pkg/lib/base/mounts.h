@@ -1,4 +1,4 @@
-/* What is mounted below a directory. */
+/* The mount points below a directory. */
 #ifndef KATENA_BASE_MOUNTS_H
 #define KATENA_BASE_MOUNTS_H
 

@@ -1,8 +1,8 @@
 /*
- * A multicast group on each link of this host, but for those that katena has made. Nothing passes a router.
- * The sockets are bound to the group, so they take nothing from another program at the same port.
+ * A multicast group on each link of this host, except for those that katena created. No packet crosses a
+ * router. The sockets are bound to the group, so they take no packets from another program on the same port.
  *
- * An edge facility; one thread. A link on which something fails is left out.
+ * Does I/O; one thread. A link on which an operation fails is skipped.
  */
 #ifndef KATENA_BASE_MULTICAST_H
 #define KATENA_BASE_MULTICAST_H

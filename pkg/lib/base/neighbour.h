@@ -1,4 +1,7 @@
-/* What the host's routes say of an address. An edge facility; any thread. Sends nothing. */
+/*
+ * Route lookups on this host: whether an address is on the same subnet, and the route to it. Does I/O, but
+ * sends no packets; any thread.
+ */
 #ifndef KATENA_BASE_NEIGHBOUR_H
 #define KATENA_BASE_NEIGHBOUR_H
 

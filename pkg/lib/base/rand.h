@@ -1,4 +1,4 @@
-/* Random bytes and the names made from them. An edge facility: the core takes randomness as an argument. */
+/* Random bytes and random names. Not for the pure core, which takes randomness as an argument. */
 #ifndef KATENA_BASE_RAND_H
 #define KATENA_BASE_RAND_H
 

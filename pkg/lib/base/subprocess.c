@@ -1,4 +1,4 @@
-/* See subprocess.h. What it prints goes to files in memory, so nothing has to be read while it runs. */
+/* See subprocess.h. Its output goes to in-memory files, so nothing has to be read while it runs. */
 #include "base/subprocess.h"
 
 #include "base/child.h"

@@ -1,4 +1,4 @@
-/* Other programs that katena has do something: haproxy, Helm, kubectl. An edge facility; any thread. */
+/* Runs external commands as subprocesses: haproxy, Helm, kubectl. Does I/O; any thread. */
 #ifndef KATENA_BASE_SUBPROCESS_H
 #define KATENA_BASE_SUBPROCESS_H
 

@@ -1,4 +1,4 @@
-/* A part of each day in UTC, "02:00-05:00". One that ends before it begins goes over midnight. Pure. */
+/* A daily time window in UTC, "02:00-05:00". One that ends before it begins spans midnight. Pure. */
 #ifndef KATENA_BASE_TIME_WINDOW_H
 #define KATENA_BASE_TIME_WINDOW_H
 

@@ -1,4 +1,6 @@
-/* See timefmt.h. The calendar arithmetic is ours so that no time zone or locale of the host enters. */
+/*
+ * See timefmt.h. The calendar arithmetic is our own, so that the host's time zone and locale have no effect.
+ */
 #include "base/timefmt.h"
 
 #include <stdio.h>

@@ -1,5 +1,7 @@
-/* See timezone.h. A file has the changes of the past; a rule at its end, in the form of the variable TZ, says
- * how it goes on. */
+/*
+ * See timezone.h. A zone file lists the past transitions; a rule at its end, in the format of the variable
+ * TZ, gives the later ones.
+ */
 #include "base/timezone.h"
 
 #include "base/mem.h"

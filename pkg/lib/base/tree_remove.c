@@ -1,6 +1,6 @@
 /*
- * See tree_remove.h. Containers can nest directories without end, so there is no recursion: the full
- * directories of a directory below the top are moved to the top, from where they are taken in their turn.
+ * See tree_remove.h. Containers can nest directories to any depth, so there is no recursion: the non-empty
+ * subdirectories of a directory below the top are moved to the top, and are removed from there in turn.
  */
 #include "base/tree_remove.h"
 

@@ -1,4 +1,4 @@
-/* Removing what a container left, whatever it is. */
+/* Removes a directory tree that a container left behind, whatever it contains. */
 #ifndef KATENA_BASE_TREE_REMOVE_H
 #define KATENA_BASE_TREE_REMOVE_H
 

@@ -1,7 +1,7 @@
 /*
- * Visiting what a container has written. Containers can nest directories without end, and change them during
- * the walk: it has no limit of depth, follows no link, and takes a bounded number of descriptors and no
- * stack. Any thread; the call blocks.
+ * Walks a directory tree that a container has written. Containers can nest directories to any depth, and
+ * change them during the walk. So it has no depth limit, follows no link, uses a bounded number of
+ * descriptors and does not recurse. Any thread; the call blocks.
  */
 #ifndef KATENA_BASE_TREE_WALK_H
 #define KATENA_BASE_TREE_WALK_H

@@ -1,4 +1,7 @@
-/* What editors add to the small text files that users write. Pure; both work in place. */
+/*
+ * Trims what editors add to the small text files that users write: white space and byte order marks. Pure;
+ * both functions work in place.
+ */
 #ifndef KATENA_BASE_TRIM_H
 #define KATENA_BASE_TRIM_H
 

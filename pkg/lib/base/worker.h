@@ -1,6 +1,6 @@
 /*
- * A thread that brings something up to date in passes: one at its start, then one whenever it is woken, its
- * time has come, or a descriptor can be read. Being woken during a pass makes for another one.
+ * A worker thread that reconciles something in passes: one at its start, then one whenever it is woken, its
+ * timer expires, or a descriptor is readable. A wake-up during a pass causes another pass.
  */
 #ifndef KATENA_BASE_WORKER_H
 #define KATENA_BASE_WORKER_H

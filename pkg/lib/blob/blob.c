@@ -1,4 +1,4 @@
-/* The shelves on this node's disk. See blob.h. */
+/* The blob store on this node's disk, with its directories (shelves). See blob.h. */
 #include "blob/blob_internal.h"
 
 #include "base/file.h"

@@ -1,13 +1,14 @@
 /*
- * Blobs: files that are named by their SHA-256, and that nodes fetch from each other
+ * Blobs: content-addressed files, named by their SHA-256, that nodes fetch from each other
  * (docs/internals/blobs.md).
  *
- * They lie on shelves, <data-dir>/blobs/SHELF. A shelf has one owner in the program, who says what stays on
- * it; nothing goes by itself. Its name is of small letters, digits, "-" and ".", and begins with the owner's
- * word: "volume-…". A blob that has its name is whole and on the disk. Nothing is written that would leave
- * less than 6 % of the disk free, just above where pods are evicted: ERR_TOO_LARGE.
+ * They are stored in directories called shelves, <data-dir>/blobs/SHELF. A shelf is owned by one component,
+ * which decides what stays in it; nothing is deleted automatically. Its name consists of lower-case letters,
+ * digits, "-" and ".", and begins with the owner's prefix: "volume-…". A blob that has its final name is
+ * complete and durable. A write that would leave less than 6 % of the disk free, just above the threshold for
+ * pod eviction, fails with ERR_TOO_LARGE.
  *
- * Any thread, but one at a time writes to a shelf. The calls block.
+ * Any thread, but only one at a time writes to a shelf. The calls block.
  */
 #ifndef KATENA_BLOB_BLOB_H
 #define KATENA_BLOB_BLOB_H

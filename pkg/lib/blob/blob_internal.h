@@ -1,4 +1,7 @@
-/* What the store and the transfer of blobs share. A blob is DIGEST.part until it is whole and on the disk. */
+/*
+ * Declarations shared by the blob store and the blob transfer. A blob is named DIGEST.part until it is
+ * complete and durable.
+ */
 #ifndef KATENA_BLOB_INTERNAL_H
 #define KATENA_BLOB_INTERNAL_H
 

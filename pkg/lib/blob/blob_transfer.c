@@ -1,6 +1,6 @@
 /*
- * Blobs from node to node. The question is {"shelf": NAME, "blobs": {DIGEST: {"size": N, "from": N}, …}}; the
- * answer is their bytes from there on, in that order.
+ * Blob transfer between nodes. The request is {"shelf": NAME, "blobs": {DIGEST: {"size": N, "from": N}, …}};
+ * the response is their bytes from the offset "from" on, in that order.
  */
 #include "blob/blob_internal.h"
 

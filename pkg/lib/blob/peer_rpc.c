@@ -1,4 +1,4 @@
-/* The services of this node, and their answers. See peer_rpc.h. */
+/* The RPC server: the services of this node, and their responses. See peer_rpc.h. */
 #include "blob/peer_rpc_internal.h"
 
 #include "base/mem.h"

@@ -1,9 +1,9 @@
 /*
- * One node asks another a question, in JSON, and gets a stream of bytes of any length
- * (docs/internals/blobs.md). It goes the way of logs and exec, with the cluster's certificates on both sides;
- * only nodes are answered.
+ * RPC between nodes: a JSON request, and a byte stream of any length as the response
+ * (docs/internals/blobs.md). It takes the same path as logs and exec, with the cluster's certificates on both
+ * sides; only nodes are served.
  *
- * Nothing runs while nobody asks. Any thread; the calls wait.
+ * Nothing runs while there are no requests. Any thread; the calls block.
  */
 #ifndef KATENA_BLOB_PEER_RPC_H
 #define KATENA_BLOB_PEER_RPC_H

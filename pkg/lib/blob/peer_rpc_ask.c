@@ -1,4 +1,4 @@
-/* A question to another node, and the reading of its answer. See peer_rpc.h. */
+/* The RPC client: sends a request to another node, and reads its response. See peer_rpc.h. */
 #include "blob/peer_rpc_internal.h"
 
 #include "base/mem.h"

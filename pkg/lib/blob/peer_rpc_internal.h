@@ -1,6 +1,6 @@
 /*
- * An answer on its way is frames: a number (flow.h) and so many bytes. The last has the number FRAME_END, the
- * service's error code without its sign, and its message as a text.
+ * The wire format of a response is a sequence of frames: a number (flow.h) and that many bytes. The last
+ * frame has the number FRAME_END, the service's error code without its sign, and its message as a text.
  */
 #ifndef KATENA_BLOB_PEER_RPC_INTERNAL_H
 #define KATENA_BLOB_PEER_RPC_INTERNAL_H

@@ -1,4 +1,4 @@
-/* Bytes as JSON has them: base64 of RFC 4648, with padding. */
+/* Base64 of RFC 4648, with padding, as used for bytes in JSON. */
 #ifndef KATENA_CODEC_BASE64_H
 #define KATENA_CODEC_BASE64_H
 

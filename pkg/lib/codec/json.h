@@ -1,4 +1,4 @@
-/* Short ways through jansson values. Paths are given as NULL-terminated member names by the macros. */
+/* Helpers for accessing jansson values. The macros pass paths as NULL-terminated lists of member names. */
 #ifndef KATENA_CODEC_JSON_H
 #define KATENA_CODEC_JSON_H
 

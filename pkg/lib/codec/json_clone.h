@@ -1,6 +1,7 @@
 /*
- * json_deep_copy for what requests copy. jansson's looks for cycles, and prints the address of each object
- * and array for that, which is half of its work; a value that was read from a text has none.
+ * A faster json_deep_copy for the values that requests copy. jansson's checks for cycles, and for that
+ * formats the address of each object and array, which is half of its work. A value that was parsed from text
+ * has no cycles.
  */
 #ifndef KATENA_CODEC_JSON_CLONE_H
 #define KATENA_CODEC_JSON_CLONE_H

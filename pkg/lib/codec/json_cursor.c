@@ -1,4 +1,4 @@
-/* See json_cursor.h. Nothing is checked; what is rare goes to the parser, value by value. */
+/* See json_cursor.h. Nothing is validated; rare cases go to the parser, value by value. */
 #include "codec/json_cursor.h"
 
 #include "codec/json.h"

@@ -1,11 +1,11 @@
 /*
- * A place in a JSON text, for who reads a stored object once from its beginning and keeps nothing.
+ * A cursor in a JSON text, for code that reads a stored object once from its beginning and keeps nothing.
  *
- * The text has to be one that json_is_stored accepts, and to outlive the cursor. Of other bytes some values
- * come, and nothing outside of them is read. A copy of a cursor reads the same again. Any thread.
+ * The text must be one that json_is_stored accepts, and must outlive the cursor. Other bytes give unspecified
+ * values, but no out-of-bounds read. A copy of a cursor reads the same again. Any thread.
  *
- * What reads a value moves behind it, whatever it is. A value of another type is the zero value, and so is
- * that of a cursor without a text.
+ * A function that reads a value advances past it, whatever its type. A value of another type reads as the
+ * zero value, and so does a cursor without a text.
  */
 #ifndef KATENA_CODEC_JSON_CURSOR_H
 #define KATENA_CODEC_JSON_CURSOR_H

@@ -1,4 +1,5 @@
-/* Writing JSON: compact, straight into the buffer, members in their order, reals as short as they stay exact.
+/*
+ * Writes JSON: compact, directly into the buffer, members in their order, reals in their shortest exact form.
  */
 #include "codec/json.h"
 

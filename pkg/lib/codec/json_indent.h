@@ -1,6 +1,6 @@
 /*
- * JSON text laid out for reading, as Go's MarshalIndent does: two spaces a level, one member a line. It works
- * on the text as it comes, so that a stream can be laid out without being held. Pure.
+ * Pretty-prints JSON text as Go's MarshalIndent does: two spaces a level, one member a line. It works
+ * incrementally, so that a stream can be formatted without being buffered. Pure.
  */
 #ifndef KATENA_CODEC_JSON_INDENT_H
 #define KATENA_CODEC_JSON_INDENT_H

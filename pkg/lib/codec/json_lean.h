@@ -1,4 +1,6 @@
-/* Objects for the node's own components, none of which asks who owns a field. */
+/*
+ * Parses objects without managedFields, for the node's own components, none of which needs field ownership.
+ */
 #ifndef KATENA_CODEC_JSON_LEAN_H
 #define KATENA_CODEC_JSON_LEAN_H
 

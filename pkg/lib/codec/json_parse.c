@@ -1,9 +1,9 @@
 /*
- * Reading JSON text into jansson's values. jansson's own reader goes character by character through a stream;
- * this one works on the text in memory, which makes a write several times cheaper, and it says what is wrong
- * in the words of Go's decoder, as the API server's clients expect.
+ * Parses JSON text into jansson's values. jansson's own parser reads a stream character by character. This
+ * one works on the text in memory, which makes a write several times cheaper, and its error messages are
+ * those of Go's decoder, as the API server's clients expect.
  *
- * As in Go, bytes that are no UTF-8 become U+FFFD.
+ * As in Go, invalid UTF-8 bytes become U+FFFD.
  */
 #include "codec/json.h"
 

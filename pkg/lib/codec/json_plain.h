@@ -1,6 +1,6 @@
 /*
- * How much of a text stands for itself in a JSON string, sixteen bytes at a time: reading and writing strings
- * is most of what a codec does, and nearly all bytes are plain.
+ * Finds how much of a text needs no escaping in a JSON string, sixteen bytes at a time: reading and writing
+ * strings is most of a codec's work, and nearly all bytes are plain.
  */
 #ifndef KATENA_CODEC_JSON_PLAIN_H
 #define KATENA_CODEC_JSON_PLAIN_H

@@ -1,4 +1,6 @@
-/* How large a value is, for code that copies or multiplies it and has to keep a limit. Pure; any thread. */
+/*
+ * The size of a JSON value, for code that copies or multiplies it and must enforce a limit. Pure; any thread.
+ */
 #ifndef KATENA_CODEC_JSON_SIZE_H
 #define KATENA_CODEC_JSON_SIZE_H
 

@@ -1,4 +1,4 @@
-/* JSON lists of texts. */
+/* JSON arrays of strings. */
 #ifndef KATENA_CODEC_JSON_TEXTS_H
 #define KATENA_CODEC_JSON_TEXTS_H
 

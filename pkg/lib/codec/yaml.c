@@ -1,4 +1,4 @@
-/* See yaml.h. The events of libyaml are put together to JSON values, one recursive step per collection. */
+/* See yaml.h. Builds JSON values from the events of libyaml, with one recursive call per collection. */
 #include "codec/yaml.h"
 
 #include "base/mem.h"

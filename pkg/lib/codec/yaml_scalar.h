@@ -1,4 +1,4 @@
-/* What a YAML 1.1 scalar without quotes stands for; shared by yaml.c and yaml_dump.c. */
+/* Resolves the type and value of an unquoted YAML 1.1 scalar; shared by yaml.c and yaml_dump.c. */
 #ifndef KATENA_CODEC_YAML_SCALAR_H
 #define KATENA_CODEC_YAML_SCALAR_H
 

@@ -1,4 +1,4 @@
-/* What one certificate says, as Go reads it. Any thread. */
+/* The contents of one X.509 certificate, as Go parses them. Any thread. */
 #ifndef KATENA_HTTPS_CERTIFICATE_H
 #define KATENA_HTTPS_CERTIFICATE_H
 

@@ -1,6 +1,6 @@
 /*
- * Where a transfer gets at libcurl's session of GnuTLS: before the handshake, to set its terms, and before
- * the request is sent, to judge the server by x509_verify.h.
+ * The hooks in which a transfer accesses libcurl's GnuTLS session: before the handshake, to set its
+ * parameters, and before the request is sent, to verify the server with x509_verify.h.
  */
 #include "https/https_internal.h"
 

@@ -1,8 +1,8 @@
 /*
- * The HTTP and HTTPS client of the program, over libcurl: one request, and its answer. pool.h has many under
- * way at once. It follows no redirect, and speaks HTTP/1.1.
+ * katena's HTTP and HTTPS client, on libcurl: one request and its response. pool.h runs many concurrently. It
+ * follows no redirects, and speaks HTTP/1.1.
  *
- * Threads: a client is used by one at a time, which waits for the answer.
+ * Threads: a client is used by one thread at a time, which waits for the response.
  */
 #ifndef KATENA_HTTPS_HTTPS_H
 #define KATENA_HTTPS_HTTPS_H

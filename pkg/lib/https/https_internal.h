@@ -1,4 +1,4 @@
-/* A request in libcurl's hands: what the files of this folder share. */
+/* A request that libcurl is processing: declarations shared by the files of this folder. */
 #ifndef KATENA_HTTPS_INTERNAL_H
 #define KATENA_HTTPS_INTERNAL_H
 

@@ -1,6 +1,6 @@
 /*
  * The name constraints of a CA (RFC 5280, 4.2.1.10), by the rules of Go's crypto/x509. GnuTLS has other
- * rules: it compares domains with case, and lets addresses of a family and URIs pass that no subtree
+ * rules: it compares domains case-sensitively, and accepts URIs, and addresses of a family, that no subtree
  * mentions. Pure; any thread.
  */
 #ifndef KATENA_HTTPS_NAME_CONSTRAINTS_H

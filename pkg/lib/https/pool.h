@@ -1,10 +1,9 @@
 /*
- * Many requests under way at once, to servers that may never answer.
+ * A pool for many concurrent HTTP requests, to servers that may never respond.
  *
- * Requests for one URL with the same options share a lane: one thread, its connections, and bounds of its
- * own. So a server that is slow holds up only those who ask it, and tenants share each bound
- * (base/fair_share.h). A lane begins with its first request and ends when it has had none for a while: a pool
- * that is not used has no thread.
+ * Requests for one URL with the same options share a lane: one thread, its connections, and its own limits.
+ * So a slow server delays only its own callers, and tenants share each limit (base/fair_share.h). A lane
+ * starts with its first request and ends after it has been idle for a while, so an unused pool has no thread.
  *
  * Threads: any.
  */

@@ -1,7 +1,7 @@
 /*
- * See x509_verify.h. GnuTLS decodes, and verifies signatures. The path from the server's certificate to one
- * of the bundle is looked for here, depth first: each certificate with the issuer's name is tried, in
- * whatever order they came, so one that has expired hides no other.
+ * See x509_verify.h. GnuTLS decodes certificates and verifies signatures. This file builds the path from the
+ * server's certificate to one in the CA bundle, depth first. Every certificate with the issuer's name is
+ * tried, in whatever order they came, so an expired one does not hide another.
  */
 #include "https/x509_verify.h"
 

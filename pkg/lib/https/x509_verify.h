@@ -1,7 +1,7 @@
 /*
- * Whether the certificates that the other side of a TLS connection shows are believed, by the rules of Go's
- * crypto/x509: what charts and operators make is made for those, and GnuTLS has others in both directions.
- * docs/reference/admission.md lists them. Any thread.
+ * Verifies the certificate chain of a TLS peer by the rules of Go's crypto/x509. The certificates that charts
+ * and operators create are made for those rules, and GnuTLS is stricter in some cases and more lenient in
+ * others. docs/reference/admission.md lists the rules. Any thread.
  */
 #ifndef KATENA_HTTPS_X509_VERIFY_H
 #define KATENA_HTTPS_X509_VERIFY_H

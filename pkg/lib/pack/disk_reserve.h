@@ -1,9 +1,9 @@
 /*
- * Room on the disk of the data directory, for copies: the chain and the pods are on the same disk, and come
- * first. Who cannot give up halfway reserves what it will write, and that counts as taken for all others in
- * this process.
+ * Reserves free disk space for copies, on the disk of the data directory. The chain and the pods are on the
+ * same disk, and have priority. A writer that cannot abort halfway reserves what it will write, and that
+ * counts as used for all others in this process.
  *
- * Any thread. A disk that cannot be measured has room.
+ * Any thread. A disk that cannot be measured counts as having enough space.
  */
 #ifndef KATENA_PACK_DISK_RESERVE_H
 #define KATENA_PACK_DISK_RESERVE_H

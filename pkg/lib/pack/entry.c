@@ -1,4 +1,4 @@
-/* What a pack says about one file: in the stream, and on the disk. */
+/* The metadata of one file in a pack: in the stream, and on the disk. */
 #include "pack/pack_internal.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* Where a stream of bytes goes, and where one comes from: a file, memory, a blob, another node. */
+/* Sinks and sources of byte streams: a file, memory, a blob, another node. */
 #ifndef KATENA_PACK_FLOW_H
 #define KATENA_PACK_FLOW_H
 

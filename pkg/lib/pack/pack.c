@@ -1,5 +1,7 @@
-/* From a folder to a stream. A file is looked at by a descriptor of O_PATH before it is opened by that, so a
- * pod that exchanges names cannot make this open a device or wait at a pipe. */
+/*
+ * Packs a directory into a stream. A file is inspected through an O_PATH descriptor and then opened through
+ * that descriptor, so a pod that swaps names cannot make this open a device or block on a pipe.
+ */
 #include "pack/pack_internal.h"
 
 #include "base/clock.h"

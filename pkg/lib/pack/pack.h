@@ -1,12 +1,15 @@
 /*
- * A folder that a pod has written, as a stream of bytes, and back (docs/internals/blobs.md).
+ * Packs: archives a directory that a pod has written as a byte stream, and extracts it
+ * (docs/internals/blobs.md).
  *
- * Kept are owners, modes, times of modification, extended attributes (so ACLs and capabilities), symbolic and
- * hard links, holes, pipes, sockets and device nodes, and all of that of the folder itself. Neither direction
- * follows a link or enters another mount, whatever the stream says and whatever a pod does meanwhile.
+ * A pack preserves owners, modes, modification times, extended attributes (and so ACLs and capabilities),
+ * symbolic and hard links, holes, pipes, sockets and device nodes, and the metadata of the directory itself.
+ * Neither direction follows a link or enters another mount, whatever the stream contains and whatever a pod
+ * does meanwhile.
  *
- * The same folder gives the same bytes. A pack says where it ends, and not a byte more is read: several can
- * follow each other. It has no checksum; blobs and TLS have. Any thread; the calls block.
+ * The same directory gives the same bytes. A pack marks its own end, and nothing beyond it is read, so
+ * several can be concatenated. It has no checksum, because blobs and TLS have one. Any thread; the calls
+ * block.
  */
 #ifndef KATENA_PACK_PACK_H
 #define KATENA_PACK_PACK_H

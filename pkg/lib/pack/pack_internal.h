@@ -1,14 +1,14 @@
 /*
- * The form of a pack, in the numbers and texts of flow.h:
+ * The format of a pack, in the numbers and texts of flow.h:
  *
- *     pack    PACK_MAGIC, and the entry of the folder, whose name is empty
+ *     pack    PACK_MAGIC, and the entry of the top directory, whose name is empty
  *     entry   kind, mode, owner, group, seconds, nanoseconds, size or device; name, attributes, text
- *             behind that of a directory: its entries by their names, and the kind ENTRY_END alone
- *             behind that of a plain file: its pieces, and the length 0 alone
+ *             after that of a directory: its entries sorted by name, and the kind ENTRY_END alone
+ *             after that of a regular file: its pieces, and the length 0 alone
  *     piece   length, offset; its bytes as a text, compressed if that is shorter than the length
  *     range   from, to; its pieces, and the length 0 alone
  *
- * A name is one step, never a path, so each file is reached from the descriptor of its directory.
+ * A name is one path component, never a path, so each file is reached from the descriptor of its directory.
  */
 #ifndef KATENA_PACK_INTERNAL_H
 #define KATENA_PACK_INTERNAL_H

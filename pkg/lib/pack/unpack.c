@@ -1,5 +1,7 @@
-/* From a stream to a folder. Nothing that is there is written to, but for directories: it goes, and its name
- * is made anew. */
+/*
+ * Unpacks a stream into a directory. Existing files are never written to, except for directories: they are
+ * removed and created again.
+ */
 #include "pack/pack_internal.h"
 
 #include "base/mem.h"

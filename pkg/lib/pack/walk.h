@@ -1,6 +1,6 @@
 /*
- * Visits a folder that a pod may be writing to, in the order of a pack: a directory before its entries, and
- * those by their names. It follows no link and enters no other mount. Any thread; the calls block.
+ * Walks a directory that a pod may be writing to, in the order of a pack: a directory before its entries, and
+ * those sorted by name. It follows no link and enters no other mount. Any thread; the calls block.
  */
 #ifndef KATENA_PACK_WALK_H
 #define KATENA_PACK_WALK_H

@@ -1,5 +1,7 @@
-/* Requests for certificates (PKCS #10), and what is issued for them. Both are base64 of PEM, as in the API.
- * Any thread. */
+/*
+ * Certificate signing requests (PKCS #10), and the certificates issued for them. Both are base64 of PEM, as
+ * in the API. Any thread.
+ */
 #ifndef KATENA_PKI_CSR_H
 #define KATENA_PKI_CSR_H
 

@@ -1,4 +1,4 @@
-/* The Secret behind a join token (join_token.h): what the cluster keeps of it. Pure. */
+/* The Secret in which the cluster stores its record of a join token (join_token.h). Pure. */
 #ifndef KATENA_PKI_JOIN_SECRET_H
 #define KATENA_PKI_JOIN_SECRET_H
 

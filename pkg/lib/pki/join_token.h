@@ -1,14 +1,14 @@
 /*
- * Tokens with which a node joins a cluster:
+ * Join tokens, with which a node joins a cluster:
  *
  *     K1<SHA-256 of the CA certificate, 64 hex digits>::<id>.<secret>
  *
- * The hash lets the joining node know the cluster before it says anything: it fetches the CA from whomever it
- * was pointed at, compares, and from then on speaks only to servers that this CA has signed for. The id names
- * a Secret of type bootstrap.kubernetes.io/token in kube-system (KEP-130's scheme), which keeps a hash of the
- * secret and not the secret, so that reading Secrets lets nobody join.
+ * The hash lets the joining node authenticate the cluster before it reveals anything: it fetches the CA from
+ * the server that it was given, compares the hash, and from then on talks only to servers with a certificate
+ * of this CA. The id names a Secret of type bootstrap.kubernetes.io/token in kube-system (KEP-130's scheme),
+ * which stores only a hash of the secret, so that reading Secrets lets nobody join.
  *
- * Pure but for join_token_make, which takes random bytes.
+ * Pure except for join_token_make, which uses random bytes.
  */
 #ifndef KATENA_PKI_JOIN_TOKEN_H
 #define KATENA_PKI_JOIN_TOKEN_H

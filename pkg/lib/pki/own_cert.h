@@ -1,8 +1,9 @@
 /*
- * A certificate of the user's own for the API and the page. Who asks for one of its names gets it. Pods and
- * nodes, which trust only the cluster's CA, ask for no name or for one of the cluster's, and get the usual.
+ * A user-provided serving certificate for the API and the dashboard. A client that asks for one of its names
+ * (SNI) gets it. Pods and nodes, which trust only the cluster's CA, ask for no name or for one of the
+ * cluster's, and get the default certificate.
  *
- * Threads: any; it never changes.
+ * Threads: any; it is immutable.
  */
 #ifndef KATENA_PKI_OWN_CERT_H
 #define KATENA_PKI_OWN_CERT_H

@@ -1,15 +1,15 @@
 /*
- * What must exist under <data-dir>/pki:
+ * Ensures that these files exist under <data-dir>/pki:
  *
  *     ca.key, ca.crt            the cluster's CA
- *     serving.key, serving.crt  the API's TLS certificate, made anew when it expires or misses an address
- *     peer.key, peer.crt        for connections between nodes, both sides of them; renewed likewise
+ *     serving.key, serving.crt  the API's TLS certificate, renewed when it expires or lacks an address
+ *     peer.key, peer.crt        for both ends of connections between nodes; renewed likewise
  *     service-account.key       signs tokens
- *     seal.key                  seals Secrets
+ *     seal.key                  encrypts Secrets at rest
  *
  * A key is written before what is made from it, so after a crash between the two the second is simply made
- * again. A file that is there but cannot be read is an error: replacing a CA or a sealing key in silence
- * would cut off every client, or lose every Secret.
+ * again. A file that exists but cannot be read is an error: silently replacing a CA would lock out every
+ * client, and replacing the encryption key would lose every Secret.
  */
 #include "pki/pki_internal.h"
 

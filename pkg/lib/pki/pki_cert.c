@@ -1,6 +1,6 @@
 /*
- * Keys and certificates: ECDSA on P-256 with SHA-256, which every TLS 1.3 client takes and which costs a
- * handshake the least.
+ * Keys and certificates: ECDSA on P-256 with SHA-256, which every TLS 1.3 client accepts and which makes for
+ * the cheapest handshake.
  */
 #include "pki/pki_internal.h"
 

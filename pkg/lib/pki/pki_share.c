@@ -1,6 +1,6 @@
 /*
- * What all nodes of a cluster have in common, taken from the node that admits another and laid down by the
- * one that joins. Keys are written before the certificate, so a directory with ca.crt in it is whole.
+ * The PKI files that all nodes of a cluster share: exported by the node that admits another, and installed by
+ * the one that joins. Keys are written before the certificate, so a directory that has ca.crt is complete.
  */
 #include "pki/pki_internal.h"
 

@@ -1,8 +1,8 @@
 /*
- * An attachment with a stdin, a stdout and a stderr. As soon as one of the outputs has ended, containerd (up
- * to the newest) stops to take input, and with that it ends the other output as well, unless the container
- * has stdinOnce. What was still on its way is lost, such as the last words of a shell. So stderr comes by an
- * attachment of its own, without input, and a thread makes one connection of the two:
+ * Attach with stdin, stdout and stderr. As soon as one of the outputs has ended, containerd (up to the newest
+ * release) stops taking input, which also ends the other output, unless the container has stdinOnce. Output
+ * in flight is lost, such as a shell's last lines. So stderr uses a separate attachment without input, and a
+ * thread combines the two into one connection:
  *
  *     client ── relay.c, translate.c ── socket pair ── attach_main ─┬─ error, stdin, stdout ── runtime
  *                                                                   └─ stderr ──────────────── runtime

@@ -1,5 +1,7 @@
-/* A log over a WebSocket: each piece that comes is a message, of bytes or of their base64. Or, in the same
- * way, what somebody else has framed. */
+/*
+ * Streams a log over a WebSocket: each chunk becomes one message, binary or base64. Data that is already
+ * framed is forwarded in the same way.
+ */
 #include "stream/stream_internal.h"
 
 #include "base/mem.h"

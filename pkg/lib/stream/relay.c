@@ -1,4 +1,4 @@
-/* Streams whose bytes stay as they are: SPDY clients, and SPDY inside a WebSocket. */
+/* Relays streams without translation: SPDY clients, and SPDY inside a WebSocket. */
 #include "stream/stream_internal.h"
 
 #include "stream/exit_guard.h"

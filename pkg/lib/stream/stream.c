@@ -1,4 +1,4 @@
-/* See stream.h: what to speak with the client, and the way to the runtime. */
+/* See stream.h: protocol negotiation with the client, and the connection to the runtime. */
 #include "stream/stream_internal.h"
 
 #include "base/clock.h"

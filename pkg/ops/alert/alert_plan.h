@@ -1,9 +1,9 @@
 /*
- * Which troubles (health/problem.h) a node has to tell now. Pure.
+ * Decides which problems (health/problem.h) a node has to send alerts for. Pure.
  *
- * All nodes compare what they find with one record of what has been told. A difference has to last for a
- * while, and the later a node comes in the order of names, the longer it waits: so one of them tells it, and
- * the next one only if that one cannot.
+ * All nodes compare what they find with one record of the alerts that were sent. A difference has to persist
+ * for a while, and the later a node comes in the order of names, the longer it waits: so one node sends the
+ * alert, and the next one only if that one cannot.
  */
 #ifndef KATENA_ALERT_ALERT_PLAN_H
 #define KATENA_ALERT_ALERT_PLAN_H

@@ -1,4 +1,4 @@
-/* See alerts.h. It looks by the clock: nothing announces that a disk fills or a certificate ends. */
+/* See alerts.h. It checks periodically: no event announces that a disk fills up or a certificate expires. */
 #include "alert/alerts.h"
 
 #include "alert/alert_plan.h"

@@ -1,7 +1,7 @@
 /*
  * Delivers alerts (alert_plan.h) to all receivers. Each has a queue and a thread, so a slow one delays no
- * other. A message that a receiver rejects is shortened, and dropped in the end; it is never repeated
- * unchanged. A receiver that takes nothing in time misses the deadline "AlertDelivery" (base/deadline.h).
+ * other. A message that a receiver rejects is shortened, and finally dropped; it is never retried unchanged.
+ * A receiver that accepts nothing in time misses the deadline "AlertDelivery" (base/deadline.h).
  */
 #ifndef KATENA_ALERT_OUTBOX_H
 #define KATENA_ALERT_OUTBOX_H

@@ -1,13 +1,13 @@
 /*
- * The programs that updates have brought, in <data-dir>/programs/DIGEST/katena. The installed one is never
- * touched: each start goes through it, and it decides which runs. So going back needs nothing of a program
- * that fails.
+ * The binaries that automatic upgrades have fetched, in <data-dir>/programs/DIGEST/katena. The installed
+ * binary is never changed: each start goes through it, and it decides which one runs. So a rollback does not
+ * depend on a binary that fails.
  *
- * Programs of different versions share state.json there:
+ * Binaries of different versions share state.json there:
  *
- *   installed   size and time of the installed program; when that is another one, it runs itself
- *   current     {"digest", "signed"}: the one that has proved itself
- *   trial       the same, with "order" (its uid), "us" that it has to last, "seconds" that it has in all,
+ *   installed   size and time of the installed binary; if it has been replaced, the new one runs itself
+ *   current     {"digest", "signed"}: the binary that has passed its trial
+ *   trial       the same, with "order" (its uid), "us" (how long it must run), "seconds" (its timeout),
  *               "peers" that were live before, and "begun" once it was started
  *   failed      {"order", "why"}
  *

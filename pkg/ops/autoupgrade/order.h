@@ -1,13 +1,14 @@
 /*
- * The order to update, as the data of the ConfigMap kube-system/katena-update. Pure.
+ * The request for an automatic upgrade (the "order"), as the data of the ConfigMap kube-system/katena-update.
+ * Pure.
  *
  *   release, signature       release.h
- *   source                   the node that has the programs first
+ *   source                   the node that has the binaries first
  *   window, trial, timeout   as `katena upgrade start` takes them
- *   node.NAME                how far that node is; each writes its own, so that partitions merge
- *   failed                   why one went back: no other begins then
+ *   node.NAME                that node's progress; each writes its own, so that partitions merge
+ *   failed                   why a node rolled back; no other node begins then
  *
- * Who may write it chooses when, and among what was signed.
+ * A user who may write it chooses only the time, and one of the signed releases.
  */
 #ifndef KATENA_AUTOUPGRADE_ORDER_H
 #define KATENA_AUTOUPGRADE_ORDER_H

@@ -1,5 +1,6 @@
 /*
- * A release: a text that names programs, and an Ed25519 signature of it by a key that no node has. Pure.
+ * A release manifest: a text that names binaries, and an Ed25519 signature of it by a key that no node has.
+ * Pure.
  *
  *   {"version": "0.4.0", "signed": MICROSECONDS, "programs": {"amd64": {"digest": SHA-256, "size": N}}}
  *

@@ -1,4 +1,4 @@
-/* See updater.h. Each step returns when the next pass is due. */
+/* See updater.h. Each step returns the time at which the next pass is due. */
 #include "autoupgrade/updater.h"
 
 #include "base/clock.h"

@@ -1,8 +1,9 @@
 /*
- * Carries out the order to update (order.h) on one node: checks the release, fetches its program, waits for
- * the window and its turn, and has it tried (binaries.h). In the new program, it ends that trial.
+ * Performs an automatic upgrade (order.h) on one node: verifies the release, fetches its binary, waits for
+ * the maintenance window and for this node's turn, and starts a trial run (binaries.h). In the new binary, it
+ * completes that trial.
  *
- * Only a node with a release key has one. It has a thread, which sleeps while there is no order.
+ * Only a node with a release key has an updater. It has a thread, which sleeps while no upgrade is requested.
  */
 #ifndef KATENA_AUTOUPGRADE_UPDATER_H
 #define KATENA_AUTOUPGRADE_UPDATER_H

@@ -1,7 +1,7 @@
 /*
- * The continuous backup of a node (docs/operations/backup-restore.md). One thread follows the objects
- * (journal.h), another copies volumes and images in rounds (point.h), so a large volume holds no change back.
- * While either fails or misses its deadline (base/deadline.h), the Node has the condition BackupLate.
+ * The continuous backup of a node (docs/operations/backup-restore.md). One thread follows the changes of
+ * objects (journal.h), another copies volumes and images in rounds (point.h), so a large volume delays no
+ * change. While either fails or misses its deadline (base/deadline.h), the Node has the condition BackupLate.
  *
  * Without a target there is no thread and no work.
  */

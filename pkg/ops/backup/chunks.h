@@ -1,9 +1,9 @@
 /*
- * Streams of any length in a vault, of which equal parts are stored once. A stream is cut where its content
- * says so, so that a change, also an insertion, makes one or two new chunks. A chunk is named by its keyed
- * hash; the list of these is a chunk, too, and its name that of the stream.
+ * Deduplicated storage of streams of any length in a backup repository. Chunking is content-defined, so that
+ * a change, even an insertion, creates one or two new chunks. A chunk is named by its keyed hash; the list of
+ * these names is a chunk too, and its name is that of the stream.
  *
- * One thread. A chunk that the target has is believed to be whole: `katena backup verify` reads them.
+ * One thread. A chunk that the target has is assumed to be intact: `katena backup verify` reads them.
  */
 #ifndef KATENA_BACKUP_CHUNKS_H
 #define KATENA_BACKUP_CHUNKS_H

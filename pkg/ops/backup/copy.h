@@ -1,12 +1,11 @@
 /*
- * Files and folders as streams (chunks.h).
+ * Stores files and directories as streams (chunks.h).
  *
- * A file is described by a text: "STREAM", then " OFFSET LENGTH" for each stretch that is no hole.
- * A folder is {"pack": STREAM, "index": STREAM}. The pack (pack/pack.h) has such texts in place of large
- * files; the index has them by inode, size and time of change, so that a file which stays as it is is read
- * once.
+ * A file is described by a text: "STREAM", then " OFFSET LENGTH" for each extent that is not a hole. A
+ * directory is {"pack": STREAM, "index": STREAM}. The pack (pack/pack.h) has such texts in place of large
+ * files; the index has them by inode, size and change time, so that an unchanged file is read only once.
  *
- * One thread. Results are the caller's.
+ * One thread. The caller owns the results.
  */
 #ifndef KATENA_BACKUP_COPY_H
 #define KATENA_BACKUP_COPY_H

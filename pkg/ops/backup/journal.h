@@ -1,7 +1,8 @@
 /*
- * Writes the runs (run.h) of a node: a base at its start and each day on which something changes, and between
- * these the changes, some seconds' worth at a time. While the target is away they wait in memory; when they
- * become too many they are dropped, and a new base follows.
+ * The incremental backup of objects: writes the runs (run.h) of a node. It writes a base at startup and on
+ * each day on which something changes, and in between the changes, some seconds' worth at a time. While the
+ * target is unavailable they are buffered in memory; when there are too many they are dropped, and a new base
+ * follows.
  *
  * It has a thread; any other may call.
  */

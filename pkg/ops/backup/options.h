@@ -1,4 +1,4 @@
-/* Where a backup goes and how, as the configuration says it. Pure. */
+/* The backup options in the configuration: the destination and its settings. Pure. */
 #ifndef KATENA_BACKUP_OPTIONS_H
 #define KATENA_BACKUP_OPTIONS_H
 

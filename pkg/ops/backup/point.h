@@ -1,6 +1,6 @@
 /*
- * A point: what a node had beside its objects at one time, as copies (copy.h). A new one is written only when
- * it differs from the one before, and after all that it names.
+ * A restore point: a node's data other than its objects at one time, as copies (copy.h). A new one is written
+ * only when it differs from the previous one, and after everything that it refers to.
  *
  *   points/TIME = {"volumes": {NAME: folder, with "time" and "claim"}, "folders": {NAME: folder},
  *                  "images": {ID: {"names", "size", "file"}}}

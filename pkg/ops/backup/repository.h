@@ -1,16 +1,16 @@
 /*
- * The backup of one node: the files below its name in a target, each compressed and sealed.
+ * The backup repository of one node: the files below its name in a target, each compressed and encrypted.
  *
- *   cluster          whose it is
+ *   cluster          the cluster that it belongs to
  *   restored         the last restore of the cluster that began with this node (restore_moment.c)
  *   runs/, objects/  the objects and the keys (run.h)
- *   points/          what volumes and images there were at a time (point.h)
- *   chunks/          their bytes (chunks.h)
+ *   points/          the volumes and images that existed at a time (point.h)
+ *   chunks/          their data (chunks.h)
  *
  *   file = format u8 | nonce 24 | XChaCha20-Poly1305 of (length u32 | zlib), bound to NODE/NAME
  *
- * So nothing is decoded that was not written with the key, under that very name.
- * Threads: one at a time; calls block. ERR_CORRUPT: damaged, or of another key.
+ * So a file is decoded only if it was written with the key, and under the same name. Threads: one at a time;
+ * calls block. ERR_CORRUPT: damaged, or encrypted with another key.
  */
 #ifndef KATENA_BACKUP_REPOSITORY_H
 #define KATENA_BACKUP_REPOSITORY_H

@@ -1,7 +1,7 @@
 /*
- * See restore.h. The mark of an unfinished restore has the paths that it may have written to as its members.
- * The value is true, or the stream that has arrived there whole, which a repeated restore does not fetch
- * again.
+ * See restore.h. The marker of an unfinished restore has as its members the paths that it may have written
+ * to. The value is true, or the stream that was completely restored there, which a repeated restore does not
+ * fetch again.
  */
 #include "backup/restore_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * From a backup to a data directory. Nothing that was there before is overwritten or removed; a restore that
- * was broken off goes on when it is repeated, and until then no node starts on what it has left.
+ * Restores a backup into a data directory. Nothing that was there before is overwritten or removed. An
+ * interrupted restore resumes when it is repeated, and until then no node starts on its partial result.
  *
  * One thread. Errors are for the user.
  */

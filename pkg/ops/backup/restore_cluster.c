@@ -1,4 +1,4 @@
-/* See restore.h. The chain is one as a cluster reset makes it: its genesis carries the state over. */
+/* See restore.h. The restored chain is like one after a cluster reset: its genesis carries the state over. */
 #include "backup/restore_internal.h"
 
 #include "base/clock.h"

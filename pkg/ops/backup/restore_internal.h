@@ -1,4 +1,5 @@
-/* The steps of a restore that keep the nodes of a cluster at one moment (restore_moment.c), in their order.
+/*
+ * The steps that restore all nodes of a cluster to the same point in time (restore_moment.c), in their order.
  */
 #ifndef KATENA_BACKUP_RESTORE_INTERNAL_H
 #define KATENA_BACKUP_RESTORE_INTERNAL_H

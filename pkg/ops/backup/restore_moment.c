@@ -1,8 +1,9 @@
 /*
- * Keeps the nodes of a cluster at one moment. See restore_internal.h.
+ * Ensures that all nodes of a cluster are restored to the same point in time. See restore_internal.h.
  *
  * The restore of the first node leaves its record (ledger/restored.h) in its backup, as the file `restored`.
- * The others find it there when they share the place. If they do not, they are checked when they join.
+ * The other nodes find it there if they share the backup destination. If they do not, they are checked when
+ * they join.
  */
 #include "backup/restore_internal.h"
 

@@ -1,4 +1,7 @@
-/* Each image that the runtime has is copied once, as the archive that `ctr images export` makes of it. */
+/*
+ * Backs up images: each image in the container runtime is copied once, as the archive from `ctr images
+ * export`.
+ */
 #include "backup/round_internal.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * A round makes the next point (point.h). What cannot be copied keeps nothing else from it: its copy before
- * stays, and the first failure is told in the end.
+ * A backup round creates the next restore point (point.h). An item that cannot be copied does not block the
+ * others: its previous copy stays, and the first failure is reported at the end.
  */
 #ifndef KATENA_BACKUP_ROUND_INTERNAL_H
 #define KATENA_BACKUP_ROUND_INTERNAL_H

@@ -1,7 +1,7 @@
 /*
- * Volumes are copied twice. First while their pods run, which brings nearly all to the target, and shows
- * whether anything has changed. Then with the pods frozen: files that are being written are read again, and
- * what is new in them goes to a spool. So no pod ever waits for the target.
+ * Backs up volumes in two passes. The first, while their pods run, sends nearly everything to the target, and
+ * shows whether anything has changed. In the second the pods are frozen: files that are being written are
+ * read again, and their new data goes to a spool. So no pod ever waits for the target.
  */
 #include "backup/round_internal.h"
 

@@ -1,15 +1,16 @@
 /*
- * A run: all objects of a cluster at one time, and each change from then until the next run.
+ * The backup format of objects. A run has all objects of a cluster at one time, and each change from then
+ * until the next run.
  *
- *   runs/TIME        its head, written when the base is whole:
+ *   runs/TIME        its head, written when the base is complete:
  *                    {"base": parts, "rv", "flags", "files": {PATH: base64},
  *                     "restored": as in ledger/restored.h}
  *   objects/TIME/N   its parts, from 1: those of the base, then those with changes
  *
  *   part = entries: time u64 | deleted u8 | varint length | record (state/record.h)
  *
- * The changes of a block have one time and lie in one part, so a moment never has half a block. Changes are
- * what the node's watchers saw: a switch to another branch is a change like others.
+ * The changes of a block have one time and are in one part, so no point in time has half a block. Changes are
+ * what the node's watchers saw: a reorg is a change like any other.
  *
  * Threads and errors: as in repository.h.
  */

@@ -1,4 +1,4 @@
-/* Reads the answers of S3. Pure; results are the caller's. */
+/* Parses the XML responses of S3. Pure; the caller owns the results. */
 #ifndef KATENA_BACKUP_S3_XML_H
 #define KATENA_BACKUP_S3_XML_H
 

@@ -1,6 +1,6 @@
 /*
- * Pieces that wait on this node's disk for their way to a target, since what they are read from cannot wait
- * for that. The file has no name, so nothing stays of it. One thread.
+ * A spool file on this node's disk, which buffers data for a target when its source cannot wait for the
+ * upload. The file has no name, so it leaves nothing behind. One thread.
  */
 #ifndef KATENA_BACKUP_SPOOL_H
 #define KATENA_BACKUP_SPOOL_H

@@ -1,8 +1,8 @@
 /*
- * The place where backups lie: whole files under names with slashes, in a folder or a bucket.
+ * A backup target (destination): stores whole files under names with slashes, in a directory or a bucket.
  *
- * Threads: one at a time; calls block. Errors: ERR_NOT_FOUND only for a file that is not in a place that is;
- * ERR_UNAVAILABLE when the place does not answer, or refuses.
+ * Threads: one at a time; calls block. Errors: ERR_NOT_FOUND only for a file that is missing from an existing
+ * target; ERR_UNAVAILABLE when the target does not respond, or refuses.
  */
 #ifndef KATENA_BACKUP_TARGET_H
 #define KATENA_BACKUP_TARGET_H

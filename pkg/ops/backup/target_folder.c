@@ -1,10 +1,10 @@
 /*
- * A folder as a target. It is never made here, and opened anew for each call: a disk can be pulled and
- * plugged in again, and nothing fills the place where it was mounted. Links, modes and owners are not needed,
- * as FAT has none.
+ * A directory as a backup target. It is never created here, and is reopened for each call: a disk can be
+ * unplugged and plugged in again, and nothing is written to its empty mount point. Links, modes and owners
+ * are not needed, as FAT has none.
  *
- * A directory of FAT32 is full with some 13,000 of our names. Further files of DIR then go to DIR+2, DIR+3
- * and so on, which are never removed, so that the first one that is missing ends a search.
+ * A FAT32 directory is full at about 13,000 of our names. Further files of DIR then go to DIR+2, DIR+3 and so
+ * on, which are never removed, so that the first missing one ends a search.
  */
 #include "backup/target.h"
 

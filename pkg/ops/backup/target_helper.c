@@ -1,10 +1,10 @@
 /*
- * A folder as a target, by way of a helper process. Calls on a mount whose server or disk is gone may never
- * return. A thread in such a call cannot be ended, and can keep its process from exiting or executing another
- * binary; a helper is killed and left behind.
+ * A directory as a backup target, accessed through a helper process. System calls on a mount whose server or
+ * disk is gone may never return. A thread in such a call cannot be ended, and can keep its process from
+ * exiting or executing another binary; a helper is killed and left behind.
  *
- *   request = operation | name | bytes                  numbers and texts as in pack/flow.h
- *   answer  = PROGRESS... | -code | bytes               bytes: the file, names with a NUL each, or the error
+ *   request  = operation | name | bytes       numbers and texts as in pack/flow.h
+ *   response = PROGRESS... | -code | bytes    bytes: the file, names with a NUL each, or the error
  */
 #include "backup/target.h"
 

@@ -1,5 +1,6 @@
 /*
- * A bucket as a target, addressed by path. Endpoint and credentials are those of the options, and no others.
+ * An S3 bucket as a backup target, with path-style addressing. Only the endpoint and credentials of the
+ * options are used.
  *
  * A bucket with versioning keeps what is replaced or deleted. What this target has itself replaced or deleted
  * is freed at once; the rest is left to `purge`.

@@ -1,4 +1,4 @@
-/* Which volumes a node backs up, and which pods have to rest for that. Pure. */
+/* Decides which volumes a node backs up, and which pods have to be frozen for that. Pure. */
 #ifndef KATENA_BACKUP_VOLUMES_PLAN_H
 #define KATENA_BACKUP_VOLUMES_PLAN_H
 

@@ -1,6 +1,6 @@
 /*
- * Takes over the objects and local-path volumes of another cluster (docs/install/from-k3s.md). That one is
- * only read, and nothing that is here already is replaced, so an import can be repeated. One thread.
+ * Imports the objects and local-path volumes of another cluster (docs/install/from-k3s.md). The source
+ * cluster is only read, and nothing that exists here is replaced, so an import can be repeated. One thread.
  */
 #ifndef KATENA_IMPORT_IMPORT_H
 #define KATENA_IMPORT_IMPORT_H

@@ -1,4 +1,4 @@
-/* Reads all that the other cluster's discovery names, each resource in the version that it prefers. */
+/* Reads every resource that the source cluster's discovery lists, each in its preferred version. */
 #include "import/import_internal.h"
 
 #include "base/mem.h"

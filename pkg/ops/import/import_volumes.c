@@ -1,6 +1,6 @@
 /*
- * Copies the folders of local-path volumes into this node's storage. Their pods are another runtime's, and
- * cannot be frozen: a copy counts when nothing has changed while it was made.
+ * Copies the directories of local-path volumes into this node's storage. Their pods belong to another
+ * runtime, and cannot be frozen: a copy is valid if nothing changed while it was made.
  */
 #include "import/import_internal.h"
 

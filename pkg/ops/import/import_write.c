@@ -1,7 +1,7 @@
 /*
- * Writes objects in two steps: each is created without owners, whose uids are others here, and gets them when
- * all are there. Until then its fields belong to MANAGER, by which the next import knows what one has left
- * half done.
+ * Writes imported objects in two steps: each is created without owner references, since the owners get new
+ * uids here, and gets them when all objects exist. Until then its fields belong to MANAGER, by which the next
+ * import recognizes unfinished objects.
  */
 #include "import/import_internal.h"
 

@@ -1,4 +1,4 @@
-/* See plan.h: how an object is changed on its way. */
+/* See plan.h: how an object is transformed when it is imported. */
 #include "import/plan.h"
 
 #include "client/kube.h"

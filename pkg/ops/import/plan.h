@@ -1,7 +1,7 @@
 /*
- * What becomes of another cluster's objects here (docs/install/from-k3s.md). Pure.
+ * The import plan: what happens to each object of the source cluster (docs/install/from-k3s.md). Pure.
  *
- * A resource is named as kubectl does: "pods", "jobs.batch". The source is {RESOURCE: [objects]}.
+ * A resource is named as in kubectl: "pods", "jobs.batch". The source is {RESOURCE: [objects]}.
  */
 #ifndef KATENA_IMPORT_PLAN_H
 #define KATENA_IMPORT_PLAN_H

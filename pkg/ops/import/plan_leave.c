@@ -1,4 +1,4 @@
-/* See plan.h: what comes over, and when. */
+/* See plan.h: which objects are imported, and when. */
 #include "import/plan.h"
 
 #include "client/kube.h"

@@ -1,7 +1,7 @@
 /*
- * From the query of GET /katena/v1/chain/SUBCOMMAND to the arguments of `katena chain`, which answers it in a
- * process of its own (http_chain.c). Only what reads is let through, each value bound to its option or behind
- * "--", so nothing that a client sends can become an option or name a file. Pure.
+ * Translates the query of GET /katena/v1/chain/SUBCOMMAND into the arguments of `katena chain`, which runs in
+ * a child process (http_chain.c). Only read-only operations are allowed, and each value is bound to its
+ * option or follows "--", so nothing that a client sends can become an option or name a file. Pure.
  */
 #ifndef KATENA_HTTP_CHAIN_ARGS_H
 #define KATENA_HTTP_CHAIN_ARGS_H

@@ -1,10 +1,10 @@
 /*
  * GET /katena/v1/chain/SUBCOMMAND: the history of the cluster, as `katena chain` prints it.
  *
- * This very program is run once more to read the data beside us (base/child.h). A thread starts it and waits
- * for its first output (or its end) while the connection is suspended; then its output is relayed like a log.
- * A command that fails before it prints anything is answered with a Status; one that fails later breaks the
- * answer off, so that no client takes it for whole. It is killed when the client goes away.
+ * The node's own binary runs as a child process to read the data (base/child.h). A thread starts it and waits
+ * for its first output (or its exit) while the connection is suspended; then its output is relayed like a
+ * log. A command that fails before it prints anything results in a Status; one that fails later aborts the
+ * response, so that no client takes it for complete. It is killed when the client disconnects.
  */
 #include "http/http_internal.h"
 

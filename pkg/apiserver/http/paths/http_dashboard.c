@@ -1,4 +1,4 @@
-/* The files of the page, and what it asks. See http_dashboard.h. */
+/* Serves the dashboard's static files and its API. See http_dashboard.h. */
 #include "http/paths/http_dashboard.h"
 
 #include "base/mem.h"

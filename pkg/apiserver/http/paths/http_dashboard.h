@@ -1,7 +1,7 @@
 /*
- * The page (docs/operations/dashboard.md). Its files, below /ui, are for anybody. What it asks below
- * /katena/v1/ui is for anybody who has a name, since each answer has only what RBAC lets that user see. On
- * the connection's thread.
+ * The HTTP endpoints of the dashboard (docs/operations/dashboard.md). Its files, below /ui, are public. Its
+ * API, below /katena/v1/ui, is open to any authenticated user, since each response contains only what RBAC
+ * lets that user see. On the connection's thread.
  */
 #ifndef KATENA_HTTP_DASHBOARD_H
 #define KATENA_HTTP_DASHBOARD_H

@@ -1,4 +1,7 @@
-/* Tokens as browsers bring them, and signing in and out (dashboard/sessions.h). See http_dashboard.h. */
+/*
+ * Dashboard authentication: the tokens that browsers send, and signing in and out (dashboard/sessions.h). See
+ * http_dashboard.h.
+ */
 #include "http/paths/http_dashboard.h"
 
 #include "base/clock.h"

@@ -1,10 +1,10 @@
 /*
- * Several watches in one answer, since a browser opens six connections to a server and no more:
+ * Multiplexes several watches in one response, since a browser opens at most six connections to a server:
  *
  *     GET /katena/v1/ui/watch?path0=/api/v1/pods&version0=17&labels0=app=web&fields0=&table0=true&path1=…
  *
  * A line is the number of a watch, a space, and an event. Each watch is authorized like any other; one that
- * is refused or ends says so with an ERROR, and the others go on.
+ * is refused or ends reports that with an ERROR, and the others continue.
  */
 #include "http/paths/http_dashboard.h"
 

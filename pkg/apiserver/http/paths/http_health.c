@@ -1,6 +1,6 @@
 /*
- * See http_health.h. There are two things to check: that the server answers, and its ledger. The ledger is
- * what etcd is to kube-apiserver, and probes and dashboards ask by that name, so it goes by those names, too.
+ * See http_health.h. Two things are checked: that the server responds, and its ledger. The ledger is what
+ * etcd is to kube-apiserver, and probes and dashboards ask for the etcd checks, so it has those names too.
  */
 #include "http/paths/http_health.h"
 

@@ -1,5 +1,7 @@
-/* See http_host_logs.h. Pods with a hostPath write there, so no link leads out, and no device or pipe is
- * opened. */
+/*
+ * See http_host_logs.h. Pods with a hostPath can write there, so no symlink may lead outside the directory,
+ * and no device or pipe is opened.
+ */
 #include "http/paths/http_host_logs.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * /katena/v1: what Kubernetes has no words for. Joining (join.h), the nodes of the cluster as this one sees
- * them, how far the chain is, and what became of a transaction.
+ * /katena/v1: the endpoints that have no equivalent in Kubernetes. Joining (join.h), the nodes of the cluster
+ * as this one sees them, the chain's progress, and the status of a transaction.
  */
 #include "http/http_internal.h"
 

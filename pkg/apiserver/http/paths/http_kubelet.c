@@ -1,4 +1,7 @@
-/* See http_kubelet.h. All but the running pods and the host's logs are made of the kubelet's Summary. */
+/*
+ * See http_kubelet.h. Everything but the running pods and the host's logs is derived from the kubelet's
+ * Summary.
+ */
 #include "http/paths/http_kubelet.h"
 
 #include "base/mem.h"

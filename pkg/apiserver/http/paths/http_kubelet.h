@@ -1,5 +1,7 @@
-/* The paths at which a kubelet tells what runs, what that uses, and what its host has logged. They are on the
- * port of the API, which is the one that the Node names as its kubelet's. On a connection's thread. */
+/*
+ * The kubelet API: running pods, their resource usage, and the host's logs. It is served on the API server's
+ * port, which the Node names as its kubelet's port. On a connection's thread.
+ */
 #ifndef KATENA_HTTP_HTTP_KUBELET_H
 #define KATENA_HTTP_HTTP_KUBELET_H
 

@@ -1,5 +1,7 @@
-/* Everything that is no resource: health, version, discovery, OpenAPI, keys, metrics. All of it is answered
- * at once, but for the chain (http_chain.c). */
+/*
+ * Non-resource paths: health, version, discovery, OpenAPI, keys, metrics. All respond at once, except for the
+ * chain (http_chain.c).
+ */
 #include "http/http_internal.h"
 
 #include "base/ip.h"

@@ -1,4 +1,4 @@
-/* How the questions of blob/peer_rpc.h travel: POST /katena/v1/neighbours/SERVICE, by node_link.h. */
+/* The HTTP transport of blob/peer_rpc.h: POST /katena/v1/neighbours/SERVICE, over node_link.h. */
 #ifndef KATENA_HTTP_PEER_RPC_H
 #define KATENA_HTTP_PEER_RPC_H
 

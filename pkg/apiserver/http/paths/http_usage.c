@@ -1,9 +1,9 @@
 /*
- * metrics.k8s.io: what nodes and pods use of processor and memory, for kubectl top.
+ * The resource metrics API (metrics.k8s.io): the CPU and memory usage of nodes and pods, for kubectl top.
  *
- * Nothing of it is kept. The node that is asked asks the kubelets of all nodes at once, its own directly and
- * the others through their API (/katena/v1/usage); each of them measures for a second. A node that does not
- * answer has no figures.
+ * Nothing is stored. The node that gets the request queries the kubelets of all nodes in parallel, its own
+ * directly and the others through their API (/katena/v1/usage); each of them measures for a second. A node
+ * that does not respond has no metrics.
  */
 #include "http/http_internal.h"
 

@@ -1,6 +1,8 @@
-/* GET /katena/v1/volumes/NAME: the files in which a retained volume differs from its claim's
- * (replication/diff.h). ?node= names who compares them, else this node. With ?probe=true no file is read, and
- * it only fails where a node cannot take part. */
+/*
+ * GET /katena/v1/volumes/NAME: the files in which a retained volume differs from its claim's
+ * (replication/diff.h). ?node= names the node that compares them; the default is this node. With ?probe=true
+ * no file is read, and it fails only if a node cannot take part.
+ */
 #ifndef KATENA_HTTP_VOLUMES_H
 #define KATENA_HTTP_VOLUMES_H
 

@@ -1,6 +1,6 @@
 /*
- * The process itself, under the names that every Prometheus client library gives it: dashboards and alerts of
- * a cluster ask for these first. What cannot be read is left out.
+ * Process metrics, under the names that every Prometheus client library uses: a cluster's dashboards and
+ * alerts query these first. A metric that cannot be read is omitted.
  */
 #include "http/paths/metrics.h"
 

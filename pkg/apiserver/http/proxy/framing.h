@@ -1,4 +1,4 @@
-/* The answer of an HTTP/1 server as it comes in (RFC 9112): its head, and where its body ends. Pure. */
+/* An incremental parser for HTTP/1 responses (RFC 9112): the headers, and where the body ends. Pure. */
 #ifndef KATENA_HTTP_FRAMING_H
 #define KATENA_HTTP_FRAMING_H
 

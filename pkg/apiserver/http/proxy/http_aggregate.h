@@ -1,5 +1,4 @@
-/* Requests for group versions that other servers serve (aggregator/aggregator.h). On the connection's thread.
- */
+/* Proxies requests to aggregated API servers (aggregator/aggregator.h). On the connection's thread. */
 #ifndef KATENA_HTTP_HTTP_AGGREGATE_H
 #define KATENA_HTTP_HTTP_AGGREGATE_H
 

@@ -1,6 +1,6 @@
 /*
- * Requests that reach into a pod of another node are passed on to the API of that node, and its answer is
- * passed back: logs as they come, upgraded connections byte by byte (node_link.h).
+ * Forwards requests for a pod of another node to the API of that node, and relays its response: logs as they
+ * arrive, upgraded connections byte by byte (node_link.h).
  *
  *     client ══ TLS ══ this node ══ TLS ══ the pod's node ── kubelet
  */

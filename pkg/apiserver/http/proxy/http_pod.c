@@ -1,10 +1,10 @@
 /*
- * Requests that reach into a running pod: log, exec, attach, portforward.
+ * The streaming subresources of a running pod: log, exec, attach, portforward.
  *
- * They are authorized and their pod is read like any other; what the kubelet and the container runtime are
- * asked may take a while, so it is asked on a thread of its own while the connection is suspended. Failure
- * before the stream begins is an ordinary Status. For a pod of another node, that node's API is asked instead
- * of the kubelet (http_forward.h).
+ * They are authorized and their pod is read as in any request. Calls to the kubelet and the container runtime
+ * may be slow, so they run on a dedicated thread while the connection is suspended. A failure before the
+ * stream begins is an ordinary Status. For a pod of another node, that node's API is called instead of the
+ * kubelet (http_forward.h).
  */
 #include "http/proxy/http_forward.h"
 

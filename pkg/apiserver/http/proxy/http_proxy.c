@@ -1,9 +1,9 @@
 /*
- * The subresource proxy of pods, Services and nodes: …/[SCHEME:]NAME[:PORT]/proxy/PATH. Here it is found
- * where a request goes; http_relay.h takes it there.
+ * The proxy subresource of pods, Services and nodes: …/[SCHEME:]NAME[:PORT]/proxy/PATH. This file resolves
+ * the target of a request; http_relay.h sends it there.
  *
- * Addresses are what users write into objects, and the node that calls them is trusted by much around it. So
- * a Service leads only to pods, and nothing leads to the loopback or to link-local addresses.
+ * Users write the addresses into objects, and the node that connects to them is trusted by much of its
+ * environment. So a Service resolves only to pods, and loopback and link-local addresses are refused.
  */
 #include "http/proxy/http_relay.h"
 

@@ -1,10 +1,10 @@
 /*
- * A request that another server answers: it is passed on with its method, headers and body, and the answer is
- * passed back as it comes, be it a page, a stream without end, or an upgrade. Redirects are the client's to
- * follow. What says who the client is (Authorization, Impersonate-*, X-Remote-*) never reaches the server.
+ * A reverse proxy: a request is forwarded to another server with its method, headers and body, and the
+ * response is relayed as it arrives, whether it is a web page, an endless stream, or an upgrade. Redirects
+ * are left to the client. Identity headers (Authorization, Impersonate-*, X-Remote-*) never reach the server.
  *
- * A thread of its own waits for the head of the answer, as long as the client does; the body needs none. One
- * user has a quarter of these threads at most, and of the memory for pages, and gets 429 beyond.
+ * A dedicated thread waits for the response headers, as long as the client does; the body needs none. One
+ * user gets at most a quarter of these threads and of the memory for web pages, and 429 beyond that.
  */
 #ifndef KATENA_HTTP_HTTP_RELAY_H
 #define KATENA_HTTP_HTTP_RELAY_H

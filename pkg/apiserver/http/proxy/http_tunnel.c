@@ -1,4 +1,4 @@
-/* Plain bytes on one side, a TLS session on the other, until either ends. */
+/* Copies bytes between a plain socket and a TLS session, until either ends. */
 #include "http/http_internal.h"
 
 #include <errno.h>

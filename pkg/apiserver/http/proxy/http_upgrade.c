@@ -1,11 +1,11 @@
 /*
- * exec, attach and port-forward: the connection leaves HTTP (101) and is joined to the container runtime's
- * streaming server until either side ends.
+ * Connection upgrades for exec, attach and port-forward: the connection leaves HTTP (101) and is joined to
+ * the container runtime's streaming server until either side ends.
  *
  *     client ══ TLS ══ http_tunnel.c ──── socket pair ── stream_serve ── runtime
  *                                                     └─ link.h ══ the pod's node, or a proxied server
  *
- * libmicrohttpd has upgrades of its own, but over TLS it relays them on the connection's thread through
+ * libmicrohttpd supports upgrades itself, but over TLS it relays them on the connection's thread through
  * whatever its memory pool has left: four bytes at a time (0.9.75; 3 MiB took 12 seconds). So its connection
  * stays suspended, which leaves socket and session to us, and is closed when it is resumed.
  */

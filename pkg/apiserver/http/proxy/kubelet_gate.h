@@ -1,6 +1,7 @@
 /*
- * How requests reach the kubelet, which starts after the API and is freed before it: they wait for one that
- * is coming, and it is not taken away under them. Any thread that may wait.
+ * Guards the access of requests to the kubelet, which starts after the API server and is freed before it.
+ * Requests wait for a kubelet that is starting, and it is not freed while they use it. Any thread that may
+ * block.
  */
 #ifndef KATENA_HTTP_KUBELET_GATE_H
 #define KATENA_HTTP_KUBELET_GATE_H

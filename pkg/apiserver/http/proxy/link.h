@@ -1,8 +1,8 @@
 /*
- * A connection to another server, with TLS or without, for one request whose answer is passed on as it comes,
- * or that leaves HTTP. Who wants an answer for itself takes https/https.h.
+ * A connection to an upstream server, with or without TLS, for one request whose response is relayed as it
+ * arrives, or that is upgraded. A caller that needs the response itself uses https/https.h.
  *
- * Threads: one at a time. Calls may wait, unless they say otherwise.
+ * Threads: one at a time. Calls may block, unless they say otherwise.
  */
 #ifndef KATENA_HTTP_LINK_H
 #define KATENA_HTTP_LINK_H

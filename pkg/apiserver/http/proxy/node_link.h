@@ -1,12 +1,13 @@
 /*
- * A TLS connection to the API of another node, for what only that node can do: logs and streams of its pods.
+ * A TLS connection to the API of another node, for what only that node can serve: logs and streams of its
+ * pods.
  *
  * The address is in the Node object (katena.io/api-endpoint, else InternalIP and the kubelet's port). The
- * other side must have a certificate of the cluster's CA for the node's name; this side comes as
- * system:node-proxy of system:masters and acts for the user who asks, by impersonation, so that the other
- * node authorizes and records that user.
+ * other side must have a certificate of the cluster's CA for the node's name. This side authenticates as
+ * system:node-proxy of system:masters and impersonates the requesting user, so that the other node authorizes
+ * and records that user.
  *
- * Threads: one at a time. All calls may wait.
+ * Threads: one at a time. All calls may block.
  */
 #ifndef KATENA_HTTP_NODE_LINK_H
 #define KATENA_HTTP_NODE_LINK_H

@@ -1,5 +1,7 @@
-/* See rewrite.h. Pages are not parsed, only looked through for the attributes of tags: all else stays byte
- * for byte. */
+/*
+ * See rewrite.h. HTML is not parsed, only scanned for the attributes of tags: everything else stays byte for
+ * byte.
+ */
 #include "http/proxy/rewrite.h"
 
 #include "base/mem.h"

@@ -1,4 +1,6 @@
-/* A server behind a proxy names its pages from its own root. Here they get the proxy's path in front. Pure.
+/*
+ * URL rewriting: a proxied server names its web pages from its own root, so the proxy's path is prepended.
+ * Pure.
  */
 #ifndef KATENA_HTTP_REWRITE_H
 #define KATENA_HTTP_REWRITE_H

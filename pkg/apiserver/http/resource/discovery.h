@@ -1,7 +1,7 @@
 /*
- * What the API serves, as clients discover it: /api, /apis, /apis/G, /apis/G/V, each in the old form
- * (APIVersions, APIGroupList, APIGroup, APIResourceList) and, for the first two, aggregated
- * (APIGroupDiscoveryList, KEP-3352). All of it is made from a set of kinds.
+ * API discovery: /api, /apis, /apis/G, /apis/G/V, each in the legacy form (APIVersions, APIGroupList,
+ * APIGroup, APIResourceList) and, for the first two, aggregated (APIGroupDiscoveryList, KEP-3352). All of it
+ * is generated from a kind set.
  */
 #ifndef KATENA_HTTP_DISCOVERY_H
 #define KATENA_HTTP_DISCOVERY_H

@@ -1,7 +1,7 @@
 /*
- * Waiting for finality without a thread: the ledger calls when it is known, and the request may be gone by
- * then, since a server that stops lets nobody wait. So what the ledger is given is a small struct of its own,
- * which outlives the request when it has to.
+ * Waits for finality without a thread. The ledger calls back when the outcome is known, and the request may
+ * be gone by then, since a stopping server ends all waits. So the ledger gets a small separate struct, which
+ * outlives the request when it has to.
  */
 #include "http/http_internal.h"
 

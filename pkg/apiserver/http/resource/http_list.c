@@ -1,10 +1,10 @@
 /*
- * Lists. A small one is answered whole; a large one is made on another thread while it is sent (http_pump.c),
- * so it holds up nobody, and the memory it takes has a bound. The list renews its snapshot (watch/list.c), so
- * a slow client holds none open.
+ * List responses. A small list is sent in one piece; a large one is generated on another thread while it is
+ * sent (http_pump.c), so it delays nobody and its memory is bounded. The list renews its snapshot
+ * (watch/list.c), so a slow client holds none open.
  *
- * In protobuf the length of all items comes before the first, so they are measured first (http_measure.h).
- * Those that could not be kept meanwhile are read once more to be sent.
+ * In protobuf the total length of the items precedes the first, so they are measured first (http_measure.h).
+ * Those that could not be buffered meanwhile are read again to be sent.
  */
 #include "http/http_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * See http_measure.h. The threads take turns at the list, for a batch of items each, which they write without
- * the lock into a queue of their own. The pieces say in which order these are read.
+ * See http_measure.h. The threads alternately take a batch of items from the list, and encode it without the
+ * lock into their own queue. The pieces record the order in which these queues are read.
  */
 #include "http/resource/http_measure.h"
 

@@ -1,9 +1,10 @@
 /*
- * The items of a long list in protobuf, whose length comes before the first of them. They are written and
- * kept until the last is there, in memory that all such lists share. What finds no room is only measured.
+ * Measures the items of a long protobuf list, whose total length precedes the first item. They are encoded
+ * and buffered until the last one is done, in memory that all such lists share. Items that do not fit are
+ * only measured.
  *
- * Nothing is sent meanwhile, so a second thread of the pool helps if the user has one to spare. Apart from
- * that it belongs to one thread at a time.
+ * Nothing is sent meanwhile, so a second thread of the pool helps if the user has one to spare. Otherwise it
+ * belongs to one thread at a time.
  */
 #ifndef KATENA_HTTP_MEASURE_H
 #define KATENA_HTTP_MEASURE_H

@@ -1,5 +1,7 @@
-/* Requests for resources: from the URL and its parameters to an api_request, and from its response to an
- * answer. */
+/*
+ * Resource requests: converts the URL and its parameters to an api_request, and its result to an HTTP
+ * response.
+ */
 #include "http/http_internal.h"
 
 #include "base/clock.h"

@@ -1,6 +1,6 @@
 /*
- * Watches: events as they come, each framed for this client; the text of an object is shared by all watchers.
- * While there is no event the connection is suspended and the watch costs no more than its memory.
+ * Watch responses: streams the events, each framed for this client; the text of an object is shared by all
+ * watchers. While there is no event the connection is suspended, and the watch costs only its memory.
  */
 #include "http/http_internal.h"
 

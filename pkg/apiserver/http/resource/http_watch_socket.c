@@ -1,5 +1,7 @@
-/* A watch over a WebSocket, as browsers ask for it: each event is one message. It takes threads, like all
- * that leaves HTTP (http_upgrade.c). */
+/*
+ * A watch over a WebSocket, as browsers request it: each event is one message. It uses threads, like every
+ * upgraded connection (http_upgrade.c).
+ */
 #include "http/http_internal.h"
 
 #include "base/clock.h"

@@ -1,6 +1,6 @@
 /*
- * Which representation a client accepts (RFC 9110, 12.5.1, with the parameters that Kubernetes gives media
- * types): JSON, YAML or protobuf; the object itself, a Table, or its metadata alone. Pure.
+ * Content negotiation (RFC 9110, 12.5.1, with Kubernetes' media type parameters): JSON, YAML or protobuf; the
+ * object itself, a Table, or its metadata alone. Pure.
  */
 #ifndef KATENA_HTTP_NEGOTIATE_H
 #define KATENA_HTTP_NEGOTIATE_H

@@ -1,6 +1,7 @@
 /*
- * From the JSON text of an object, as the verbs give it, to what the client accepts: the text itself, a
- * Table, its metadata, YAML, or protobuf. Pure, but for the time that a Table's ages need.
+ * Converts the JSON text of an object, as the verbs return it, to the representation that the client accepts:
+ * the text itself, a Table, its metadata, YAML, or protobuf. Pure, except for the time that a Table's ages
+ * need.
  */
 #ifndef KATENA_HTTP_REPRESENT_H
 #define KATENA_HTTP_REPRESENT_H

@@ -1,8 +1,8 @@
 /*
- * The values of a revision that lost may exist nowhere but in its record, and so may a password that its
- * chart generated. The record is copied within its namespace and kind, so that the same users may read it.
- * The copy has the name of another release and none of Helm's labels: `helm get --revision` finds it, and no
- * list or history shows it.
+ * Copies the record of a Helm revision that lost a merge. Its values may exist nowhere else, and so may a
+ * password that its chart generated. The record is copied within its namespace and kind, so that the same
+ * users may read it. The copy has the name of another release and none of Helm's labels: `helm get
+ * --revision` finds it, and no list or history shows it.
  */
 #include "merge/release/release_internal.h"
 

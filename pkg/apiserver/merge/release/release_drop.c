@@ -1,7 +1,7 @@
 /*
- * Removes the orphans of Helm releases that lost: Helm's own writes, and what controllers did because of them
- * (the pod of a hook's Job, a rollout, the deletion of a claim's volume). Claims that Helm created are
- * replayed all the same, since their volumes may hold data.
+ * Drops the rolled-back transactions (orphans) of Helm releases that lost a merge: Helm's own writes, and
+ * what controllers did because of them (the pod of a hook's Job, a rollout, the deletion of a claim's
+ * volume). Claims that Helm created are still replayed, since their volumes may hold data.
  */
 #include "merge/release/release_internal.h"
 

@@ -1,12 +1,12 @@
 /*
- * A Helm release merges as one unit (docs/internals/replay.md). What one abandoned branch did to a
- * release is replayed only if the chain still has the release as that branch found it; otherwise all of it is
- * dropped, with one Conflict. For the thread of replayer.c.
+ * Merges a Helm release as one unit (docs/internals/replay.md). An abandoned branch's rolled-back
+ * transactions (orphans) for a release are replayed only if the chain still has the release as that branch
+ * found it; otherwise all of them are dropped, with one Conflict. For the thread of replayer.c.
  *
  *   release_units.c     which releases the orphans changed, and which orphans belong to each
  *   release_verdict.c   whether a unit is replayed
- *   release_drop.c      removes the orphans of those that are not
- *   release_copy.c      keeps the last record of those, for its values
+ *   release_drop.c      removes the orphans of the units that are not
+ *   release_copy.c      keeps the last record of those units, for its values
  */
 #ifndef KATENA_MERGE_RELEASE_INTERNAL_H
 #define KATENA_MERGE_RELEASE_INTERNAL_H

@@ -1,7 +1,8 @@
 /*
- * Finds Helm's writes among the orphans. Every Helm command that changes a release writes its records, whose
- * names tell the release. Its other writes have the same user, and the field manager of the records or
- * "helm"; their objects are annotated with the release, or are hooks that a record lists.
+ * Finds Helm's writes among the rolled-back transactions (orphans). Every Helm command that changes a release
+ * writes its records, whose names identify the release. Its other writes have the same user, and the field
+ * manager of the records or "helm"; their objects are annotated with the release, or are hooks that a record
+ * lists.
  */
 #include "merge/release/release_internal.h"
 

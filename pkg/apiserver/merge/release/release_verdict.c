@@ -1,5 +1,6 @@
 /*
- * Whether a unit is replayed: only if nobody else has written the release's records since its branch forked.
+ * Decides whether a Helm release's unit is replayed: only if nobody else has written the release's records
+ * since its branch forked.
  *
  * Several branches may be abandoned at once, and each would find the release unchanged. So a branch first
  * claims the release with an Event, and the first claim in the chain wins. The claim also fixes the verdict

@@ -1,5 +1,7 @@
-/* See report.h. The journal has what the report needs and replay destroys; it is on the disk until the report
- * is written (docs/internals/replay.md). */
+/*
+ * See report.h. The journal holds what the report needs and replay destroys; it stays on disk until the
+ * report is written (docs/internals/replay.md).
+ */
 #include "merge/report/report_internal.h"
 
 #include "base/file.h"

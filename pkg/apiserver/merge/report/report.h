@@ -1,8 +1,8 @@
 /*
  * Merge reports (docs/internals/replay.md, "Merge reports"): one MergeReport for each partition whose
- * branches were merged. A node that leaves its branch notes its orphans in a journal. When replay is over, a
- * thread of its own looks up what became of each, and adds that to the report, which the first such node
- * creates. A node whose side wrote nothing does the same without orphans.
+ * branches were merged. A node that abandons its branch records its rolled-back transactions (orphans) in a
+ * journal. When replay is over, a dedicated thread looks up the outcome of each, and adds that to the report,
+ * which the first such node creates. A node whose side wrote nothing does the same without orphans.
  */
 #ifndef KATENA_MERGE_REPORT_H
 #define KATENA_MERGE_REPORT_H

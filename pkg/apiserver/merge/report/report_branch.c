@@ -1,6 +1,7 @@
 /*
- * Makes a report from a journal once replay is over. What became of an orphan follows from the chain: it is
- * there in some form, or a Conflict names it, or a later write of its branch replaced it.
+ * Builds a report from a journal once replay is over. The outcome of a rolled-back transaction (orphan)
+ * follows from the chain: it is there in some form, or a Conflict names it, or a later write of its branch
+ * replaced it.
  */
 #include "merge/report/report_internal.h"
 

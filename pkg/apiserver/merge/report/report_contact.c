@@ -1,5 +1,7 @@
-/* Which members this node could not reach, and when: the chain does not tell. Only each one's last absence is
- * kept, in memory. */
+/*
+ * Tracks which members this node could not reach, and when, which the chain does not record. Only each
+ * member's last absence is kept, in memory.
+ */
 #include "merge/report/report_internal.h"
 
 #include "base/hex.h"

@@ -1,12 +1,12 @@
 /*
  * What the files of report.h share. Times are the chain's (ledger_clock_us); sets are JSON objects.
  *
- *   report.c           the thread, and the journal of the merge at hand
- *   report_contact.c   who was out of reach, and when; pure
- *   report_steps.c     notes the orphans in the journal
- *   report_branch.c    finds in the chain what became of each, and what the other sides did
- *   report_twice.c     what ran on both sides; pure
- *   report_join.c      joins what several nodes report; pure
+ *   report.c           the thread, and the journal of the current merge
+ *   report_contact.c   which members were unreachable, and when; pure
+ *   report_steps.c     records the rolled-back transactions (orphans) in the journal
+ *   report_branch.c    finds in the chain the outcome of each, and what the other sides did
+ *   report_twice.c     split brain: what ran on both sides; pure
+ *   report_join.c      combines what several nodes report; pure
  *   report_store.c     writes MergeReports, and removes old ones
  */
 #ifndef KATENA_MERGE_REPORT_INTERNAL_H

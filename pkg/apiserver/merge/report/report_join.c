@@ -1,5 +1,7 @@
-/* Joins what the nodes of a merge have to say into one MergeReport, within its bounds. Saying the same twice
- * changes nothing. */
+/*
+ * Combines the contributions of a merge's nodes into one MergeReport, within its size limits. Adding the same
+ * one twice changes nothing.
+ */
 #include "merge/report/report_internal.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * Notes in a journal what a report needs of an orphan, whose body is gone when replay is over. No value of
- * any object is among it.
+ * Records in a journal what a report needs of a rolled-back transaction (orphan), whose body is gone when
+ * replay is over. The journal has no values of any object.
  *
  *   steps     by the transaction's id, with ".N" for further outputs: a MergeStep without its outcome, and
  *             "uid", "node" (a key), "original", and the flags "routine", "creates", "removes"

@@ -1,7 +1,7 @@
 /*
- * What ran on both sides of a partition, by the transactions of the two branches. A side's pod is a duplicate
- * if the other side started one for the same work, or if this side deleted one that was out of its reach and
- * therefore went on running.
+ * Split brain detection: finds what ran on both sides of a partition, from the transactions of the two
+ * branches. A side's pod is a duplicate if the other side started one for the same work, or if this side
+ * deleted one that was unreachable and therefore kept running.
  */
 #include "merge/report/report_internal.h"
 
