@@ -128,12 +128,4 @@ int image_collect(struct kubelet *k, bool starved, bool (*enough)(struct kubelet
 /* The caller frees. */
 char *kubelet_pod_log_dir(const struct kubelet_pod *pod); /* <data-dir>/pods-logs/<ns>_<name>_<uid> */
 
-/* Events about a container: the field path says which. */
-#define container_event(c, object, type, reason, ...)                                            \
-    do {                                                                                         \
-        char path_[320];                                                                         \
-        snprintf(path_, sizeof(path_), "spec.%s{%s}", pod_container_list((c)->kind), (c)->name); \
-        event_record_field((c)->pod->kubelet->events, object, path_, type, reason, __VA_ARGS__); \
-    } while (0)
-
 #endif

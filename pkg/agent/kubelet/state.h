@@ -279,4 +279,12 @@ void instance_clear(struct kubelet_instance *instance);
 void probe_container_started(struct kubelet_container *c, const json_t *spec);
 void probe_container_ended(struct kubelet_container *c);
 
+/* Events about a container: the field path says which. */
+#define container_event(c, object, type, reason, ...)                                            \
+    do {                                                                                         \
+        char path_[320];                                                                         \
+        snprintf(path_, sizeof(path_), "spec.%s{%s}", pod_container_list((c)->kind), (c)->name); \
+        event_record_field((c)->pod->kubelet->events, object, path_, type, reason, __VA_ARGS__); \
+    } while (0)
+
 #endif

@@ -131,7 +131,7 @@ void move_hear(struct kubelet_pod *pod, json_t *record);  /* takes the other nod
 int move_ask(struct kubelet_pod *pod, const char *service, int patience_s, struct peer_rpc_call **out,
              struct err *err);
 
-/* move_send.c; they are neighbours_service_fn */
+/* move_send.c; they are peer_rpc_service_fn */
 int move_answer_folders(void *moves, const json_t *question, struct sink answer, struct err *err);
 int move_answer_stream(void *moves, const json_t *question, struct sink answer, struct err *err);
 
