@@ -17,7 +17,7 @@ struct problem_ingress_source {
 };
 extern const struct problem_ingress_source problem_ingress_sources[];
 
-/* Adds a trouble if some path answers 503. Returns whether none does. */
+/* Adds a problem if some path answers 503. Returns whether none does. */
 bool problem_judge_ingress(json_t *problems, const json_t *ingress, const json_t *index);
 
 #endif

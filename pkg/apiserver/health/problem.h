@@ -68,7 +68,7 @@ struct problem_lifetime {
     int64_t from_s, until_s;
 };
 bool problem_lifetime_read(struct problem_lifetime *out, const char *pem);
-/* Adds a trouble, and returns it, when whoever renews the certificate should have done so by now. */
+/* Adds a problem, and returns it, when whoever renews the certificate should have done so by now. */
 json_t *problem_of_certificate(json_t *problems, const char *subject, const struct problem_lifetime *lifetime,
                                int64_t now_us);
 

@@ -15,7 +15,7 @@
 void renewals_start(struct api_server *server);
 /* Waits, for a few seconds at most, until what was open at the start is written anew. */
 void renewals_await_sure(struct api_server *server);
-/* When nothing is submitted any more, before dispatcher_stop. Where an earlier program may follow, what was
+/* When nothing is submitted any more, before dispatcher_stop. Where an earlier release may follow, what was
  * only told is written first. */
 void renewals_stop(struct api_server *server);
 void renewals_free(struct api_server *server); /* after it */

@@ -10,7 +10,7 @@ const struct client_resource component_autoscalers = {"autoscaling", "v2", "hori
 
 static const struct {
     const char *name;
-    neighbours_service_fn fn;
+    peer_rpc_service_fn fn;
 } services[] = {{SERVICE_WITNESS, reconciler_answer},
                 {SERVICE_LEASE, lease_answer},
                 {SERVICE_CHECKPOINTS, checkpoints_answer}};

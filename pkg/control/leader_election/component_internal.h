@@ -62,7 +62,7 @@ int64_t leader_file_pass(void *arg);
 void leader_file_end(struct components *c);
 int64_t work_dir_pass(void *arg);
 
-/* ---- owned_objects.c, for the steward. ERR_INVALID: the network asks for what cannot be ---- */
+/* ---- owned_objects.c, for the reconciler. ERR_INVALID: the network asks for what cannot be ---- */
 
 int owned_objects_service(struct client *client, const json_t *network, const json_t *leader,
                           struct err *err);

@@ -8,7 +8,7 @@
 
 static const struct {
     const char *name;
-    neighbours_service_fn fn;
+    peer_rpc_service_fn fn;
 } services[] = {
     {SERVICE_REPORT, survey_answer}, {SERVICE_NEWS, producer_answer}, {SERVICE_PLANNED, depart_answer}};
 

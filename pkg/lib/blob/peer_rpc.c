@@ -19,7 +19,7 @@
 struct peer_rpc_service {
     struct peer_rpc_service *next;
     const char *name;
-    neighbours_service_fn fn;
+    peer_rpc_service_fn fn;
     void *arg;
     int answers; /* under way */
 };
@@ -31,7 +31,7 @@ struct answer {
     int fd;
 };
 
-struct peer_rpc *peer_rpc_new(const char *own_name, neighbours_dial_fn dial, void *arg)
+struct peer_rpc *peer_rpc_new(const char *own_name, peer_rpc_dial_fn dial, void *arg)
 {
     struct peer_rpc *n = mem_alloc(sizeof(*n));
     *n = (struct peer_rpc){.own_name = mem_strdup(own_name), .dial = dial, .dial_arg = arg};
@@ -84,7 +84,7 @@ static struct peer_rpc_service **place_of(struct peer_rpc *n, const char *name)
     return place;
 }
 
-void peer_rpc_serve(struct peer_rpc *n, const char *service, neighbours_service_fn fn, void *arg)
+void peer_rpc_serve(struct peer_rpc *n, const char *service, peer_rpc_service_fn fn, void *arg)
 {
     const struct peer_rpc_service made = {.name = service, .fn = fn, .arg = arg};
     pthread_mutex_lock(&n->lock);

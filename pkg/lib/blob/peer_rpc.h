@@ -15,9 +15,9 @@
 struct peer_rpc;
 
 /* Brings a question to peer_rpc_answer of another node, and gives a socket with what comes from there. */
-typedef int (*neighbours_dial_fn)(void *arg, const char *node, const char *service, const json_t *question,
-                                  int *fd, struct err *err);
-struct peer_rpc *peer_rpc_new(const char *own_name, neighbours_dial_fn dial, void *arg);
+typedef int (*peer_rpc_dial_fn)(void *arg, const char *node, const char *service, const json_t *question,
+                                int *fd, struct err *err);
+struct peer_rpc *peer_rpc_new(const char *own_name, peer_rpc_dial_fn dial, void *arg);
 /* From now on all that waits for another node fails. Before those who ask and serve are stopped. */
 void peer_rpc_interrupt(struct peer_rpc *n); /* NULL is fine */
 void peer_rpc_free(struct peer_rpc *n);      /* NULL is fine; no service is left */
@@ -27,9 +27,9 @@ bool peer_rpc_interrupted(struct peer_rpc *n);
 
 /* Runs on a thread of its own. Its error reaches who asked, also after some bytes. Writing fails when that
  * one has left, or takes nothing for a minute; a write of no bytes tells it that the work goes on. */
-typedef int (*neighbours_service_fn)(void *arg, const json_t *question, struct sink answer, struct err *err);
+typedef int (*peer_rpc_service_fn)(void *arg, const json_t *question, struct sink answer, struct err *err);
 /* service: static; small letters and "-". At most 64 questions to each are answered at once. */
-void peer_rpc_serve(struct peer_rpc *n, const char *service, neighbours_service_fn fn, void *arg);
+void peer_rpc_serve(struct peer_rpc *n, const char *service, peer_rpc_service_fn fn, void *arg);
 void peer_rpc_withdraw(struct peer_rpc *n, const char *service); /* waits for the answers under way */
 int peer_rpc_write_json(struct sink answer, const json_t *value, struct err *err);
 /* For a service that waits: sleeps, and tells that the work goes on. Fails as soon as nobody listens. */

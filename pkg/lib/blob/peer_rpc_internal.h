@@ -14,7 +14,7 @@
 
 struct peer_rpc {
     char *own_name;
-    neighbours_dial_fn dial;
+    peer_rpc_dial_fn dial;
     void *dial_arg;
     atomic_bool interrupted;
     pthread_mutex_t lock;

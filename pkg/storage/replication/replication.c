@@ -287,7 +287,7 @@ struct local_volumes_copies replication_hooks(struct replication *k)
 
 static const struct {
     const char *name;
-    neighbours_service_fn fn;
+    peer_rpc_service_fn fn;
 } services[] = {
     {KEPT_SERVICE, kept_serve},
     {REPLICATION_REPLICAS_SERVICE, split_brain_serve_replicas},

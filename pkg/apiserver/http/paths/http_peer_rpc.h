@@ -12,7 +12,7 @@ struct http_request;
 /* On the connection's thread. */
 enum MHD_Result http_peer_rpc_run(struct http_request *request);
 
-/* A neighbours_dial_fn for a struct api_server. */
+/* A peer_rpc_dial_fn for a struct api_server. */
 int http_peer_rpc_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
                        struct err *err);
 

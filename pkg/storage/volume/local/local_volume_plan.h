@@ -21,7 +21,7 @@ struct local_keeping {
 };
 int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct err *err);
 void local_volume_set_keeping(json_t *volume, const json_t *class);
-/* Behind the path of a kept volume's directory, that of its note (replication/kept_plan.h). */
+/* Appended to the path of a replicated volume's directory: its note (replication/kept_plan.h). */
 #define LOCAL_KEPT_NOTE ".kept"
 /* Likewise: replication/baseline.h, replication/retained_swap.c, claim_volume_lock. */
 #define LOCAL_BASELINE ".baseline"
