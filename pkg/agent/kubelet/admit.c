@@ -1,6 +1,6 @@
 /*
- * Takes a new pod or fails it; admit_plan.h has the reasons. One that was taken before, by whichever program,
- * is never looked at again.
+ * Pod admission: admits a new pod or fails it; admit_plan.h has the reasons. A pod that was admitted earlier,
+ * by any release, is never checked again.
  */
 #include "base/clock.h"
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /*
- * Whether a node takes a new pod, which may have come past the scheduler, or from one that knew too little.
- * Room for its requests is the chain's matter, and what the runtime can that of helpers/node_features.h.
- * Pure.
+ * Pod admission: decides whether a node admits a new pod, which may have bypassed the scheduler or been
+ * scheduled on incomplete information. The chain checks the capacity for its requests, and
+ * helpers/node_features.h checks what the runtime supports. Pure.
  */
 #ifndef KATENA_KUBELET_ADMIT_PLAN_H
 #define KATENA_KUBELET_ADMIT_PLAN_H

@@ -1,6 +1,6 @@
 /*
- * Taking over what a former kubelet left running: sandboxes and containers are found by their labels, so
- * that a restart of katena never restarts a pod.
+ * Adopts the pods that a previous kubelet left running. Sandboxes and containers are found by their labels,
+ * so that a restart of katena never restarts a pod.
  */
 #include "base/log.h"
 #include "base/mem.h"

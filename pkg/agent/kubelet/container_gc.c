@@ -1,7 +1,8 @@
 /*
- * Removes from the runtime the runs of a container before its last two, and sandboxes that have been replaced
- * and hold nothing else: containerd reads all of them at each of its starts. That waits while pods start, as
- * all do after a boot. It goes by the runtime's lists alone, so what an earlier kubelet has left goes, too.
+ * Container garbage collection. Removes all but the last two instances of a container, and replaced sandboxes
+ * that are empty, because containerd reads all of them whenever it starts. It is postponed while pods are
+ * starting, as all do after a boot. It uses only the runtime's lists, so it also removes what a previous
+ * kubelet left.
  */
 #include "base/clock.h"
 #include "base/log.h"

@@ -1,4 +1,4 @@
-/* Names of images, as registries and Docker have them: [HOST[:PORT]/]PATH[:TAG][@DIGEST]. Pure. */
+/* Image references, in the format of registries and Docker: [HOST[:PORT]/]PATH[:TAG][@DIGEST]. Pure. */
 #ifndef KATENA_KUBELET_IMAGE_NAME_H
 #define KATENA_KUBELET_IMAGE_NAME_H
 

@@ -1,8 +1,8 @@
 /*
- * Volumes with the files of an image. Each is a view of containerd's snapshots, mounted read-only at
- * <pod's directory>/images/<volume>. The view outlives the image's name, the image and a boot, so a pod has
- * the same files for as long as it is there. CRI has such mounts only since containerd 2.1, and not in that
- * way.
+ * Image volumes. Each is a view of containerd's snapshots, mounted read-only at <pod's
+ * directory>/images/<volume>. The view outlives the image's name, the image and a reboot, so a pod has the
+ * same files for as long as it exists. CRI has such mounts only since containerd 2.1, and without that
+ * guarantee.
  *
  * Threads: the pod's task.
  */

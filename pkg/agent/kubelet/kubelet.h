@@ -1,5 +1,6 @@
 /*
- * The kubelet: runs the pods that are bound to this node in a container runtime and tells the API about them.
+ * The kubelet: runs the pods that are bound to this node in a container runtime, and reports their status to
+ * the API.
  *
  * Work is driven by events (a watch of the node's pods, the runtime's exit events, probe results, timers);
  * nothing polls, and an idle node makes no calls and writes nothing. See docs/internals/kubelet.md.

@@ -1,4 +1,4 @@
-/* What the API asks of the kubelet: logs and streams of its pods, and what they use. */
+/* The kubelet API, which the API server calls for the logs, streams and resource usage of pods. */
 #include "base/mem.h"
 #include "base/thread.h"
 #include "client/kube.h"

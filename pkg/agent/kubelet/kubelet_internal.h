@@ -1,4 +1,4 @@
-/* What the files of the kubelet call in each other. state.h has the structures, threads and locks. */
+/* Functions shared by the files of the kubelet. state.h has the structures, threads and locks. */
 #ifndef KATENA_KUBELET_INTERNAL_H
 #define KATENA_KUBELET_INTERNAL_H
 

@@ -1,6 +1,6 @@
 /*
- * The points at which the kubelet lets live migration (migration/migration.h) take part in a pod's life. On a
- * node without a migrator the functions below do what is right for a pod that has never migrated.
+ * The kubelet's hooks for live migration (migration/migration.h) in a pod's lifecycle. On a node without a
+ * migrator, the functions below behave as for a pod that has never migrated.
  *
  * Functions that take a pod or a container run on the pod's task. Arguments and results are borrowed.
  */

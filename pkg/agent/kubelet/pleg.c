@@ -1,7 +1,7 @@
 /*
- * The pod life-cycle event generator: tells a pod when one of its containers has ended. It listens to the
- * runtime's exit events; after each (re)connection, and once in a while in case an event was lost, it
- * compares lists. A runtime without events is asked every second while there are pods.
+ * The pod lifecycle event generator (PLEG): notifies a pod when one of its containers has exited. It listens
+ * to the runtime's exit events, and relists after each (re)connection and periodically, in case an event was
+ * lost. A runtime without events is polled every second while there are pods.
  */
 #include "base/clock.h"
 #include "base/log.h"

@@ -1,5 +1,7 @@
-/* The image of a container, or of one of its volumes: whether it is there, and pulling it with the pod's
- * credentials. */
+/*
+ * Image pulls for a container or one of its volumes: checks whether the image is present, and pulls it with
+ * the pod's credentials.
+ */
 #ifndef KATENA_KUBELET_POD_IMAGE_H
 #define KATENA_KUBELET_POD_IMAGE_H
 

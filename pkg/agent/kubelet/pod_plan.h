@@ -1,17 +1,17 @@
 /*
- * What to do next for a pod: a pure decision from what its specification wants, what the runtime has, what
- * the probes say and the time. pod_sync.c carries it out and asks again.
+ * Decides the next action for a pod. It is a pure function of the pod's spec, the runtime's state, the probe
+ * results and the time. pod_sync.c carries the action out and asks again.
  *
- * Rules (Kubernetes' pod life cycle):
+ * Rules (Kubernetes' pod lifecycle):
  *   - one sandbox at a time; without a ready one nothing else starts;
- *   - init containers one after the other, each to its success; a restartable one ("sidecar") only until it
- *     has started, and from then on it is kept running;
- *   - then all app containers at once; what ends is restarted by the restart policy, with a back-off of 10 s
- *     that doubles to 5 min, after a first restart without delay;
- *   - ephemeral containers start as soon as there is a sandbox, once, whatever the others do;
- *   - a pod that is over (all app containers ended for good, an init container failed for good, its deadline
- *     passed, it was evicted, or it is being deleted) has its app containers stopped, then its sidecars, then
- * its sandbox; when it is being deleted, or room is needed, all is removed too.
+ *   - init containers run in sequence, each until it succeeds; a restartable one ("sidecar") is awaited only
+ *     until it has started, and is then kept running;
+ *   - then all app containers start at once; one that exits is restarted according to the restart policy:
+ *     the first time without delay, then with a back-off of 10 s that doubles up to 5 min;
+ *   - ephemeral containers start once, as soon as there is a sandbox, regardless of the others;
+ *   - when a pod ends (all app containers exited for good, an init container failed for good, its deadline
+ *     passed, it was evicted, or it is being deleted), its app containers are stopped, then its sidecars,
+ *     then its sandbox; if it is being deleted, or disk space is needed, everything is also removed.
  */
 #ifndef KATENA_KUBELET_POD_PLAN_H
 #define KATENA_KUBELET_POD_PLAN_H

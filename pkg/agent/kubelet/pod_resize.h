@@ -1,15 +1,14 @@
 /*
- * Resizing a pod in place. What its spec asks for is first granted, to all containers or none, and then
- * applied.
+ * In-place pod resize. The resources that the spec requests are first granted, to all containers or none, and
+ * then applied.
  *
- * The kubelet keeps no account of the node: to grant is to write the new allocatedResources into the status,
- * which the chain refuses as it does a binding when they do not fit. So a resize and a new pod never get the
- * same room.
+ * The kubelet does no resource accounting for the node. It grants by writing the new allocatedResources into
+ * the status, and the chain refuses that write, like a binding, if they do not fit. So a resize and a new pod
+ * never get the same capacity.
  *
- * Those that did not fit are tried again each time that pods may have left room, one after the other
- * (resize_order.c).
+ * Resizes that did not fit are retried one at a time whenever pods may have freed capacity (resize_order.c).
  *
- * Threads: the pod's task, where nothing else is said.
+ * Threads: the pod's task, unless stated otherwise.
  */
 #ifndef KATENA_KUBELET_POD_RESIZE_H
 #define KATENA_KUBELET_POD_RESIZE_H

@@ -1,4 +1,4 @@
-/* Making sandboxes and containers: environment, mounts, and the calls in their order. */
+/* Creates sandboxes and containers: environment, mounts, and the sequence of runtime calls. */
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* When a pod's status is written, and what a refusal means. What it says is up to pod_status.c. */
+/* Pod status updates: when the status is written, and how a refusal is handled. pod_status.c builds it. */
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"

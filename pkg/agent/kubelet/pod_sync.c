@@ -1,6 +1,6 @@
 /*
- * One pod's turn: bring what is known up to date, ask pod_plan, tell the API, act, and again until there is
- * nothing to do but wait.
+ * The pod sync loop. One sync (a turn) refreshes the known state, asks pod_plan, reports the status to the
+ * API and acts, and repeats this until there is nothing to do but wait.
  */
 #include "base/clock.h"
 #include "base/log.h"

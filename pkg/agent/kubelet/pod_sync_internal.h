@@ -1,4 +1,4 @@
-/* What one turn of a pod's task works with (pod_sync.c), and how it tells the API (pod_status_update.c). */
+/* The state of one sync (turn) of a pod's task (pod_sync.c), and its status updates (pod_status_update.c). */
 #ifndef KATENA_KUBELET_POD_SYNC_INTERNAL_H
 #define KATENA_KUBELET_POD_SYNC_INTERNAL_H
 

@@ -1,9 +1,9 @@
 /*
- * Which credentials a pod's imagePullSecrets have for an image. Pure.
+ * Finds the registry credentials for an image in a pod's imagePullSecrets. Pure.
  *
  * A Secret of the type kubernetes.io/dockerconfigjson (or the older kubernetes.io/dockercfg) names
- * registries, whole or down to a path ("registry.example:5000/team"); "*" stands for any text within one part
- * of a host's name.
+ * registries, optionally with a path ("registry.example:5000/team"); "*" matches any text within one label of
+ * a host name.
  */
 #ifndef KATENA_KUBELET_PULL_CREDENTIALS_H
 #define KATENA_KUBELET_PULL_CREDENTIALS_H

@@ -1,4 +1,4 @@
-/* Which of the pods that wait to grow gets the room that others leave; see pod_resize.h. */
+/* The order in which pending resizes get the capacity that other pods free; see pod_resize.h. */
 #include "base/clock.h"
 #include "client/kube.h"
 #include "codec/json.h"

@@ -1,4 +1,7 @@
-/* Whether a container is started again: by its own rules, else by its own policy, else by the pod's. Pure. */
+/*
+ * Decides whether a container is restarted: by its own restart rules, else by its own restart policy, else by
+ * the pod's. Pure.
+ */
 #ifndef KATENA_KUBELET_RESTART_POLICY_H
 #define KATENA_KUBELET_RESTART_POLICY_H
 

@@ -1,6 +1,6 @@
 /*
- * Lets only so many threads do something at once. Who takes longer than a while no longer counts, so what
- * hangs holds nobody up for good. Any thread.
+ * A counting semaphore that limits how many threads do something at once. A holder stops counting after a
+ * timeout, so one that hangs does not block the others forever. Any thread.
  */
 #ifndef KATENA_KUBELET_SLOTS_H
 #define KATENA_KUBELET_SLOTS_H

@@ -1,4 +1,4 @@
-/* The Pod that a file of the node stands for. Pure. */
+/* Builds the Pod object for a static pod's manifest file. Pure. */
 #ifndef KATENA_KUBELET_STATIC_POD_PLAN_H
 #define KATENA_KUBELET_STATIC_POD_PLAN_H
 

@@ -1,6 +1,6 @@
 /*
- * Static pods: one for each file of <data-dir>/pod-manifests. A node always has its API, so the kubelet keeps
- * them there as Pods of its own, and runs them like all others.
+ * Static pods: one for each file in <data-dir>/pod-manifests. A node's own API server is always available, so
+ * the kubelet maintains them there as Pod objects, and runs them like all other pods.
  */
 #ifndef KATENA_KUBELET_STATIC_PODS_H
 #define KATENA_KUBELET_STATIC_PODS_H

@@ -1,11 +1,12 @@
 /*
- * Addresses of this node's network that pods have taken along to other nodes
- * (docs/workloads/live-migration.md). IPv4.
+ * Migrated pod IPs: addresses from this node's pod CIDR that pods have kept after a live migration to another
+ * node (docs/workloads/live-migration.md). IPv4 only.
  *
- * A loan is a file in <data-dir>/cni/lent, which names the pod. No other pod is given the address meanwhile.
- * The Node lists them (NETWORK_LENT), and all nodes route by that (proxy/migrated_ips.h).
+ * Each such address (a loan) is a file in <data-dir>/cni/lent, which names the pod. No other pod is given the
+ * address meanwhile. The Node lists them (NETWORK_LENT), and all nodes route by that list
+ * (proxy/migrated_ips.h).
  *
- * Any thread; the calls block. Without loans nothing runs.
+ * Any thread; the calls block. Nothing runs while there are no such addresses.
  */
 #ifndef KATENA_MIGRATION_LENT_IPS_H
 #define KATENA_MIGRATION_LENT_IPS_H

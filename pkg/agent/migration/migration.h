@@ -1,7 +1,6 @@
 /*
- * Live migration: pods that leave this node, or come to it, while they run
- * (docs/workloads/live-migration.md). It works on the tasks of the kubelet's pods, and begins and ends with
- * the kubelet.
+ * Live migration of running pods from and to this node (docs/workloads/live-migration.md). It runs on the
+ * tasks of the kubelet's pods, and starts and stops with the kubelet.
  */
 #ifndef KATENA_MIGRATION_H
 #define KATENA_MIGRATION_H

@@ -1,4 +1,4 @@
-/* The part of a pod's turn that moves it. See move.h. */
+/* The live migration step of a pod's sync. See move_internal.h. */
 #include "migration/move_internal.h"
 
 #include "base/log.h"

@@ -1,4 +1,7 @@
-/* What the API hears of a move. The node that has the pod in the end tells how it went, and has it bound. */
+/*
+ * Reports a live migration to the API. The node that has the pod in the end reports the result, and binds the
+ * pod.
+ */
 #include "migration/move_internal.h"
 
 #include "base/log.h"

@@ -1,4 +1,4 @@
-/* The target fetches what the source saves, as move_internal.h has it. */
+/* The target node fetches the state that the source saves. move_internal.h describes the protocol. */
 #include "migration/move_internal.h"
 
 #include "blob/peer_rpc.h"

@@ -1,23 +1,23 @@
 /*
- * What the files of moving share.
+ * Declarations shared by the files of live migration.
  *
- *     move.c           a pod's turn: asks move_plan.h, acts, records
- *     move_api.c       the Move and the pod's binding
- *     move_records.c   <data-dir>/moves/<uid of the pod>
- *     move_peer.c      the other node
- *     move_send.c, move_fetch.c   what is saved, on its way
+ *     move.c                                          a pod's sync: asks move_plan.h, acts, records
+ *     move_api.c                                      the Move and the pod's binding
+ *     move_records.c                                  <data-dir>/moves/<uid of the pod>
+ *     move_peer.c                                     requests between the two nodes
+ *     move_send.c, move_fetch.c                       transfer of the saved state
  *     move_source.c, move_target.c, move_pre_copy.c   the actions
  *
  * A record is JSON: namespace, pod, state, attempt, other (the node), move and moveUID, spec and status (of
- * the Move), deadline and stopped (this node's wall clock), containers (by name: id, upper, restarts,
- * ready, started; or id and ended), folders (that the source sends), images (that the target has), reason,
- * guest (address, and sandbox that has it), follow (the target's: paths of kept volumes at the source),
- * followBytes (the source's), ahead (by the names of containers: the id of the run that was copied ahead),
- * streams (the source sends while it saves), growing (once the pod stands still: see move_growing), saved
- * (when that was over; monotonic).
+ * the Move), deadline and stopped (this node's wall clock), containers (by name: id, upper, restarts, ready,
+ * started; or id and ended), folders (that the source sends), images (that the target has), reason, guest
+ * (the migrated pod IP, and the sandbox that has it), follow (on the target: paths of replicated volumes at
+ * the source), followBytes (on the source), ahead (by container name: the id of the instance that was
+ * pre-copied), streams (the source sends while it saves), growing (once the pod is frozen: see move_growing),
+ * saved (when saving ended; monotonic).
  *
- * MOVE_SERVICE_FOLDERS answers with a pack of each folder. MOVE_SERVICE_STREAM begins while the source saves,
- * and answers with parts, each behind the number of its kind.
+ * MOVE_SERVICE_FOLDERS responds with a pack (archive) of each folder. MOVE_SERVICE_STREAM begins while the
+ * source is saving, and responds with parts, each prefixed with the number of its kind.
  */
 #ifndef KATENA_MIGRATION_MOVE_INTERNAL_H
 #define KATENA_MIGRATION_MOVE_INTERNAL_H

@@ -1,4 +1,4 @@
-/* What the two nodes of a move ask each other: how far the other is. */
+/* The requests by which the two nodes of a live migration query each other's progress. */
 #include "migration/move_internal.h"
 
 #include "blob/peer_rpc.h"

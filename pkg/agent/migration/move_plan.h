@@ -1,18 +1,20 @@
 /*
- * How two nodes hand a pod over (docs/workloads/live-migration.md). Pure.
+ * The state machine of a live migration: how two nodes hand a pod over (docs/workloads/live-migration.md).
+ * Pure.
  *
- * The chain cannot say who may run the pod: in a cut each side has its own. So the two settle it between
- * themselves. Each keeps a state on its disk, and reads the other's. Attempts to move a pod are numbered by
- * the node that has it.
+ * The chain cannot decide who may run the pod, because each side of a partition has its own branch. So the
+ * two nodes agree directly: each persists its state on disk, and reads the other's. The node that has the pod
+ * numbers the migration attempts.
  *
  *     source   Here  Offered          Saving  Saved                      Given            Clearing  Away
  *     target   Away    Preparing  Ready          Received  Restored         Waking  Here
  *
- * Where memory is copied ahead, the source goes from Offered to Ahead, and waits with Saving until the target
- * has gone from Ready to Primed. The pod runs meanwhile.
+ * With memory pre-copy, the source goes from Offered to Ahead, and enters Saving only after the target has
+ * gone from Ready to Primed. The pod runs meanwhile.
  *
- * Before Given the source may take the pod back by itself (Returning), after it only when the target has
- * given up (Clearing), which that may do until Waking. Silence never gives anybody the pod.
+ * Before Given, the source may take the pod back on its own (Returning). After Given, it may do so only when
+ * the target has given up (Clearing), which the target may do until Waking. A node never gets the pod because
+ * the other does not respond.
  */
 #ifndef KATENA_MIGRATION_MOVE_PLAN_H
 #define KATENA_MIGRATION_MOVE_PLAN_H

@@ -1,6 +1,6 @@
 /*
- * Memory that is copied while the pod still runs, so that it stands still only for what it has changed since.
- * Nothing depends on it: a container that has no such copy is saved whole.
+ * Memory pre-copy: copies memory while the pod still runs, so that it is frozen only to transfer what has
+ * changed since. It is optional: a container without a pre-copy is saved in full.
  */
 #include "migration/move_internal.h"
 

@@ -1,4 +1,4 @@
-/* What a node remembers of each pod that it has moved or was offered. See move_internal.h. */
+/* A node's migration records: one for each pod that it has migrated or was offered. See move_internal.h. */
 #include "migration/move_internal.h"
 
 #include "base/file.h"

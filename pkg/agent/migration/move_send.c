@@ -1,4 +1,7 @@
-/* The source gives out what it saves, as move_internal.h has it. These threads know only the record. */
+/*
+ * The source node sends the state that it saves; move_internal.h describes the protocol. These threads have
+ * access only to the record.
+ */
 #include "migration/move_internal.h"
 
 #include "blob/peer_rpc.h"

@@ -1,4 +1,7 @@
-/* What the node does that a pod leaves. It keeps all that the pod needs to go on, until it runs elsewhere. */
+/*
+ * The source node's actions in a live migration. It keeps everything that the pod needs to resume, until the
+ * pod runs on the target.
+ */
 #include "migration/move_internal.h"
 
 #include "base/disk_size.h"

@@ -1,4 +1,4 @@
-/* What the node does that a pod comes to. No instruction of the pod's runs here before move_wake. */
+/* The target node's actions in a live migration. None of the pod's code runs here before move_wake. */
 #include "migration/move_internal.h"
 
 #include "cgroup/processes.h"

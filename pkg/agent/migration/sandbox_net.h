@@ -1,6 +1,6 @@
 /*
- * The network of a sandbox, from within. pod is the object, id that of the sandbox. Where that is gone, there
- * is nothing to do. Any thread; the calls block.
+ * Operations inside a sandbox's network namespace. pod is the Pod object, and id is the sandbox's id. If the
+ * sandbox is gone, there is nothing to do. Any thread; the calls block.
  */
 #ifndef KATENA_MIGRATION_SANDBOX_NET_H
 #define KATENA_MIGRATION_SANDBOX_NET_H

@@ -1,8 +1,9 @@
 /*
- * A Helm command may still be running when a merge drops its revision (docs/concepts/partitions.md). It
- * updates its record without a resourceVersion, and would overwrite the other side's revision of that number,
- * which is the one that is installed. If it was waiting for a hook, it takes the other side's Job of that
- * name for its own, and would apply its objects over those of that revision.
+ * Admission checks against a Helm command that is still running when a merge drops its revision
+ * (docs/concepts/partitions.md). Such a command updates its release record without a resourceVersion, and
+ * would overwrite the other side's revision of that number, which is the installed one. If it was waiting for
+ * a hook, it mistakes the other side's Job of that name for its own, and would apply its objects over those
+ * of that revision.
  */
 #include "admission/admission.h"
 

@@ -1,10 +1,10 @@
 /*
- * Long answers that cost much to make: a thread of the pool makes a block while the one before is sent. So
- * there are two blocks of each answer at a time, whatever its length, and a client that does not read costs
- * no thread.
+ * Double-buffered streaming of long responses that are expensive to produce: a pool thread fills one block
+ * while the previous one is sent. So a response has two blocks at a time, whatever its length, and a client
+ * that does not read occupies no thread.
  *
- * The connection's thread has `front`, and the pool's has `back` and the source from the moment its job is
- * put in until `meeting` is DONE. The pump belongs to both: who is last frees it.
+ * The connection's thread owns `front`. The pool's thread owns `back` and the source from when its job is
+ * queued until `meeting` is DONE. Both share the pump, and the last to finish frees it.
  */
 #include "http/http_internal.h"
 

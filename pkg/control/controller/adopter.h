@@ -1,7 +1,7 @@
 /*
- * A controller that adopts: the Deployment controller does so with ReplicaSets, the ReplicaSet controller
- * with pods. Keys: "ns/name" of an owner, and "?ns/name" of an object without a controller, for which owners
- * are looked for.
+ * Shared code for controllers that adopt objects, as the Deployment controller adopts ReplicaSets and the
+ * ReplicaSet controller pods. Keys: "ns/name" of an owner, and "?ns/name" of an object without a controller,
+ * for which an owner is searched.
  */
 #ifndef KATENA_CONTROLLER_ADOPTER_H
 #define KATENA_CONTROLLER_ADOPTER_H

@@ -1,6 +1,6 @@
 /*
- * How long to leave alone what keeps failing: a second after the first time, then twice as long each time, up
- * to a quarter of an hour. What has been quiet for half an hour begins anew. Any thread.
+ * Exponential backoff for things that keep failing: one second after the first failure, then doubling up to
+ * 15 minutes. It is reset after 30 minutes without a failure. Any thread.
  */
 #ifndef KATENA_CONTROLLER_BACKOFF_H
 #define KATENA_CONTROLLER_BACKOFF_H

@@ -1,21 +1,22 @@
 /*
- * The controllers of a node: they watch objects and bring the cluster to what the objects ask for.
+ * The controller manager of a node: its controllers watch objects and reconcile the cluster to their desired
+ * state.
  *
- * One watch per kind feeds all controllers; their callbacks turn changes into keys in work queues that
- * fold equal keys and hold delayed ones; a few threads that all controllers share take keys out and
- * reconcile. Keys, not objects, are kept: a reconciler reads what it needs through the client. Nothing runs
- * while nothing changes: there is no polling, and a timer exists only while something is due.
+ * One watch per kind feeds all controllers. Their callbacks turn changes into keys in work queues, which
+ * deduplicate keys and hold delayed ones; a few shared threads take keys out and reconcile. Only keys are
+ * stored, not objects: a reconciler reads what it needs through the client. Nothing runs while nothing
+ * changes: there is no polling, and a timer exists only while something is due.
  *
- * Controllers do not share one fate. A thread that waits for a webhook is replaced (client/worker_group.h),
- * and a kind that cannot be read stops only those that need it.
+ * Controllers fail independently. A thread that waits for a webhook is replaced (client/worker_group.h), and
+ * a kind that cannot be read stops only the controllers that need it.
  *
- * The managers of several nodes divide the keys among themselves (client_owns). Each manager sees all events
- * and keeps what it needs to know of them, and leaves out the work of keys that are another's. When a node
- * comes or goes, everything that exists is looked through once more, for the keys that have become its own.
+ * The managers of several nodes shard the keys among themselves (client_owns). Each manager sees all events
+ * and records what it needs from them, but skips keys that another node owns. When a node joins or leaves,
+ * each manager rescans all objects for the keys that it has gained.
  *
- * A reconciler writes only when the result differs from what it read. Calls of the client return when the
- * change can be read, so a reconciler always sees its own earlier writes and needs no record of what it
- * expects to appear (docs/internals/controllers.md).
+ * A reconciler writes only when the result differs from what it read. Client calls return once the change is
+ * readable, so a reconciler always sees its own earlier writes and needs no expectations cache
+ * (docs/internals/controllers.md).
  */
 #ifndef KATENA_CONTROLLER_MANAGER_H
 #define KATENA_CONTROLLER_MANAGER_H

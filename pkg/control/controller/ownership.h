@@ -1,6 +1,7 @@
 /*
- * Who controls an object: adopting those that match a selector and have no controller, releasing those that
- * no longer match. Orphans are remembered as their watch shows them, so that nobody has to look for them.
+ * Controller references: adopts objects that match a selector and have no controller, and releases those that
+ * no longer match. Objects without a controller (orphans) are cached from their watch, so no search is
+ * needed.
  */
 #ifndef KATENA_CONTROLLER_OWNERSHIP_H
 #define KATENA_CONTROLLER_OWNERSHIP_H

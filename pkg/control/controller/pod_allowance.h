@@ -1,6 +1,7 @@
 /*
- * How many more pods a workload may get now. Without a quota nothing else stands between `replicas: 1000000`
- * and the memory of every node, so pods that do not run are made only as fast as they begin to. Pure.
+ * Throttles pod creation: how many more pods a workload may get now. Without a quota, nothing else stops
+ * `replicas: 1000000` from exhausting the memory of every node, so pods are created only as fast as earlier
+ * ones start running. Pure.
  */
 #ifndef KATENA_CONTROLLER_POD_ALLOWANCE_H
 #define KATENA_CONTROLLER_POD_ALLOWANCE_H

@@ -1,4 +1,4 @@
-/* Pods from the template of what controls them. Pure. */
+/* Builds pods from the template of their controller. Pure. */
 #ifndef KATENA_CONTROLLER_POD_TEMPLATE_H
 #define KATENA_CONTROLLER_POD_TEMPLATE_H
 

@@ -1,4 +1,4 @@
-/* Objects that are to go: deleted several at once, so that they share blocks. */
+/* Batched deletion: deletes several objects at once, so that their transactions share blocks. */
 #ifndef KATENA_CONTROLLER_REMOVALS_H
 #define KATENA_CONTROLLER_REMOVALS_H
 

@@ -1,6 +1,6 @@
 /*
- * The kinds that a manager watches: all stored ones of a set of kinds. It changes only while nobody works on
- * a key, so that whoever does may walk over it.
+ * The kinds that a manager watches: all stored kinds of a kind set. The list changes only while no key is
+ * being reconciled, so a reconciler may iterate over it.
  */
 #ifndef KATENA_CONTROLLER_WATCHED_H
 #define KATENA_CONTROLLER_WATCHED_H

@@ -1,11 +1,11 @@
 /*
- * The work queue of the controllers: keys that are to be reconciled, now or later. Pure: time is an
- * argument, and the caller brings the lock.
+ * The work queue of the controllers: keys to reconcile, now or later. Pure: time is an argument, and the
+ * caller does the locking.
  *
- *   - A key is in it once, however often it is added; the earliest time that was asked for counts.
- *   - A key that is being worked on is given to nobody else; added meanwhile, it comes again afterwards.
- *   - A key that failed comes again after a delay that doubles with each failure.
- *   - A key that nobody waits for takes no memory.
+ *   - A key is queued once, however often it is added; the earliest requested time applies.
+ *   - A key in progress is given to no other worker; if it is added meanwhile, it is requeued afterwards.
+ *   - A key that failed is retried after a delay that doubles with each failure.
+ *   - A key that is not pending takes no memory.
  */
 #ifndef KATENA_CONTROLLER_WORKQUEUE_H
 #define KATENA_CONTROLLER_WORKQUEUE_H

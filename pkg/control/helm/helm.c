@@ -1,7 +1,7 @@
 /*
- * See helm.h. A pass goes through the charts that are this node's, one after the other: Helm takes more
- * memory than all of katena. The status has the digest of what was deployed, so neither a restart nor another
- * node does it again.
+ * See helm.h. A pass handles the charts that this node is responsible for one at a time, because Helm uses
+ * more memory than all of katena. The status holds the digest of what was deployed, so neither a restart nor
+ * another node deploys it again.
  */
 #include "helm/helm.h"
 

@@ -1,6 +1,7 @@
 /*
- * HelmCharts and HelmChartConfigs as k3s has them, carried out by the program `helm` on one of the nodes:
- * docs/workloads/manifests.md. It is no controller of the manager, whose workers must not wait for minutes.
+ * The Helm controller: applies k3s-compatible HelmCharts and HelmChartConfigs by running the `helm` binary on
+ * one of the nodes (docs/workloads/manifests.md). It is not a controller of the manager, whose workers must
+ * not block for minutes.
  */
 #ifndef KATENA_HELM_HELM_H
 #define KATENA_HELM_HELM_H

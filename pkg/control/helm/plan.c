@@ -1,5 +1,4 @@
-/* See plan.h. A user's text is always the value of an option, or stands behind "--"; secrets go into files.
- */
+/* See plan.h. User input is always passed as the value of an option or after "--"; secrets go into files. */
 #include "helm/plan.h"
 
 #include "base/hex.h"

@@ -1,4 +1,4 @@
-/* From a HelmChart to what Helm is given, and to its status. Pure. */
+/* Computes Helm's input from a HelmChart, and the HelmChart's status. Pure. */
 #ifndef KATENA_HELM_PLAN_H
 #define KATENA_HELM_PLAN_H
 

@@ -1,4 +1,6 @@
-/* Runs Helm, as an administrator of the cluster, in a directory in memory that is there for as long. Blocks.
+/*
+ * Runs Helm as a cluster administrator, in an in-memory directory that exists only during the run. The calls
+ * block.
  */
 #ifndef KATENA_HELM_RELEASE_H
 #define KATENA_HELM_RELEASE_H

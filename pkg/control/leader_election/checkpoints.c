@@ -1,6 +1,7 @@
 /*
- * Checkpoints as blobs, on a shelf for each Work. A second node has them before the status names them, and
- * the ones before stay until then. See component_internal.h.
+ * Stores the checkpoints of Works as blobs, in one blob directory (shelf) per Work. They are replicated to a
+ * second node before the status names them, and the previous ones are kept until then. See
+ * component_internal.h.
  */
 #include "leader_election/component_internal.h"
 

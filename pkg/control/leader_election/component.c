@@ -1,4 +1,4 @@
-/* Start and stop, and what wakes the threads. See component.h. */
+/* Starts and stops leader election, and wakes its threads. See component.h. */
 #include "leader_election/component_internal.h"
 
 #include "base/rand.h"

@@ -1,7 +1,7 @@
 /*
- * ComponentNetworks and their Works (docs/workloads/leader-election.md). Until a cluster has a network, this
- * is one watch. It is no controller of the manager: it asks other nodes, and each node has a part in it for
- * its own pods.
+ * Leader election and work queues for pods: ComponentNetworks and their Works
+ * (docs/workloads/leader-election.md). Until the cluster has a ComponentNetwork, only one watch runs. This is
+ * not a controller of the manager: it sends requests to other nodes, and every node runs it for its own pods.
  */
 #ifndef KATENA_LEADER_ELECTION_COMPONENT_H
 #define KATENA_LEADER_ELECTION_COMPONENT_H

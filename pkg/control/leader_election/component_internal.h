@@ -1,6 +1,7 @@
 /*
- * Three threads, so that none waits for what another does: the steward decides and writes, the herald tells
- * this node's pods whether they lead, and the porter carries their work.
+ * Shared by the files of leader election. It has three threads, so that none blocks another: the reconciler
+ * (`steward`) decides and writes, the leader file thread (`herald`) reports to this node's pods whether they
+ * lead, and the work directory thread (`porter`) delivers their Works.
  */
 #ifndef KATENA_LEADER_ELECTION_COMPONENT_INTERNAL_H
 #define KATENA_LEADER_ELECTION_COMPONENT_INTERNAL_H

@@ -1,7 +1,7 @@
 /*
- * Files in a folder that a container may change at any moment. All goes by descriptors and single names, no
- * link is followed, and only plain files are opened. Any thread. Descriptors are the caller's; -1, with
- * errno: there is none.
+ * Safe file access in a directory that a container may change at any time. It uses only descriptors and
+ * single path components, follows no links, and opens only regular files. Any thread. The caller owns the
+ * descriptors; on failure the result is -1, with errno set.
  */
 #ifndef KATENA_LEADER_ELECTION_FOLDER_H
 #define KATENA_LEADER_ELECTION_FOLDER_H

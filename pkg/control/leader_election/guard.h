@@ -1,7 +1,7 @@
 /*
- * Pods go on when katena is killed or hangs, and a file would go on saying that one leads. So each such file
- * has a guard: a process that overwrites it when katena is gone, or lets a deadline pass. A guard belongs to
- * one thread.
+ * The watchdog process (guard) of a leader file. Pods keep running when katena is killed or hangs, so the
+ * file would keep saying that its pod leads. Each such file therefore has a guard, which overwrites it when
+ * katena exits or misses a deadline. A guard belongs to one thread.
  */
 #ifndef KATENA_LEADER_ELECTION_GUARD_H
 #define KATENA_LEADER_ELECTION_GUARD_H

@@ -1,4 +1,7 @@
-/* Tells the pods of this node whether they lead. It waits for no write and for no other node. */
+/*
+ * Maintains the leader files, from which this node's pods read whether they lead. It never waits for an API
+ * write or for another node.
+ */
 #include "leader_election/component_internal.h"
 
 #include "leader_election/folder.h"

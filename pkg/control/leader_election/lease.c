@@ -1,6 +1,7 @@
 /*
- * Promises for the leaders of strict networks (lease_plan.c). They are in memory alone. Each voting node is
- * asked by a thread of its own, so one that is silent holds up no other.
+ * Leader leases of Strict ComponentNetworks, which consist of promises from the voting nodes (lease_plan.c).
+ * Promises are kept only in memory. There is one thread per voting node, so an unresponsive node does not
+ * delay requests to the others.
  */
 #include "leader_election/component_internal.h"
 

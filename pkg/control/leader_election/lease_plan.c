@@ -1,6 +1,7 @@
 /*
- * Why a strict network never has two leaders: each needs the promises of more than half of the voting nodes,
- * a node promises to one at a time, and keeps a promise for longer than it is relied on. See plan.h.
+ * The lease rules that prevent two leaders in a Strict ComponentNetwork: a leader needs promises from more
+ * than half of the voting nodes, and a node promises to one pod at a time and keeps the promise for longer
+ * than the leader relies on it. See plan.h.
  */
 #include "leader_election/plan.h"
 

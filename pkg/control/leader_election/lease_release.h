@@ -1,6 +1,7 @@
 /*
- * What a guard tells the voting nodes when its katena has ended and the file says false, so that they need
- * not let their promises run out. Nothing depends on its arrival.
+ * Early lease release: the message that a guard (guard.h) sends to the voting nodes after katena has exited
+ * and the leader file says false, so that they need not wait for their promises to expire. Delivery is best
+ * effort: nothing depends on it.
  */
 #ifndef KATENA_LEADER_ELECTION_LEASE_RELEASE_H
 #define KATENA_LEADER_ELECTION_LEASE_RELEASE_H

@@ -1,5 +1,7 @@
-/* Who is a member of a network. They stand in the order in which they have joined, and the first leads. See
- * plan.h. */
+/*
+ * Decides the members of a ComponentNetwork. They are ordered by when they joined, and the first is the
+ * leader. See plan.h.
+ */
 #include "leader_election/plan.h"
 
 #include "object/selector/selector.h"

@@ -1,4 +1,4 @@
-/* The Service and the Deployment that a network names. See component_internal.h. */
+/* Reconciles the Service and the Deployment that a ComponentNetwork names. See component_internal.h. */
 #include "leader_election/component_internal.h"
 
 #include <ctype.h>

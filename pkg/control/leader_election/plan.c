@@ -1,4 +1,4 @@
-/* What the plans share. See plan.h. */
+/* Helpers shared by the *_plan.c files. See plan.h. */
 #include "leader_election/plan.h"
 
 #include "base/mem.h"

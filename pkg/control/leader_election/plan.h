@@ -1,4 +1,7 @@
-/* What is decided about ComponentNetworks and Works. Pure; nodes are as in struct components_options. */
+/*
+ * The decision logic for leader election (ComponentNetworks) and work queues (Works). Pure; nodes have the
+ * same format as in struct components_options.
+ */
 #ifndef KATENA_LEADER_ELECTION_PLAN_H
 #define KATENA_LEADER_ELECTION_PLAN_H
 

@@ -1,5 +1,7 @@
-/* Writes what follows for the networks that are this node's: members, leader, its label, and who does which
- * Work. */
+/*
+ * The reconciler of the ComponentNetworks that this node is responsible for: writes their members, the
+ * leader, the leader's label, and the assignment of Works.
+ */
 #include "leader_election/component_internal.h"
 
 #include "controller/condition.h"

@@ -1,4 +1,7 @@
-/* Brings Works to the pods of this node, as folders, and reports what appears there. */
+/*
+ * Work directories: delivers each Work to its pod on this node as a directory, and reports what the pod
+ * writes there.
+ */
 #include "leader_election/component_internal.h"
 
 #include "leader_election/folder.h"

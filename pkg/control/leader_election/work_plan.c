@@ -1,4 +1,4 @@
-/* Who does which Work: the oldest first, and each member one at a time. See plan.h. */
+/* Assigns Works to members: the oldest first, and one at a time per member. See plan.h. */
 #include "leader_election/plan.h"
 
 #include "base/mem.h"

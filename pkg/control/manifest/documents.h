@@ -1,4 +1,4 @@
-/* The documents in a file, read as kubectl reads them. Pure. */
+/* Splits a manifest file into its documents, as kubectl does. Pure. */
 #ifndef KATENA_MANIFEST_DOCUMENTS_H
 #define KATENA_MANIFEST_DOCUMENTS_H
 

@@ -1,9 +1,10 @@
 /*
- * See manifest.h. Of a file that is done only its stamp is kept. Objects that were refused are tried again:
- * their namespace, their kind or their webhook may be yet to come.
+ * See manifest.h. For a fully applied file, only its stamp (inode and timestamp) is kept. Rejected objects
+ * are retried, because their namespace, kind or webhook may not exist yet.
  *
- * Two nodes that make an object at the same time, or on two sides of a partition, do not see each other's
- * mark. So all files are reviewed a little after that may have happened: then only what wins is applied.
+ * Two nodes that create an object at the same time, or on two sides of a partition, do not see each other's
+ * mark (plan.h). So all files are checked again shortly after that may have happened, and then only the
+ * winning version is applied.
  */
 #include "manifest/manifest.h"
 

@@ -1,5 +1,7 @@
-/* Applies what lies in <data-dir>/manifests, at the start and when a file changes:
- * docs/workloads/manifests.md. */
+/*
+ * Auto-deploying manifests: applies the files in <data-dir>/manifests at startup and whenever one changes
+ * (docs/workloads/manifests.md).
+ */
 #ifndef KATENA_MANIFEST_MANIFEST_H
 #define KATENA_MANIFEST_MANIFEST_H
 

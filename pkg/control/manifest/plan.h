@@ -1,8 +1,9 @@
 /*
- * What is in a manifest, and whose text counts. Pure.
+ * Reads the objects of a manifest, and decides which file wins when several define the same object. Pure.
  *
- * Nodes do not see each other's folders. So an object has a mark that tells from which file it is:
- * {"node", "file", "modified", "digest"}, as one annotation, which no merge after a partition takes apart.
+ * Nodes do not see each other's directories, so each object has a mark that identifies its source file:
+ * {"node", "file", "modified", "digest"}. It is a single annotation, so that a merge after a partition cannot
+ * split it.
  */
 #ifndef KATENA_MANIFEST_PLAN_H
 #define KATENA_MANIFEST_PLAN_H

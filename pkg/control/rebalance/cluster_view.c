@@ -1,4 +1,4 @@
-/* What balancing reads of the chain and of the API. */
+/* Reads the cluster state that rebalancing needs from the chain and the API. */
 #include "rebalance/rebalance_internal.h"
 
 #include "consensus/roles.h"

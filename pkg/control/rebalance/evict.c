@@ -1,4 +1,7 @@
-/* Makes Moves of what a plan takes from this node. So a node that lies can move no pods but its own. */
+/*
+ * Creates Moves (live migrations) for the pods that a rebalancing plan takes off this node. Because each node
+ * does this itself, a malicious node can migrate only its own pods.
+ */
 #include "rebalance/rebalance_internal.h"
 
 #include "base/timefmt.h"

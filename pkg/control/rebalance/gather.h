@@ -1,5 +1,7 @@
-/* Reports on their way over the overlay (overlay.h). Any thread; the calls wait, with a thread for each node
- * that they ask. */
+/*
+ * Collects the nodes' load reports over the overlay (overlay.h). Any thread; the calls block, and use one
+ * thread for each node that they query.
+ */
 #ifndef KATENA_REBALANCE_GATHER_H
 #define KATENA_REBALANCE_GATHER_H
 

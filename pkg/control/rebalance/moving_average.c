@@ -1,4 +1,4 @@
-/* See moving_average.h. By the uids of pods: {"counter": nanoseconds, "cpu": thousandths, "memory": MiB}. */
+/* See moving_average.h. Keyed by pod uid: {"counter": nanoseconds, "cpu": millicores, "memory": MiB}. */
 #include "rebalance/moving_average.h"
 
 #include "codec/json.h"

@@ -1,5 +1,7 @@
-/* What pods use, as a moving average over the kubelet's counters. A gauge is a value that never changes.
- * Pure. */
+/*
+ * The resource usage of pods, as a moving average over the kubelet's counters. A gauge, which holds the
+ * averages, is immutable. Pure.
+ */
 #ifndef KATENA_REBALANCE_MOVING_AVERAGE_H
 #define KATENA_REBALANCE_MOVING_AVERAGE_H
 

@@ -1,5 +1,7 @@
-/* Which of its pods a node offers to the plan. Pure; objects are borrowed, and what is returned is the
- * caller's. */
+/*
+ * Selects the pods that a node offers as candidates for rebalancing. Pure; objects are borrowed, and the
+ * caller owns the results.
+ */
 #ifndef KATENA_REBALANCE_OFFER_PLAN_H
 #define KATENA_REBALANCE_OFFER_PLAN_H
 

@@ -1,7 +1,7 @@
 /*
- * Who brings whose report to the producer. The live nodes stand in the order of the round
- * (consensus/roles.h), which is cut into groups of equal size; the first of each is its representative. One
- * that fails costs its group a round: the next has another order. Pure.
+ * The aggregation overlay: which node forwards whose load report to the producer. The live nodes are sorted
+ * in the order of the round (consensus/roles.h) and split into groups of equal size; the first of each group
+ * is its representative. If that fails, its group misses one round: the next has a different order. Pure.
  */
 #ifndef KATENA_REBALANCE_OVERLAY_H
 #define KATENA_REBALANCE_OVERLAY_H

@@ -1,5 +1,7 @@
-/* A round: its producer hears that there is news, gathers the reports, and writes the plan that follows from
- * them. */
+/*
+ * One round of rebalancing: its producer is notified of a change, collects the load reports, and writes the
+ * resulting plan.
+ */
 #include "rebalance/rebalance_internal.h"
 
 #define RETRY_US (3 * ROUND_US)

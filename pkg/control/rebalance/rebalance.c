@@ -1,4 +1,4 @@
-/* Start and stop, and when the parts have their turns. See rebalance.h. */
+/* Starts and stops rebalancing, and schedules its parts. See rebalance.h. */
 #include "rebalance/rebalance_internal.h"
 
 #include <sys/param.h>

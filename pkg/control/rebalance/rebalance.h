@@ -1,10 +1,10 @@
 /*
- * Balancing (docs/workloads/rebalancing.md): pods go from busy nodes to idle ones, by a plan in the chain
- * (validator/plan.h). Until a MovePolicy asks for it, this is one watch.
+ * Rebalancing, like a descheduler (docs/workloads/rebalancing.md): live-migrates pods from busy nodes to idle
+ * ones, following a plan in the chain (validator/plan.h). Until a MovePolicy enables it, only one watch runs.
  *
- *     survey.c     what this node's pods use, and its report       moving_average.c, offer_plan.c
- *     producer.c   asks for all reports, and writes the plan       gather.c, overlay.c
- *     evict.c     makes Moves of what a plan takes from this node
+ *     survey.c     measures this node's pods, and builds its report    moving_average.c, offer_plan.c
+ *     producer.c   collects all reports, and writes the plan           gather.c, overlay.c
+ *     evict.c      creates Moves for the pods that leave this node
  */
 #ifndef KATENA_REBALANCE_H
 #define KATENA_REBALANCE_H

@@ -1,5 +1,7 @@
-/* What the parts of balancing share. Answers run on the threads of blob/peer_rpc.h, the rest on the
- * worker's. */
+/*
+ * Shared by the files of rebalancing. The handlers of peer requests run on the threads of blob/peer_rpc.h,
+ * everything else on the worker's thread.
+ */
 #ifndef KATENA_REBALANCE_INTERNAL_H
 #define KATENA_REBALANCE_INTERNAL_H
 

@@ -1,4 +1,7 @@
-/* What this node's pods use, whether that is news, and the report of it. */
+/*
+ * Measures the resource usage of this node's pods, detects changes that are worth reporting, and builds the
+ * load report.
+ */
 #include "rebalance/rebalance_internal.h"
 
 #include "rebalance/moving_average.h"

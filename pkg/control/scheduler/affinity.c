@@ -1,4 +1,4 @@
-/* Selectors of nodes, and of other pods; see decide.h. */
+/* Matches node selectors and pod affinity selectors; see decide.h. */
 #include "scheduler/decide_internal.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* Which pods the disruption budgets would keep: see decide_internal.h. */
+/* Finds the pods that PodDisruptionBudgets protect from preemption; see decide_internal.h. */
 #include "scheduler/decide_internal.h"
 
 #include "base/mem.h"

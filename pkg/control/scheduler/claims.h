@@ -1,6 +1,6 @@
 /*
- * The volumes that a pod claims: from which nodes those can be reached that its claims have, and what is to
- * be asked for where a claim gets its volume with its first pod.
+ * Volume binding in the scheduler: which nodes can reach the volumes of a pod's bound claims, and what to
+ * request for a claim that gets its volume with its first pod (WaitForFirstConsumer).
  *
  * claims.c and, for CSI drivers, claims_csi.c decide, and are pure; claims_api.c reads and writes.
  */

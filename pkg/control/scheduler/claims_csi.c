@@ -1,4 +1,4 @@
-/* What CSI drivers say of nodes: how many volumes each takes, and how much room is left. See claims.h. */
+/* The volume limits and free storage capacity that CSI drivers report for nodes. See claims.h. */
 #include "scheduler/claims.h"
 
 #include "base/mem.h"

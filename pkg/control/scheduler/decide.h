@@ -1,18 +1,18 @@
 /*
- * Where a pod goes. Pure: the same pod and model give the same answer.
+ * The scheduling algorithm: selects a node for a pod. Pure: the same pod and model give the same result.
  *
- *     decide.c       the answer, and the words of a refusal
+ *     decide.c       the result, and the message for an unschedulable pod
  *     fit.c          the filters, in the order of Kubernetes' scheduler
- *     affinity.c     selectors of nodes, and of other pods
- *     index.c        which of the other pods may matter
- *     domains.c      the nodes' labels as numbers, and sums by them
- *     claims.c       volumes: from which nodes they can be reached
- *     devices.c      devices: which ones its claims would get there
- *     topology.c     what the other pods forbid: spreading, affinity, anti-affinity
- *     score.c        which of the nodes that fit is best
- *     score_pods.c   … for what the pod and others wish about each other
- *     preempt.c      which pods would have to go when none fits
- *     budgets.c      … and which of them disruption budgets would keep
+ *     affinity.c     node selectors and pod affinity selectors
+ *     index.c        finds the other pods that may be relevant
+ *     domains.c      topology domains: node labels as numbers, and sums per domain
+ *     claims.c       volumes: which nodes can reach them
+ *     devices.c      devices: which ones the pod's claims would get on a node
+ *     topology.c     filters that depend on other pods: topology spread, affinity, anti-affinity
+ *     score.c        scores the nodes that fit
+ *     score_pods.c   scores for preferred topology spread and inter-pod affinity
+ *     preempt.c      preemption: selects victims when no node fits
+ *     budgets.c      which of the victims are protected by disruption budgets
  */
 #ifndef KATENA_SCHEDULER_DECIDE_H
 #define KATENA_SCHEDULER_DECIDE_H

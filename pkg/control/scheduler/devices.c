@@ -1,4 +1,4 @@
-/* What is offered and what is wished for, whichever the node; see devices.h. */
+/* The node-independent part of device allocation: available devices and requests; see devices.h. */
 #include "scheduler/devices_internal.h"
 
 #include "base/mem.h"

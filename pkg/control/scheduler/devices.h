@@ -1,6 +1,6 @@
 /*
- * The devices that a pod claims (docs/workloads/devices.md): which nodes reach those that its claims have,
- * and which ones the other claims would get on a node.
+ * Dynamic resource allocation (DRA) in the scheduler (docs/workloads/devices.md): which nodes can reach the
+ * devices of a pod's allocated claims, and which devices its other claims would get on a node.
  *
  * devices.c and devices_search.c decide, and are pure; devices_api.c reads and writes.
  */

@@ -1,6 +1,6 @@
 /*
- * Which devices a pod gets on a node; see devices.h. Request by request the first that will do are picked,
- * and where a later request is left without, earlier picks are taken back.
+ * Backtracking search for the devices that a pod gets on a node; see devices.h. Each request takes the first
+ * suitable devices, and earlier choices are undone if a later request cannot be satisfied.
  */
 #include "scheduler/devices_internal.h"
 

@@ -1,7 +1,7 @@
 /*
- * The values that the nodes have for a label, as numbers: a decision asks thousands of nodes for the same few
- * labels, and counts pods by them. They are worked out when first asked for, also of a model that is const,
- * and hold until its nodes change or sched_domains_trim is called. Pure.
+ * Topology domains: the nodes' values for a label, mapped to numbers, because a decision looks up the same
+ * few labels on thousands of nodes and counts pods by them. They are computed on first use, even for a const
+ * model, and stay valid until its nodes change or sched_domains_trim is called. Pure.
  */
 #ifndef KATENA_SCHEDULER_DOMAINS_H
 #define KATENA_SCHEDULER_DOMAINS_H

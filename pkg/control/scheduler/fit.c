@@ -1,5 +1,7 @@
-/* Whether a node takes a pod; see decide.h. Texts are those of k8s.io/kubernetes/pkg/scheduler/framework, for
- * users search for them. */
+/*
+ * The scheduler's filters: whether a pod fits on a node; see decide.h. The messages are those of
+ * k8s.io/kubernetes/pkg/scheduler/framework, because users search for them.
+ */
 #include "scheduler/decide_internal.h"
 
 #include "base/mem.h"

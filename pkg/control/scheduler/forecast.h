@@ -1,9 +1,9 @@
 /*
- * What the controllers and the scheduler would do if nodes went or pods came, tried on a snapshot of the
- * cluster: for `katena capacity`. Pure.
+ * Scheduling simulation for `katena capacity`: what the controllers and the scheduler would do if nodes were
+ * removed or pods added, run on a snapshot of the cluster. Pure.
  *
- * Outcomes are appended to a list: {pod, node} for one that finds a place, {pod, reason} for one that does
- * not, either with a `note` where there is more to say.
+ * Outcomes are appended to a list: {pod, node} for a pod that is scheduled, {pod, reason} for one that is
+ * not. Either has a `note` if there are further details.
  */
 #ifndef KATENA_SCHEDULER_FORECAST_H
 #define KATENA_SCHEDULER_FORECAST_H

@@ -1,6 +1,6 @@
 /*
- * The images that nodes tell of in status.images, and what they are worth to a pod. They are known by digests
- * of their names: a collision costs a pull, nothing else. Pure.
+ * Image locality: the images that nodes report in status.images, and their score for a pod. Images are
+ * identified by hashes of their names: a collision costs only a pull. Pure.
  */
 #ifndef KATENA_SCHEDULER_IMAGES_H
 #define KATENA_SCHEDULER_IMAGES_H

@@ -1,4 +1,6 @@
-/* See index.h. A tree of shelves by digest; on each lies a list of the pods that have one thing in common. */
+/*
+ * See index.h. A tree of buckets (struct shelf) keyed by hash; each lists the pods that share one property.
+ */
 #include "scheduler/index.h"
 
 #include "base/fnv.h"

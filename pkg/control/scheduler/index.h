@@ -1,7 +1,7 @@
 /*
- * Finds the pods of the model that may matter to a decision, without a look at the others: by their node,
- * controller, namespace and labels, and by the labels that their own affinity asks for. It goes by digests,
- * so it finds all that are asked for and now and then more: the caller still tests each. Pure.
+ * An index of the model's pods, which finds those relevant to a decision without a full scan: by node,
+ * controller, namespace and labels, and by the labels that their own affinity selects. It is keyed by hashes,
+ * so it returns every match and occasionally false positives: the caller still tests each pod. Pure.
  */
 #ifndef KATENA_SCHEDULER_INDEX_H
 #define KATENA_SCHEDULER_INDEX_H

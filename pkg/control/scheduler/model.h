@@ -1,7 +1,7 @@
 /*
- * What the scheduler knows of the cluster: nodes with what they offer and what is taken, and every pod in a
- * few words. Pure; the owner brings the lock. JSON values are shared with the objects that they came from
- * (counted references) and never changed.
+ * The scheduler's cache of the cluster: nodes with their allocatable and used resources, and a compact
+ * summary of every pod. Pure; the owner does the locking. JSON values are shared with their source objects
+ * (reference counted) and never modified.
  */
 #ifndef KATENA_SCHEDULER_MODEL_H
 #define KATENA_SCHEDULER_MODEL_H

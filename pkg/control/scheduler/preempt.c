@@ -1,10 +1,10 @@
 /*
- * Preemption: which pods would have to go so that one of higher priority fits; see decide.h.
+ * Preemption: selects the pods to evict so that a pod of higher priority fits; see decide.h.
  *
- * For each node that other pods going could help: all pods of lower priority are taken off a copy of it. If
- * the pod fits then, they come back one by one, as long as it still fits: first those that a disruption
- * budget would keep, and of each kind the most important first. Those that cannot are the victims. Of the
- * nodes that one is best whose victims break the fewest budgets, and then matter least.
+ * For each node on which evictions could help, all pods of lower priority are removed from a copy of the
+ * node. If the pod then fits, they are added back one by one as long as it still fits: first those protected
+ * by a disruption budget, and within each group the most important first. The rest are the victims. The best
+ * node is the one whose victims violate the fewest budgets, and then are the least important.
  */
 #include "scheduler/decide_internal.h"
 

@@ -1,5 +1,7 @@
-/* See queue.h. A pod that is due lies in the heap of its namespace by its turn, any other in one by its time:
- * a whole cluster's pods may wait at once. */
+/*
+ * See queue.h. A pod that is due is in its namespace's heap, in scheduling order; any other is in a heap
+ * ordered by due time. Heaps are used because all pods of a cluster may be pending at once.
+ */
 #include "scheduler/queue.h"
 
 #include "base/mem.h"

@@ -1,6 +1,8 @@
-/* The pods that wait for a node: by priority, then by age. Among pods of one priority the namespaces take
- * turns of QUEUE_TURN pods, so that thousands in one do not delay another. Pure; the owner brings the lock
- * and the time. */
+/*
+ * The scheduling queue: pending pods, ordered by priority, then by age. Within one priority, namespaces are
+ * served round-robin, QUEUE_TURN pods at a time, so that thousands of pods in one do not delay another. Pure;
+ * the owner does the locking and passes the time.
+ */
 #ifndef KATENA_SCHEDULER_QUEUE_H
 #define KATENA_SCHEDULER_QUEUE_H
 

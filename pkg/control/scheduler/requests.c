@@ -1,4 +1,4 @@
-/* What a pod asks for; see model.h. */
+/* Computes the resource requests of a pod; see model.h. */
 #include "scheduler/model.h"
 
 #include "codec/json.h"

@@ -1,7 +1,7 @@
 /*
- * See scheduler.h. The watches' callbacks keep the model and the pending pods under one lock; the thread
- * takes a pod, reads it, and decides under the lock; when no further pod is due, it binds those that have a
- * node, without the lock. A pod counts on its node from the decision on, whenever the watch shows it.
+ * See scheduler.h. The watch callbacks update the model and the pending pods under one lock. The thread takes
+ * a pod, reads it, and decides under the lock; when no further pod is due, it binds those that got a node,
+ * without the lock. A pod counts against its node from the decision on, no matter when the watch reports it.
  *
  * A thread whose write waits for a webhook is replaced (client/worker_group.h); its pods are held in the
  * queue meanwhile.

@@ -1,8 +1,8 @@
 /*
- * Which of the nodes that fit is best; see decide.h. Integers only, each score from 0 to 100, with the
- * weights of Kubernetes: fewer untolerated preferences of taints 3, preferred node affinity 2, spreading 2,
- * affinity among pods 2, least allocated 1, balanced allocation 1, images 1. Of equals, a digest of pod and
- * node decides, so that the choice is the same everywhere and yet spreads.
+ * Scores the nodes that fit; see decide.h. Integers only, each score from 0 to 100, with the weights of
+ * Kubernetes: fewer untolerated PreferNoSchedule taints 3, preferred node affinity 2, topology spread 2,
+ * inter-pod affinity 2, least allocated 1, balanced allocation 1, image locality 1. A hash of pod and node
+ * breaks ties, so that the choice is the same everywhere and still spreads pods.
  */
 #include "scheduler/decide_internal.h"
 

@@ -1,13 +1,12 @@
 /*
- * Scores from what a pod and others wish about each other; see decide.h.
+ * Scores for preferred topology spread and inter-pod affinity; see decide.h.
  *
- * Spreading: the pods that a constraint selects are counted by the values of its topology key, and the fewer
- * there are, the better. A constraint of a few large zones weighs less than one of many hosts, by the
- * logarithm of the number of values. Where a pod has no constraints, the pods of its controller are spread
- * over hosts and zones.
+ * Topology spread: the pods that a constraint selects are counted per value of its topology key, and fewer is
+ * better. A constraint over a few large zones weighs less than one over many hosts, by the logarithm of the
+ * number of values. If a pod has no constraints, the pods of its controller are spread over hosts and zones.
  *
- * Affinity: each wish adds its weight to, or takes it from, a value of its topology key; what others wish
- * counts as well as what the pod itself wishes.
+ * Affinity: each preferred term adds its weight to, or subtracts it from, a value of its topology key. The
+ * terms of other pods count as well as the pod's own.
  */
 #include "scheduler/decide_internal.h"
 

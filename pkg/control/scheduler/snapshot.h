@@ -1,6 +1,6 @@
 /*
- * A client over objects in memory, on which the scheduler's own reads and writes can be tried. It gets, lists
- * without selectors, and updates. Nothing is validated. One thread.
+ * An in-memory API client, against which the scheduler's own reads and writes can be simulated. It supports
+ * get, list without selectors, and update. Nothing is validated. One thread.
  */
 #ifndef KATENA_SCHEDULER_SNAPSHOT_H
 #define KATENA_SCHEDULER_SNAPSHOT_H

@@ -1,8 +1,9 @@
 /*
- * What the pods that are there forbid to a new one; see decide.h. One pass over those that may matter counts,
- * for each rule of the new pod, the pods that it selects by the values of its topology key, and for each rule
- * of theirs against the new pod, where it holds. Then each node is judged by its labels. A pod can be counted
- * in or out later, which is how preempt.c tries what would be if others went.
+ * The filters that depend on existing pods: topology spread, affinity and anti-affinity; see decide.h. One
+ * pass over the relevant pods counts, for each rule of the new pod, the selected pods per value of its
+ * topology key, and records where each of their rules against the new pod applies. Then each node is checked
+ * by its labels. A pod can later be added to or removed from the counts, which is how preempt.c simulates
+ * evictions.
  */
 #include "scheduler/decide_internal.h"
 

@@ -1,7 +1,6 @@
 /*
- * CEL in admission: the variables that match conditions and policies have (object, oldObject, request,
- * params, namespaceObject, authorizer), and the match conditions themselves. Any thread; pure but for
- * `authorize`.
+ * CEL in admission: the variables of match conditions and policies (object, oldObject, request, params,
+ * namespaceObject, authorizer), and the match conditions themselves. Any thread; pure except for `authorize`.
  */
 #ifndef KATENA_CEL_ADMISSION_H
 #define KATENA_CEL_ADMISSION_H

@@ -1,10 +1,10 @@
 /*
- * The Common Expression Language as Kubernetes 1.35 offers it, over jansson values. docs/reference/cel.md
- * says what is there; admission.h has the variables of webhooks and policies.
+ * The Common Expression Language (CEL) as Kubernetes 1.35 offers it, over jansson values.
+ * docs/reference/cel.md lists what is supported; admission.h has the variables of webhooks and policies.
  *
- * Types and programs are made in a unit by one thread and live as long as it does. Then any number of threads
- * may evaluate them, each in a run of its own. Whatever an expression is, compiling and evaluating it take
- * bounded time, memory and stack. Pure, except that a named time zone is read from the host's zoneinfo.
+ * One thread creates types and programs in a unit, and they live as long as the unit. Then any number of
+ * threads may evaluate them, each in its own run. Compiling and evaluating any expression take bounded time,
+ * memory and stack. Pure, except that a named time zone is read from the host's zoneinfo.
  */
 #ifndef KATENA_CEL_CEL_H
 #define KATENA_CEL_CEL_H

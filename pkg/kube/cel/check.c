@@ -1,4 +1,7 @@
-/* The type checker. It goes on after a fault: the type "error" agrees with all, so that each is told once. */
+/*
+ * The type checker. It continues after an error: the type "error" is compatible with every type, so that each
+ * error is reported once.
+ */
 #include "cel/compile_internal.h"
 
 #include <assert.h>

@@ -1,4 +1,6 @@
-/* Equality and order. Numbers of different kinds compare by their values; other kinds differ from each other.
+/*
+ * Equality and ordering. Numbers of different kinds compare by value; other values of different kinds are
+ * unequal.
  */
 #include "cel/value_internal.h"
 

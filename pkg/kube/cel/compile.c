@@ -1,4 +1,4 @@
-/* Units, the passes in their order, and how faults are shown; see compile_internal.h. */
+/* The compiler driver: units, the order of the passes, and error formatting; see compile_internal.h. */
 #include "cel/compile_internal.h"
 
 #include "base/mem.h"

@@ -1,14 +1,14 @@
 /*
- * The way of an expression:
+ * The passes that compile and evaluate an expression:
  *
  *   lex.c, parse.c, macro.c   text to a tree of nodes; macros become loops
  *   check.c, unify.c          each node gets its type, each call its overloads, each name its slot
- *   literals.c                what can be seen to be wrong with literals
- *   estimate*.c               the highest cost
- *   plan.c                    nodes to steps, with constants worked out
+ *   literals.c                static checks of literals
+ *   estimate*.c               the worst-case cost
+ *   plan.c                    nodes to steps, with constant folding
  *   eval.c                    steps to a value
  *
- * Nodes live in a scratch run, whose limits are those of compiling; steps and constants in the unit.
+ * Nodes live in a scratch run, which has the limits for compiling; steps and constants live in the unit.
  */
 #ifndef KATENA_CEL_COMPILE_INTERNAL_H
 #define KATENA_CEL_COMPILE_INTERNAL_H

@@ -1,4 +1,6 @@
-/* What calls cost, to the unit as in Kubernetes: hence the arithmetic in doubles, and each way of rounding.
+/*
+ * The runtime cost of calls. It matches Kubernetes exactly, which explains the arithmetic in doubles and each
+ * choice of rounding.
  */
 #include "cel/function_internal.h"
 

@@ -1,4 +1,4 @@
-/* Selectors of devices: expressions over the variable `device`. Threads and memory are as in cel.h. */
+/* Device selectors: expressions over the variable `device`. Threads and memory are as in cel.h. */
 #ifndef KATENA_CEL_DEVICE_H
 #define KATENA_CEL_DEVICE_H
 

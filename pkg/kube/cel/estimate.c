@@ -1,7 +1,8 @@
 /*
- * The highest cost of an expression, from the bounds of a schema. A definition must be accepted here just if
- * Kubernetes accepts it, so this keeps to Kubernetes' numbers even where they are no true bounds: keys of
- * maps have no length, and a path that begins anywhere but at a variable is taken to begin at `self`.
+ * Cost estimation: the worst-case cost of an expression, from the bounds of a schema. A definition must be
+ * accepted here if and only if Kubernetes accepts it, so this uses Kubernetes' numbers even where they are
+ * not true bounds: map keys have no length, and a path that does not begin at a variable is assumed to begin
+ * at `self`.
  */
 #include "cel/estimate_internal.h"
 

@@ -1,4 +1,4 @@
-/* What a call may cost, and how large its result may be, by Kubernetes' reckoning. */
+/* Estimates the cost of a call and the size of its result, as Kubernetes does. */
 #include "cel/estimate_internal.h"
 
 #define ADDRESS_BYTES_MAX 16

@@ -1,4 +1,4 @@
-/* What is known of an expression before there are values. */
+/* Shared by the cost estimation: what is known about an expression before it is evaluated. */
 #ifndef KATENA_CEL_ESTIMATE_INTERNAL_H
 #define KATENA_CEL_ESTIMATE_INTERNAL_H
 

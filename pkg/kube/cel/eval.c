@@ -1,6 +1,6 @@
 /*
- * The interpreter. An error is a value, which is the result of whatever takes it, except that && and ||
- * overlook one where another term decides.
+ * The interpreter. An error is a value that propagates through every operation, except that && and || ignore
+ * it when another operand decides the result.
  */
 #include "cel/compile_internal.h"
 #include "cel/time_slice.h"

@@ -1,4 +1,4 @@
-/* Tokens. The NUL behind the source lets every rule look ahead without counting. */
+/* The lexer. The source ends with a NUL, so every rule can look ahead without a bounds check. */
 #include "cel/compile_internal.h"
 
 #include "codec/utf8.h"

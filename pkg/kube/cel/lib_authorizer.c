@@ -1,4 +1,7 @@
-/* authorizer.group('apps').resource('deployments').check('get').allowed(): each call adds to a question. */
+/*
+ * The authorizer library: authorizer.group('apps').resource('deployments').check('get').allowed(). Each call
+ * adds to an authorization request.
+ */
 #include "cel/function_internal.h"
 
 #include "cel/admission.h"

@@ -1,4 +1,4 @@
-/* Conversions: int(), string(), timestamp() and the like. Texts are read and written as Go does it. */
+/* Conversions: int(), string(), timestamp() and the like. Strings are parsed and formatted as in Go. */
 #include "cel/function_internal.h"
 
 #include "codec/utf8.h"

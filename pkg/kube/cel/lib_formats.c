@@ -1,6 +1,7 @@
 /*
- * Formats of strings: those of OpenAPI that stand for another type, and those that an expression can hold a
- * string against: format.dns1123Label().validate(name). A value's len is what it counts for as a pattern.
+ * String formats: the OpenAPI formats that stand for another type, and those that an expression can validate
+ * a string against: format.dns1123Label().validate(name). A value's len is the pattern length that its cost
+ * is computed from.
  */
 #include "cel/function_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * "%s of %d".format([a, b]), in version 2 of cel-go's library, which writes %f and %e for American readers:
- * 1,234.500000. Functions here append to the run's buffer, and return a fault or NULL.
+ * String formatting: "%s of %d".format([a, b]), as in version 2 of cel-go's library, which writes %f and %e
+ * in US notation: 1,234.500000. Functions here append to the run's buffer, and return an error or NULL.
  */
 #include "cel/compile_internal.h"
 

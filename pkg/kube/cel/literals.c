@@ -1,4 +1,4 @@
-/* What Kubernetes asks of literals beyond their types: lists and maps of one type, and texts that parse. */
+/* Kubernetes' checks of literals beyond their types: lists and maps are homogeneous, and strings parse. */
 #include "cel/compile_internal.h"
 
 static void check_uniform(struct cel__compiler *c, const struct cel__node *node, size_t stride)

@@ -1,6 +1,6 @@
 /*
- * Macros. Each becomes the loop that the language defines for it, so that its type, its faults and its cost
- * follow from those of the parts. Names with an @ cannot be written in an expression.
+ * Macro expansion. Each macro becomes the loop that the language defines for it, so that its type, errors and
+ * cost follow from those of its parts. Names with an @ cannot be written in an expression.
  */
 #include "cel/compile_internal.h"
 

@@ -1,4 +1,4 @@
-/* The grammar, by recursive descent. It stops at the first fault. Operators become calls, as "_+_". */
+/* The recursive-descent parser. It stops at the first error. Operators become calls, such as "_+_". */
 #include "cel/compile_internal.h"
 
 #define ANY_OPERAND                                                                                         \

@@ -1,9 +1,10 @@
 /*
- * From checked nodes to the steps that are kept. What is worked out here costs nothing later, so it is just
- * what cel-go works out: lists, maps and conversions of constants, patterns, and `in` a list of constants.
+ * The planner: turns checked nodes into the steps of a program. What is precomputed here costs nothing at run
+ * time, so constant folding covers exactly what cel-go's does: lists, maps and conversions of constants,
+ * patterns, and `in` a list of constants.
  *
- * cel-go charges a unit for a path such as a.b[c], and one for each selection in it. A path that is an index
- * or a branch of ?: is part of the outer one, and pays for its selections alone.
+ * cel-go charges one unit for a path such as a.b[c], and one for each selection in it. A path that is an
+ * index or a branch of ?: is part of the outer one, and is charged only for its selections.
  */
 #include "cel/compile_internal.h"
 

@@ -1,7 +1,7 @@
 /*
- * The expressions of a ValidatingAdmissionPolicy, and what they say of a request. Which requests it is for,
- * and what becomes of a failure, is the business of admission/admission_policies.c. Any thread; pure but for
- * `authorize`.
+ * Compiles the expressions of a ValidatingAdmissionPolicy and evaluates them for a request.
+ * admission/admission_policies.c decides which requests a policy matches and how a failure is handled. Any
+ * thread; pure except for `authorize`.
  */
 #ifndef KATENA_CEL_POLICY_H
 #define KATENA_CEL_POLICY_H

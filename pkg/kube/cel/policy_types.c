@@ -1,6 +1,7 @@
 /*
- * A policy runs with objects of any type, so a misspelt field shows only when a request comes. Here its
- * validations are compiled once more for each kind that its rules name without a star.
+ * Type checking of a policy. A policy runs on objects of any type, so a misspelt field would show only when a
+ * request arrives. Here its validations are compiled again for each kind that its rules name without a
+ * wildcard.
  */
 #include "cel/policy.h"
 

@@ -1,7 +1,7 @@
 /*
- * For a thread that must not compute for long, and cannot know beforehand what rules will cost: between begin
- * and end, all evaluations of the calling thread together get so many steps, and fail beyond. Once the ration
- * is spent nothing may be concluded from any result: the work has to be done anew, elsewhere.
+ * A step budget (ration) for a thread that must not compute for long and cannot know in advance what rules
+ * will cost. Between begin and end, all evaluations of the calling thread share the given number of steps,
+ * and fail beyond it. Once the budget is spent, no result is valid: the work has to be repeated elsewhere.
  */
 #ifndef KATENA_CEL_TIME_SLICE_H
 #define KATENA_CEL_TIME_SLICE_H

@@ -1,6 +1,6 @@
 /*
- * Whether two types agree. dyn agrees with all. A parameter is bound to the first type that it meets, and
- * widened by later ones: in `c ? 1 : dyn(2)` it ends as dyn.
+ * Type unification: whether two types are compatible. dyn is compatible with every type. A type parameter is
+ * bound to the first type that it meets, and widened by later ones: in `c ? 1 : dyn(2)` it ends as dyn.
  */
 #include "cel/compile_internal.h"
 

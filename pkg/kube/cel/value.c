@@ -1,4 +1,4 @@
-/* Lists and maps, whether an expression has made them or they stand in JSON, which is read where it is. */
+/* List and map values, either built by an expression or backed by JSON, which is read in place. */
 #include "cel/value_internal.h"
 
 #include "codec/json.h"

@@ -1,8 +1,8 @@
 /*
- * Values, and the run that holds them.
+ * Values, and the run (the state of an evaluation) that holds them.
  *
- * A run that reaches a limit is left by longjmp, out of any function that takes it. So code that has a run
- * holds nothing that must be freed: memory comes from cel__alloc, and text is put together in cel__text.
+ * When a run reaches a limit, any function that takes it may exit by longjmp. So code that has a run must
+ * hold nothing that needs to be freed: memory comes from cel__alloc, and text is assembled in cel__text.
  */
 #ifndef KATENA_CEL_VALUE_INTERNAL_H
 #define KATENA_CEL_VALUE_INTERNAL_H

@@ -1,4 +1,4 @@
-/* The calls of client.h in terms of an implementation's operations. */
+/* The functions of client.h, built on the operations that an implementation provides. */
 #include "client/client.h"
 
 #include "codec/json.h"

@@ -1,17 +1,19 @@
 /*
- * The API as components of the node see it: the requests of Kubernetes' REST API as calls, without HTTP.
- * The scheduler, the controllers, the kubelet and the service proxy use nothing else. `api` implements it
- * in process with the full pipeline (authorization, defaulting, admission, validation, the chain).
+ * The API client of the node's components: the requests of Kubernetes' REST API as function calls, without
+ * HTTP. The scheduler, the controllers, the kubelet and the service proxy use nothing else. The API server
+ * implements it in process with the full pipeline (authorization, defaulting, admission, validation, the
+ * chain).
  *
  * Ownership: a json_t passed in is borrowed; one passed out is the caller's (json_decref).
- * Threads: any thread; calls block until the change is included in a block. Watch callbacks run on the
- * client's one dispatcher thread, in order, and must not block or make calls: they queue keys.
- * What comes in numbers may lack managedFields: the objects of watches, of lists by owner and of
- * client_do_all.
  *
- * When the node switches to another branch of the chain, watches tell only the difference between the two
- * ends. No event would correct what was seen in between, so nothing of it is shown: requests wait until the
- * switch is told, 40 s at most, and new watches begin then.
+ * Threads: any thread; calls block until the change is included in a block. Watch callbacks run on the
+ * client's one dispatcher thread, in order, and must not block or call the client: they queue keys.
+ *
+ * Objects delivered in bulk may lack managedFields: those of watches, of lists by owner and of client_do_all.
+ *
+ * In a reorg, watches report only the difference between the old and the new head. No event would correct an
+ * intermediate state that a caller had seen, so none is exposed: requests wait until the reorg is published
+ * to watches, 40 s at most, and new watches begin then.
  */
 #ifndef KATENA_CLIENT_CLIENT_H
 #define KATENA_CLIENT_CLIENT_H

@@ -1,11 +1,12 @@
 /*
- * Events (core/v1): what a component tells users about an object, as `kubectl describe` shows it.
+ * The recorder of Events (core/v1): what a component reports to users about an object, as `kubectl describe`
+ * shows it.
  *
  * Recording never blocks and never fails: the text goes into a bounded queue, and one thread per recorder
- * writes all that has gathered at once: a warning without delay, others at most four times a second. It folds
- * and limits as client-go does: an equal event within the cache raises the count of the one that is there;
- * more than ten that differ only in their message within ten minutes are combined; and one object gets at
- * most 25 events of a type at once and then one per five minutes. The thread sleeps while there is nothing to
+ * writes all queued events as a batch: a warning without delay, others at most four times a second. It
+ * aggregates and rate-limits as client-go does: an event equal to a cached one raises that one's count; more
+ * than ten that differ only in their message within ten minutes are combined; and one object gets a burst of
+ * at most 25 events of a type and then one per five minutes. The thread sleeps while there is nothing to
  * write.
  */
 #ifndef KATENA_CLIENT_EVENT_H

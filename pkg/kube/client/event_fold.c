@@ -1,5 +1,7 @@
-/* See event_fold.h. Subjects are kept by a 64-bit digest of their text: a collision would fold two unlike
- * events, which costs a line of information and nothing else. */
+/*
+ * See event_fold.h. Subjects are keyed by a 64-bit digest of their text: a collision would merge two
+ * different events, which loses a line of information and nothing else.
+ */
 #include "client/event_fold.h"
 
 #include "base/fnv.h"

@@ -1,6 +1,7 @@
 /*
- * Which event becomes what: a new object, a higher count of an earlier one, or nothing. Pure: time is an
- * argument. Bounded memory; the longest unused subject is forgotten first.
+ * Event aggregation and rate limiting: decides whether an event becomes a new object, raises the count of an
+ * earlier one, or is dropped. Pure: time is an argument. Memory is bounded; the least recently used subject
+ * is evicted first.
  */
 #ifndef KATENA_CLIENT_EVENT_FOLD_H
 #define KATENA_CLIENT_EVENT_FOLD_H

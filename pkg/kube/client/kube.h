@@ -1,6 +1,6 @@
 /*
- * What every component needs to know of Kubernetes objects in JSON form: names, owners, conditions, the
- * state of a pod. Pure; NULL objects are taken as empty. Strings are borrowed from the object.
+ * Accessors for Kubernetes objects in JSON form that every component needs: names, owners, conditions, the
+ * state of a pod. Pure; NULL objects are treated as empty. Strings are borrowed from the object.
  */
 #ifndef KATENA_CLIENT_KUBE_H
 #define KATENA_CLIENT_KUBE_H

@@ -1,9 +1,9 @@
 /*
- * Where a kubeconfig's current context points and who it is there, by kubectl's rules: of several files the
- * first one that has an entry counts, and paths are relative to the file that names them. Pure: the caller
+ * Resolves the server and credentials of a kubeconfig's current context, by kubectl's rules: of several files
+ * the first one that has an entry wins, and paths are relative to the file that names them. Pure: the caller
  * reads the files.
  *
- * Exec plugins and auth providers are not run, so a user who has nothing else is refused.
+ * Exec plugins and auth providers are not run, so a user who has no other credentials is refused.
  */
 #ifndef KATENA_CLIENT_KUBECONFIG_H
 #define KATENA_CLIENT_KUBECONFIG_H

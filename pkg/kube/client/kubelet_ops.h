@@ -1,6 +1,4 @@
-/*
- * The other direction: what the API asks of its node's kubelet, on threads that may wait.
- */
+/* The interface through which the API server calls its node's kubelet, on threads that may block. */
 #ifndef KATENA_CLIENT_KUBELET_OPS_H
 #define KATENA_CLIENT_KUBELET_OPS_H
 

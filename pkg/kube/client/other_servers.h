@@ -1,10 +1,10 @@
 /*
- * The servers of aggregated APIs, as controllers see them. The aggregator implements it.
+ * The controllers' interface to aggregated API servers. The aggregator implements it.
  *
- * Their objects are not in the chain, so what is known of them may be late. Of an object only its ties count:
- * name, namespace, uid, resourceVersion, owners, finalizers and deletionTimestamp.
+ * Their objects are not in the chain, so what is known of them may be stale. Only an object's identity and
+ * ownership matter: name, namespace, uid, resourceVersion, owners, finalizers and deletionTimestamp.
  *
- * Threads: any. Only empty and the client's requests wait for a server.
+ * Threads: any. Only `empty` and the client's requests wait for a server.
  */
 #ifndef KATENA_CLIENT_OTHER_SERVERS_H
 #define KATENA_CLIENT_OTHER_SERVERS_H

@@ -1,7 +1,7 @@
 /*
- * The stack of a thread that writes through a client. In process, admission runs on the caller's thread, and
- * the deepest CEL expression takes about 200 KiB there, or several times that under a sanitizer. What is not
- * used takes no memory.
+ * The stack size of a thread that writes through a client. In process, admission runs on the caller's thread,
+ * and the deepest CEL expression takes about 200 KiB there, or several times that under a sanitizer. Unused
+ * stack takes no memory.
  */
 #ifndef KATENA_CLIENT_STACK_H
 #define KATENA_CLIENT_STACK_H

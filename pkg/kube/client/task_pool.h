@@ -1,6 +1,6 @@
 /*
- * The thread pool of a node agent, whose tasks write through a client and may block for long. One thread
- * stays for its timers.
+ * Creates the thread pool of a node agent, whose tasks write through an API client and may block for a long
+ * time. One thread always stays alive for the pool's timers.
  */
 #ifndef KATENA_CLIENT_TASK_POOL_H
 #define KATENA_CLIENT_TASK_POOL_H

@@ -1,9 +1,10 @@
 /*
- * A fixed number of threads that run one loop for many users, and must not all be lost to one webhook.
+ * A fixed number of worker threads that run one loop for many users, and that one slow webhook must not
+ * exhaust.
  *
- * A call of the client returns within a block's time, unless admission calls an external server: then it may
+ * A client call returns within one block interval, unless admission calls an external server: then it may
  * take half a minute. A worker whose call begins such a wait is replaced: a new thread takes its place, and
- * it exits when it has finished its current work.
+ * the old one exits when it has finished its current work.
  */
 #ifndef KATENA_CLIENT_WORKER_GROUP_H
 #define KATENA_CLIENT_WORKER_GROUP_H

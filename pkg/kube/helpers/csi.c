@@ -1,4 +1,4 @@
-/* See csi.h. The names are those of Kubernetes, on which drivers count. */
+/* See csi.h. The names are the same as in Kubernetes, because drivers rely on them. */
 #include "helpers/csi.h"
 
 #include "base/hex.h"

@@ -1,6 +1,6 @@
 /*
- * What a PodDisruptionBudget says, for all who keep to it: the API when it evicts, the scheduler when it
- * makes room, the controller that counts. Pure.
+ * Evaluates PodDisruptionBudgets for all components that honor them: the API server on eviction, the
+ * scheduler on preemption, and the controller that counts the pods. Pure.
  */
 #ifndef KATENA_HELPERS_DISRUPTION_BUDGET_H
 #define KATENA_HELPERS_DISRUPTION_BUDGET_H

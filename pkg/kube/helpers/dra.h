@@ -1,4 +1,7 @@
-/* The claims of devices through a client; object/dra.h reads them. Any thread. */
+/*
+ * Dynamic resource allocation (DRA): reads and writes ResourceClaims through a client; object/dra.h
+ * interprets them. Any thread.
+ */
 #ifndef KATENA_HELPERS_DRA_H
 #define KATENA_HELPERS_DRA_H
 

@@ -1,6 +1,6 @@
 /*
- * Moves (docs/workloads/live-migration.md): what the API, their controller and the kubelet agree on. Pure;
- * objects are borrowed.
+ * Live migration (docs/workloads/live-migration.md): what the API server, the Move controller and the kubelet
+ * share about Move objects. Pure; objects are borrowed.
  */
 #ifndef KATENA_HELPERS_MOVE_H
 #define KATENA_HELPERS_MOVE_H

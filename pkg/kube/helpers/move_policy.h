@@ -1,4 +1,7 @@
-/* What the MovePolicies of a pod say together (docs/workloads/rebalancing.md). Pure; objects are borrowed. */
+/*
+ * The combined effect of a pod's MovePolicies on rebalancing (docs/workloads/rebalancing.md). Pure; objects
+ * are borrowed.
+ */
 #ifndef KATENA_HELPERS_MOVE_POLICY_H
 #define KATENA_HELPERS_MOVE_POLICY_H
 

@@ -1,6 +1,6 @@
 /*
- * What objects say about the network, for the components that have to agree on it: kubelet, controllers and
- * the service proxy. Pure; strings are borrowed from the object.
+ * Reads the network settings of API objects, for the components that have to agree on them: kubelet,
+ * controllers and the service proxy. Pure; strings are borrowed from the object.
  */
 #ifndef KATENA_HELPERS_NETWORK_H
 #define KATENA_HELPERS_NETWORK_H

@@ -1,8 +1,8 @@
 /*
- * What a pod needs and not every node can give: a user namespace, AppArmor, a device … A node tells what it
- * can in its status (runtimeHandlers, features, declaredFeatures) and the annotation NEEDS_SYSCTLS; one that
- * tells nothing can nothing of it. The scheduler keeps such pods off other nodes, and the kubelet starts none
- * weaker than it is written. Pure.
+ * Node features that a pod may require and not every node has: a user namespace, AppArmor, a device … A node
+ * reports its features in its status (runtimeHandlers, features, declaredFeatures) and the annotation
+ * NEEDS_SYSCTLS; one that reports nothing supports none of them. The scheduler keeps such pods off nodes that
+ * lack a feature, and the kubelet never starts a pod with less than its spec asks for. Pure.
  */
 #ifndef KATENA_HELPERS_NODE_FEATURES_H
 #define KATENA_HELPERS_NODE_FEATURES_H

@@ -1,6 +1,6 @@
 /*
- * Which nodes a pod may be on by what it says itself: node selector, required node affinity, tolerations.
- * labels and taints are the node's, and may be NULL. Pure.
+ * Matches a pod's own placement constraints against a node: node selector, required node affinity,
+ * tolerations. `labels` and `taints` are the node's, and may be NULL. Pure.
  */
 #ifndef KATENA_HELPERS_PLACEMENT_H
 #define KATENA_HELPERS_PLACEMENT_H

@@ -1,9 +1,9 @@
 /*
- * What a ResourceQuota says, for all who keep to it: the API when something is made, the controller that
- * counts. Pure.
+ * Evaluates ResourceQuotas for all components that use them: the API server when an object is created, and
+ * the controller that counts usage. Pure.
  *
- * Amounts are an object with thousandths by the names that quotas have for resources ("pods",
- * "requests.cpu", "count/jobs.batch"): {"pods": 1000}.
+ * Amounts are a JSON object that maps the resource names of quotas ("pods", "requests.cpu",
+ * "count/jobs.batch") to thousandths of a unit: {"pods": 1000}.
  */
 #ifndef KATENA_HELPERS_QUOTA_H
 #define KATENA_HELPERS_QUOTA_H

@@ -1,4 +1,4 @@
-/* What objects take of quotas, and which of them a quota is for. See quota.h. */
+/* The quota usage of objects, and which objects a quota applies to. See quota.h. */
 #include "helpers/quota.h"
 
 #include "client/kube.h"

@@ -1,4 +1,4 @@
-/* What a pod takes of a node, and what a node has: the claims that the chain checks a binding by. */
+/* A pod's resource requests and a node's capacity: the claims against which the chain checks a binding. */
 #include "kind/claim.h"
 
 #include "codec/json.h"

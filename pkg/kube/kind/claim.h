@@ -1,4 +1,4 @@
-/* What a pod takes of a node, and what a node has, as claims of a transaction. Pure. */
+/* A pod's resource requests and a node's allocatable resources, as the claims of a transaction. Pure. */
 #ifndef KATENA_KIND_CLAIM_H
 #define KATENA_KIND_CLAIM_H
 

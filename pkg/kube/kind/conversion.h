@@ -1,4 +1,7 @@
-/* ConversionReview: what the webhook of a definition is asked, and what is taken of its answer. Pure. */
+/*
+ * ConversionReview: builds the request to the conversion webhook of a CustomResourceDefinition, and reads its
+ * response. Pure.
+ */
 #ifndef KATENA_KIND_CONVERSION_H
 #define KATENA_KIND_CONVERSION_H
 

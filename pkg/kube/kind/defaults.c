@@ -1,7 +1,7 @@
 /*
- * Defaults. Those that are constants stand in the schema (the +default markers and api/defaults.json); what
- * depends on other fields is a function: in the rules of the kind, or, where several kinds have the message,
- * here. Source of the values: pkg/apis/<group>/v1/defaults.go of Kubernetes.
+ * Defaulting. Constant defaults are in the schema (the +default markers and api/defaults.json). A default
+ * that depends on other fields is a function: in the rules of the kind, or here if several kinds share the
+ * message. Source of the values: pkg/apis/<group>/v1/defaults.go of Kubernetes.
  */
 #include "kind/validate/validate_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * How objects are deleted: at once, or marked first, until nothing holds them and their grace period is over.
- * For requests and for what is replayed after a switch of chains. Pure.
+ * Object deletion: immediate, or graceful, in which the object is marked first and stays until nothing holds
+ * it and its grace period is over. Used for requests and for replay after a reorg. Pure.
  */
 #ifndef KATENA_KIND_DELETION_H
 #define KATENA_KIND_DELETION_H

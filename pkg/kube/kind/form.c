@@ -1,4 +1,4 @@
-/* See form.h. What moves from one place to another is said by the rules of the kind. */
+/* See form.h. The rules of the kind define which fields move to another path. */
 #include "kind/form.h"
 
 #include "codec/json.h"

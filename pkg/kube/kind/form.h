@@ -1,8 +1,9 @@
 /*
- * One stored object in the forms of several kinds: what a kind file calls `storedAs` another kind has that
- * one's objects, in a form of its own (events.k8s.io/v1 those of v1). All that works with objects knows the
- * stored form alone. What a client sends is brought into it once it is decoded, and what it is answered is
- * brought into the client's form last. Kinds that are stored as themselves pass unchanged. Pure.
+ * Conversion between the API representations (forms) of one stored object. A kind whose kind file says
+ * `storedAs` another kind serves that kind's objects in its own form (events.k8s.io/v1 serves those of v1).
+ * All code that works with objects sees only the stored form. A request is converted to it after decoding,
+ * and the response is converted to the client's form last. Kinds that are stored as themselves pass
+ * unchanged. Pure.
  */
 #ifndef KATENA_KIND_FORM_H
 #define KATENA_KIND_FORM_H

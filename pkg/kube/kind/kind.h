@@ -1,9 +1,9 @@
 /*
- * What the API does with the objects of a kind.
+ * Per-kind rules: how the API handles the objects of a kind.
  *
- * api/ says what a kind is, as data, and names its rules. These are a table of functions in a file of this
- * folder (core_pod.c, core_namespace.c): what concerns one kind stands there, and whoever works with objects
- * of any kind asks here. A member that is left out means that the kind does as most do.
+ * api/ defines a kind as data, and names its rules. The rules are a table of functions in a file under this
+ * folder (core/core_pod.c, core/core_namespace.c). Everything specific to one kind is there, and code that
+ * works with objects of any kind calls it through this header. An omitted member means the default behaviour.
  *
  * All functions are pure and run on any thread; time is an argument.
  */

@@ -1,4 +1,4 @@
-/* What is special about the writes of some kinds on the minority side of a partition. Pure. */
+/* Special cases for writes of some kinds on the minority side of a partition. Pure. */
 #ifndef KATENA_KIND_MINORITY_H
 #define KATENA_KIND_MINORITY_H
 

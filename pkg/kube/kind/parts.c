@@ -1,4 +1,4 @@
-/* Parts of objects: see kind.h. */
+/* Looks up parts of objects: subresources such as pods/resize, and the pod template. See kind.h. */
 #include "kind/kind.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
  * What the API does with an object before it becomes a transaction: defaulting, validation, preparation of
- * updates. Pure: the time and random names are arguments of the caller.
+ * updates. Pure: the caller passes the time and random names as arguments.
  */
 #ifndef KATENA_KIND_SEMANTICS_H
 #define KATENA_KIND_SEMANTICS_H

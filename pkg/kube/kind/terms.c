@@ -1,4 +1,4 @@
-/* What objects are found by: see kind.h. */
+/* Index terms: the values by which the store indexes an object. See kind.h. */
 #include "kind/kind.h"
 
 #include "codec/json.h"

@@ -1,6 +1,6 @@
 /*
- * What is valid in a Pod or a template, and still hardly meant: kubectl shows it as `Warning: …` under the
- * answer. Source of the rules: pkg/api/pod of Kubernetes, as behaviour.
+ * API warnings for what is valid in a Pod or a template but probably unintended. kubectl shows them as
+ * `Warning: …` with the response. The rules follow the behaviour of Kubernetes' pkg/api/pod.
  */
 #include "kind/semantics.h"
 #include "kind/validate/validate_internal.h"

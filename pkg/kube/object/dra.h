@@ -1,7 +1,7 @@
 /*
- * What the objects of dynamic resource allocation say, for all who have to agree on it: the API, the
- * scheduler, the controller and the kubelet. Pure; results are borrowed from the objects unless said
- * otherwise.
+ * Interprets the objects of dynamic resource allocation (DRA) for all components that have to agree on them:
+ * the API, the scheduler, the controller and the kubelet. Pure; results are borrowed from the objects unless
+ * stated otherwise.
  */
 #ifndef KATENA_OBJECT_DRA_H
 #define KATENA_OBJECT_DRA_H

@@ -1,4 +1,4 @@
-/* JSON values as Go prints them once they are decoded, which the texts of some errors show. Pure. */
+/* Formats JSON values as Go prints them after decoding, for the error messages that show them. Pure. */
 #ifndef KATENA_OBJECT_GO_VALUE_H
 #define KATENA_OBJECT_GO_VALUE_H
 

@@ -1,9 +1,9 @@
 /*
- * The kinds that the API serves at one time, as a value: the built-in ones (registry.h), and custom
- * resources (crd.h). A set never changes; when there are other kinds, there is another set (kinds.h).
+ * A kind set: the kinds that the API serves at one time, both built-in (registry.h) and custom resources
+ * (crd.h). A set is immutable; when the kinds change, a new set replaces it (kinds.h).
  *
- * A set lives as long as somebody has a reference to it, and so do its kinds and messages: whoever keeps a
- * pointer to one of them keeps a reference, too. Looking into a set takes no lock. Any thread.
+ * A set is reference counted, and its kinds and messages live as long as it does: code that keeps a pointer
+ * to one of them must also keep a reference. Lookups take no lock. Any thread.
  */
 #ifndef KATENA_OBJECT_KIND_SET_H
 #define KATENA_OBJECT_KIND_SET_H

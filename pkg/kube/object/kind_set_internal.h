@@ -1,4 +1,4 @@
-/* What a set of kinds is made of. cmake/compile_schemas.py writes that of the built-in kinds from api/. */
+/* The structure of a kind set. cmake/compile_schemas.py generates the built-in set from api/. */
 #ifndef KATENA_OBJECT_KIND_SET_INTERNAL_H
 #define KATENA_OBJECT_KIND_SET_INTERNAL_H
 

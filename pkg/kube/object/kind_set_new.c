@@ -1,4 +1,4 @@
-/* Sets with kinds that are not built in: how they begin and end. See crd.h. */
+/* Creates and frees kind sets that contain kinds which are not built in. See crd.h. */
 #include "object/custom/crd.h"
 #include "object/kind_set_internal.h"
 

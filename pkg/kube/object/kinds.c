@@ -1,13 +1,14 @@
 /*
- * See kinds.h. Who read a pointer to the present set and then counted a reference might find the set gone in
- * between. So the pointer and the number of those who took it stand in one word, and taking it is one
- * addition.
+ * See kinds.h. Split reference counting: a thread that read the pointer to the current set and then added a
+ * reference might find the set freed in between. So the pointer and the number of times it was taken share
+ * one word, and taking it is one atomic addition.
  *
  *     present            address of the set | how often it was taken since the address was written
- *     set->references    PRESENT for being the present one, 1 for each other reference, and -1 for each that
- *                        was taken here and is released already
+ *     set->references    PRESENT for being the current set, 1 for each other reference, and -1 for each that
+ *                        was taken here and is already released
  *
- * When another set becomes the present one, what was taken is added to the set's own count, and PRESENT goes.
+ * When another set becomes current, the taken count is added to the old set's own count, and PRESENT is
+ * subtracted.
  */
 #include "object/kinds.h"
 

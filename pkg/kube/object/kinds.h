@@ -1,6 +1,6 @@
 /*
- * Which set of kinds is the present one. A request, a watch or a controller's work takes it when it begins
- * and keeps it until it ends, so that all of it sees the same kinds, whatever is published meanwhile.
+ * Holds the current kind set. A request, a watch or a controller's work takes it when it begins and keeps it
+ * until it ends, so that it sees the same kinds throughout, even if another set is published meanwhile.
  */
 #ifndef KATENA_OBJECT_KINDS_H
 #define KATENA_OBJECT_KINDS_H

@@ -1,4 +1,4 @@
-/* See names.h. Source of the texts: apimachinery's pkg/util/validation, as behaviour. */
+/* See names.h. The error messages follow the behaviour of apimachinery's pkg/util/validation. */
 #include "object/names.h"
 
 #include <assert.h>

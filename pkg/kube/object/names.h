@@ -1,6 +1,6 @@
 /*
- * The syntax of names, labels and keys. A check lists every rule that a value breaks, in the words of
- * Kubernetes, so that callers can join them as each place of the API does. Pure.
+ * Validates the syntax of names, labels and keys. A check lists every rule that a value breaks, in
+ * Kubernetes' wording, so that callers can join the messages as each part of the API does. Pure.
  */
 #ifndef KATENA_OBJECT_NAMES_H
 #define KATENA_OBJECT_NAMES_H

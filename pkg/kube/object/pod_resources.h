@@ -1,4 +1,4 @@
-/* What the containers of a Pod request together. Pure. */
+/* The total resource requests of a Pod's containers. Pure. */
 #ifndef KATENA_OBJECT_POD_RESOURCES_H
 #define KATENA_OBJECT_POD_RESOURCES_H
 

@@ -1,7 +1,7 @@
 /*
- * How large a Pod is while it is resized. Its containers then have three sizes: the one that the spec asks
- * for, the one that the node has granted (allocatedResources in their statuses), and the one that they run
- * with (resources there). Pure.
+ * The resources of a Pod during an in-place resize. Its containers then have three sizes: the one that the
+ * spec requests, the one that the node has allocated (allocatedResources in their statuses), and the one that
+ * they run with (resources in their statuses). Pure.
  */
 #ifndef KATENA_OBJECT_POD_SIZE_H
 #define KATENA_OBJECT_POD_SIZE_H

@@ -1,4 +1,4 @@
-/* Texts in error messages, quoted as Go's %q does, so that messages read as those of Kubernetes. Pure. */
+/* Quotes strings as Go's %q does, so that error messages match those of Kubernetes. Pure. */
 #ifndef KATENA_OBJECT_QUOTE_H
 #define KATENA_OBJECT_QUOTE_H
 

@@ -1,4 +1,4 @@
-/* See registry.h: the set that is compiled into the program. */
+/* See registry.h: the kind set that is compiled into the binary. */
 #include "object/registry.h"
 
 #include "object/kind_set.h"

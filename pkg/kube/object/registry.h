@@ -1,8 +1,7 @@
 /*
- * The built-in kinds, from api/: constants, which live as long as the program. Here the program finds what it
- * knows by name, such as ("", "v1", "pods"). What a client, an object or the chain names may be of a kind
- * that is not built in: that is looked up in the set of kinds of the request or the work at hand
- * (kind_set.h).
+ * The registry of built-in kinds, generated from api/: constants that live as long as the process. Code uses
+ * it for kinds that it knows by name, such as ("", "v1", "pods"). A kind named by a client, an object or the
+ * chain may not be built in: look that up in the kind set of the current request or work (kind_set.h).
  */
 #ifndef KATENA_OBJECT_REGISTRY_H
 #define KATENA_OBJECT_REGISTRY_H

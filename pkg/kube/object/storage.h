@@ -1,6 +1,6 @@
 /*
- * PersistentVolumes, the claims to them, and their classes: what their annotations are called, and which
- * volume a claim may have. Pure; strings are borrowed from the objects.
+ * Helpers for PersistentVolumes, PersistentVolumeClaims and their classes: the names of their annotations,
+ * and which volume a claim may bind to. Pure; strings are borrowed from the objects.
  */
 #ifndef KATENA_OBJECT_STORAGE_H
 #define KATENA_OBJECT_STORAGE_H

@@ -1,11 +1,11 @@
 /*
- * What the threads of a process were working on when it died. For quarantine.c.
+ * The crash record: what the threads of a process were working on when it died. For quarantine.c.
  *
- * The record is a mapped file on a tmpfs (file_run_dir): it outlives the process and not the boot, and costs
- * no write to a disk. An orderly end removes it. A process that finds one tracks its work for ten minutes. If
- * it dies, too, the next one looks for a suspect: the work that had taken the most memory, if that was much,
- * or else the work of the thread that crashed. Being at work when a SIGKILL comes is no evidence. The second
- * death with the same suspect convicts it.
+ * The record is a mapped file on a tmpfs (file_run_dir): it survives the process but not a reboot, and costs
+ * no disk write. A clean exit removes it. A process that finds one tracks its work for ten minutes. If it
+ * dies, too, the next one looks for a suspect: the work that had taken the most memory, if that was much, or
+ * else the work of the thread that crashed. Merely being in progress at a SIGKILL makes no work a suspect. A
+ * second crash with the same suspect confirms it as the cause.
  */
 #ifndef KATENA_QUARANTINE_CRASH_RECORD_H
 #define KATENA_QUARANTINE_CRASH_RECORD_H

@@ -1,14 +1,14 @@
 /*
- * Quarantine: an object at which this node keeps dying is skipped by the component that died, until the
- * object is changed or deleted (docs/reference/object-limits.md). Components bracket their work on it:
+ * Quarantine: an object that repeatedly crashes this node is skipped by the component that crashed, until the
+ * object is changed or deleted (docs/reference/object-limits.md). Components wrap their work on an object:
  *
  *     quarantine_auto struct quarantine_mark mark = quarantine_begin(&(struct quarantine_work){…});
  *     if (mark.refused)
  *         return;
  *
- * On a node that has not died lately and has nothing in quarantine, that is two atomic loads.
+ * On a node that has not crashed recently and has nothing in quarantine, that costs two atomic loads.
  *
- * The state is that of the process. Without quarantine_open nothing is recorded or refused. Any thread.
+ * The state is global to the process. Without quarantine_open nothing is recorded or refused. Any thread.
  */
 #ifndef KATENA_QUARANTINE_H
 #define KATENA_QUARANTINE_H

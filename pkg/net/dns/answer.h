@@ -1,4 +1,4 @@
-/* Answers from the names of the cluster. Pure. */
+/* Answers DNS queries from the cluster's own names. Pure. */
 #ifndef KATENA_DNS_ANSWER_H
 #define KATENA_DNS_ANSWER_H
 

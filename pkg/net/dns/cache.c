@@ -1,4 +1,4 @@
-/* See cache.h. Answers are kept as bytes, which take a tenth of what libldns makes of them. */
+/* See cache.h. Answers are stored as bytes, which take a tenth of the memory of libldns' parsed form. */
 #include "dns/cache.h"
 
 #include "base/buf.h"

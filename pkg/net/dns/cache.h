@@ -1,7 +1,7 @@
 /*
- * What other servers have answered, for as long as its TTLs allow, and half a minute at most: a host's
- * servers may know other names when its network changes. There is one place for each question, which a later
- * one may take, so it does not grow. Pure.
+ * The cache of upstream DNS answers. They are kept as long as their TTLs allow, and half a minute at most: a
+ * host's servers may know other names when its network changes. Each query maps to one entry, which a later
+ * query may overwrite, so the cache does not grow. Pure.
  */
 #ifndef KATENA_DNS_CACHE_H
 #define KATENA_DNS_CACHE_H

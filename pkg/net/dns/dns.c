@@ -1,4 +1,4 @@
-/* See dns.h. Callbacks of the watches keep the zone under the lock; the thread reads it under the lock. */
+/* See dns.h. Watch callbacks update the zone under the lock; the DNS thread reads it under the lock. */
 #include "dns/dns_internal.h"
 
 #include "base/fnv.h"

@@ -1,11 +1,11 @@
 /*
- * The cluster's DNS: every node answers the pods on it, from its own state, so names of the cluster are there
- * while every link is down. Names of the world are asked for at the host's own servers (upstream.h).
+ * The cluster DNS server: every node answers its own pods from its own state, so cluster names resolve even
+ * while every link is down. External names are forwarded to the host's own servers (upstream.h).
  *
- * Watches of Services, EndpointSlices and pods keep the cluster's names (zone.h). An own thread serves UDP
- * and TCP on a port of its own; the service proxy's rules lead there what is sent to port 53 of the cluster's
- * DNS address, as long as the Service with that address has no endpoints, and keep everybody else away. So
- * nothing else on the host is in its way, and it leaves nothing behind.
+ * Watches of Services, EndpointSlices and pods maintain the cluster's names (zone.h). A dedicated thread
+ * serves UDP and TCP on a port of its own. The service proxy's rules redirect port 53 of the cluster's DNS
+ * address to it, as long as the Service with that address has no endpoints, and block all other access. So it
+ * conflicts with nothing else on the host, and leaves nothing behind.
  */
 #ifndef KATENA_DNS_DNS_H
 #define KATENA_DNS_DNS_H

@@ -1,5 +1,7 @@
-/* Questions over UDP. An answer leaves from the address that the question came to, which the kernel then
- * turns back into the one that the client has asked. */
+/*
+ * DNS queries over UDP. An answer is sent from the address at which the query arrived, which the kernel then
+ * translates back to the one that the client used.
+ */
 #include "dns/dns_internal.h"
 
 #include <string.h>

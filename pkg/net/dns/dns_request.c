@@ -1,4 +1,4 @@
-/* One question of a client, from its bytes to the answer's: see dns_internal.h. */
+/* Handles one DNS query, from the client's bytes to those of the answer; see dns_internal.h. */
 #include "dns/dns_internal.h"
 
 #include "base/mem.h"

@@ -1,5 +1,7 @@
-/* Questions over TCP: each message has its length in front. A client may send several before it gets answers,
- * which come in any order (RFC 7766). */
+/*
+ * DNS queries over TCP: each message has a length prefix. A client may pipeline several queries, whose
+ * answers come in any order (RFC 7766).
+ */
 #include "dns/dns_internal.h"
 
 #include "base/clock.h"

@@ -1,4 +1,4 @@
-/* See loop.h. There are some hundred sources at most, so the next moment is looked for among all of them. */
+/* See loop.h. There are a few hundred sources at most, so a linear scan finds the next deadline. */
 #include "dns/loop.h"
 
 #include "base/clock.h"

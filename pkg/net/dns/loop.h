@@ -1,7 +1,7 @@
 /*
- * The event loop of the DNS thread: sockets that can be read or written, and moments that pass. Everything
- * but loop_end is for one thread, its owner: the one that sets it up releases it, and so does loop_run as it
- * returns. A callback may remove any source, its own too.
+ * The event loop of the DNS thread: readable or writable sockets, and timers. Everything but loop_end is for
+ * one thread, the loop's owner: the thread that sets it up releases ownership, and so does loop_run when it
+ * returns. A callback may remove any source, including its own.
  */
 #ifndef KATENA_DNS_LOOP_H
 #define KATENA_DNS_LOOP_H

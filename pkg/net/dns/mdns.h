@@ -1,8 +1,9 @@
 /*
- * NODE.local: the node tells its address to who asks for that name on one of its links (RFC 6762). It does
- * not contend for the name, and says only what an avahi of the same host says, so that the two get along.
+ * The multicast DNS (mDNS, RFC 6762) responder for NODE.local: it answers queries for that name on the node's
+ * links with the node's address. It does not contend for the name, and answers only what an avahi on the same
+ * host would, so that the two do not conflict.
  *
- * It has no thread: the owner waits for its descriptor.
+ * It has no thread: the owner waits on its file descriptor.
  */
 #ifndef KATENA_DNS_MDNS_H
 #define KATENA_DNS_MDNS_H

@@ -1,6 +1,4 @@
-/*
- * DNS messages, on top of libldns: replies to questions, and their bytes within a limit. Pure.
- */
+/* DNS messages, on top of libldns: builds replies to queries, and encodes them within a size limit. Pure. */
 #ifndef KATENA_DNS_MESSAGE_H
 #define KATENA_DNS_MESSAGE_H
 

@@ -1,5 +1,5 @@
 /*
- * Names as this component keeps them: text in small letters without the dot at the end, "web.default.svc.…".
+ * DNS names as this component stores them: lowercase text without the trailing dot, "web.default.svc.…".
  * Pure.
  */
 #ifndef KATENA_DNS_NAME_H

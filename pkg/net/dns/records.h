@@ -1,6 +1,6 @@
 /*
- * The records that follow from one object of the API, by the DNS specification of Kubernetes (schema version
- * 1.1.0): {name: [record]}, the caller's. A name with an empty list is there, but has nothing of its own.
+ * The DNS records of one API object, by the DNS specification of Kubernetes (schema version 1.1.0): {name:
+ * [record]}, owned by the caller. A name with an empty list exists, but has no records of its own.
  *
  * Records are text as in a zone file, without owner and TTL: "A 10.43.0.1", "SRV 0 100 80 web.default.svc.…".
  * Pure.

@@ -1,6 +1,7 @@
 /*
- * Resolvers as a resolv.conf describes them: an object with the arrays "servers", "searches" and "options",
- * whose members are texts. The kubelet makes those of pods; the cluster's DNS asks the servers of the host's.
+ * Resolver configuration (resolv.conf) as an object with the string arrays "servers", "searches" and
+ * "options". The kubelet builds that of each pod; the cluster DNS forwards to the servers in that of the
+ * host.
  */
 #ifndef KATENA_DNS_RESOLVER_H
 #define KATENA_DNS_RESOLVER_H

@@ -1,5 +1,7 @@
-/* See upstream.h. Each try has a socket of its own, whose port and id nobody can guess, and which tells
- * at once when nobody listens there. */
+/*
+ * See upstream.h. Each attempt has its own socket, with an unpredictable port and query ID. The socket
+ * reports at once when nothing listens at the server's address.
+ */
 #include "dns/upstream.h"
 
 #include "base/buf.h"

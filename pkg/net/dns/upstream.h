@@ -1,10 +1,10 @@
 /*
- * Asks the host's own servers for what the cluster does not know. They are read from the host's files again
- * when they may have changed. A server that does not answer, or refuses, is followed by the next one, though
- * its late answer still counts, and the one that answered last is asked first. What does not fit into a
- * datagram is asked for once more over TCP. Answers are kept for a while (cache.h).
+ * DNS forwarding: asks the host's own servers for names that the cluster does not know. The server list is
+ * reread from the host's files when it may have changed. If a server does not answer, or refuses, the next
+ * one is tried, though a late answer still counts, and the one that answered last is asked first. A query
+ * whose answer does not fit into a datagram is repeated over TCP. Answers are cached (cache.h).
  *
- * All of it is for the thread of the loop.
+ * Threads: only the thread of the event loop.
  */
 #ifndef KATENA_DNS_UPSTREAM_H
 #define KATENA_DNS_UPSTREAM_H

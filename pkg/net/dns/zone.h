@@ -1,6 +1,6 @@
 /*
- * The names of the cluster: the records of all objects (records.h) by their names. A change of an object
- * replaces its own records, and nothing else is computed anew. Pure; the owner brings the lock.
+ * The cluster's DNS zone: the records of all objects (records.h), indexed by name. A change of an object
+ * replaces its own records, and nothing else is recomputed. Pure; the owner does the locking.
  */
 #ifndef KATENA_DNS_ZONE_H
 #define KATENA_DNS_ZONE_H

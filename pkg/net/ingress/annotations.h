@@ -1,4 +1,4 @@
-/* What annotations ask of the ingress, in the words of katena and of other controllers. Pure. */
+/* Interprets the annotations of an Ingress, both katena's and those of other ingress controllers. Pure. */
 #ifndef KATENA_INGRESS_ANNOTATIONS_H
 #define KATENA_INGRESS_ANNOTATIONS_H
 

@@ -1,7 +1,6 @@
 /*
- * See certificate.h. One certificate that haproxy refuses would hold back the changes of all Ingresses. So
- * each is tried here with the library that haproxy uses, and written anew without whatever else stood in the
- * text.
+ * See certificate.h. One certificate that haproxy refuses would block the changes of all Ingresses. So each
+ * is tested here with the library that haproxy uses, and re-encoded without any other content of the text.
  */
 #include "ingress/certificate.h"
 

@@ -1,4 +1,4 @@
-/* Certificates as haproxy takes them: the key and the chain in one PEM text, which the caller frees. */
+/* TLS certificates in haproxy's format: the key and the chain in one PEM text, which the caller frees. */
 #ifndef KATENA_INGRESS_CERTIFICATE_H
 #define KATENA_INGRESS_CERTIFICATE_H
 

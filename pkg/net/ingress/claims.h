@@ -1,6 +1,7 @@
 /*
- * Which Ingress has a host, a certificate or a path. The claims of a plan are recorded in a ConfigMap, and
- * bind the next plan of every node: nothing in an Ingress or a Secret tells since when it names a host. Pure.
+ * Records which Ingress owns a host, a certificate or a path. The claims of a plan are stored in a ConfigMap,
+ * and bind the next plan of every node, because neither an Ingress nor a Secret shows since when it has named
+ * a host. Pure.
  */
 #ifndef KATENA_INGRESS_CLAIMS_H
 #define KATENA_INGRESS_CLAIMS_H

@@ -1,4 +1,6 @@
-/* See haproxy.h. There is no master process: it would take as much memory again, to do what is done here. */
+/*
+ * See haproxy.h. There is no master process: it would double the memory use, only to do what this file does.
+ */
 #include "ingress/haproxy.h"
 
 #include "base/clock.h"

@@ -1,6 +1,6 @@
 /*
- * The haproxy of a node: a daemon with its files in `dir`. Nothing is remembered of it. It is asked what it
- * runs with, so one that an earlier katena has started is as good as any. One thread at a time.
+ * Manages a node's haproxy, a daemon with its files in `dir`. No state is kept about it: it is asked which
+ * configuration it runs, so one that an earlier katena process started is adopted. One thread at a time.
  */
 #ifndef KATENA_INGRESS_HAPROXY_H
 #define KATENA_INGRESS_HAPROXY_H

@@ -1,6 +1,6 @@
 /*
- * See haproxy_config.h. Hosts and paths go to a map and never into the configuration, which has of users'
- * texts only names of Services and addresses.
+ * See haproxy_config.h. Hosts and paths go into a map and never into the configuration, where the only user
+ * input is Service names and addresses.
  */
 #include "ingress/haproxy_config.h"
 

@@ -1,4 +1,7 @@
-/* A plan in haproxy's words. Pure. Paths are relative to the directory in which it is started. */
+/*
+ * Renders a plan as haproxy configuration. Pure. Paths are relative to the directory in which haproxy is
+ * started.
+ */
 #ifndef KATENA_INGRESS_HAPROXY_CONFIG_H
 #define KATENA_INGRESS_HAPROXY_CONFIG_H
 

@@ -1,8 +1,8 @@
 /*
- * See haproxy_routing.h. A request goes by the normal form of its path (path.h). A pod may fold the path
- * further, and so serve what another route stands for. So the folded form is looked up, too, and the request
- * is refused when that leads to another route. Routes are compared by a number, which those with the same
- * folded form share.
+ * See haproxy_routing.h. A request is routed by the normal form of its path (path.h). A pod may fold the path
+ * further, and so serve content that belongs to another route. So the folded form is looked up, too, and the
+ * request is refused when that leads to another route. Routes are compared by a number, which those with the
+ * same folded form share.
  *
  *   routes.map   route          BACKEND:NUMBER
  *   folded.map   folded route   guarded:NUMBER or open:NUMBER

@@ -1,7 +1,7 @@
 /*
- * See ingress.h. Each node notes on its Node on which ports it carries Ingresses. Their status follows from
- * the Nodes alone, so it is the same whoever writes it: the first of those nodes does, or all while there is
- * none. That node also writes the record of claims.
+ * See ingress.h. Each node records on its Node the ports on which it serves Ingresses. Their status follows
+ * from the Nodes alone, so it is the same whoever writes it: the first of those nodes does, or all nodes
+ * while none serves Ingresses. That node also writes the record of claims.
  */
 #include "ingress/ingress.h"
 

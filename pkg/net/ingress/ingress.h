@@ -1,10 +1,11 @@
 /*
- * Ingresses, carried on ports 80 and 443 of this node by haproxy: docs/networking/ingress.md.
+ * The ingress controller: haproxy serves Ingresses on this node's ports 80 and 443
+ * (docs/networking/ingress.md).
  *
  *   watches ─► mirror ─► plan ─► haproxy_config ─► haproxy
  *                          └───► the Node's annotation, the Ingresses' status, the record of claims, Events
  *
- * haproxy runs only while there is an Ingress for it, and like the pods it outlives katena.
+ * haproxy runs only while there is an Ingress for it, and like the pods it outlives the katena process.
  */
 #ifndef KATENA_INGRESS_INGRESS_H
 #define KATENA_INGRESS_INGRESS_H

@@ -1,5 +1,4 @@
-/* See mirror.h. Of Secrets only the metadata is watched: those that are needed are read, once for a version.
- */
+/* See mirror.h. Only the metadata of Secrets is watched: those that are needed are read once per version. */
 #include "ingress/mirror.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * The objects that a plan is made of, kept by watches. Ingresses and their classes are always watched; all
- * else only while it is asked for, so a cluster without Ingresses pays nothing for it. For the worker's
+ * The watch cache of the objects that a plan is built from. Ingresses and IngressClasses are always watched;
+ * other kinds only on demand, so they cost nothing in a cluster without Ingresses. Only for the worker
  * thread.
  */
 #ifndef KATENA_INGRESS_MIRROR_H

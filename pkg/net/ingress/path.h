@@ -1,11 +1,12 @@
 /*
- * The forms in which paths are compared. Pure. haproxy_routing.c has haproxy compute them for a request.
+ * URL path normalization, for comparing paths. Pure. haproxy_routing.c has haproxy do the same for a request.
  *
- * The normal form is what RFC 3986 makes equal: decoded, without "." and empty segments, and encoded again,
- * all but letters, digits, "/" and "-._~". An encoded slash is no separator; it is written like a backslash.
+ * The normal form unifies what RFC 3986 treats as equal: the path is decoded, stripped of "." and empty
+ * segments, and encoded again, except for letters, digits, "/" and "-._~". An encoded slash is not a
+ * separator; it is written like a backslash.
  *
- * The folded form is what some servers make equal besides: encoded slashes and backslashes separate segments,
- * and neither parameters (";a=b") nor the case count.
+ * The folded form also unifies what some servers treat as equal: encoded slashes and backslashes separate
+ * segments, and parameters (";a=b") and case are ignored.
  */
 #ifndef KATENA_INGRESS_PATH_H
 #define KATENA_INGRESS_PATH_H

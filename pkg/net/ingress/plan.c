@@ -1,9 +1,10 @@
 /*
- * See plan.h. Ingresses are taken from the oldest on, and what one has is not given to a later one. What the
- * record gives to a namespace is kept for it; if it turns out not to want that, the plan is made again.
+ * See plan.h. Ingresses are processed oldest first, and what one owns is not given to a later one. What the
+ * record of claims gives to a namespace is reserved for it; if it turns out not to use that, the plan is
+ * rebuilt.
  *
- * A namespace has a limit for the memory that its Ingresses take. When all namespaces together take too much,
- * that limit is halved and the plan is made again, so those that take most lose first.
+ * Each namespace has a limit for the memory that its Ingresses take. When all namespaces together take too
+ * much, that limit is halved and the plan is rebuilt, so the largest consumers lose Ingresses first.
  */
 #include "ingress/plan_internal.h"
 

@@ -1,4 +1,4 @@
-/* What Ingresses come to: routes, backends, certificates, addresses. Pure. */
+/* The ingress planner: computes routes, backends, certificates and addresses from Ingresses. Pure. */
 #ifndef KATENA_INGRESS_PLAN_H
 #define KATENA_INGRESS_PLAN_H
 

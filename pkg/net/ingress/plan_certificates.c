@@ -1,4 +1,6 @@
-/* The certificates of a plan. A Secret is there once, and a host has one certificate. See plan_internal.h. */
+/*
+ * The certificates of a plan. Each Secret appears once, and a host has one certificate. See plan_internal.h.
+ */
 #include "ingress/plan_internal.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * Which namespace has a host, a certificate or a path: the one that the record names, else that of the first
- * Ingress to ask. See plan_internal.h.
+ * Decides which namespace owns a host, a certificate or a path: the one in the record of claims, or else that
+ * of the first Ingress to ask for it. See plan_internal.h.
  */
 #include "ingress/plan_internal.h"
 

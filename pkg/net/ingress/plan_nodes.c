@@ -1,4 +1,4 @@
-/* Where Ingresses are reached: see plan.h. */
+/* The nodes and addresses at which Ingresses are reachable; see plan.h. */
 #include "ingress/plan.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* See conntrack.h. Over netlink; each entry has the tuple of its first packet and that of the answers. */
+/* See conntrack.h. Uses netlink; each entry has the tuple of its first packet and that of the replies. */
 #include "proxy/conntrack.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* The edge to the kernel's connection tracking. Needs CAP_NET_ADMIN; any thread. */
+/* The interface to the kernel's connection tracking (conntrack). Needs CAP_NET_ADMIN; any thread. */
 #ifndef KATENA_PROXY_CONNTRACK_H
 #define KATENA_PROXY_CONNTRACK_H
 

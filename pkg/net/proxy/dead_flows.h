@@ -1,12 +1,12 @@
 /*
- * Ends the TCP connections through Services whose endpoints have gone silent. Nothing else would: a client
- * that writes retransmits for a quarter of an hour, and one that only reads waits for ever.
+ * Resets TCP connections through Services whose endpoints have stopped responding. Nothing else would end
+ * them: a client that writes retransmits for a quarter of an hour, and one that only reads waits forever.
  *
- * A connection to the Service `kubernetes` is reset when the endpoint's node is no live member, and has
+ * A connection to the Service `kubernetes` is reset when the endpoint's node is not a live member, and has
  * either left the endpoints or does not answer. One to any other Service is reset when the endpoint has left
  * the Service and its host does not answer (probes.h).
  *
- * Nothing is remembered of a flow: all follows from the kernel's list and the model, so a restart loses
+ * No state is kept per flow: everything follows from the conntrack table and the model, so a restart loses
  * nothing. One thread.
  */
 #ifndef KATENA_PROXY_DEAD_FLOWS_H

@@ -1,4 +1,4 @@
-/* The firewalls that are made of nftables; see firewall.h. */
+/* Host firewalls that use nftables; see firewall.h. */
 #include "proxy/firewall.h"
 
 #include "base/buf.h"

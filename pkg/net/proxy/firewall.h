@@ -1,14 +1,14 @@
 /*
- * The host's own firewall. A packet passes only when each table lets it: what the node's table accepts can
- * still be refused by Docker's rules, ufw's, or those of a file for nftables. So the node looks for where
- * they refuse everything that is left (a policy, or a rule without a condition), and puts two chains of its
- * own right before that:
+ * Lets pod traffic through the host's own firewall. A packet passes only if every table accepts it: what the
+ * node's table accepts can still be refused by the rules of Docker, ufw or an nftables configuration file. So
+ * the node finds their catch-all deny (a policy, or a rule without a condition), and inserts two chains of
+ * its own right before it:
  *
  *     katena-HASH       forward: accepts what comes from pods, or goes to them
  *     katena-HASH-in    input: accepts what pods send to this node's API and DNS
  *
- * Whatever the firewall refuses by a condition before, it goes on refusing. Both kinds of tables are known,
- * nftables (with those of iptables-nft) and the older ip_tables (iptables-legacy).
+ * Whatever an earlier, conditional rule refuses is still refused. Both kinds of tables are supported:
+ * nftables (including those of iptables-nft) and the older ip_tables (iptables-legacy).
  */
 #ifndef KATENA_PROXY_FIREWALL_H
 #define KATENA_PROXY_FIREWALL_H

@@ -1,4 +1,4 @@
-/* Where a firewall refuses what is left; see firewall.h. */
+/* Finds a firewall's catch-all deny rules and policies; see firewall.h. */
 #include "proxy/firewall.h"
 
 #include "codec/json.h"

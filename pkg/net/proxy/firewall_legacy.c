@@ -1,5 +1,7 @@
-/* Firewalls of the kernel's older ip_tables, which nftables does not show; see firewall.h. Their rules are
- * read and changed by the programs of iptables. */
+/*
+ * Host firewalls that use the kernel's older ip_tables, which nftables does not show; see firewall.h. Their
+ * rules are read and changed with the iptables commands.
+ */
 #include "proxy/firewall.h"
 
 #include "base/buf.h"

@@ -1,8 +1,9 @@
 /*
- * The kernel translates a flow as it did its first packet. A TCP client notices when that leads nowhere; one
- * that sends datagrams from the same port again and again does not, and would send them nowhere for ever: to
- * an endpoint that is gone, or, when it began before there was a service, to an address that nobody has. So
- * the flows to services that lead to none of their endpoints are forgotten, and the next datagram finds one.
+ * Cleanup of stale conntrack entries. The kernel translates a whole flow as it did its first packet. A TCP
+ * client notices when that destination is dead; one that keeps sending datagrams from the same port does not,
+ * and they would be lost forever: sent to an endpoint that is gone or, if the flow began before the Service
+ * existed, to an address that nobody has. So flows to Services that lead to none of their endpoints are
+ * deleted, and the next datagram gets a current endpoint.
  */
 #ifndef KATENA_PROXY_FLOWS_H
 #define KATENA_PROXY_FLOWS_H

@@ -1,7 +1,7 @@
 /*
- * Where load balancers in front of the cluster ask whether this node has endpoints of a Service
- * (healthCheckNodePort): any request gets 200 when it has, else 503. One thread calls these; each port is
- * served by one of its own.
+ * The healthCheckNodePort server, where external load balancers ask whether this node has endpoints of a
+ * Service: any request gets 200 if it has, else 503. One thread calls these functions; each port is served by
+ * its own thread.
  */
 #ifndef KATENA_PROXY_HEALTH_H
 #define KATENA_PROXY_HEALTH_H

@@ -1,15 +1,16 @@
 /*
- * How an endpoint at a node's own address, as that of a pod with hostNetwork, sees the address of a client
- * who has asked a neighbour. It is as in ruleset_return.c, but that the answers come from sockets of node B:
+ * Source IP preservation for an endpoint at a node's own address, such as a pod with hostNetwork, when the
+ * client has connected to another node on the same subnet. It works as in ruleset_return.c, except that the
+ * replies come from sockets of node B:
  *
- *     returns     leads what comes for such an endpoint to hosts_in, which notes A's number
- *     hosts_out   marks the answers, which has the kernel route them anew: to A
+ *     returns     sends packets for such an endpoint to hosts_in, which records A's number
+ *     hosts_out   marks the replies, which makes the kernel reroute them to A
  *
- * A socket has looked for a route before that, and would give up without one. So the endpoints' ports have
- * A's table as a last resort.
+ * A socket looks up a route before that, and would fail without one. So the endpoints' ports use A's routing
+ * table as a last resort.
  *
- * Only for Services that ask (docs/networking/services.md says why), and not through the tunnel, which
- * carries nothing for a node's own address. Pure; ways are those of routes_ways_back.
+ * Only for Services that opt in (docs/networking/services.md says why), and not through the tunnel, which
+ * carries nothing for a node's own address. Pure; `ways` are the return paths of routes_ways_back.
  */
 #ifndef KATENA_PROXY_HOST_ENDPOINTS_H
 #define KATENA_PROXY_HOST_ENDPOINTS_H

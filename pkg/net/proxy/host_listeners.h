@@ -1,4 +1,4 @@
-/* The ports at which programs of this host listen. An edge facility; any thread. */
+/* Finds the ports on which processes of this host listen. Not pure: it asks the host. Any thread. */
 #ifndef KATENA_PROXY_HOST_LISTENERS_H
 #define KATENA_PROXY_HOST_LISTENERS_H
 

@@ -1,4 +1,6 @@
-/* What the proxy needs of the host's kernel beside rules and routes. What is not allowed here stays as it is.
+/*
+ * The host's kernel settings (sysctls) and interface data that the proxy needs besides rules and routes. A
+ * setting that the process is not allowed to change stays as it is.
  */
 #ifndef KATENA_PROXY_HOST_SETTINGS_H
 #define KATENA_PROXY_HOST_SETTINGS_H

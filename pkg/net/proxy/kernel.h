@@ -1,6 +1,7 @@
 /*
- * All that the proxy's thread does to the host: rules, routes, ports for health checks, and the way through
- * the host's firewall. What fails is told once, in the log and by an event about the Node. One thread.
+ * Applies all of the proxy thread's changes to the host: rules, routes, health check ports, and the
+ * exceptions in the host's firewall. A failure is reported once, in the log and as an Event on the Node. One
+ * thread.
  */
 #ifndef KATENA_PROXY_KERNEL_H
 #define KATENA_PROXY_KERNEL_H

@@ -1,12 +1,12 @@
 /*
- * Guests: pods that have taken their address along to another node (docs/workloads/live-migration.md). IPv4.
- * Pure.
+ * Migrated pod IPs: routing for pods (`guests`) that have kept their address in a live migration to another
+ * node (docs/workloads/live-migration.md). IPv4 only. Pure.
  *
- * An address is routed to a pod's node only while the node of whose network it is lends it to that very pod,
- * so a pod's status alone draws no traffic.
+ * An address is routed to a pod's node only while the node whose pod CIDR contains it grants it to exactly
+ * that pod, so a pod's status alone attracts no traffic.
  *
- * A guest's answers always find their way back (ruleset_return.c), for it may have come with connections that
- * have their client's address. New ones keep that only where their Service asks.
+ * A migrated pod's replies always use the return path (ruleset_return.c), because it may have brought
+ * connections that preserve the client's source IP. New ones preserve it only if their Service asks for that.
  */
 #ifndef KATENA_PROXY_MIGRATED_IPS_H
 #define KATENA_PROXY_MIGRATED_IPS_H

@@ -1,7 +1,7 @@
 /*
- * What the proxy knows: the objects of the API, cut down to what rules and routes are made of. Only what is
- * an address or a port for certain gets in, in one spelling, whatever an object says. Pure; the owner brings
- * the lock.
+ * The proxy's model of the cluster: API objects, reduced to what rules and routes are built from. Only valid
+ * addresses and ports are taken in, in one canonical spelling, whatever an object contains. Pure; the owner
+ * does the locking.
  *
  * A PAIR is [IPv4, IPv6], with null for what is missing.
  */

@@ -1,5 +1,4 @@
-/* See nft.h. A context is made for each run and freed: runs are rare, and it would keep memory for nothing.
- */
+/* See nft.h. Each run creates and frees a context: runs are rare, and keeping one would waste memory. */
 #include "proxy/nft.h"
 
 #include <arpa/inet.h>

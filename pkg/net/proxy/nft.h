@@ -1,4 +1,4 @@
-/* The edge to the kernel's nftables, through libnftables. */
+/* The interface to the kernel's nftables, through libnftables. */
 #ifndef KATENA_PROXY_NFT_H
 #define KATENA_PROXY_NFT_H
 

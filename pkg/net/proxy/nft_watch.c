@@ -1,4 +1,4 @@
-/* Waits for what the kernel tells of each change of nftables; see nft.h. */
+/* Waits for the kernel's notifications of nftables changes; see nft.h. */
 #include "proxy/nft.h"
 
 #include "base/mem.h"

@@ -1,8 +1,8 @@
 /*
- * The bound on what NetworkPolicies put into a node's kernel, for one direction and family. Pure.
+ * The limit on what NetworkPolicies put into a node's kernel, for one direction and IP family. Pure.
  *
- * Costs count in addresses of a set; a rule is worth many. A namespace gets only a part of the room, and
- * small policies are served first, so that a huge one harms only the pods that it selects.
+ * The unit of cost is one address in a set; a rule costs many. A namespace gets only a part of the capacity,
+ * and small policies are admitted first, so that a huge one harms only the pods that it selects.
  */
 #ifndef KATENA_PROXY_POLICY_LIMIT_H
 #define KATENA_PROXY_POLICY_LIMIT_H

@@ -1,7 +1,7 @@
 /*
- * Finds out whether hosts still answer, without blocking. A probe opens TCP connections to a host's targets,
- * one after the other; that one is accepted or refused is an answer. It asks the host's kernel, so it does
- * not matter whether katena runs there. One thread, which brings the monotonic time.
+ * Non-blocking TCP probes of whether hosts still answer. A probe connects to a host's targets, one after the
+ * other; both an accepted and a refused connection count as an answer. The host's kernel responds, so it does
+ * not matter whether katena runs there. One thread, which passes in the monotonic time.
  */
 #ifndef KATENA_PROXY_PROBES_H
 #define KATENA_PROXY_PROBES_H

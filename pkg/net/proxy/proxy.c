@@ -1,4 +1,7 @@
-/* See proxy.h. Callbacks keep the model under the lock; the thread plans under it and acts without. */
+/*
+ * See proxy.h. Watch callbacks update the model under the lock; the proxy thread plans under the lock, and
+ * applies the plan without it.
+ */
 #include "proxy/proxy.h"
 
 #include "base/clock.h"

@@ -1,13 +1,13 @@
 /*
- * The node's part of the cluster's network: makes the addresses of Services reach their endpoints, enforces
- * NetworkPolicies, and keeps the routes to the pods of other nodes. Packets pass this process only on their
- * way to a node that is no neighbour (tun.h): all else is rules and routes in the kernel. Its tables have a
- * name of their own for each node of a host: `ip` and `ip6 katena-<hash of the data directory>`.
+ * The service proxy, the node's part of the cluster network: forwards the addresses of Services to their
+ * endpoints, enforces NetworkPolicies, and maintains the routes to the pods of other nodes. Packets pass
+ * through this process only on their way to a node outside this subnet (tun.h): all else is rules and routes
+ * in the kernel. Each node of a host has its own tables: `ip` and `ip6 katena-<hash of the data directory>`.
  *
- * Watches keep a compact model (model.h), of which pure functions make rules (ruleset.h) and routes
- * (routes.h). An own thread sends the differences to the kernel, a few milliseconds after a change, so that a
- * burst becomes one. When somebody changes the firewall, it looks whether the tables are still there, and
- * whether the rest of the firewall lets pods through (firewall.h).
+ * Watches maintain a compact model (model.h), from which pure functions build rules (ruleset.h) and routes
+ * (routes.h). A dedicated thread sends the differences to the kernel, a few milliseconds after a change, so
+ * that a burst becomes one update. When somebody changes the firewall, it checks whether the tables still
+ * exist, and whether the rest of the firewall lets pods through (firewall.h).
  */
 #ifndef KATENA_PROXY_PROXY_H
 #define KATENA_PROXY_PROXY_H

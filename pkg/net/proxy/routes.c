@@ -1,5 +1,7 @@
-/* Routes and rules in the kernel, over rtnetlink (RFC 3549); see routes.h. A rule's message begins as a
- * route's does. */
+/*
+ * Routes and routing rules in the kernel, over rtnetlink (RFC 3549); see routes.h. A rule's message begins
+ * with the same layout as a route's.
+ */
 #include "proxy/routes.h"
 
 #include "base/mem.h"

@@ -1,18 +1,19 @@
 /*
- * Routes to the pods of other nodes: one per node and family, its part of the cluster network by way of its
- * InternalIP. That takes no daemon, and asks that the nodes share a network; the route to one that is no
- * neighbour leads into the tunnel (tun.h). A node that runs on this host, too, needs none: its bridge is
- * here.
+ * Routes to the pods of other nodes: one per node and IP family, to its pod CIDR via its InternalIP. That
+ * needs no daemon, but requires that the nodes share a subnet; the route to a node outside it leads into the
+ * tunnel (tun.h). A node that also runs on this host needs no route: its bridge is local.
  *
- * While some Service takes clients from outside, each other node also has a way back
- * (ruleset_return.c): a routing table with one route, to that node, and a rule that sends there what this
- * node's pods answer with its mark. Endpoints in the host's network need more rules (host_endpoints.h).
+ * While some Service accepts external clients, each other node also has a return path (ruleset_return.c): a
+ * routing table with one route, to that node, and a rule that selects this table for the replies of this
+ * node's pods that carry that node's mark. Endpoints in the host's network need more rules
+ * (host_endpoints.h).
  *
- * The kernel wants a route before it asks the rules of Services. For a host without a default route there is
- * one to their network in the table that IPv4 looks at last. IPv6 has no such table, and gets it by a rule.
+ * The kernel needs a route before it applies the rules of Services. For a host without a default route, a
+ * route to the Service network is in the table that IPv4 consults last. IPv6 has no such table, and gets it
+ * by a rule.
  *
- * Routes and rules are known as ours by their protocol number, and by their metric or table, so those of
- * others, and of another node on this host, stay alone.
+ * Our routes and rules are recognized by their protocol number, and by their metric or table, so those of
+ * other software, and of another node on this host, are left alone.
  */
 #ifndef KATENA_PROXY_ROUTES_H
 #define KATENA_PROXY_ROUTES_H

@@ -1,4 +1,4 @@
-/* Which routes there are to be; see routes.h. */
+/* Computes the desired routes; see routes.h. */
 #include "proxy/routes.h"
 
 #include "base/mem.h"

@@ -1,6 +1,7 @@
 /*
- * The node's tables in the kernel. Keeps the part of each Service (ruleset.h), makes anew only those whose
- * objects have changed, and sends the kernel only what differs from what it has (table.h). One thread.
+ * Keeps the node's nftables tables in the kernel up to date. Caches the part of each Service (ruleset.h),
+ * rebuilds only those whose objects have changed, and sends the kernel only the differences (table.h). One
+ * thread.
  */
 #ifndef KATENA_PROXY_RULES_H
 #define KATENA_PROXY_RULES_H

@@ -1,14 +1,14 @@
 /*
- * What a table has whatever the objects say; see ruleset.h.
+ * The base chains that every table has, regardless of the API objects; see ruleset.h.
  *
- *     prerouting, output (nat)   the destination, looked up in maps, leads to a chain of a Service
- *     services (nat)             what is for the cluster's DNS, and for no endpoint, goes to this node's own
+ *     prerouting, output (nat)   looks up the destination in maps, which lead to a chain of a Service
+ *     services (nat)             redirects cluster DNS traffic that has no endpoint to this node's DNS server
  *     postrouting (nat)          masquerades what is marked, what a pod sends to itself, and what leaves the
  *                                cluster
- *     forward, output (filter)   refuses services that have no endpoint, and addresses of no service;
- *                                resets dead flows; fits the segments of TCP to the route
- *     input (filter)             refuses this host's ports of services that have no endpoint, and keeps
- * others away from loopback addresses (host_settings.h)
+ *     forward, output (filter)   rejects Services that have no endpoint, and addresses of no Service;
+ *                                resets dead flows; clamps the TCP MSS to the route's MTU
+ *     input (filter)             rejects this host's ports of Services that have no endpoint, and blocks
+ *                                outside access to loopback addresses (host_settings.h)
  */
 #include "proxy/ruleset.h"
 

@@ -1,10 +1,10 @@
 /*
- * The rules for a model, as parts of a table (table.h); each family has a table. Pure: equal models give
- * equal parts. Each function returns a new value.
+ * Builds the nftables rules for a model, as parts of a table (table.h); each IP family has a table. Pure:
+ * equal models give equal parts. Each function returns a new value.
  *
- *     ruleset.c           what is always there: the hooks, the maps that lead to services, masquerading, DNS
+ *     ruleset.c           what is always there: the hooks, the maps that lead to Services, masquerading, DNS
  *     ruleset_service.c   the chains and elements of one Service
- *     ruleset_return.c    the way back of connections that keep their client's address
+ *     ruleset_return.c    the return path of connections that preserve the client's source IP
  *     ruleset_policy.c    NetworkPolicies
  */
 #ifndef KATENA_PROXY_RULESET_H

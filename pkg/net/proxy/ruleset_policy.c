@@ -1,16 +1,16 @@
 /*
- * NetworkPolicies, for the pods of this node; see ruleset.h. Both directions have hooks of their own, so a
- * packet between two pods needs the consent of both. They come after the translation of Services' addresses.
+ * NetworkPolicy rules for the pods of this node; see ruleset.h. Egress and ingress have separate hooks, so a
+ * packet between two pods has to be allowed by both. The hooks run after the DNAT of Service addresses.
  *
  *     egress, ingress   the pod's address, looked up in a map, leads to its chain
- *     egress_host       the same for what pods send to their own node. What that sends to them always passes
- *     pod-HASH          asks each policy that selects the pod, and drops what none has accepted
- *     policy-HASH       for each rule: whether the other end is in the set peers-HASH, or in a block
- *     ports-HASH        accepts the rule's ports; those with names are in the set named-HASH, with addresses
+ *     egress_host       the same for what pods send to their own node. What the node sends them always passes
+ *     pod-HASH          tries each policy that selects the pod, and drops what none has accepted
+ *     policy-HASH       for each rule: whether the other end is in the set peers-HASH, or in an ipBlock
+ *     ports-HASH        accepts the rule's ports; named ports are in the set named-HASH, with addresses
  *
- * So a pod that comes or goes elsewhere changes only elements of sets. Where no pod of this node is selected,
- * there is no rule at all. A policy that finds no room (policy_limit.h) isolates its pods, and allows
- * nothing.
+ * So a pod that is added or removed on another node changes only set elements. If no pod of this node is
+ * selected, there is no rule at all. A policy that exceeds the limit (policy_limit.h) isolates its pods, and
+ * allows nothing.
  */
 #include "proxy/ruleset.h"
 

@@ -1,16 +1,17 @@
 /*
- * How a pod sees the address of a client outside, whichever node that has asked; see ruleset.h.
+ * Source IP preservation: the return path that lets a pod see an external client's address, whichever node
+ * the client has connected to; see ruleset.h.
  *
  *     client ──► node A ──► node B ──► pod      A changes only the destination
- *     client ◄── node A ◄── node B ◄── pod      so answers have to pass A, which changes it back
+ *     client ◄── node A ◄── node B ◄── pod      so replies have to pass A, which changes it back
  *
- * B tells that the packet came from A: by the Ethernet address if they are neighbours, else by the interface
- * that the tunnel has for A (tun.h). It notes A's number in the connection. Answers get the number as their
- * mark, for which there is a route to A (routes.h). Packets keep their size.
+ * B recognizes that the packet came from A by the Ethernet address if they are on the same subnet, else by
+ * the tunnel's interface for A (tun.h). It records A's number in the connection. Replies get the number as
+ * their mark, for which there is a route to A (routes.h). Packets keep their size.
  *
- *     keep       on A: no masquerading, where the pod's node is A itself or does B's part
+ *     keep       on A: no masquerading, if the pod's node is A itself or implements B's part
  *     returns    on B: leads to via-NUMBER, which sets the marks
- *                on A: what comes through the tunnel for a client has to be an answer
+ *                on A: what comes through the tunnel for a client has to be a reply
  */
 #include "proxy/ruleset.h"
 

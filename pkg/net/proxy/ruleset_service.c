@@ -1,14 +1,14 @@
 /*
- * The rules of one Service; see ruleset.h. Each of its ports has some of these:
+ * The rules of one Service; see ruleset.h. Each of its ports has some of these chains:
  *
  *     svc-HASH      marks what must come back through this host, and picks an endpoint
  *     own-HASH      the same with the endpoints of this node (internalTrafficPolicy: Local)
- *     ext-HASH      what comes from outside goes to this node's endpoints (externalTrafficPolicy: Local)
- *     lb-HASH       lets the load balancer's clients in, and no others
- *     port-HASH     has the clients of the node port keep their addresses (ruleset_return.c)
- *     ip-HASH       the same for those of external IPs
- *     sticky-HASH   an endpoint's chain, and the set in which the kernel remembers its clients
- *     api-HASH      notices that this node's API does not listen, and the set in which the kernel notes that
+ *     ext-HASH      sends external traffic to this node's endpoints (externalTrafficPolicy: Local)
+ *     lb-HASH       admits only the load balancer's allowed clients
+ *     port-HASH     preserves the source IP of the node port's clients (ruleset_return.c)
+ *     ip-HASH       the same for the clients of external IPs
+ *     sticky-HASH   session affinity: an endpoint's chain, and the set in which the kernel keeps its clients
+ *     api-HASH      detects that this node's API does not listen; also the set in which the kernel notes that
  */
 #include "proxy/ruleset.h"
 

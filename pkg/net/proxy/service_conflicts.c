@@ -1,4 +1,4 @@
-/* See service_conflicts.h. Destinations are spelled as nftables does: "192.0.2.1 . tcp . 80". */
+/* See service_conflicts.h. Destinations are written in nftables syntax: "192.0.2.1 . tcp . 80". */
 #include "proxy/service_conflicts.h"
 
 #include "base/ip_lenient.h"

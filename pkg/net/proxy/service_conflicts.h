@@ -1,12 +1,12 @@
 /*
- * Keeps Services from taking traffic that is not theirs. Rules come before sockets and apply on every node,
- * so an address and port that a tenant names would otherwise cut the nodes off from their clients and from
- * each other. Only the conflicting address or port is left out; the rest of the Service works. Pure.
+ * Keeps Services from hijacking traffic. Rules take precedence over sockets and apply on every node, so an
+ * address and port that a tenant names could otherwise disconnect the nodes from their clients and from each
+ * other. Only the conflicting address or port is left out; the rest of the Service works. Pure.
  *
  *     no Service gets       a port of katena at an address of any node; a loopback or link-local address; an
- *                           address of the pods' network; another Service's cluster IP
+ *                           address of the pod network; another Service's cluster IP
  *     no external IP gets   another Service's node port or load balancer port at an address of a node
- *     no node port gets     the loopback, where a program of this host listens at that port
+ *     no node port gets     the loopback address, if a process of this host listens on that port
  */
 #ifndef KATENA_PROXY_SERVICE_CONFLICTS_H
 #define KATENA_PROXY_SERVICE_CONFLICTS_H

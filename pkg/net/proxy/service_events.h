@@ -1,4 +1,4 @@
-/* Tells the owners of Services, by Events, what this node does not serve of them. */
+/* Records Events on Services about the parts of them that this node does not serve. */
 #ifndef KATENA_PROXY_SERVICE_EVENTS_H
 #define KATENA_PROXY_SERVICE_EVENTS_H
 

@@ -1,13 +1,13 @@
 /*
- * A table of nftables as a value, and the commands that make one out of another. Pure.
+ * An nftables table as a value, and the commands that turn one such table into another. Pure.
  *
- * The value is one JSON object, so parts of a table are joined as objects are, and share their texts:
+ * The value is one JSON object, so parts of a table are merged like objects, and share their strings:
  *
  *     "chain NAME"             a line with its hook, which may be empty, then one for each rule
  *     "set NAME", "map NAME"   its type and flags
- *     "element SET KEY"        what a map has for the key; "" in a set
+ *     "element SET KEY"        a map's value for the key; "" in a set
  *
- * A name keeps its hook, or its type: for another one there is another name.
+ * The hook or type of a name never changes: a different one needs a different name.
  */
 #ifndef KATENA_PROXY_TABLE_H
 #define KATENA_PROXY_TABLE_H

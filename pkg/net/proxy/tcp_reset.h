@@ -1,8 +1,9 @@
 /*
- * Resets TCP connections that pass this host, also those whose clients only wait. A client takes a reset only
- * with the exact sequence number, which is not known here. So the flow is put into a set, whose rule answers
- * the client's next packet with a reset (ruleset.c), and the client is sent a SYN-ACK in the name of the
- * Service, upon which it sends one (the challenge ACK of RFC 5961). Needs CAP_NET_ADMIN and CAP_NET_RAW.
+ * Resets TCP connections that pass through this host, including those of idle clients. A client accepts a
+ * reset only with the exact sequence number, which is not known here. So the flow is put into a set, whose
+ * rule answers the client's next packet with a reset (ruleset.c), and the client is sent a SYN-ACK from the
+ * Service's address, which makes it send such a packet (the challenge ACK of RFC 5961). Needs CAP_NET_ADMIN
+ * and CAP_NET_RAW.
  */
 #ifndef KATENA_PROXY_TCP_RESET_H
 #define KATENA_PROXY_TCP_RESET_H

@@ -1,11 +1,10 @@
 /*
- * The interface to which the pods' networks of nodes that are no neighbours are routed, and the thread that
- * hands its packets to the tunnel. Both exist only while there is such a node. The interface outlives the
- * process, and its routes with it: during a restart packets are dropped, and do not leave by the default
- * route.
+ * The TUN interface to which the pod CIDRs of nodes outside this subnet are routed, and the thread that hands
+ * its packets to the tunnel. Both exist only while there is such a node. The interface and its routes outlive
+ * the process: during a restart packets are dropped, and do not leave by the default route.
  *
- * A node through which there is a way back (ruleset_return.c) has one more interface, for its clients. So it
- * is the kernel that remembers by which node a connection came, and goes on knowing it while katena restarts.
+ * Each node with a return path (ruleset_return.c) gets one more interface, for its clients. So the kernel
+ * remembers through which node a connection came, even while katena restarts.
  */
 #ifndef KATENA_PROXY_TUN_H
 #define KATENA_PROXY_TUN_H

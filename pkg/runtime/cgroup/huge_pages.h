@@ -1,4 +1,4 @@
-/* Huge pages: those that the host has set aside, and their sizes by name. Any thread. */
+/* Huge pages: those that the host has reserved, and their sizes by name. Any thread. */
 #ifndef KATENA_CGROUP_HUGE_PAGES_H
 #define KATENA_CGROUP_HUGE_PAGES_H
 

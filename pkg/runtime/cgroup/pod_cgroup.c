@@ -1,5 +1,7 @@
-/* See pod_cgroup.h. The runtime makes the cgroups of containers below; in version 1 each controller has a
- * tree of its own. */
+/*
+ * See pod_cgroup.h. The runtime creates the containers' cgroups below the pod's. In cgroup v1, each
+ * controller has its own hierarchy.
+ */
 #include "cgroup/pod_cgroup.h"
 
 #include "base/mem.h"

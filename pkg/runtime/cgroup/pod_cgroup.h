@@ -1,6 +1,6 @@
 /*
- * Requests and limits as the kernel takes them, and the cgroup of a pod whose containers share limits
- * (spec.resources). Other pods have none of their own.
+ * Converts requests and limits to cgroup values, and manages the cgroup of a pod with pod-level resources
+ * (spec.resources). Other pods have no cgroup of their own.
  */
 #ifndef KATENA_CGROUP_POD_CGROUP_H
 #define KATENA_CGROUP_POD_CGROUP_H

@@ -1,4 +1,4 @@
-/* See pod_freeze.h. A cgroup is noted in a file in memory before it is frozen. */
+/* See pod_freeze.h. A cgroup is recorded in an in-memory file before it is frozen. */
 #include "cgroup/pod_freeze.h"
 
 #include "base/file.h"

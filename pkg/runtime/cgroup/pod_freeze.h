@@ -1,7 +1,6 @@
 /*
- * Stops all processes of some pods for a moment, by the freezer of their containers' cgroups: what is read of
- * their volumes then is what a kill would have left. Several may hold one pod at once; it runs when none
- * does.
+ * Briefly freezes all processes of some pods with the cgroup freezer, so that what is read from their volumes
+ * is crash-consistent. Several callers may freeze one pod at once; it runs again when all have released it.
  *
  * Any thread; the calls block.
  */

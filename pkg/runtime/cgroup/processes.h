@@ -1,6 +1,7 @@
 /*
- * The processes of a container, by its cgroup: this works while the runtime is down. pod is the object, id
- * that of the container. One that is gone has no processes, which is no error but for freezing. Any thread.
+ * Access to a container's processes through its cgroup, which works while the runtime is down. pod is the Pod
+ * object, and id is the container's id. A container that is gone has no processes, which is an error only for
+ * freezing. Any thread.
  */
 #ifndef KATENA_CGROUP_PROCESSES_H
 #define KATENA_CGROUP_PROCESSES_H

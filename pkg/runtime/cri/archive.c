@@ -1,7 +1,7 @@
 /*
- * See archive.h. The record NAME.imported is JSON: the "digest" of the file that was imported, the "store"
- * that took it, the "names" of its images, and a "stamp" of its inode, which spares an unchanged file from
- * being read at each start.
+ * See archive.h. The record NAME.imported is JSON: the "digest" of the imported file, the "store" that it was
+ * imported into, the "names" of its images, and a "stamp" of its inode, so that an unchanged file is not read
+ * at each start.
  */
 #include "cri/archive.h"
 

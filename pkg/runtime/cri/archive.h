@@ -1,6 +1,6 @@
 /*
- * Image archives in files, as `docker save` writes them or with an OCI layout, plain or compressed by gzip or
- * zstd. The contents tell which, whatever the name says. Any thread; the calls block.
+ * Image archive files, in the format of `docker save` or with an OCI layout, plain or compressed by gzip or
+ * zstd. The format is detected from the contents, not the name. Any thread; the calls block.
  */
 #ifndef KATENA_CRI_ARCHIVE_H
 #define KATENA_CRI_ARCHIVE_H

@@ -1,4 +1,4 @@
-/* The tar in a file that may be compressed. A reader is for one thread at a time; the calls block. */
+/* Reads a tar file that may be compressed. A reader is for one thread at a time; the calls block. */
 #ifndef KATENA_CRI_ARCHIVE_READER_H
 #define KATENA_CRI_ARCHIVE_READER_H
 

@@ -1,14 +1,14 @@
 /*
- * Saving a container of the node's own containerd, and starting one from what was saved, by runc and CRIU.
+ * Checkpoint and restore of containers of the node's own containerd, with runc and CRIU.
  *
- * CRI has no call for the second. So the kubelet leaves an order under the new container's id, and the
- * runtime in front of runc (oci_runtime.h) turns `create` into `restore`. To containerd it is an ordinary
- * start.
+ * CRI has no call to restore. So the kubelet leaves a restore request under the new container's id, and the
+ * wrapper around runc (oci_runtime.h) turns `create` into `restore`. To containerd it is an ordinary start.
  *
- * connections: those of TCP go along, which takes the same address. Else they are found closed.
- * ahead: a folder of criu_pre_copy, as a path relative to dir; NULL: there is none.
+ *   connections   TCP connections are preserved, which requires the same IP address. Otherwise the restored
+ *                 process finds them closed
+ *   ahead         a directory written by criu_pre_copy, relative to dir; NULL if there is none
  *
- * Any thread; the calls block. Texts that come out are the caller's.
+ * Any thread; the calls block. Returned strings belong to the caller.
  */
 #ifndef KATENA_CRI_CHECKPOINT_RESTORE_H
 #define KATENA_CRI_CHECKPOINT_RESTORE_H

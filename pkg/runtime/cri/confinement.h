@@ -1,8 +1,9 @@
 /*
- * Whether a process keeps within the OCI configuration of its container. A checkpoint says itself which
- * rights and mounts its processes had; the kernel is asked what has come of that, before they run.
+ * Verifies that a restored process stays within the OCI configuration of its container. A checkpoint itself
+ * states which privileges and mounts its processes had, so the result is read from the kernel before they
+ * run.
  *
- * All return ERR_FORBIDDEN with what is beyond. Any thread.
+ * All functions return ERR_FORBIDDEN and name what exceeds the configuration. Any thread.
  */
 #ifndef KATENA_CRI_CONFINEMENT_H
 #define KATENA_CRI_CONFINEMENT_H

@@ -1,7 +1,7 @@
 /*
- * The supervisor. A thread waits on a pidfd of containerd (a child, or one that an earlier katena started)
- * and starts it again when it ends. Pods are not touched by that: their shims are processes of their own, to
- * which a new containerd connects.
+ * The containerd supervisor. A thread waits on a pidfd of containerd (a child, or one that an earlier katena
+ * process started) and restarts it when it exits. Pods are not affected: their shims are separate processes,
+ * to which the new containerd connects.
  */
 #include "cri/containerd_internal.h"
 

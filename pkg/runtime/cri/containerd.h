@@ -1,8 +1,8 @@
 /*
- * The node's own containerd: written configuration, started, watched over, and left running when katena ends.
- * Everything of it lies under <data-dir>/containerd (root, state, config.toml, containerd.log, the socket)
- * and <data-dir>/cni (the network of the pods). Pods and their shims depend on neither katena nor containerd
- * being up, so a restart of katena finds the same containers.
+ * Configures, starts and supervises the node's own containerd, which keeps running when katena exits. All its
+ * files are under <data-dir>/containerd (root, state, config.toml, containerd.log, the socket) and
+ * <data-dir>/cni (the pod network). Pods and their shims need neither katena nor containerd to be up, so
+ * katena finds the same containers after a restart.
  *
  * Threads: start, release and stop_all on one thread; the endpoint may be read by any.
  */

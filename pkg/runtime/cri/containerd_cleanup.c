@@ -1,4 +1,4 @@
-/* Removing from the host what the pods of a node left there. */
+/* Cleans up what a node's pods have left on the host. */
 #include "cri/containerd_internal.h"
 
 #include "base/buf.h"

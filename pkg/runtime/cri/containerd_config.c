@@ -1,4 +1,4 @@
-/* What the configuration of a node's containerd says, and that of the pods' network. */
+/* Generates the configuration of a node's containerd, and the CNI configuration of the pod network. */
 #include "cri/containerd_internal.h"
 
 #include "base/buf.h"

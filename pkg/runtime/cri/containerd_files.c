@@ -1,4 +1,4 @@
-/* The files of a node's containerd: where they are; and small files and processes. */
+/* The paths of a node's containerd, and helpers that read and write small files and run commands. */
 #include "cri/containerd_internal.h"
 
 #include "base/buf.h"

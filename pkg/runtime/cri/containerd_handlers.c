@@ -1,4 +1,4 @@
-/* Which ways to run containers the host has beside runc: the handlers that a RuntimeClass may name. */
+/* Detects the host's runtimes other than runc: the handlers that a RuntimeClass may name. */
 #include "cri/containerd_internal.h"
 
 #include "base/log.h"

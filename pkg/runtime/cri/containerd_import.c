@@ -1,4 +1,7 @@
-/* See containerd.h. ctr takes only plain tars, so it reads from a pipe, which a thread fills. */
+/*
+ * Image import; see containerd.h. ctr accepts only uncompressed tars, so it reads from a pipe that a thread
+ * fills.
+ */
 #include "cri/containerd.h"
 
 #include "base/mem.h"

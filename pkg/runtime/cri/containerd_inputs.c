@@ -1,7 +1,7 @@
 /*
- * containerd outlives katena, and reads some things only at its start: its binary, its configuration, the
- * proxy variables and the host's trusted CAs. A fingerprint of them is kept beside its pid file, so that the
- * next katena can tell whether it has to be restarted.
+ * Detects whether containerd needs a restart. It outlives katena, and reads some inputs only at its start:
+ * its binary, its configuration, the proxy variables and the host's trusted CAs. Their fingerprint is stored
+ * beside its pid file, for the next katena process to compare.
  */
 #include "cri/containerd_internal.h"
 

@@ -1,11 +1,10 @@
 /*
- * libcni notes in /var/lib/cni what it gave to each pod, and no setting moves that. On a host whose root is
- * read-only the notes go to <data-dir>/cni/results:
+ * The CNI result cache on a read-only root file system. libcni caches each pod's result in /var/lib/cni, and
+ * that path is not configurable. On such a host the results go to <data-dir>/cni/results:
  *
- *     /var/lib/cni is there     that directory is mounted on it, until the cleanup
- *     it is not                 only containerd and what it starts see it: in mounts of their own, a copy of
- *                               /var/lib that has it. What is mounted below the data directory is seen by
- * all, as before.
+ *     /var/lib/cni exists   that directory is mounted on it, until the cleanup
+ *     it does not           only containerd and its children see it: their own mount namespace has a copy of
+ *                           /var/lib that contains it. Mounts below the data directory stay visible to all
  */
 #include "cri/containerd_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * What containerd keeps of running containers is of no use after a boot, and it writes there at every exec: a
- * probe each ten seconds would wear an SD card out. So its state directory lies in memory, as /run does.
+ * Keeps containerd's state directory in memory, like /run. The state of running containers is useless after a
+ * reboot, and containerd writes there at every exec: a probe every ten seconds would wear out an SD card.
  */
 #include "cri/containerd_internal.h"
 

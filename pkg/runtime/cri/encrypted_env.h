@@ -1,13 +1,12 @@
 /*
- * Texts of a container's configuration that must not reach the disk: variables that hold Secrets.
+ * Encryption at rest for environment variables that hold Secrets, whose plaintext must not reach the disk.
  *
- * CRI can hand a variable to a runtime only within the container's configuration, and a runtime keeps that in
- * its records. So the kubelet gives sealed texts, and an OCI runtime in front of runc opens them in memory
- * (oci_runtime.h):
+ * CRI can pass a variable only within the container's configuration, which the runtime stores. So the kubelet
+ * passes encrypted strings, and the wrapper around runc decrypts them in memory (oci_runtime.h):
  *
  *   katena-sealed: base64(nonce 24 | XChaCha20-Poly1305 of the text)
  *
- * under a key that is derived from the one that seals Secrets.
+ * The key is derived from the one that encrypts Secrets at rest.
  */
 #ifndef KATENA_CRI_ENCRYPTED_ENV_H
 #define KATENA_CRI_ENCRYPTED_ENV_H

@@ -1,4 +1,7 @@
-/* A runtime that katena has not configured itself (--container-runtime-endpoint). Any thread; calls block. */
+/*
+ * An external container runtime, which katena has not configured (--container-runtime-endpoint). Any thread;
+ * the calls block.
+ */
 #ifndef KATENA_CRI_EXTERNAL_H
 #define KATENA_CRI_EXTERNAL_H
 

@@ -1,6 +1,6 @@
 /*
- * The least of a gRPC server, by nghttp2: methods with one answer, on a Unix socket. A connection is
- * good for one call, and its client is told so; gRPC connects anew for the next.
+ * A minimal gRPC server on nghttp2: unary methods on a Unix socket. A connection serves one call, and the
+ * client is notified of that; gRPC reconnects for the next.
  *
  * Threads: any.
  */

@@ -1,7 +1,7 @@
 /*
- * A client's connection of HTTP/2 without TLS, by nghttp2, for one POST after the other.
+ * An HTTP/2 client connection without TLS, on nghttp2, for one POST at a time.
  *
- * Threads: one at a time, but for h2_interrupt.
+ * Threads: one at a time, except for h2_interrupt.
  */
 #ifndef KATENA_CRI_H2_H
 #define KATENA_CRI_H2_H

@@ -1,6 +1,9 @@
-/* The rules of hostPorts are made once, by CNI's portmap when a pod gets its network. Whoever flushes the
- * firewall takes them away; then portmap is told again what containerd told it, from what libcni has noted of
- * each pod. By the same notes it removes them when other plugins take over, which would not. */
+/*
+ * Restores the firewall rules of hostPorts. CNI's portmap creates them only once, when a pod's network is set
+ * up. After a flush of the firewall, portmap is run again with the input that containerd gave it, taken from
+ * libcni's cached result for each pod. The same results are used to remove the rules when other plugins take
+ * over, which would not remove them.
+ */
 #include "cri/containerd_internal.h"
 
 #include "base/log.h"

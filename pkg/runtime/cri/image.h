@@ -1,6 +1,6 @@
 /*
- * Container images made from nothing: a docker-archive tar with one layer, as `docker save` writes it and
- * every runtime imports it. The node makes its sandbox image so, since there may be no registry.
+ * Builds container images from scratch: a docker-archive tar with one layer, as `docker save` writes it and
+ * every runtime imports it. The node builds its sandbox image this way, since there may be no registry.
  */
 #ifndef KATENA_CRI_IMAGE_H
 #define KATENA_CRI_IMAGE_H

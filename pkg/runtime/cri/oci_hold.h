@@ -1,12 +1,13 @@
 /*
- * Two things that containerd's exec and attach get wrong when a program has a stdin (`kubectl exec -i`):
+ * Works around two faults of containerd's exec and attach when a command has a stdin (`kubectl exec -i`):
  *
- *   - It stops reading the client's input as soon as the program's output has ended, although the program may
- * still read: `sh -c 'cat > FILE'` would lose the end of its input.
- *   - It waits until all input is written, and the shim, which keeps the pipe open, never tells that nobody
- * reads any more: `head -c 1` with a large input would never return.
+ *   - It stops reading the client's input as soon as the command's output has ended, although the command may
+ *     still read: `sh -c 'cat > FILE'` would lose the end of its input.
+ *   - It waits until all input is written, and the shim, which keeps the pipe open, never reports that the
+ *     reader is gone: `head -c 1` with a large input would never return.
  *
- * So a process of ours keeps the output open until the program has ended, and then takes what input is left.
+ * So a helper process keeps the output open until the command has exited, and then drains the remaining
+ * input.
  */
 #ifndef KATENA_CRI_OCI_HOLD_H
 #define KATENA_CRI_OCI_HOLD_H

@@ -1,9 +1,9 @@
 /*
- * An OCI runtime in front of runc: containerd calls it as it calls runc. It sees to it that a program with a
- * piped stdin can read it to its end (oci_hold.h). In containers whose configuration holds sealed texts
- * (encrypted_env.h), what `create` and `exec` read of the container's process is opened in memory. Containers
- * that have moved here start from what they have brought along (checkpoint_restore.h). All the rest is runc's
- * own.
+ * An OCI runtime wrapper around runc: containerd calls it as it calls runc. It ensures that a command with a
+ * piped stdin can read it to the end (oci_hold.h). If a container's configuration holds encrypted strings
+ * (encrypted_env.h), the process specification that `create` and `exec` read is decrypted in memory.
+ * Live-migrated containers are restored from their checkpoint (checkpoint_restore.h). Everything else is left
+ * to runc.
  */
 #ifndef KATENA_CRI_OCI_RUNTIME_H
 #define KATENA_CRI_OCI_RUNTIME_H

@@ -1,9 +1,9 @@
 /*
- * Calls to the kubelet's plug-ins, by gRPC on their Unix sockets.
+ * gRPC calls to kubelet plugins, on their Unix sockets.
  *
- * Their messages (plugin.proto) are made of Kubernetes objects and kept in files, so they are JSON here:
- * objects with the names of the fields, and an object of texts for a map. A member that the message lacks is
- * left out.
+ * Their messages (plugin.proto) are built from Kubernetes objects and stored in files, so they are JSON here:
+ * objects keyed by field name, with an object of strings for a map. A member that the message does not have
+ * is omitted.
  *
  * Threads: any; a call blocks. Errors are those of runtime.h.
  */

@@ -1,5 +1,7 @@
-/* Between JSON and the messages of plugin.proto, by their descriptors. Only texts and messages are repeated
- * there. */
+/*
+ * Converts between JSON and the messages of plugin.proto, using their descriptors. The only repeated fields
+ * there are strings and messages.
+ */
 #include "cri/plugin.h"
 
 #include "base/mem.h"

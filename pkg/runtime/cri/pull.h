@@ -1,7 +1,7 @@
 /*
- * A pull may take hours on a slow line, so it is limited by its progress. CRI tells none; containerd tells
- * how far the downloads of all pulls are together. With another runtime, a pull seems to stand still from its
- * start.
+ * Image pulls with a progress deadline instead of a fixed timeout, since a pull may take hours on a slow
+ * link. CRI reports no progress; containerd reports the combined progress of all downloads. With another
+ * runtime, a pull appears stalled from its start.
  *
  * Threads: any.
  */

@@ -1,8 +1,8 @@
 /*
- * Checks the registries' hosts.toml files, which users write and the node's containerd reads. That skips a
- * file with a mistake, or the mistaken key, and says so in its own log at most.
+ * Validates the registries' hosts.toml files, which users write and the node's containerd reads. containerd
+ * skips an invalid file or key, and at most reports that in its own log.
  *
- * A mistake is a text that begins with the path and quotes no value of the file. Any thread.
+ * Each mistake is reported as a string that begins with the path and quotes no value of the file. Any thread.
  */
 #ifndef KATENA_CRI_REGISTRY_HOSTS_H
 #define KATENA_CRI_REGISTRY_HOSTS_H

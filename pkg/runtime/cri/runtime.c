@@ -1,4 +1,4 @@
-/* The calls of CRI as gRPC calls: each packs its request, names its method and its limit of time. */
+/* The CRI calls over gRPC: each packs its request, and names its method and its timeout. */
 #include "cri/runtime.h"
 
 #include "base/clock.h"

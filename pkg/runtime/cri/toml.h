@@ -1,7 +1,7 @@
 /*
- * TOML, as far as containerd's hosts.toml has it: tables, dotted keys, strings, booleans, arrays and inline
- * tables. Numbers and dates become 0, and escapes in strings other than \" and \\ stay as they are written:
- * this is for checking a file that another program reads. Pure.
+ * A parser for the subset of TOML in containerd's hosts.toml: tables, dotted keys, strings, booleans, arrays
+ * and inline tables. Numbers and dates become 0, and escapes in strings other than \" and \\ stay as they are
+ * written: it only serves to validate a file that containerd reads. Pure.
  */
 #ifndef KATENA_CRI_TOML_H
 #define KATENA_CRI_TOML_H

@@ -1,6 +1,7 @@
 /*
- * containerd keeps the blobs of all its namespaces in one folder, by their digests, and fetches none that is
- * there. That folder is read directly, and written by ctr, out of an OCI archive that is made while it reads.
+ * Access to containerd's content store. It keeps the blobs of all its namespaces in one directory, by digest,
+ * and fetches none that is already there. That directory is read directly, and written through ctr, from an
+ * OCI archive that is generated while ctr reads it.
  */
 #include "image/images_internal.h"
 

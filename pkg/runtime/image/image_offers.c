@@ -1,4 +1,7 @@
-/* Which nodes have an image. They are asked, some at once, so that a pull writes nothing into the chain. */
+/*
+ * Finds the peers that have an image by querying them, several at once, so that a pull writes nothing to the
+ * chain.
+ */
 #include "image/images_internal.h"
 
 #include "base/thread.h"

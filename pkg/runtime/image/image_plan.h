@@ -1,9 +1,9 @@
 /*
- * What is remembered of pulls, and what follows from it. Pure; all is borrowed.
+ * Image pull records, and the decisions based on them, such as who may use an image. Pure; all is borrowed.
  *
- * A pull is {"name", "repository", "id", "digest", "time", "proofs"}: at that time the registry gave this
- * image for the name, to whoever has one of the proofs. One without an id has begun, and its end is not
- * known. "unasked": the image was here before, for all to use.
+ * A pull is {"name", "repository", "id", "digest", "time", "proofs"}: at that time the registry served this
+ * image for the name, to anyone with one of the proofs. A pull without an id has begun, and its outcome is
+ * unknown. "unasked": the image was already on the node, and all pods may use it.
  */
 #ifndef KATENA_IMAGE_IMAGE_PLAN_H
 #define KATENA_IMAGE_IMAGE_PLAN_H

@@ -1,4 +1,7 @@
-/* What is remembered of pulls: one file, read for the first pod. A record goes with its image. */
+/*
+ * Stores the image pull records in one file, which is read for the first pod. A record is removed with its
+ * image.
+ */
 #include "image/images_internal.h"
 
 #include "base/file.h"

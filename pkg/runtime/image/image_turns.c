@@ -1,7 +1,7 @@
 /*
- * Nodes that want one image at once would each find that no other has it. So they take turns, which one of
- * them gives out. A turn lasts as long as its connection; who gets none goes on without, and at worst an
- * image is fetched twice.
+ * A best-effort distributed lock per image. Nodes that want an image at the same time would each find that no
+ * peer has it, so one of them grants the lock to one node at a time. The lock lasts as long as its
+ * connection. A node that does not get it continues without; at worst an image is fetched twice.
  */
 #include "image/images_internal.h"
 

@@ -1,9 +1,10 @@
 /*
- * Pulling images with the help of other nodes, and who may use those that are here
+ * Peer-to-peer image distribution, and authorization to use the images on this node
  * (docs/workloads/images.md).
  *
- * The runtime still does each pull, with the pod's login, so the registry says what a tag means and who may
- * have it. But the bytes that a neighbour has are brought here first, and the runtime finds nothing to fetch.
+ * The runtime still does each pull, with the pod's credentials, so the registry resolves the tag and decides
+ * who may have the image. But the blobs that a peer has are copied here first, and the runtime finds nothing
+ * to fetch.
  *
  * Nothing is read or run before the first pod. Any thread; the calls block.
  */

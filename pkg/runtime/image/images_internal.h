@@ -1,9 +1,11 @@
 /*
- *     images.c          one pull, from its turn to its record
- *     image_records.c   what is remembered of pulls (image_plan.h), on the disk
- *     image_turns.c     one at a time fetches an image
- *     image_offers.c    what the others have
- *     image_content.c   out of containerd's store, and into it
+ * Shared by the files of peer-to-peer image distribution:
+ *
+ *     images.c          one pull, from taking the lock to writing the record
+ *     image_records.c   the pull records (image_plan.h) on disk
+ *     image_turns.c     the lock that lets one node at a time fetch an image
+ *     image_offers.c    which peers have an image
+ *     image_content.c   export from containerd's content store, and import into it
  */
 #ifndef KATENA_IMAGE_INTERNAL_H
 #define KATENA_IMAGE_INTERNAL_H

@@ -1,7 +1,7 @@
 /*
- * Checksums of a directory at the moment when a volume failed over to it, by which each replica later counts
- * the bytes that it has changed since. They lie in a file beside the directory: BASELINE_MAGIC, then pairs of
- * numbers (pack/flow.h), sorted by the first:
+ * Baselines: checksums of a directory at the time when a volume failed over to it, from which each replica
+ * later counts the bytes that it has changed since. They are stored in a file beside the directory:
+ * BASELINE_MAGIC, then pairs of numbers (pack/flow.h), sorted by the first:
  *
  *     hash of a file's path                        its size
  *     hash of a file's size and modification time  0

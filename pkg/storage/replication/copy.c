@@ -1,4 +1,4 @@
-/* Copies that are made: fetching, restoring and removing them. See copy.h. */
+/* Fetches, restores and removes existing copies. See copy.h. */
 #include "replication/copy_internal.h"
 
 #include "base/hex.h"

@@ -1,7 +1,8 @@
 /*
- * A copy of a folder as blobs of one shelf, of which a later copy shares all that has not changed. Large
- * files are cut at fixed offsets, as databases write in place; the pack with all else is cut by its contents.
- * One more blob, the index, lists these and names the copy: equal folders have equal indexes.
+ * Incremental, deduplicated copies of a directory, stored as blobs in one blob directory (shelf). A later
+ * copy shares all unchanged blobs. Large files are split at fixed offsets, because databases write in place;
+ * the pack (archive) of everything else uses content-defined chunking. One more blob, the index, lists the
+ * chunks and identifies the copy: equal directories have equal indexes.
  *
  * Any thread, as blob/blob.h; the calls block.
  */

@@ -1,6 +1,7 @@
 /*
- * Each blob of a copy is a frame of zstd with at most PACK_PIECE bytes. The note of a large file is its
- * pieces; the index is the number of the pack's pieces (flow.h), these, and those of all files.
+ * The format of a copy. Each blob is a zstd frame with at most PACK_PIECE bytes. A large file's note in the
+ * pack lists its chunks. The index holds the number of the pack's chunks (flow.h), those chunks, and the
+ * chunks of all files.
  */
 #ifndef KATENA_REPLICATION_COPY_INTERNAL_H
 #define KATENA_REPLICATION_COPY_INTERNAL_H

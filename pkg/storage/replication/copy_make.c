@@ -1,4 +1,4 @@
-/* From a folder to a copy. See copy.h. */
+/* Creates a copy of a directory. See copy.h. */
 #include "replication/copy_internal.h"
 
 #include "base/clock.h"

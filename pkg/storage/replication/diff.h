@@ -1,7 +1,7 @@
 /*
- * The files in which two folders differ, by listings that may come from other nodes. A listing is, for each
- * entry in the order of pack/walk.h, its path, mode, size, modification time and checksum, and then an empty
- * path (pack/flow.h). Any thread; the calls block.
+ * Finds the files in which two directories differ, from listings that may come from other nodes. A listing
+ * has, for each entry in the order of pack/walk.h, its path, mode, size, modification time and checksum, and
+ * ends with an empty path (pack/flow.h). Any thread; the calls block.
  */
 #ifndef KATENA_REPLICATION_DIFF_H
 #define KATENA_REPLICATION_DIFF_H

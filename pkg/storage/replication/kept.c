@@ -1,4 +1,4 @@
-/* One pass of this node over a kept volume: it looks, and does what its part asks for. */
+/* One reconcile pass over a replicated volume: this node reads its state and acts according to its role. */
 #include "replication/replication_internal.h"
 
 #include "base/clock.h"

@@ -1,6 +1,7 @@
 /*
- * The condition Kept of a volume's claim. The holder's passes write it while they are on time. When no check
- * has finished by the deadline, the monitor's thread (base/deadline.h) sets it to False.
+ * The condition Kept on a replicated volume's claim. The primary's reconcile passes write it while they are
+ * on time. When no check has finished by the deadline, the monitor's thread (base/deadline.h) sets it to
+ * False.
  */
 #include "replication/replication_internal.h"
 

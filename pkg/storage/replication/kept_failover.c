@@ -1,6 +1,7 @@
 /*
- * Going on with a volume whose holder is lost or drained, or has lost its directory. The new directory is
- * whole and on the disk before the volume names it, and of two nodes that try, the chain lets one.
+ * Failover of a replicated volume whose primary is lost or drained, or has lost its directory. The new
+ * directory is complete and on disk before the volume points to it. If two nodes try, the chain accepts only
+ * one.
  */
 #include "replication/replication_internal.h"
 

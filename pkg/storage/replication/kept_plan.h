@@ -1,21 +1,23 @@
 /*
- * The decisions about a kept volume. Pure; what is returned is the caller's unless it is const.
+ * The decisions about a replicated volume. Pure; what is returned is the caller's unless it is const.
  *
- * The volume names one directory of one node, its holder. Whoever goes on with it does so in a directory of a
- * new name, so that no data is ever written over. Its state, in the annotation STORAGE_COPIES, is
+ * The volume points to one directory on one node, its primary (holder). A failover always uses a directory
+ * with a new name, so that no data is ever overwritten. The volume's state, in the annotation STORAGE_COPIES,
+ * is
  *
- *     "on"    {NODE: copy}, where a copy is {"id", "number", "time", "of": the path of the directory}
- *     "last"  the id of the copy with which a holder that is drained gives the volume away
- *     "from"  {"node", "path", "id", "lost"}: who held it before, and with which copy it went on ("": none)
- *     "had"   the ids of the copies with which it went on the last times before that
- *     "stale" {"node", "time", "path": until that is replaced}: the last directory that was found stale
+ *     "on"         {NODE: copy}, where a copy is {"id", "number", "time", "of": the path of the directory}
+ *     "last"       the id of the final copy, with which a drained primary hands the volume over
+ *     "from"       {"node", "path", "id", "lost"}: the previous primary, and the copy that the failover
+ *                  restored ("": none)
+ *     "had"        the ids of the copies that the most recent failovers before that restored
+ *     "stale"      {"node", "time", "path": until that is replaced}: the last directory that was found stale
  *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
- *             lost a comparison (split_brain_plan.h), until their nodes have set them aside
- *     "number"  of the newest copy that "on" has lost
+ *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside
+ *     "number"     that of the newest copy that was dropped from "on"
  *
- * Beside each directory lies a note: {"volume", "spec", "base": the id that it was restored from, "held": the
- * volume has named it, "stale": it was replaced for that}. volume/local/kept_lineage.h and split_brain_plan.h
- * describe further members of copies and notes.
+ * Beside each directory is a metadata file, its note: {"volume", "spec", "base": the id that it was restored
+ * from, "held": the volume has pointed to it, "stale": it was replaced because it was stale}.
+ * volume/local/kept_lineage.h and split_brain_plan.h describe further members of copies and notes.
  */
 #ifndef KATENA_REPLICATION_KEPT_PLAN_H
 #define KATENA_REPLICATION_KEPT_PLAN_H

@@ -1,4 +1,6 @@
-/* The node that has a kept volume copies it, has others fetch the copy, and then writes down who has which.
+/*
+ * The primary of a replicated volume: it makes a copy, has the secondaries fetch it, and then records which
+ * node has which copy.
  */
 #include "replication/replication_internal.h"
 

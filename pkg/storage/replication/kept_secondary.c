@@ -1,4 +1,4 @@
-/* A node that keeps a copy of another's volume. */
+/* A secondary of a replicated volume: a node that stores a copy of another node's volume. */
 #include "replication/replication_internal.h"
 
 #include "base/mem.h"

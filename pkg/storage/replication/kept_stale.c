@@ -1,7 +1,7 @@
 /*
- * The holder's side of volume/local/kept_lineage.h: it records each copy in the directory's note, and
- * restores the volume from the newest copy when the directory is stale. The stale one is then a stray
- * (kept_stray.c).
+ * Recovery from a stale directory, the primary's side of volume/local/kept_lineage.h. It records each copy in
+ * the directory's note, and restores the volume from the newest copy when the directory is stale. The stale
+ * directory is then a stray (kept_stray.c).
  */
 #include "replication/replication_internal.h"
 

@@ -1,7 +1,8 @@
 /*
- * A directory of this node that its volume does not name: the volume went on elsewhere, or this side of a
- * partition did not prevail. Its pods run on until it was compared with the volume's (split_brain.c). If it
- * loses, it is removed only if it is byte for byte a copy that the volume has had. Else it is retained.
+ * Stray directories: those on this node that their volume does not point to, because it has failed over to
+ * another node, or this side of a partition did not prevail. The pods of a stray keep running until it has
+ * been compared with the volume's directory (split_brain.c). If it loses, it is removed only if it is byte
+ * for byte a copy that the volume has had. Otherwise it is retained.
  */
 #include "replication/replication_internal.h"
 

@@ -1,6 +1,6 @@
 /*
- * Carries out mount_guard_plan.h: one task keeps the records, in <data-dir>/mounted-volumes, and retains
- * volumes. A node without other members records nothing.
+ * Protects mounted volumes from deletion by a merge, as mount_guard_plan.h decides. One task maintains the
+ * records, in <data-dir>/mounted-volumes, and retains volumes. A single-node cluster records nothing.
  */
 #include "replication/replication_internal.h"
 

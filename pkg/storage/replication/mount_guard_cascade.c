@@ -1,5 +1,7 @@
-/* Whether a claim is going to be deleted because of a deletion that has already happened. Controllers may get
- * to it long after the merge that brought the cause. */
+/*
+ * Predicts cascading deletion: whether a claim will be deleted because of a deletion that has already
+ * happened. Controllers may reach the claim long after the merge that brought the cause.
+ */
 #include "replication/replication_internal.h"
 
 #include "base/mem.h"

@@ -1,9 +1,9 @@
 /*
- * Whether the deletion of a claim may take the data of a volume that this node has mounted. Pure.
+ * Decides whether deleting a claim may delete the data of a volume that this node has mounted. Pure.
  *
- * The node keeps a record of the volume from its first pod until all members have been reached after its
- * last. A deletion that appears while a merge is under way comes from somebody who could not know of that
- * use, and the volume is retained. One that appears at another time was made on this side.
+ * The node keeps a record of the volume from its first pod until it has reached all members after its last
+ * pod. A deletion that appears during a merge comes from a client that could not know of that use, so the
+ * volume is retained. A deletion that appears at any other time was made on this side.
  *
  * A record is {"volume": the PersistentVolume as it was, "namespaceUID", "state"}.
  */

@@ -1,9 +1,10 @@
 /*
- * Copies of local volumes: on other nodes, from which a volume of the class `kept` goes on when its node is
- * lost (docs/storage/replicated-volumes.md), and as snapshots (docs/storage/snapshots.md). It also retains
- * the data of volumes that a merge would delete or replace (docs/concepts/partitions.md).
+ * Replication and snapshots of local volumes. A volume of the class `kept` is copied to other nodes, and
+ * fails over to one of them when its node is lost (docs/storage/replicated-volumes.md). Snapshots are copies
+ * too (docs/storage/snapshots.md). This component also retains the data of volumes that a merge would delete
+ * or replace (docs/concepts/partitions.md).
  *
- * It hears of volumes from their provisioner, and watches and runs nothing before there is one.
+ * The provisioner notifies it of volumes. It watches and runs nothing until there is one.
  */
 #ifndef KATENA_REPLICATION_H
 #define KATENA_REPLICATION_H

@@ -1,19 +1,21 @@
 /*
- *     replication.c           watches, and a task for each kept volume
- *     copy*.c          folders as blobs
- *     kept_plan.c      whose turn it is, and what becomes of a directory
- *     kept.c           one pass over a kept volume
- *     kept_primary.c    the node that has the volume makes copies, …
- *     kept_condition.c … and shows on the claim whether they are on time, …
- *     kept_secondary.c    … others keep them, …
- *     kept_failover.c  … and one of them goes on
- *     kept_stale.c     a directory that is older than the copies
- *     kept_stray.c     a directory that is the volume's no longer
- *     contest*.c       which replica stays after a partition, by baseline.c
- *     mount_guard*.c   keeps a merge from deleting a volume that this node has mounted
- *     retained*.c      volumes that wait for a decision, and `katena volume`; diff.c
- *     replication_lookup.c    objects, members and pods, as all of these need them
- *     snapshots.c
+ * Shared by the files of volume replication:
+ *
+ *     replication.c         watches, and a task for each replicated volume
+ *     copy*.c               directories stored as blobs
+ *     kept_plan.c           which node acts, and what happens to a directory
+ *     kept.c                one reconcile pass over a replicated volume
+ *     kept_primary.c        the primary makes copies
+ *     kept_condition.c      the claim's condition, which shows whether the copies are on time
+ *     kept_secondary.c      secondaries store the copies
+ *     kept_failover.c       failover to a secondary
+ *     kept_stale.c          a directory that is older than the copies
+ *     kept_stray.c          a directory that the volume no longer points to
+ *     split_brain*.c        which replica survives a partition, using baseline.c
+ *     mount_guard*.c        keeps a merge from deleting a volume that this node has mounted
+ *     retained*.c           retained volumes, which wait for a decision, and `katena volume`; diff.c
+ *     replication_lookup.c  lookups of objects, members and pods for all of these
+ *     snapshots.c           ClaimSnapshots
  */
 #ifndef KATENA_REPLICATION_INTERNAL_H
 #define KATENA_REPLICATION_INTERNAL_H

@@ -1,4 +1,4 @@
-/* Objects, members and pods, as the parts of pkg/storage/replication need them. */
+/* Lookups of objects, members and pods, shared by the files of pkg/storage/replication. */
 #include "replication/replication_internal.h"
 
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /*
- * A retained volume moves to the node where it is needed: for a pod that also has another volume, or for a
- * swap. That node fetches it into a new directory and then lets the volume name that. The old directory is
- * then a stray that equals what was fetched (kept_stray.c).
+ * Moves a retained volume to the node where it is needed: for a pod that also has another volume, or for a
+ * swap. That node fetches it into a new directory and then points the volume to it. The old directory is then
+ * a stray that equals what was fetched (kept_stray.c).
  */
 #include "replication/replication_internal.h"
 

@@ -5,17 +5,17 @@
  * Such a PersistentVolume has the label STORAGE_RETAINED and the reclaim policy Retain. Its annotation
  * RETAINED_RECORD is
  *
- *     "reason"          RETAINED_DIVERGED …
- *     "claim", "claimUID", "namespaceUID"   whose data it was
- *     "node", "time"    who retained it, and when
- *     "bytes"           in its files
+ *     "reason"                              RETAINED_DIVERGED …
+ *     "claim", "claimUID", "namespaceUID"   the claim that the data belonged to
+ *     "node", "time"                        which node retained it, and when
+ *     "bytes"                               the size of its files
  *     "changedBytes", "volumeChangedBytes"  since the last common copy: its own, and the other replica's
- *     "reclaimPolicy"   that it gets back with the decision
- *     "keptClass"       the class of the kept volume whose replica it was
- *     "volumeCreated"   when that volume was created: a younger namespace is not its tenant's
+ *     "reclaimPolicy"                       the policy that is restored after the decision
+ *     "keptClass"                           the class of the replicated volume whose replica it was
+ *     "volumeCreated"                       that volume's creation: a newer namespace is not its tenant's
  *
- * Releases before 0.4.0 write only the label. Only the volume counts: tenants can write what they like on
- * claims.
+ * Releases before 0.4.0 write only the label. Only the volume is trusted, because tenants can write anything
+ * on claims.
  */
 #ifndef KATENA_REPLICATION_RETAINED_PLAN_H
 #define KATENA_REPLICATION_RETAINED_PLAN_H

@@ -1,6 +1,6 @@
 /*
- * ClaimSnapshots: the node that has the claim's volume makes a copy, and keeps it as long as the object is
- * there. Those of one volume share a shelf, and so what has not changed between them.
+ * ClaimSnapshots: the node that has the claim's volume makes a copy, and keeps it as long as the object
+ * exists. The snapshots of one volume use one blob directory (shelf), so they share unchanged data.
  */
 #include "replication/replication_internal.h"
 

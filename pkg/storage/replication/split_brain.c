@@ -1,8 +1,8 @@
 /*
- * Comparing the replicas of a kept volume after a partition (split_brain_plan.h). A node with a directory
- * that the volume does not name has all reachable replicas measured while their pods run, and writes the
- * verdict to the PersistentVolume. Nothing else changes before that write, and of two verdicts the chain
- * takes one.
+ * Split-brain resolution: compares the replicas of a replicated volume after a partition
+ * (split_brain_plan.h). A node with a directory that the volume does not point to has all reachable replicas
+ * measured while their pods run, and writes the verdict to the PersistentVolume. Nothing else changes before
+ * that write, and of two verdicts the chain accepts only one.
  */
 #include "replication/replication_internal.h"
 

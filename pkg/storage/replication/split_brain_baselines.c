@@ -1,9 +1,10 @@
 /*
- * A node that keeps a copy of a volume that has failed over also keeps the baseline of that failover. If the
- * holder is lost in its turn, the original can still be compared with the next holder's replica.
+ * Baselines on secondaries. A node that stores a copy of a volume that has failed over also stores the
+ * baseline of that failover. If the new primary is lost too, the original replica can still be compared with
+ * the next primary's.
  *
- * They lie in <data-dir>/baselines/VOLUME, under the name of the holder's directory: the baseline, and a note
- * {"volume", "origin"}. The volume's shelf is taken while they are changed.
+ * They are stored in <data-dir>/baselines/VOLUME, under the name of the primary's directory: the baseline,
+ * and a note {"volume", "origin"}. The volume's blob directory (shelf) is locked while they are changed.
  */
 #include "replication/replication_internal.h"
 

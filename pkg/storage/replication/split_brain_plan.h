@@ -1,11 +1,11 @@
 /*
- * Which of several replicas of a kept volume stays after a partition. Pure; what is returned is borrowed from
- * the arguments.
+ * Split-brain resolution: decides which replica of a replicated volume survives a partition. Pure; what is
+ * returned is borrowed from the arguments.
  *
- * A replica is {"node", "path", "note": that beside its directory, "baseline": it has one (baseline.h),
- * "running": a pod has it, "changed": bytes since the common copy, absent where it was not measured,
- * "beside": the same of the pod's other volumes on that node}. The note's "origin" is the copy that the
- * directory was restored from, with "restored", the time of that.
+ * A replica is {"node", "path", "note": the note beside its directory, "baseline": whether it has one
+ * (baseline.h), "running": whether a pod uses it, "changed": bytes changed since the common copy, absent if
+ * not measured, "beside": the same for the pod's other volumes on that node}. The note's "origin" is the copy
+ * that the directory was restored from, and "restored" is the time of that restore.
  */
 #ifndef KATENA_REPLICATION_SPLIT_BRAIN_PLAN_H
 #define KATENA_REPLICATION_SPLIT_BRAIN_PLAN_H

@@ -1,7 +1,7 @@
 /*
- * Volumes of a pod whose data lies elsewhere: those that stand for a PersistentVolumeClaim, and those that
- * name a CSI driver, an NFS server or a disk themselves. In the pod's directory there is a link to the data;
- * what removes that directory stops at mounts.
+ * Pod volumes whose data is outside the pod's directory: PersistentVolumeClaims, and inline volumes that name
+ * a CSI driver, an NFS server or a disk. The pod's directory has a link to the data; the removal of that
+ * directory stops at mount points.
  */
 #ifndef KATENA_VOLUME_CLAIM_VOLUME_H
 #define KATENA_VOLUME_CLAIM_VOLUME_H

@@ -1,7 +1,4 @@
-/*
- * What a pod can be told about itself (downward API): fields of its object, and the resources of its
- * containers.
- */
+/* The downward API: the fields of a pod's object, and the resources of its containers. */
 #ifndef KATENA_VOLUME_FIELDS_H
 #define KATENA_VOLUME_FIELDS_H
 

@@ -1,4 +1,4 @@
-/* The group of a volume that is not the pod's own: securityContext.fsGroup. */
+/* Applies securityContext.fsGroup: sets the group ownership of a volume that is not the pod's own. */
 #ifndef KATENA_VOLUME_FS_GROUP_H
 #define KATENA_VOLUME_FS_GROUP_H
 

@@ -1,4 +1,4 @@
-/* The list of mounts and devices of a container. It owns its strings, and starts as zeros. */
+/* The list of mounts and devices of a container. It owns its strings, and starts zero-initialized. */
 #ifndef KATENA_VOLUME_POD_MOUNTS_H
 #define KATENA_VOLUME_POD_MOUNTS_H
 

@@ -1,4 +1,4 @@
-/* Which replica of a kept volume stays after a partition, as a kubelet needs to know it. Pure. */
+/* Which replica of a replicated volume survives a split brain, as far as the kubelet needs to know. Pure. */
 #ifndef KATENA_VOLUME_REPLICA_VERDICT_H
 #define KATENA_VOLUME_REPLICA_VERDICT_H
 

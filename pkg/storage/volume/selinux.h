@@ -1,6 +1,6 @@
 /*
- * SELinux, on a node that was told to use it. The runtime labels containers and their volumes; here is what
- * the node has to know or do for that. See docs/workloads/pods.md. Any thread.
+ * SELinux support, on a node that is configured to use it. The runtime labels containers and their volumes;
+ * this is the node's part of the work. See docs/workloads/pods.md. Any thread.
  */
 #ifndef KATENA_VOLUME_SELINUX_H
 #define KATENA_VOLUME_SELINUX_H

@@ -1,7 +1,7 @@
 /*
- * A part of a volume, for subPath. A container of the pod may write to the volume and put a link there at any
- * moment, also between a check and the mount. So the way is gone once, by the kernel and never out of the
- * volume, and what was found is mounted at a place of ours, which the runtime then takes.
+ * subPath mounts that are safe from symlink races. A container of the pod may create a link in the volume at
+ * any moment, also between a check and the mount. So the kernel resolves the path once, without leaving the
+ * volume, and the result is mounted at a path that katena owns, which is passed to the runtime.
  */
 #ifndef KATENA_VOLUME_SUB_PATH_H
 #define KATENA_VOLUME_SUB_PATH_H

@@ -1,7 +1,7 @@
 /*
  * The volumes of a pod on the host: <data-dir>/pods/<uid>/volumes/<type>/<name>. Contents that come from the
- * API (config maps, secrets, projections, the downward API) are written so that a reader sees all of one
- * version: the files lie in a directory of their own, and the link "..data" is moved to it
+ * API (config maps, secrets, projections, the downward API) are updated atomically, so that a reader sees one
+ * whole version: the files are in a directory of their own, and the link "..data" is pointed to it
  * (volume_payload.c).
  */
 #ifndef KATENA_VOLUME_VOLUME_H

@@ -1,6 +1,6 @@
 /*
- * A set of files that is replaced as a whole, as Kubernetes lays it out: the files lie in a hidden directory
- * named by time, "..data" links to that directory, and each name links to "..data/name".
+ * A set of files that is replaced atomically, in the layout of Kubernetes: the files are in a hidden
+ * directory named by a timestamp, "..data" links to that directory, and each name links to "..data/name".
  */
 #ifndef KATENA_VOLUME_VOLUME_PAYLOAD_H
 #define KATENA_VOLUME_VOLUME_PAYLOAD_H

@@ -1,11 +1,12 @@
 /*
- * What has been mounted for pods and has to be undone in order: volumes of CSI drivers (csi_internal.h),
- * disks (scsi_volume.h) and FlexVolumes (flex_volume.h).
+ * Persistent records of the pod mounts that need an orderly teardown: CSI volumes (csi_internal.h), disks
+ * (scsi_volume.h) and FlexVolumes (flex_volume.h).
  *
- * A *record* says that something may be mounted, and has all that it takes to undo that when pod and volume
- * are gone from the API: pod {uid, namespace, name}, target_path, published, in_use (what the Node's status
- * calls the volume, if it holds it), and one of driver, disk and program, with what that kind needs. It is a
- * file of <data-dir>/csi, whatever its kind, from before the first step until after the last.
+ * A *record* says that something may be mounted, and has all that is needed to undo that after pod and volume
+ * are gone from the API: pod {uid, namespace, name}, target_path, published, in_use (the volume's name in the
+ * Node's status, if the node holds it), and one of driver, disk and program, with what that kind needs.
+ * Whatever its kind, it is a file in <data-dir>/csi, which exists from before the first step until after the
+ * last.
  *
  * Threads: any.
  */

@@ -1,4 +1,4 @@
-/* Hands the records of a pod to those who can undo them; see volume_records.h. */
+/* Releases a pod's volumes by passing each record to the plugin of its kind; see volume_records.h. */
 #include "volume/volume_records.h"
 
 #include "base/mem.h"

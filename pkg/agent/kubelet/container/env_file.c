@@ -1,4 +1,4 @@
-/* See env_file.h. No message shows what the file holds: it may be secret. */
+/* See env_file.h. No message includes the file's contents, which may be secret. */
 #include "kubelet/container/env_file.h"
 
 #include "base/mem.h"

@@ -1,5 +1,7 @@
-/* Files of variables that one container writes into an emptyDir for the next (fileKeyRef): lines
- * NAME='value', of which the value may span lines, and comments. Any thread. */
+/*
+ * Env files (fileKeyRef), which one container writes into an emptyDir for a later one. They contain comments
+ * and lines NAME='value', where the value may span lines. Any thread.
+ */
 #ifndef KATENA_KUBELET_ENV_FILE_H
 #define KATENA_KUBELET_ENV_FILE_H
 

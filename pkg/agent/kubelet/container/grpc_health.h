@@ -1,4 +1,4 @@
-/* gRPC's health checking protocol (grpc.health.v1.Health/Check), as a probe asks it. */
+/* gRPC probes: a client of the gRPC health checking protocol (grpc.health.v1.Health/Check). */
 #ifndef KATENA_KUBELET_GRPC_HEALTH_H
 #define KATENA_KUBELET_GRPC_HEALTH_H
 

@@ -1,4 +1,4 @@
-/* Life-cycle hooks: postStart and preStop. */
+/* Container lifecycle hooks: postStart and preStop. */
 #include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"

@@ -1,4 +1,4 @@
-/* What the runtime says of a container's runs. */
+/* The status of a container's instances (runs), as the runtime reports it. */
 #include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"

@@ -1,6 +1,6 @@
 /*
- * Keeping logs in bounds: a log over 10 MiB gets its time appended to its name, the runtime opens a new one,
- * and of one run's logs the newest five stay.
+ * Container log rotation: a log over 10 MiB gets a timestamp appended to its name, and the runtime opens a
+ * new one. The newest five logs of each container instance are kept.
  */
 #include "base/clock.h"
 #include "base/log.h"

@@ -1,4 +1,7 @@
-/* Shared by the parts of pod_config.h: how its messages are made, and what pod_isolation.c makes. */
+/*
+ * Shared by the files that implement pod_config.h: helpers that build its messages, and the functions of
+ * pod_isolation.c.
+ */
 #ifndef KATENA_KUBELET_POD_CONFIG_INTERNAL_H
 #define KATENA_KUBELET_POD_CONFIG_INTERNAL_H
 

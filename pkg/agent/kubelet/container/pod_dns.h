@@ -1,6 +1,6 @@
 /*
- * The resolver of a pod: what its resolv.conf says. Where the node knows no DNS service of the cluster,
- * dnsPolicy ClusterFirst is the host's resolver; dnsConfig is added to it.
+ * A pod's DNS configuration (resolv.conf). If the node knows no cluster DNS service, dnsPolicy ClusterFirst
+ * uses the host's resolver; dnsConfig is added to it.
  */
 #ifndef KATENA_KUBELET_POD_DNS_H
 #define KATENA_KUBELET_POD_DNS_H

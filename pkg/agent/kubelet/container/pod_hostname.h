@@ -1,4 +1,4 @@
-/* What a pod is called inside, and by the other pods of its subdomain. */
+/* A pod's hostname, and the DNS name by which the other pods of its subdomain reach it. */
 #ifndef KATENA_KUBELET_POD_HOSTNAME_H
 #define KATENA_KUBELET_POD_HOSTNAME_H
 

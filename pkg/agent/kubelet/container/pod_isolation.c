@@ -1,4 +1,4 @@
-/* The part of pod_config.h that keeps a pod from others: users, namespaces, profiles, hidden paths. Pure. */
+/* Pod isolation, a part of pod_config.h: users, namespaces, security profiles and masked paths. Pure. */
 #include "kubelet/container/pod_config_internal.h"
 
 #include "cgroup/pod_cgroup.h"

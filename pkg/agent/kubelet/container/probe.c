@@ -1,6 +1,7 @@
 /*
- * Probes. Each is a task of its own, which runs every periodSeconds while its container runs, and wakes the
- * pod when its verdict changes. Liveness and readiness wait for the startup probe.
+ * Startup, liveness and readiness probes. Each is a separate task, which runs every periodSeconds while its
+ * container runs, and wakes the pod when its result changes. Liveness and readiness wait for the startup
+ * probe.
  */
 #include "base/clock.h"
 #include "base/file.h"

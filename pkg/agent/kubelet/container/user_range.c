@@ -1,7 +1,7 @@
 /*
- * The users of a pod with hostUsers: false are others than the host's: each such pod has USER_RANGE_SIZE ids
- * of its own there, so that none can touch what is the host's or another pod's. A file beside the volumes
- * keeps which, since the pod's containers outlive the kubelet.
+ * ID ranges for user namespaces. Each pod with hostUsers: false gets USER_RANGE_SIZE host ids of its own, so
+ * that it cannot access what belongs to the host or to another pod. A file next to the volumes records the
+ * range, since the pod's containers outlive the kubelet.
  */
 #include "base/acl.h"
 #include "base/mem.h"

@@ -1,6 +1,7 @@
 /*
- * The Container Device Interface for a runtime that lacks it: what the files of drivers say about a device
- * becomes variables, mounts and device files, which every runtime takes. Any thread.
+ * The Container Device Interface (CDI) for a runtime that lacks it. Translates a device's entry in the
+ * drivers' spec files into environment variables, mounts and device nodes, which every runtime accepts. Any
+ * thread.
  */
 #ifndef KATENA_KUBELET_CDI_H
 #define KATENA_KUBELET_CDI_H

@@ -1,4 +1,4 @@
-/* Which container has which devices; see devices.h. */
+/* Allocation of devices to containers; see devices.h. */
 #include "kubelet/device/devices_internal.h"
 
 #include "base/log.h"

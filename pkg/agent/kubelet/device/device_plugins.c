@@ -1,4 +1,4 @@
-/* Which device plugins there are, and what they offer; see devices.h. */
+/* The registered device plugins and the devices that they advertise; see devices.h. */
 #include "kubelet/device/devices_internal.h"
 
 #include "base/clock.h"

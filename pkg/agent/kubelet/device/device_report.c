@@ -1,5 +1,6 @@
-/* The API PodResources: which container has which devices, for exporters of metrics and plug-ins of the
- * network. */
+/*
+ * The PodResources API: reports which container has which devices, for metrics exporters and network plugins.
+ */
 #include "kubelet/device/devices_internal.h"
 
 #include "client/kube.h"

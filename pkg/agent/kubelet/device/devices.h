@@ -1,6 +1,6 @@
 /*
- * Device plugins: each offers the devices behind an extended resource, and says what a container needs to use
- * those that it is given. See docs/workloads/devices.md.
+ * The device manager. Each device plugin advertises the devices of an extended resource, and reports what a
+ * container needs to use those allocated to it. See docs/workloads/devices.md.
  *
  * Threads: any, once it has started.
  */

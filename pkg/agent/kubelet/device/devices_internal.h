@@ -1,8 +1,9 @@
 /*
- * What the files device_*.c share.
+ * Declarations shared by the files device_*.c.
  *
- * A *grant* is what one container has of one resource: pod, sandbox, container, resource, ids, allocation,
- * pre_start. The grants and the names of the resources outlast the program in <data-dir>/devices.json.
+ * A *grant* is the allocation of one resource to one container: pod, sandbox, container, resource, ids,
+ * allocation, pre_start. The grants and the resource names persist across restarts in
+ * <data-dir>/devices.json.
  */
 #ifndef KATENA_KUBELET_DEVICES_INTERNAL_H
 #define KATENA_KUBELET_DEVICES_INTERNAL_H

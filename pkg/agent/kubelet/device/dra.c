@@ -1,4 +1,4 @@
-/* See dra.h: the drivers, the records, and what is left over when a driver or a pod has gone. */
+/* See dra.h: the drivers, the records, and the cleanup after a driver or a pod is gone. */
 #include "kubelet/device/dra_internal.h"
 
 #include "base/clock.h"

@@ -1,8 +1,9 @@
 /*
- * Drivers of dynamic resource allocation: each prepares the devices that the scheduler has given to a claim,
- * and names them for the runtime. See docs/workloads/devices.md.
+ * Dynamic resource allocation (DRA) drivers: each prepares the devices that the scheduler has allocated to a
+ * claim, and returns their names for the runtime. See docs/workloads/devices.md.
  *
- * Threads: any; what takes a pod is for that pod's task. Times are of the wall clock, and INT64_MAX is never.
+ * Threads: any; functions that take a pod run on that pod's task. Times are wall-clock times, and INT64_MAX
+ * means never.
  */
 #ifndef KATENA_KUBELET_DRA_H
 #define KATENA_KUBELET_DRA_H

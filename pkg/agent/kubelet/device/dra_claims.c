@@ -1,4 +1,4 @@
-/* See dra.h: the claims of one pod, from before its start until after its end. */
+/* See dra.h: prepares a pod's claims before it starts, and unprepares them after it has ended. */
 #include "kubelet/device/dra_internal.h"
 
 #include "base/clock.h"

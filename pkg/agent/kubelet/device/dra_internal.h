@@ -1,9 +1,9 @@
 /*
- * What the parts of dra.h share.
+ * Declarations shared by the files that implement dra.h.
  *
  * A *record* says that a driver may have prepared a claim for a pod: pod, entry, driver, claim {namespace,
- * name, uid}, held (dra_held), and the devices of its answer. It is in <data-dir>/claims.json from before the
- * first call until after the last.
+ * name, uid}, held (dra_held), and the devices in the driver's response. It is stored in
+ * <data-dir>/claims.json from before the first call to the driver until after the last.
  */
 #ifndef KATENA_KUBELET_DRA_INTERNAL_H
 #define KATENA_KUBELET_DRA_INTERNAL_H

@@ -1,9 +1,10 @@
 /*
- * When the disk of a node is too full, and what to do about it. Pure.
+ * Thresholds for image garbage collection and disk pressure. Pure.
  *
- * From 85 % on, images that nobody uses go until 80 % are left, as by Kubernetes' defaults. With less than 5
- * % of the bytes or inodes available (k3s' limit: Kubernetes' own, 10 %, is a lot of a large disk that others
- * use, too) the node is under disk pressure, which it stays for five minutes after it has passed.
+ * From 85% disk usage, unused images are removed until usage is down to 80%, as with Kubernetes' defaults.
+ * With less than 5% of the bytes or inodes available, the node is under disk pressure, and remains so for
+ * five minutes after the shortage ends. That is k3s' threshold: Kubernetes' 10% is a lot on a large, shared
+ * disk.
  */
 #ifndef KATENA_KUBELET_DISK_POLICY_H
 #define KATENA_KUBELET_DISK_POLICY_H

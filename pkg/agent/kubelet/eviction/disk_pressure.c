@@ -1,7 +1,7 @@
 /*
- * Keeps the node's disk from filling up: see disk_policy.h for when. First images that nobody uses go, then
- * what pods left that have ended, then pods, one at a check, the one first that takes the most beyond what it
- * asked for. Pods that exceed a limit of their own go in any case.
+ * Eviction under disk pressure; disk_policy.h has the thresholds. Unused images are removed first, then the
+ * remains of terminated pods. Then one pod is evicted per check, starting with the one that exceeds its
+ * request the most. Pods that exceed their own limit are evicted even without pressure.
  */
 #include "base/clock.h"
 #include "base/deadline.h"

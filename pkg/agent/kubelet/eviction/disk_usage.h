@@ -1,4 +1,4 @@
-/* How much of the disk each pod takes: what its containers wrote, their logs, and its emptyDir volumes. */
+/* Each pod's ephemeral storage usage: what its containers wrote, their logs, and its emptyDir volumes. */
 #ifndef KATENA_KUBELET_DISK_USAGE_H
 #define KATENA_KUBELET_DISK_USAGE_H
 

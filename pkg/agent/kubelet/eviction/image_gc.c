@@ -1,8 +1,8 @@
 /*
- * Removing images that no container uses, the one first that was not used for the longest time. Those that
- * came from archives on this host stay, as no registry has them, and so do those that were needed a moment
- * ago. While there is room to work in, so does one that was first seen a moment ago: somebody has imported it
- * for a pod that is about to come.
+ * Image garbage collection: removes images that no container uses, least recently used first. It keeps images
+ * imported from archives on this host, as no registry has them, and those that were needed recently. Unless
+ * the disk is nearly full, it also keeps an image that has just appeared: somebody has imported it for a pod
+ * that is about to arrive.
  */
 #include "base/clock.h"
 #include "base/log.h"

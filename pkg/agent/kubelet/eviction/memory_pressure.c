@@ -1,6 +1,6 @@
 /*
- * Evicts pods before the node runs out of memory or of process ids: one at a time, and the next only when
- * that one has given back what it had. See pressure_plan.h.
+ * Eviction under memory or PID pressure, before the node runs out. Pods are evicted one at a time, each only
+ * after the previous one has released its resources. See pressure_plan.h.
  */
 #include "base/clock.h"
 #include "base/disk_size.h"

@@ -1,5 +1,7 @@
-/* When a node is short of memory or of process ids, and which pod goes first, for these and for the disk.
- * Pure. */
+/*
+ * Decides when a node is under memory or PID pressure, and the eviction order for these and for disk
+ * pressure. Pure.
+ */
 #ifndef KATENA_KUBELET_PRESSURE_PLAN_H
 #define KATENA_KUBELET_PRESSURE_PLAN_H
 

@@ -1,6 +1,6 @@
 /*
- * What the node can do for a pod that wants to be isolated: what its runtime says of itself, and what the
- * kernel has. In the form of a Node, of which it becomes a part (helpers/node_features.h).
+ * Detects the node's features for pod isolation: those that its runtime reports, and those of the kernel. The
+ * result has the form of a Node, and becomes part of the Node object (helpers/node_features.h).
  */
 #include "base/mem.h"
 #include "cgroup/pod_cgroup.h"

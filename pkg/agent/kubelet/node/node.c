@@ -1,8 +1,8 @@
 /*
- * The Node object of this host. It is written at the start, and again only when something in it changes: the
- * peers' liveness is no matter of the API, so there is no periodic heartbeat, and an idle node writes
- * nothing. Others that cannot reach the node for a while write that it is lost; when it sees that, it writes
- * that it is not.
+ * Registers this host's Node object and updates its status. It is written at startup, and again only when
+ * something in it changes: peer liveness is not tracked through the API, so there is no periodic heartbeat,
+ * and an idle node writes nothing. Peers that cannot reach the node for a while mark it as unreachable; when
+ * the node sees that, it corrects the status.
  */
 #include "base/clock.h"
 #include "base/disk_size.h"

@@ -1,4 +1,4 @@
-/* The images that a Node names in its status, by which the scheduler prefers it for their pods. */
+/* The image list in the Node's status, by which the scheduler prefers nodes that have a pod's images. */
 #include "base/mem.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"

@@ -1,14 +1,15 @@
 /*
- * Which part of the cluster's pod network is this node's: a /24 of IPv4, a /64 of IPv6, the first that no
- * other node has. With both families, the second part has the number of the first.
+ * Pod CIDR allocation: the node takes the first /24 (IPv4) or /64 (IPv6) of the cluster's pod network that no
+ * other node has. With dual stack, the second CIDR has the same index as the first.
  *
- * What a node has taken is a Lease in kube-node-lease named after the network ("pods-10.42.3.0-24"), owned by
- * the Node. Its name makes it the chain's to decide who of two nodes was first: the later create is refused,
- * and takes the next network. The Node says it in spec.podCIDR, from which others make their routes.
+ * An allocation is a Lease in kube-node-lease, named after the CIDR ("pods-10.42.3.0-24") and owned by the
+ * Node. Because of that name, the chain decides a race between two nodes: the later create is refused, and
+ * that node takes the next CIDR. The Node publishes it in spec.podCIDR, from which other nodes build their
+ * routes.
  *
- * Two parts of a cut cluster can each give the same network away. When they are one again, the Lease has one
- * holder, and the other node has a new network from its next start on which it finds no pods of its own.
- * Until then its routes tell of the trouble (proxy/routes.h).
+ * The two sides of a partition can each allocate the same CIDR. After the merge the Lease has one holder, and
+ * the other node gets a new CIDR at the next start at which it finds no pods of its own. Until then its
+ * routes report the conflict (proxy/routes.h).
  */
 #ifndef KATENA_KUBELET_POD_NETWORK_H
 #define KATENA_KUBELET_POD_NETWORK_H

@@ -1,4 +1,6 @@
-/* What runs according to the runtime, whatever the API says: a kubelet's /runningpods. Any thread. */
+/*
+ * The kubelet's /runningpods: the pods that run according to the runtime, whatever the API says. Any thread.
+ */
 #ifndef KATENA_KUBELET_RUNNING_PODS_H
 #define KATENA_KUBELET_RUNNING_PODS_H
 

@@ -1,8 +1,9 @@
 /*
- * The host is switched off: pods are halted, first the ordinary ones, then those that these may need until
- * their end (drivers of storage and network). pod_sync.c does it, and asks here whose turn it is.
+ * Graceful node shutdown: stops the ordinary pods first, then those that they may need until they end
+ * (storage and network drivers). pod_sync.c stops each pod, and asks here whether it is due.
  *
- * The Node stays ready. Its taint would be older than any toleration at the next start, and cost the pods.
+ * The Node stays Ready. Otherwise its taint would be older than any toleration at the next start, and the
+ * pods would be evicted.
  */
 #include "base/clock.h"
 #include "base/log.h"

@@ -1,4 +1,4 @@
-/* The kubelet's Summary, as /stats/summary has it: counters as they stand, read when somebody asks. */
+/* The kubelet's Summary API (/stats/summary): the current values of counters, read on request. */
 #include "kubelet/node/usage.h"
 
 #include "base/clock.h"

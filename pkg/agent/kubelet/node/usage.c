@@ -1,9 +1,8 @@
 /*
- * What the node and its containers use of processor and memory, as metrics.k8s.io tells it (kubectl top).
+ * CPU and memory usage of the node and its containers, as metrics.k8s.io reports it (kubectl top).
  *
- * The runtime and the kernel count processor time from the start of each container and of the machine. What
- * is used now is the difference between two readings a second apart, so nothing is measured while nobody
- * asks.
+ * The runtime and the kernel count CPU time from the start of each container and of the machine. The current
+ * usage is the difference between two readings a second apart, so nothing is measured between requests.
  */
 #include "kubelet/node/usage.h"
 

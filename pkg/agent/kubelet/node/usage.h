@@ -1,4 +1,4 @@
-/* What the node and its pods use of processor and memory. */
+/* Resource metrics: CPU and memory usage of the node and its pods. */
 #ifndef KATENA_KUBELET_USAGE_H
 #define KATENA_KUBELET_USAGE_H
 

@@ -1,9 +1,10 @@
 /*
  * Self-fencing under the partition policy Strict: pods that must not run twice are stopped before the
- * majority replaces them, and start only in contact with it (fence_plan.h). A watchdog process does the same
- * while katena cannot (fence_watchdog.h). Without such pods there is no timer, no file and no watchdog.
+ * majority replaces them, and start only while the node is in contact with it (fence_plan.h). A watchdog
+ * process stops them when katena cannot (fence_watchdog.h). Without such pods there is no timer, no file and
+ * no watchdog.
  *
- * Threads: functions that take a pod belong to its task; the others are for any thread.
+ * Threads: functions that take a pod run on its task; the others on any thread.
  */
 #ifndef KATENA_KUBELET_FENCE_H
 #define KATENA_KUBELET_FENCE_H

@@ -1,13 +1,14 @@
 /*
- * The process that fences pods while katena is dead or hung, and the file by which the kubelet instructs it.
- * It outlives katena, needs neither the runtime nor the API, and ends when the file is gone.
+ * The fencing watchdog: a process that fences pods while katena is dead or hung, and the file by which the
+ * kubelet instructs it. It outlives katena, needs neither the runtime nor the API, and exits when the file is
+ * gone.
  *
- * The file lies in memory (file_run_dir), so it lasts until the host boots:
+ * The file is in memory (file_run_dir), so it lasts until the host reboots:
  *
  *   {"contact": US, "polled": US, "pods": {UID: {"name": "ns/name", "toleration": US, "grace": US,
  *                                                "cgroups": [PATH, …]}}}
  *
- * Times are those of fence_clock_us. Threads: one at a time for a data directory.
+ * Times are from fence_clock_us. Threads: one at a time per data directory.
  */
 #ifndef KATENA_KUBELET_FENCE_WATCHDOG_H
 #define KATENA_KUBELET_FENCE_WATCHDOG_H

@@ -1,5 +1,7 @@
-/* A pod with the annotation katena.io/commit: irreversible, or one that Strict fences, starts only when no
- * merge can undo its binding. */
+/*
+ * Delays a pod's start until its binding is final, so that no merge can undo it. Applies to pods with the
+ * annotation katena.io/commit: irreversible, and to those that the policy Strict fences.
+ */
 #ifndef KATENA_KUBELET_POD_COMMIT_H
 #define KATENA_KUBELET_POD_COMMIT_H
 

@@ -1,6 +1,6 @@
 /*
- * Keeps a pod running that was evicted or removed while this node was unreachable, until that is revoked or
- * suspicion_plan.h gives it up. All of it runs in the pod's task.
+ * Keeps a pod running that was evicted or deleted while this node was unreachable, until the eviction or
+ * deletion is revoked or suspicion_plan.h decides to stop the pod. Everything runs on the pod's task.
  */
 #ifndef KATENA_KUBELET_POD_SUSPICION_H
 #define KATENA_KUBELET_POD_SUSPICION_H

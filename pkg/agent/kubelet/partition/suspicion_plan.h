@@ -1,5 +1,5 @@
 /*
- * What a node does with a pod that was given up only because the node was unreachable
+ * Decides what a node does with a pod that was evicted or deleted only because the node was unreachable
  * (helpers/partition/eviction.h). Pure.
  */
 #ifndef KATENA_KUBELET_SUSPICION_PLAN_H

@@ -1,6 +1,6 @@
 /*
- * The DaemonSet controller: carries out what daemonset_plan.h decides. Keys are those of
- * adopter.h, and one for all sets, when a node has come, gone, or become another in what sets look at.
+ * The DaemonSet controller: carries out what daemonset_plan.h decides. Keys are those of adopter.h, plus one
+ * for all DaemonSets, used when a node is added, removed, or changed in a way that affects them.
  */
 #include "controller/adopter.h"
 

@@ -1,9 +1,9 @@
 /*
- * What a DaemonSet needs next, from the nodes there are and the pods that it controls. Pure. The parts are
+ * Decides the next actions for a DaemonSet, from the nodes and the pods that it controls. Pure. The parts are
  *
- *     daemonset_plan.c      which nodes have a pod, which pods are too many, the pod of a node
- *     daemonset_rolling.c   replacing pods of older templates
- *     daemonset_status.c    counts
+ *     daemonset_plan.c      which nodes get a pod, which pods are surplus, the pod for a node
+ *     daemonset_rolling.c   rolling updates
+ *     daemonset_status.c    the counts in the status
  */
 #ifndef KATENA_CONTROLLER_DAEMONSET_PLAN_H
 #define KATENA_CONTROLLER_DAEMONSET_PLAN_H

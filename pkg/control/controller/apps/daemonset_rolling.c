@@ -1,7 +1,7 @@
 /*
- * Replacing pods of older templates, for a set that lacks no pod. Without surge, old pods are removed as far
- * as maxUnavailable allows, and new ones follow. With surge, new pods come first, on maxSurge nodes at once,
- * and the old ones go when these are available. An old pod that is not available is replaced in any case.
+ * Rolling update of a DaemonSet that is missing no pod. Without surge, old pods are deleted as far as
+ * maxUnavailable allows, and new ones follow. With surge, new pods are created first, on maxSurge nodes at
+ * once, and the old ones are deleted when these are available. An unavailable old pod is always replaced.
  */
 #include "controller/apps/daemonset_internal.h"
 

@@ -1,9 +1,9 @@
 /*
- * What a Deployment needs next, from the deployment and the ReplicaSets that it controls. Pure. The rules
- * and words are those of k8s.io/kubernetes/pkg/controller/deployment; the parts are
+ * Decides the next actions for a Deployment, from it and the ReplicaSets that it controls. Pure. The rules
+ * and messages are those of k8s.io/kubernetes/pkg/controller/deployment; the parts are
  *
  *     deployment_plan.c     which of the cases applies, and the new ReplicaSet
- *     deployment_scale.c    sizes: surge, unavailability, rolling, proportions
+ *     deployment_scale.c    replica counts: surge, unavailability, rolling update, proportional scaling
  *     deployment_status.c   counts and conditions
  */
 #ifndef KATENA_CONTROLLER_DEPLOYMENT_PLAN_H

@@ -1,6 +1,6 @@
 /*
- * The history of a template as ControllerRevisions in the API: carries out what revision_plan.h decides, for
- * objects of a controller's own kind.
+ * Stores the revision history of a template as ControllerRevisions: carries out what revision_plan.h decides,
+ * for objects of a controller's own kind.
  */
 #ifndef KATENA_CONTROLLER_HISTORY_H
 #define KATENA_CONTROLLER_HISTORY_H

@@ -1,6 +1,6 @@
 /*
- * Keeping as many pods as an object asks for: what the controllers of ReplicaSets and ReplicationControllers
- * do, each for its own kind. Keys: see adopter.h.
+ * Maintains the requested number of pods: shared by the ReplicaSet and ReplicationController controllers,
+ * each for its own kind. Keys: see adopter.h.
  */
 #ifndef KATENA_CONTROLLER_REPLICASET_H
 #define KATENA_CONTROLLER_REPLICASET_H

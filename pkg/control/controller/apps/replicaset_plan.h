@@ -1,4 +1,7 @@
-/* What a ReplicaSet or a ReplicationController needs, from the set and the pods that it controls. Pure. */
+/*
+ * Decides the next actions for a ReplicaSet or a ReplicationController, from it and the pods that it
+ * controls. Pure.
+ */
 #ifndef KATENA_CONTROLLER_REPLICASET_PLAN_H
 #define KATENA_CONTROLLER_REPLICASET_PLAN_H
 

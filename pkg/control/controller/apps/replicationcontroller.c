@@ -1,4 +1,4 @@
-/* The ReplicationController controller: a ReplicaSet's, for another kind. */
+/* The ReplicationController controller: the ReplicaSet controller's logic, applied to another kind. */
 #include "controller/apps/replicaset.h"
 
 static const struct client_resource resource = {"", "v1", "replicationcontrollers"};

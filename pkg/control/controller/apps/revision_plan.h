@@ -1,7 +1,6 @@
 /*
- * The history of a template: a ControllerRevision for each that its owner has had, with a number that grows.
- * What a revision holds is a patch that brings the template back, which is what `kubectl rollout undo` sends.
- * Pure.
+ * Revision history: one ControllerRevision, with an increasing number, for each template that its owner has
+ * had. A revision holds a patch that restores the template, which is what `kubectl rollout undo` sends. Pure.
  */
 #ifndef KATENA_CONTROLLER_REVISION_PLAN_H
 #define KATENA_CONTROLLER_REVISION_PLAN_H

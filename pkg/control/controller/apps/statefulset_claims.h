@@ -1,6 +1,6 @@
 /*
- * The claims of a StatefulSet's pods: each pod has one for each of spec.volumeClaimTemplates, by a name that
- * follows from its own, and finds it again when it is replaced. Pure.
+ * The PersistentVolumeClaims of a StatefulSet's pods: each pod has one for each of spec.volumeClaimTemplates.
+ * Their names are derived from the pod's, so a replacement pod gets the same claims. Pure.
  */
 #ifndef KATENA_CONTROLLER_STATEFULSET_CLAIMS_H
 #define KATENA_CONTROLLER_STATEFULSET_CLAIMS_H

@@ -1,8 +1,8 @@
 /*
- * What a StatefulSet needs next, from the pods that it controls. Pure.
+ * Decides the next actions for a StatefulSet, from the pods that it controls. Pure.
  *
- * A pod is who its name says: "web-2" is number 2 of the set "web". So it is made only where no object has
- * that name, whatever state that is in, and two of one name never exist.
+ * A pod's name is its identity: "web-2" is ordinal 2 of the set "web". So a pod is created only if no object
+ * has that name, in whatever state, and two pods with the same name never exist.
  */
 #ifndef KATENA_CONTROLLER_STATEFULSET_PLAN_H
 #define KATENA_CONTROLLER_STATEFULSET_PLAN_H

@@ -1,4 +1,6 @@
-/* The plan of a StatefulSet as this side of a partition may carry it out (docs/concepts/partitions.md). */
+/*
+ * Restricts the plan of a StatefulSet to what this side of a partition may do (docs/concepts/partitions.md).
+ */
 #ifndef KATENA_CONTROLLER_STATEFULSET_SIDE_H
 #define KATENA_CONTROLLER_STATEFULSET_SIDE_H
 

@@ -1,4 +1,4 @@
-/* The claims of a set's pods in the API: carries out what statefulset_claims.h decides. */
+/* Writes the claims of a StatefulSet's pods to the API: carries out what statefulset_claims.h decides. */
 #ifndef KATENA_CONTROLLER_STATEFULSET_STORAGE_H
 #define KATENA_CONTROLLER_STATEFULSET_STORAGE_H
 

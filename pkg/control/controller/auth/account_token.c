@@ -1,9 +1,10 @@
 /*
- * Tokens in Secrets: a Secret of the type kubernetes.io/service-account-token gets a token of the account
- * that its annotation names, for programs outside the cluster that cannot ask for a new one every hour. Keys:
- * "ns/name" of such Secrets.
+ * The service account token controller: a Secret of the type kubernetes.io/service-account-token gets a token
+ * for the account that its annotation names, for clients outside the cluster that cannot request a new one
+ * every hour. Keys: "ns/name" of such Secrets.
  *
- * The token is bound to the Secret: it ends when that is deleted, and the Secret goes with its account.
+ * The token is bound to the Secret: deleting the Secret invalidates it, and the Secret is deleted with its
+ * account.
  */
 #include "controller/manager_internal.h"
 

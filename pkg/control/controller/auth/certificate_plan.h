@@ -1,4 +1,7 @@
-/* What becomes of a CertificateSigningRequest. Pure. A subject is what pki/csr.h reads out of its request. */
+/*
+ * Decides what to do with a CertificateSigningRequest. Pure. A subject is what pki/csr.h parses from its
+ * request.
+ */
 #ifndef KATENA_CONTROLLER_CERTIFICATE_PLAN_H
 #define KATENA_CONTROLLER_CERTIFICATE_PLAN_H
 

@@ -1,5 +1,7 @@
-/* The root CA publisher: each namespace has the ConfigMap kube-root-ca.crt, by which pods know the API
- * server. Keys: namespaces. */
+/*
+ * The root CA publisher: each namespace has the ConfigMap kube-root-ca.crt, with which pods verify the API
+ * server. Keys: namespaces.
+ */
 #include "controller/manager_internal.h"
 
 #include "codec/json.h"

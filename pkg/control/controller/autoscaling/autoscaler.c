@@ -1,8 +1,8 @@
 /*
- * The controller of HorizontalPodAutoscalers. Keys: "ns/name".
+ * The HorizontalPodAutoscaler controller. Keys: "ns/name".
  *
- * Each is looked at every 15 seconds, and when its spec changes. A look whose readings are not there yet asks
- * for them and ends; it is made again when they have come (metrics_client.h).
+ * Each autoscaler is reconciled every 15 seconds, and when its spec changes. If its metrics have not arrived
+ * yet, the reconciler requests them and returns; it runs again when they arrive (metrics_client.h).
  */
 #include "controller/manager_internal.h"
 

@@ -1,5 +1,7 @@
-/* How much of a proposed change may happen now: spec.behavior, or the older rules where there is none. See
- * autoscaler_plan.h. */
+/*
+ * Scaling behavior: limits a proposed change by spec.behavior, or by the older rules if that is not set. See
+ * autoscaler_plan.h.
+ */
 #include "controller/autoscaling/autoscaler_plan.h"
 
 #include "codec/json.h"

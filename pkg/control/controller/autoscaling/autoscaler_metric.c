@@ -1,6 +1,6 @@
 /*
- * What one metric asks for: the replicas at which it would meet its target. Pods of which nothing sure is
- * known are counted in the way that damps the change. See autoscaler_plan.h.
+ * Computes the replica count at which one metric would meet its target. Pods without reliable data are
+ * counted so that they dampen the change. See autoscaler_plan.h.
  */
 #include "controller/autoscaling/autoscaler_plan.h"
 

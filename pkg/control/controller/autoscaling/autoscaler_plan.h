@@ -1,10 +1,10 @@
 /*
- * How many replicas a HorizontalPodAutoscaler wants. Pure, and exact: ratios are fractions.
+ * Computes the desired replicas of a HorizontalPodAutoscaler. Pure, and exact: ratios are fractions.
  *
- *     autoscaler_samples.c  where a metric is asked for, and what the answer says
- *     autoscaler_metric.c   what one metric asks for
- *     autoscaler_behavior.c     how much of that may happen now
- *     autoscaler_plan.c     all metrics together, and the status
+ *     autoscaler_samples.c    the API path of a metric, and parsing the response
+ *     autoscaler_metric.c     the desired replicas for one metric
+ *     autoscaler_behavior.c   how much of that change is allowed now
+ *     autoscaler_plan.c       all metrics together, and the status
  */
 #ifndef KATENA_CONTROLLER_AUTOSCALER_PLAN_H
 #define KATENA_CONTROLLER_AUTOSCALER_PLAN_H

@@ -1,7 +1,7 @@
 /*
- * Readings of the metrics APIs. To take one lasts a second, or as long as an adapter likes, so threads of
- * their own do it, which exist only meanwhile: no controller's worker waits, and all who want the same path
- * at about the same time share one reading. Any thread.
+ * An asynchronous client of the metrics APIs. A request takes a second, or as long as an adapter needs, so it
+ * runs on its own thread, which exists only meanwhile. No controller's worker blocks, and callers that
+ * request the same path at about the same time share one response. Any thread.
  */
 #ifndef KATENA_CONTROLLER_METRICS_CLIENT_H
 #define KATENA_CONTROLLER_METRICS_CLIENT_H

@@ -1,5 +1,7 @@
-/* The CronJob controller. A Job's name has the minute for which it is, so whoever makes it makes the same
- * one. */
+/*
+ * The CronJob controller. A Job's name contains its scheduled minute, so every node that creates it creates
+ * the same Job.
+ */
 #include "controller/batch/cronjob_plan.h"
 #include "controller/pod_control.h"
 

@@ -1,4 +1,4 @@
-/* What a CronJob needs, from the CronJob and the Jobs that it controls. Pure. */
+/* Decides the next actions for a CronJob, from it and the Jobs that it controls. Pure. */
 #ifndef KATENA_CONTROLLER_CRONJOB_PLAN_H
 #define KATENA_CONTROLLER_CRONJOB_PLAN_H
 

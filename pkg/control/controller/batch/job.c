@@ -1,6 +1,6 @@
 /*
- * The Job controller. Keys: those of an adopter for Jobs and pods without a controller; "!ns/name" for a pod
- * whose finalizer nobody may wait for any more, and "~ns/uid" for all pods of a Job that is gone.
+ * The Job controller. Keys: those of adopter.h, for Jobs and for pods without a controller; "!ns/name" for a
+ * pod whose finalizer may no longer be needed, and "~ns/uid" for all pods of a deleted Job.
  */
 #include "controller/adopter.h"
 #include "controller/batch/job_plan.h"

@@ -1,4 +1,4 @@
-/* Whether a Job ends, and why. Once that is in its conditions, it stays so. */
+/* Decides whether a Job completes or fails, and why. Once that is in its conditions, it does not change. */
 #include "controller/batch/job_internal.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * The parts of a Job's plan: what its pods say (job_tally.c, job_policy.c), whether it ends (job_end.c),
- * which pods it needs (job_pods.c), and how a new one looks (job_template.c).
+ * The parts of a Job's plan: evaluating its pods (job_tally.c, job_policy.c), whether it finishes
+ * (job_end.c), which pods it needs (job_pods.c), and building a new pod (job_template.c).
  */
 #ifndef KATENA_CONTROLLER_JOB_INTERNAL_H
 #define KATENA_CONTROLLER_JOB_INTERNAL_H

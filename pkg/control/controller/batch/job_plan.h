@@ -1,9 +1,10 @@
 /*
- * What a Job needs, from the Job and the pods that it controls. Pure.
+ * Decides the next actions for a Job, from it and the pods that it controls. Pure.
  *
- * A pod that has ended is counted once: its finalizer (JOB_TRACKING) keeps it until the status has it. So the
- * status is written first, with the pod among the uncounted ones or its index among the completed, and the
- * finalizer goes after that. Uncounted pods whose finalizer is gone become numbers in the next status.
+ * A finished pod is counted exactly once: its finalizer (JOB_TRACKING) keeps it until the status records it.
+ * So the status is written first, with the pod among the uncounted pods or its index among the completed
+ * ones, and then the finalizer is removed. Uncounted pods without the finalizer are added to the counters in
+ * the next status.
  */
 #ifndef KATENA_CONTROLLER_JOB_PLAN_H
 #define KATENA_CONTROLLER_JOB_PLAN_H

@@ -1,4 +1,4 @@
-/* What the pods of a Job come to. */
+/* Counts the pods of a Job by their state. */
 #include "controller/batch/job_internal.h"
 
 #include "base/mem.h"

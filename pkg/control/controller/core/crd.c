@@ -1,7 +1,7 @@
 /*
- * CustomResourceDefinitions: one that is deleted goes when its objects have, and one that waits for a name
- * gets it when it is free. Keys: names of definitions, and ALL, which finds those with something to do among
- * the kinds, so that no definition is read in vain.
+ * The CustomResourceDefinition controller: a deleted definition is removed once its objects are gone, and one
+ * with a name conflict gets the name when it is free. Keys: names of definitions, and ALL, which searches the
+ * served kinds for definitions that need work, so that none is read needlessly.
  */
 #include "controller/manager_internal.h"
 

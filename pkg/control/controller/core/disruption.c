@@ -1,9 +1,9 @@
 /*
- * The disruption controller: keeps the status of PodDisruptionBudgets, which says how many pods may be
+ * The disruption controller: maintains the status of PodDisruptionBudgets, which says how many pods may be
  * evicted. Keys: "ns/name" of a budget.
  *
- * A pod concerns the budgets that select it, and those that had it when they were last counted. How many pods
- * there should be is what the scale of their controllers says, of whatever kind these are.
+ * A pod affects the budgets that select it, and those that included it in their last count. The expected
+ * number of pods comes from the scale of their controllers, of whatever kind.
  */
 #include "controller/manager_internal.h"
 

@@ -1,4 +1,4 @@
-/* What the status of a PodDisruptionBudget is. Pure. */
+/* Computes the status of a PodDisruptionBudget. Pure. */
 #ifndef KATENA_CONTROLLER_DISRUPTION_PLAN_H
 #define KATENA_CONTROLLER_DISRUPTION_PLAN_H
 

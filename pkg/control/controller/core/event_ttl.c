@@ -1,5 +1,7 @@
-/* Events live for an hour. They are removed in batches, several minutes apart at least, so that a cluster in
- * which little happens writes seldom. One key: "sweep". */
+/*
+ * Deletes Events after their TTL of one hour. They are deleted in batches, at least several minutes apart, so
+ * that a mostly idle cluster rarely writes. One key: "sweep".
+ */
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"

@@ -1,13 +1,13 @@
 /*
- * Garbage collection: objects whose owners are all gone go too; owners that are being deleted wait for their
- * dependents (foreground), or let go of them first (orphan).
+ * The garbage collector: deletes objects whose owners are all gone. An owner that is being deleted waits for
+ * its dependents (foreground), or releases them first (orphan).
  *
- * Keys name owners: "apiVersion|kind|namespace|name|uid". An owner is looked at when the first object names
- * it, when it is deleted, when it begins to wait, and when something that it waits for is gone. Beside the
- * store's owner index, all that is kept is a number for the uid of each owner.
+ * Keys name owners: "apiVersion|kind|namespace|name|uid". An owner is checked when an object first references
+ * it, when it is deleted, when it begins to wait, and when a dependent that it waits for is gone. Besides the
+ * store's owner index, the only state is one integer per owner uid.
  *
- * Owners and dependents may be objects of other servers (client/other_servers.h), which have a client of
- * their own.
+ * Owners and dependents may be objects of aggregated API servers (client/other_servers.h), which have their
+ * own client.
  */
 #include "controller/manager_internal.h"
 

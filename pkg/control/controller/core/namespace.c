@@ -1,13 +1,13 @@
 /*
- * The namespace controller: empties a namespace that is being deleted, pods first, and lets it go. Keys:
- * names.
+ * The namespace controller: empties a namespace that is being deleted, pods first, and removes its finalizer.
+ * Keys: names.
  *
- * What was written through another node in the moment in which a namespace went, or was left in one that
- * somebody finalized by hand, would come to light in the next namespace of that name: it is deleted, too.
+ * Objects that were written through another node just as a namespace was removed, or left in one that was
+ * finalized manually, would reappear in the next namespace of that name, so they are deleted too.
  *
- * The first release lets a namespace go when it is empty of the kinds that it knows. It takes only its own
- * finalizer away, so while nodes of it are in the cluster a second one holds the namespaces that have objects
- * of later kinds.
+ * Release 0.1.0 finalizes a namespace once it has no objects of the kinds that 0.1.0 knows. It removes only
+ * its own finalizer, so while the cluster has such nodes, a second finalizer holds the namespaces that have
+ * objects of newer kinds.
  */
 #include "controller/manager_internal.h"
 

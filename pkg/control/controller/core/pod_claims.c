@@ -1,6 +1,6 @@
 /*
- * Makes the ResourceClaims that a pod has templates for, and reserves claims for a pod that has come to its
- * node past the scheduler. Keys: "ns/name" of pods, and "ns/" for all of a namespace.
+ * Creates a pod's ResourceClaims from its templates, and reserves claims for a pod that was bound to its node
+ * without the scheduler. Keys: "ns/name" of pods, and "ns/" for all pods of a namespace.
  */
 #include "controller/manager_internal.h"
 

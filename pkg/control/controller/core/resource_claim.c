@@ -1,6 +1,7 @@
 /*
- * Gives back what pods no longer need: their places among a claim's consumers, with the last one its devices,
- * and a claim that was made for a pod that has ended. Keys: "ns/name" of claims.
+ * ResourceClaim cleanup: removes pods that no longer need a claim from its consumers, deallocates its devices
+ * after the last one, and deletes a claim that was created for a pod that has finished. Keys: "ns/name" of
+ * claims.
  */
 #include "controller/manager_internal.h"
 

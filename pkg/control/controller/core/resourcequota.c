@@ -1,10 +1,10 @@
 /*
- * The ResourceQuota controller: keeps what the status of quotas says of their use. Keys: "ns/name".
+ * The ResourceQuota controller: maintains the usage in the status of quotas. Keys: "ns/name".
  *
- * Whoever makes something counts it himself, in the same transaction (api/quotas.c). What is left is what
- * goes or ends, and what came in without being counted: while a new quota was counted first, by a node of an
- * older program, or when histories were merged. The version that was read first is a precondition of the new
- * status, so nothing that is counted meanwhile is forgotten.
+ * A request that creates an object charges the quota in the same transaction (admission/quotas.c). This
+ * controller handles objects that are deleted or finish, and those that were not charged: created during the
+ * first count of a new quota, by a node of an older release, or by a merge. The version that was read first
+ * is a precondition of the new status, so no concurrent charge is lost.
  */
 #include "controller/manager_internal.h"
 

@@ -1,9 +1,9 @@
 /*
- * The endpoints controller: keeps the Endpoints and the EndpointSlices of Services with a selector. Keys:
- * "ns/name" of a service.
+ * The endpoints controller: maintains the Endpoints and the EndpointSlices of Services with a selector. Keys:
+ * "ns/name" of a Service.
  *
- * For each pod it keeps a digest of what endpoints show of it, and its labels as text, so that the many
- * changes of pods that do not matter here end in the callback, and a service's pods are found without a list.
+ * For each pod it caches a digest of the fields that endpoints show, and its labels as text. So the many
+ * irrelevant pod updates are dropped in the callback, and a Service's pods are found without a list request.
  */
 #include "controller/manager_internal.h"
 

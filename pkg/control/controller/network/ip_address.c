@@ -1,7 +1,7 @@
 /*
- * Each address of a Service has an IPAddress that says so. What decides who gets an address is the Services
- * themselves, so that one write makes a Service, also on nodes whose program knows no IPAddress: these
- * objects follow. Those that others have made stay as they are. Keys: addresses.
+ * Maintains an IPAddress object for each address of a Service. The Services themselves are the source of
+ * truth for allocation, so that one write creates a Service, also on nodes whose release has no IPAddress
+ * kind; these objects only mirror them. IPAddresses created by others are left unchanged. Keys: addresses.
  */
 #include "controller/manager_internal.h"
 

@@ -1,5 +1,7 @@
-/* A ServiceCIDR says that it is ready, and stays as long as a Service has an address that no other one
- * covers. One key for all: there are few, and each depends on the others. */
+/*
+ * The ServiceCIDR controller: marks a ServiceCIDR as ready, and blocks its deletion while a Service has an
+ * address that no other one covers. One key for all: there are few, and each depends on the others.
+ */
 #include "controller/manager_internal.h"
 
 #include "helpers/network.h"

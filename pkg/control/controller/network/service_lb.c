@@ -1,7 +1,8 @@
 /*
- * Says in the status of Services of type LoadBalancer which nodes take their traffic (service_lb_plan.h); the
- * service proxy of each node does what it reads there. One key for all, since they compete for ports. Its
- * kind is ServiceCIDR, which came with it: so the key is never given to a node whose program has no balancer.
+ * The service load balancer controller: writes to the status of LoadBalancer Services which nodes accept
+ * their traffic (service_lb_plan.h); each node's service proxy follows that status. One key for all, since
+ * they compete for ports. The key's kind is ServiceCIDR, which was added together with this controller, so
+ * the key is never assigned to a node whose release has no load balancer.
  */
 #include "controller/manager_internal.h"
 

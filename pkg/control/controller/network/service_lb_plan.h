@@ -1,6 +1,6 @@
 /*
- * Which nodes are the load balancer of which Service. A node takes a Service with all its ports or not at
- * all, and each port for one Service only: the one that has it already, else the oldest. Pure.
+ * Decides which nodes act as the load balancer of which Service. A node serves all ports of a Service or
+ * none, and each port for only one Service: the one that already has it, otherwise the oldest. Pure.
  */
 #ifndef KATENA_CONTROLLER_SERVICE_LB_PLAN_H
 #define KATENA_CONTROLLER_SERVICE_LB_PLAN_H

@@ -1,6 +1,6 @@
 /*
- * What the NoExecute taints of its node mean for a pod, under the partition policy
- * (docs/concepts/partitions.md). Pure. Times are those of the wall clock.
+ * Taint-based eviction: decides what the NoExecute taints of its node mean for a pod, under the partition
+ * policy (docs/concepts/partitions.md). Pure. Times are wall-clock times.
  */
 #ifndef KATENA_CONTROLLER_EVICTION_PLAN_H
 #define KATENA_CONTROLLER_EVICTION_PLAN_H

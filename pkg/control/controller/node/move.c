@@ -1,5 +1,7 @@
-/* The controller of Moves: gives one at a time its nodes, points its pod at it, and removes those that are
- * long over. The two kubelets do the rest. Keys: pods. */
+/*
+ * The live migration controller: assigns nodes to a pod's Moves, one at a time, points the pod at the active
+ * Move, and deletes Moves that finished long ago. The two kubelets do the rest. Keys: pods.
+ */
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"

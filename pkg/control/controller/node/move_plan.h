@@ -1,4 +1,7 @@
-/* What becomes of the Moves of one pod, and where it goes. Pure; objects are borrowed. */
+/*
+ * Live migration decisions: what happens to the Moves of one pod, and its target node. Pure; objects are
+ * borrowed.
+ */
 #ifndef KATENA_CONTROLLER_MOVE_PLAN_H
 #define KATENA_CONTROLLER_MOVE_PLAN_H
 

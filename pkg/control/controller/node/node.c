@@ -1,14 +1,14 @@
 /*
- * The node life cycle: a node that is not heard of becomes Unknown and its pods not ready, and taints follow
- * the conditions. Keys: names of nodes.
+ * The node lifecycle controller: an unresponsive node becomes Unknown and its pods not ready, and taints
+ * follow the conditions. Keys: names of nodes.
  *
- * A node that takes part in the chain is heard of as long as its peers reach it (client_liveness): it writes
- * no heartbeats, and there is no timer until one is out of reach. A node that is only an object, as a kubelet
- * of another make would register, is heard of when its Lease is renewed or its status changes; the time that
- * counts is that of this host's clock when it saw the change. The own node lives as long as the process.
+ * A node that takes part in the chain is alive as long as its peers reach it (client_liveness): it writes no
+ * heartbeats, and no timer runs until a node is unreachable. A node that is only an object, as a third-party
+ * kubelet would register it, is alive while its Lease is renewed or its status changes; the time that counts
+ * is when this host saw the change, by its own clock. The local node is alive as long as the process runs.
  *
- * In a partition each side finds the nodes of the other lost, and is right: it cannot reach them. Whoever
- * comes back says itself that it is ready (kubelet/node/node.c).
+ * In a partition, each side correctly marks the nodes of the other as unreachable. A node that comes back
+ * reports itself as ready (kubelet/node/node.c).
  */
 #include "controller/manager_internal.h"
 

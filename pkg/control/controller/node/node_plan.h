@@ -1,4 +1,4 @@
-/* What becomes of a node by its conditions, and of pods by a node's taints. Pure. */
+/* Node lifecycle decisions: the effects of a node's conditions on it, and of its taints on pods. Pure. */
 #ifndef KATENA_CONTROLLER_NODE_PLAN_H
 #define KATENA_CONTROLLER_NODE_PLAN_H
 

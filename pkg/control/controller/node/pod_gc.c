@@ -1,8 +1,8 @@
 /*
- * Collection of pods that nobody else ends: those bound to a node that is gone, those deleted before they
- * were bound or on a node that is out of service, and the oldest of too many that have ended; and the records
- * of removed pods that their nodes did not restore (helpers/partition/eviction.h). Keys: "node/name",
- * "off/name", "pod/ns/name", "ended", "record/name", "void/name".
+ * The pod garbage collector. It removes pods that are bound to a deleted node, pods that were deleted while
+ * unscheduled or on an out-of-service node, and the oldest finished pods when there are too many. It also
+ * removes the records of removed pods that their nodes did not restore (helpers/partition/eviction.h). Keys:
+ * "node/name", "off/name", "pod/ns/name", "ended", "record/name", "void/name".
  */
 #include "controller/manager_internal.h"
 

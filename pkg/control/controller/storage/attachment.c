@@ -1,6 +1,6 @@
 /*
- * Attaching and detaching: a VolumeAttachment for each volume of a CSI driver and each node where a pod needs
- * it. The driver's attacher does the rest. Keys: names of such PersistentVolumes.
+ * The attach/detach controller: maintains a VolumeAttachment for each volume of a CSI driver and each node
+ * where a pod needs it. The driver's attacher does the rest. Keys: names of such PersistentVolumes.
  */
 #include "controller/storage/attachment_plan.h"
 

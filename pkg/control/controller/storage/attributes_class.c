@@ -1,5 +1,4 @@
-/* Keeps a VolumeAttributesClass that is deleted for as long as a claim or a volume names it. Keys: its name.
- */
+/* Blocks the deletion of a VolumeAttributesClass while a claim or a volume names it. Keys: its name. */
 #include "controller/storage/volume_internal.h"
 
 #include "codec/json.h"

@@ -1,5 +1,7 @@
-/* Claims that a pod brings along: makes the claim for each of its `ephemeral` volumes, which goes with the
- * pod. Keys: "ns/name" of such pods. */
+/*
+ * The ephemeral volume controller: creates a claim for each `ephemeral` volume of a pod, which is deleted
+ * with the pod. Keys: "ns/name" of such pods.
+ */
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"

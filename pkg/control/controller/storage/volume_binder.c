@@ -1,6 +1,6 @@
 /*
- * The binder: brings PersistentVolumeClaims and PersistentVolumes together, and keeps both as long as they
- * are used. Keys: "ns/name" of a claim, "name" of a volume.
+ * The volume binder: binds PersistentVolumeClaims to PersistentVolumes, and protects both from deletion while
+ * they are in use. Keys: "ns/name" of a claim, "name" of a volume.
  */
 #include "controller/storage/volume_internal.h"
 

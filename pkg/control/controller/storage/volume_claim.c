@@ -1,4 +1,4 @@
-/* The binder's part for a claim: its class, its volume, its status, and its end. */
+/* Reconciles a claim for the volume binder: its class, volume, status and deletion. */
 #include "controller/storage/volume_internal.h"
 
 #include "base/mem.h"

@@ -1,5 +1,7 @@
-/* What the parts of the binder share: volume_binder.c knows what to look at, volume_claim.c and
- * volume_volume.c carry out what volume_plan.h says about claims and volumes. */
+/*
+ * Shared by the parts of the volume binder: volume_binder.c selects what to reconcile; volume_claim.c and
+ * volume_volume.c carry out what volume_plan.h decides for claims and volumes.
+ */
 #ifndef KATENA_CONTROLLER_VOLUME_INTERNAL_H
 #define KATENA_CONTROLLER_VOLUME_INTERNAL_H
 

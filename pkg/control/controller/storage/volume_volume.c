@@ -1,4 +1,4 @@
-/* The binder's part for a volume: whose it is, its phase, and its end. */
+/* Reconciles a PersistentVolume for the volume binder: its claim, phase and deletion. */
 #include "controller/storage/volume_internal.h"
 
 #include "base/timefmt.h"

@@ -1,10 +1,10 @@
 /*
  * Evictions from unreachable nodes (docs/concepts/partitions.md). Such an eviction is a deletion with a grace
- * period, so that any owner replaces the pod, but it is no order to kill: a node that returns with the pod
- * still running revokes it.
+ * period, so that any owner replaces the pod, but it does not require the pod to be killed: a node that
+ * returns with the pod still running revokes it.
  *
  * The condition EVICTION_CONDITION marks it. Only the API server sets that to True, and any other deletion of
- * the pod sets it to False. A pod that is removed to free its name is kept in a record, a ControllerRevision
+ * the pod sets it to False. A pod that is removed to free its name is saved in a record, a ControllerRevision
  * in kube-system, from which its node can restore it.
  *
  * Threads: any thread. Functions without a client are pure; the others block, and need the in-process client.

@@ -1,7 +1,7 @@
 /*
- * Under the partition policy Strict, the API of a minority refuses what components decide
- * (docs/internals/requests.md, "In a partition"). They leave such work until the function given to
- * client_on_members is called. Any thread.
+ * The minority side of a partition: under the partition policy Strict, its API server refuses the decisions
+ * of components (docs/internals/requests.md, "In a partition"). They postpone such work until the function
+ * given to client_on_members is called. Any thread.
  */
 #ifndef KATENA_HELPERS_MINORITY_H
 #define KATENA_HELPERS_MINORITY_H

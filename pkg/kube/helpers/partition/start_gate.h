@@ -1,9 +1,10 @@
 /*
- * Asks start_plan.h for a controller or the scheduler, and remembers the owners whose pods wait: when nodes
- * return, those wait a little longer, since the other side may have done their work. While all members are
- * reachable and nothing has waited, only the Job of a pod that is to be bound is read.
+ * Gates the start of pods during a partition, for a controller or the scheduler: applies start_plan.h, and
+ * remembers the owners whose pods wait. When nodes return, those wait a little longer, since the other side
+ * may have done their work. While all members are reachable and nothing has waited, the only object read is
+ * the Job of a pod that is to be bound.
  *
- * Threads: a gate may be used by any, a check by one. Calls with a client block, and fail as it does.
+ * Threads: any thread may use a gate, but only one a check. Calls with a client block, and return its errors.
  */
 #ifndef KATENA_HELPERS_START_GATE_H
 #define KATENA_HELPERS_START_GATE_H

@@ -1,6 +1,6 @@
 /*
- * Nodes that cannot be reached from here. What runs there nobody can tell, and a pod that must not run twice
- * has to wait for that.
+ * Nodes that are unreachable from this node. It is unknown what runs on them, and a pod that must not run
+ * twice has to wait until that is known.
  */
 #ifndef KATENA_HELPERS_UNREACHABLE_H
 #define KATENA_HELPERS_UNREACHABLE_H

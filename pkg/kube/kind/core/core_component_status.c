@@ -1,4 +1,4 @@
-/* ComponentStatuses: nobody writes them, so there are only their columns. */
+/* ComponentStatuses. They are never written, so they have only table columns. */
 #include "kind/table/table_internal.h"
 #include "kind/validate/validate_internal.h"
 

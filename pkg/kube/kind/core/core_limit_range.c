@@ -1,4 +1,4 @@
-/* LimitRanges. What they do to others is in api/limits.h. */
+/* LimitRanges. They are enforced in admission/limits.h. */
 #include "kind/validate/validate_internal.h"
 
 #include "base/mem.h"

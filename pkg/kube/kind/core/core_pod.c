@@ -1,4 +1,4 @@
-/* Pods. What their spec may hold is in validate_pod.c, with that of templates. */
+/* Pods. Their spec is validated in validate_pod.c, like that of templates. */
 #include "kind/table/table_internal.h"
 #include "codec/json_clone.h"
 #include "kind/validate/validate_internal.h"

@@ -1,4 +1,4 @@
-/* pods/resize: the containers of a Pod ask for other amounts of cpu and memory, and nothing else changes. */
+/* pods/resize (in-place resize): changes the cpu and memory of a Pod's containers, and nothing else. */
 #include "kind/core/core_pod.h"
 
 #include "base/mem.h"

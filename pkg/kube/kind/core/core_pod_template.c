@@ -1,4 +1,4 @@
-/* PodTemplates. Nothing here makes pods of them: they are kept for programs that do. */
+/* PodTemplates. katena creates no pods from them: they are stored for clients that do. */
 #include "kind/validate/validate_internal.h"
 
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)

@@ -1,4 +1,4 @@
-/* ReplicationControllers: ReplicaSets of the first days, whose selector is a map of labels. */
+/* ReplicationControllers: the predecessor of ReplicaSets, whose selector is a map of labels. */
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"

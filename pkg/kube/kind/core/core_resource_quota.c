@@ -1,4 +1,4 @@
-/* ResourceQuotas. What they do to others is in helpers/quota.h. */
+/* ResourceQuotas. Their effect on other objects is in helpers/quota.h. */
 #include "kind/table/table_internal.h"
 #include "kind/validate/validate_internal.h"
 

@@ -1,4 +1,4 @@
-/* CustomResourceDefinitions. Their schemas are judged in crd_schema.c. */
+/* CustomResourceDefinitions. Their schemas are validated in crd_schema.c. */
 #include "kind/custom/crd_schema.h"
 
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /*
- * What the openAPIV3Schema of a CustomResourceDefinition has to be: structural, which is that every value has
- * one type and alternatives only restrict values; without the parts of JSON Schema that Kubernetes leaves
- * out; and with defaults that fit. Pure.
+ * Validates the openAPIV3Schema of a CustomResourceDefinition. It must be structural (every value has one
+ * type, and alternatives only restrict values), must not use the parts of JSON Schema that Kubernetes leaves
+ * out, and must have valid defaults. Pure.
  */
 #ifndef KATENA_KIND_CRD_SCHEMA_H
 #define KATENA_KIND_CRD_SCHEMA_H

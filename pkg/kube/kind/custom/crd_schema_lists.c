@@ -1,4 +1,4 @@
-/* How a schema divides lists and maps among owners. See crd_schema.h. */
+/* Validates a schema's list and map types, which determine field ownership. See crd_schema.h. */
 #include "kind/custom/crd_schema.h"
 
 #include "base/mem.h"

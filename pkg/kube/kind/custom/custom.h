@@ -1,5 +1,5 @@
 /*
- * What the API does with custom objects: their kinds (object/custom/crd.h) have schemas where built-in kinds
+ * How the API handles custom objects: their kinds (object/custom/crd.h) have schemas where built-in kinds
  * have code. Pure.
  */
 #ifndef KATENA_KIND_CUSTOM_H

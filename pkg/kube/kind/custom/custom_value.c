@@ -1,6 +1,6 @@
 /*
- * Values against structural schemas. Findings are worded as Kubernetes' OpenAPI validator words them, which
- * names the place a second time. See custom.h.
+ * Validates values against structural schemas. Errors are worded like those of Kubernetes' OpenAPI validator,
+ * which repeats the field path. See custom.h.
  */
 #include "kind/custom/custom.h"
 

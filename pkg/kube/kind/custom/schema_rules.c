@@ -1,4 +1,4 @@
-/* Compiles the rules of a schema. What is wrong with one is kept, for schema_rules_check.c to tell. */
+/* Compiles the CEL rules of a schema. Errors are kept for schema_rules_check.c to report. */
 #include "kind/custom/schema_rules_internal.h"
 
 #include "codec/json.h"

@@ -1,4 +1,4 @@
-/* What is wrong with the rules of a definition that is written. */
+/* Reports the errors in the CEL rules of a CustomResourceDefinition when it is written. */
 #include "kind/custom/schema_rules_internal.h"
 
 #include "base/mem.h"

@@ -1,8 +1,8 @@
 /*
- * Holds an object against compiled rules, walking it beside the old one. A value is matched with an old value
- * by the names of members and by the keys of lists that are maps. Transition rules need such a match. Other
- * rules forgive what an update leaves as it was ("ratcheting"); within a list whose items cannot be matched,
- * that is judged by the whole list.
+ * Validates an object against compiled rules, traversing it together with the old object. A value is matched
+ * with an old value by member names and by the keys of map-type lists. Transition rules need such a match.
+ * Other rules ignore failures in what an update leaves unchanged ("ratcheting"); within a list whose items
+ * cannot be matched, the whole list has to be unchanged.
  */
 #include "kind/custom/schema_rules_internal.h"
 

@@ -1,4 +1,4 @@
-/* Questions about what somebody may do. */
+/* The access reviews of authorization.k8s.io, which ask what a user may do. */
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"

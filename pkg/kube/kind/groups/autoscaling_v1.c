@@ -1,6 +1,7 @@
 /*
- * HorizontalPodAutoscalers as autoscaling/v1 shows them. It has fields for one metric, the use of processors;
- * all else travels as JSON in annotations, so that who reads and writes back by this version loses nothing.
+ * HorizontalPodAutoscalers in autoscaling/v1. It has fields for one metric, CPU utilization. Everything else
+ * is carried as JSON in annotations, so that a client that reads and writes back in this version loses
+ * nothing.
  */
 #include "kind/validate/validate_internal.h"
 

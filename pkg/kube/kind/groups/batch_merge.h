@@ -1,6 +1,7 @@
 /*
- * The status of Jobs and CronJobs after a partition. It is the only record of pods and Jobs that are gone, so
- * a controller cannot compute it again: each step of the abandoned branch is added to what prevailed. Pure.
+ * Merges the status of Jobs and CronJobs after a partition. The status is the only record of pods and Jobs
+ * that are gone, so a controller cannot recompute it: each change on the abandoned branch is added to the
+ * prevailing status. Pure.
  */
 #ifndef KATENA_KIND_BATCH_MERGE_H
 #define KATENA_KIND_BATCH_MERGE_H

@@ -1,4 +1,4 @@
-/* CertificateSigningRequests. What their request and their certificate hold is looked at by admission. */
+/* CertificateSigningRequests. Admission checks the contents of their request and their certificate. */
 #include "kind/table/table_internal.h"
 #include "kind/validate/validate_internal.h"
 

@@ -1,5 +1,4 @@
-/* Events as events.k8s.io shows them. They are stored as those of the core group, whose rules hold as well.
- */
+/* Events in events.k8s.io. They are stored as Events of the core group, whose rules also apply. */
 #include "kind/validate/validate_internal.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* Moves and MovePolicies. Whether a pod can move is for admission to say. */
+/* Moves (live migrations) and MovePolicies. Admission decides whether a pod can be migrated. */
 #include "kind/validate/validate_internal.h"
 
 #include "base/time_window.h"

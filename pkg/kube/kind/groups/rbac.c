@@ -1,4 +1,4 @@
-/* Roles and their bindings. The rules of the chain read none that have U+0000. */
+/* RBAC roles and their bindings. The chain's rules do not read any that contain U+0000. */
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"

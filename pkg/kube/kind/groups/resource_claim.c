@@ -1,4 +1,4 @@
-/* ResourceClaims and their templates: what they ask for. */
+/* ResourceClaims and their templates: the spec, with its device requests. */
 #include "kind/validate/validate_devices.h"
 
 #include "kind/table/table_internal.h"

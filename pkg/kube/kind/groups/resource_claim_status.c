@@ -1,4 +1,4 @@
-/* ResourceClaims: what they have got, who uses it, and what drivers say of it. */
+/* The status of ResourceClaims: the allocation, its consumers, and what drivers report about it. */
 #include "kind/validate/validate_devices.h"
 
 #include "base/mem.h"

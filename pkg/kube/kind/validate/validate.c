@@ -1,6 +1,6 @@
 /*
- * Validation of objects: metadata, the kind's own rules, what must not change, and for the rest what the
- * schema says: values of enumerated fields.
+ * Validation of objects: metadata, the kind's own rules, immutable fields, and, from the schema, the values
+ * of enumerated fields.
  */
 #include "kind/validate/validate_internal.h"
 

@@ -1,4 +1,4 @@
-/* What ConfigMaps and Secrets share: named texts and bytes. */
+/* Validation that ConfigMaps and Secrets share: their keys with string or binary values. */
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"

@@ -1,5 +1,7 @@
-/* What no node could mount of disks by iSCSI and Fibre Channel. Names that Kubernetes refuses are let
- * through: targets may have them, and work. */
+/*
+ * Validates iSCSI and Fibre Channel volumes, refusing those that no node could mount. Names that Kubernetes
+ * refuses are accepted, because working targets may have them.
+ */
 #include "kind/validate/validate_storage.h"
 
 #include "codec/json.h"

@@ -1,6 +1,6 @@
 /*
- * Shared by the validations: where in an object we stand, how findings are worded, and the checks that many
- * kinds share. Each finding is worded as apimachinery's field.Error words it.
+ * Shared by the validation code: the current field path, the wording of errors, and the checks that many
+ * kinds share. Each error is worded like apimachinery's field.Error.
  */
 #ifndef KATENA_KIND_VALIDATE_INTERNAL_H
 #define KATENA_KIND_VALIDATE_INTERNAL_H

@@ -1,4 +1,4 @@
-/* The spec of a Job, but for its selector and its policies. */
+/* Validates the spec of a Job, except for its selector and its policies. */
 #include "kind/groups/batch_job.h"
 
 #include "codec/json.h"

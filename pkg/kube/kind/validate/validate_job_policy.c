@@ -1,4 +1,4 @@
-/* What a Job makes of the ends of its pods: its podFailurePolicy and its successPolicy. */
+/* Validates a Job's podFailurePolicy and successPolicy. */
 #include "kind/groups/batch_job.h"
 
 #include "base/mem.h"

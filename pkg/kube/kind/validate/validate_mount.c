@@ -1,4 +1,4 @@
-/* How containers use the volumes of their Pod: as mounts, and as block devices. */
+/* Validates how containers use the volumes of their Pod: as mounts, and as block devices. */
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"

@@ -1,4 +1,4 @@
-/* What Services and their endpoints share: addresses, protocols, and ports that must differ. */
+/* Validation that Services and their endpoints share: addresses, protocols, and unique ports. */
 #include "kind/validate/validate_internal.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* What Pods and their templates are, but for containers, volumes and placement. */
+/* Validates Pods and pod templates, except for containers, volumes and scheduling. */
 #include "kind/validate/validate_devices.h"
 #include "kind/validate/validate_internal.h"
 

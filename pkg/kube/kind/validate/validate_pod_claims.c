@@ -1,4 +1,4 @@
-/* The claims of devices in the spec of a pod, and their use by its containers. */
+/* Validates the resource claims (for devices) in a pod's spec, and their use by its containers. */
 #include "kind/validate/validate_devices.h"
 
 static void check_entry(struct field_errors *errors, const struct where *at, const json_t *entry)

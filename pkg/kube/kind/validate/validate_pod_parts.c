@@ -1,7 +1,7 @@
 /*
- * Parts of a Pod's spec that stored objects may have wrong: the claims of ephemeral volumes, the volumes of
- * variables, disks, the name of the host, and options for Windows. What has such a fault can still be
- * labelled, scaled and deleted.
+ * Validates the parts of a Pod's spec that may be invalid in stored objects: the claim templates of ephemeral
+ * volumes, the volumes that environment variables refer to, disks, the hostname, and Windows options. An
+ * object with such an error can still be labelled, scaled and deleted.
  */
 #include "kind/validate/validate_pod_parts.h"
 

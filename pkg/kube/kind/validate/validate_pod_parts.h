@@ -1,4 +1,6 @@
-/* Checks of a Pod's spec, wherever a built-in kind has one, that an update is spared if old fails them. */
+/*
+ * Ratcheting checks of the Pod spec in any built-in kind: an update skips them if the old object fails them.
+ */
 #ifndef KATENA_KIND_VALIDATE_POD_PARTS_H
 #define KATENA_KIND_VALIDATE_POD_PARTS_H
 

@@ -1,4 +1,4 @@
-/* How findings are put into words, and the checks of single values; see validate_internal.h. */
+/* Formats validation errors, and checks single values; see validate_internal.h. */
 #include "kind/validate/validate_internal.h"
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* When containers are restarted, and what becomes of them when their resources change. */
+/* Validates the restart policy and rules of containers, and their resize policy. */
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"

@@ -1,4 +1,4 @@
-/* What says where a Pod may run: tolerations, affinity, spread. */
+/* Validates a Pod's scheduling constraints: tolerations, affinity, topology spread. */
 #include "kind/validate/validate_internal.h"
 
 #include "base/mem.h"

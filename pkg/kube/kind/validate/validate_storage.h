@@ -1,4 +1,4 @@
-/* What PersistentVolumes, their claims and their classes are checked for alike, and shown alike. */
+/* Validation and display code that PersistentVolumes, their claims and their classes share. */
 #ifndef KATENA_KIND_VALIDATE_STORAGE_H
 #define KATENA_KIND_VALIDATE_STORAGE_H
 

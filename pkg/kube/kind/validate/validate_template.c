@@ -1,4 +1,4 @@
-/* What makes Pods from a template, and counts them. */
+/* Validation shared by workloads that create Pods from a template: selector, template, replica counts. */
 #include "kind/validate/validate_internal.h"
 
 #include "base/mem.h"

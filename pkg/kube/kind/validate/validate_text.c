@@ -1,7 +1,8 @@
 /*
- * Texts with the character U+0000. Kubernetes' types take it anywhere. Here most texts (names, paths,
- * selectors, images, arguments, …) go to readers that would see only what stands before it, so such a text is
- * refused where it is written. What is only kept, shown and handed on has it: data, annotations, messages.
+ * Validates strings that contain U+0000. Kubernetes' types accept it anywhere. Here most strings (names,
+ * paths, selectors, images, arguments, …) go to code that would truncate them at that character, so a write
+ * with such a string is refused. Values that are only stored, shown and passed on may contain it: data,
+ * annotations, messages.
  */
 #include "kind/validate/validate_internal.h"
 

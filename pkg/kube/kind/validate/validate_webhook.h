@@ -1,4 +1,4 @@
-/* What webhooks of admission share with those of conversion, and with policies. */
+/* Validation that admission webhooks share with conversion webhooks and with policies. */
 #ifndef KATENA_KIND_VALIDATE_WEBHOOK_H
 #define KATENA_KIND_VALIDATE_WEBHOOK_H
 

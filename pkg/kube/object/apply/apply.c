@@ -1,7 +1,7 @@
 /*
- * Field ownership, after structured-merge-diff's Updater and the chain of field managers around it: what a
- * write changes goes to its manager and leaves the others; what an apply no longer mentions goes when nobody
- * else owns it.
+ * Field ownership, modelled on structured-merge-diff's Updater and the chain of field managers around it. A
+ * field that a write changes moves from the other managers to the writer's. A field that an apply no longer
+ * mentions is removed unless another manager owns it.
  */
 #include "object/apply/apply.h"
 

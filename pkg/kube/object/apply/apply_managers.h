@@ -1,6 +1,6 @@
 /*
- * metadata.managedFields as a list of managers, each with the set of fields that it owns. Entries that change
- * keep their JSON. Texts are borrowed from the entries and from the request. Pure.
+ * metadata.managedFields as a list of managers, each with the set of fields that it owns. Entries that do not
+ * change keep their JSON. Strings are borrowed from the entries and from the request. Pure.
  */
 #ifndef KATENA_OBJECT_APPLY_MANAGERS_H
 #define KATENA_OBJECT_APPLY_MANAGERS_H

@@ -1,6 +1,6 @@
 /*
- * Owners of a scaled object's replicas. A write to the scale subresource is tracked on the Scale, whose
- * spec.replicas stands for that field in every version of the kind, wherever each has it. Pure.
+ * Field ownership for the scale subresource. A write to it is tracked on the Scale, whose spec.replicas
+ * stands for the replicas field of every version of the kind, whatever its path there. Pure.
  */
 #ifndef KATENA_OBJECT_APPLY_SCALE_H
 #define KATENA_OBJECT_APPLY_SCALE_H

@@ -1,6 +1,7 @@
 /*
- * Owners of fields in custom objects, whose schemas change and whose versions may have fields in different
- * places: each manager's paths are those of the version that he used. Pure, but for the manager's convert.
+ * Field ownership across the versions of a custom resource. Schemas change, and versions may have a field at
+ * different paths, so each manager's paths are those of the version that it used. Pure, except for the
+ * manager's convert.
  */
 #ifndef KATENA_OBJECT_APPLY_VERSIONS_H
 #define KATENA_OBJECT_APPLY_VERSIONS_H

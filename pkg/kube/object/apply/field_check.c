@@ -1,4 +1,4 @@
-/* See field_check.h. Source of the texts: structured-merge-diff's typed package, as behaviour. */
+/* See field_check.h. The error messages follow the behaviour of structured-merge-diff's typed package. */
 #include "object/apply/field_check.h"
 
 #include "base/buf.h"

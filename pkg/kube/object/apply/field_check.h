@@ -1,6 +1,6 @@
 /*
- * Whether a configuration fits the schema as server-side apply asks for it: every field declared, every value
- * of its type, every element of a list that merges with a key of its own. Pure.
+ * Validates an apply configuration against the schema, as server-side apply requires: every field is
+ * declared, every value has the right type, and every element of a merging list has a unique key. Pure.
  */
 #ifndef KATENA_OBJECT_FIELD_CHECK_H
 #define KATENA_OBJECT_FIELD_CHECK_H

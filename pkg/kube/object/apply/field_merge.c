@@ -1,4 +1,4 @@
-/* Removal and merging of values, of field_walk.h. */
+/* Merges values and removes fields from them; see field_walk.h. */
 #include "object/apply/field_walk.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * A position in a schema, as ownership of fields sees it: something that is owned as one, or something whose
- * parts are owned on their own. Shared by the walks over values. Pure.
+ * A position in a schema, for field ownership: either atomic (owned as a whole) or granular (its parts are
+ * owned separately). Shared by the code that traverses values. Pure.
  */
 #ifndef KATENA_OBJECT_FIELD_PLACE_H
 #define KATENA_OBJECT_FIELD_PLACE_H

@@ -1,7 +1,7 @@
 /*
- * Sets and comparison of field_walk.h. An absent list or map that Kubernetes encodes as null (no
- * omitempty) counts as null rather than as absent, as it does there: so creating a Pod owns `f:containers`
- * without the "." of a new field.
+ * Builds field sets and compares values; see field_walk.h. An absent list or map that Kubernetes encodes as
+ * null (no omitempty) counts as null rather than as absent, as in Kubernetes. So creating a Pod owns
+ * `f:containers` without the "." of a new field.
  */
 #include "object/apply/field_walk.h"
 

@@ -1,7 +1,7 @@
 /*
- * Values and field sets by the schema: which parts of an object are owned on their own. Maps and structs are
- * owned by member and keyed lists by element, unless the schema calls them atomic.
- * Source: structured-merge-diff's typed package. Pure.
+ * Schema-driven operations on values and field sets. The schema decides which parts of an object are owned
+ * separately: maps and structs by member and keyed lists by element, unless it marks them atomic. Source:
+ * structured-merge-diff's typed package. Pure.
  */
 #ifndef KATENA_OBJECT_FIELD_WALK_H
 #define KATENA_OBJECT_FIELD_WALK_H

@@ -1,4 +1,4 @@
-/* From a CustomResourceDefinition to its kinds. See crd.h. */
+/* Builds the kinds of a CustomResourceDefinition. See crd.h. */
 #include "object/custom/crd.h"
 
 #include "base/mem.h"

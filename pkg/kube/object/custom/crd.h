@@ -1,12 +1,12 @@
 /*
- * The kinds that a CustomResourceDefinition makes: one for each of its versions. Unlike the forms of built-in
- * kinds (kind/form.h) each version has rules of its own, so a request works in the version that it names, and
- * objects are converted where they are read from the store and written to it.
+ * The kinds that a CustomResourceDefinition defines: one for each of its versions. Unlike the forms of
+ * built-in kinds (kind/form.h), each version has its own rules. So a request works in the version that it
+ * names, and objects are converted when they are read from the store and written to it.
  *
- * Most definitions of a cluster are large and hardly used. So a version keeps its schema as compressed text,
- * and makes the tree when the first object comes by.
+ * Most definitions in a cluster are large and rarely used. So a version keeps its schema as compressed text,
+ * and builds the tree when the first object needs it.
  *
- * A definition is replaced when its spec changes. Sets of kinds share it: counted references. Any thread.
+ * A definition is replaced when its spec changes. Kind sets share it by reference counting. Any thread.
  */
 #ifndef KATENA_OBJECT_CRD_H
 #define KATENA_OBJECT_CRD_H

@@ -1,7 +1,7 @@
 /*
- * The status of a CustomResourceDefinition: which of its names it gets, and its conditions. The API sets it
- * with each write, so that a definition is established at once and is in the chain once; the controller does
- * when other definitions have changed. Pure.
+ * Computes the status of a CustomResourceDefinition: its accepted names and its conditions. The API sets it
+ * with each write, so that a definition is established immediately and is written to the chain only once. The
+ * controller sets it when other definitions have changed. Pure.
  */
 #ifndef KATENA_OBJECT_CRD_STATUS_H
 #define KATENA_OBJECT_CRD_STATUS_H

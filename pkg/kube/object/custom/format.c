@@ -1,4 +1,4 @@
-/* See format.h. Each is a pattern, a function, or both. */
+/* See format.h. Each format is checked by a pattern, a function, or both. */
 #include "object/custom/format.h"
 
 #include "base/mem.h"

@@ -1,4 +1,6 @@
-/* The formats of texts that Kubernetes knows in schemas, such as "uuid" and "date-time". Pure; any thread. */
+/*
+ * The string formats that Kubernetes supports in schemas, such as "uuid" and "date-time". Pure; any thread.
+ */
 #ifndef KATENA_OBJECT_FORMAT_H
 #define KATENA_OBJECT_FORMAT_H
 

@@ -1,4 +1,4 @@
-/* See jsonpath.h. The path is read while the value is searched, depth first. */
+/* See jsonpath.h. The path is parsed while the value is searched, depth first. */
 #include "object/custom/jsonpath.h"
 
 #include "base/mem.h"

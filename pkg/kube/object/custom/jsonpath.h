@@ -1,6 +1,4 @@
-/*
- * Paths into objects, as CustomResourceDefinitions name them. Pure; values are borrowed.
- */
+/* JSONPath, as CustomResourceDefinitions use it. Pure; values are borrowed. */
 #ifndef KATENA_OBJECT_JSONPATH_H
 #define KATENA_OBJECT_JSONPATH_H
 

@@ -1,4 +1,4 @@
-/* From a schema's JSON to its tree. See structural.h. */
+/* Builds the tree of a structural schema from its JSON. See structural.h. */
 #include "object/custom/structural.h"
 
 #include "base/mem.h"

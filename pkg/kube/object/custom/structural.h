@@ -1,7 +1,7 @@
 /*
- * The schema of a custom resource: a version's openAPIV3Schema as a tree, without what is only for people.
- * It is to custom resources what schema_message is to built-in kinds, and can say more: null, lists of lists,
- * members that nobody declared, limits of values. A tree never changes. Any thread.
+ * The structural schema of a custom resource: a version's openAPIV3Schema as a tree, without its
+ * documentation. It is to custom resources what schema_message is to built-in kinds, and can express more:
+ * null, lists of lists, undeclared members, limits on values. A tree is immutable. Any thread.
  */
 #ifndef KATENA_OBJECT_STRUCTURAL_H
 #define KATENA_OBJECT_STRUCTURAL_H

@@ -1,4 +1,4 @@
-/* See arrange.h. An object that is in order already, as nearly all are, is only looked at. */
+/* See arrange.h. An object that is already in order, as nearly all are, is only read. */
 #include "object/encoding/arrange.h"
 
 #include <string.h>

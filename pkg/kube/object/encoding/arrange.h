@@ -1,4 +1,4 @@
-/* The order of members: objects keep that of their schema, also when members were added later. Pure. */
+/* Sorts the members of an object into the order of its schema, including members added later. Pure. */
 #ifndef KATENA_OBJECT_ARRANGE_H
 #define KATENA_OBJECT_ARRANGE_H
 

@@ -1,6 +1,6 @@
 /*
- * See decode.h. Decoding goes over a message's members once: each member of the input is looked up and its
- * checked value put into a slot; then the slots are put together in the schema's order.
+ * See decode.h. Decoding makes one pass over a message's members: each member of the input is looked up, and
+ * its checked value is put into a slot. Then the slots are assembled in the schema's order.
  */
 #include "object/encoding/decode_internal.h"
 

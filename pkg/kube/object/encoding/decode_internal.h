@@ -1,4 +1,4 @@
-/* Shared by the decoders of JSON: where in the object the decoder is, and its error wording. */
+/* Shared by the JSON decoders: the current field path, and the wording of errors. */
 #ifndef KATENA_OBJECT_DECODE_INTERNAL_H
 #define KATENA_OBJECT_DECODE_INTERNAL_H
 

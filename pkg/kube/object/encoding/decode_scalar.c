@@ -1,4 +1,4 @@
-/* Single values of decode_json: their checks, canonical forms and zero values. */
+/* Scalar values for decode_json: their checks, canonical forms and zero values. */
 #include "object/encoding/decode_internal.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /*
- * From protobuf to the internal form: first a JSON value as the bytes have it, then decode_json, which orders
- * and completes it. So both wires give the same object.
+ * Decodes protobuf into the internal form: first into a JSON value that mirrors the bytes, then through
+ * decode_json, which orders and completes it. So both wire formats give the same object.
  */
 #include "object/encoding/decode.h"
 

@@ -1,9 +1,9 @@
 /*
- * From the text of the internal form to protobuf, field by field in the order of the numbers, as Go's
- * generated code writes it: plain scalars and structs always, pointers, lists and maps when they are there.
+ * Encodes the JSON text of the internal form as protobuf, in the order of the field numbers, as Go's
+ * generated code does: plain scalars and structs always; pointers, lists and maps when they are present.
  *
- * Clients written in Go get every list and event so. Hence the text is read once and no values are made:
- * fields and entries are written as they come, and moved afterwards where that was not their order.
+ * Go clients receive every list and event in this encoding. So the text is read once and no JSON values are
+ * built: fields and entries are written in input order, and moved afterwards if that order is wrong.
  */
 #include "object/encoding/decode.h"
 

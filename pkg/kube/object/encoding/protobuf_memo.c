@@ -1,4 +1,4 @@
-/* See protobuf_memo.h. Places whose paths fall on one entry push each other out. */
+/* See protobuf_memo.h. Field paths that hash to the same entry evict each other. */
 #include "object/encoding/protobuf_memo.h"
 
 #include "base/mem.h"

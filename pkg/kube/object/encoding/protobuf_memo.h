@@ -1,10 +1,10 @@
 /*
- * What the objects of a list have in common is put into protobuf once. Neighbours in a list were mostly made
- * of one template, so a memo keeps, for each place in an object, the last text that stood there and its
- * bytes.
+ * A cache (memo) for protobuf encoding, so that what the objects of a list have in common is encoded once.
+ * Adjacent objects in a list mostly come from the same template, so a memo keeps, for each field path, the
+ * last JSON text seen there and its encoded bytes.
  *
- * A memo changes no byte of what is written. It belongs to one thread at a time, takes 256 KiB at most, and
- * is empty when zeroed. The schemas that it has seen have to outlive it.
+ * A memo does not change the output. It belongs to one thread at a time, takes at most 256 KiB, and is empty
+ * when zeroed. The schemas that it has seen have to outlive it.
  */
 #ifndef KATENA_OBJECT_PROTOBUF_MEMO_H
 #define KATENA_OBJECT_PROTOBUF_MEMO_H

@@ -1,6 +1,6 @@
 /*
- * Parts of the OpenAPI documents. Each part (one definition, one path) is made as a JSON value, written out
- * and freed, so a document of a megabyte never stands in memory as a tree.
+ * Parts of the OpenAPI documents. Each part (one definition, one path) is built as a JSON value, written out
+ * and freed, so a document of a megabyte is never held in memory as a tree.
  */
 #ifndef KATENA_OBJECT_OPENAPI_INTERNAL_H
 #define KATENA_OBJECT_OPENAPI_INTERNAL_H

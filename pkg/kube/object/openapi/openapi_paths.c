@@ -1,5 +1,7 @@
-/* Paths and operations for OpenAPI; see openapi_internal.h. Clients look for the kind of an operation and for
- * its query parameters: kubectl asks so whether dryRun and fieldValidation are understood. */
+/*
+ * Paths and operations for OpenAPI; see openapi_internal.h. Clients look for the kind of an operation and for
+ * its query parameters: this is how kubectl finds out whether dryRun and fieldValidation are supported.
+ */
 #include "object/openapi/openapi_internal.h"
 
 #include "base/mem.h"

@@ -1,10 +1,10 @@
 /*
- * Strategic merge patches: JSON merge patches that know which lists merge, by which key. The schema says so;
- * directives inside the patch say the rest:
+ * Strategic merge patches: JSON merge patches that know which lists merge, and by which key. The schema
+ * defines that; directives inside the patch control the rest:
  *
  *   $patch: replace|delete        this map (or list, or list element) is replaced or deleted
- *   $retainKeys: [a, b]           members of this map that are not named go
- *   $deleteFromPrimitiveList/x    these scalars leave the merging list x
+ *   $retainKeys: [a, b]           members of this map that are not named are removed
+ *   $deleteFromPrimitiveList/x    these scalars are removed from the merging list x
  *   $setElementOrder/x            the order of the elements of the merging list x
  *
  * Order of a merged list: first that of $setElementOrder, then that of the patch, then that of the live list;

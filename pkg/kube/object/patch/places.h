@@ -1,6 +1,6 @@
 /*
- * Where elements stand in a list of a strategic merge patch, found by hash: lists of thousands of elements
- * are merged and ordered in the time that it takes to read them.
+ * A hash index of the positions of list elements, for strategic merge patches, so that lists of thousands of
+ * elements are merged and ordered in linear time.
  */
 #ifndef KATENA_OBJECT_PLACES_H
 #define KATENA_OBJECT_PLACES_H

@@ -1,7 +1,7 @@
 /*
- * Label selectors are read by a small recursive-descent parser over a token list, as apimachinery's is, since
- * its error texts come from where that parser stands when it gives up. Field selectors have their own,
- * simpler grammar with escapes.
+ * Label selectors are read by a small recursive-descent parser over a token list, like apimachinery's,
+ * because its error messages depend on the position at which that parser fails. Field selectors have their
+ * own, simpler grammar with escapes.
  */
 #include "object/selector/selector_internal.h"
 

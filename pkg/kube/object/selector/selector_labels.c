@@ -1,4 +1,4 @@
-/* The text form of label selectors: see the head of selector.c. */
+/* The text form of label selectors: see the first comment of selector.c. */
 #include "object/selector/selector_internal.h"
 
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /*
- * The program of a pod's sandbox container: it holds the pod's namespaces and reaps orphans until it is told
- * to end. It is linked without a C library, so its image is a few KiB. All signals are blocked and fetched
- * one by one; a blocked signal reaches even the first process of a PID namespace.
+ * The pause binary of a pod's sandbox container: it holds the pod's namespaces and reaps orphaned processes
+ * until it is signalled to exit. It is linked without a C library, so its image is a few KiB. All signals are
+ * blocked and fetched one by one; a blocked signal reaches even the first process of a PID namespace.
  */
 #include <asm/unistd.h>
 

@@ -1,4 +1,4 @@
-/* See csi.h: beginning and end, and what makes a pod look at its volumes again. */
+/* See csi.h: startup, shutdown, and the events that make a pod check its volumes again. */
 #include "volume/csi/csi_internal.h"
 
 #include "base/log.h"

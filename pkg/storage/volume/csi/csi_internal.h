@@ -1,9 +1,9 @@
 /*
- * What the parts of csi.h share.
+ * Shared by the files that implement csi.h.
  *
- * The record (volume_records.h) of a driver's volume has driver, volume_id, staging_target_path and size (in
- * bytes, that the pod has got). With refused, the driver has done nothing but say no; with unpublished, the
- * pod has left and only unstaging remains.
+ * The record (volume_records.h) of a CSI volume has driver, volume_id, staging_target_path and size (the
+ * bytes that the pod has been given). refused means that the driver has only rejected the volume, and done
+ * nothing else. unpublished means that the pod no longer has it and only unstaging remains.
  */
 #ifndef KATENA_VOLUME_CSI_INTERNAL_H
 #define KATENA_VOLUME_CSI_INTERNAL_H

@@ -1,4 +1,4 @@
-/* What the API is told of the drivers on this node: provisioners, attachers and the scheduler go by it. */
+/* Publishes this node's CSI drivers in the API, for provisioners, attachers and the scheduler. */
 #include "volume/csi/csi_internal.h"
 
 #include "base/mem.h"

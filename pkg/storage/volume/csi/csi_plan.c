@@ -1,4 +1,4 @@
-/* See csi_plan.h. Paths are those of Kubernetes: drivers and backup programs look for them. */
+/* See csi_plan.h. Paths are the same as in Kubernetes, because drivers and backup tools look for them. */
 #include "volume/csi/csi_plan.h"
 
 #include "base/mem.h"

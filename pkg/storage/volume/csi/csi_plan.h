@@ -1,9 +1,9 @@
 /*
- * What a CSI driver is asked for a volume of a pod. Pure.
+ * Builds the requests to a CSI driver for a pod's volume. Pure.
  *
- * A *driver* is what it has said when it registered: name, endpoint, capabilities, and the members of
- * NodeInfo. A *request* has the members of all messages about a volume (cri/plugin.proto), of which each call
- * takes its own.
+ * A *driver* is what it reported when it registered: name, endpoint, capabilities, and the members of
+ * NodeInfo. A *request* has the members of all messages about a volume (cri/plugin.proto); each call uses
+ * those that it needs.
  */
 #ifndef KATENA_VOLUME_CSI_PLAN_H
 #define KATENA_VOLUME_CSI_PLAN_H

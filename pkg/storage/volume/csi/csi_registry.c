@@ -1,7 +1,7 @@
 /*
- * Which drivers there are, of volumes and of devices. The registrar of each puts a socket into
- * plugins_registry, is asked there who it is and where its driver listens, and is told whether that was
- * accepted. A driver goes with its socket.
+ * Kubelet plugin registration, for volume and device drivers. Each driver's registrar creates a socket in
+ * plugins_registry. The node asks it for the driver's identity and endpoint, and notifies it whether the
+ * registration was accepted. A driver is unregistered when its socket disappears.
  */
 #include "volume/csi/csi_internal.h"
 

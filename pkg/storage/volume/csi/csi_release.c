@@ -1,4 +1,4 @@
-/* A volume's way out of a pod, by its record: unpublished, and unstaged with the last pod that has it. */
+/* Tears down a pod's CSI volume from its record: unpublishes it, and unstages it after its last pod. */
 #include "volume/csi/csi_internal.h"
 
 #include "base/clock.h"

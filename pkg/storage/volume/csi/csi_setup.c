@@ -1,4 +1,7 @@
-/* A volume's way into a pod: attached, noted, staged, published, expanded. Each call may be repeated. */
+/*
+ * Sets up a pod's CSI volume in steps: attached, recorded, staged, published, expanded. Each call is
+ * idempotent.
+ */
 #include "volume/csi/csi_internal.h"
 
 #include "base/mem.h"

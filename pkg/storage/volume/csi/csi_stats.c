@@ -1,4 +1,4 @@
-/* How full a driver says that a volume is; see csi.h. */
+/* Volume usage statistics, as a CSI driver reports them; see csi.h. */
 #include "volume/csi/csi_internal.h"
 
 #include "codec/json.h"

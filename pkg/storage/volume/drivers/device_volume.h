@@ -1,5 +1,7 @@
-/* A block device whose pod wants files: it is mounted below the directory of each pod, and gets a file system
- * first if it holds nothing. Any thread. */
+/*
+ * Mounts a block device as a file system below each pod's directory, and formats it first if it is blank. Any
+ * thread.
+ */
 #ifndef KATENA_VOLUME_DEVICE_VOLUME_H
 #define KATENA_VOLUME_DEVICE_VOLUME_H
 

@@ -1,4 +1,6 @@
-/* See flex_volume.h. A record has program, the driver's, with the capabilities that it has told. */
+/*
+ * See flex_volume.h. A record has program, the driver's executable, with the capabilities that it reported.
+ */
 #include "volume/drivers/flex_volume.h"
 
 #include "base/mem.h"

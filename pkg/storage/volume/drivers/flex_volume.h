@@ -1,6 +1,6 @@
 /*
- * Volumes of FlexVolume drivers: programs of the host that mount below the directory of each pod. Their
- * records (volume_records.h) have them given back. See docs/storage/csi.md.
+ * FlexVolume drivers: executables on the host that mount a volume below each pod's directory. The volumes are
+ * released through their records (volume_records.h). See docs/storage/csi.md.
  *
  * Threads: that of the pod's task.
  */

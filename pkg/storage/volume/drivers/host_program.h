@@ -1,4 +1,4 @@
-/* Programs of the host that volumes need: mount, mkfs. Any thread. */
+/* Runs the host commands that volumes need: mount, mkfs. Any thread. */
 #ifndef KATENA_VOLUME_HOST_PROGRAM_H
 #define KATENA_VOLUME_HOST_PROGRAM_H
 

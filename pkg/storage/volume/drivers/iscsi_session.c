@@ -1,5 +1,7 @@
-/* See iscsi_session.h. What sessions there are is asked of the kernel. A volume names its target, so there is
- * no discovery, which would make records of all that a portal has. */
+/*
+ * See iscsi_session.h. The list of sessions is read from the kernel. A volume names its target, so there is
+ * no discovery, which would create records for all targets of a portal.
+ */
 #include "volume/drivers/iscsi_session.h"
 
 #include "base/file.h"

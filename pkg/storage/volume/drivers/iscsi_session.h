@@ -1,7 +1,7 @@
 /*
- * Sessions with an iSCSI target, which the host's open-iscsi makes and keeps up. iscsi is that member of a
- * disk (scsi_plan.h). They go by an interface of katena's own, so the host's sessions and records stay apart,
- * even those of the same target. cancel_fd is as in base/subprocess.h.
+ * iSCSI sessions, which the host's open-iscsi opens and maintains. iscsi is that member of a disk
+ * (scsi_plan.h). They use katena's own open-iscsi interface, so the host's sessions and records stay
+ * separate, even those of the same target. cancel_fd is as in base/subprocess.h.
  *
  * Threads: any, one at a time for a target.
  */

@@ -1,6 +1,7 @@
 /*
- * The block devices by which the kernel reaches a SCSI disk, one for each *path*; and the one that multipathd
- * makes of them. Paths are arrays of names: ["sda"]. cancel_fd is as in base/subprocess.h. Any thread.
+ * The block devices of a SCSI disk: one for each *path* by which the kernel reaches it, and the multipath
+ * device that multipathd builds from them. Paths are arrays of names: ["sda"]. cancel_fd is as in
+ * base/subprocess.h. Any thread.
  */
 #ifndef KATENA_VOLUME_SCSI_DEVICE_H
 #define KATENA_VOLUME_SCSI_DEVICE_H

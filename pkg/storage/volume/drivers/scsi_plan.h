@@ -1,7 +1,7 @@
 /*
- * What a volume of the kind iscsi or fc means for a node. Pure.
+ * Translates an iscsi or fc volume into the disk that a node attaches. Pure.
  *
- * A *disk* has all that it takes to reach one, and to let go of it when pod and volume are gone from the API:
+ * A *disk* has all that is needed to attach it, and to detach it after pod and volume are gone from the API:
  *
  *     name     as in a Node's status.volumesInUse
  *     links    for fc: patterns of udev's links to it, below /dev/disk

@@ -1,8 +1,8 @@
 /*
  * See scsi_volume.h. A record has disk (scsi_plan.h) and device.
  *
- * A node that is to hold a disk says so in its status, and only then looks whether another one does. Of two
- * that begin at once, at least one sees the other, and steps back.
+ * To prevent multi-attach, a node first lists the disk in its status, and only then checks whether another
+ * node does. If two begin at once, at least one sees the other and backs off.
  */
 #include "volume/drivers/scsi_volume.h"
 

@@ -1,7 +1,7 @@
 /*
- * Volumes of the kinds iscsi and fc: the disk is found, after a login where it takes one, and mounted below
- * the directory of each pod. Their records (volume_records.h) have them given back, and the Node tell
- * which it holds. See docs/storage/csi.md.
+ * iSCSI and Fibre Channel volumes (iscsi, fc): the disk is found, after a login if one is needed, and mounted
+ * below each pod's directory. Their records (volume_records.h) are used to release them, and to report in the
+ * Node which disks it holds. See docs/storage/csi.md.
  *
  * Threads: that of the pod's task.
  */

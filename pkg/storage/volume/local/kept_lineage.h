@@ -1,10 +1,11 @@
 /*
- * Whether the directory of a kept volume descends from the copies that other nodes have of it, or is stale:
- * an older disk image was started, or the directory was restored or emptied. The kubelet starts no pod on a
- * stale directory, and pkg/storage/replication replaces it.
+ * Detects a stale directory of a replicated volume: one that does not descend from the copies on other nodes,
+ * because an older disk image was booted, or the directory was restored or emptied. The kubelet starts no pod
+ * on a stale directory, and pkg/storage/replication replaces it.
  *
  * Each copy has an origin: "run", which is random for each process, and "serial", which counts the copies of
- * that run. Before a copy leaves the node, the note beside the directory records it under "lineage":
+ * that run. Before a copy leaves the node, the metadata file (note) beside the directory records it under
+ * "lineage":
  *
  *     "runs"      [{"run", "serial"}]: the last serial of each recent run
  *     "newest"    {"path", "modified", "changed"}: the most recently modified file, its time, and the latest

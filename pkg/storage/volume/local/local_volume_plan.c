@@ -1,5 +1,4 @@
-/* See local_volume_plan.h. Parameters, annotations and texts are those of Rancher's local-path-provisioner.
- */
+/* See local_volume_plan.h. Parameters, annotations and messages match Rancher's local-path-provisioner. */
 #include "volume/local/local_volume_plan.h"
 
 #include "base/mem.h"

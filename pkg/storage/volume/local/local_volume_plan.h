@@ -1,4 +1,7 @@
-/* What the provisioner of local volumes makes of a claim, and when a volume's data may go. Pure. */
+/*
+ * The local volume provisioner's decisions: what to create for a claim, and when a volume's data may be
+ * deleted. Pure.
+ */
 #ifndef KATENA_VOLUME_LOCAL_VOLUME_PLAN_H
 #define KATENA_VOLUME_LOCAL_VOLUME_PLAN_H
 

@@ -1,4 +1,4 @@
-/* See local_volumes.h. The watches' callbacks note names of claims and volumes; one task works on them. */
+/* See local_volumes.h. The watch callbacks queue the names of claims and volumes; one task processes them. */
 #include "volume/local/local_volumes.h"
 
 #include "base/clock.h"

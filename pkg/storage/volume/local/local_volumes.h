@@ -1,8 +1,8 @@
 /*
- * The provisioner of local volumes (rancher.io/local-path and katena.io/kept): makes a directory on this node
- * for each claim that the scheduler has sent here, with a PersistentVolume that leads to it, raises its limit
- * (size_limit.h), and removes it with the volume. Each node does so for itself; what became due while it was
- * away it does when it is back.
+ * The provisioner of local volumes (rancher.io/local-path and katena.io/kept). For each claim that the
+ * scheduler has assigned to this node, it creates a directory and a PersistentVolume that points to it,
+ * raises its size limit (size_limit.h), and removes it with the volume. Each node does this for itself, and
+ * catches up after it was down or unreachable.
  *
  * It is driven by watches of claims and volumes, and sleeps while there is nothing to do.
  */

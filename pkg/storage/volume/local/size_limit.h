@@ -1,8 +1,9 @@
 /*
- * What keeps a local volume to its size: a quota of the file system that it lies in, or a file system of its
- * own in an image. The way is chosen when the volume is made, and named in its annotation STORAGE_LIMITED_BY.
+ * Enforces the size limit of a local volume: by a quota of the file system that contains it, or by a file
+ * system of its own in an image file. The method is chosen when the volume is created, and named in its
+ * annotation STORAGE_LIMITED_BY.
  *
- * volume is a PersistentVolume of local_volume_plan.h. Any thread; the calls block, and may be repeated.
+ * volume is a PersistentVolume of local_volume_plan.h. Any thread; the calls block, and are idempotent.
  */
 #ifndef KATENA_VOLUME_SIZE_LIMIT_H
 #define KATENA_VOLUME_SIZE_LIMIT_H

@@ -1,7 +1,8 @@
 /*
- * A volume with an ext4 of its own; see size_limit.h. Beside the volume's path lie NAME.img and NAME, where
- * that is mounted. The path itself is a link to NAME/data: so pods see no lost+found, and while the image is
- * not mounted the link leads nowhere, and nobody begins with an empty directory, not even an older release.
+ * Size limits by an ext4 image for each volume; see size_limit.h. Beside the volume's path are NAME.img and
+ * its mount point NAME. The path itself is a link to NAME/data. So pods see no lost+found, and while the
+ * image is not mounted the link dangles, so that nothing starts on an empty directory, not even under an
+ * older release.
  */
 #include "volume/local/size_limit.h"
 

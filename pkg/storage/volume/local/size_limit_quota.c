@@ -1,4 +1,4 @@
-/* Limits by the file system's own quotas, where its owner has switched them on; see size_limit.h. */
+/* Size limits by file system quotas, where the administrator has enabled them; see size_limit.h. */
 #include "volume/local/size_limit.h"
 
 #include "volume/volume.h"
