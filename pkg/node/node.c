@@ -99,7 +99,7 @@ static int start_api(struct node *node, struct err *err)
     rc = api_server_start(&node->api, &api, err);
     if (rc)
         return rc;
-    node->neighbours = api_server_neighbours(node->api);
+    node->neighbours = api_server_peer_rpc(node->api);
     node->blobs = blobs_new(node->data_dir, node->neighbours);
     api_server_set_peers(node->api, node_peers_handle(node->peers));
     api_server_on_rotate(node->api, node_rotate_key, node);

@@ -12,7 +12,7 @@
 /* A switch is over for the ledger a moment before watches hear of it. */
 static inline bool api_is_told(struct api_fixture *f)
 {
-    struct api_hub *hub = f->server->hub;
+    struct dispatcher *hub = f->server->hub;
     pthread_mutex_lock(&hub->lock);
     bool told = hub->branch == ledger_branch(f->ledger);
     pthread_mutex_unlock(&hub->lock);

@@ -243,7 +243,7 @@ int admission_policies(struct api_call *call, json_t *object)
         h.policy = compiled_at(policies, i)->product;
         rc = hear_policy(&h, bindings);
     }
-    if (!cel_ration_spent())
+    if (!cel_time_slice_spent())
         publish_notes(&h);
     if (!rc && h.denial)
         rc = refuse(&h);

@@ -113,8 +113,8 @@ int call_live(struct api_call *call)
 int call_check_left(struct api_call *call)
 {
     const atomic_bool *left = call->request->left;
-    if (cel_ration_spent()) /* the edge wants no answer to this try, and makes another on a thread that has
-                               time */
+    if (cel_time_slice_spent()) /* the edge wants no answer to this try, and makes another on a thread that
+                               has time */
         return err_set(&call->err, ERR_UNAVAILABLE, "its CEL rules are too expensive for this thread");
     if (call->request->until_us && clock_mono_us() >= call->request->until_us)
         return err_set(&call->err, ERR_TIMEOUT,

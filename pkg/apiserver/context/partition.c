@@ -218,7 +218,7 @@ static void note_acknowledged(struct api_partition *p, const struct member_view_
 /* stopping: this node is about to lose all its peers. */
 static void read_roster(struct api_partition *p, bool stopping)
 {
-    struct member_view roster = ledger_roster(p->server->ledger);
+    struct member_view roster = ledger_member_view(p->server->ledger);
     for (const struct member_view_member *m = roster.members; m < roster.members + roster.count; m++)
         if (!m->self && (stopping || !m->live) && was_live(p, m->key))
             note_acknowledged(p, m);

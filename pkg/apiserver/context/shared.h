@@ -41,7 +41,7 @@ struct api_server {
     struct https_pool *own_outside;    /* context/webhook.h, for in-process clients: it stops first */
     struct https_pool *outside;        /* context/webhook.h */
     struct compiled_cache *compiled;   /* context/compiled.h */
-    struct api_hub *hub;               /* watch/watch.h */
+    struct dispatcher *hub;            /* watch/watch.h */
     struct api_awaits *awaits;         /* watch/await.h */
     struct list_counts *counts;        /* watch/list_count.h */
     struct list_indexes *indexes;      /* watch/list_index.h */

@@ -127,7 +127,7 @@ void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_
     kubelet_gate_set(server->kubelet, ops, kubelet);
 }
 
-struct peer_rpc *api_server_neighbours(struct api_server *server)
+struct peer_rpc *api_server_peer_rpc(struct api_server *server)
 {
     return server->neighbours;
 }

@@ -60,7 +60,7 @@ void api_server_set_peers(struct api_server *server, struct peers *peers);
 
 /* The way to other nodes (blob/peer_rpc.h). It lives as long as the server, and api_server_end_waits
  * interrupts it. */
-struct peer_rpc *api_server_neighbours(struct api_server *server);
+struct peer_rpc *api_server_peer_rpc(struct api_server *server);
 /* The same for another process: see http_peer_rpc_directions. */
 struct json_t *api_server_directions(struct api_server *server, const struct json_t *names);
 

@@ -10,7 +10,8 @@
 #include "validator/rbac_policy.h"
 #include "watch/await.h"
 
-static struct dispatcher_channel *find_channel(struct api_hub *hub, const char *group, const char *resource)
+static struct dispatcher_channel *find_channel(struct dispatcher *hub, const char *group,
+                                               const char *resource)
 {
     struct dispatcher_channel *channel = hub->channels;
     while (channel && (strcmp(channel->resource, resource) != 0 || strcmp(channel->group, group) != 0))
@@ -19,7 +20,7 @@ static struct dispatcher_channel *find_channel(struct api_hub *hub, const char *
 }
 
 /* One per stored resource, whatever the number of its versions. */
-static struct dispatcher_channel *open_channel(struct api_hub *hub, const struct schema_kind *kind)
+static struct dispatcher_channel *open_channel(struct dispatcher *hub, const struct schema_kind *kind)
 {
     struct dispatcher_channel *channel = find_channel(hub, kind->group, kind->plural);
     if (channel)
@@ -32,7 +33,7 @@ static struct dispatcher_channel *open_channel(struct api_hub *hub, const struct
     return channel;
 }
 
-static void close_channel(struct api_hub *hub, struct dispatcher_channel *channel)
+static void close_channel(struct dispatcher *hub, struct dispatcher_channel *channel)
 {
     struct dispatcher_channel **at = &hub->channels;
     while (*at != channel)
@@ -60,7 +61,7 @@ static bool repeats(const struct state_change *change, const struct state_change
 }
 
 /* before: NULL where each change counts. */
-static void publish_change(struct api_hub *hub, const struct state_change *change,
+static void publish_change(struct dispatcher *hub, const struct state_change *change,
                            const struct state_change *before, struct dispatcher_position at)
 {
     struct dispatcher_channel *channel =
@@ -77,7 +78,7 @@ static void publish_change(struct api_hub *hub, const struct state_change *chang
     channel->touched = true;
 }
 
-static void add_waking(struct api_hub *hub, struct api_watch *watch, size_t *count)
+static void add_waking(struct dispatcher *hub, struct api_watch *watch, size_t *count)
 {
     if (!watch->armed || !watch->wake)
         return;
@@ -92,7 +93,7 @@ static void add_waking(struct api_hub *hub, struct api_watch *watch, size_t *cou
 
 /* Marks the watches that have something to read now; due: bookmarks too; all: those that waited for a switch.
  */
-static size_t collect_waking(struct api_hub *hub, bool due, bool all)
+static size_t collect_waking(struct dispatcher *hub, bool due, bool all)
 {
     size_t count = 0;
     for (struct dispatcher_channel *channel = hub->channels; channel; channel = channel->next) {
@@ -113,7 +114,7 @@ static size_t collect_waking(struct api_hub *hub, bool due, bool all)
 }
 
 /* Calls them without the lock, so that a wake may take locks of its own. */
-static void wake_all(struct api_hub *hub, size_t count)
+static void wake_all(struct dispatcher *hub, size_t count)
 {
     if (!count)
         return;
@@ -129,7 +130,7 @@ static void wake_all(struct api_hub *hub, size_t count)
 }
 
 /* Takes the lock for a round of wake calls, of which there is one at a time. */
-static void lock_for_round(struct api_hub *hub)
+static void lock_for_round(struct dispatcher *hub)
 {
     pthread_mutex_lock(&hub->lock);
     while (hub->in_round)
@@ -138,7 +139,7 @@ static void lock_for_round(struct api_hub *hub)
 
 void dispatcher_wake_kind(struct api_server *server, const struct schema_kind *kind)
 {
-    struct api_hub *hub = server->hub;
+    struct dispatcher *hub = server->hub;
     lock_for_round(hub);
     struct dispatcher_channel *channel = find_channel(hub, kind->group, kind->plural);
     if (channel) {
@@ -171,7 +172,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
                      size_t count)
 {
     (void)height;
-    struct api_hub *hub = arg;
+    struct dispatcher *hub = arg;
     int64_t now = clock_mono_us();
     uint64_t branch = ledger_branch(hub->server->ledger);
     lock_for_round(hub);
@@ -206,7 +207,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
 
 bool dispatcher_await_published(struct api_server *server, int64_t until_us)
 {
-    struct api_hub *hub = server->hub;
+    struct dispatcher *hub = server->hub;
     struct timespec at = {.tv_sec = until_us / 1000000, .tv_nsec = until_us % 1000000 * 1000};
     int rc = 0;
     pthread_mutex_lock(&hub->lock);
@@ -220,7 +221,7 @@ bool dispatcher_await_published(struct api_server *server, int64_t until_us)
 
 void dispatcher_end_waits(struct api_server *server)
 {
-    struct api_hub *hub = server->hub;
+    struct dispatcher *hub = server->hub;
     if (!hub)
         return;
     pthread_mutex_lock(&hub->lock);
@@ -232,7 +233,7 @@ void dispatcher_end_waits(struct api_server *server)
 int dispatcher_start(struct api_server *server, struct err *err)
 {
     (void)err;
-    struct api_hub *hub = mem_zalloc(sizeof(*hub));
+    struct dispatcher *hub = mem_zalloc(sizeof(*hub));
     hub->server = server;
     pthread_mutex_init(&hub->lock, NULL);
     pthread_cond_init(&hub->woken, NULL);
@@ -256,7 +257,7 @@ int dispatcher_start(struct api_server *server, struct err *err)
 }
 
 /* What nobody watched was not kept: a new channel's window begins now. */
-uint64_t dispatcher_attach(struct api_hub *hub, struct api_watch *watch)
+uint64_t dispatcher_attach(struct dispatcher *hub, struct api_watch *watch)
 {
     pthread_mutex_lock(&hub->lock);
     struct dispatcher_channel *channel = watch->channel = open_channel(hub, watch->kind);
@@ -275,7 +276,7 @@ uint64_t dispatcher_attach(struct api_hub *hub, struct api_watch *watch)
     return branch;
 }
 
-static void detach(struct api_hub *hub, struct dispatcher_channel *channel, struct api_watch *watch)
+static void detach(struct dispatcher *hub, struct dispatcher_channel *channel, struct api_watch *watch)
 {
     if (watch->previous)
         watch->previous->next = watch->next;
@@ -303,7 +304,7 @@ void api_watch_on_ready(struct api_watch *watch, void (*wake)(void *arg), void *
 
 void dispatcher_watch_detach(struct api_watch *watch)
 {
-    struct api_hub *hub = watch->hub;
+    struct dispatcher *hub = watch->hub;
     if (!hub)
         return;
     pthread_mutex_lock(&hub->lock);
@@ -315,7 +316,7 @@ void dispatcher_watch_detach(struct api_watch *watch)
 
 void dispatcher_stop(struct api_server *server)
 {
-    struct api_hub *hub = server->hub;
+    struct dispatcher *hub = server->hub;
     if (!hub)
         return;
     ledger_subscribe(server->ledger, NULL, NULL);

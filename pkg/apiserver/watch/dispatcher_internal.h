@@ -95,7 +95,7 @@ struct dispatcher_channel {
     bool touched;        /* by the block that is being published */
 };
 
-struct api_hub {
+struct dispatcher {
     struct api_server *server;
     pthread_mutex_t lock;
     pthread_cond_t woken; /* a round of wake calls has ended */
@@ -127,7 +127,7 @@ struct dispatcher_renewed {
 };
 
 struct api_watch {
-    struct api_hub *hub; /* NULL once the hub has stopped */
+    struct dispatcher *hub; /* NULL once the hub has stopped */
     struct dispatcher_channel *channel;
     struct api_watch *previous, *next;
     struct crd *crd; /* a reference, for a kind that is not built in and what the selectors have of it */
@@ -173,20 +173,20 @@ struct api_watch {
 };
 
 /* dispatcher_window.c: the window of a channel; hub->lock is held. */
-void dispatcher_window_push(struct api_hub *hub, struct dispatcher_channel *channel,
+void dispatcher_window_push(struct dispatcher *hub, struct dispatcher_channel *channel,
                             struct dispatcher_event *event);
-void dispatcher_window_clear(struct api_hub *hub, struct dispatcher_channel *channel);
+void dispatcher_window_clear(struct dispatcher *hub, struct dispatcher_channel *channel);
 /* Drops what all watches have passed, now and then. */
-void dispatcher_window_trim(struct api_hub *hub, int64_t now_us);
+void dispatcher_window_trim(struct dispatcher *hub, int64_t now_us);
 /* The first event after position; NULL when there is none. Borrowed. */
 struct dispatcher_event *dispatcher_window_after(const struct dispatcher_channel *channel,
                                                  struct dispatcher_position position);
 
 /* dispatcher_listed.c. A list at told_rv, the position before a switch, gives an object of version rv, which
  * is newer than the fork. Takes the lock. */
-void dispatcher_listed_note(struct api_hub *hub, uint64_t told_rv, uint64_t rv);
+void dispatcher_listed_note(struct dispatcher *hub, uint64_t told_rv, uint64_t rv);
 /* With the changes of that switch, before the hub goes over to the new branch; the lock is held. */
-void dispatcher_listed_compare(struct api_hub *hub, const struct state_change *changes, size_t count);
+void dispatcher_listed_compare(struct dispatcher *hub, const struct state_change *changes, size_t count);
 
 /* api_watch_next for what is stored, and (dispatcher_custom.c) for a client's watch of custom objects. That
  * takes over a field selector that is about more than metadata. */
@@ -206,7 +206,7 @@ bool dispatcher_key_matches(const struct api_watch *watch, const char *namespace
 bool dispatcher_value_matches(const struct api_watch *watch, const json_t *value);
 
 /* Puts a watch into the channel of its kind. Returns the branch that the hub knows. */
-uint64_t dispatcher_attach(struct api_hub *hub, struct api_watch *watch);
+uint64_t dispatcher_attach(struct dispatcher *hub, struct api_watch *watch);
 /* After this the watch is not woken any more. */
 void dispatcher_watch_detach(struct api_watch *watch);
 

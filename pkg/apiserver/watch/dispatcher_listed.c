@@ -11,7 +11,7 @@
 
 #define LISTED_MAX 65536 /* more count as passed */
 
-void dispatcher_listed_note(struct api_hub *hub, uint64_t told_rv, uint64_t rv)
+void dispatcher_listed_note(struct dispatcher *hub, uint64_t told_rv, uint64_t rv)
 {
     pthread_mutex_lock(&hub->lock);
     if (told_rv == hub->head_rv && hub->listed.len <= LISTED_MAX * sizeof(rv))
@@ -45,7 +45,7 @@ static bool names_all(const struct state_change *changes, size_t count, const st
     return true;
 }
 
-void dispatcher_listed_compare(struct api_hub *hub, const struct state_change *changes, size_t count)
+void dispatcher_listed_compare(struct dispatcher *hub, const struct state_change *changes, size_t count)
 {
     size_t listed = hub->listed.len / sizeof(uint64_t);
     if (listed > LISTED_MAX || (listed && !names_all(changes, count, &hub->listed)))

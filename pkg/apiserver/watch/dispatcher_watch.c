@@ -257,7 +257,7 @@ static enum live_result await_head(struct api_watch *watch)
 /* What the watch's position is to the hub; the lock is held. LIVE_EVENT: the window has what follows. */
 static enum live_result compare_with_hub(struct api_watch *watch, struct dispatcher_position *until)
 {
-    const struct api_hub *hub = watch->hub;
+    const struct dispatcher *hub = watch->hub;
     struct dispatcher_position entry = {hub->branch, hub->switch_rv};
     bool here = watch->position.branch == hub->branch;
     bool held = ledger_branch(hub->server->ledger) != hub->branch;
@@ -292,7 +292,7 @@ static enum live_result compare_with_hub(struct api_watch *watch, struct dispatc
 /* All of the window is read; the lock is held. */
 static enum live_result end_of_window(struct api_watch *watch)
 {
-    struct api_hub *hub = watch->hub;
+    struct dispatcher *hub = watch->hub;
     struct dispatcher_position head = {hub->branch, hub->head_rv};
     bool moved = dispatcher_before(watch->announced, head);
     if (dispatcher_before(watch->position, head))
@@ -306,7 +306,7 @@ static enum live_result end_of_window(struct api_watch *watch)
 
 static enum live_result next_live(struct api_watch *watch, struct dispatcher_position *until)
 {
-    struct api_hub *hub = watch->hub;
+    struct dispatcher *hub = watch->hub;
     pthread_mutex_lock(&hub->lock);
     enum live_result result = compare_with_hub(watch, until);
     if (result == LIVE_EVENT && (watch->current = dispatcher_window_after(watch->channel, watch->position))) {
@@ -509,7 +509,7 @@ static void choose_start(const struct api_call *call, struct api_watch *watch, b
 }
 
 /* The branch of what is read of the chain now, once subscribers know of it. */
-static uint64_t branch_now(const struct api_hub *hub)
+static uint64_t branch_now(const struct dispatcher *hub)
 {
     return (ledger_branch(hub->server->ledger) + 1) & ~1ull;
 }
@@ -575,7 +575,7 @@ static int open_initial(struct api_call *call, struct api_watch *watch)
  * what they will be told. */
 static bool begins_at_told(struct api_watch *watch, uint64_t told)
 {
-    struct api_hub *hub = watch->hub;
+    struct dispatcher *hub = watch->hub;
     pthread_mutex_lock(&hub->lock);
     bool same = hub->branch == told && watch->position.rv == hub->head_rv &&
                 ledger_branch(hub->server->ledger) != told;
@@ -589,7 +589,7 @@ static bool begins_at_told(struct api_watch *watch, uint64_t told)
 /* Finds the position to begin at, on one branch. */
 static int begin(struct api_call *call, struct api_watch *watch, bool initial, uint64_t told)
 {
-    struct api_hub *hub = watch->hub;
+    struct dispatcher *hub = watch->hub;
     uint64_t named = watch->position.rv, branch;
     int rc = 0;
     if (!initial && named && begins_at_told(watch, told))
@@ -614,7 +614,7 @@ static int begin(struct api_call *call, struct api_watch *watch, bool initial, u
 
 int dispatcher_watch(struct api_call *call, struct api_watch **out)
 {
-    struct api_hub *hub = call->server->hub;
+    struct dispatcher *hub = call->server->hub;
     struct api_watch *watch = mem_zalloc(sizeof(*watch));
     bool initial = false;
     /* Not the set: controllers watch for as long as a kind is there, and each would keep another one. */

@@ -10,7 +10,7 @@ static struct dispatcher_event *at(const struct dispatcher_channel *channel, siz
     return channel->window[(channel->first + i) % channel->cap];
 }
 
-static void drop_first(struct api_hub *hub, struct dispatcher_channel *channel)
+static void drop_first(struct dispatcher *hub, struct dispatcher_channel *channel)
 {
     struct dispatcher_event *event = at(channel, 0);
     channel->complete_since = event->at;
@@ -28,7 +28,7 @@ static void drop_first(struct api_hub *hub, struct dispatcher_channel *channel)
 }
 
 /* The channel with the oldest event gives it up first. */
-static void drop_oldest(struct api_hub *hub)
+static void drop_oldest(struct dispatcher *hub)
 {
     struct dispatcher_channel *oldest = NULL;
     for (struct dispatcher_channel *channel = hub->channels; channel; channel = channel->next) {
@@ -52,14 +52,14 @@ static void grow(struct dispatcher_channel *channel)
 }
 
 /* A switch comes all at once, before any watch can read of it. */
-static bool is_overfull(const struct api_hub *hub)
+static bool is_overfull(const struct dispatcher *hub)
 {
     return hub->window_bytes - hub->switch_bytes > DISPATCHER_WINDOW_BYTES ||
            hub->window_events - hub->switch_events > DISPATCHER_WINDOW_EVENTS ||
            hub->switch_bytes > DISPATCHER_SWITCH_BYTES;
 }
 
-void dispatcher_window_push(struct api_hub *hub, struct dispatcher_channel *channel,
+void dispatcher_window_push(struct dispatcher *hub, struct dispatcher_channel *channel,
                             struct dispatcher_event *event)
 {
     assert(!channel->count || dispatcher_before(at(channel, channel->count - 1)->at, event->at));
@@ -87,7 +87,7 @@ static struct dispatcher_position slowest(const struct dispatcher_channel *chann
     return passed;
 }
 
-void dispatcher_window_trim(struct api_hub *hub, int64_t now_us)
+void dispatcher_window_trim(struct dispatcher *hub, int64_t now_us)
 {
     if (hub->window_bytes <= DISPATCHER_WINDOW_KEPT || now_us - hub->trimmed_us < DISPATCHER_TRIM_US)
         return;
@@ -99,7 +99,7 @@ void dispatcher_window_trim(struct api_hub *hub, int64_t now_us)
     }
 }
 
-void dispatcher_window_clear(struct api_hub *hub, struct dispatcher_channel *channel)
+void dispatcher_window_clear(struct dispatcher *hub, struct dispatcher_channel *channel)
 {
     while (channel->count > 0)
         drop_first(hub, channel);

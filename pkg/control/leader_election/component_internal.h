@@ -77,8 +77,8 @@ void lease_claim(struct components *c, json_t *claims, const json_t *nodes);
 /* Until when, by the monotonic clock, more than half of the voting nodes stand by a claim; 0: they do not. */
 int64_t lease_until(struct components *c, const char *key, const char *holder, const json_t *nodes);
 /* Appends what a guard is to send once this process is gone: that it relies on the claim no more. */
-void lease_farewell(struct components *c, const char *key, const char *holder, const json_t *nodes,
-                    struct buf *out);
+void lease_release_message(struct components *c, const char *key, const char *holder, const json_t *nodes,
+                           struct buf *out);
 void lease_end(struct components *c);
 
 /* ---- checkpoints.c, for the porter; dir is the folder of the Work ---- */

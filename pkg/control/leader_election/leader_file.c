@@ -147,7 +147,7 @@ static void entrust_farewells(struct components *c, const json_t *nodes, int64_t
             (now_us < post->farewell_due_us && live == post->farewell_live))
             continue;
         buf_auto struct buf farewell = BUF_INIT;
-        lease_farewell(c, post->key, post->holder, nodes, &farewell);
+        lease_release_message(c, post->key, post->holder, nodes, &farewell);
         guard_entrust(&post->guard, &farewell);
         post->farewell_due_us = now_us + FAREWELL_US;
         post->farewell_live = live;

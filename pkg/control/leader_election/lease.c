@@ -185,8 +185,8 @@ int64_t lease_until(struct components *c, const char *key, const char *holder, c
     return latest_us > clock_mono_us() ? latest_us : 0;
 }
 
-void lease_farewell(struct components *c, const char *key, const char *holder, const json_t *nodes,
-                    struct buf *out)
+void lease_release_message(struct components *c, const char *key, const char *holder, const json_t *nodes,
+                           struct buf *out)
 {
     json_auto_t *others = json_array();
     for (const struct voter *v = c->voters; v; v = v->next)

@@ -330,9 +330,9 @@ struct cel_value cel_evaluate(struct cel_run *run, const struct cel_program *pro
     jmp_buf cancel;
     run->cancelled = false;
     run->_cancel = &cancel;
-    cel__ration_counts(true);
+    cel__time_slice_counts(true);
     struct cel_value value = try_program(run, program, values);
-    cel__ration_counts(false);
+    cel__time_slice_counts(false);
     run->_cancel = NULL;
     return value;
 }

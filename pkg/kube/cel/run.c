@@ -20,24 +20,24 @@ static _Thread_local struct ration {
     bool holds, counts, spent;
 } ration;
 
-void cel_ration_begin(uint64_t steps)
+void cel_time_slice_begin(uint64_t steps)
 {
     ration = (struct ration){.left = steps, .holds = true};
 }
 
-bool cel_ration_spent(void)
+bool cel_time_slice_spent(void)
 {
     return ration.spent;
 }
 
-bool cel_ration_end(void)
+bool cel_time_slice_end(void)
 {
     bool spent = ration.spent;
     ration = (struct ration){0};
     return spent;
 }
 
-void cel__ration_counts(bool counts)
+void cel__time_slice_counts(bool counts)
 {
     ration.counts = counts && ration.holds;
 }

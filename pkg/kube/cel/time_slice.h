@@ -1,5 +1,5 @@
 /*
- * A step budget (ration) for a thread that must not compute for long and cannot know in advance what rules
+ * A step budget for a thread that must not compute for long and cannot know in advance what rules
  * will cost. Between begin and end, all evaluations of the calling thread share the given number of steps,
  * and fail beyond it. Once the budget is spent, no result is valid: the work has to be repeated elsewhere.
  */
@@ -9,11 +9,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-void cel_ration_begin(uint64_t steps);
-bool cel_ration_spent(void);
-bool cel_ration_end(void); /* returns whether it was spent */
+void cel_time_slice_begin(uint64_t steps);
+bool cel_time_slice_spent(void);
+bool cel_time_slice_end(void); /* returns whether it was spent */
 
 /* Around an evaluation. What the compiler works out does not count, since programs are kept. */
-void cel__ration_counts(bool counts);
+void cel__time_slice_counts(bool counts);
 
 #endif

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-struct member_view ledger_roster(struct ledger *ledger)
+struct member_view ledger_member_view(struct ledger *ledger)
 {
     const struct state_store_ops *ops = blockstore_ops();
     mem_auto struct registry_validator *registry = NULL;

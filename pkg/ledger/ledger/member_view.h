@@ -21,7 +21,7 @@ struct member_view {
 };
 
 /* Only in a callback of the ledger, or of ledger_with_core. */
-struct member_view ledger_roster(struct ledger *ledger);
+struct member_view ledger_member_view(struct ledger *ledger);
 
 /* Runs fn like a callback of the ledger, and waits for it. Not from such a callback. */
 void ledger_with_core(struct ledger *ledger, void (*fn)(void *arg), void *arg);

@@ -42,8 +42,9 @@
 #define REPLICATION_CHANGES_SERVICE "volume-changes"
 #define REPLICATION_PACK_SERVICE "volume-pack"
 #define REPLICATION_LISTING_SERVICE "volume-listing"
-#define REPLICATION_MERGE_MAX_US (120 * REPLICATION_SECOND) /* nothing waits longer for the end of a merge \
-                                                             */
+#define REPLICATION_MERGE_MAX_US                                              \
+    (120 * REPLICATION_SECOND) /* nothing waits longer for the end of a merge \
+                                */
 #define KEPT_LOCKS 2
 #define KEPT_SHELF "volume-"
 #define SNAPSHOT_SHELF "snapshots-"

@@ -23,7 +23,7 @@ static void on_event(void *synced, enum client_event event, const json_t *object
 /* As if it stood on a branch that the window does not lead on from. */
 static void abandon(struct api_server *server, const char *resource, const struct client_watch *own)
 {
-    struct api_hub *hub = server->hub;
+    struct dispatcher *hub = server->hub;
     pthread_mutex_lock(&hub->lock);
     struct dispatcher_channel *channel = hub->channels;
     while (strcmp(channel->resource, resource) != 0)

@@ -237,9 +237,9 @@ static void handle(struct http_request *request)
 static bool handle_here(struct http_request *request)
 {
     enum { CHEAP_STEPS = 50000 };
-    cel_ration_begin(CHEAP_STEPS);
+    cel_time_slice_begin(CHEAP_STEPS);
     handle(request);
-    if (!cel_ration_end() || request->api.submitted || atomic_load(&request->meeting) == HTTP_RUNNING)
+    if (!cel_time_slice_end() || request->api.submitted || atomic_load(&request->meeting) == HTTP_RUNNING)
         return true;
     api_response_free(request->response);
     request->response = NULL;

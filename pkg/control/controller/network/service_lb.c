@@ -139,7 +139,7 @@ static int service_lb_sync(struct controller *self, const struct sync_in *in, in
     return rc;
 }
 
-const struct controller_type balancer_controller = {
+const struct controller_type service_lb_controller = {
     .name = "balancer",
     .component = "service-controller",
     .account = "service-controller",
