@@ -41,8 +41,8 @@ struct replication_options {
     struct replication_cluster cluster;
 };
 
-/* Marks the directories of kept volumes that were emptied or restored while the node was not running. Call it
- * before the kubelet starts. */
+/* Marks the directories of replicated volumes that were emptied or restored while the node was not running.
+ * Call it before the kubelet starts. */
 void replication_find_reverted(const char *data_dir);
 
 struct replication *replication_start(const struct replication_options *options);
