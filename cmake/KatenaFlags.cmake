@@ -4,7 +4,10 @@ add_compile_options(
   $<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes> $<$<COMPILE_LANGUAGE:C>:-Wmissing-prototypes>
   -Wwrite-strings -Wpointer-arith -Wformat=2 -Wundef -Wvla
   -fno-common -fstack-protector-strong)
-add_compile_definitions(_GNU_SOURCE KATENA_VERSION="${PROJECT_VERSION}")
+add_compile_definitions(_GNU_SOURCE)
+# A header and not a flag, so that a new version recompiles only the files that use it.
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/version/katena_version.h CONTENT "#define KATENA_VERSION \"${PROJECT_VERSION}\"\n")
+include_directories(${CMAKE_BINARY_DIR}/version)
 foreach(layer lib ledger kube net control runtime storage agent apiserver ops)
   include_directories(${CMAKE_SOURCE_DIR}/pkg/${layer})
 endforeach()

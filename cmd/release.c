@@ -9,6 +9,7 @@
 #include "base/rand.h"
 #include "codec/json.h"
 #include "autoupgrade/release.h"
+#include "katena_version.h"
 
 #include <ctype.h>
 #include <unistd.h>

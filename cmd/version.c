@@ -5,6 +5,7 @@
 #include "katena_commit.h"
 
 #include "base/mem.h"
+#include "katena_version.h"
 
 #include <time.h>
 

@@ -13,6 +13,7 @@
 #include "https/https.h"
 #include "ledger/node_key.h"
 #include "object/registry.h"
+#include "katena_version.h"
 
 #include <arpa/inet.h>
 #include <assert.h>

@@ -13,6 +13,7 @@
 #include "node/node_join.h"
 #include "object/names.h"
 #include "pki/own_cert.h"
+#include "katena_version.h"
 
 #include <ctype.h>
 #include <errno.h>

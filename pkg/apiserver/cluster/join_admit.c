@@ -14,6 +14,7 @@
 #include "codec/json.h"
 #include "pki/join_secret.h"
 #include "request/local.h"
+#include "katena_version.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -15,6 +15,7 @@
 #include "chain/wire.h"
 #include "peer/clone.h"
 #include "peer/instance.h"
+#include "katena_version.h"
 
 #include <sodium.h>
 #include <stdio.h>

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/url.h"
+#include "katena_version.h"
 
 #include <assert.h>
 #include <ctype.h>

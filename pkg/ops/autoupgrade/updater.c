@@ -10,6 +10,7 @@
 #include "autoupgrade/order.h"
 #include "autoupgrade/binaries.h"
 #include "autoupgrade/release.h"
+#include "katena_version.h"
 
 #include <signal.h>
 #include <sys/param.h>

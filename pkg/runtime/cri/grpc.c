@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "cri/h2.h"
+#include "katena_version.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -15,6 +15,7 @@
 #include "object/registry.h"
 #include "proxy/proxy.h"
 #include "volume/volume.h"
+#include "katena_version.h"
 
 #include <glob.h>
 

@@ -16,6 +16,7 @@
 #include "kubelet/partition/fence.h"
 #include "kubelet/kubelet_internal.h"
 #include "volume/volume_records.h"
+#include "katena_version.h"
 
 #include <stddef.h>
 #include <stdio.h>

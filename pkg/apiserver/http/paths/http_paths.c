@@ -14,6 +14,7 @@
 #include "http/http_fairness.h"
 #include "http/paths/http_health.h"
 #include "health/survey.h"
+#include "katena_version.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>

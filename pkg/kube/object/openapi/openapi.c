@@ -3,6 +3,7 @@
 
 #include "codec/json.h"
 #include "object/registry.h"
+#include "katena_version.h"
 
 #include <stdio.h>
 #include <string.h>
