@@ -6,8 +6,8 @@
 #include "subcommand.h"
 
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 
 #include <stdio.h>
 #include <stdlib.h>

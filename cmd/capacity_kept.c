@@ -4,8 +4,8 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "codec/json_texts.h"
-#include "replication/kept_plan.h"
 #include "object/storage.h"
+#include "replication/kept_plan.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>

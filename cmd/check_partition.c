@@ -2,9 +2,9 @@
 #include "check_partition.h"
 
 #include "base/mem.h"
-#include "helpers/partition/partition_rule.h"
 #include "cluster/partition_settings.h"
 #include "cluster/witness_probe.h"
+#include "helpers/partition/partition_rule.h"
 
 #include <string.h>
 

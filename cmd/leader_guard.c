@@ -1,8 +1,8 @@
 /* katena leader-guard WORDS: see leader_election/guard.h. */
 #include "commands.h"
 
-#include "leader_election/lease_release.h"
 #include "leader_election/guard.h"
+#include "leader_election/lease_release.h"
 
 #include <unistd.h>
 

@@ -8,8 +8,8 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
-#include "helpers/move.h"
 #include "codec/json.h"
+#include "helpers/move.h"
 
 #include <ctype.h>
 #include <stdio.h>

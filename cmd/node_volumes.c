@@ -3,11 +3,11 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
-#include "helpers/placement.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
-#include "replication/kept_plan.h"
+#include "helpers/placement.h"
 #include "object/storage.h"
+#include "replication/kept_plan.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <stdio.h>

@@ -4,9 +4,9 @@
 #include "progress.h"
 #include "subcommand.h"
 
-#include "context/partition_config.h"
 #include "client/partition.h"
 #include "codec/json.h"
+#include "context/partition_config.h"
 
 #include <stdio.h>
 #include <string.h>

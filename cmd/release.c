@@ -3,12 +3,12 @@
 #include "output.h"
 #include "upgrade.h"
 
+#include "autoupgrade/release.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/rand.h"
 #include "codec/json.h"
-#include "autoupgrade/release.h"
 #include "katena_version.h"
 
 #include <ctype.h>

@@ -1,11 +1,13 @@
 /* katena server: runs a node until SIGINT or SIGTERM, or until another program takes over. */
 #include "commands.h"
 #include "output.h"
-#include "quarantine/quarantine.h"
 #include "kubelet/eviction/pressure_plan.h"
+#include "quarantine/quarantine.h"
 #include "server.h"
 #include "settings.h"
 
+#include "autoupgrade/binaries.h"
+#include "autoupgrade/release.h"
 #include "base/child.h"
 #include "base/deferred.h"
 #include "base/err.h"
@@ -16,15 +18,13 @@
 #include "base/mem_tune.h"
 #include "base/timefmt.h"
 #include "base/trim.h"
+#include "cluster/witness_probe.h"
+#include "helpers/partition/partition_rule.h"
 #include "node/host_tuning.h"
 #include "node/node.h"
 #include "object/quantity.h"
 #include "pki/join_token.h"
 #include "pki/own_cert.h"
-#include "autoupgrade/binaries.h"
-#include "autoupgrade/release.h"
-#include "helpers/partition/partition_rule.h"
-#include "cluster/witness_probe.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -14,11 +14,11 @@
 #include "server.h"
 #include "settings.h"
 
+#include "autoupgrade/binaries.h"
 #include "base/child.h"
 #include "base/deferred.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "autoupgrade/binaries.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,11 +3,11 @@
 #include "settings.h"
 #include "upgrade.h"
 
+#include "autoupgrade/order.h"
+#include "autoupgrade/release.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "autoupgrade/order.h"
-#include "autoupgrade/release.h"
 
 #define CONFIGMAPS "/api/v1/namespaces/" ORDER_NAMESPACE "/configmaps"
 #define ORDER CONFIGMAPS "/" ORDER_NAME

@@ -8,8 +8,8 @@
 #include "base/rand.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "replication/retained_plan.h"
 #include "object/storage.h"
+#include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <stdio.h>

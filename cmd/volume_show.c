@@ -9,9 +9,9 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/storage.h"
 #include "replication/kept_plan.h"
 #include "replication/retained_plan.h"
-#include "object/storage.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <sys/param.h>

@@ -9,11 +9,11 @@
 #ifndef KATENA_NODE_NODE_H
 #define KATENA_NODE_NODE_H
 
-#include "backup/options.h"
 #include "admission/tolerations.h"
 #include "alert/alerts.h"
-#include "base/err.h"
 #include "audit/audit.h"
+#include "backup/options.h"
+#include "base/err.h"
 #include "request/authn_options.h"
 
 #include <signal.h>

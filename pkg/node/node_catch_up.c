@@ -6,8 +6,8 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "ledger/catch_up.h"
 #include "base/mem.h"
+#include "ledger/catch_up.h"
 
 #include <signal.h>
 #include <string.h>

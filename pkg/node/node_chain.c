@@ -5,8 +5,8 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
-#include "ledger/ledger.h"
 #include "health/survey.h"
+#include "ledger/ledger.h"
 
 #include <fcntl.h>
 #include <limits.h>

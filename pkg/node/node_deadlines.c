@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "request/local.h"
 #include "health/late.h"
+#include "request/local.h"
 
 static int publish(void *arg)
 {

@@ -7,8 +7,8 @@
 
 #include "base/log.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 #include "request/local.h"
 
 #include <string.h>

@@ -2,14 +2,14 @@
 #ifndef KATENA_NODE_INTERNAL_H
 #define KATENA_NODE_INTERNAL_H
 
-#include "server/server.h"
 #include "base/ip.h"
+#include "controller/manager.h"
 #include "node/node.h"
 #include "node/node_peers.h"
 #include "node/node_record.h"
 #include "node/state_check.h"
 #include "peer/tls_warmup.h"
-#include "controller/manager.h"
+#include "server/server.h"
 
 #include <net/if.h>
 #include <pthread.h>

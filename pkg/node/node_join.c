@@ -2,18 +2,18 @@
 #include "node/node_join.h"
 #include "node/node_peers.h"
 
-#include "cluster/join.h"
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "blockstore/dir.h"
-#include "context/encryption_keys.h"
+#include "cluster/join.h"
 #include "codec/json.h"
+#include "context/encryption_keys.h"
 #include "https/https.h"
+#include "katena_version.h"
 #include "ledger/node_key.h"
 #include "object/registry.h"
-#include "katena_version.h"
 
 #include <arpa/inet.h>
 #include <assert.h>

@@ -5,8 +5,8 @@
 #ifndef KATENA_NODE_MERGES_H
 #define KATENA_NODE_MERGES_H
 
-#include "replication/replication.h"
 #include "node/node_internal.h"
+#include "replication/replication.h"
 
 /* After the API has started, and before it stops. */
 void node_merges_start(struct node *node);

@@ -1,19 +1,19 @@
 /* Connects a node to its cluster's peer network: see node_internal.h. */
 #include "node/node_internal.h"
 
-#include "server/server.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
 #include "helpers/network.h"
+#include "katena_version.h"
 #include "ledger/ledger.h"
 #include "ledger/node_key.h"
 #include "node/node_join.h"
 #include "object/names.h"
 #include "pki/own_cert.h"
-#include "katena_version.h"
+#include "server/server.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -2,9 +2,9 @@
 #include "node/node_internal.h"
 
 #include "base/log.h"
+#include "codec/json.h"
 #include "context/partition_config.h"
 #include "helpers/partition/partition_rule.h"
-#include "codec/json.h"
 
 #include <string.h>
 

@@ -5,8 +5,8 @@
 #include "base/mem.h"
 #include "client/event.h"
 #include "client/kube.h"
-#include "quarantine/quarantine.h"
 #include "codec/json.h"
+#include "quarantine/quarantine.h"
 #include "request/local.h"
 
 /* The object of an entry, the caller's; NULL: it is a file, or gone, or cannot be read now. */

@@ -5,13 +5,13 @@
  */
 #include "node/node_internal.h"
 
-#include "server/server.h"
 #include "base/clock.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "ledger/ledger.h"
 #include "pki/join_secret.h"
 #include "pki/pki.h"
+#include "server/server.h"
 
 #define PORTS_MAX 8
 #define TOKEN_TTL_S 3600 /* as long as the others may take to confirm that the node has left */

@@ -7,9 +7,9 @@
 
 #include "base/log.h"
 #include "client/kube.h"
-#include "helpers/node_features.h"
 #include "cluster/bootstrap.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 #include "object/storage.h"
 #include "request/local.h"
 

@@ -2,9 +2,9 @@
 #include "kubelet/admit_plan.h"
 
 #include "client/kube.h"
+#include "codec/json.h"
 #include "helpers/network.h"
 #include "helpers/placement.h"
-#include "codec/json.h"
 
 #include <stdio.h>
 #include <string.h>

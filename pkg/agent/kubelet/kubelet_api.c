@@ -4,8 +4,8 @@
 #include "client/kube.h"
 #include "client/kubelet_ops.h"
 #include "codec/json.h"
-#include "kubelet/kubelet_internal.h"
 #include "kubelet/container/log_read.h"
+#include "kubelet/kubelet_internal.h"
 #include "kubelet/node/running_pods.h"
 #include "kubelet/node/usage.h"
 

@@ -2,8 +2,8 @@
 #ifndef KATENA_KUBELET_POD_SYNC_INTERNAL_H
 #define KATENA_KUBELET_POD_SYNC_INTERNAL_H
 
-#include "helpers/partition/eviction.h"
 #include "client/kube.h"
+#include "helpers/partition/eviction.h"
 #include "kubelet/kubelet_internal.h"
 
 struct turn {

@@ -6,10 +6,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
-#include "helpers/partition/unreachable.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
+#include "helpers/network.h"
+#include "helpers/partition/unreachable.h"
 #include "migration/sandbox_net.h"
 #include "volume/volume.h"
 

@@ -26,10 +26,10 @@
 #include "base/mem.h"
 #include "blob/peer_rpc.h"
 #include "client/kube.h"
-#include "helpers/move.h"
 #include "codec/json.h"
-#include "migration/lent_ips.h"
+#include "helpers/move.h"
 #include "kubelet/migrator.h"
+#include "migration/lent_ips.h"
 #include "migration/move_plan.h"
 #include "pack/disk_reserve.h"
 

@@ -5,11 +5,11 @@
 #include "admission/admission.h"
 #include "admission/allocate.h"
 #include "admission/jobs.h"
+#include "admission/kubelets.h"
 #include "admission/match.h"
 #include "client/kube.h"
 #include "object/custom/crd.h"
 #include "object/dra.h"
-#include "admission/kubelets.h"
 
 #define RBAC "rbac.authorization.k8s.io"
 #define CERTIFICATES "certificates.k8s.io"

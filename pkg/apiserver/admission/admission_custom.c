@@ -5,9 +5,9 @@
 #include "admission/admission.h"
 
 #include "context/custom_kinds.h"
-#include "object/encoding/arrange.h"
 #include "object/custom/crd.h"
 #include "object/custom/crd_status.h"
+#include "object/encoding/arrange.h"
 
 /* Whether an earlier definition has left objects behind, and none of them has this one's scope. */
 static bool meets_other_scope(struct api_call *call, const json_t *spec, bool namespaced)

@@ -8,11 +8,11 @@
 #include "admission/policy_params.h"
 
 #include "base/mem.h"
-#include "context/compiled.h"
 #include "cel/policy.h"
 #include "cel/time_slice.h"
 #include "client/kube.h"
 #include "codec/json_texts.h"
+#include "context/compiled.h"
 
 #define FAILURE_KEY "validation.policy.admission.k8s.io/validation_failure"
 

@@ -5,9 +5,9 @@
  */
 #include "admission/admission.h"
 
+#include "base/mem.h"
 #include "object/registry.h"
 #include "object/storage.h"
-#include "base/mem.h"
 
 static const struct schema_kind *class_kind(void)
 {

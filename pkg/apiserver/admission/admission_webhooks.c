@@ -8,9 +8,9 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "context/external_call.h"
-#include "context/compiled.h"
 #include "client/kube.h"
+#include "context/compiled.h"
+#include "context/external_call.h"
 #include "object/patch/patch.h"
 
 #define INTERNAL "Internal error occurred: "

@@ -3,12 +3,12 @@
  * left as they are, for validation to reject.
  */
 #include "admission/allocate.h"
-#include "context/external_call.h"
 #include "context/call.h"
+#include "context/external_call.h"
 
 #include "base/mem.h"
-#include "context/object_bytes.h"
 #include "client/kube.h"
+#include "context/object_bytes.h"
 #include "helpers/network.h"
 #include "object/registry.h"
 

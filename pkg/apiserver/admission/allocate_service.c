@@ -1,7 +1,7 @@
 /* Allocates the node ports of a Service, and its cluster IPs (allocate_address.c). */
 #include "admission/allocate.h"
-#include "context/external_call.h"
 #include "context/call.h"
+#include "context/external_call.h"
 
 #include "base/mem.h"
 

@@ -2,8 +2,8 @@
 #include "admission/attributes.h"
 
 #include "base/mem.h"
-#include "context/custom.h"
 #include "client/kube.h"
+#include "context/custom.h"
 #include "kind/form.h"
 #include "object/encoding/decode.h"
 #include "object/registry.h"

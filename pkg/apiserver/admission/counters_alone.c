@@ -5,10 +5,10 @@
 #include "admission/counters.h"
 
 #include "base/mem.h"
+#include "client/kube.h"
 #include "context/call.h"
 #include "context/object_bytes.h"
 #include "helpers/csi.h"
-#include "client/kube.h"
 #include "state/counter.h"
 
 #include <stdio.h>

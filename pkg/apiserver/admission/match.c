@@ -2,8 +2,8 @@
 #include "admission/match.h"
 
 #include "admission/attributes.h"
-#include "context/guards.h"
 #include "codec/json_texts.h"
+#include "context/guards.h"
 #include "kind/kind.h"
 
 bool match_is_exempt(const struct api_call *call)

@@ -8,8 +8,8 @@
 #include "admission/pod_security.h"
 
 #include "base/mem.h"
-#include "helpers/node_features.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,9 +6,9 @@
 
 #include "admission/match.h"
 #include "base/mem.h"
-#include "context/custom.h"
 #include "cel/policy.h"
 #include "client/kube.h"
+#include "context/custom.h"
 #include "kind/form.h"
 #include "object/registry.h"
 

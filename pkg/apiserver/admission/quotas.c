@@ -16,8 +16,8 @@
 #include "admission/quotas.h"
 #include "base/mem.h"
 #include "helpers/quota.h"
-#include "object/registry.h"
 #include "kind/kind.h"
+#include "object/registry.h"
 
 #include <string.h>
 

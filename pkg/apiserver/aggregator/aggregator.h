@@ -12,8 +12,8 @@
 #ifndef KATENA_AGGREGATOR_H
 #define KATENA_AGGREGATOR_H
 
-#include "context/shared.h"
 #include "client/other_servers.h"
+#include "context/shared.h"
 
 void aggregator_start(struct api_server *server);
 /* Ends what the node's own components ask these servers, within a second, and refuses more. */

@@ -2,10 +2,10 @@
 #include "aggregator/aggregator_internal.h"
 
 #include "base/mem.h"
-#include "context/backend.h"
-#include "context/object_bytes.h"
 #include "client/worker_group.h"
 #include "codec/base64.h"
+#include "context/backend.h"
+#include "context/object_bytes.h"
 
 #define TIMEOUT_MS 10000
 

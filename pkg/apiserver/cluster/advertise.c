@@ -5,10 +5,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "context/call.h"
-#include "context/node_events.h"
 #include "client/kube.h"
 #include "cluster/endpoints.h"
+#include "context/call.h"
+#include "context/node_events.h"
 #include "request/local.h"
 
 #include <errno.h>

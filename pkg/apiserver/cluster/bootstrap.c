@@ -5,15 +5,15 @@
  *
  * The first start writes more than a hundred objects, several at once, so that they share blocks.
  */
-#include "context/call.h"
 #include "cluster/endpoints.h"
+#include "context/call.h"
 
 #include "admission/allocate.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/client.h"
-#include "helpers/network.h"
 #include "cluster/bootstrap.h"
+#include "helpers/network.h"
 #include "object/registry.h"
 #include "object/storage.h"
 #include "request/local.h"

@@ -6,15 +6,15 @@
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "context/call.h"
-#include "context/encryption_keys.h"
 #include "client/kube.h"
 #include "cluster/forced_removal.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "context/call.h"
+#include "context/encryption_keys.h"
+#include "katena_version.h"
 #include "pki/join_secret.h"
 #include "request/local.h"
-#include "katena_version.h"
 
 #include <stdio.h>
 #include <string.h>

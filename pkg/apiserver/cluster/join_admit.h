@@ -2,8 +2,8 @@
 #ifndef KATENA_CLUSTER_JOIN_ADMIT_H
 #define KATENA_CLUSTER_JOIN_ADMIT_H
 
-#include "context/shared.h"
 #include "cluster/join.h"
+#include "context/shared.h"
 
 /* Registers the node that asks, and fills *out (join_answer_free). Blocks until the registration is in a
  * durable block. A request that was granted before is granted again as long as its token is good. Errors are

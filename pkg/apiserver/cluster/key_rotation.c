@@ -6,10 +6,10 @@
 #include "base/rand.h"
 #include "base/timefmt.h"
 #include "blob/peer_rpc.h"
-#include "context/encryption_keys.h"
 #include "client/kube.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "context/encryption_keys.h"
 #include "request/local.h"
 #include "validator/program.h"
 

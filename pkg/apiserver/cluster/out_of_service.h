@@ -2,8 +2,8 @@
 #ifndef KATENA_CLUSTER_OUT_OF_SERVICE_H
 #define KATENA_CLUSTER_OUT_OF_SERVICE_H
 
-#include "context/shared.h"
 #include "client/client.h"
+#include "context/shared.h"
 
 /* 0: the Node has no such taint, or no longer. After an error it is to be called again. Blocks; one thread.
  */

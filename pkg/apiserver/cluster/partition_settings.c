@@ -2,10 +2,10 @@
 #include "cluster/partition_settings.h"
 
 #include "base/mem.h"
-#include "context/partition_state.h"
-#include "helpers/partition/partition_rule.h"
 #include "cluster/witness_probe.h"
 #include "codec/json.h"
+#include "context/partition_state.h"
+#include "helpers/partition/partition_rule.h"
 #include "ledger/member_view.h"
 
 #include <string.h>

@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "base/rand.h"
-#include "context/object_bytes.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "context/object_bytes.h"
 
 struct search {
     struct api_server *server;

@@ -1,16 +1,16 @@
 /* The request context (call.h): reads, errors and responses. */
 #include "context/call.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
-#include "cel/time_slice.h"
 #include "base/timefmt.h"
-#include "context/external_call.h"
+#include "cel/time_slice.h"
+#include "client/kube.h"
 #include "context/custom.h"
+#include "context/external_call.h"
 #include "context/guards.h"
 #include "context/renewed.h"
-#include "client/kube.h"
 #include "object/quote.h"
-#include "base/clock.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -16,9 +16,9 @@
 #ifndef KATENA_CONTEXT_CALL_H
 #define KATENA_CONTEXT_CALL_H
 
+#include "codec/json.h"
 #include "context/object_bytes.h"
 #include "context/shared.h"
-#include "codec/json.h"
 #include "kind/kind.h"
 
 #define VERBS_TRIES_MAX 24

@@ -6,12 +6,12 @@
 #include "base/thread.h"
 #include "context/call.h"
 #include "context/object_bytes.h"
+#include "kind/custom/custom.h"
 #include "object/custom/crd.h"
 #include "object/custom/crd_status.h"
 #include "object/registry.h"
 #include "state/contents.h"
 #include "validator/registry.h"
-#include "kind/custom/custom.h"
 
 #define STAND_IN_US (600 * 1000000LL) /* at least: nothing wakes to end one */
 

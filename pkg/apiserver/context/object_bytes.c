@@ -7,9 +7,9 @@
  */
 #include "context/call.h"
 
-#include "context/rv.h"
-#include "context/encryption_keys.h"
 #include "codec/json_plain.h"
+#include "context/encryption_keys.h"
+#include "context/rv.h"
 #include "object/registry.h"
 
 #include <assert.h>

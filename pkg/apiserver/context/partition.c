@@ -7,15 +7,15 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "codec/json.h"
 #include "context/creations.h"
 #include "context/node_events.h"
 #include "context/partition_record.h"
 #include "context/rv.h"
 #include "helpers/partition/partition_rule.h"
-#include "codec/json.h"
 #include "ledger/catch_up.h"
-#include "ledger/returns.h"
 #include "ledger/member_view.h"
+#include "ledger/returns.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,8 +2,8 @@
 #ifndef KATENA_CONTEXT_PARTITION_H
 #define KATENA_CONTEXT_PARTITION_H
 
-#include "context/shared.h"
 #include "client/partition.h"
+#include "context/shared.h"
 
 void api_partition_view(struct api_server *server, const char *namespace, struct partition_view *out);
 bool api_created_on_this_side(struct api_server *server, const json_t *object);

@@ -1,8 +1,8 @@
 /* See partition_config.h. */
 #include "context/partition_config.h"
 
-#include "helpers/partition/partition_rule.h"
 #include "codec/json.h"
+#include "helpers/partition/partition_rule.h"
 #include "validator/registry.h"
 
 #include <stdio.h>

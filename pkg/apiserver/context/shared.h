@@ -6,8 +6,8 @@
 #ifndef KATENA_CONTEXT_SHARED_H
 #define KATENA_CONTEXT_SHARED_H
 
-#include "context/request.h"
 #include "client/kubelet_ops.h"
+#include "context/request.h"
 #include "object/kinds.h"
 #include "pki/pki.h"
 

@@ -3,12 +3,12 @@
 
 #include "base/mem.h"
 #include "base/rand.h"
-#include "context/backend.h"
-#include "context/object_bytes.h"
-#include "context/tenant.h"
 #include "client/worker_group.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "context/backend.h"
+#include "context/object_bytes.h"
+#include "context/tenant.h"
 #include "https/pool.h"
 
 #include <semaphore.h>

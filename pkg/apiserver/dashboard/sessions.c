@@ -4,8 +4,8 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "base/rand.h"
-#include "context/tenant.h"
 #include "codec/json.h"
+#include "context/tenant.h"
 
 #include <pthread.h>
 #include <sodium.h>

@@ -11,8 +11,8 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "ingress/plan.h"
 #include "health/problem.h"
+#include "ingress/plan.h"
 
 static void add_class(json_t *index, const json_t *class)
 {

@@ -4,11 +4,11 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
 #include "health/late.h"
+#include "helpers/network.h"
 #include "object/storage.h"
 
 #include <gnutls/x509.h>

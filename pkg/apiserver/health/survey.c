@@ -2,18 +2,18 @@
 #include "health/survey.h"
 
 #include "base/clock.h"
+#include "base/disk_space.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "context/object_bytes.h"
-#include "quarantine/quarantine.h"
 #include "client/kube.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
-#include "pki/own_cert.h"
-#include "base/disk_space.h"
+#include "context/object_bytes.h"
+#include "context/partition_state.h"
 #include "health/ingresses.h"
 #include "health/late.h"
-#include "context/partition_state.h"
+#include "pki/own_cert.h"
+#include "quarantine/quarantine.h"
 
 #include <glob.h>
 

@@ -2,8 +2,8 @@
 #ifndef KATENA_HEALTH_SURVEY_H
 #define KATENA_HEALTH_SURVEY_H
 
-#include "health/visible_objects.h"
 #include "health/problem.h"
+#include "health/visible_objects.h"
 
 /* In the objects that can be seen, of one namespace and of none; "": of all. counts, which may be NULL, gets
  * {"all": 7, "well": 6} under the name of each resource that has objects. */

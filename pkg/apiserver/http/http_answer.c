@@ -7,9 +7,9 @@
 #include "base/hex.h"
 #include "codec/json.h"
 #include "codec/json_indent.h"
-#include "http/http_gzip.h"
 #include "http/http_audit.h"
 #include "http/http_fairness.h"
+#include "http/http_gzip.h"
 #include "http/http_share.h"
 
 #include <stdio.h>

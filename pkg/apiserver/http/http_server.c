@@ -4,14 +4,14 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "dashboard/partition_log.h"
+#include "dashboard/sessions.h"
 #include "http/http.h"
 #include "http/http_fairness.h"
 #include "http/http_grant.h"
 #include "http/http_share.h"
 #include "https/x509_verify.h"
 #include "pki/own_cert.h"
-#include "dashboard/partition_log.h"
-#include "dashboard/sessions.h"
 
 #include <arpa/inet.h>
 #include <assert.h>

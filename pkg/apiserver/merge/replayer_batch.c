@@ -7,6 +7,7 @@
 
 #include "base/hex.h"
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "blockstore/blockstore.h"
 #include "client/event.h"
 #include "client/kube.h"
@@ -14,7 +15,6 @@
 #include "kind/groups/batch_merge.h"
 #include "merge/replayer_draft.h"
 #include "object/schedule.h"
-#include "base/timefmt.h"
 
 #include <stdio.h>
 

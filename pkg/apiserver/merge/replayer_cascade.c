@@ -11,8 +11,8 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "chain/block.h"
-#include "context/custom_kinds.h"
 #include "client/kube.h"
+#include "context/custom_kinds.h"
 #include "merge/replayer_draft.h"
 #include "object/registry.h"
 

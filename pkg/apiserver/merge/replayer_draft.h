@@ -7,8 +7,8 @@
 #ifndef KATENA_MERGE_REPLAYER_DRAFT_H
 #define KATENA_MERGE_REPLAYER_DRAFT_H
 
-#include "context/shared.h"
 #include "chain/bytemap.h"
+#include "context/shared.h"
 
 #define DRAFT_NONE BYTEMAP_NONE
 #define DRAFT_OUTPUTS_MAX 960 /* a block has room for some writes of clients besides */

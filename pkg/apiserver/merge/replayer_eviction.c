@@ -2,8 +2,8 @@
 #include "merge/replayer_eviction.h"
 
 #include "base/mem.h"
-#include "helpers/partition/eviction.h"
 #include "client/kube.h"
+#include "helpers/partition/eviction.h"
 #include "merge/replayer_draft.h"
 #include "merge/survey.h"
 #include "request/local.h"

@@ -2,8 +2,8 @@
 #include "merge/replayer_lease.h"
 
 #include "base/clock.h"
-#include "context/partition.h"
 #include "client/kube.h"
+#include "context/partition.h"
 #include "kind/minority.h"
 
 #include <string.h>

@@ -6,9 +6,9 @@
  */
 #include "merge/replayer_internal.h"
 
+#include "merge/replayer_batch.h"
 #include "merge/replayer_eviction.h"
 #include "validator/registry.h"
-#include "merge/replayer_batch.h"
 
 #include <string.h>
 

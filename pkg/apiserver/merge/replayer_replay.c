@@ -11,8 +11,8 @@
 #include "client/kube.h"
 #include "kind/custom/custom.h"
 #include "merge/replayer_batch.h"
-#include "merge/replayer_eviction.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_eviction.h"
 #include "merge/replayer_lease.h"
 
 #include <assert.h>

@@ -2,8 +2,8 @@
 #include "merge/survey.h"
 
 #include "ledger/merging.h"
-#include "merge/replayer_eviction.h"
 #include "merge/release/release_internal.h"
+#include "merge/replayer_eviction.h"
 #include "merge/report/report.h"
 
 int replayer_each(struct api_server *server, uint64_t after, uint64_t until, orphan_fn fn, void *arg,

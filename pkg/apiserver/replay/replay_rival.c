@@ -5,8 +5,8 @@
  */
 #include "replay/replay_internal.h"
 
-#include "helpers/partition/eviction.h"
 #include "codec/json.h"
+#include "helpers/partition/eviction.h"
 #include "object/storage.h"
 
 #include <string.h>

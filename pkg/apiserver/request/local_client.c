@@ -10,10 +10,10 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "context/custom_kinds.h"
-#include "context/node_events.h"
 #include "client/worker_group.h"
 #include "codec/json_lean.h"
+#include "context/custom_kinds.h"
+#include "context/node_events.h"
 #include "ledger/merging.h"
 #include "object/registry.h"
 #include "state/contents.h"

@@ -19,8 +19,8 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "client/kube.h"
-#include "quarantine/quarantine.h"
 #include "codec/json_lean.h"
+#include "quarantine/quarantine.h"
 
 #define EVENTS_PER_TURN 64
 #define REOPEN_US (1000 * 1000)

@@ -2,10 +2,10 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "admission/kubelets.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "request/authn.h"
-#include "admission/kubelets.h"
 
 #include <stdio.h>
 

@@ -3,8 +3,8 @@
 
 #include "admission/admission.h"
 #include "client/kube.h"
-#include "helpers/move.h"
 #include "codec/json_clone.h"
+#include "helpers/move.h"
 #include "object/registry.h"
 
 #include <stdio.h>

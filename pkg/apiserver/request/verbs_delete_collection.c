@@ -5,8 +5,8 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
-#include "context/external_call.h"
 #include "context/custom.h"
+#include "context/external_call.h"
 #include "context/renewed.h"
 #include "helpers/namespace_deletion.h"
 #include "object/custom/crd.h"

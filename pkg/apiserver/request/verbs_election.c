@@ -6,9 +6,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "context/rv.h"
 #include "chain/block.h"
 #include "client/kube.h"
+#include "context/rv.h"
 #include "helpers/partition/partition_rule.h"
 #include "kind/minority.h"
 #include "ledger/quorum.h"

@@ -12,8 +12,8 @@
 #include "admission/admission.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "helpers/disruption_budget.h"
 #include "client/kube.h"
+#include "helpers/disruption_budget.h"
 #include "object/registry.h"
 #include "request/eviction_move.h"
 

@@ -2,14 +2,14 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "admission/kubelets.h"
 #include "base/mem.h"
 #include "context/external_call.h"
 #include "context/guards.h"
 #include "object/selector/selector.h"
 #include "request/verbs_partition.h"
-#include "watch/await.h"
-#include "admission/kubelets.h"
 #include "request/verbs_unreachable.h"
+#include "watch/await.h"
 
 #include <assert.h>
 #include <stdio.h>

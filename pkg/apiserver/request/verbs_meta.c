@@ -6,8 +6,8 @@
 
 #include "base/rand.h"
 #include "base/timefmt.h"
-#include "context/external_call.h"
 #include "context/custom.h"
+#include "context/external_call.h"
 #include "object/apply/apply.h"
 #include "object/registry.h"
 

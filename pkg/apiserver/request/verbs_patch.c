@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "kind/form.h"
 #include "context/custom.h"
+#include "kind/form.h"
 #include "object/apply/apply.h"
 #include "object/apply/field_check.h"
 #include "object/go_value.h"

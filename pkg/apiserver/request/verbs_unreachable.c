@@ -8,9 +8,9 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
-#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 #include "codec/json_clone.h"
+#include "helpers/partition/eviction.h"
 #include "object/registry.h"
 
 #define NODE_USER "system:node:"

@@ -1,10 +1,10 @@
 /* See components.h. */
-#include "context/node_events.h"
 #include "aggregator/aggregator.h"
+#include "cluster/advertise.h"
 #include "context/compiled.h"
 #include "context/custom_kinds.h"
+#include "context/node_events.h"
 #include "context/partition_state.h"
-#include "cluster/advertise.h"
 #include "https/pool.h"
 #include "merge/replayer.h"
 #include "request/renewals.h"
@@ -14,11 +14,11 @@
 
 #include "admission/allocate.h"
 #include "admission/quotas.h"
-#include "server/components.h"
 #include "base/mem.h"
 #include "cluster/bootstrap.h"
-#include "watch/await.h"
 #include "merge/report/report.h"
+#include "server/components.h"
+#include "watch/await.h"
 
 #include <sodium.h>
 

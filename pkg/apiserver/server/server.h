@@ -3,10 +3,10 @@
 #define KATENA_SERVER_H
 
 #include "admission/tolerations.h"
-#include "request/handle.h"
-#include "request/local.h"
 #include "audit/audit.h"
 #include "request/authn_options.h"
+#include "request/handle.h"
+#include "request/local.h"
 
 struct api_options {
     struct ledger *ledger;

@@ -6,11 +6,11 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "ledger/merging.h"
 #include "codec/json_lean.h"
 #include "context/custom.h"
 #include "context/renewed.h"
 #include "context/rv.h"
+#include "ledger/merging.h"
 #include "ledger/versions.h"
 #include "object/custom/crd.h"
 #include "object/registry.h"

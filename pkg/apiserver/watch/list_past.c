@@ -2,10 +2,10 @@
 #include "watch/list_past.h"
 
 #include "base/mem.h"
+#include "chain/bytemap.h"
 #include "context/call.h"
 #include "context/renewed.h"
 #include "context/rv.h"
-#include "chain/bytemap.h"
 #include "ledger/versions.h"
 
 struct reading {

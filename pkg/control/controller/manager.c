@@ -6,13 +6,13 @@
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "helpers/partition/minority.h"
 #include "client/partition.h"
-#include "quarantine/quarantine.h"
 #include "client/worker_group.h"
 #include "controller/watched.h"
 #include "controller/workqueue.h"
+#include "helpers/partition/minority.h"
 #include "object/custom/crd.h"
+#include "quarantine/quarantine.h"
 
 #include <stdio.h>
 #include <string.h>

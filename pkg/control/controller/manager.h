@@ -21,11 +21,11 @@
 #ifndef KATENA_CONTROLLER_MANAGER_H
 #define KATENA_CONTROLLER_MANAGER_H
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "client/client.h"
 #include "client/other_servers.h"
 #include "controller/autoscaling/metrics_client.h"
-#include "base/buf.h"
 
 struct manager;
 

@@ -5,8 +5,8 @@
 #ifndef KATENA_CONTROLLER_POD_CONTROL_H
 #define KATENA_CONTROLLER_POD_CONTROL_H
 
-#include "helpers/partition/start_gate.h"
 #include "controller/manager_internal.h"
+#include "helpers/partition/start_gate.h"
 
 /* Makes the wanted pods, and appends those that are there to pods. Batches grow from one pod, so that an
  * owner whose pods are refused costs few requests; after one that fails no other begins. */

@@ -12,11 +12,11 @@
 #include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
-#include "helpers/partition/minority.h"
-#include "quarantine/quarantine.h"
 #include "codec/json.h"
 #include "helm/record.h"
 #include "helm/release.h"
+#include "helpers/partition/minority.h"
+#include "quarantine/quarantine.h"
 
 #define BAD_INPUT "BadInput"
 #define FINALIZER "wrangler.cattle.io/on-helm-chart-remove" /* which objects from k3s have already */

@@ -1,8 +1,8 @@
 /* See lease_release.h. */
 #include "leader_election/lease_release.h"
 
-#include "leader_election/component_internal.h"
 #include "https/pool.h"
+#include "leader_election/component_internal.h"
 
 #define PATIENCE_MS 2000
 

@@ -4,9 +4,9 @@
  */
 #include "leader_election/plan.h"
 
+#include "base/mem.h"
 #include "object/selector/selector.h"
 #include "object/storage.h"
-#include "base/mem.h"
 
 #define LEFT_MAX 100
 #define PAUSE_DOUBLINGS_MAX 8

@@ -15,9 +15,9 @@
 #include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
-#include "quarantine/quarantine.h"
 #include "codec/json.h"
 #include "manifest/plan.h"
+#include "quarantine/quarantine.h"
 
 #include <errno.h>
 #include <fts.h>

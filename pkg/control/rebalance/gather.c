@@ -1,11 +1,11 @@
 /* See gather.h. */
 #include "rebalance/gather.h"
 
-#include "rebalance/overlay.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "codec/json.h"
+#include "rebalance/overlay.h"
 
 struct errand {
     struct peer_rpc *neighbours;

@@ -1,13 +1,13 @@
 /* See offer_plan.h. */
 #include "rebalance/offer_plan.h"
 
-#include "rebalance/moving_average.h"
-#include "helpers/disruption_budget.h"
 #include "client/kube.h"
+#include "codec/json.h"
+#include "helpers/disruption_budget.h"
 #include "helpers/move_policy.h"
 #include "helpers/node_features.h"
-#include "codec/json.h"
 #include "object/quantity.h"
+#include "rebalance/moving_average.h"
 
 #define TRIED_MAX 32 /* pods for which targets are sought in a round */
 

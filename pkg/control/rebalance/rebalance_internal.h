@@ -5,17 +5,17 @@
 #ifndef KATENA_REBALANCE_INTERNAL_H
 #define KATENA_REBALANCE_INTERNAL_H
 
-#include "rebalance/rebalance.h"
-#include "rebalance/gather.h"
-#include "rebalance/offer_plan.h"
-#include "rebalance/overlay.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
 #include "client/kube.h"
-#include "helpers/move_policy.h"
 #include "codec/json.h"
+#include "helpers/move_policy.h"
+#include "rebalance/gather.h"
+#include "rebalance/offer_plan.h"
+#include "rebalance/overlay.h"
+#include "rebalance/rebalance.h"
 
 #define ROUND_US INT64_C(10000000)
 #define CLOCKS_DIFFER "the clocks of the nodes differ by more than a minute"

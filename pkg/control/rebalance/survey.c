@@ -4,8 +4,8 @@
  */
 #include "rebalance/rebalance_internal.h"
 
-#include "rebalance/moving_average.h"
 #include "ledger/node_key.h"
+#include "rebalance/moving_average.h"
 
 #define NEWS_LOAD 50
 /* A node with pods to offer does not notice all that may let them go: room elsewhere, a producer that has

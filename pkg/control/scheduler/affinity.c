@@ -2,8 +2,8 @@
 #include "scheduler/decide_internal.h"
 
 #include "base/mem.h"
-#include "helpers/placement.h"
 #include "codec/json.h"
+#include "helpers/placement.h"
 
 #include <string.h>
 

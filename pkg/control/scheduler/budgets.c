@@ -2,9 +2,9 @@
 #include "scheduler/decide_internal.h"
 
 #include "base/mem.h"
-#include "helpers/disruption_budget.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/disruption_budget.h"
 
 void sched_model_set_budget(struct sched_model *m, json_t *budget)
 {

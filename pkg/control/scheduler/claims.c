@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
-#include "helpers/node_features.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 #include "object/storage.h"
 #include "scheduler/decide_internal.h"
 

@@ -2,9 +2,9 @@
 #include "scheduler/claims.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 #include "object/storage.h"
 
 #include <string.h>

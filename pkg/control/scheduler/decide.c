@@ -3,8 +3,8 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "helpers/node_features.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
-#include "helpers/node_features.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 
 #include <stdio.h>
 #include <string.h>

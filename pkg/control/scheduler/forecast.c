@@ -2,10 +2,10 @@
 #include "scheduler/forecast.h"
 
 #include "base/mem.h"
-#include "helpers/partition/unreachable.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
+#include "helpers/partition/unreachable.h"
 #include "scheduler/decide.h"
 
 #include <string.h>

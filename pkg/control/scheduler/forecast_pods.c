@@ -2,10 +2,10 @@
 #include "scheduler/forecast.h"
 
 #include "base/mem.h"
-#include "helpers/dra.h"
 #include "client/kube.h"
-#include "helpers/placement.h"
 #include "codec/json.h"
+#include "helpers/dra.h"
+#include "helpers/placement.h"
 #include "object/selector/selector.h"
 #include "object/storage.h"
 

@@ -12,17 +12,17 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "helpers/partition/unreachable.h"
 #include "client/event.h"
 #include "client/kube.h"
-#include "helpers/partition/minority.h"
 #include "client/partition.h"
-#include "quarantine/quarantine.h"
 #include "client/worker_group.h"
 #include "codec/json.h"
+#include "helpers/partition/minority.h"
+#include "helpers/partition/start_gate.h"
+#include "helpers/partition/unreachable.h"
+#include "quarantine/quarantine.h"
 #include "scheduler/decide.h"
 #include "scheduler/queue.h"
-#include "helpers/partition/start_gate.h"
 
 #include <inttypes.h>
 #include <pthread.h>

@@ -2,8 +2,8 @@
 #include "helpers/dra.h"
 
 #include "client/kube.h"
-#include "helpers/placement.h"
 #include "codec/json.h"
+#include "helpers/placement.h"
 
 #include <string.h>
 

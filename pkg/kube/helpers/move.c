@@ -4,10 +4,10 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
-#include "helpers/network.h"
-#include "helpers/placement.h"
 #include "codec/json.h"
 #include "codec/json_texts.h"
+#include "helpers/network.h"
+#include "helpers/placement.h"
 #include "object/storage.h"
 
 #include <string.h>

@@ -3,9 +3,9 @@
 
 #include "base/time_window.h"
 #include "base/timefmt.h"
-#include "helpers/disruption_budget.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/disruption_budget.h"
 
 const struct client_resource kube_move_policies = {"katena.io", "v1alpha1", "movepolicies"};
 

@@ -1,9 +1,9 @@
 /* See placement.h. */
 #include "helpers/placement.h"
 
-#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/partition/eviction.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
 #include "kind/claim.h"
 
 #include "codec/json.h"
-#include "object/pod_size.h"
 #include "object/pod_resources.h"
+#include "object/pod_size.h"
 #include "object/quantity.h"
 
 #include <string.h>

@@ -6,8 +6,8 @@
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"
-#include "object/encoding/arrange.h"
 #include "object/custom/crd.h"
+#include "object/encoding/arrange.h"
 #include "object/quantity.h"
 
 #include <assert.h>

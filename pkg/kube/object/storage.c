@@ -1,11 +1,11 @@
 /* See storage.h. */
 #include "object/storage.h"
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "object/quantity.h"
 #include "object/selector/selector.h"
-#include "base/buf.h"
 
 #include <string.h>
 

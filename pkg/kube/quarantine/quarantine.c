@@ -6,9 +6,9 @@
 #include "base/fingerprint.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "quarantine/crash_record.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "quarantine/crash_record.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -7,8 +7,8 @@
  *   DIR/ready/              the complete store: its files only have to be moved to DIR, which
  *                           blockstore_open does as well
  */
-#include "blockstore/blockstore_internal.h"
 #include "blockstore/blocklog_segment.h"
+#include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 #include "blockstore/claim_sums.h"
 #include "blockstore/dir.h"

@@ -8,8 +8,8 @@
  */
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
-#include "blockstore/snapshot.h"
 #include "blockstore/retained_ids.h"
+#include "blockstore/snapshot.h"
 
 #include "base/log.h"
 #include "base/mem.h"

@@ -5,8 +5,8 @@
  *                       corrupted store, each as u8 type (as in log_record.h) | u32 length | bytes; the
  *                       last 32 bytes are a BLAKE2b-256 of all preceding bytes
  */
-#include "blockstore/blockstore_internal.h"
 #include "blockstore/blocklog_segment.h"
+#include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 #include "blockstore/dir.h"
 

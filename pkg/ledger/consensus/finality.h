@@ -27,8 +27,8 @@
 #ifndef KATENA_CONSENSUS_FINALITY_H
 #define KATENA_CONSENSUS_FINALITY_H
 
-#include "consensus/fork_choice.h"
 #include "chain/vote.h"
+#include "consensus/fork_choice.h"
 
 struct checkpoint {
     uint64_t round;

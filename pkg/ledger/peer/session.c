@@ -13,9 +13,9 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "chain/wire.h"
+#include "katena_version.h"
 #include "peer/clone.h"
 #include "peer/instance.h"
-#include "katena_version.h"
 
 #include <sodium.h>
 #include <stdio.h>

@@ -6,10 +6,10 @@
 
 #include "chain/predecessor.h"
 #include "chain/script.h"
+#include "chain/tx_batch.h"
 #include "state/counter.h"
 #include "validator/rbac_tx.h"
 #include "validator/upgrade.h"
-#include "chain/tx_batch.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,8 +5,8 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "base/rand.h"
-#include "pack/pack.h"
 #include "pack/disk_reserve.h"
+#include "pack/pack.h"
 
 #include <dirent.h>
 #include <errno.h>

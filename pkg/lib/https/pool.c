@@ -2,8 +2,8 @@
 #include "https/pool.h"
 
 #include "base/clock.h"
-#include "base/mem.h"
 #include "base/fair_share.h"
+#include "base/mem.h"
 #include "base/thread_pool.h"
 #include "https/https_internal.h"
 

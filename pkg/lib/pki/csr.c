@@ -2,10 +2,10 @@
 #include "pki/csr.h"
 
 #include "base/mem.h"
+#include "codec/base64.h"
 #include "codec/json.h"
 #include "pki/dn.h"
 #include "pki/pki_internal.h"
-#include "codec/base64.h"
 
 #define REQUEST_MAX 65536
 #define KEY_BITS_MAX 8192 /* a larger one takes long to verify */

@@ -4,9 +4,9 @@
  */
 #include "stream/stream_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "stream/websocket.h"
-#include "base/clock.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -9,8 +9,8 @@
 #include "ingress/plan_internal.h"
 
 #include "base/mem.h"
-#include "quarantine/quarantine.h"
 #include "ingress/mirror.h"
+#include "quarantine/quarantine.h"
 
 #include <stdarg.h>
 

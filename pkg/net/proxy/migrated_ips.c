@@ -2,8 +2,8 @@
 #include "proxy/migrated_ips.h"
 
 #include "base/mem.h"
-#include "helpers/network.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 
 #include "base/ip_lenient.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 
 #include <netinet/ether.h>
 #include <stdio.h>

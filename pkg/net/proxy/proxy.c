@@ -8,10 +8,10 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "client/kube.h"
-#include "quarantine/quarantine.h"
 #include "helpers/network.h"
 #include "proxy/kernel.h"
 #include "proxy/nft.h"
+#include "quarantine/quarantine.h"
 
 #include <pthread.h>
 #include <string.h>

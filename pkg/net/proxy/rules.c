@@ -4,12 +4,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
-#include "quarantine/quarantine.h"
 #include "codec/json.h"
 #include "proxy/flows.h"
-#include "proxy/migrated_ips.h"
 #include "proxy/host_endpoints.h"
+#include "proxy/migrated_ips.h"
 #include "proxy/nft.h"
+#include "quarantine/quarantine.h"
 
 #include <string.h>
 

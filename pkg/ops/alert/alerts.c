@@ -11,8 +11,8 @@
 #include "client/kube.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
-#include "request/local.h"
 #include "health/survey.h"
+#include "request/local.h"
 
 #include <sys/param.h>
 

@@ -4,8 +4,8 @@
 #include "alert/send.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "https/https.h"
 #include "health/problem.h"
+#include "https/https.h"
 
 #define AFTER_MIN_US 1000000
 #define AFTER_MAX_US INT64_C(86400000000)

@@ -1,15 +1,15 @@
 /* See updater.h. Each step returns the time at which the next pass is due. */
 #include "autoupgrade/updater.h"
 
+#include "autoupgrade/binaries.h"
+#include "autoupgrade/order.h"
+#include "autoupgrade/release.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "autoupgrade/order.h"
-#include "autoupgrade/binaries.h"
-#include "autoupgrade/release.h"
 #include "katena_version.h"
 
 #include <signal.h>

@@ -8,8 +8,8 @@
 #ifndef KATENA_BACKUP_CHUNKS_H
 #define KATENA_BACKUP_CHUNKS_H
 
-#include "backup/spool.h"
 #include "backup/repository.h"
+#include "backup/spool.h"
 
 #define CHUNK_ID_SIZE 20
 #define CHUNK_NAME_MAX (2 * CHUNK_ID_SIZE + 1)

@@ -2,8 +2,8 @@
 #include "backup/volumes_plan.h"
 
 #include "client/kube.h"
-#include "helpers/placement.h"
 #include "codec/json.h"
+#include "helpers/placement.h"
 #include "object/storage.h"
 #include "volume/local/local_volume_plan.h"
 

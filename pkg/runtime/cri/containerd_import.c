@@ -5,8 +5,8 @@
 #include "cri/containerd.h"
 
 #include "base/mem.h"
-#include "base/thread.h"
 #include "base/subprocess.h"
+#include "base/thread.h"
 #include "cri/archive_reader.h"
 #include "pack/flow.h"
 

@@ -7,8 +7,8 @@
 
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/thread.h"
 #include "base/subprocess.h"
+#include "base/thread.h"
 #include "codec/json.h"
 #include "cri/image.h"
 

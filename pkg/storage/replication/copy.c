@@ -3,8 +3,8 @@
 
 #include "base/hex.h"
 #include "base/mem.h"
-#include "replication/replication_internal.h"
 #include "pack/disk_reserve.h"
+#include "replication/replication_internal.h"
 
 #include <endian.h>
 #include <zstd.h>

@@ -6,8 +6,8 @@
 #ifndef KATENA_REPLICATION_COPY_INTERNAL_H
 #define KATENA_REPLICATION_COPY_INTERNAL_H
 
-#include "replication/copy.h"
 #include "pack/pack.h"
+#include "replication/copy.h"
 
 struct __attribute__((packed, may_alias)) copy_piece {
     uint64_t offset; /* in its file; both numbers with the lowest byte first */

@@ -4,12 +4,12 @@
 #include "base/mem.h"
 #include "blob/blob.h"
 #include "client/kube.h"
+#include "codec/json.h"
 #include "helpers/move.h"
 #include "helpers/node_features.h"
 #include "helpers/placement.h"
-#include "codec/json.h"
-#include "replication/retained_plan.h"
 #include "object/storage.h"
+#include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
 
 #define HAD_MAX 8

@@ -10,8 +10,8 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
-#include "replication/split_brain_plan.h"
 #include "replication/retained_plan.h"
+#include "replication/split_brain_plan.h"
 
 #include <dirent.h>
 #include <errno.h>

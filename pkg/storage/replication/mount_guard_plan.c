@@ -4,8 +4,8 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "replication/retained_plan.h"
 #include "object/storage.h"
+#include "replication/retained_plan.h"
 
 #include <string.h>
 

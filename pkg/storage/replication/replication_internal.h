@@ -25,11 +25,11 @@
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/storage.h"
 #include "replication/baseline.h"
 #include "replication/copy.h"
-#include "replication/replication.h"
 #include "replication/kept_plan.h"
-#include "object/storage.h"
+#include "replication/replication.h"
 #include "volume/claim_volume.h"
 #include "volume/local/local_volume_plan.h"
 

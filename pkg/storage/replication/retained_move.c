@@ -7,10 +7,10 @@
 
 #include "base/mem.h"
 #include "base/tree_remove.h"
+#include "pack/disk_reserve.h"
+#include "pack/pack.h"
 #include "replication/baseline.h"
 #include "replication/retained_plan.h"
-#include "pack/pack.h"
-#include "pack/disk_reserve.h"
 #include "volume/volume.h"
 
 #include <unistd.h>

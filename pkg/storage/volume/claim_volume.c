@@ -4,19 +4,19 @@
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "client/kube.h"
-#include "helpers/placement.h"
 #include "codec/json.h"
+#include "helpers/placement.h"
 #include "object/storage.h"
 #include "volume/csi/csi.h"
 #include "volume/drivers/device_volume.h"
 #include "volume/drivers/flex_volume.h"
+#include "volume/drivers/nfs_volume.h"
+#include "volume/drivers/scsi_volume.h"
 #include "volume/fs_group.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
-#include "volume/drivers/nfs_volume.h"
-#include "volume/drivers/scsi_volume.h"
-#include "volume/selinux.h"
 #include "volume/local/size_limit.h"
+#include "volume/selinux.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -6,9 +6,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 #include "volume/volume.h"
 
 #include <dirent.h>

@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "codec/json.h"
 #include "base/url.h"
+#include "codec/json.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -3,8 +3,8 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
-#include "kubelet/kubelet_internal.h"
 #include "kubelet/container/log_read.h"
+#include "kubelet/kubelet_internal.h"
 
 #include <fcntl.h>
 #include <string.h>

@@ -7,11 +7,11 @@
 #include "cgroup/huge_pages.h"
 #include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
-#include "kubelet/kubelet_internal.h"
+#include "helpers/network.h"
 #include "kubelet/container/pod_config_internal.h"
 #include "kubelet/container/pod_hostname.h"
+#include "kubelet/kubelet_internal.h"
 #include "volume/fields.h"
 
 #include <assert.h>

@@ -3,8 +3,8 @@
 
 #include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
-#include "helpers/node_features.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 #include "volume/pod_user.h"
 #include "volume/selinux.h"
 

@@ -5,8 +5,8 @@
  */
 #include "base/acl.h"
 #include "base/mem.h"
-#include "kubelet/kubelet_internal.h"
 #include "kubelet/container/pod_config.h"
+#include "kubelet/kubelet_internal.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -4,10 +4,10 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "codec/yaml.h"
+#include "helpers/csi.h"
 
 #include <glob.h>
 #include <string.h>

@@ -5,10 +5,10 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "cri/plugin.h"
+#include "helpers/csi.h"
 
 #include <string.h>
 

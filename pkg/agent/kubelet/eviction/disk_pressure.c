@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/deadline.h"
 #include "base/disk_size.h"
+#include "base/disk_space.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
@@ -14,7 +15,6 @@
 #include "kubelet/eviction/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
 #include "object/quantity.h"
-#include "base/disk_space.h"
 
 #include <inttypes.h>
 #include <stddef.h>

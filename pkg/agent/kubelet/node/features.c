@@ -4,10 +4,10 @@
  */
 #include "base/mem.h"
 #include "cgroup/pod_cgroup.h"
-#include "helpers/move.h"
-#include "helpers/node_features.h"
 #include "codec/json.h"
 #include "cri/checkpoint_restore.h"
+#include "helpers/move.h"
+#include "helpers/node_features.h"
 #include "kubelet/kubelet_internal.h"
 
 #include <stdio.h>

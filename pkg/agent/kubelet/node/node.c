@@ -10,13 +10,13 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
-#include "kubelet/device/devices.h"
-#include "kubelet/partition/fence.h"
-#include "kubelet/kubelet_internal.h"
-#include "volume/volume_records.h"
+#include "helpers/network.h"
 #include "katena_version.h"
+#include "kubelet/device/devices.h"
+#include "kubelet/kubelet_internal.h"
+#include "kubelet/partition/fence.h"
+#include "volume/volume_records.h"
 
 #include <stddef.h>
 #include <stdio.h>

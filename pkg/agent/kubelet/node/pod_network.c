@@ -6,8 +6,8 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 
 #include <stdint.h>
 #include <stdio.h>

@@ -9,8 +9,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "kubelet/kubelet_internal.h"
 #include "kubelet/container/pod_config.h"
+#include "kubelet/kubelet_internal.h"
 #include "object/storage.h"
 
 #include <string.h>

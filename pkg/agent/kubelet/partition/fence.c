@@ -5,10 +5,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cgroup/processes.h"
-#include "helpers/partition/unreachable.h"
-#include "helpers/partition/eviction.h"
 #include "client/partition.h"
 #include "codec/json.h"
+#include "helpers/partition/eviction.h"
+#include "helpers/partition/unreachable.h"
 #include "kubelet/partition/fence_watchdog.h"
 #include "kubelet/restart_policy.h"
 

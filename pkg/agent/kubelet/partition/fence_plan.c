@@ -1,9 +1,9 @@
 /* See fence_plan.h. */
 #include "kubelet/partition/fence_plan.h"
 
-#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/partition/eviction.h"
 
 #include <signal.h>
 #include <sys/param.h>

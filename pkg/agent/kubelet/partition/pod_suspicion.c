@@ -5,13 +5,13 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "helpers/partition/unreachable.h"
-#include "helpers/partition/eviction.h"
-#include "helpers/node_features.h"
-#include "codec/json.h"
-#include "kubelet/restart_policy.h"
-#include "kubelet/partition/suspicion_plan.h"
 #include "client/partition.h"
+#include "codec/json.h"
+#include "helpers/node_features.h"
+#include "helpers/partition/eviction.h"
+#include "helpers/partition/unreachable.h"
+#include "kubelet/partition/suspicion_plan.h"
+#include "kubelet/restart_policy.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -1,9 +1,9 @@
 /* See suspicion_plan.h. */
 #include "kubelet/partition/suspicion_plan.h"
 
-#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/partition/eviction.h"
 #include "kubelet/partition/fence_plan.h"
 
 #include <string.h>

@@ -13,8 +13,8 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "codec/json.h"
-#include "http/paths/chain_args.h"
 #include "http/http_share.h"
+#include "http/paths/chain_args.h"
 
 #include <errno.h>
 #include <fcntl.h>

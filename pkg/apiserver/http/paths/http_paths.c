@@ -8,13 +8,13 @@
 #include "base/mem.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
-#include "http/resource/discovery.h"
-#include "http/proxy/http_aggregate.h"
-#include "object/openapi/openapi.h"
+#include "health/survey.h"
 #include "http/http_fairness.h"
 #include "http/paths/http_health.h"
-#include "health/survey.h"
+#include "http/proxy/http_aggregate.h"
+#include "http/resource/discovery.h"
 #include "katena_version.h"
+#include "object/openapi/openapi.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>

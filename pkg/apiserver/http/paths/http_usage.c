@@ -13,10 +13,10 @@
 #include "base/thread.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "http/http.h"
 #include "http/proxy/kubelet_gate.h"
 #include "http/proxy/node_link.h"
 #include "object/selector/selector.h"
-#include "http/http.h"
 
 #include <string.h>
 

@@ -6,9 +6,9 @@
 #include "base/mem.h"
 #include "base/url.h"
 #include "codec/json.h"
-#include "http/resource/discovery.h"
 #include "http/proxy/framing.h"
 #include "http/proxy/http_relay.h"
+#include "http/resource/discovery.h"
 #include "kind/groups/api_service.h"
 #include "object/selector/selector.h"
 

@@ -7,6 +7,7 @@
  */
 #include "http/proxy/http_relay.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "base/rand.h"
 #include "client/kube.h"
@@ -15,7 +16,6 @@
 #include "http/paths/http_kubelet.h"
 #include "http/proxy/node_link.h"
 #include "object/registry.h"
-#include "base/ip.h"
 
 #include <arpa/inet.h>
 

@@ -5,9 +5,9 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "codec/json.h"
-#include "http/proxy/framing.h"
 #include "http/http_grant.h"
 #include "http/http_share.h"
+#include "http/proxy/framing.h"
 #include "http/proxy/node_link.h"
 #include "http/proxy/rewrite.h"
 

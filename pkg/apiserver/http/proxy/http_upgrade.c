@@ -14,10 +14,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "http/http_audit.h"
 #include "http/http_grant.h"
 #include "http/proxy/link.h"
 #include "stream/stream.h"
-#include "http/http_audit.h"
 
 #include <poll.h>
 #include <string.h>

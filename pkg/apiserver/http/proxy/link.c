@@ -4,9 +4,9 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "https/x509_verify.h"
-#include "http/proxy/framing.h"
 #include "http/http_internal.h"
+#include "http/proxy/framing.h"
+#include "https/x509_verify.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -12,8 +12,8 @@
 #ifndef KATENA_HTTP_NODE_LINK_H
 #define KATENA_HTTP_NODE_LINK_H
 
-#include "http/proxy/link.h"
 #include "context/shared.h"
+#include "http/proxy/link.h"
 
 #define NODE_LINK_ADDRESS_MAX 320
 

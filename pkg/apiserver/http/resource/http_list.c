@@ -12,8 +12,8 @@
 #include "base/mem.h"
 #include "codec/json_indent.h"
 #include "http/http_gzip.h"
-#include "http/resource/http_measure.h"
 #include "http/http_share.h"
+#include "http/resource/http_measure.h"
 #include "object/encoding/protobuf_memo.h"
 
 #include <string.h>

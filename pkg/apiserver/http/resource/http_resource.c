@@ -7,12 +7,12 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
-#include "context/guards.h"
 #include "cel/time_slice.h"
 #include "codec/json.h"
-#include "kind/table/table.h"
+#include "context/guards.h"
 #include "http/http_audit.h"
 #include "kind/kind.h"
+#include "kind/table/table.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -13,8 +13,8 @@
 #include "context/node_events.h"
 #include "context/partition.h"
 #include "context/partition_config.h"
-#include "validator/registry.h"
 #include "merge/survey.h"
+#include "validator/registry.h"
 
 #include <unistd.h>
 

@@ -7,8 +7,8 @@
 #ifndef KATENA_MERGE_REPORT_H
 #define KATENA_MERGE_REPORT_H
 
-#include "context/shared.h"
 #include "chain/tx.h"
+#include "context/shared.h"
 
 /* Around replayer_start and replayer_stop. Goes on with the report that an earlier run left unwritten. */
 void merges_start(struct api_server *server);

@@ -7,8 +7,8 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/apps/daemonset_plan.h"
-#include "controller/backoff.h"
 #include "controller/apps/history.h"
+#include "controller/backoff.h"
 #include "controller/pod_control.h"
 
 #include <string.h>

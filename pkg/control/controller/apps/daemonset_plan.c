@@ -3,10 +3,10 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
-#include "helpers/placement.h"
 #include "codec/json.h"
-#include "controller/pod_template.h"
 #include "controller/apps/revision_plan.h"
+#include "controller/pod_template.h"
+#include "helpers/placement.h"
 
 #include <string.h>
 

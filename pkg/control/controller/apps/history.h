@@ -5,9 +5,9 @@
 #ifndef KATENA_CONTROLLER_HISTORY_H
 #define KATENA_CONTROLLER_HISTORY_H
 
+#include "controller/apps/revision_plan.h"
 #include "controller/manager_internal.h"
 #include "controller/ownership.h"
-#include "controller/apps/revision_plan.h"
 
 extern const struct client_resource history_revisions;
 

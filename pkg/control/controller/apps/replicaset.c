@@ -1,15 +1,15 @@
 /* See replicaset.h. */
 #include "controller/apps/replicaset.h"
 
-#include "helpers/partition/eviction.h"
+#include "base/clock.h"
+#include "base/mem.h"
 #include "client/partition.h"
 #include "codec/json.h"
+#include "controller/apps/replicaset_plan.h"
 #include "controller/pod_allowance.h"
 #include "controller/pod_control.h"
 #include "controller/pod_template.h"
-#include "controller/apps/replicaset_plan.h"
-#include "base/clock.h"
-#include "base/mem.h"
+#include "helpers/partition/eviction.h"
 
 #include <string.h>
 

@@ -5,9 +5,9 @@
 
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/partition/eviction.h"
 
 #include <string.h>
 

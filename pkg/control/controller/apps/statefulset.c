@@ -7,9 +7,9 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/apps/history.h"
-#include "controller/pod_control.h"
 #include "controller/apps/statefulset_side.h"
 #include "controller/apps/statefulset_storage.h"
+#include "controller/pod_control.h"
 #include "helpers/partition/eviction.h"
 
 #include <string.h>

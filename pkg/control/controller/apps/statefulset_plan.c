@@ -4,8 +4,8 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/pod_template.h"
 #include "controller/apps/statefulset_claims.h"
+#include "controller/pod_template.h"
 #include "helpers/partition/eviction.h"
 #include "object/storage.h"
 

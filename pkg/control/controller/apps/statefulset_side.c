@@ -1,8 +1,8 @@
 /* See statefulset_side.h. */
 #include "controller/apps/statefulset_side.h"
 
-#include "helpers/partition/unreachable.h"
 #include "codec/json.h"
+#include "helpers/partition/unreachable.h"
 
 #define DOUBT_US 1000000 /* until a node that is away is looked at again */
 

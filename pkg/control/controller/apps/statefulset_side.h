@@ -4,8 +4,8 @@
 #ifndef KATENA_CONTROLLER_STATEFULSET_SIDE_H
 #define KATENA_CONTROLLER_STATEFULSET_SIDE_H
 
-#include "controller/pod_control.h"
 #include "controller/apps/statefulset_plan.h"
+#include "controller/pod_control.h"
 
 /* statefulset_plan, without pods that must not start here, and without the removal of those that they would
  * replace. *out is the caller's, also after a failure. *again_us as for pods_wait. */

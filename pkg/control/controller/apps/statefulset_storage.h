@@ -2,8 +2,8 @@
 #ifndef KATENA_CONTROLLER_STATEFULSET_STORAGE_H
 #define KATENA_CONTROLLER_STATEFULSET_STORAGE_H
 
-#include "controller/manager_internal.h"
 #include "controller/apps/statefulset_plan.h"
+#include "controller/manager_internal.h"
 
 /* Says whose the claims of the pods are that there are, and makes those that are missing, also of the pods
  * that the plan makes. An error: one of these must not be made yet. */

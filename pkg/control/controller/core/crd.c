@@ -5,8 +5,8 @@
  */
 #include "controller/manager_internal.h"
 
-#include "helpers/namespace_deletion.h"
 #include "codec/json.h"
+#include "helpers/namespace_deletion.h"
 #include "object/custom/crd.h"
 #include "object/custom/crd_status.h"
 

@@ -9,9 +9,9 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "helpers/disruption_budget.h"
 #include "codec/json.h"
 #include "controller/core/disruption_plan.h"
+#include "helpers/disruption_budget.h"
 #include "object/selector/selector.h"
 
 #include <string.h>

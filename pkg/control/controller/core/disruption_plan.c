@@ -1,10 +1,10 @@
 /* See disruption_plan.h. */
 #include "controller/core/disruption_plan.h"
 
-#include "helpers/disruption_budget.h"
 #include "client/kube.h"
-#include "helpers/move.h"
 #include "codec/json.h"
+#include "helpers/disruption_budget.h"
+#include "helpers/move.h"
 
 bool disruption_needs_scale(const json_t *budget)
 {

@@ -13,10 +13,10 @@
 
 #include "base/fnv.h"
 #include "base/mem.h"
-#include "helpers/partition/eviction.h"
 #include "codec/json.h"
 #include "controller/ownership.h"
 #include "controller/removals.h"
+#include "helpers/partition/eviction.h"
 
 #include <assert.h>
 #include <string.h>

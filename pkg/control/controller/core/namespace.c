@@ -12,10 +12,10 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "helpers/namespace_deletion.h"
-#include "helpers/partition/eviction.h"
 #include "codec/json.h"
 #include "controller/core/namespace_plan.h"
+#include "helpers/namespace_deletion.h"
+#include "helpers/partition/eviction.h"
 
 #include <string.h>
 

@@ -5,10 +5,10 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
-#include "helpers/dra.h"
 #include "codec/json.h"
 #include "codec/json_size.h"
+#include "helpers/csi.h"
+#include "helpers/dra.h"
 
 #include <string.h>
 

@@ -6,8 +6,8 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "helpers/dra.h"
 #include "codec/json.h"
+#include "helpers/dra.h"
 
 #include <string.h>
 

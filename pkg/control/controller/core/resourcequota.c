@@ -9,8 +9,8 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "helpers/quota.h"
 #include "codec/json.h"
+#include "helpers/quota.h"
 
 #include <stdio.h>
 #include <string.h>

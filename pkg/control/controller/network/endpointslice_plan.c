@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 
 #include <string.h>
 

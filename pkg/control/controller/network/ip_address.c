@@ -6,8 +6,8 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "helpers/network.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 
 #include <string.h>
 

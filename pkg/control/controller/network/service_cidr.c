@@ -4,9 +4,9 @@
  */
 #include "controller/manager_internal.h"
 
-#include "helpers/network.h"
 #include "codec/json.h"
 #include "controller/condition.h"
+#include "helpers/network.h"
 
 #include <string.h>
 

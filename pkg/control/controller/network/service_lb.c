@@ -7,9 +7,9 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "helpers/network.h"
 #include "codec/json.h"
 #include "controller/network/service_lb_plan.h"
+#include "helpers/network.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -4,9 +4,9 @@
 #include "base/ip_lenient.h"
 #include "base/mem.h"
 #include "client/kube.h"
-#include "helpers/network.h"
 #include "codec/json.h"
 #include "controller/condition.h"
+#include "helpers/network.h"
 
 #include <stdio.h>
 #include <string.h>

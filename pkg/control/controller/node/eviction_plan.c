@@ -2,10 +2,10 @@
 #include "controller/node/eviction_plan.h"
 
 #include "base/timefmt.h"
-#include "helpers/partition/eviction.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/node/node_plan.h"
+#include "helpers/partition/eviction.h"
 
 #include <string.h>
 

@@ -5,9 +5,9 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "helpers/move_policy.h"
 #include "codec/json.h"
 #include "controller/node/move_plan.h"
+#include "helpers/move_policy.h"
 
 #include <string.h>
 

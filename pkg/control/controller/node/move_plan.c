@@ -3,10 +3,10 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
-#include "helpers/move_policy.h"
 #include "codec/json.h"
-#include "scheduler/decide.h"
+#include "helpers/move_policy.h"
 #include "object/storage.h"
+#include "scheduler/decide.h"
 
 #include <string.h>
 

@@ -7,11 +7,11 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
-#include "helpers/partition/eviction.h"
 #include "client/partition.h"
 #include "codec/json.h"
 #include "controller/pod_control.h"
+#include "helpers/csi.h"
+#include "helpers/partition/eviction.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,11 +5,11 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "helpers/partition/eviction.h"
 #include "codec/json.h"
 #include "controller/node/eviction_plan.h"
 #include "controller/node/node_plan.h"
 #include "controller/pod_control.h"
+#include "helpers/partition/eviction.h"
 
 #include <string.h>
 

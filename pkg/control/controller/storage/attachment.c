@@ -5,9 +5,9 @@
 #include "controller/storage/attachment_plan.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "codec/json.h"
 #include "controller/storage/volume_internal.h"
+#include "helpers/csi.h"
 #include "object/storage.h"
 
 #include <string.h>

@@ -2,8 +2,8 @@
 #include "controller/storage/volume_internal.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 #include "object/storage.h"
 
 #include <string.h>

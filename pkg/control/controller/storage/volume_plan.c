@@ -2,10 +2,10 @@
 #include "controller/storage/volume_plan.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 #include "object/storage.h"
 
 #include <string.h>

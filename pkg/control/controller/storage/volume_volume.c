@@ -1,8 +1,8 @@
 /* Reconciles a PersistentVolume for the volume binder: its claim, phase and deletion. */
 #include "controller/storage/volume_internal.h"
 
-#include "base/timefmt.h"
 #include "base/clock.h"
+#include "base/timefmt.h"
 #include "codec/json.h"
 #include "object/storage.h"
 

@@ -2,9 +2,9 @@
 #include "helpers/partition/start_gate.h"
 
 #include "base/clock.h"
-#include "helpers/partition/unreachable.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/partition/unreachable.h"
 
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "helpers/partition/start_plan.h"
 
 #include "client/kube.h"
-#include "helpers/placement.h"
 #include "codec/json.h"
+#include "helpers/placement.h"
 #include "object/schedule.h"
 #include "object/storage.h"
 

@@ -1,6 +1,6 @@
 /* Pods. Their spec is validated in validate_pod.c, like that of templates. */
-#include "kind/table/table_internal.h"
 #include "codec/json_clone.h"
+#include "kind/table/table_internal.h"
 #include "kind/validate/validate_internal.h"
 
 #include "base/timefmt.h"

@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "kind/custom/custom.h"
 #include "kind/validate/validate_webhook.h"
 #include "object/custom/crd_status.h"
-#include "kind/custom/custom.h"
 
 #include <ctype.h>
 #include <string.h>

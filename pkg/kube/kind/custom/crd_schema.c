@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "object/custom/format.h"
 #include "kind/custom/schema_rules.h"
+#include "object/custom/format.h"
 #include "pattern/pattern.h"
 
 #include <string.h>

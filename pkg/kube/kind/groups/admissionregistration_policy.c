@@ -1,8 +1,8 @@
 /* ValidatingAdmissionPolicies and their bindings. */
-#include "kind/validate/validate_conditions.h"
-#include "kind/groups/match_conditions.h"
 #include "kind/custom/schema_rules.h"
+#include "kind/groups/match_conditions.h"
 #include "kind/table/table_internal.h"
+#include "kind/validate/validate_conditions.h"
 #include "kind/validate/validate_webhook.h"
 
 #include "base/mem.h"

@@ -8,9 +8,9 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "object/apply/apply_versions.h"
-#include "object/encoding/decode.h"
 #include "object/apply/field_check.h"
 #include "object/apply/field_walk.h"
+#include "object/encoding/decode.h"
 #include "object/quote.h"
 
 #include <assert.h>

@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "object/custom/crd.h"
 #include "object/apply/field_place.h"
 #include "object/apply/field_walk.h"
+#include "object/custom/crd.h"
 
 #include <string.h>
 

@@ -3,8 +3,8 @@
 
 #include "base/buf.h"
 #include "codec/json.h"
-#include "object/custom/crd.h"
 #include "object/apply/field_place.h"
+#include "object/custom/crd.h"
 #include "object/go_value.h"
 #include "object/quote.h"
 

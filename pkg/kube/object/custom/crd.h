@@ -12,8 +12,8 @@
 #define KATENA_OBJECT_CRD_H
 
 #include "object/apply/field_set.h"
-#include "object/kind_set.h"
 #include "object/custom/structural.h"
+#include "object/kind_set.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -2,8 +2,8 @@
 #include "object/openapi/openapi_internal.h"
 
 #include "codec/json.h"
-#include "object/registry.h"
 #include "katena_version.h"
+#include "object/registry.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,8 +6,8 @@
 #include "object/selector/selector_internal.h"
 
 #include "base/mem.h"
-#include "codec/json_plain.h"
 #include "codec/json.h"
+#include "codec/json_plain.h"
 #include "object/names.h"
 #include "object/quote.h"
 

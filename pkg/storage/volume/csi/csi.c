@@ -5,9 +5,9 @@
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "base/wakeups.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 #include "volume/claim_volume.h"
 
 #include <string.h>

@@ -2,9 +2,9 @@
 #include "volume/csi/csi_internal.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 
 #define ANNOTATION_IDS "csi.volume.kubernetes.io/nodeid"
 

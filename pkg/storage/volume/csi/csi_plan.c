@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 #include "object/storage.h"
 
 #include <string.h>

@@ -9,8 +9,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
-#include "helpers/csi.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 
 #include <dirent.h>
 #include <string.h>

@@ -5,12 +5,12 @@
 #include "volume/csi/csi_internal.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "cri/grpc.h"
+#include "helpers/csi.h"
 #include "object/storage.h"
 #include "volume/claim_volume.h"
 #include "volume/volume_source.h"

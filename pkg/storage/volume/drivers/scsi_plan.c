@@ -2,10 +2,10 @@
 #include "volume/drivers/scsi_plan.h"
 
 #include "base/mem.h"
-#include "helpers/csi.h"
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "helpers/csi.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -6,9 +6,9 @@
  */
 #include "volume/local/size_limit.h"
 
+#include "base/disk_space.h"
 #include "base/mem.h"
 #include "base/mounts.h"
-#include "base/disk_space.h"
 #include "volume/drivers/host_program.h"
 #include "volume/volume.h"
 
