@@ -22,7 +22,7 @@ refuses() {
     nk 3 -n full create configmap "more-$(date +%s%N)" --from-file=filler --request-timeout 10s >/dev/null 2>refused && return 1
     grep -q 'the disk' refused || cat refused >>unanswered
     grep -q 'the disk of this node is full' refused && ! net_ready 3 &&
-        [[ $(nk 3 get --raw /readyz/etcd 2>&1) = *"disk of this node"* ]] &&
+        [[ $(nk 3 get --raw /readyz/etcd 2>&1) = *"its disk is full"* ]] &&
         [[ $(nk 3 get --raw /metrics/slis) = *'kubernetes_healthcheck{name="etcd",type="readyz"} 0'* ]]
 }
 wait_for 90 refuses
