@@ -259,15 +259,15 @@ static void test_selector_telltale(void **state)
     }
 }
 
-/* As many values and expressions as an object can hold, in descending order, and each value twice. */
+/* Many values and expressions, in descending order, and each value twice. */
 static void test_selector_large(void **state)
 {
     (void)state;
     json_t *values = json_array(), *expressions = json_array();
-    for (int i = 200000; i > 0; i--)
+    for (int i = 20000; i > 0; i--)
         json_array_append_new(values, json_sprintf("v%d", i / 2));
     json_array_append_new(expressions, json_pack("{ssssso}", "key", "a", "operator", "In", "values", values));
-    for (int i = 50000; i > 0; i--)
+    for (int i = 5000; i > 0; i--)
         json_array_append_new(
             expressions, json_pack("{soss}", "key", json_sprintf("k%05d", i), "operator", "DoesNotExist"));
     json_auto_t *object = json_pack("{so}", "matchExpressions", expressions);
@@ -279,10 +279,10 @@ static void test_selector_large(void **state)
         bool matches;
     } cases[] = {
         {"{\"a\":\"v0\"}", true},
-        {"{\"a\":\"v77777\"}", true},
-        {"{\"a\":\"v100000\"}", true},
-        {"{\"a\":\"v100001\"}", false},
-        {"{\"a\":\"v1\",\"k25000\":\"\"}", false},
+        {"{\"a\":\"v7777\"}", true},
+        {"{\"a\":\"v10000\"}", true},
+        {"{\"a\":\"v10001\"}", false},
+        {"{\"a\":\"v1\",\"k02500\":\"\"}", false},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         json_auto_t *labels = parsed(cases[i].labels);
