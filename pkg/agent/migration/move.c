@@ -49,6 +49,8 @@ void moves_free(struct moves *moves)
 
 void move_release(struct kubelet_pod *pod)
 {
+    if (!pod->move)
+        return;
     disk_reserve_give_back(&pod->move->room, DISK_RESERVE_ALL);
     json_decref(pod->move->record);
     json_decref(pod->move->heard);
