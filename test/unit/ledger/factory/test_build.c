@@ -168,9 +168,9 @@ static void replay_on_two_nodes(void)
     enum { STEPS = 10 };
     for (size_t node = 0; node < 2; node++) {
         struct tx *previous = NULL;
-        for (uint8_t step = 1; step <= STEPS; step++) {
-            previous = rebased_step(step, previous ? previous->id : NULL);
-            add(previous, node * STEPS + step);
+        for (int step = 1; step <= STEPS; step++) {
+            previous = rebased_step((uint8_t)step, previous ? previous->id : NULL);
+            add(previous, node * STEPS + (size_t)step);
         }
     }
     struct factory_batch batch;
