@@ -17,7 +17,8 @@
 
 /* A few decoded blocks, since neighbouring changes replace versions of the same few. */
 #define BLOCKS_KEPT 8
-#define FORK_SIZE 16 /* in the file: the position, and the number of the newest orphan */
+#define FORK_SIZE 16              /* in the file: the position, and the number of the newest orphan */
+#define ORPHAN_UNKNOWN UINT64_MAX /* in the saved fork of a rewind that has not ended */
 
 struct history {
     struct ledger *ledger;
@@ -297,18 +298,30 @@ int ledger_history_folded(struct ledger *ledger, uint64_t since, uint64_t until,
 
 /* ---- positions ---- */
 
-/* Only the thread that has the core changes the ring, so it reads it without the lock. */
-static void save_forks(const struct ledger *ledger)
+static void put_fork(struct buf *bytes, const struct abandoned *abandoned)
+{
+    wire_put_u64(bytes, abandoned->after);
+    wire_put_u64(bytes, abandoned->orphan);
+}
+
+/* next, which may be NULL, is not in the ring yet. Only the thread that has the core changes the ring, so it
+ * reads it without the lock. */
+static void save_forks(const struct ledger *ledger, const struct abandoned *next)
 {
     struct err err;
     buf_auto struct buf bytes = BUF_INIT;
-    size_t count = ledger->abandoned_count;
-    for (size_t i = count > ABANDONED_MAX ? count - ABANDONED_MAX : 0; i < count; i++) {
-        wire_put_u64(&bytes, ledger->abandoned[i % ABANDONED_MAX].after);
-        wire_put_u64(&bytes, ledger->abandoned[i % ABANDONED_MAX].orphan);
-    }
+    size_t count = ledger->abandoned_count, room = ABANDONED_MAX - (next != NULL);
+    for (size_t i = count > room ? count - room : 0; i < count; i++)
+        put_fork(&bytes, &ledger->abandoned[i % ABANDONED_MAX]);
+    if (next)
+        put_fork(&bytes, next);
     if (file_replace_durably(ledger->forks_path, bytes.data, bytes.len, &err))
         log_warn("ledger", "%s", err.message);
+}
+
+void ledger_save_next_fork(const struct ledger *ledger, uint64_t fork_rv)
+{
+    save_forks(ledger, &(struct abandoned){.after = fork_rv, .orphan = ORPHAN_UNKNOWN});
 }
 
 void ledger_load_forks(struct ledger *ledger)
@@ -319,9 +332,11 @@ void ledger_load_forks(struct ledger *ledger)
         return;
     for (size_t at = 0; at + FORK_SIZE <= bytes.len; at += FORK_SIZE) {
         const uint8_t *entry = (const uint8_t *)bytes.data + at;
-        uint64_t rv = wire_load_u64(entry);
+        uint64_t rv = wire_load_u64(entry), orphan = wire_load_u64(entry + sizeof(rv));
+        if (orphan == ORPHAN_UNKNOWN)
+            orphan = ledger->orphan_newest;
         ledger->abandoned[ledger->abandoned_count++ % ABANDONED_MAX] =
-            (struct abandoned){.after = rv, .until = rv, .orphan = wire_load_u64(entry + sizeof(rv))};
+            (struct abandoned){.after = rv, .until = rv, .orphan = orphan};
     }
 }
 
@@ -330,8 +345,7 @@ void ledger_note_abandoned(struct ledger *ledger, const struct abandoned *abando
     pthread_mutex_lock(&ledger->lock);
     ledger->abandoned[ledger->abandoned_count++ % ABANDONED_MAX] = *abandoned;
     pthread_mutex_unlock(&ledger->lock);
-    if (blockstore_orphan_count(ledger->store))
-        save_forks(ledger);
+    save_forks(ledger, NULL);
 }
 
 static bool is_abandoned(struct ledger *ledger, uint64_t rv)

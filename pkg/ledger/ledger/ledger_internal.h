@@ -334,8 +334,10 @@ bool ledger_finals_reject(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], i
 void ledger_finals_end(struct ledger *ledger);
 
 /* ledger_history.c */
-/* Where the branches of the stored orphans forked, from before a restart. */
+/* Where the branches of the stored orphans forked, from before a restart. After ledger_note_orphans. */
 void ledger_load_forks(struct ledger *ledger);
+/* Before a rewind, so that a crash leaves no orphans without their fork. */
+void ledger_save_next_fork(const struct ledger *ledger, uint64_t fork_rv);
 void ledger_note_abandoned(struct ledger *ledger, const struct abandoned *abandoned);
 
 /* ledger_behind.c; the caller has the core. A message that has come. */

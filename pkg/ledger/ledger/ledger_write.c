@@ -443,6 +443,7 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
         rc = blockstore_header_at(ledger->store, height, &fork, err);
     if (rc < 0)
         return rc;
+    ledger_save_next_fork(ledger, block_head_rv(&fork));
     ledger_shown_note(ledger);
     ledger_merging_rewind(ledger);
     ledger_note_rewind(ledger);
@@ -519,7 +520,6 @@ void ledger_write_init(struct ledger *ledger)
     ledger->told_rv = ops->snapshot_rv(snapshot);
     ledger_note_shown(ledger, ledger->told_rv);
     ledger_shown_load(ledger);
-    ledger_load_forks(ledger);
     ledger_note_shown(ledger, ledger_shown_rv(ledger));
     ops->snapshot_end(snapshot);
     ledger->finalized_height = consensus_final_height(ledger->core);
@@ -527,5 +527,6 @@ void ledger_write_init(struct ledger *ledger)
     ledger_note_height(ledger, consensus_head(ledger->core)->height);
     blockstore_on_undone(ledger->store, on_undone, ledger);
     ledger_note_orphans(ledger);
+    ledger_load_forks(ledger);
     ledger_review_marks(ledger);
 }

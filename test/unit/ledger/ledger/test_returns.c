@@ -1,7 +1,12 @@
 /* See ledger/returns.h. */
 #include "ledger_cluster.h"
 
+#include "base/file.h"
+#include "blockstore/blockstore.h"
+#include "ledger/ledger_internal.h"
 #include "ledger/returns.h"
+
+#include <limits.h>
 
 static bool first_reaches_one_peer(struct cluster *cluster, void *arg)
 {
@@ -111,15 +116,32 @@ static bool first_is_final(struct cluster *cluster, void *arg)
     return state.final_height == state.head_height;
 }
 
-/* The winning branch has a block between the fork and the orphan's time. */
-static void test_the_fork_of_an_orphan_is_known_after_a_restart(void **state)
+struct saved_file {
+    char path[PATH_MAX];
+    struct buf bytes; /* empty if there was none */
+};
+
+static void save_file(void *arg, const struct state_change *change)
 {
-    (void)state;
+    struct saved_file *file = arg;
+    struct err err;
+    (void)change;
+    if (!file->bytes.len)
+        file_read(&file->bytes, file->path, &err);
+}
+
+/* The winning branch has a block between the fork and the orphan's time. A crash leaves the file of forks as
+ * it was during the rewind. */
+static void check_fork_after_restart(bool crashes)
+{
     struct err err;
     struct tx *tx;
     uint64_t number;
     struct cluster *cluster = cluster_new(3);
     struct cluster_node *third = &cluster->nodes[2];
+    struct saved_file forks = {.bytes = BUF_INIT};
+    snprintf(forks.path, sizeof(forks.path), "%s", third->ledger->forks_path);
+    blockstore_on_undone(ledger_store(third->ledger), save_file, &forks);
     cluster_link_all(cluster, 2, false);
     fixture_must_put(cluster->nodes[0].ledger, "configmaps", "prevails", "x");
     assert_true(cluster_wait(first_is_final, cluster, NULL));
@@ -129,14 +151,30 @@ static void test_the_fork_of_an_orphan_is_known_after_a_restart(void **state)
     assert_int_equal(ledger_orphan_next(third->ledger, 0, &number, &tx, &err), 0);
     uint64_t fork_rv = ledger_orphan_fork(third->ledger, number, tx->time_us);
     cluster_close(third);
+    if (crashes)
+        assert_int_equal(file_replace(forks.path, buf_str(&forks.bytes), forks.bytes.len, &err), 0);
     cluster_open(third);
     assert_int_equal(ledger_orphan_fork(third->ledger, number, tx->time_us), fork_rv);
+    buf_free(&forks.bytes);
     tx_free(tx);
     cluster_free(cluster);
 }
 
+static void test_the_fork_of_an_orphan_is_known_after_a_restart(void **state)
+{
+    (void)state;
+    check_fork_after_restart(false);
+}
+
+static void test_the_fork_of_an_orphan_is_known_after_a_crash_in_the_rewind(void **state)
+{
+    (void)state;
+    check_fork_after_restart(true);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_fork_of_an_orphan_is_known_after_a_restart),
+    cmocka_unit_test(test_the_fork_of_an_orphan_is_known_after_a_crash_in_the_rewind),
     cmocka_unit_test(test_a_member_returns_when_a_peer_rebases_its_transaction),
     cmocka_unit_test(test_a_member_returns_when_its_branch_comes_through_another),
     cmocka_unit_test(test_a_member_returns_when_its_transactions_come_through_another),
