@@ -607,6 +607,57 @@ static void test_a_pod_whose_node_is_back_is_not_replaced_at_once(void **state)
     assert_true(clock_mono_us() >= waits_until_us);
 }
 
+static bool stays_active(const json_t *pod)
+{
+    json_auto_t *now = get(MAJORITY, &kube_pods, kube_name(pod));
+    return now && kube_pod_active(now);
+}
+
+/* The node of the originals is lost during the partition, and only the side that does not prevail evicts. */
+static void test_a_replacement_stays_while_the_original_is_unreachable(void **state)
+{
+    enum { LOST = 1 };
+    static const char *const apps[] = {"web", "job", "indexed"};
+    static const char pod[] = "'tolerations':[{'key':'" EVICTION_UNREACHABLE_TAINT "','operator':'Exists',"
+                              "'effect':'NoExecute'}],";
+    (void)state;
+    enter("available", "Available");
+    schedule_only(LOST);
+    create(MAJORITY, &kube_deployments, workload("web", pod));
+    create_job(MAJORITY, "job", "", pod);
+    create_job(MAJORITY, "indexed", "'completions':1,'completionMode':'Indexed'", pod);
+    json_auto_t *originals = json_array(), *replacements = json_array();
+    for (size_t i = 0; i < 3; i++) {
+        report(MAJORITY, apps[i], "Running");
+        json_array_append_new(originals, await_pod(MAJORITY, apps[i]));
+    }
+    schedule_only(-1);
+    eventually(clock_wall_us() > kube_created(json_array_get(originals, 2)) + 1000000);
+    partition();
+    patch(nodes[MAJORITY].user, &kube_namespaces, NULL, namespace, jq("{'metadata':{'labels':{'a':'b'}}}"));
+    eventually(is_final(MAJORITY));
+    cluster_link_all(cluster, LOST, false);
+    for (size_t i = 0; i < 3; i++) {
+        struct client *taints = client_as(nodes[MINORITY].controllers, "node-controller");
+        assert_int_equal(eviction_request(taints, json_array_get(originals, i), NULL), 0);
+        report(MINORITY, apps[i], "Running");
+        json_array_append_new(replacements, await_pod(MINORITY, apps[i]));
+    }
+    cluster_link(cluster, MAJORITY, MINORITY, true);
+    eventually(job_count(MAJORITY, "job", "active") == 2 && job_count(MAJORITY, "indexed", "active") == 2);
+    eventually(client_settled(nodes[MAJORITY].user) && client_settled(nodes[MINORITY].user));
+    assert_true(manager_settle(nodes[MAJORITY].manager, 60000) &&
+                manager_settle(nodes[MINORITY].manager, 60000));
+    for (size_t i = 0; i < 3; i++)
+        assert_true(stays_active(json_array_get(originals, i)) &&
+                    stays_active(json_array_get(replacements, i)));
+    cluster_link_all(cluster, LOST, true);
+    for (size_t i = 0; i < 3; i++) {
+        eventually(!stays_active(json_array_get(replacements, i)));
+        assert_true(stays_active(json_array_get(originals, i)));
+    }
+}
+
 /* As a majority does that has not noticed the partition yet. */
 static void fire_on_both_sides(const char *name)
 {
@@ -670,6 +721,7 @@ static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_a_heal_restarts_no_pod_of_a_set),
     PARTITION_TEST(test_a_deployment_that_is_created_again_keeps_its_pod),
     PARTITION_TEST(test_a_pod_whose_node_is_back_is_not_replaced_at_once),
+    PARTITION_TEST(test_a_replacement_stays_while_the_original_is_unreachable),
     PARTITION_TEST(test_the_twin_of_a_pinned_job_does_not_run),
     PARTITION_TEST(test_a_pod_of_a_complete_job_is_not_bound),
 };

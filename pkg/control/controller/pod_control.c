@@ -96,6 +96,19 @@ void pods_wait(struct controller *self, const struct start_check *check, int64_t
         *again_us = wait_us;
 }
 
+json_t *pods_unreachable(struct controller *self, const json_t *pods)
+{
+    json_t *unreachable = json_object(), *pod;
+    size_t i;
+    json_array_foreach(pods, i, pod)
+    {
+        const char *node = json_str_or_empty(pod, "spec", "nodeName");
+        if (*node && kube_pod_active(pod) && client_liveness(self->client, node) == CLIENT_DOWN)
+            json_object_set(unreachable, kube_uid(pod), pod);
+    }
+    return unreachable;
+}
+
 bool pods_limit(json_t *list, const json_t *owner, const json_t *pods, int64_t now_us)
 {
     size_t wanted = json_array_size(list), allowed = wanted ? pod_allowance(owner, pods, now_us) : 0;

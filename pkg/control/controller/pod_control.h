@@ -21,6 +21,8 @@ void pods_wait(struct controller *self, const struct start_check *check, int64_t
 bool pods_limit(json_t *list, const json_t *owner, const json_t *pods, int64_t now_us);
 /* How many to make after a batch of this size that went well: 1, 2, 4, … */
 size_t pods_next_batch(size_t batch, size_t left);
+/* The active ones among pods whose nodes cannot be reached, by their UIDs. A new object. */
+json_t *pods_unreachable(struct controller *self, const json_t *pods);
 /* Removes all of chosen; one that is gone is fine. */
 int pods_remove(struct controller *self, const json_t *owner, const json_t *chosen, struct err *err);
 

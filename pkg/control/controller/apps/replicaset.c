@@ -130,12 +130,16 @@ static int sync_set(struct adopter *self, const char *namespace, const char *nam
     struct replicaset_plan plan;
     replicaset_plan(&plan, rs, pods, now_us);
     json_auto_t *remove = plan.remove;
+    if (remove) {
+        json_auto_t *unreachable = pods_unreachable(base, pods);
+        replicaset_keep_replacements(remove, unreachable);
+    }
     plan.create -= count_returning(base, pods, plan.create, again_us);
     const char *failure = NULL;
     int manage_rc = 0;
     if (plan.create && (manage_rc = create_pods(base, rs, plan.create, pods, now_us, err)))
         failure = kube_namespace_terminating(err) ? NULL : "FailedCreate";
-    else if (remove && !awaits_volume_verdict(base, rs, pods) &&
+    else if (json_array_size(remove) && !awaits_volume_verdict(base, rs, pods) &&
              (manage_rc = pods_remove(base, rs, remove, err)))
         failure = "FailedDelete";
     mem_auto char *message = mem_strdup(err->message);

@@ -202,6 +202,18 @@ void replicaset_plan(struct replicaset_plan *out, const json_t *rs, const json_t
         out->remove = choose_removals(pods, (int)-diff, now_us);
 }
 
+void replicaset_keep_replacements(json_t *remove, const json_t *unreachable)
+{
+    json_auto_t *originals = json_copy((json_t *)unreachable);
+    for (size_t i = json_array_size(remove); i-- > 0;) {
+        const json_t *pod = json_array_get(remove, i);
+        const char *original = kube_annotation(pod, EVICTION_REPLACES);
+        bool runs = !strcmp(json_str_or_empty(pod, "status", "phase"), "Running");
+        if (original && runs && !json_object_del(originals, original))
+            json_array_remove(remove, i);
+    }
+}
+
 bool replicaset_runs_on_several_nodes(const json_t *pods)
 {
     const json_t *first = NULL;

@@ -18,6 +18,10 @@ struct replicaset_plan {
 
 void replicaset_plan(struct replicaset_plan *out, const json_t *rs, const json_t *pods, int64_t now_us);
 
+/* Takes running replacements out of remove whose originals are in unreachable (see pods_unreachable). A merge
+ * drops an eviction even if the node has not returned, and the original is then evicted again. */
+void replicaset_keep_replacements(json_t *remove, const json_t *unreachable);
+
 /* The UIDs of the pods that were evicted from unreachable nodes and have no replacement yet: of those among
  * pods, then of those in records (helpers/partition/eviction.h), which may be NULL. A new array. */
 json_t *replicaset_unreplaced(const json_t *pods, const json_t *records);

@@ -230,6 +230,10 @@ static int sync_job(struct adopter *self, const char *namespace, const char *nam
     job_plan(&plan, job, pods, now_us);
     if (plan.due_us)
         *again_us = plan.due_us - now_us;
+    if (json_array_size(plan.spare)) {
+        json_auto_t *unreachable = pods_unreachable(base, pods);
+        job_plan_keep_replacements(&plan, unreachable);
+    }
     if (json_array_size(plan.create))
         rc = check_side(base, job, &plan, now_us, again_us, err);
     if (!rc)

@@ -321,6 +321,35 @@ void job_plan_hold(struct job_plan *plan, const json_t *job)
     json_object_update(plan->status, json_at(job, "status"));
 }
 
+/* Removes one pod of that index from an object of pods. False: there is none. */
+static bool take_pod_of_index(json_t *pods, int64_t index)
+{
+    const char *uid;
+    json_t *pod;
+    json_object_foreach(pods, uid, pod)
+    {
+        if (job_pod_index(pod) == index)
+            return !json_object_del(pods, uid);
+    }
+    return false;
+}
+
+void job_plan_keep_replacements(struct job_plan *plan, const json_t *unreachable)
+{
+    json_auto_t *originals = json_copy((json_t *)unreachable);
+    for (size_t i = 0; i < json_array_size(plan->spare); i++)
+        json_object_del(originals, kube_uid(json_array_get(plan->spare, i)));
+    for (size_t i = json_array_size(plan->spare); i-- > 0;) {
+        const json_t *pod = json_array_get(plan->spare, i);
+        bool runs = !strcmp(json_str_or_empty(pod, "status", "phase"), "Running");
+        if (!runs || !take_pod_of_index(originals, job_pod_index(pod)))
+            continue;
+        json_array_remove(plan->spare, i);
+        json_set_int(plan->status, "active", json_int_or(0, plan->status, "active") + 1);
+        json_set_int(plan->status, "terminating", json_int_or(0, plan->status, "terminating") - 1);
+    }
+}
+
 void job_plan_free(struct job_plan *plan)
 {
     json_decref(plan->status);

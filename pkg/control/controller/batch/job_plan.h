@@ -35,6 +35,10 @@ bool job_is_managed(const json_t *job);
 void job_plan(struct job_plan *out, const json_t *job, const json_t *pods, int64_t now_us);
 /* The plan's new pods have to wait. A Job that has not started does not do so, nor does its deadline. */
 void job_plan_hold(struct job_plan *plan, const json_t *job);
+/* For each pod in unreachable (see pods_unreachable) that the plan keeps, one spare pod that runs in its
+ * place stays too. A merge drops an eviction even if the node has not returned, and the pod is then evicted
+ * again. */
+void job_plan_keep_replacements(struct job_plan *plan, const json_t *unreachable);
 void job_plan_free(struct job_plan *plan);
 
 #endif
