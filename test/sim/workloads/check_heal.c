@@ -120,6 +120,15 @@ static void check_job(const struct workload *w)
         check(CONVERGES, running == !failed, "%d pods of the Job %s run", running, w->name);
 }
 
+/* If katena ends during the heal on the only node of a side, the partition goes on for the others. They may
+ * become the majority and take over, until that node is back. */
+static bool starts_while_down(const struct container *c, const struct sim_node *node)
+{
+    const struct episode *e = world.episode;
+    return e->crashed[node->index] && side_size(node) == 1 && c->started_us > e->heal_us + NOTICED_US &&
+           c->started_us < e->back_us[node->index] + NOTICED_US;
+}
+
 /* Nobody can know of a success whose node is lost before it has reported it. */
 static void check_no_rerun(const struct container *success)
 {
@@ -130,7 +139,8 @@ static void check_no_rerun(const struct container *success)
         return;
     each_container(c)
     {
-        if (c->started_us > e->heal_us && have_one_identity(c, success))
+        if (c->started_us > e->heal_us && have_one_identity(c, success) &&
+            !starts_while_down(c, success->node))
             again = c;
     }
     check(success->workload->short_lived ? DELETED_STAYS_GONE : SUCCESS_COUNTS, !again,

@@ -262,6 +262,7 @@ void nodes_found_cluster(void)
 void node_power_on(struct sim_node *node)
 {
     trace("%s starts", node->name);
+    world.episode->back_us[node->index] = now_us();
     fiber_spawn(&node->process, start, node);
 }
 

@@ -54,6 +54,7 @@ struct episode {
     bool witness[NODES_MAX];    /* it reaches the witness */
     bool lost_power[NODES_MAX]; /* during the fault or the heal */
     bool crashed[NODES_MAX];    /* katena has ended there, with or without the power */
+    int64_t back_us[NODES_MAX]; /* when it was started again after that */
     bool interrupted;           /* a node was lost during the merge */
     unsigned sides_written;     /* a bit for each side that has accepted a user's write */
     /* A user on this side has tainted all other nodes as out of service. */
