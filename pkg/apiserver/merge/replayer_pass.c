@@ -234,10 +234,11 @@ bool replayer_take_new(struct api_orphans *o)
     bool whole = true;
     for (uint32_t i = 0; whole && i < pass.plan.batch_count; i++)
         whole = run_batch(&pass, &pass.plan.batches[i]);
-    if (whole && last != o->newest) {
+    if (whole && (last != o->newest || o->cut_short)) {
         o->newest = last;
         announce(&pass, pass.plan.step_count);
     }
+    o->cut_short = !whole;
     free(pass.steps);
     free(pass.blockers);
     json_decref(pass.followers);

@@ -71,6 +71,7 @@ struct api_orphans {
     uint64_t surveyed;      /* see replayer_survey */
     uint64_t switches;      /* ledger_switches before that */
     unsigned interruptions; /* rounds in a row that a switch has cut short */
+    bool cut_short;         /* the last pass ended early, and what it announced still stands */
     struct waiting *waiting;
     size_t waiting_count;
     size_t announced_count; /* of those that wait, when their scopes were last announced */
