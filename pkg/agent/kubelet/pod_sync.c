@@ -689,6 +689,7 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
         return;
     }
     if (!client_settled_in(pod->kubelet->client, pod->namespace)) {
+        suspicion_note_twin(pod);
         *again_us = clock_mono_us() + PARTITION_SETTLE_POLL_US;
         return;
     }

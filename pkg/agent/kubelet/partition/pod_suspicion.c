@@ -69,16 +69,26 @@ void suspicion_recall(struct kubelet_pod *pod)
 static int find_lost_twin(struct kubelet_pod *pod, const json_t *other, json_t **object)
 {
     json_auto_t *kept = json_array();
-    if (pod->suspicion.twin)
-        return 0;
-    if (!pod->suspicion.created_apart)
+    if (!pod->suspicion.twin && !pod->suspicion.created_apart)
         return ERR_NOT_FOUND;
     *object = kubelet_pod_object(pod) ?: copy_read(pod);
+    if (pod->suspicion.twin)
+        return 0;
     if (deletion_is_irrevocable(*object) || !suspicion_is_twin(*object, other))
         return ERR_NOT_FOUND;
     int rc = pod_kept_volumes(pod->kubelet->client, *object, kept, NULL);
     pod->suspicion.twin = !rc && (json_array_size(kept) > 0 || suspicion_is_fenced(other));
     return rc ?: pod->suspicion.twin ? 0 : ERR_NOT_FOUND;
+}
+
+/* That the other one is fenced may be an intermediate state. */
+void suspicion_note_twin(struct kubelet_pod *pod)
+{
+    json_auto_t *other = NULL, *object = NULL;
+    if (pod->suspicion.created_apart && !pod->suspicion.twin &&
+        !client_get(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, &other, NULL) &&
+        strcmp(kube_uid(other), pod->uid) != 0 && !suspicion_is_fenced(other))
+        find_lost_twin(pod, other, &object);
 }
 
 int suspicion_find_absent(struct kubelet_pod *pod, const json_t *other)
@@ -239,6 +249,7 @@ void suspicion_resolve(struct turn *turn)
             take_back(turn, step == SUSPICION_RESTORE);
     } else {
         *s = (struct pod_suspicion){.created_apart = s->created_apart,
+                                    .twin = s->twin && kubelet_pod_has_vanished(turn->pod),
                                     .given_up = turn->gone && s->given_up,
                                     .deleted = turn_deleting(turn)};
     }

@@ -14,6 +14,10 @@ void suspicion_recall(struct kubelet_pod *pod);
  * pod->object is set. ERR_NOT_FOUND: it may not. Else it is not known yet. */
 int suspicion_find_absent(struct kubelet_pod *pod, const json_t *other);
 
+/* For the same, while a merge is under way. The pod that has taken its name may be deleted before that is
+ * over, when its replica has lost the comparison. */
+void suspicion_note_twin(struct kubelet_pod *pod);
+
 /* Revokes or restores if that is due, holds the pod, or gives it up; turn says which. */
 void suspicion_resolve(struct turn *turn);
 

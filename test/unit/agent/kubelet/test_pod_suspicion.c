@@ -141,6 +141,25 @@ static void test_a_twin_is_restored_only_until_its_creation_is_final(void **stat
     }
 }
 
+static void test_a_twin_is_restored_if_the_other_is_deleted_during_the_merge(void **state)
+{
+    (void)state;
+    for (int restarted = 0; restarted < 2; restarted++) {
+        begin(true);
+        json_decref(lose_name());
+        if (restarted)
+            start_kubelet(NULL);
+        t.pod.vanish_due_us = 1;
+        suspicion_note_twin(&t.pod);
+        if (!restarted)
+            take_turn(&t.pod);
+        json_decref(fake_take_out(t.api, "pods", "default", "db-0"));
+        assert_int_equal(suspicion_find_absent(&t.pod, NULL), 0);
+        assert_string_equal(kube_uid(t.pod.object), t.uid);
+        end();
+    }
+}
+
 static void test_a_deleted_twin_is_not_restored_after_a_restart(void **state)
 {
     (void)state;
@@ -178,6 +197,7 @@ static void test_a_pod_that_is_bound_elsewhere_is_gone(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_twin_is_restored_only_until_its_creation_is_final),
+    cmocka_unit_test(test_a_twin_is_restored_if_the_other_is_deleted_during_the_merge),
     cmocka_unit_test(test_a_deleted_twin_is_not_restored_after_a_restart),
     cmocka_unit_test(test_a_replacement_stays_if_the_original_is_fenced),
     cmocka_unit_test(test_a_pod_that_is_bound_elsewhere_is_gone),
