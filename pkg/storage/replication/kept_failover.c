@@ -155,6 +155,18 @@ static int go_on(struct kept_pass *p, struct err *err)
     return rc;
 }
 
+/* Members connect one by one, and the first may bring the copy or the majority that the failover has lacked.
+ * One that comes and goes does not put it off for ever. */
+static bool holder_may_follow(struct kept_pass *p)
+{
+    int64_t return_us = replication_members(p->keep).last_return_us;
+    if (!return_us || !kept_node_lost(&p->view, local_volume_node(p->view.volume)))
+        return false;
+    if (!p->kept->return_us || return_us > p->kept->return_us + 2 * REPLICATION_RECONNECT_US)
+        p->kept->return_us = return_us;
+    return !kept_waited(p, &p->kept->return_us, REPLICATION_RECONNECT_US);
+}
+
 /* The time counts from when this process saw it so: after a night without power, the holder may be just a
  * little slower to start. */
 int kept_take_over(struct kept_pass *p, struct err *err)
@@ -176,5 +188,6 @@ int kept_take_over(struct kept_pass *p, struct err *err)
         kept->wanted_since_us = 0;
         return 0;
     }
-    return kept_waited(p, &kept->wanted_since_us, rank * RANK_US) ? go_on(p, err) : 0;
+    return kept_waited(p, &kept->wanted_since_us, rank * RANK_US) && !holder_may_follow(p) ? go_on(p, err)
+                                                                                           : 0;
 }

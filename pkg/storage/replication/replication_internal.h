@@ -42,9 +42,10 @@
 #define REPLICATION_CHANGES_SERVICE "volume-changes"
 #define REPLICATION_PACK_SERVICE "volume-pack"
 #define REPLICATION_LISTING_SERVICE "volume-listing"
-#define REPLICATION_MERGE_MAX_US                                              \
-    (120 * REPLICATION_SECOND) /* nothing waits longer for the end of a merge \
-                                */
+/* When a partition heals, all members connect within this time. */
+#define REPLICATION_RECONNECT_US (10 * REPLICATION_SECOND)
+/* Nothing waits longer for the end of a merge. */
+#define REPLICATION_MERGE_MAX_US (120 * REPLICATION_SECOND)
 #define KEPT_LOCKS 2
 #define KEPT_SHELF "volume-"
 #define SNAPSHOT_SHELF "snapshots-"
@@ -100,6 +101,7 @@ struct kept {
     int64_t retry_us, failed_us;
     int64_t lost_since_us, wanted_since_us, stray_since_us, spare_since_us;
     char lost_node[256];
+    int64_t return_us; /* of the member after which a failover has last waited for the holder */
     int64_t stale_since_us;
     char run[16];        /* of the copies that this process makes (volume/local/kept_lineage.h) */
     struct blob checked; /* the copy that was found whole here */

@@ -30,6 +30,7 @@ static struct {
     struct client_ops ops;
     struct node nodes[NODES];
     char *volume;
+    _Atomic int64_t last_return_us;
 } t;
 
 #define await(condition)                                                                \
@@ -55,6 +56,12 @@ static int dial(void *arg, const char *node, const char *service, const json_t *
     return node_named(node)->up
                ? peer_rpc_answer(node_named(node)->options.neighbours, service, question, fd, err)
                : err_set(err, ERR_UNAVAILABLE, "it is down");
+}
+
+static void members(void *arg, struct replication_members *out)
+{
+    (void)arg;
+    out->last_return_us = t.last_return_us;
 }
 
 /* An update of an outdated version is refused. */
@@ -130,8 +137,9 @@ static int set_up(void **state)
         *node->name = (char)('a' + (node - t.nodes));
         scratch_make_in_memory(&node->dir);
         struct peer_rpc *neighbours = peer_rpc_new(node->name, dial, NULL);
-        node->options = (struct replication_options){
-            &t.api->base, neighbours, blobs_new(node->dir.path, neighbours), node->dir.path, node->name, {0}};
+        node->options =
+            (struct replication_options){&t.api->base,   neighbours, blobs_new(node->dir.path, neighbours),
+                                         node->dir.path, node->name, {.members = members}};
         json_auto_t *object = json_pack("{s{ss} s{s[s]}}", "metadata", "name", node->name, "status",
                                         "declaredFeatures", NEEDS_COPIES);
         assert_int_equal(client_create(&t.api->base, &kube_nodes, NULL, object, NULL, NULL), 0);
@@ -306,10 +314,22 @@ static void without_a_copy_the_volume_returns_to_the_original(void **state)
     assert_holds(b, 600);
 }
 
+static void a_failover_waits_for_the_holder_after_a_member_has_returned(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a");
+    write_and_copy('0', 100);
+    t.last_return_us = clock_mono_us() - REPLICATION_RECONNECT_US + 2 * REPLICATION_SECOND;
+    stop(a);
+    await(holder() != a);
+    assert_true(clock_mono_us() >= t.last_return_us + REPLICATION_RECONNECT_US);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     TEST(an_original_with_more_changes_stays),
     TEST(an_original_with_fewer_changes_is_retained),
+    TEST(a_failover_waits_for_the_holder_after_a_member_has_returned),
     TEST(without_a_copy_the_volume_returns_to_the_original),
 };
 UNIT_MAIN(tests)
