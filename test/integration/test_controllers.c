@@ -3,6 +3,7 @@
 #include "controller/manager_internal.h"
 #include "controller/removals.h"
 #include "controller/auth/role_plan.h"
+#include "ledger/merging.h"
 
 #include <stdatomic.h>
 
@@ -825,6 +826,34 @@ static void test_silent_node_loses_its_pods(void **state)
     assert_true(pod_exists("here"));
 }
 
+static bool is_gone_while_default_merges(const char *namespace, const char *name)
+{
+    uint64_t scope = ledger_merge_scope("default");
+    ledger_merge_announce(c.api.server->ledger, &scope, 1);
+    return !exists(&kube_pods, namespace, name);
+}
+
+/* A node's pods are looked at in the order of their namespaces. */
+static void test_no_pod_is_evicted_while_its_namespace_is_merged(void **state)
+{
+    (void)state;
+    add_node("other");
+    const struct client_resource accounts = {"", "v1", "serviceaccounts"};
+    eventually(exists(&accounts, "kube-system", "default"));
+    create_pod_on("merged", "other", "[]");
+    create(&kube_pods, "kube-system",
+           jq("{'metadata':{'name':'untouched'},'spec':{'nodeName':'other','containers':[{'name':'c','image':"
+              "'i'}]}}"));
+    assert_false(is_gone_while_default_merges("default", "merged"));
+    patch(&kube_nodes, NULL, NULL, "other",
+          jq("{'spec':{'taints':[{'key':'repair','effect':'NoExecute'}]}}"));
+    eventually(is_gone_while_default_merges("kube-system", "untouched"));
+    json_auto_t *pod = get(&kube_pods, "default", "merged");
+    assert_true(pod && !kube_deleting(pod));
+    ledger_merge_announce(c.api.server->ledger, NULL, 0);
+    eventually(!pod_exists("merged"));
+}
+
 static void test_node_is_heard_of_again(void **state)
 {
     (void)state;
@@ -897,6 +926,7 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_equal_events_are_one),
     CLUSTER_TEST(test_many_events_at_once),
     CLUSTER_TEST(test_silent_node_loses_its_pods),
+    CLUSTER_TEST(test_no_pod_is_evicted_while_its_namespace_is_merged),
     CLUSTER_TEST(test_node_is_heard_of_again),
     CLUSTER_TEST(test_idle_writes_nothing),
 };

@@ -359,6 +359,10 @@ void ledger_merging_expect(struct ledger *ledger);
 bool ledger_merging_progressed(struct ledger *ledger);
 void ledger_merging_receive(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const uint8_t *bytes,
                             size_t len);
+/* For a transaction whose signer is not connected, before its block can be read; and when a member connects.
+ */
+void ledger_merging_relayed(struct ledger *ledger, const struct block *block, const struct tx *tx);
+void ledger_merging_connected(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 /* If the peer is, *until_us (monotonic) is lowered to when that expires. */
 bool ledger_merging_is_busy(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], int64_t *until_us);
 

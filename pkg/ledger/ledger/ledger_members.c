@@ -121,9 +121,12 @@ void ledger_members_refresh(struct ledger *ledger)
     pthread_rwlock_wrlock(&ledger->members_lock);
     struct member *old = ledger->members;
     size_t old_count = ledger->member_count;
-    for (size_t i = 0; i < count; i++)
-        if (!member_find(old, old_count, members[i].key))
-            atomic_store(&ledger->last_return_us, clock_mono_us());
+    for (size_t i = 0; i < count; i++) {
+        if (member_find(old, old_count, members[i].key))
+            continue;
+        atomic_store(&ledger->last_return_us, clock_mono_us());
+        ledger_merging_connected(ledger, members[i].key);
+    }
     ledger->members = members;
     ledger->kinds_most = most;
     atomic_store(&ledger->member_count, count);
@@ -158,22 +161,20 @@ static bool any_unreachable(const struct ledger *ledger)
     return ledger->reach.reachable < ledger->reach.members;
 }
 
-static bool may_be_relayed(const struct ledger *ledger, const struct tx *tx)
-{
-    if (!memcmp(tx->node_key, ledger_node_public(ledger), TX_KEY_SIZE))
-        return false;
-    return !member_find(ledger->members, ledger->member_count, tx->node_key) ||
-           (any_unreachable(ledger) && !sodium_is_zero(tx->original, TX_ID_SIZE));
-}
-
 void ledger_note_signers(struct ledger *ledger, const struct block *block)
 {
+    bool returns = false;
     for (uint32_t i = 0; i < block->header.tx_count; i++) {
-        if (may_be_relayed(ledger, block->txs[i])) {
-            atomic_store(&ledger->last_return_us, clock_mono_us());
-            return;
-        }
+        const struct tx *tx = block->txs[i];
+        if (!memcmp(tx->node_key, ledger_node_public(ledger), TX_KEY_SIZE))
+            continue;
+        bool relayed = !member_find(ledger->members, ledger->member_count, tx->node_key);
+        if (relayed)
+            ledger_merging_relayed(ledger, block, tx);
+        returns |= relayed || (any_unreachable(ledger) && !sodium_is_zero(tx->original, TX_ID_SIZE));
     }
+    if (returns)
+        atomic_store(&ledger->last_return_us, clock_mono_us());
 }
 
 void ledger_note_rewind(struct ledger *ledger)

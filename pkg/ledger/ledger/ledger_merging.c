@@ -7,10 +7,15 @@
 #include "ledger/ledger_internal.h"
 #include "ledger/sync_frame.h"
 
+#include <sodium.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define REPEAT_US (1000 * 1000)
-#define BUSY_AFTER_US (1000 * 1000) /* most switches are over before it pays to move work to other nodes */
+#define BUSY_AFTER_US (1000 * 1000)  /* most switches are over before it pays to move work to other nodes */
+#define RELAYED_US (5 * 1000 * 1000) /* the longest pause between two dials */
+#define REPLAYED_AGE_US \
+    (3 * 1000 * 1000) /* a transaction that is older than its block by so much was an orphan */
 #define FLAG_EVERYTHING 1
 #define FLAG_BUSY 2 /* the sender's components wait for a switch, so others take their work */
 
@@ -27,7 +32,8 @@ struct announcement {
 struct peer {
     uint8_t node[TX_KEY_SIZE];
     struct announcement latest, before;
-    uint64_t height; /* of its head: before holds while this node's is lower */
+    uint64_t height;             /* of its head: before holds while this node's is lower */
+    struct announcement relayed; /* what its replayed transactions have touched while it was not connected */
 };
 
 struct ledger_merging {
@@ -55,6 +61,7 @@ void ledger_merging_free(struct ledger_merging *m)
     for (size_t i = 0; i < m->peer_count; i++) {
         free(m->peers[i].latest.scopes);
         free(m->peers[i].before.scopes);
+        free(m->peers[i].relayed.scopes);
     }
     free(m->peers);
     free(m->own.scopes);
@@ -214,7 +221,8 @@ static struct peer *find_peer(const struct ledger_merging *m, const uint8_t key[
 static struct peer *add_peer(struct ledger_merging *m, const uint8_t key[TX_KEY_SIZE])
 {
     size_t i = 0;
-    while (i < m->peer_count && m->peers[i].latest.until_us > clock_mono_us())
+    while (i < m->peer_count &&
+           MAX(m->peers[i].latest.until_us, m->peers[i].relayed.until_us) > clock_mono_us())
         i++;
     if (i == REGISTRY_MAX)
         return NULL;
@@ -267,6 +275,58 @@ bool ledger_merging_is_busy(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE
     return busy;
 }
 
+/* ---- members that are not connected, and so announce nothing here ---- */
+
+static bool is_replayed(const struct block *block, const struct tx *tx)
+{
+    return !sodium_is_zero(tx->original, TX_ID_SIZE) || tx->time_us < block->header.time_us - REPLAYED_AGE_US;
+}
+
+/* The lock is held. */
+static void add_relayed(struct ledger_merging *m, struct announcement *a, uint64_t scope)
+{
+    int64_t now_us = clock_mono_us();
+    if (now_us >= a->until_us)
+        a->count = a->flags = 0;
+    if (a->count == LEDGER_MERGE_SCOPES_MAX)
+        a->flags = FLAG_EVERYTHING;
+    a->until_us = now_us + RELAYED_US;
+    atomic_store(&m->until_us, MAX(atomic_load(&m->until_us), a->until_us));
+    if (covers(a, scope, now_us))
+        return;
+    a->scopes = mem_reallocarray(a->scopes, a->count + 1, sizeof(scope));
+    a->scopes[a->count++] = scope;
+    qsort(a->scopes, a->count, sizeof(scope), compare_scopes);
+}
+
+void ledger_merging_relayed(struct ledger *ledger, const struct block *block, const struct tx *tx)
+{
+    struct ledger_merging *m = ledger->merging;
+    if (!tx->output_count || !is_replayed(block, tx) ||
+        block->header.time_us < ledger_clock_us(ledger) - RELAYED_US)
+        return;
+    const struct resource_key *key = &tx->outputs[0].key;
+    if (!strcmp(key->resource, "events"))
+        return;
+    uint64_t scope = ledger_merge_scope(*key->namespace ? key->namespace : key->name);
+    pthread_mutex_lock(&m->lock);
+    struct peer *peer = find_peer(m, tx->node_key) ?: add_peer(m, tx->node_key);
+    if (peer)
+        add_relayed(m, &peer->relayed, scope);
+    pthread_mutex_unlock(&m->lock);
+}
+
+/* If it still merges, it repeats its announcement before that. */
+void ledger_merging_connected(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
+{
+    struct ledger_merging *m = ledger->merging;
+    pthread_mutex_lock(&m->lock);
+    struct peer *peer = find_peer(m, key);
+    if (peer)
+        peer->relayed.until_us = MIN(peer->relayed.until_us, clock_mono_us() + 2 * REPEAT_US);
+    pthread_mutex_unlock(&m->lock);
+}
+
 /* ---- questions ---- */
 
 bool ledger_is_merging(struct ledger *ledger)
@@ -306,7 +366,7 @@ bool ledger_merge_touches(struct ledger *ledger, const char *name)
     pthread_mutex_lock(&m->lock);
     bool touches = covers(&m->own, scope, now_us), unplanned = m->unplanned;
     for (size_t i = 0; !touches && i < m->peer_count; i++)
-        touches = covers(&m->peers[i].latest, scope, now_us) ||
+        touches = covers(&m->peers[i].latest, scope, now_us) || covers(&m->peers[i].relayed, scope, now_us) ||
                   (height < m->peers[i].height && covers(&m->peers[i].before, scope, now_us));
     pthread_mutex_unlock(&m->lock);
     return touches || (unplanned && ledger_is_merging(ledger));

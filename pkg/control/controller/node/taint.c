@@ -189,6 +189,9 @@ static int sync_pod(struct controller *self, const json_t *pod, struct eviction_
         !json_at(pod, "status", "startTime") && client_created_on_this_side(self->client, pod);
     client_partition(self->client, kube_namespace(pod), &view->partition);
     struct eviction_plan plan = eviction_plan(pod, view);
+    /* The merge may have brought the pod, from a node that is about to connect. */
+    if (plan.step != EVICTION_STAY && !client_settled_in(self->client, kube_namespace(pod)))
+        plan = (struct eviction_plan){EVICTION_STAY, view->now_us + PARTITION_SETTLE_POLL_US};
     if (plan.due_us < *next_us)
         *next_us = plan.due_us;
     return plan.step == EVICTION_STAY ? 0 : evict(self, pod, plan.step, view->now_us, err);

@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "blockstore/blockstore.h"
 #include "ledger/ledger_internal.h"
+#include "ledger/merging.h"
 #include "ledger/returns.h"
 
 #include <limits.h>
@@ -41,11 +42,50 @@ static bool first_has(struct cluster *cluster, void *name)
     return fixture_find(cluster->nodes[0].ledger, &key, id, NULL);
 }
 
+static void put_rebased(struct ledger *ledger, const char *name)
+{
+    struct err err;
+    struct tx *original = fixture_tx(ledger, "configmaps", name, "x"), *tx = tx_new();
+    tx_set_user(tx, original->user, original->groups, original->group_count);
+    tx_set_verb(tx, original->verb, "");
+    tx_add_input(tx, original->inputs);
+    tx_add_output(tx, original->outputs);
+    memcpy(tx->original, original->id, TX_ID_SIZE);
+    tx_free(original);
+    assert_int_equal(ledger_encode(ledger, tx, &err), 0);
+    assert_int_equal(ledger_submit_wait(ledger, tx, NULL, &err), 0);
+}
+
+static bool first_waits(struct cluster *cluster, void *arg)
+{
+    (void)arg;
+    return ledger_merge_touches(cluster->nodes[0].ledger, fixture_key("configmaps", "any").namespace);
+}
+
+static bool first_goes_on(struct cluster *cluster, void *arg)
+{
+    return !first_waits(cluster, arg);
+}
+
+/* The third node's announcements do not reach the first. */
+static void test_a_merge_is_noticed_when_its_transactions_come_through_another(void **state)
+{
+    (void)state;
+    struct cluster *cluster = cluster_new(3);
+    cluster_link(cluster, 0, 2, false);
+    assert_true(cluster_wait(first_reaches_one_peer, cluster, NULL));
+    put_rebased(cluster->nodes[2].ledger, "rebased");
+    assert_true(cluster_wait(first_waits, cluster, NULL));
+    assert_false(ledger_merge_touches(cluster->nodes[0].ledger, "another"));
+    cluster_link(cluster, 0, 2, true);
+    assert_true(cluster_wait(first_goes_on, cluster, NULL));
+    cluster_free(cluster);
+}
+
 /* The second node has merged with the third, and signs that one's transaction anew. */
 static void test_a_member_returns_when_a_peer_rebases_its_transaction(void **state)
 {
     (void)state;
-    struct err err;
     struct cluster *cluster = cluster_new(3);
     struct ledger *first = cluster->nodes[0].ledger, *second = cluster->nodes[1].ledger;
     cluster_link_all(cluster, 2, false);
@@ -54,15 +94,7 @@ static void test_a_member_returns_when_a_peer_rebases_its_transaction(void **sta
     fixture_must_put(second, "configmaps", "plain", "x");
     assert_true(cluster_wait(first_has, cluster, (char[]){"plain"}));
     assert_true(ledger_last_return_us(first) <= before_us);
-    struct tx *original = fixture_tx(cluster->nodes[2].ledger, "configmaps", "rebased", "x"), *tx = tx_new();
-    tx_set_user(tx, original->user, original->groups, original->group_count);
-    tx_set_verb(tx, original->verb, "");
-    tx_add_input(tx, original->inputs);
-    tx_add_output(tx, original->outputs);
-    memcpy(tx->original, original->id, TX_ID_SIZE);
-    tx_free(original);
-    assert_int_equal(ledger_encode(second, tx, &err), 0);
-    assert_int_equal(ledger_submit_wait(second, tx, NULL, &err), 0);
+    put_rebased(second, "rebased");
     assert_true(cluster_wait(first_has, cluster, (char[]){"rebased"}));
     assert_true(ledger_last_return_us(first) > before_us);
     cluster_free(cluster);
@@ -173,6 +205,7 @@ static void test_the_fork_of_an_orphan_is_known_after_a_crash_in_the_rewind(void
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_merge_is_noticed_when_its_transactions_come_through_another),
     cmocka_unit_test(test_the_fork_of_an_orphan_is_known_after_a_restart),
     cmocka_unit_test(test_the_fork_of_an_orphan_is_known_after_a_crash_in_the_rewind),
     cmocka_unit_test(test_a_member_returns_when_a_peer_rebases_its_transaction),
