@@ -16,6 +16,7 @@
 #include "node/node_record.h"
 #include "node/node_reset.h"
 
+#include <getopt.h>
 #include <ctype.h>
 
 /* clang-format off */
@@ -312,10 +313,30 @@ static int back_up_now(const json_t *settings, struct err *err)
     return rc;
 }
 
+/* The command line over the node's configuration, the caller's. NULL after a mistake, which is printed. */
+static json_t *read_settings(int argc, char **argv)
+{
+    json_auto_t *given = json_object(), *mistakes = json_array();
+    settings_read_variable(given, "at");
+    settings_read_variable(given, "data-only");
+    optind = 0;
+    for (int c, index = 0; (c = getopt_long(argc, argv, "", table, &index)) != -1;) {
+        if (c == '?') {
+            fprintf(stderr, "Run 'katena %s --help' for usage.\n", argv[0]);
+            return NULL;
+        }
+        settings_add(given, table[index].name, optarg ?: "true", NULL);
+    }
+    if (optind < argc)
+        settings_mistake(mistakes, "unexpected argument \"%s\"", argv[optind]);
+    json_auto_t *settings = server_settings_complete(given, mistakes);
+    return settings_print_mistakes(mistakes) ? NULL : json_incref(settings);
+}
+
 /* fn NULL: katena backup now. */
 static int run(int argc, char **argv, const struct help *help, backup_fn fn)
 {
-    json_auto_t *settings = server_settings_read(table, argc, argv);
+    json_auto_t *settings = read_settings(argc, argv);
     struct err err;
     if (!settings)
         return 2;

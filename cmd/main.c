@@ -48,6 +48,7 @@ const struct command commands[] = {
     {cmd_fencing_watchdog, .internal_name = "fencing-watchdog"},
     {cmd_backup_folder, .internal_name = "backup-folder"},
     {cmd_takes_port, .internal_name = "takes-port"},
+    {cmd_server_options, .internal_name = "server-options"},
     {cmd_libraries, .internal_name = "libraries"},
     {0},
 };

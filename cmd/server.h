@@ -4,7 +4,6 @@
 
 #include "node/node.h"
 
-#include <getopt.h>
 #include <jansson.h>
 
 /* server_replace.c. Takes the sockets that the program before has left into the options. */
@@ -22,20 +21,15 @@ int server_replace(int argc, char **argv, const struct node_options *options);
 void server_launch(const json_t *settings, int argc, char **argv);
 bool server_on_trial(const char *data_dir);
 
-/* server_settings.c. What files, environment and command line say (settings.h), the caller's; NULL after a
- * mistake, which is printed. */
-json_t *server_settings_read(const struct option *table, int argc, char **argv);
-/* Takes an option as from getopt: its value is optarg, which lives as long as the settings. Returns -1 to go
- * on, else the exit status. */
-typedef int (*server_take_fn)(void *arg, int option);
-int server_settings_take(json_t *settings, const struct option *table, server_take_fn take, void *arg);
+/* server_command_line.c. What the command line sets (settings.h), the caller's. */
+json_t *server_command_line_read(int argc, char **argv, json_t *mistakes);
+
+/* server_settings.c. What files, environment and command line set, the caller's, also after mistakes. */
+json_t *server_settings_read(int argc, char **argv, json_t *mistakes);
+/* The same for a command line that has been read. */
+json_t *server_settings_complete(json_t *given, json_t *mistakes);
 /* What becomes of the next program when the settings are others now. */
 enum server_next server_settings_allow(enum server_next next, const json_t *before, const json_t *now);
-
-/* server_forms.c. The settings, the caller's, with lists split or joined, values trimmed, and ~ expanded. */
-json_t *server_forms_apply(json_t *written);
-bool server_form_is_single(const char *name);               /* the option takes no list */
-bool server_form_fits(const char *name, const char *value); /* prints why not */
 
 /* server.c. Reads the options as a node would, and has them used. Returns the exit status. */
 int server_with_options(int argc, char **argv, int (*use)(const struct node_options *options));
@@ -60,14 +54,5 @@ void server_copy_kubeconfig(const char *source, const char *path);
 
 /* --cluster-reset: returns the exit status. */
 int server_cluster_reset(const char *data_dir);
-
-/* These are options, and names for --kube-apiserver-arg. */
-#define NOT_READY_TOLERATION "default-not-ready-toleration-seconds"
-#define UNREACHABLE_TOLERATION "default-unreachable-toleration-seconds"
-/* The value of one, which is borrowed. -1, or the exit status when it is refused. */
-int server_take_toleration(const char **option, const char *name, const char *text);
-
-/* One --kube-apiserver-arg, which is borrowed. -1, or the exit status when it is refused. */
-int server_take_api_arg(struct node_options *node, const char *text);
 
 #endif

@@ -1,25 +1,24 @@
 /* --kube-apiserver-arg NAME=VALUE, as k3s has it: those of kube-apiserver's options that mean something here.
  */
-#include "output.h"
-#include "server.h"
+#include "server_options.h"
 
+#include "base/buf.h"
 #include "base/mem.h"
 
-#include <stdio.h>
 #include <string.h>
 
-int server_take_toleration(const char **option, const char *name, const char *text)
+int server_parse_toleration(const struct option_value *value, struct err *err)
 {
-    if (toleration_seconds(text) < 0) {
-        output_error("%s takes a number of seconds, such as 60, not \"%s\"", name, text);
-        return 2;
-    }
-    *option = text;
-    return -1;
+    if (toleration_seconds(value->text) < 0)
+        return err_set(err, ERR_INVALID, "takes a number of seconds, such as 60, not \"%s\"", value->text);
+    *(const char **)value->field = value->text;
+    return 0;
 }
 
-int server_take_api_arg(struct node_options *node, const char *text)
+int server_parse_api_arg(const struct option_value *value, struct err *err)
 {
+    struct node_options *node = value->node;
+    const char *text = value->text;
     struct oidc_options *oidc = &node->authn.oidc;
     const struct {
         const char *name, **value;
@@ -49,7 +48,10 @@ int server_take_api_arg(struct node_options *node, const char *text)
             continue;
         if (known[i].value == &node->tolerations.not_ready ||
             known[i].value == &node->tolerations.unreachable)
-            return server_take_toleration(known[i].value, known[i].name, name + len + 1);
+            return server_parse_toleration(
+                       &(struct option_value){.text = name + len + 1, .field = known[i].value}, err)
+                       ? err_wrap(err, "%s", known[i].name)
+                       : 0;
         if (*known[i].value &&
             (known[i].value == &oidc->required_claims || known[i].value == &oidc->signing_algs)) {
             static char *lists[sizeof(known) / sizeof(*known)]; /* for as long as the process lives */
@@ -57,17 +59,16 @@ int server_take_api_arg(struct node_options *node, const char *text)
             if (lists[i] == *known[i].value)
                 free(lists[i]);
             *known[i].value = lists[i] = longer;
-            return -1;
+            return 0;
         }
-        if (*known[i].value) {
-            output_error("--kube-apiserver-arg %s may be given only once", known[i].name);
-            return 2;
-        }
+        if (*known[i].value)
+            return err_set(err, ERR_INVALID, "%s may be given only once", known[i].name);
         *known[i].value = name + len + 1;
-        return -1;
+        return 0;
     }
-    output_error("--kube-apiserver-arg takes NAME=VALUE with one of these names, not \"%s\":", text);
+    buf_auto struct buf names = BUF_INIT;
     for (size_t i = 0; i < count; i++)
-        fprintf(stderr, "  %s\n", known[i].name);
-    return 2;
+        buf_printf(&names, " %s", known[i].name);
+    return err_set(err, ERR_INVALID, "takes NAME=VALUE with one of these names, not \"%s\":%s", text,
+                   buf_str(&names));
 }

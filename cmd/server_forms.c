@@ -1,10 +1,5 @@
-/*
- * The forms of the values of katena server's options: which are lists and paths, and what each value has to
- * look like. They are checked before a node starts or stops for a reload. Options that are missing here are
- * checked where they are parsed.
- */
-#include "output.h"
-#include "server.h"
+/* The shapes and the syntax of the values of katena server's options. See server_options.h. */
+#include "server_options.h"
 #include "settings.h"
 
 #include "base/ip.h"
@@ -15,7 +10,6 @@
 
 #include <ctype.h>
 #include <netdb.h>
-#include <stdio.h>
 #include <string.h>
 
 #define DIGITS "0123456789"
@@ -132,66 +126,25 @@ static bool is_socket_path(const char *text)
     return *path && !strstr(path, "://");
 }
 
-/* ---- the options ---- */
-
-enum shape {
-    WORD,      /* one value, without white space around it */
-    PATH,      /* one value, in which ~ is a home directory */
-    LIST,      /* items between commas or spaces, taken as one text with commas; the last option counts */
-    ADDING,    /* the same, but the items of a repeated option add up */
-    PAIR,      /* the same where that makes one of each family */
-    REPEATED,  /* items between commas or spaces, taken one at a time */
-    RECEIVERS, /* taken one at a time; a URL may have commas */
-    ARGUMENTS, /* NAME=VALUE, taken one at a time */
-};
-
-static const struct form {
-    const char *name;
-    enum shape shape;
-    bool (*fits)(const char *text); /* each item of a LIST; NULL: not checked here */
-    const char *takes;
-} forms[] = {
-    {"advertise-address", WORD, is_address, "an IP address"},
-    {"alerts", RECEIVERS, NULL, NULL},
-    {"alerts-ignore", ADDING, NULL, NULL},
-    {"allowed-unsafe-sysctls", LIST, is_sysctl_pattern, "names such as net.core.somaxconn or kernel.msg*"},
-    {"backup", PATH, NULL, NULL},
-    {"backup-s3-ca", PATH, is_not_empty, "a path"},
-    {"bind-address", WORD, is_socket_address, "an IP address"},
-    {"cluster-cidr", PAIR, is_network_pair,
-     "a CIDR, or one for each IP family, such as 10.42.0.0/16,fd00:42::/56"},
-    {"cluster-dns", ADDING, NULL, NULL},
-    {"container-runtime-endpoint", PATH, is_socket_path, "the path of a socket, or unix://PATH"},
-    {"data-dir", PATH, is_not_empty, "a path"},
-    {"disable", REPEATED, NULL, NULL},
-    {"eviction-hard", LIST, NULL, NULL},
-    {"join", LIST, is_server, "https://HOST:PORT, or several separated by commas"},
-    {"kube-apiserver-arg", ARGUMENTS, NULL, NULL},
-    {"kubelet-root-dir", PATH, NULL, NULL},
-    {"node-external-ip", PAIR, is_address_pair,
-     "an IP address, or one for each IP family separated by a comma"},
-    {"node-ip", PAIR, is_address_pair, "an IP address, or one for each IP family separated by a comma"},
-    {"node-name", WORD, is_not_empty, "a name"},
-    {"peer-address", REPEATED, is_host_and_port, "HOST or HOST:PORT"},
-    {"service-cidr", PAIR, is_network_pair,
-     "a CIDR, or one for each IP family, such as 10.43.0.0/16,fd00:43::/112"},
-    {"tls-cert-file", PATH, is_not_empty, "a path"},
-    {"tls-private-key-file", PATH, is_not_empty, "a path"},
-    {"tls-san", REPEATED, is_certificate_name,
-     "names such as barn.example or *.barn.example, and IP addresses"},
-    {"token-file", PATH, is_not_empty, "a path"},
-    {"write-kubeconfig", PATH, is_not_empty, "a path"},
-    {"write-kubeconfig-name", WORD, is_kubeconfig_name, "letters, digits, spaces and -_.:@/+"},
-};
-
-static const struct form *form_of(const char *name)
-{
-    static const struct form word = {.shape = WORD};
-    for (size_t i = 0; i < sizeof(forms) / sizeof(*forms); i++)
-        if (!strcmp(forms[i].name, name))
-            return &forms[i];
-    return &word;
-}
+const struct option_syntax syntax_address = {is_address, "an IP address"};
+const struct option_syntax syntax_socket_address = {is_socket_address, "an IP address"};
+const struct option_syntax syntax_address_pair = {
+    is_address_pair, "an IP address, or one for each IP family separated by a comma"};
+const struct option_syntax syntax_pod_networks = {
+    is_network_pair, "a CIDR, or one for each IP family, such as 10.42.0.0/16,fd00:42::/56"};
+const struct option_syntax syntax_service_networks = {
+    is_network_pair, "a CIDR, or one for each IP family, such as 10.43.0.0/16,fd00:43::/112"};
+const struct option_syntax syntax_host_and_port = {is_host_and_port, "HOST or HOST:PORT"};
+const struct option_syntax syntax_servers = {is_server, "https://HOST:PORT, or several separated by commas"};
+const struct option_syntax syntax_certificate_name = {
+    is_certificate_name, "names such as barn.example or *.barn.example, and IP addresses"};
+const struct option_syntax syntax_sysctl = {is_sysctl_pattern,
+                                            "names such as net.core.somaxconn or kernel.msg*"};
+const struct option_syntax syntax_path = {is_not_empty, "a path"};
+const struct option_syntax syntax_name = {is_not_empty, "a name"};
+const struct option_syntax syntax_kubeconfig_name = {is_kubeconfig_name,
+                                                     "letters, digits, spaces and -_.:@/+"};
+const struct option_syntax syntax_socket_path = {is_socket_path, "the path of a socket, or unix://PATH"};
 
 /* ---- bringing values into their form ---- */
 
@@ -217,7 +170,7 @@ static void add_items(const struct collector *c, char *text)
     }
 }
 
-static void add_joined(const struct collector *c, const struct form *form, char *text)
+static void add_joined(const struct collector *c, const struct server_option *option, char *text)
 {
     buf_auto struct buf own = BUF_INIT;
     char *rest = NULL;
@@ -225,7 +178,8 @@ static void add_joined(const struct collector *c, const struct form *form, char 
         buf_printf(&own, "%s%s", own.len ? "," : "", item);
     const char *before = settings_last(c->settings, c->name);
     mem_auto char *both = before && own.len ? mem_printf("%s,%s", before, own.data) : NULL;
-    bool adds = both && (c->where || form->shape == ADDING || (form->shape == PAIR && form->fits(both)));
+    bool adds = both && (c->where || option->shape == SHAPE_ADDING ||
+                         (option->shape == SHAPE_PAIR && option->syntax->fits(both)));
     if (own.len || !c->where)
         json_object_del(c->settings, c->name);
     if (own.len)
@@ -261,53 +215,46 @@ static void add_argument(const struct collector *c, const char *text)
     add(c, argument);
 }
 
-static void add_value(const struct collector *c, const struct form *form, const char *value)
+static void add_value(const struct collector *c, const struct server_option *option, const char *value)
 {
-    mem_auto char *text = form->shape == PATH ? settings_path(value) : mem_strdup(value);
-    if (form->shape == PATH)
+    mem_auto char *text = option->shape == SHAPE_PATH ? settings_path(value) : mem_strdup(value);
+    if (option->shape == SHAPE_PATH)
         add(c, text);
-    else if (form->shape == WORD)
+    else if (option->shape == SHAPE_WORD || option->shape == SHAPE_FLAG)
         add(c, trim(text));
-    else if (form->shape == REPEATED)
+    else if (option->shape == SHAPE_REPEATED)
         add_items(c, text);
-    else if (form->shape == RECEIVERS)
+    else if (option->shape == SHAPE_RECEIVERS)
         add_receivers(c, text);
-    else if (form->shape == ARGUMENTS)
+    else if (option->shape == SHAPE_ARGUMENTS)
         add_argument(c, trim(text));
     else
-        add_joined(c, form, text);
+        add_joined(c, option, text);
 }
 
 json_t *server_forms_apply(json_t *written)
 {
+    static const struct server_option unknown = {.shape = SHAPE_WORD};
     json_t *settings = json_object(), *values, *setting;
     const char *name;
     size_t i;
     json_object_foreach(written, name, values)
     {
         json_array_foreach(values, i, setting)
-            add_value(&(struct collector){settings, name, json_str(setting, "where")}, form_of(name),
-                      json_str_or_empty(setting, "value"));
+            add_value(&(struct collector){settings, name, json_str(setting, "where")},
+                      server_option_find(name) ?: &unknown, json_str_or_empty(setting, "value"));
     }
     return settings;
 }
 
 /* ---- checking ---- */
 
-bool server_form_is_single(const char *name)
+int server_form_check(const struct server_option *option, const char *text, struct err *err)
 {
-    return form_of(name)->shape == WORD || form_of(name)->shape == PATH;
-}
-
-bool server_form_fits(const char *name, const char *value)
-{
-    const struct form *form = form_of(name);
-    mem_auto char *copy = mem_strdup(value);
-    for (char *rest = copy, *item; form->fits && (item = strsep(&rest, form->shape == LIST ? "," : ""));) {
-        if (form->fits(item))
-            continue;
-        output_error("--%s takes %s, not \"%s\"", name, form->takes, item);
-        return false;
-    }
-    return true;
+    const struct option_syntax *syntax = option->syntax;
+    mem_auto char *copy = mem_strdup(text);
+    for (char *rest = copy, *item; syntax && (item = strsep(&rest, option->shape == SHAPE_LIST ? "," : ""));)
+        if (!syntax->fits(item))
+            return err_set(err, ERR_INVALID, "takes %s, not \"%s\"", syntax->takes, item);
+    return 0;
 }

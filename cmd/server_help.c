@@ -1,6 +1,7 @@
 /* The help of katena server. */
 #include "commands.h"
 #include "server.h"
+#include "server_options.h"
 #include "settings.h"
 
 static const struct help_entry options[] = {

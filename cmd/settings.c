@@ -51,6 +51,32 @@ bool settings_is_on(const json_t *settings, const char *name)
     return settings_means(settings_last(settings, name) ?: "", true);
 }
 
+/* ---- mistakes ---- */
+
+void settings_mistake(json_t *mistakes, const char *format, ...)
+{
+    mem_auto char *line = NULL;
+    va_list args;
+    va_start(args, format);
+    if (vasprintf(&line, format, args) < 0)
+        abort();
+    va_end(args);
+    json_array_append_new(mistakes, json_string_nocheck(line));
+}
+
+void settings_refuse(json_t *mistakes, const json_t *setting, const char *name, const char *text)
+{
+    const char *where = json_str(setting, "where");
+    settings_mistake(mistakes, "%s%s%s %s", where ?: "", where ? ": " : "--", name, text);
+}
+
+bool settings_print_mistakes(const json_t *mistakes)
+{
+    for (size_t i = 0; i < json_array_size(mistakes); i++)
+        output_error("%s", json_string_value(json_array_get(mistakes, i)));
+    return json_array_size(mistakes) > 0;
+}
+
 /* ---- paths ---- */
 
 static const char *home_of(const char *user)
@@ -91,12 +117,12 @@ struct reading {
     const char *path;
     yaml_document_t document;
     json_t *seen; /* keys of this file */
-    struct err *err;
+    json_t *mistakes;
 };
 
-static int mistake(struct reading *r, const yaml_node_t *node, const char *subject, const char *text)
+static void mistake(struct reading *r, const yaml_node_t *node, const char *subject, const char *text)
 {
-    return err_set(r->err, ERR_INVALID, "%s:%zu: %s %s", r->path, node->start_mark.line + 1, subject, text);
+    settings_mistake(r->mistakes, "%s:%zu: %s %s", r->path, node->start_mark.line + 1, subject, text);
 }
 
 static const char *text_of(const yaml_node_t *node)
@@ -119,28 +145,30 @@ static bool names_old_data(const char *name, const char *text)
     return *text && !strcmp(name, "data-dir") && !access(record, F_OK);
 }
 
-static int take_value(struct reading *r, const char *name, const yaml_node_t *node)
+static void take_value(struct reading *r, const char *name, const yaml_node_t *node)
 {
     const char *text = text_of(node);
-    if (!text)
-        return mistake(r, node, name, "takes a value, or a list of values");
-    if (is_unset(node) && !names_old_data(name, text))
-        return 0;
     mem_auto char *where = mem_printf("%s:%zu", r->path, node->start_mark.line + 1);
-    settings_add(r->settings, name, text, where);
-    return 0;
+    if (!text)
+        mistake(r, node, name, "takes a value, or a list of values");
+    else if (!is_unset(node) || names_old_data(name, text))
+        settings_add(r->settings, name, text, where);
 }
 
 /* "tls-san+" adds to what earlier files have said. */
-static int take_pair(struct reading *r, const yaml_node_pair_t *pair)
+static void take_pair(struct reading *r, const yaml_node_pair_t *pair)
 {
     const yaml_node_t *key = yaml_document_get_node(&r->document, pair->key);
     const yaml_node_t *value = yaml_document_get_node(&r->document, pair->value);
     mem_auto char *name = mem_strdup(text_of(key));
-    if (!name || !*name)
-        return mistake(r, key, "this", "is not an option name");
-    if (json_object_get(r->seen, name))
-        return mistake(r, key, name, "is set twice");
+    if (!name || !*name) {
+        mistake(r, key, "this", "is not an option name");
+        return;
+    }
+    if (json_object_get(r->seen, name)) {
+        mistake(r, key, name, "is set twice");
+        return;
+    }
     json_object_set_new(r->seen, name, json_true());
     char *last = name + strlen(name) - 1;
     if (*last == '+')
@@ -148,55 +176,53 @@ static int take_pair(struct reading *r, const yaml_node_pair_t *pair)
     else
         json_object_del(r->settings, name);
     if (value->type != YAML_SEQUENCE_NODE)
-        return take_value(r, name, value);
-    int rc = 0;
-    for (const int *item = value->data.sequence.items.start; !rc && item < value->data.sequence.items.top;
-         item++)
-        rc = take_value(r, name, yaml_document_get_node(&r->document, *item));
-    return rc;
+        take_value(r, name, value);
+    else
+        for (const int *item = value->data.sequence.items.start; item < value->data.sequence.items.top;
+             item++)
+            take_value(r, name, yaml_document_get_node(&r->document, *item));
 }
 
-static int take_document(struct reading *r, const yaml_node_t *root)
+static void take_document(struct reading *r, const yaml_node_t *root)
 {
-    if (is_unset(root))
-        return 0;
-    if (root->type != YAML_MAPPING_NODE)
-        return mistake(r, root, "a setting", "must be written as `name: value`");
-    int rc = 0;
-    for (const yaml_node_pair_t *p = root->data.mapping.pairs.start; !rc && p < root->data.mapping.pairs.top;
-         p++)
-        rc = take_pair(r, p);
-    return rc;
+    if (root->type == YAML_MAPPING_NODE)
+        for (const yaml_node_pair_t *p = root->data.mapping.pairs.start; p < root->data.mapping.pairs.top;
+             p++)
+            take_pair(r, p);
+    else if (!is_unset(root))
+        mistake(r, root, "a setting", "must be written as `name: value`");
 }
 
-static int take_documents(struct reading *r, yaml_parser_t *parser)
+static void take_documents(struct reading *r, yaml_parser_t *parser)
 {
-    int rc = 0;
-    for (bool more = true; more && !rc; yaml_document_delete(&r->document)) {
-        if (!yaml_parser_load(parser, &r->document))
-            return err_set(r->err, ERR_INVALID, "%s:%zu: %s", r->path, parser->problem_mark.line + 1,
-                           parser->problem ?: "invalid YAML");
+    for (bool more = true; more; yaml_document_delete(&r->document)) {
+        if (!yaml_parser_load(parser, &r->document)) {
+            settings_mistake(r->mistakes, "%s:%zu: %s", r->path, parser->problem_mark.line + 1,
+                             parser->problem ?: "invalid YAML");
+            return;
+        }
         const yaml_node_t *root = yaml_document_get_root_node(&r->document);
         more = root != NULL;
-        rc = root ? take_document(r, root) : 0;
+        if (root)
+            take_document(r, root);
     }
-    return rc;
 }
 
-static int read_one(json_t *settings, const char *path, struct err *err)
+static void read_one(json_t *settings, const char *path, json_t *mistakes)
 {
     buf_auto struct buf text = BUF_INIT;
-    int rc = file_read(&text, path, err);
-    if (rc)
-        return rc;
+    struct err err;
+    if (file_read(&text, path, &err)) {
+        settings_mistake(mistakes, "%s", err.message);
+        return;
+    }
     json_auto_t *seen = json_object();
-    struct reading r = {.settings = settings, .path = path, .seen = seen, .err = err};
+    struct reading r = {.settings = settings, .path = path, .seen = seen, .mistakes = mistakes};
     yaml_parser_t parser;
     yaml_parser_initialize(&parser);
     yaml_parser_set_input_string(&parser, (const unsigned char *)buf_str(&text), text.len);
-    rc = take_documents(&r, &parser);
+    take_documents(&r, &parser);
     yaml_parser_delete(&parser);
-    return rc;
 }
 
 static int is_drop_in(const struct dirent *entry)
@@ -205,28 +231,28 @@ static int is_drop_in(const struct dirent *entry)
     return *entry->d_name != '.' && end && (!strcmp(end, ".yaml") || !strcmp(end, ".yml"));
 }
 
-static int read_drop_ins(json_t *settings, const char *file, struct err *err)
+static void read_drop_ins(json_t *settings, const char *file, json_t *mistakes)
 {
     mem_auto char *dir = mem_printf("%s.d", file);
     mem_auto struct dirent **entries = NULL;
-    int count = scandir(dir, &entries, is_drop_in, alphasort), rc = 0;
+    int count = scandir(dir, &entries, is_drop_in, alphasort);
     if (count < 0 && errno != ENOENT)
-        return err_set_errno(err, "cannot read %s", dir);
+        settings_mistake(mistakes, "cannot read %s: %s", dir, strerror(errno));
     for (int i = 0; i < count; i++) {
         mem_auto char *path = mem_printf("%s/%s", dir, entries[i]->d_name);
-        rc = rc ?: read_one(settings, path, err);
+        read_one(settings, path, mistakes);
         free(entries[i]);
     }
-    return rc;
 }
 
-int settings_read_files(json_t *settings, const char *path, struct err *err)
+void settings_read_files(json_t *settings, const char *path, json_t *mistakes)
 {
     path = path ?: getenv("KATENA_CONFIG");
     bool named = path && *path;
     mem_auto char *file = settings_path(named ? path : SETTINGS_FILE);
-    int rc = named || access(file, F_OK) == 0 ? read_one(settings, file, err) : 0;
-    return rc ?: read_drop_ins(settings, file, err);
+    if (named || access(file, F_OK) == 0)
+        read_one(settings, file, mistakes);
+    read_drop_ins(settings, file, mistakes);
 }
 
 /* ---- the environment ---- */
@@ -245,10 +271,10 @@ void settings_read_variable(json_t *settings, const char *name)
 
 const char *settings_data_dir(void)
 {
-    json_auto_t *settings = json_object();
-    struct err err;
-    if (settings_read_files(settings, NULL, &err))
-        output_error("warning: %s", err.message);
+    json_auto_t *settings = json_object(), *mistakes = json_array();
+    settings_read_files(settings, NULL, mistakes);
+    if (json_array_size(mistakes))
+        output_error("warning: %s", json_string_value(json_array_get(mistakes, 0)));
     settings_read_variable(settings, "data-dir");
     return settings_path_argument(settings_last(settings, "data-dir") ?: DEFAULT_DATA_DIR);
 }

@@ -33,9 +33,16 @@ const char *settings_from_command_line(const json_t *settings, const char *name)
 bool settings_means(const char *text, bool yes);
 bool settings_is_on(const json_t *settings, const char *name);
 
-/* Reads a file and its drop-ins. path NULL: $KATENA_CONFIG, else SETTINGS_FILE, which need not be there. An
- * error begins with the file and the line. */
-int settings_read_files(json_t *settings, const char *path, struct err *err);
+/* Mistakes are collected in a JSON array of lines, so that a user sees all of them at once. */
+__attribute__((format(printf, 2, 3))) void settings_mistake(json_t *mistakes, const char *format, ...);
+/* Adds "WHERE: NAME TEXT" for one value of an option, or "--NAME TEXT" if it is from the command line. */
+void settings_refuse(json_t *mistakes, const json_t *setting, const char *name, const char *text);
+/* Prints them as errors, and returns whether there are any. */
+bool settings_print_mistakes(const json_t *mistakes);
+
+/* Reads a file and its drop-ins, as far as they are valid. path NULL: $KATENA_CONFIG, else SETTINGS_FILE,
+ * which need not be there. A mistake begins with the file and the line. */
+void settings_read_files(json_t *settings, const char *path, json_t *mistakes);
 
 /* Takes $KATENA_NODE_NAME for "node-name", unless it is empty. */
 void settings_read_variable(json_t *settings, const char *name);

@@ -92,10 +92,13 @@ static void put_value(struct bundle *bundle, const char *name, const json_t *val
 
 static void put_settings(struct bundle *bundle)
 {
-    json_auto_t *settings = json_object();
+    json_auto_t *settings = json_object(), *mistakes = json_array();
     struct err err;
-    if (settings_read_files(settings, NULL, &err))
+    settings_read_files(settings, NULL, mistakes);
+    for (size_t i = 0; i < json_array_size(mistakes); i++) {
+        err_set(&err, ERR_INVALID, "%s", json_string_value(json_array_get(mistakes, i)));
         note_missing(bundle, "configuration.json", &err);
+    }
     hide_settings(settings, bundle->secrets);
     put_value(bundle, "configuration.json", settings);
 }

@@ -1,6 +1,8 @@
 /* See support_hide.h. */
 #include "support_hide.h"
 
+#include "server_options.h"
+
 #include "base/mem.h"
 #include "codec/base64.h"
 #include "codec/json.h"
@@ -8,44 +10,6 @@
 #define HIDDEN "(hidden)"
 #define NOTED_MIN 6 /* shorter texts are parts of too many words */
 #define NOTED_MAX 8192
-
-static const char *const harmless_settings[] = {"advertise-address",
-                                                "aggregate-votes",
-                                                "alerts-after",
-                                                "alerts-ignore",
-                                                "allowed-unsafe-sysctls",
-                                                "bind-address",
-                                                "byzantine",
-                                                "cluster-cidr",
-                                                "cluster-dns",
-                                                "container-runtime-endpoint",
-                                                "control-plane-only",
-                                                "data-dir",
-                                                "debug",
-                                                "default-not-ready-toleration-seconds",
-                                                "default-unreachable-toleration-seconds",
-                                                "disable",
-                                                "eviction-hard",
-                                                "https-listen-port",
-                                                "join",
-                                                "kubelet-root-dir",
-                                                "log-format",
-                                                "node-external-ip",
-                                                "node-ip",
-                                                "node-monitor-grace-period",
-                                                "node-name",
-                                                "partition-policy",
-                                                "partition-witness",
-                                                "peer-address",
-                                                "peer-port",
-                                                "replace",
-                                                "retention",
-                                                "selinux",
-                                                "service-cidr",
-                                                "tls-san",
-                                                "write-kubeconfig",
-                                                "write-kubeconfig-name",
-                                                NULL};
 
 /* "value" is that of variables and headers; the last four are of volumes. */
 static const char *const delicate_fields[] = {
@@ -80,7 +44,9 @@ void hide_settings(json_t *settings, json_t *secrets)
     json_t *values;
     json_object_foreach(settings, name, values)
     {
-        for (size_t i = 0; !is_among(name, harmless_settings) && i < json_array_size(values); i++) {
+        const struct server_option *option = server_option_find(name);
+        bool is_public = option && option->traits & OPTION_PUBLIC;
+        for (size_t i = 0; !is_public && i < json_array_size(values); i++) {
             note(secrets, json_str_or_empty(json_array_get(values, i), "value"));
             json_set_str(json_array_get(values, i), "value", HIDDEN);
         }

@@ -8,19 +8,19 @@ refused() {
     check_fails "$1" timeout 30 "$KATENA" server --config bad.yaml --data-dir unused --control-plane-only
 }
 refused 'bad.yaml:2: tls-sna is not a known option' 'debug: false' 'tls-sna: a'
-refused 'bad.yaml:3: disable is set here' 'disable:' '- traefik' '- nothing'
+refused 'bad.yaml:3: disable names the unknown component' 'disable:' '- traefik' '- nothing'
 refused 'bad.yaml:1: debug takes true or false' 'debug: maybe'
 refused 'bad.yaml:2: debug is set twice' 'debug: true' 'debug: false'
 refused 'bad.yaml:1: node-name takes a value' 'node-name: {a: b}'
 refused 'bad.yaml:1: cleanup can be set only on the command line' 'cleanup: true'
 refused 'bad.yaml:2: mapping values are not allowed' 'debug: true' 'a: b: c'
 refused 'bad.yaml:1: a setting must be written as' '--debug'
-KATENA_PEER_PORT=0 refused 'KATENA_PEER_PORT: peer-port is set here' 'peer-port: 1'
+KATENA_PEER_PORT=0 refused 'KATENA_PEER_PORT: peer-port takes a port' 'peer-port: 1'
 refused 'bad.yaml:1: node-name takes one value' 'node-name: [a, b]'
 refused 'not "a/b"' 'tls-san: barn.example, a/b'
-refused '--peer-address takes HOST or HOST:PORT' 'peer-address: barn:70000'
-refused '--node-ip takes an IP address' 'node-ip: [192.0.2.1, 192.0.2.2]'
-refused '--join takes https://HOST:PORT' 'join: http://barn'
+refused 'bad.yaml:1: peer-address takes HOST or HOST:PORT' 'peer-address: barn:70000'
+refused 'bad.yaml:1: node-ip takes an IP address' 'node-ip: [192.0.2.1, 192.0.2.2]'
+refused 'bad.yaml:1: join takes https://HOST:PORT' 'join: http://barn'
 refused 'not "a*b"' 'allowed-unsafe-sysctls: net.*, a*b'
 check_fails 'cannot read none.yaml' "$KATENA" server --config none.yaml
 

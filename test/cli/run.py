@@ -17,6 +17,7 @@ import tempfile
 import unittest
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 KATENA, MAKE_CHAIN = (Path(argument).resolve() for argument in sys.argv[1:3])
 TIMEOUT_S = 60
@@ -81,7 +82,7 @@ class Help(unittest.TestCase):
                 self.assertNotIn("unrecognized", katena(*words, f"{option}=json", "--help").stderr, (command, option))
 
     def test_server_options_are_documented(self) -> None:
-        accepted = re.findall(r"'(--[a-z0-9-]+)'", katena("server", "--=", "--help").stderr.split("possibilities:")[1])
+        accepted = [f"--{name}" for name in katena("server-options").stdout.split()]
         self.assertGreater(len(accepted), 50)
         self.assertEqual(set(accepted) - set(candidates("server", "-")), set())
 
@@ -93,6 +94,27 @@ class Help(unittest.TestCase):
     def test_abbreviations_of_earlier_releases(self) -> None:
         self.assertEqual(katena("takes-port", "--de", "--r=7d", "--se", "10.9.0.0/16", "--tls", "a.example").returncode, 0)
         self.assertIn("--retention takes", katena("takes-port", "--re", "soon").stderr)
+
+
+class Configuration(unittest.TestCase):
+    def test_all_mistakes_are_listed(self) -> None:
+        Path("bad.yaml").write_text("tls-sna: a\ndebug: maybe\ndebug: true\ndisable: [nothing, dns, none]\n")
+        with mock.patch.dict(os.environ, KATENA_PEER_PORT="0"):
+            result = katena("takes-port", "--config", "bad.yaml", "--colour", "red", "--retention", "soon", "--replace=a", "--join")
+        expected = (
+            "unrecognized option '--colour'",
+            "option '--join' requires an argument",
+            "bad.yaml:3: debug is set twice",
+            "bad.yaml:1: tls-sna is not a known option",
+            "bad.yaml:2: debug takes true or false",
+            'bad.yaml:4: disable names the unknown component "nothing"',
+            'bad.yaml:4: disable names the unknown component "none"',
+            "$KATENA_PEER_PORT: peer-port takes a port",
+            "--retention takes a duration",
+            "--replace requires --join",
+        )
+        for line, start in zip(result.stderr.splitlines(), expected, strict=True):
+            self.assertTrue(line.startswith(f"katena: {start}"), line)
 
 
 class Completion(unittest.TestCase):

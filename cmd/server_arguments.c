@@ -1,0 +1,170 @@
+/* Parses the settings of katena server by the table of options, and checks how the options fit together. */
+#include "commands.h"
+#include "server.h"
+#include "server_options.h"
+#include "settings.h"
+
+#include "codec/json.h"
+#include "pki/join_token.h"
+#include "pki/own_cert.h"
+
+#include <string.h>
+
+#define USAGE_STATUS 2
+
+struct parsing {
+    struct server_arguments *arguments;
+    json_t *mistakes;
+    size_t unreadable; /* those of the mistakes that are files, which may be there at the next start */
+    bool runs_node;    /* a cleanup or a reset uses few values, so their syntax does not matter */
+};
+
+/* ---- each option ---- */
+
+static int parse_value(const struct parsing *p, const struct server_option *option, const char *text,
+                       struct err *err)
+{
+    if (option->shape == SHAPE_FLAG && !settings_means(text, true))
+        return settings_means(text, false) ? 0 : err_set(err, ERR_INVALID, "takes true or false");
+    if (p->runs_node && server_form_check(option, text, err))
+        return err->code;
+    const struct option_value value = {p->arguments, &p->arguments->node, option->name, text,
+                                       (char *)p->arguments + option->offset};
+    return option->parse ? option->parse(&value, err) : 0;
+}
+
+static void parse_values(struct parsing *p, const struct server_option *option, const json_t *values)
+{
+    const json_t *setting;
+    size_t i;
+    struct err err;
+    json_array_foreach(values, i, setting)
+    {
+        if (!parse_value(p, option, json_str_or_empty(setting, "value"), &err))
+            continue;
+        settings_refuse(p->mistakes, setting, option->name, err.message);
+        p->unreadable += err.code == ERR_IO;
+    }
+}
+
+static void parse_option(struct parsing *p, const char *name, const json_t *values)
+{
+    const struct server_option *option = server_option_find(name);
+    const json_t *first = json_array_get(values, 0);
+    bool on_command_line = !json_str(first, "where");
+    if (!option)
+        settings_refuse(p->mistakes, first, name,
+                        "is not a known option; `katena server --help` lists the options");
+    else if (!on_command_line && option->traits & OPTION_COMMAND_LINE)
+        settings_refuse(p->mistakes, first, name, "can be set only on the command line");
+    else if (!on_command_line && json_array_size(values) > 1 &&
+             (option->shape == SHAPE_WORD || option->shape == SHAPE_FLAG || option->shape == SHAPE_PATH))
+        settings_refuse(p->mistakes, json_array_get(values, 1), name, "takes one value, not a list");
+    else
+        parse_values(p, option, values);
+}
+
+/* ---- options that depend on each other ---- */
+
+static bool joins(const struct parsing *p)
+{
+    return settings_last(p->arguments->settings, "join");
+}
+
+static int check_reset(const struct parsing *p, struct err *err)
+{
+    if (p->arguments->cluster_reset && (p->arguments->cleanup || joins(p)))
+        return err_set(err, ERR_INVALID, "--cluster-reset and --%s cannot be used together",
+                       p->arguments->cleanup ? "cleanup" : "join");
+    return 0;
+}
+
+/* Also on a node that has joined: its start checks the token, and a reload must not end in that. */
+static int check_token(const struct parsing *p, struct err *err)
+{
+    const char *text = p->arguments->node.token;
+    struct join_token token;
+    /* It would begin a cluster of its own, which no other lets in later. */
+    if (text && !joins(p))
+        return err_set(
+            err, ERR_INVALID,
+            "a token requires --join: specify a node of the cluster with --join https://HOST:6443");
+    int rc = text ? join_token_parse(&token, text, err) : 0;
+    explicit_bzero(&token, sizeof(token));
+    return rc;
+}
+
+static int take_replaced(const struct parsing *p, struct err *err)
+{
+    struct node_options *node = &p->arguments->node;
+    const char *name = p->arguments->replaced;
+    if (!name)
+        return 0;
+    if (!joins(p) || (node->name && strcmp(node->name, name) != 0))
+        return err_set(err, ERR_INVALID,
+                       "--replace requires --join, and cannot be combined with a different --node-name");
+    node->name = name;
+    node->replaces = true;
+    return 0;
+}
+
+static int take_backup(const struct parsing *p, struct err *err)
+{
+    return server_take_backup(&p->arguments->node.backup, p->arguments->settings, err);
+}
+
+static int check_own_cert(const struct parsing *p, struct err *err)
+{
+    const struct node_options *node = &p->arguments->node;
+    if (!p->runs_node || (!node->tls_cert_file && !node->tls_key_file))
+        return 0;
+    if (!node->tls_cert_file || !node->tls_key_file)
+        return err_set(err, ERR_INVALID, "--tls-cert-file and --tls-private-key-file must be set together");
+    return own_cert_check(node->tls_cert_file, node->tls_key_file, err);
+}
+
+/* They run after all options are parsed, also if some were refused. Their errors are whole sentences. */
+static int (*const final_steps[])(const struct parsing *p, struct err *err) = {
+    check_reset, check_token, take_replaced, take_backup, check_own_cert,
+};
+
+static void parse_all(struct parsing *p)
+{
+    const char *name;
+    json_t *values;
+    struct err err;
+    json_object_foreach(p->arguments->settings, name, values) parse_option(p, name, values);
+    for (size_t i = 0; i < sizeof(final_steps) / sizeof(*final_steps); i++)
+        if (final_steps[i](p, &err))
+            settings_mistake(p->mistakes, "%s", err.message);
+}
+
+int server_arguments_parse(struct server_arguments *arguments, int argc, char **argv)
+{
+    json_auto_t *mistakes = json_array();
+    json_t *settings = server_settings_read(argc, argv, mistakes);
+    *arguments = (struct server_arguments){.argc = argc,
+                                           .argv = argv,
+                                           .settings = settings,
+                                           .node = {.data_dir = DEFAULT_DATA_DIR,
+                                                    .bind_address = "0.0.0.0",
+                                                    .port = 6443,
+                                                    .tls_san = arguments->tls_san,
+                                                    .peer_addresses = arguments->peer_addresses}};
+    if (settings_last(settings, "help"))
+        return settings_print_mistakes(mistakes) ? USAGE_STATUS : help_exit(&server_help, true);
+    if (!json_array_size(mistakes))
+        server_launch(settings, argc, argv);
+    struct parsing p = {arguments, mistakes,
+                        .runs_node = !settings_is_on(settings, "cleanup") &&
+                                     !settings_is_on(settings, "cluster-reset")};
+    parse_all(&p);
+    if (!settings_print_mistakes(mistakes))
+        return -1;
+    return json_array_size(mistakes) == p.unreadable ? 1 : USAGE_STATUS;
+}
+
+void server_arguments_free(struct server_arguments *arguments)
+{
+    json_decref(arguments->settings);
+}

@@ -1,0 +1,331 @@
+/* The table of katena server's options, and their parsers. See server_options.h. */
+#include "server_options.h"
+
+#include "commands.h"
+
+#include "autoupgrade/release.h"
+#include "base/buf.h"
+#include "base/hex.h"
+#include "base/ip.h"
+#include "base/log.h"
+#include "base/timefmt.h"
+#include "base/trim.h"
+#include "cluster/witness_probe.h"
+#include "helpers/partition/partition_rule.h"
+#include "kubelet/eviction/pressure_plan.h"
+#include "object/quantity.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TOKEN_FILE_MAX 4096
+#define DURATION_MIN_US 1000000
+
+/* ---- parsers for any member of a type ---- */
+
+static int parse_text(const struct option_value *value, struct err *err)
+{
+    (void)err;
+    *(const char **)value->field = value->text;
+    return 0;
+}
+
+static int parse_flag(const struct option_value *value, struct err *err)
+{
+    (void)err;
+    *(bool *)value->field = true;
+    return 0;
+}
+
+static int parse_port(const struct option_value *value, struct err *err)
+{
+    char *end;
+    long port = strtol(value->text, &end, 10);
+    if (*end || end == value->text || port < 1 || port > UINT16_MAX)
+        return err_set(err, ERR_INVALID, "takes a port from 1 to 65535, not \"%s\"", value->text);
+    *(int *)value->field = (int)port;
+    return 0;
+}
+
+static int parse_duration(const struct option_value *value, struct err *err)
+{
+    int64_t *us = value->field;
+    if (timefmt_duration(value->text, us) && *us >= DURATION_MIN_US)
+        return 0;
+    return err_set(err, ERR_INVALID,
+                   "takes a duration of at least one second, such as 40s, 24h or 7d, not \"%s\"",
+                   value->text);
+}
+
+/* The list has space for max items and a NULL. */
+static int append(const char **list, size_t max, const char *text, struct err *err)
+{
+    size_t count = 0;
+    while (list[count])
+        count++;
+    if (count == max)
+        return err_set(err, ERR_INVALID, "may be given at most %zu times", max);
+    list[count] = text;
+    return 0;
+}
+
+/* ---- parsers of single options ---- */
+
+static int parse_tls_san(const struct option_value *value, struct err *err)
+{
+    return append(value->arguments->tls_san, TLS_SAN_MAX, value->text, err);
+}
+
+static int parse_peer_address(const struct option_value *value, struct err *err)
+{
+    return append(value->arguments->peer_addresses, PEER_ADDRESSES_MAX, value->text, err);
+}
+
+static int parse_partition_policy(const struct option_value *value, struct err *err)
+{
+    enum partition_policy policy;
+    value->node->partition_policy = value->text;
+    if (partition_policy_parse(&policy, value->text))
+        return 0;
+    return err_set(err, ERR_INVALID, "takes Available, Safe or Strict, not \"%s\"", value->text);
+}
+
+static int parse_partition_witness(const struct option_value *value, struct err *err)
+{
+    value->node->partition_witness = value->text;
+    return witness_check(value->text, err) ? err_wrap(err, "is invalid") : 0;
+}
+
+/* The first line that is not blank. */
+static int parse_token_file(const struct option_value *value, struct err *err)
+{
+    char text[TOKEN_FILE_MAX] = "", *rest = text;
+    FILE *file = fopen(value->text, "re");
+    if (!file)
+        return err_set_errno(err, "is unusable: cannot read a token from %s", value->text);
+    const char *line = fread(text, 1, sizeof(text) - 1, file) ? trim_next_line(&rest, NULL) : NULL;
+    fclose(file);
+    if (!line)
+        return err_set(err, ERR_IO, "is unusable: cannot read a token from %s: it is empty", value->text);
+    snprintf(value->arguments->token, sizeof(value->arguments->token), "%s", line);
+    value->node->token = value->arguments->token;
+    return 0;
+}
+
+static int parse_release_key(const struct option_value *value, struct err *err)
+{
+    uint8_t key[RELEASE_KEY_SIZE];
+    value->node->release_key = value->text;
+    if (hex_decode(key, sizeof(key), value->text))
+        return 0;
+    return err_set(err, ERR_INVALID, "takes the 64 hexadecimal digits that `katena release key` prints");
+}
+
+static int parse_cluster_dns(const struct option_value *value, struct err *err)
+{
+    struct ip address;
+    char one[IP_TEXT_MAX];
+    value->node->cluster_dns = value->text;
+    for (const char *p = value->text; p; p = strchr(p, ',') ? strchr(p, ',') + 1 : NULL) {
+        snprintf(one, sizeof(one), "%.*s", (int)strcspn(p, ","), p);
+        if (strcspn(p, ",") >= sizeof(one) || !ip_parse(&address, one))
+            return err_set(err, ERR_INVALID, "takes IP addresses, such as 10.43.0.10, not \"%s\"",
+                           value->text);
+    }
+    return 0;
+}
+
+/* What --disable takes. */
+static const struct {
+    const char *name;
+    const char *in_k3s;
+    enum node_part part;
+} parts[] = {
+    {"dns", "coredns", NODE_DNS},
+    {"ingress", "traefik", NODE_INGRESS},
+    {"loadbalancer", "servicelb", NODE_LOAD_BALANCER},
+    {"storage", "local-storage", NODE_STORAGE},
+    {"metrics", "metrics-server", NODE_METRICS},
+    {"network", "flannel", NODE_NETWORK},
+    {"policy", "network-policy", NODE_POLICY},
+    {"helm", "helm-controller", NODE_HELM},
+    {"image-sharing", "embedded-registry", NODE_IMAGE_SHARING},
+    {"multicast", "multicast", NODE_MULTICAST},
+    {"tunnel", "tunnel", NODE_TUNNEL},
+};
+
+static int parse_disable(const struct option_value *value, struct err *err)
+{
+    buf_auto struct buf names = BUF_INIT;
+    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+        if (!strcmp(parts[i].name, value->text) || !strcmp(parts[i].in_k3s, value->text)) {
+            value->node->disabled |= parts[i].part;
+            return 0;
+        }
+        buf_printf(&names, " %s", parts[i].name);
+    }
+    return err_set(err, ERR_INVALID, "names the unknown component \"%s\"; the components are:%s", value->text,
+                   buf_str(&names));
+}
+
+static int parse_plugin_dir(const struct option_value *value, struct err *err)
+{
+    value->node->plugin_dir = value->text;
+    if (*value->text == '/' && value->text[strlen(value->text) - 1] != '/')
+        return 0;
+    return err_set(err, ERR_INVALID, "takes an absolute path without a trailing slash");
+}
+
+static int parse_eviction(const struct option_value *value, struct err *err)
+{
+    struct pressure_threshold thresholds[PRESSURE_KINDS];
+    value->node->eviction = value->text;
+    return pressure_parse(thresholds, value->text, err) ? err_wrap(err, "is invalid") : 0;
+}
+
+static int parse_checkpoint_limit(const struct option_value *value, struct err *err)
+{
+    if (quantity_value(value->text, &value->node->checkpoint_limit) && value->node->checkpoint_limit > 0)
+        return 0;
+    return err_set(err, ERR_INVALID, "takes a size above 0, such as 2Gi, not \"%s\"", value->text);
+}
+
+static int parse_alerts(const struct option_value *value, struct err *err)
+{
+    return alert_options_take(&value->node->alerts, value->name, value->text, err);
+}
+
+static int parse_log_format(const struct option_value *value, struct err *err)
+{
+    if (log_set_format(value->text))
+        return 0;
+    return err_set(err, ERR_INVALID, "takes text or json, not \"%s\"", value->text);
+}
+
+static int parse_debug(const struct option_value *value, struct err *err)
+{
+    (void)value;
+    (void)err;
+    log_set_level(LOG_LEVEL_DEBUG);
+    return 0;
+}
+
+/* ---- the table ---- */
+
+/* clang-format off */
+/* A member of struct server_arguments. It does not compile unless the member has this type. */
+#define FIELD(type, member) \
+    .offset = _Generic(((struct server_arguments *)0)->member, type: offsetof(struct server_arguments, member))
+#define TEXT(member) parse_text, FIELD(const char *, member)
+#define PATH(member) TEXT(member), .shape = SHAPE_PATH, .syntax = &syntax_path
+#define FLAG(member) parse_flag, FIELD(bool, member), .shape = SHAPE_FLAG
+#define PORT(member) parse_port, FIELD(int, member)
+#define DURATION(member) parse_duration, FIELD(int64_t, member)
+#define PUBLIC .traits = OPTION_PUBLIC
+#define LASTING .traits = (OPTION_PUBLIC | OPTION_LASTING)
+#define COMMAND_LINE .traits = OPTION_COMMAND_LINE
+
+const struct server_option server_options[] = {
+    {"config", COMMAND_LINE},
+    {"data-dir", PATH(node.data_dir), LASTING},
+    {"node-name", TEXT(node.name), .syntax = &syntax_name, LASTING},
+    {"disable", parse_disable, .shape = SHAPE_REPEATED, PUBLIC},
+    {"control-plane-only", FLAG(node.control_plane_only), PUBLIC},
+
+    /* The API server */
+    {"bind-address", TEXT(node.bind_address), .syntax = &syntax_socket_address, PUBLIC},
+    {"https-listen-port", PORT(node.port), PUBLIC},
+    {"advertise-address", TEXT(node.advertise_address), .syntax = &syntax_address, PUBLIC},
+    {"tls-san", parse_tls_san, .shape = SHAPE_REPEATED, .syntax = &syntax_certificate_name, PUBLIC},
+    {"tls-cert-file", PATH(node.tls_cert_file)},
+    {"tls-private-key-file", PATH(node.tls_key_file)},
+    {"kube-apiserver-arg", server_parse_api_arg, .shape = SHAPE_ARGUMENTS},
+    {"write-kubeconfig", PATH(kubeconfig_copy), PUBLIC},
+    {"write-kubeconfig-name", TEXT(node.kubeconfig_name), .syntax = &syntax_kubeconfig_name, PUBLIC},
+
+    /* Networking */
+    {"node-ip", TEXT(node.node_ips), .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
+    {"node-external-ip", TEXT(node.external_ips), .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
+    {"cluster-cidr", TEXT(node.cluster_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_pod_networks, LASTING},
+    {"service-cidr", TEXT(node.service_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_service_networks, LASTING},
+    {"cluster-dns", parse_cluster_dns, .shape = SHAPE_ADDING, PUBLIC},
+    {"ingress-exclusive-hosts", FLAG(node.ingress_exclusive_hosts)},
+
+    /* The kubelet */
+    {"allowed-unsafe-sysctls", TEXT(node.unsafe_sysctls), .shape = SHAPE_LIST, .syntax = &syntax_sysctl, PUBLIC},
+    {"protect-kernel-defaults", FLAG(protect_kernel_defaults)},
+    {"eviction-hard", parse_eviction, .shape = SHAPE_LIST, PUBLIC},
+    {"checkpoint-limit", .parse = parse_checkpoint_limit},
+    {"kubelet-root-dir", parse_plugin_dir, .shape = SHAPE_PATH, PUBLIC},
+    {"shutdown-grace-period", DURATION(node.shutdown_grace_us)},
+
+    /* The container runtime */
+    {"container-runtime-endpoint", TEXT(node.container_runtime_endpoint), .shape = SHAPE_PATH,
+     .syntax = &syntax_socket_path, PUBLIC},
+    {"selinux", FLAG(node.selinux), PUBLIC},
+
+    /* Joining */
+    {"join", TEXT(node.join), .shape = SHAPE_LIST, .syntax = &syntax_servers, PUBLIC},
+    {"token", TEXT(node.token)},
+    {"token-file", parse_token_file, .shape = SHAPE_PATH, .syntax = &syntax_path},
+    {"replace", TEXT(replaced), PUBLIC},
+    {"any-moment", FLAG(node.any_moment)},
+    {"peer-port", PORT(node.peer_port), PUBLIC},
+    {"peer-address", parse_peer_address, .shape = SHAPE_REPEATED, .syntax = &syntax_host_and_port, PUBLIC},
+
+    /* Consensus, partitions and lost nodes */
+    {"retention", DURATION(node.retention_us), PUBLIC},
+    {"byzantine", FLAG(node.byzantine), PUBLIC},
+    {"aggregate-votes", FLAG(node.aggregates), PUBLIC},
+    {"partition-policy", parse_partition_policy, PUBLIC},
+    {"partition-witness", parse_partition_witness, PUBLIC},
+    {"node-monitor-grace-period", DURATION(node.node_monitor_grace_us), PUBLIC},
+    {NOT_READY_TOLERATION, server_parse_toleration, FIELD(const char *, node.tolerations.not_ready), PUBLIC},
+    {UNREACHABLE_TOLERATION, server_parse_toleration, FIELD(const char *, node.tolerations.unreachable), PUBLIC},
+
+    /* Backups: server_take_backup reads these */
+    {"backup", .shape = SHAPE_PATH},
+    {"backup-key", .shape = SHAPE_WORD},
+    {"backup-keep", .shape = SHAPE_WORD},
+    {"backup-data-every", .shape = SHAPE_WORD},
+    {"backup-s3-endpoint", .shape = SHAPE_WORD},
+    {"backup-s3-region", .shape = SHAPE_WORD},
+    {"backup-s3-access-key", .shape = SHAPE_WORD},
+    {"backup-s3-secret-key", .shape = SHAPE_WORD},
+    {"backup-s3-ca", .shape = SHAPE_PATH, .syntax = &syntax_path},
+
+    /* Upgrades, alerts and the log */
+    {"release-key", .parse = parse_release_key},
+    {"alerts", parse_alerts, .shape = SHAPE_RECEIVERS},
+    {"alerts-smtp", .parse = parse_alerts},
+    {"alerts-from", .parse = parse_alerts},
+    {"alerts-after", parse_alerts, PUBLIC},
+    {"alerts-ignore", parse_alerts, .shape = SHAPE_ADDING, PUBLIC},
+    {"log-format", parse_log_format, PUBLIC},
+    {"debug", parse_debug, .shape = SHAPE_FLAG, PUBLIC},
+
+    /* Instead of running a node */
+    {"cluster-reset", FLAG(cluster_reset), COMMAND_LINE},
+    {"cleanup", FLAG(cleanup), COMMAND_LINE},
+    {"help", .shape = SHAPE_FLAG, COMMAND_LINE},
+    {0},
+};
+/* clang-format on */
+
+const struct server_option *server_option_find(const char *name)
+{
+    for (const struct server_option *option = server_options; option->name; option++)
+        if (!strcmp(option->name, name))
+            return option;
+    return NULL;
+}
+
+int cmd_server_options(int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    for (const struct server_option *option = server_options; option->name; option++)
+        puts(option->name);
+    return 0;
+}
