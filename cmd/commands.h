@@ -46,7 +46,7 @@ int cmd_completion(int argc, char **argv);
 int cmd_complete(int argc, char **argv); /* for the completion scripts */
 int cmd_leader_guard(int argc, char **argv);
 int cmd_fencing_watchdog(int argc, char **argv);
-int cmd_takes_port(int argc, char **argv);     /* for the program before: see server_replace.c */
+int cmd_takes_port(int argc, char **argv);     /* for the previous version: see server_replace.c */
 int cmd_libraries(int argc, char **argv);      /* for hack/package */
 int cmd_server_options(int argc, char **argv); /* for tests and hack/gen-reference */
 int cmd_oci_runtime(int argc, char **argv);    /* for containerd */
