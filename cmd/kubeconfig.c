@@ -8,6 +8,7 @@
 #include "base/timefmt.h"
 #include "codec/yaml.h"
 #include "pki/pki.h"
+#include "pki/remote_kubeconfig.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -25,14 +26,14 @@ const struct help kubeconfig_help = {
     .usage = HELP_LIST({"[OPTION...]", "Print the administrator's kubeconfig."},
                        {"--user NAME >FILE",
                         "Create a kubeconfig for a user, whose permissions are those that RBAC grants."}),
-    .options =
-        HELP_LIST({"--remote", "Print a kubeconfig for another machine. It has the IP address of the node, "
-                               "and a second context that uses NODE.local."},
-                  {"--user NAME", "User name in the new client certificate."},
-                  {"--group GROUP", "Group of the user. Can be repeated."},
-                  {"--ttl DURATION",
-                   "How long the certificate is valid, such as 30d (default 365d). It cannot be revoked."},
-                  HELP_DATA_DIR, {"-o, --output json", "Print the kubeconfig as JSON instead of YAML."}),
+    .options = HELP_LIST(
+        {"--remote", "Print a kubeconfig for another machine. It has the virtual IP, or else the IP address "
+                     "of the node. Further contexts use NODE.local, and the address of each node."},
+        {"--user NAME", "User name in the new client certificate."},
+        {"--group GROUP", "Group of the user. Can be repeated."},
+        {"--ttl DURATION",
+         "How long the certificate is valid, such as 30d (default 365d). It cannot be revoked."},
+        HELP_DATA_DIR, {"-o, --output json", "Print the kubeconfig as JSON instead of YAML."}),
 };
 
 struct arguments {
@@ -61,7 +62,7 @@ static int print(const struct arguments *a)
                                            a->ttl_us / 1000000, &text, &err)
                      : read_own(&text, a->data_dir, &err);
     if (!rc && a->remote)
-        rc = pki_remote_kubeconfig(&remote, a->data_dir, buf_str(&text), &err);
+        rc = remote_kubeconfig_make(&remote, a->data_dir, buf_str(&text), &err);
     const struct buf *yaml = a->remote ? &remote : &text;
     json_auto_t *value = !rc && output_is_json() ? yaml_parse(buf_str(yaml), yaml->len, &err) : NULL;
     if (rc || (output_is_json() && !value)) {

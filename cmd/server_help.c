@@ -16,9 +16,12 @@ static const struct help_entry options[] = {
      "IP address of the node: IPv4, IPv6 or one of each (default: the addresses of the host)."},
     {"--node-external-ip ADDRESS[,ADDRESS]",
      "External IP address of the node, such as the public address of a NAT router."},
+    {"--vip ADDRESS[,ADDRESS]",
+     "Virtual IP of the cluster: an unused address of the nodes' subnet, or one of each IP family. One live "
+     "node holds it, and serves the API and Ingresses there."},
     {"--node-name NAME", "Name of the node (default: the host name)."},
     {"--tls-san NAME[,NAME...]",
-     "Additional host names and IP addresses for the serving certificate of the API server."},
+     "Additional host names and IP addresses for the serving certificates of all nodes."},
     {"--tls-cert-file FILE",
      "Your own serving certificate. It is used for clients that request one of its names by SNI."},
     {"--tls-private-key-file FILE", "Private key for --tls-cert-file."},

@@ -11,6 +11,7 @@
 #include "base/timefmt.h"
 #include "base/trim.h"
 #include "cluster/witness_probe.h"
+#include "helpers/cluster_addresses.h"
 #include "helpers/partition/partition_rule.h"
 #include "kubelet/eviction/pressure_plan.h"
 #include "object/quantity.h"
@@ -75,6 +76,18 @@ static int append(const char **list, size_t max, const char *text, struct err *e
 static int parse_tls_san(const struct option_value *value, struct err *err)
 {
     return append(value->arguments->tls_san, TLS_SAN_MAX, value->text, err);
+}
+
+static int parse_vip(const struct option_value *value, struct err *err)
+{
+    struct ip_pair vips;
+    value->node->vips = value->text;
+    ip_pair_parse(&vips, value->text);
+    for (size_t i = 0; i < vips.count; i++)
+        if (!cluster_address_can_float(&vips.items[i]))
+            return err_set(err, ERR_INVALID, "takes a unicast address of the nodes' subnet, not \"%s\"",
+                           value->text);
+    return 0;
 }
 
 static int parse_peer_address(const struct option_value *value, struct err *err)
@@ -247,6 +260,7 @@ const struct server_option server_options[] = {
     /* Networking */
     {"node-ip", TEXT(node.node_ips), .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
     {"node-external-ip", TEXT(node.external_ips), .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
+    {"vip", parse_vip, .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
     {"cluster-cidr", TEXT(node.cluster_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_pod_networks, LASTING},
     {"service-cidr", TEXT(node.service_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_service_networks, LASTING},
     {"cluster-dns", parse_cluster_dns, .shape = SHAPE_ADDING, PUBLIC},

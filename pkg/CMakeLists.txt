@@ -37,6 +37,7 @@ katena_component(kube/quarantine DEPS client)
 # Networking of pods and Services
 katena_component(net/dns DEPS client LIBS PkgConfig::LDNS)
 katena_component(net/proxy DEPS helpers quarantine LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
+katena_component(net/vip DEPS helpers)
 katena_component(net/ingress DEPS helpers quarantine LIBS PkgConfig::OPENSSL)
 
 # Scheduler and controllers
@@ -90,4 +91,4 @@ katena_component(ops/import DEPS ingress pack volume)
 katena_component(ops/autoupgrade DEPS blob client)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server alert replication autoupgrade import leader_election rebalance backup peer scheduler controller dns kubelet migration proxy ingress manifest helm https)
+katena_component(node DEPS server alert replication autoupgrade import leader_election rebalance backup peer scheduler controller dns kubelet migration proxy vip ingress manifest helm https)

@@ -28,7 +28,9 @@
 #include "manifest/manifest.h"
 #include "migration/migration.h"
 #include "node/node_merges.h"
+#include "node/node_vip.h"
 #include "pki/pki.h"
+#include "pki/remote_kubeconfig.h"
 #include "proxy/host_settings.h"
 #include "proxy/proxy.h"
 #include "replication/replication.h"
@@ -45,23 +47,15 @@
 #define OUTCOME_LOOK_US (10 * 1000)
 #define OUTCOME_LOOKS 1000 /* who has not noted it by then never will */
 
-/* Where other machines find the API, for `katena kubeconfig --remote`. A node starts without that, too. */
-static void note_servers(const struct node *node)
-{
-    mem_auto char *address = ip_with_port(node->address, node->options.port);
-    mem_auto char *name = *node->local_name ? ip_with_port(node->local_name, node->options.port) : NULL;
-    struct err err;
-    if (pki_note_servers(node->data_dir, address, name, &err))
-        log_warn("node", "%s", err.message);
-}
-
 /* Before the API answers, for whoever waits until it does reads the file then. */
 static int write_kubeconfig(struct node *node, struct err *err)
 {
     const char *bind = node->options.bind_address;
     mem_auto char *address = ip_with_port(ip_is_any(bind) ? "127.0.0.1" : bind, node->options.port);
     mem_auto char *url = mem_printf("https://%s", address);
-    note_servers(node);
+    json_auto_t *vips = network_split(node->options.vips);
+    if (!remote_servers_exist(node->data_dir))
+        node_note_servers(node, vips);
     return pki_write_kubeconfig(node->pki, node->kubeconfig, url, node->options.kubeconfig_name, err);
 }
 
@@ -343,6 +337,7 @@ static int start_proxy(struct node *node, struct err *err)
                                     .api_port = node->options.port,
                                     .api_address = node->address,
                                     .peer_port = node->options.peer_port,
+                                    .virtual_ips = node_vip_addresses(node->vip),
                                     .dns_address = node->dns ? node->dns_address : NULL,
                                     .dns_port = node->dns ? dns_port(node->dns) : 0,
                                     .node_ips = node->ips,
@@ -367,7 +362,8 @@ static void start_ingress(struct node *node)
                                       .data_dir = node->data_dir,
                                       .node_name = node->name,
                                       .disabled = node->options.disabled & NODE_INGRESS,
-                                      .exclusive_hosts = node->options.ingress_exclusive_hosts};
+                                      .exclusive_hosts = node->options.ingress_exclusive_hosts,
+                                      .virtual_ips = node_vip_addresses(node->vip)};
     node->ingress = ingress_start(&options);
 }
 
@@ -417,6 +413,7 @@ static void start_manifests(struct node *node)
 
 static int start_all(struct node *node, struct err *err)
 {
+    bool reloaded = node->options.listen_fd != 0;
     int rc = restore_check_finished(node->options.data_dir, err) ?: node_join_network(node, err);
     if (!rc)
         rc = start_api(node, err);
@@ -428,6 +425,8 @@ static int start_all(struct node *node, struct err *err)
         node_merges_start(node);
     if (!rc)
         rc = start_control_loops(node, err);
+    if (!rc)
+        node->vip = node_vip_start(node, reloaded);
     if (!rc)
         node_start_components(node);
     if (!rc)
@@ -442,6 +441,8 @@ static int start_all(struct node *node, struct err *err)
         rc = start_containers(node, err);
     if (!rc && !node->options.control_plane_only)
         start_ingress(node);
+    if (!rc)
+        node_vip_serve(node->vip);
     if (!rc)
         node_start_balance(node);
     if (!rc)
@@ -522,6 +523,8 @@ static int hand_port_over(struct node *node)
 /* next: who takes the sockets over; NULL: nobody. */
 static void stop(struct node *node, struct node_options *next)
 {
+    if (!next)
+        node_vip_stop(node->vip, false);
     if (node->api)
         api_server_end_waits(node->api);
     if (node->api && !node->kubelet)
@@ -558,6 +561,8 @@ static void stop(struct node *node, struct node_options *next)
     node_stop_deadlines(node);
     if (node->ends_containerd)
         containerd_end_if_unused(node->data_dir);
+    if (next)
+        node_vip_stop(node->vip, true);
     free_client(node->dns_client);
     free_client(node->ingress_client);
     free_client(node->manifests_client);

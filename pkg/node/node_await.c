@@ -8,11 +8,14 @@
 
 #include "base/clock.h"
 #include "base/deadline.h"
+#include "base/host_ip.h"
 #include "base/log.h"
 #include "dns/mdns.h"
+#include "node/node_vip.h"
 #include "pki/pki.h"
 #include "proxy/proxy.h"
 
+#include <errno.h>
 #include <linux/rtnetlink.h>
 #include <poll.h>
 #include <string.h>
@@ -25,14 +28,17 @@
 #define LOOK_MS (600 * 1000) /* for certificates that end */
 #define RENEWAL_LIMIT_US (INT64_C(2) * LOOK_MS * 1000)
 #define NEVER_S 8000000000 /* in 2223 */
-#define SETTLE_MS 1000     /* addresses and routes come one after the other */
+#define VIP_RETRY_MS 2000
+#define SETTLE_MS 1000 /* addresses and routes come one after the other */
 
-enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, WATCH_LOST, SOURCES };
+enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, WATCH_LOST, VIP, SOURCES };
 
 struct host {
     struct pollfd sources[SOURCES];
     struct mdns *mdns; /* NULL: the node has no such name */
     bool changed;      /* its network, since the last look */
+    struct node_vip *vip;
+    int64_t vip_retry_ms; /* INT64_MAX: none is due */
 };
 
 /* A timer that never ends, but is cancelled when the clock is set. */
@@ -64,17 +70,32 @@ static void open_sources(struct host *host, const sigset_t *ending, bool six, in
         [ADDRESSES] = open_addresses(six),
         [QUESTIONS] = host->mdns ? mdns_fd(host->mdns) : -1,
         [WATCH_LOST] = watch_lost_fd,
+        [VIP] = node_vip_fd(host->vip),
     };
     for (int i = 0; i < SOURCES; i++)
         host->sources[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
     arm_clock(fds[CLOCK]);
 }
 
-static void drain(int fd)
+/* Returns whether anything but floating addresses has changed: those are renewed every second. */
+static bool drain(int fd)
 {
-    char bytes[8192];
-    while (recv(fd, bytes, sizeof(bytes), 0) > 0)
-        ;
+    struct nlmsghdr messages[8192 / sizeof(struct nlmsghdr)];
+    struct host_ip ip;
+    bool changed = false;
+    ssize_t left;
+    while ((left = recv(fd, messages, sizeof(messages), 0)) > 0)
+        for (const struct nlmsghdr *m = messages; NLMSG_OK(m, left); m = NLMSG_NEXT(m, left))
+            changed |= !host_ip_from_message(&ip, m) || !ip.floating;
+    return changed || (left < 0 && errno == ENOBUFS);
+}
+
+/* Returns how long the next wait may be, of left_ms. */
+static int follow_vip(struct host *host, int64_t left_ms)
+{
+    if (host->sources[VIP].revents || clock_mono_us() / 1000 >= host->vip_retry_ms)
+        host->vip_retry_ms = node_vip_follow(host->vip) ? INT64_MAX : clock_mono_us() / 1000 + VIP_RETRY_MS;
+    return host->vip_retry_ms == INT64_MAX || left_ms < VIP_RETRY_MS ? (int)left_ms : VIP_RETRY_MS;
 }
 
 /* Never with an address that has just gone: an avahi would take that for a rival's. */
@@ -92,7 +113,7 @@ static int wait_for_host(struct host *host)
     int64_t until_ms = clock_mono_us() / 1000 + LOOK_MS;
     host->changed = false;
     for (int64_t left_ms; (left_ms = until_ms - clock_mono_us() / 1000) > 0;) {
-        int ready = poll(sources, SOURCES, (int)left_ms);
+        int ready = poll(sources, SOURCES, follow_vip(host, left_ms));
         struct signalfd_siginfo caught;
         if (ready > 0 && sources[SIGNALS].revents &&
             read(sources[SIGNALS].fd, &caught, sizeof(caught)) == sizeof(caught))
@@ -105,8 +126,7 @@ static int wait_for_host(struct host *host)
             arm_clock(sources[CLOCK].fd);
             return 0;
         }
-        if (ready > 0 && sources[ADDRESSES].revents) {
-            drain(sources[ADDRESSES].fd);
+        if (ready > 0 && sources[ADDRESSES].revents && drain(sources[ADDRESSES].fd)) {
             if (!host->changed)
                 until_ms = clock_mono_us() / 1000 + SETTLE_MS;
             host->changed = true;
@@ -165,7 +185,9 @@ static bool is_outdated(struct node *node)
 int node_await(struct node *node, const sigset_t *ending)
 {
     struct host host = {.mdns = *node->local_name ? mdns_open(node->local_name, node->options.bind_address)
-                                                  : NULL};
+                                                  : NULL,
+                        .vip = node->vip,
+                        .vip_retry_ms = INT64_MAX};
     int caught = 0;
     open_sources(&host, ending, strchr(node->cluster_cidr, ':') || strchr(node->options.bind_address, ':'),
                  node->watch_lost_fd);

@@ -1,6 +1,7 @@
 /* Detects a node's name and address on its host, and derives the networks from its options. */
 #include "node/node_internal.h"
 
+#include "base/host_ip.h"
 #include "base/mem.h"
 #include "proxy/host_settings.h"
 
@@ -88,7 +89,8 @@ static bool address_of_interface(char out[NODE_ADDRESS_MAX], enum ip_family fami
     for (struct ifaddrs *i = all; i && !found; i = i->ifa_next) {
         if (!(i->ifa_flags & IFF_UP) || i->ifa_flags & IFF_LOOPBACK || is_bridge(i->ifa_name) != bridges)
             continue;
-        found = print_address(out, i->ifa_addr, family) && (!wanted || !strcmp(out, wanted));
+        found = print_address(out, i->ifa_addr, family) &&
+                (wanted ? !strcmp(out, wanted) : !host_ip_is_floating(i));
     }
     freeifaddrs(all);
     return found;

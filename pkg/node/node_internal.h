@@ -71,6 +71,7 @@ struct node {
     struct proxy *proxy;
     struct dns *dns;
     struct ingress *ingress;
+    struct node_vip *vip;
     struct manifests *manifests;
     struct backup *backup;
     struct updater *updater;
@@ -171,6 +172,11 @@ void node_import_images(const char *endpoint, const char *data_dir);
 /* node_proxy.c: those of struct proxy_options; arg is the node. */
 bool node_api_ready(void *arg);
 json_t *node_peer_addresses(void *arg);
+/* The members at the head of the chain; returns how many. The caller frees *out. */
+size_t node_load_members(const struct node *node, struct registry_validator **out);
+
+/* node_servers.c. vips is an array, or NULL. A failure is logged. */
+void node_note_servers(const struct node *node, const json_t *vips);
 
 /* node_tunnel.c. The first two are those of struct proxy_options; arg is the node. */
 json_t *node_far_nodes(void *arg);

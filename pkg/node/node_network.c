@@ -11,6 +11,7 @@
 #include "ledger/ledger.h"
 #include "ledger/node_key.h"
 #include "node/node_join.h"
+#include "node/node_vip.h"
 #include "object/names.h"
 #include "pki/own_cert.h"
 #include "server/server.h"
@@ -309,11 +310,8 @@ static int check_removed(struct node *node, struct err *err)
 {
     if (!node->record.removed)
         return 0;
-    const struct state_store_ops *ops = ledger_store_ops(node->ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(node->ledger));
     mem_auto struct registry_validator *members = NULL;
-    size_t count = registry_load(&members, ops, snapshot);
-    ops->snapshot_end(snapshot);
+    size_t count = node_load_members(node, &members);
     if (!registry_find(members, count, ledger_node_public(node->ledger)))
         return node_removed_err(err, node->data_dir);
     node->record.removed = count > 1;
@@ -391,7 +389,7 @@ int node_join_network(struct node *node, struct err *err)
     bool fresh = *node->record.rotation.token && node->record.rotation.left;
     rc = fresh ? join_with_new_key(node, err) : join(node, err);
     if (!rc)
-        rc = node_resolve_networks(node, err);
+        rc = node_resolve_networks(node, err) ?: node_vip_check(node, err);
     resolve_peer_addresses(node); /* the cluster may be of another family than was guessed */
     if (!rc)
         rc = open_pki(node, &node->pki, err);

@@ -31,14 +31,19 @@ static json_t *peer_address(const char *text)
     return json_pack("{ss si}", "ip", ip_print(clean, &ip), "port", (int)strtol(colon + 1, NULL, 10));
 }
 
-json_t *node_peer_addresses(void *arg)
+size_t node_load_members(const struct node *node, struct registry_validator **out)
 {
-    const struct node *node = arg;
     const struct state_store_ops *ops = ledger_store_ops(node->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(node->ledger));
-    mem_auto struct registry_validator *members = NULL;
-    size_t count = registry_load(&members, ops, snapshot);
+    size_t count = registry_load(out, ops, snapshot);
     ops->snapshot_end(snapshot);
+    return count;
+}
+
+json_t *node_peer_addresses(void *arg)
+{
+    mem_auto struct registry_validator *members = NULL;
+    size_t count = node_load_members(arg, &members);
     json_t *all = json_array();
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < members[i].address_count; k++)

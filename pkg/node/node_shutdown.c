@@ -9,6 +9,7 @@
 #include "cri/runtime.h"
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
+#include "node/node_vip.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -36,6 +37,8 @@ void node_shut_down(struct node *node)
     mem_auto char *pods = mem_printf("%s/pods", node->data_dir);
     mem_auto char *volumes = mem_printf("%s/storage", node->data_dir);
     bool runs_pods = node->kubelet != NULL;
+    node_vip_stop(node->vip, false); /* clients move on before the pods end */
+    node->vip = NULL;
     if (runs_pods && node_outcome(node) == NODE_REMOVED) { /* its routes get no updates any more */
         ingress_stop(node->ingress);
         node->ingress = NULL;

@@ -1,6 +1,8 @@
 /* See multicast.h. */
 #include "base/multicast.h"
 
+#include "base/host_ip.h"
+
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
@@ -92,7 +94,8 @@ static size_t list_links(struct multicast_link out[MULTICAST_LINKS_MAX], const c
         struct multicast_link *link = &out[count], *first = out;
         if ((i->ifa_flags & (wanted | unwanted)) != wanted ||
             !strncmp(i->ifa_name, OWN_INTERFACES, strlen(OWN_INTERFACES)) ||
-            !ip_from_socket(&link->address, i->ifa_addr) || !serves_at(bind_address, &link->address))
+            !ip_from_socket(&link->address, i->ifa_addr) || !serves_at(bind_address, &link->address) ||
+            host_ip_is_floating(i))
             continue;
         link->index = if_nametoindex(i->ifa_name);
         while (first < link && (first->index != link->index || first->address.family != link->address.family))

@@ -141,6 +141,7 @@ static int on_hello(gnutls_session_t session)
 
 void own_cert_offer(const struct pki *pki, gnutls_session_t session)
 {
+    pki_reissued_offer(pki, session);
     if (!pki->own)
         return;
     gnutls_db_set_ptr(session, pki->own); /* the session's own pointer is its server's */

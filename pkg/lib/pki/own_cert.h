@@ -26,7 +26,7 @@ bool own_cert_replaced(const struct pki *pki, const char *cert_file, const char 
 /* The time that it is good for, in seconds since 1970. False: there is none. */
 bool own_cert_lifetime(const struct pki *pki, int64_t *from_s, int64_t *until_s);
 
-/* For a server's session, before its handshake. Does nothing when there is none. */
+/* For a server's session, before its handshake. It also offers the newest certificate of serving_names.h. */
 void own_cert_offer(const struct pki *pki, struct gnutls_session_int *session);
 
 #endif

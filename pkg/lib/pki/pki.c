@@ -13,6 +13,7 @@
  */
 #include "pki/pki_internal.h"
 
+#include "base/host_ip.h"
 #include "base/mem.h"
 #include "base/rand.h"
 
@@ -30,7 +31,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define ADDRESSES_MAX 128
+#define ADDRESSES_MAX 256
+#define SERVING_ORGANIZATION "katena"
 
 struct address_list {
     const char *items[ADDRESSES_MAX + 1]; /* NULL-terminated; owned */
@@ -54,7 +56,7 @@ static void addresses_free(struct address_list *list)
         free((char *)list->items[i]);
 }
 
-/* The host's own addresses, but not those of its bridges to pods, which come and go. */
+/* The host's own addresses, but not floating ones and those of its bridges to pods, which come and go. */
 static void addresses_of_host(struct address_list *list)
 {
     char host[256] = "";
@@ -66,7 +68,8 @@ static void addresses_of_host(struct address_list *list)
     for (struct ifaddrs *i = interfaces; i; i = i->ifa_next) {
         char text[INET6_ADDRSTRLEN];
         mem_auto char *bridge = mem_printf("/sys/class/net/%s/bridge", i->ifa_name);
-        if (!i->ifa_addr || i->ifa_flags & IFF_LOOPBACK || access(bridge, F_OK) == 0)
+        if (!i->ifa_addr || i->ifa_flags & IFF_LOOPBACK || access(bridge, F_OK) == 0 ||
+            host_ip_is_floating(i))
             continue;
         if (i->ifa_addr->sa_family == AF_INET) {
             if (inet_ntop(AF_INET, &((struct sockaddr_in *)i->ifa_addr)->sin_addr, text, sizeof(text)))
@@ -240,29 +243,44 @@ static int node_cert_open(struct pki *pki, const struct node_cert *own, int64_t 
 
 static int serving_open(struct pki *pki, const struct pki_options *options, int64_t now_s, struct err *err)
 {
-    struct address_list addresses;
-    addresses_collect(&addresses, options);
     bool named = options->node_name && *options->node_name;
+    pki->serving_name = mem_strdup(named ? options->node_name : "katena");
+    pki->serving_names = mem_alloc(sizeof(*pki->serving_names));
+    addresses_collect(pki->serving_names, options);
     mem_auto char *peer_name = mem_printf("system:katena:peer:%s", named ? options->node_name : "");
     struct node_cert serving = {.cert_file = "serving.crt",
                                 .key_file = "serving.key",
                                 .purpose = PKI_SERVER,
-                                .common_name = named ? options->node_name : "katena",
-                                .organization = "katena",
-                                .addresses = addresses.items};
+                                .common_name = pki->serving_name,
+                                .organization = SERVING_ORGANIZATION,
+                                .addresses = pki->serving_names->items};
     struct node_cert peer = {.cert_file = "peer.crt",
                              .key_file = "peer.key",
                              .purpose = PKI_PEER,
                              .common_name = peer_name,
                              .organization = "system:katena:peers",
-                             .addresses = addresses.items};
+                             .addresses = pki->serving_names->items};
     mem_auto char *pem = NULL;
     int code = node_cert_open(pki, &serving, now_s, &pem, &pki->serving_key_pem, err);
     if (!code)
         code = node_cert_open(pki, &peer, now_s, NULL, NULL, err);
     if (!code)
         pki->serving_pem = mem_printf("%s%s", pem, pki->ca_pem);
-    addresses_free(&addresses);
+    return code;
+}
+
+int pki_serving_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_privkey_t key,
+                     const char *const *more, int64_t now_s, struct err *err)
+{
+    static const char *const organization = SERVING_ORGANIZATION;
+    struct address_list names = {.count = 0};
+    for (size_t i = 0; i < pki->serving_names->count; i++)
+        address_add(&names, pki->serving_names->items[i]);
+    for (; *more; more++)
+        address_add(&names, *more);
+    const struct pki_subject subject = {pki->serving_name, &organization, 1, names.items};
+    int code = pki_cert_make(pki, out, key, PKI_SERVER, &subject, now_s, PKI_CERT_LIFETIME_S, err);
+    addresses_free(&names);
     return code;
 }
 
@@ -351,6 +369,11 @@ void pki_close(struct pki *pki)
         gnutls_privkey_deinit(pki->token_key);
     explicit_bzero(pki->seal_key, sizeof(pki->seal_key));
     pki_own_free(pki->own);
+    pki_reissued_free(pki->reissued);
+    if (pki->serving_names)
+        addresses_free(pki->serving_names);
+    free(pki->serving_names);
+    free(pki->serving_name);
     free(pki->dir);
     free(pki->ca_path);
     free(pki->peer_cert_path);

@@ -56,12 +56,6 @@ int pki_write_kubeconfig(struct pki *pki, const char *path, const char *server_u
 int pki_user_kubeconfig(const char *data_dir, const char *user, const char *const *groups, size_t group_count,
                         int64_t lifetime_s, struct buf *out, struct err *err);
 
-/* Notes where other machines reach the API, as HOST:PORT; by_name may be NULL. */
-int pki_note_servers(const char *data_dir, const char *by_address, const char *by_name, struct err *err);
-/* Appends one of the kubeconfigs above as it is for them: the current context has the address, and a second,
- * with ".local" behind its name, the name. */
-int pki_remote_kubeconfig(struct buf *out, const char *data_dir, const char *kubeconfig, struct err *err);
-
 /* JSON Web Tokens of service accounts. Signs claims (JSON text) as ES256; verifies and gives the claims'
  * text back. Expiry is the caller's to check, with its own clock. */
 int pki_sign_token(struct pki *pki, const char *claims, struct buf *token, struct err *err);

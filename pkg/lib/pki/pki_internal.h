@@ -25,7 +25,10 @@ struct pki {
 
     char *serving_pem; /* the certificate, then the CA */
     char *serving_key_pem;
-    struct pki_own *own; /* of own_cert.h; NULL: none */
+    char *serving_name;                      /* its common name */
+    struct address_list *serving_names;      /* those of pki_open */
+    _Atomic(struct pki_reissued *) reissued; /* the newest of serving_names.h; NULL: none */
+    struct pki_own *own;                     /* of own_cert.h; NULL: none */
 
     char *ca_path, *peer_cert_path, *peer_key_path;
 
@@ -42,6 +45,10 @@ struct pki {
 
 /* ERR_INTERNAL with what was attempted and GnuTLS' words. */
 int pki_gnutls_error(struct err *err, const char *what, int code);
+
+/* A serving certificate for the names of pki_open, and more (NULL-terminated). */
+int pki_serving_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_privkey_t key,
+                     const char *const *more, int64_t now_s, struct err *err);
 
 /* ---- pki_file.c ---- */
 
@@ -97,6 +104,11 @@ bool pki_cert_covers(gnutls_x509_crt_t cert, const char *const *addresses);
 /* ---- own_cert.c ---- */
 
 void pki_own_free(struct pki_own *own); /* takes NULL */
+
+/* ---- serving_names.c ---- */
+
+void pki_reissued_offer(const struct pki *pki, gnutls_session_t session);
+void pki_reissued_free(struct pki_reissued *reissued); /* takes NULL */
 
 /* ---- pki_token.c ---- */
 

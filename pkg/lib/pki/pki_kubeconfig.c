@@ -2,16 +2,11 @@
  */
 #include "pki/pki_internal.h"
 
-#include "base/file.h"
 #include "base/mem.h"
-#include "codec/json.h"
-#include "codec/yaml.h"
 
 #include <libgen.h>
 #include <string.h>
 #include <time.h>
-
-#define SERVERS_FILE "servers"
 
 /* The value behind "key: " at the beginning of some line (after spaces), as a copy; NULL when there is none.
  * The files read here are those that kubeconfig_text wrote: a file of another make is replaced. */
@@ -146,48 +141,4 @@ int pki_user_kubeconfig(const char *data_dir, const char *user, const char *cons
         kubeconfig_text(out, pki, server, name, cert, key);
     pki_close(pki);
     return code;
-}
-
-/* ---- for other machines ---- */
-
-int pki_note_servers(const char *data_dir, const char *by_address, const char *by_name, struct err *err)
-{
-    buf_auto struct buf text = BUF_INIT, old = BUF_INIT;
-    mem_auto char *path = mem_printf("%s/" SERVERS_FILE, data_dir);
-    buf_printf(&text, "address: https://%s\n", by_address);
-    if (by_name)
-        buf_printf(&text, "name: https://%s\n", by_name);
-    bool same = !file_read(&old, path, err) && !strcmp(buf_str(&old), buf_str(&text));
-    return same ? 0 : file_replace(path, text.data, text.len, err);
-}
-
-/* Appends a copy of the first of a list, and returns it. */
-static json_t *add_local_twin(json_t *list)
-{
-    json_t *twin = json_deep_copy(json_array_get(list, 0));
-    json_object_set_new(twin, "name", json_sprintf("%s.local", json_str_or_empty(twin, "name")));
-    json_array_append_new(list, twin);
-    return twin;
-}
-
-int pki_remote_kubeconfig(struct buf *out, const char *data_dir, const char *kubeconfig, struct err *err)
-{
-    buf_auto struct buf servers = BUF_INIT;
-    int code = pki_file_read(data_dir, SERVERS_FILE, &servers, err);
-    if (code)
-        return code;
-    mem_auto char *address = line_value(buf_str(&servers), "address"),
-                  *name = line_value(buf_str(&servers), "name");
-    json_auto_t *config = yaml_parse(kubeconfig, strlen(kubeconfig), err);
-    json_t *clusters = json_object_get(config, "clusters"), *contexts = json_object_get(config, "contexts");
-    if (!address || !json_array_size(clusters) || !json_array_size(contexts))
-        return err_set(err, ERR_CORRUPT, "%s names no server: restart the node", data_dir);
-    json_set_str(json_object_get(json_array_get(clusters, 0), "cluster"), "server", address);
-    if (name) {
-        json_t *cluster = add_local_twin(clusters), *context = add_local_twin(contexts);
-        json_set_str(json_object_get(cluster, "cluster"), "server", name);
-        json_set_str(json_object_get(context, "context"), "cluster", json_str_or_empty(cluster, "name"));
-    }
-    yaml_dump(out, config);
-    return 0;
 }

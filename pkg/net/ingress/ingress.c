@@ -1,7 +1,7 @@
 /*
  * See ingress.h. Each node records on its Node the ports on which it serves Ingresses. Their status follows
- * from the Nodes alone, so it is the same whoever writes it: the first of those nodes does, or all nodes
- * while none serves Ingresses. That node also writes the record of claims.
+ * from the Nodes and the virtual IPs, so it is the same whoever writes it: the first of those nodes does, or
+ * all nodes while none serves Ingresses. That node also writes the record of claims.
  */
 #include "ingress/ingress.h"
 
@@ -28,6 +28,8 @@ struct ingress {
     struct client *client;
     char *dir, *node;
     bool disabled, exclusive_hosts;
+    pthread_mutex_t lock;
+    json_t *virtual_ips;  /* under lock */
     struct worker worker; /* all below is its thread's */
     struct ingress_mirror *mirror;
     struct event_recorder *events; /* made when there is something to tell */
@@ -287,6 +289,10 @@ static int64_t run_pass(void *arg)
     }
     if (!ingress_mirror_read(in->mirror, true, &p.world))
         return WORKER_NEVER;
+    pthread_mutex_lock(&in->lock);
+    json_auto_t *virtual_ips = json_deep_copy(in->virtual_ips);
+    pthread_mutex_unlock(&in->lock);
+    p.world.virtual_ips = virtual_ips;
     p.world.exclusive_hosts = in->exclusive_hosts;
     ingress_plan_make(&p.plan, &p.world);
     ingress_mirror_narrow(in->mirror, p.plan.used);
@@ -309,10 +315,23 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->node = mem_strdup(options->node_name);
     in->disabled = options->disabled;
     in->exclusive_hosts = options->exclusive_hosts;
+    in->virtual_ips = json_deep_copy(options->virtual_ips);
+    pthread_mutex_init(&in->lock, NULL);
     worker_init(&in->worker, run_pass, in);
     in->mirror = ingress_mirror_new(in->client, in->node, &in->worker);
     worker_start(&in->worker, "ingress");
     return in;
+}
+
+void ingress_set_virtual_ips(struct ingress *ingress, const json_t *addresses)
+{
+    pthread_mutex_lock(&ingress->lock);
+    if (!json_equal(ingress->virtual_ips, addresses)) {
+        json_decref(ingress->virtual_ips);
+        ingress->virtual_ips = json_deep_copy(addresses);
+        worker_wake(&ingress->worker);
+    }
+    pthread_mutex_unlock(&ingress->lock);
 }
 
 void ingress_stop(struct ingress *ingress)
@@ -327,6 +346,8 @@ void ingress_stop(struct ingress *ingress)
         event_recorder_free(ingress->events);
     json_decref(ingress->carried);
     json_decref(ingress->told);
+    json_decref(ingress->virtual_ips);
+    pthread_mutex_destroy(&ingress->lock);
     free(ingress->dir);
     free(ingress->node);
     free(ingress);

@@ -18,11 +18,14 @@ struct ingress_options {
     struct client *client; /* borrowed until the stop */
     const char *data_dir;
     const char *node_name;
-    bool disabled;        /* it only takes back what an earlier start has left */
-    bool exclusive_hosts; /* see plan.h */
+    bool disabled;             /* it only takes back what an earlier start has left */
+    bool exclusive_hosts;      /* see plan.h */
+    const json_t *virtual_ips; /* as for ingress_set_virtual_ips */
 };
 
 struct ingress *ingress_start(const struct ingress_options *options);
+/* The array of the cluster's virtual IPs, for the status of Ingresses. It is copied. Any thread. */
+void ingress_set_virtual_ips(struct ingress *ingress, const json_t *addresses);
 void ingress_stop(struct ingress *ingress); /* haproxy goes on; NULL is fine */
 
 /* Ends the haproxy of a stopped node, and removes its files. */

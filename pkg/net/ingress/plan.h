@@ -42,7 +42,8 @@ struct ingress_world {
     /* {"pem": …, "names": […]} or {"fault": …} of a Secret that is there, borrowed. */
     const json_t *(*certificate)(void *arg, const json_t *secret);
     void *arg;
-    bool exclusive_hosts; /* a host belongs to the namespace that named it first */
+    const json_t *virtual_ips; /* an array; may be NULL */
+    bool exclusive_hosts;      /* a host belongs to the namespace that named it first */
 };
 
 /*
@@ -79,8 +80,8 @@ void ingress_plan_fault(struct ingress_plan *plan, const char *ingress, const ch
 
 /* ---- plan_nodes.c ---- */
 
-/* status.loadBalancer.ingress of what is carried, the caller's. *first is the name of the first node in it,
- * or NULL. */
+/* status.loadBalancer.ingress of what is carried, the caller's: the virtual IPs, unless there are none or a
+ * node has an ExternalIP. *first is the name of the first node that serves, or NULL. */
 json_t *ingress_addresses(const struct ingress_world *world, const char **first);
 
 /* Whether a pod has a TCP port of its host. */

@@ -30,6 +30,7 @@ static void add_addresses(json_t *out, const json_t *node)
 json_t *ingress_addresses(const struct ingress_world *world, const char **first)
 {
     json_t *addresses = json_array();
+    bool external = false;
     size_t count;
     mem_auto const char **names = json_sorted_keys(world->objects[INGRESS_NODES], &count);
     *first = NULL;
@@ -40,7 +41,13 @@ json_t *ingress_addresses(const struct ingress_world *world, const char **first)
             continue;
         *first = *first ?: names[i];
         add_addresses(addresses, node);
+        external |= has(json_at(node, "status", "addresses"), "type", "ExternalIP");
     }
+    if (!*first || external || !json_array_size(world->virtual_ips))
+        return addresses;
+    json_array_clear(addresses);
+    for (size_t i = 0; i < json_array_size(world->virtual_ips); i++)
+        json_array_append_new(addresses, json_pack("{sO}", "ip", json_array_get(world->virtual_ips, i)));
     return addresses;
 }
 

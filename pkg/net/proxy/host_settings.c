@@ -2,6 +2,7 @@
 #include "proxy/host_settings.h"
 
 #include "base/log.h"
+#include "base/host_ip.h"
 #include "base/mem.h"
 #include "base/subprocess.h"
 
@@ -62,7 +63,7 @@ json_t *host_addresses(void)
     if (getifaddrs(&all))
         return addresses;
     for (const struct ifaddrs *i = all; i; i = i->ifa_next)
-        if (ip_from_socket(&ip, i->ifa_addr))
+        if (ip_from_socket(&ip, i->ifa_addr) && !host_ip_is_floating(i))
             json_array_append_new(addresses, json_string(ip_print(text, &ip)));
     freeifaddrs(all);
     return addresses;

@@ -13,7 +13,7 @@ struct ifaddrs;
 
 /* The name of the interface among all that has an address; NULL: none has. */
 const char *host_interface(const struct ifaddrs *all, const struct ip *address);
-/* The addresses of all interfaces, as a new array. */
+/* The addresses of all interfaces, without floating ones, as a new array. */
 json_t *host_addresses(void);
 /* Replaces an address that is not this host's, such as its router's, by one that is. False: there is none. */
 bool host_find_address(struct ip *address);

@@ -31,9 +31,9 @@ void proxy_model_init(struct proxy_model *m)
 
 void proxy_model_free(struct proxy_model *m)
 {
-    json_t *all[] = {m->guests,   m->host_endpoints, m->services,   m->slices, m->slice_services, m->nodes,
-                     m->far,      m->policies,       m->namespaces, m->pods,   m->stale_services, m->refused,
-                     m->conflicts};
+    json_t *all[] = {m->guests,    m->host_endpoints, m->services,   m->slices, m->slice_services, m->nodes,
+                     m->far,       m->policies,       m->namespaces, m->pods,   m->stale_services, m->refused,
+                     m->conflicts, m->virtual_ips};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);
 }

@@ -43,6 +43,7 @@ struct proxy_model {
      * hosts' networks and those that have ended. told: the addresses are from the kubelet itself. */
     json_t *pods;
 
+    json_t *virtual_ips;    /* [addresses] of the cluster; may be NULL */
     json_t *guests;         /* address to the node that has it (migrated_ips.h); may be NULL */
     bool lends;             /* some node does, or did: it has "lent" then */
     json_t *host_endpoints; /* PAIR of {"tcp . 80": port}, at this node's address; may be NULL */

@@ -147,6 +147,17 @@ void proxy_check_routes(struct proxy *p)
     pthread_mutex_unlock(&p->lock);
 }
 
+void proxy_set_virtual_ips(struct proxy *p, const json_t *addresses)
+{
+    pthread_mutex_lock(&p->lock);
+    if (!json_equal(p->model.virtual_ips, addresses)) {
+        json_decref(p->model.virtual_ips);
+        p->model.virtual_ips = json_deep_copy(addresses);
+        changed(p, COALESCE_US);
+    }
+    pthread_mutex_unlock(&p->lock);
+}
+
 void proxy_receive_packet(struct proxy *p, const char *node, const void *bytes, size_t len)
 {
     kernel_receive_packet(p->kernel, node, bytes, len);
@@ -325,6 +336,7 @@ int proxy_start(struct proxy **out, const struct proxy_options *options, struct 
                         .check_us = NEVER,
                         .sweep_us = NEVER};
     proxy_model_init(&p->model);
+    p->model.virtual_ips = json_deep_copy(options->virtual_ips);
     init_lock(p);
     int rc = kernel_open(&p->kernel, &p->options, err);
     if (!rc)

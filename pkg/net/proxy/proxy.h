@@ -32,9 +32,10 @@ struct proxy_options {
     int api_port;             /* of this node's API, which pods reach whatever the firewall says; 0: none */
     const char *api_address;  /* of its endpoint in the Service `kubernetes`; NULL: the Node's InternalIP */
     int peer_port;
-    const char *dns_address; /* of the cluster's DNS, if this node answers it (dns/dns.h) */
-    int dns_port;            /* where */
-    bool policies;           /* NetworkPolicies are enforced */
+    const json_t *virtual_ips; /* as for proxy_set_virtual_ips; needed only for the start */
+    const char *dns_address;   /* of the cluster's DNS, if this node answers it (dns/dns.h) */
+    int dns_port;              /* where */
+    bool policies;             /* NetworkPolicies are enforced */
     /* All four are called on the proxy's thread, and may be NULL. */
     void (*rules_lost)(void *arg);                   /* rules were removed: for whoever else has made some */
     bool (*sends_back)(void *arg, const char *node); /* routes_able_fn of routes.h */
@@ -54,8 +55,10 @@ int proxy_start(struct proxy **out, const struct proxy_options *options, struct 
  * never run without. ERR_TIMEOUT: that is not so after some seconds. Any thread. */
 int proxy_guard_pod(struct proxy *proxy, const json_t *pod, const char *addresses, struct err *err);
 
-/* The host's network, or what far_nodes gives, may have changed. Any thread, as the next. */
+/* The host's network, or what far_nodes gives, may have changed. Any thread, as the next two. */
 void proxy_check_routes(struct proxy *proxy);
+/* The array of the cluster's virtual IPs, at which no Service may take katena's ports. It is copied. */
+void proxy_set_virtual_ips(struct proxy *proxy, const json_t *addresses);
 /* What another node's send_packet was given. */
 void proxy_receive_packet(struct proxy *proxy, const char *node, const void *bytes, size_t len);
 

@@ -115,6 +115,16 @@ static void claim_for_host(const struct claims *c, const char *address, json_t *
     claim_ports(of_ingress, address, json_at(c->model->nodes, o->node_name, "ingressPorts"));
 }
 
+/* Any node may come to hold it. */
+static void claim_for_virtual_ip(const struct claims *c, const char *address)
+{
+    const char *name;
+    json_t *node;
+    claim_for_host(c, address, c->own);
+    json_object_foreach(c->model->nodes, name, node)
+        claim_ports(c->own, address, json_at(node, "ingressPorts"));
+}
+
 /* Nodes that run no pods have no Node: they are known as peers, and as endpoints of the API. */
 static void claim_for_members(const struct claims *c)
 {
@@ -167,6 +177,7 @@ static void gather(struct claims *c)
     json_array_foreach(c->host->addresses, i, item) claim_for_host(c, json_or_empty_(item), c->shared);
     json_array_foreach(json_at(c->model->nodes, c->host->options->node_name, "addresses"), i, item)
         claim_for_host(c, json_or_empty_(item), c->own);
+    json_array_foreach(c->model->virtual_ips, i, item) claim_for_virtual_ip(c, json_or_empty_(item));
     claim_for_members(c);
     json_object_foreach(c->model->services, name, item) claim_for_service(c, name, item);
 }

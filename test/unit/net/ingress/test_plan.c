@@ -240,6 +240,11 @@ static void test_addresses_and_ports_of_nodes(void **state)
     json_auto_t *addresses = ingress_addresses(&world, &first);
     assert_json(addresses, "[{'ip':'192.0.2.3'},{'ip':'fd00::4'}]");
     assert_string_equal(first, "c");
+    json_auto_t *vips = jq("['192.0.2.100']");
+    world.virtual_ips = vips;
+    json_auto_t *floating = ingress_addresses(&world, &first);
+    world.virtual_ips = NULL;
+    assert_json(floating, "[{'ip':'192.0.2.100'}]");
     put(INGRESS_SERVICES, jq("{'metadata':{'namespace':'n','name':'lb'},'spec':{'ports':[{'port':80}]},"
                              "'status':{'loadBalancer':{'ingress':[{'ip':'192.0.2.2'}]}}}"));
     put(INGRESS_PODS,

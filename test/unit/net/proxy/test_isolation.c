@@ -146,6 +146,17 @@ static void ports_of_this_node(void)
     close(dns);
 }
 
+/* Another host has it, here the client. */
+static void ports_at_the_virtual_ip(void)
+{
+    int own = host_socket(CLIENT, SOCK_STREAM, NULL, 6443);
+    hosts.models[NODE_A].virtual_ips = jq("['%s']", host_ip(CLIENT));
+    put_external(host_ip(CLIENT), 6443);
+    assert_arrives(NODE_A, host_ip(CLIENT), 6443, own);
+    await_event("PortTaken", "(api)");
+    close(own);
+}
+
 static json_t *peer_without_node(void *arg)
 {
     (void)arg;
@@ -374,10 +385,16 @@ static void run(void **state)
     }
 
 static const struct CMUnitTest tests[] = {
-    CASE(ports_of_other_nodes),          CASE(ports_of_this_node),
-    CASE(ports_of_members_without_pods), CASE(loopback),
-    CASE(addresses_of_other_tenants),    CASE(other_spellings),
-    CASE(wide_services_fail_alone),      CASE(segments_fit_the_uplink),
-    cmocka_unit_test(test_quota),        cmocka_unit_test(test_conntrack_timeouts),
+    CASE(ports_of_other_nodes),
+    CASE(ports_of_this_node),
+    CASE(ports_of_members_without_pods),
+    CASE(loopback),
+    CASE(ports_at_the_virtual_ip),
+    CASE(addresses_of_other_tenants),
+    CASE(other_spellings),
+    CASE(wide_services_fail_alone),
+    CASE(segments_fit_the_uplink),
+    cmocka_unit_test(test_quota),
+    cmocka_unit_test(test_conntrack_timeouts),
 };
 UNIT_MAIN(tests)

@@ -1,0 +1,73 @@
+/* Records where other machines reach the API, for `katena kubeconfig --remote`; see node_internal.h. */
+#include "node/node_internal.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "codec/json.h"
+
+#include "helpers/network.h"
+#include "http/proxy/node_link.h"
+#include "object/registry.h"
+#include "pki/remote_kubeconfig.h"
+#include "request/handle.h"
+#include "validator/registry.h"
+
+#include <string.h>
+
+static char *url_of(const char *host, int port)
+{
+    mem_auto char *address = ip_with_port(host, port);
+    return mem_printf("https://%s", address);
+}
+
+/* A node behind NAT is reached at its ExternalIP or its peer address, if at all. One that runs no pods has no
+ * Node, and is taken to have this node's port. */
+static json_t *member_url(const struct node *node, const struct registry_validator *member)
+{
+    buf_auto struct buf text = BUF_INIT;
+    char api[NODE_LINK_ADDRESS_MAX];
+    struct err err;
+    const char *peer = member->addresses[0], *colon = member->address_count ? strrchr(peer, ':') : NULL;
+    bool has_node =
+        !node_link_address(api, node->api, member->name, &err) &&
+        !api_read_object(node->api, registry_by_resource("", "v1", "nodes"), "", member->name, &text, &err);
+    int port = has_node ? (int)strtol(strrchr(api, ':') + 1, NULL, 10) : node->options.port;
+    json_auto_t *object = has_node ? json_parse(text.data, text.len, &err) : NULL;
+    const char *external = network_node_ip(object, "ExternalIP", ip_family_of(node->address));
+    mem_auto char *url = external ? url_of(external, port) : NULL;
+    if (url)
+        return json_string(url);
+    return colon ? json_sprintf("https://%.*s:%d", (int)(colon - peer), peer, port) : NULL;
+}
+
+static json_t *member_urls(const struct node *node)
+{
+    mem_auto struct registry_validator *members = NULL;
+    size_t count = node_load_members(node, &members);
+    json_t *urls = json_object();
+    for (size_t i = 0; count > 1 && i < count; i++)
+        json_object_set_new(urls, members[i].name, member_url(node, &members[i]));
+    return urls;
+}
+
+/* The one in the node's primary family, if there is a choice. */
+static const char *choose_vip(const struct node *node, const json_t *vips)
+{
+    for (size_t i = 0; i < json_array_size(vips); i++)
+        if (ip_family_of(json_or_empty_(json_array_get(vips, i))) == ip_family_of(node->address))
+            return json_string_value(json_array_get(vips, i));
+    return json_string_value(json_array_get(vips, 0));
+}
+
+void node_note_servers(const struct node *node, const json_t *vips)
+{
+    int port = node->options.port;
+    const char *vip = choose_vip(node, vips);
+    mem_auto char *address = url_of(node->address, port), *floating = vip ? url_of(vip, port) : NULL;
+    mem_auto char *name = *node->local_name ? url_of(node->local_name, port) : NULL;
+    json_auto_t *nodes = node->api ? member_urls(node) : NULL;
+    const struct remote_servers servers = {.address = address, .name = name, .vip = floating, .nodes = nodes};
+    struct err err;
+    if (remote_servers_save(node->data_dir, &servers, &err))
+        log_warn("node", "%s", err.message);
+}

@@ -1,0 +1,337 @@
+/*
+ * The node's part in the addresses and names of the whole cluster (helpers/cluster_addresses.h): publishes
+ * its own options, and passes the cluster's on to the serving certificate, the elections, the service proxy
+ * and the ingress. Changes are applied on the thread of node_await, so a node that uses none starts no
+ * thread.
+ */
+#include "node/node_vip.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "cluster/witness_probe.h"
+#include "codec/json.h"
+#include "context/node_events.h"
+#include "context/partition_state.h"
+#include "helpers/cluster_addresses.h"
+#include "helpers/network.h"
+#include "ingress/ingress.h"
+#include "node/node_internal.h"
+#include "pki/serving_names.h"
+#include "proxy/proxy.h"
+#include "request/local.h"
+#include "validator/registry.h"
+#include "vip/vip.h"
+
+#include <sodium.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+struct node_vip {
+    struct node *node;
+    char *entry; /* this node's in the ConfigMap; NULL: none */
+    bool reloaded, serves;
+    json_t *vips;
+    struct vip_fitness fitness; /* what does not change */
+    int changed_fd;
+    struct client_watch *configmap_watch, *nodes_watch;
+    _Atomic(struct vip *) vip; /* from the first address on */
+    json_t *warned;            /* the messages, as members */
+};
+
+/* Takes the message over. */
+static void warn_once(struct node_vip *v, json_t *message)
+{
+    if (!json_object_get(v->warned, json_or_empty_(message)))
+        log_warn("vip", "%s", json_or_empty_(message));
+    json_object_set_new(v->warned, json_or_empty_(message), message);
+}
+
+/* ---- this node's options ---- */
+
+/* "::" is both families. */
+static bool listens_at(const char *bind_address, enum ip_family family)
+{
+    return ip_is_any(bind_address) && (family == IP_V4 || ip_family_of(bind_address) == IP_V6);
+}
+
+int node_vip_check(const struct node *node, struct err *err)
+{
+    struct ip_pair vips, own, networks[2];
+    char text[IP_TEXT_MAX];
+    ip_pair_parse(&vips, node->options.vips);
+    ip_pair_parse(&own, node->ips);
+    ip_pair_parse_networks(&networks[0], node->cluster_cidr);
+    ip_pair_parse_networks(&networks[1], node->service_cidr);
+    for (const struct ip *vip = vips.items; vip < vips.items + vips.count; vip++) {
+        const struct ip *taken[] = {ip_pair_find(&own, vip->family), ip_pair_find(&networks[0], vip->family),
+                                    ip_pair_find(&networks[1], vip->family)};
+        for (size_t i = 0; i < sizeof(taken) / sizeof(*taken); i++)
+            if (taken[i] && ip_within(vip, taken[i]))
+                return err_set(
+                    err, ERR_INVALID, "--vip %s is %s: choose an unused address of the nodes' subnet",
+                    ip_print(text, vip), i ? "in the network of pods or Services" : "this node's own");
+        if (!listens_at(node->options.bind_address, vip->family))
+            return err_set(err, ERR_INVALID,
+                           "--vip %s needs the API to listen at all %s addresses: use --bind-address %s",
+                           ip_print(text, vip), ip_family_name(vip->family),
+                           vip->family == IP_V6 ? "::" : "0.0.0.0");
+    }
+    return 0;
+}
+
+static char *entry_of(const struct node_options *o)
+{
+    json_auto_t *vips = network_split(o->vips);
+    struct buf text = BUF_INIT;
+    for (size_t i = 0; i < json_array_size(vips); i++)
+        buf_printf(&text, CLUSTER_ADDRESSES_VIP ": %s\n", json_or_empty_(json_array_get(vips, i)));
+    for (const char *const *name = o->tls_san; name && *name; name++)
+        buf_printf(&text, CLUSTER_ADDRESSES_TLS_SAN ": %s\n", *name);
+    return text.len ? buf_steal(&text) : NULL;
+}
+
+static int request(struct client *client, enum client_verb verb, const json_t *body, json_t **out,
+                   struct err *err)
+{
+    const struct client_request request = {.verb = verb,
+                                           .resource = kube_configmaps,
+                                           .namespace = CLUSTER_ADDRESSES_NAMESPACE,
+                                           .name = verb == CLIENT_CREATE ? NULL : CLUSTER_ADDRESSES_NAME,
+                                           .body = body,
+                                           .patch = CLIENT_PATCH_MERGE,
+                                           .in_switch = CLIENT_FAIL};
+    return client_do(client, &request, out, err);
+}
+
+/* Puts this node's entry into *configmap, which may be NULL, even if the cluster does not accept the write.
+ */
+static int publish(const struct node_vip *v, json_t **configmap, struct err *err)
+{
+    static const char *const groups[] = {"system:masters", "system:authenticated"};
+    const char *name = v->node->name;
+    if (!strcmp(json_str_or_empty(*configmap, "data", name), v->entry ?: ""))
+        return 0;
+    json_auto_t *body = json_pack("{ss ss s{ss} s{ss?}}", "apiVersion", "v1", "kind", "ConfigMap", "metadata",
+                                  "name", CLUSTER_ADDRESSES_NAME, "data", name, v->entry);
+    struct client *client = api_local_client(v->node->api, "system:katena", groups, 2);
+    int rc = request(client, *configmap ? CLIENT_PATCH : CLIENT_CREATE, body, NULL, err);
+    api_local_client_free(client);
+    json_auto_t *before = *configmap;
+    *configmap = json_deep_copy(before) ?: json_object();
+    json_set_str(json_object_ensure(*configmap, "data"), name, v->entry ?: "");
+    return rc;
+}
+
+/* ---- the elections ---- */
+
+static struct vip_fitness fitness_of(void *arg)
+{
+    const struct node_vip *v = arg;
+    struct vip_fitness fitness = v->fitness;
+    struct partition_view view;
+    api_partition_view(v->node->api, NULL, &view);
+    fitness.majority = view.majority;
+    fitness.api_ready = node_api_ready(v->node);
+    return fitness;
+}
+
+static bool is_reachable(void *arg, const char *name)
+{
+    const struct node_vip *v = arg;
+    struct partition_state state = api_partition_state(v->node->api);
+    bool reachable = false;
+    for (size_t i = 0; i < state.count; i++)
+        reachable |= state.members[i].reachable && !strcmp(state.members[i].name, name);
+    free(state.members);
+    return reachable;
+}
+
+/* A cluster that was restored from another one's backup has its keys, but not its chain. */
+static void derive_key(uint8_t out[VIP_KEY_SIZE], const struct node *node)
+{
+    static const char purpose[] = "katena floating addresses";
+    crypto_generichash_state hash;
+    crypto_generichash_init(&hash, pki_seal_key(node->pki), PKI_SEAL_KEY_SIZE, VIP_KEY_SIZE);
+    crypto_generichash_update(&hash, (const uint8_t *)purpose, sizeof(purpose));
+    crypto_generichash_update(&hash, ledger_chain_id(node->ledger), TX_ID_SIZE);
+    crypto_generichash_final(&hash, out, VIP_KEY_SIZE);
+}
+
+static void start_elections(struct node_vip *v)
+{
+    mem_auto struct registry_validator *members = NULL;
+    struct vip *vip = NULL;
+    struct err err;
+    struct vip_options options = {.node_name = v->node->name,
+                                  .reloaded = v->reloaded,
+                                  .alone = node_load_members(v->node, &members) < 2,
+                                  .fitness = fitness_of,
+                                  .reachable = is_reachable,
+                                  .arg = v};
+    derive_key(options.key, v->node);
+    if (vip_start(&vip, &options, &err))
+        warn_once(v, json_sprintf("this node cannot hold floating addresses: %s", err.message));
+    v->vip = vip;
+}
+
+/* The addresses that must not float, as members: those of the nodes, and of this node's gateway. */
+static json_t *reserved_addresses(struct node *node)
+{
+    json_auto_t *peers = node_peer_addresses(node);
+    json_t *reserved = json_object();
+    struct ip subnet, gateway;
+    char text[IP_TEXT_MAX];
+    for (size_t i = 0; i < json_array_size(peers); i++)
+        json_set_str(reserved, json_str_or_empty(json_array_get(peers, i), "ip"), "a node");
+    if (witness_find_gateway(node->address, &subnet, &gateway))
+        json_set_str(reserved, ip_print(text, &gateway), "the gateway");
+    return reserved;
+}
+
+static json_t *usable_vips(struct node_vip *v, const json_t *configmap)
+{
+    json_auto_t *all = cluster_addresses_vips(configmap);
+    json_auto_t *reserved = json_array_size(all) ? reserved_addresses(v->node) : NULL;
+    json_t *usable = json_array();
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *vip = json_or_empty_(json_array_get(all, i)), *owner = json_str(reserved, vip);
+        if (owner)
+            warn_once(v, json_sprintf("the virtual IP %s is not used: it is the address of %s", vip, owner));
+        else
+            json_array_append_new(usable, json_string(vip));
+        if (!v->fitness.listens[ip_family_of(vip)])
+            warn_once(v, json_sprintf("this node cannot hold %s: its API does not listen there, because of "
+                                      "--bind-address",
+                                      vip));
+    }
+    return usable;
+}
+
+/* ---- following the cluster ---- */
+
+static void extend_certificate(struct node_vip *v, const json_t *configmap)
+{
+    json_auto_t *all = cluster_addresses_values(configmap, CLUSTER_ADDRESSES_TLS_SAN, CLUSTER_NAMES_MAX + 1);
+    const char *names[CLUSTER_NAMES_MAX + CLUSTER_VIPS_MAX + 1] = {NULL};
+    struct err err;
+    if (!json_array_remove(all, CLUSTER_NAMES_MAX))
+        warn_once(v, json_sprintf("the nodes have more than %d names in tls-san: the others are only in the "
+                                  "certificates of the nodes that name them",
+                                  CLUSTER_NAMES_MAX));
+    json_array_extend(all, v->vips);
+    for (size_t i = 0; i < json_array_size(all); i++)
+        names[i] = json_string_value(json_array_get(all, i));
+    if (serving_names_add(v->node->pki, names, &err))
+        warn_once(v, json_sprintf("cannot add the cluster's names to the certificate: %s", err.message));
+}
+
+static void follow_elections(struct node_vip *v)
+{
+    if (v->serves && !v->vip && json_array_size(v->vips))
+        start_elections(v);
+    if (v->vip)
+        vip_set_addresses(v->vip, json_deep_copy(v->vips));
+}
+
+static void apply(struct node_vip *v, const json_t *configmap)
+{
+    struct node *node = v->node;
+    json_decref(v->vips);
+    v->vips = usable_vips(v, configmap);
+    extend_certificate(v, configmap);
+    node_note_servers(node, v->vips);
+    if (node->proxy)
+        proxy_set_virtual_ips(node->proxy, v->vips);
+    if (node->ingress)
+        ingress_set_virtual_ips(node->ingress, v->vips);
+    follow_elections(v);
+}
+
+bool node_vip_follow(struct node_vip *v)
+{
+    json_auto_t *configmap = NULL;
+    eventfd_t changes;
+    struct err err;
+    eventfd_read(v->changed_fd, &changes);
+    int rc = request(v->node->controller_client, CLIENT_GET, NULL, &configmap, &err);
+    if (rc && rc != ERR_NOT_FOUND)
+        return false;
+    rc = publish(v, &configmap, &err);
+    if (rc && rc != ERR_EXISTS && rc != ERR_UNAVAILABLE)
+        warn_once(v, json_sprintf("cannot publish this node's addresses and names: %s", err.message));
+    apply(v, configmap);
+    return !rc;
+}
+
+static void on_object(void *arg, enum client_event event, const json_t *object)
+{
+    const struct node_vip *v = arg;
+    (void)event;
+    (void)object;
+    eventfd_write(v->changed_fd, 1);
+}
+
+static void on_ledger_event(void *arg, enum ledger_event event)
+{
+    const struct node_vip *v = arg;
+    if (event != LEDGER_EVENT_MEMBERS)
+        return;
+    if (v->vip)
+        vip_check_holders(v->vip);
+    eventfd_write(v->changed_fd, 1);
+}
+
+struct node_vip *node_vip_start(struct node *node, bool reloaded)
+{
+    const struct node_options *o = &node->options;
+    struct node_vip *v = mem_zalloc(sizeof(*v));
+    v->node = node;
+    v->entry = entry_of(o);
+    v->reloaded = reloaded;
+    v->fitness = (struct vip_fitness){
+        .listens = {listens_at(o->bind_address, IP_V4), listens_at(o->bind_address, IP_V6)},
+        .serves_ingress = !o->control_plane_only && !(o->disabled & NODE_INGRESS)};
+    v->changed_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    v->warned = json_object();
+    api_events_add(node->api, on_ledger_event, v);
+    v->nodes_watch = client_watch_start_metadata(node->controller_client, &kube_nodes, on_object, v);
+    v->configmap_watch =
+        client_watch_start(node->controller_client, &kube_configmaps, CLUSTER_ADDRESSES_NAMESPACE,
+                           "metadata.name=" CLUSTER_ADDRESSES_NAME, on_object, v);
+    if (!node_vip_follow(v))
+        eventfd_write(v->changed_fd, 1);
+    return v;
+}
+
+const json_t *node_vip_addresses(const struct node_vip *v)
+{
+    return v->vips;
+}
+
+void node_vip_serve(struct node_vip *v)
+{
+    v->serves = true;
+    follow_elections(v);
+}
+
+int node_vip_fd(const struct node_vip *v)
+{
+    return v->changed_fd;
+}
+
+void node_vip_stop(struct node_vip *v, bool reloads)
+{
+    if (!v)
+        return;
+    api_events_remove(v->node->api, on_ledger_event, v);
+    client_watch_stop(v->nodes_watch);
+    client_watch_stop(v->configmap_watch);
+    vip_stop(v->vip, reloads);
+    close(v->changed_fd);
+    json_decref(v->vips);
+    json_decref(v->warned);
+    free(v->entry);
+    free(v);
+}

@@ -1,0 +1,29 @@
+/* The virtual IPs and the certificate names of the cluster, on one node. Only the node's main thread. */
+#ifndef KATENA_NODE_NODE_VIP_H
+#define KATENA_NODE_NODE_VIP_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct node;
+struct node_vip;
+
+/* Whether the node's own option fits its networks, once they are known. */
+int node_vip_check(const struct node *node, struct err *err);
+
+/* After the control loops, whose client it uses. reloaded: the node before it has ended with `reloads`. */
+struct node_vip *node_vip_start(struct node *node, bool reloaded);
+/* The array of the cluster's virtual IPs, borrowed until the next call of this header. May be NULL. */
+const json_t *node_vip_addresses(const struct node_vip *v);
+/* When all else runs: the node takes part in the elections. */
+void node_vip_serve(struct node_vip *v);
+/* Before the API stops; see vip_stop. NULL is fine. */
+void node_vip_stop(struct node_vip *v, bool reloads);
+
+/* node_vip_follow is due when the descriptor is readable. False: it has to be called again soon. */
+int node_vip_fd(const struct node_vip *v);
+bool node_vip_follow(struct node_vip *v);
+
+#endif
