@@ -19,6 +19,9 @@ static const struct help_entry options[] = {
     {"--vip ADDRESS[,ADDRESS]",
      "Virtual IP of the cluster: an unused address of the nodes' subnet, or one of each IP family. One live "
      "node holds it, and serves the API and Ingresses there."},
+    {"--load-balancer-pool [NAME=]RANGE",
+     "Unused addresses of the nodes' subnet, as FIRST-LAST or a CIDR, from which each Service of type "
+     "LoadBalancer gets one. Can be repeated."},
     {"--node-name NAME", "Name of the node (default: the host name)."},
     {"--tls-san NAME[,NAME...]",
      "Additional host names and IP addresses for the serving certificates of all nodes."},

@@ -11,6 +11,7 @@
 #include "base/timefmt.h"
 #include "base/trim.h"
 #include "cluster/witness_probe.h"
+#include "helpers/address_pool.h"
 #include "helpers/cluster_addresses.h"
 #include "helpers/partition/partition_rule.h"
 #include "kubelet/eviction/pressure_plan.h"
@@ -88,6 +89,18 @@ static int parse_vip(const struct option_value *value, struct err *err)
             return err_set(err, ERR_INVALID, "takes a unicast address of the nodes' subnet, not \"%s\"",
                            value->text);
     return 0;
+}
+
+static int parse_pool(const struct option_value *value, struct err *err)
+{
+    struct address_range range;
+    if (!address_range_parse(&range, value->text))
+        return err_set(
+            err, ERR_INVALID,
+            "takes unicast addresses as FIRST-LAST or as a CIDR, optionally after NAME=, not \"%s\"",
+            value->text);
+    value->node->pools = value->arguments->pools;
+    return append(value->arguments->pools, POOLS_MAX, value->text, err);
 }
 
 static int parse_peer_address(const struct option_value *value, struct err *err)
@@ -261,6 +274,7 @@ const struct server_option server_options[] = {
     {"node-ip", TEXT(node.node_ips), .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
     {"node-external-ip", TEXT(node.external_ips), .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
     {"vip", parse_vip, .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
+    {ADDRESS_POOL_OPTION, parse_pool, .shape = SHAPE_REPEATED, PUBLIC},
     {"cluster-cidr", TEXT(node.cluster_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_pod_networks, LASTING},
     {"service-cidr", TEXT(node.service_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_service_networks, LASTING},
     {"cluster-dns", parse_cluster_dns, .shape = SHAPE_ADDING, PUBLIC},

@@ -11,6 +11,7 @@
 #include <stddef.h>
 
 #define TLS_SAN_MAX 32
+#define POOLS_MAX 16
 #define PEER_ADDRESSES_MAX 8
 #define TOKEN_TEXT_MAX 256
 
@@ -21,6 +22,7 @@ struct server_arguments {
     json_t *settings; /* owns the texts of all that follows */
     struct node_options node;
     const char *tls_san[TLS_SAN_MAX + 1];
+    const char *pools[POOLS_MAX + 1];
     const char *peer_addresses[PEER_ADDRESSES_MAX + 1];
     const char *replaced;
     const char *kubeconfig_copy;

@@ -48,9 +48,10 @@ struct node_options {
     const char *external_ips; /* by which clients outside reach the node; NULL: the same */
     const char *cluster_cidr; /* pod addresses; NULL: the cluster's, or "10.42.0.0/16" */
     const char *service_cidr; /* NULL: the cluster's, or "10.43.0.0/16" */
-    const char *vips;        /* virtual IPs: one, or one of each family with a comma; NULL: none of its own */
-    const char *cluster_dns; /* addresses that pods ask for names, with commas; NULL: the node */
-    unsigned disabled;       /* of enum node_part */
+    const char *vips; /* virtual IPs: one, or one of each family with a comma; NULL: none of its own */
+    const char *const *pools; /* ranges of helpers/address_pool.h, NULL-terminated; may be NULL */
+    const char *cluster_dns;  /* addresses that pods ask for names, with commas; NULL: the node */
+    unsigned disabled;        /* of enum node_part */
     const char *container_runtime_endpoint;   /* NULL: a containerd of our own */
     const char *unsafe_sysctls;               /* that pods may set, with commas; NULL: none */
     bool ingress_exclusive_hosts;             /* a host belongs to one namespace */

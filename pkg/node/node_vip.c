@@ -32,7 +32,8 @@ struct node_vip {
     struct node *node;
     char *entry; /* this node's in the ConfigMap; NULL: none */
     bool reloaded, serves;
-    json_t *vips;
+    json_t *vips, *reserved;
+    struct address_pools pools;
     struct vip_fitness fitness; /* what does not change */
     int changed_fd;
     struct client_watch *configmap_watch, *nodes_watch;
@@ -56,7 +57,7 @@ static bool listens_at(const char *bind_address, enum ip_family family)
     return ip_is_any(bind_address) && (family == IP_V4 || ip_family_of(bind_address) == IP_V6);
 }
 
-int node_vip_check(const struct node *node, struct err *err)
+static int check_vips(const struct node *node, struct err *err)
 {
     struct ip_pair vips, own, networks[2];
     char text[IP_TEXT_MAX];
@@ -81,6 +82,42 @@ int node_vip_check(const struct node *node, struct err *err)
     return 0;
 }
 
+static bool overlaps(const struct address_range *range, const char *networks)
+{
+    struct ip_pair pair;
+    ip_pair_parse_networks(&pair, networks);
+    const struct ip *network = ip_pair_find(&pair, range->first.family);
+    return network && (ip_within(&range->first, network) || address_range_has(range, network));
+}
+
+static int check_pool(const struct node *node, const char *text, struct err *err)
+{
+    struct address_range range;
+    struct ip_pair families;
+    struct ip subnet, gateway;
+    address_range_parse(&range, text);
+    ip_pair_parse_networks(&families, node->service_cidr);
+    const char *why = NULL;
+    if (!ip_pair_find(&families, range.first.family))
+        why = "is of an IP family that the cluster does not have";
+    else if (overlaps(&range, node->cluster_cidr) || overlaps(&range, node->service_cidr))
+        why = "overlaps the network of pods or Services";
+    else if (witness_find_gateway(node->address, &subnet, &gateway) && address_range_has(&range, &gateway))
+        why = "contains the gateway";
+    return why ? err_set(err, ERR_INVALID,
+                         "--" ADDRESS_POOL_OPTION " %s %s: choose unused addresses of the nodes' subnet",
+                         text, why)
+               : 0;
+}
+
+int node_vip_check(const struct node *node, struct err *err)
+{
+    int rc = check_vips(node, err);
+    for (const char *const *pool = node->options.pools; !rc && pool && *pool; pool++)
+        rc = check_pool(node, *pool, err);
+    return rc;
+}
+
 static char *entry_of(const struct node_options *o)
 {
     json_auto_t *vips = network_split(o->vips);
@@ -89,6 +126,8 @@ static char *entry_of(const struct node_options *o)
         buf_printf(&text, CLUSTER_ADDRESSES_VIP ": %s\n", json_or_empty_(json_array_get(vips, i)));
     for (const char *const *name = o->tls_san; name && *name; name++)
         buf_printf(&text, CLUSTER_ADDRESSES_TLS_SAN ": %s\n", *name);
+    for (const char *const *pool = o->pools; pool && *pool; pool++)
+        buf_printf(&text, ADDRESS_POOL_OPTION ": %s\n", *pool);
     return text.len ? buf_steal(&text) : NULL;
 }
 
@@ -164,7 +203,8 @@ static void start_elections(struct node_vip *v)
     mem_auto struct registry_validator *members = NULL;
     struct vip *vip = NULL;
     struct err err;
-    struct vip_options options = {.node_name = v->node->name,
+    struct vip_options options = {.client = v->node->proxy_client,
+                                  .node_name = v->node->name,
                                   .reloaded = v->reloaded,
                                   .alone = node_load_members(v->node, &members) < 2,
                                   .fitness = fitness_of,
@@ -193,10 +233,9 @@ static json_t *reserved_addresses(struct node *node)
 static json_t *usable_vips(struct node_vip *v, const json_t *configmap)
 {
     json_auto_t *all = cluster_addresses_vips(configmap);
-    json_auto_t *reserved = json_array_size(all) ? reserved_addresses(v->node) : NULL;
     json_t *usable = json_array();
     for (size_t i = 0; i < json_array_size(all); i++) {
-        const char *vip = json_or_empty_(json_array_get(all, i)), *owner = json_str(reserved, vip);
+        const char *vip = json_or_empty_(json_array_get(all, i)), *owner = json_str(v->reserved, vip);
         if (owner)
             warn_once(v, json_sprintf("the virtual IP %s is not used: it is the address of %s", vip, owner));
         else
@@ -229,17 +268,20 @@ static void extend_certificate(struct node_vip *v, const json_t *configmap)
 
 static void follow_elections(struct node_vip *v)
 {
-    if (v->serves && !v->vip && json_array_size(v->vips))
+    if (v->serves && !v->vip && (json_array_size(v->vips) || (v->pools.count && v->node->proxy)))
         start_elections(v);
     if (v->vip)
-        vip_set_addresses(v->vip, json_deep_copy(v->vips));
+        vip_configure(v->vip, v->vips, &v->pools, v->reserved);
 }
 
 static void apply(struct node_vip *v, const json_t *configmap)
 {
     struct node *node = v->node;
     json_decref(v->vips);
+    json_decref(v->reserved);
+    v->reserved = configmap ? reserved_addresses(node) : NULL;
     v->vips = usable_vips(v, configmap);
+    address_pools_read(&v->pools, configmap);
     extend_certificate(v, configmap);
     node_note_servers(node, v->vips);
     if (node->proxy)
@@ -331,6 +373,7 @@ void node_vip_stop(struct node_vip *v, bool reloads)
     vip_stop(v->vip, reloads);
     close(v->changed_fd);
     json_decref(v->vips);
+    json_decref(v->reserved);
     json_decref(v->warned);
     free(v->entry);
     free(v);

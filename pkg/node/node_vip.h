@@ -1,4 +1,5 @@
-/* The virtual IPs and the certificate names of the cluster, on one node. Only the node's main thread. */
+/* The virtual IPs, load balancer pools and certificate names of the cluster, on one node. Only the node's
+ * main thread. */
 #ifndef KATENA_NODE_NODE_VIP_H
 #define KATENA_NODE_NODE_VIP_H
 
@@ -10,7 +11,7 @@
 struct node;
 struct node_vip;
 
-/* Whether the node's own option fits its networks, once they are known. */
+/* Whether the node's own options fit its networks, once they are known. */
 int node_vip_check(const struct node *node, struct err *err);
 
 /* After the control loops, whose client it uses. reloaded: the node before it has ended with `reloads`. */

@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "codec/utf8.h"
 #include "health/late.h"
+#include "helpers/address_pool.h"
 #include "helpers/network.h"
 #include "object/storage.h"
 
@@ -260,7 +261,7 @@ static bool judge_service(json_t *problems, const json_t *service, int64_t now_u
         json_array_size(json_at(service, "status", "loadBalancer", "ingress")))
         return true;
     return unwell(problems, PROBLEM_LOAD_BALANCER_PENDING, service, "has no load balancer address",
-                  condition_says(service, NETWORK_BALANCED, "False")
+                  condition_says(service, NETWORK_BALANCED, "False") ?: condition_says(service, ADDRESS_POOL_CONDITION, "False")
                       ?: "No load balancer has assigned an address to it.");
 }
 

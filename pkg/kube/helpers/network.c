@@ -68,6 +68,12 @@ size_t network_service_families(enum ip_family out[IP_FAMILIES], const json_t *s
     return json_array_size(families) > 1 ? 2 : 1;
 }
 
+bool network_endpoint_serves(const json_t *endpoint)
+{
+    return !json_is_false(json_at(endpoint, "conditions", "ready")) ||
+           json_bool_at(endpoint, "conditions", "serving");
+}
+
 json_t *network_pod_ports(const json_t *pod)
 {
     json_t *ports = json_array(), *container;

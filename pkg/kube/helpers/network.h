@@ -35,6 +35,9 @@
 /* The condition of a Service whose load balancer the nodes are. */
 #define NETWORK_BALANCED "katena.io/Balanced"
 
+/* The label of a Node that serves no load balancers. */
+#define NETWORK_EXCLUDE_BALANCERS "node.kubernetes.io/exclude-from-external-load-balancers"
+
 /* The label of an IPAddress that stands for the address of a Service, and its value. */
 #define NETWORK_MANAGED_BY "ipaddress.kubernetes.io/managed-by"
 #define NETWORK_ALLOCATOR "ipallocator.k8s.io"
@@ -52,6 +55,9 @@ bool network_range(struct ip *out, const json_t *service_cidr, enum ip_family fa
 
 /* The families of a Service, the primary one first; returns how many. */
 size_t network_service_families(enum ip_family out[IP_FAMILIES], const json_t *service);
+
+/* Whether an endpoint of an EndpointSlice is ready, or still serves while it terminates. */
+bool network_endpoint_serves(const json_t *endpoint);
 
 /* The ports of a pod's containers and sidecars, in a new array. */
 json_t *network_pod_ports(const json_t *pod);

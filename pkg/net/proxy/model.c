@@ -4,6 +4,7 @@
 #include "base/ip_lenient.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/address_pool.h"
 #include "helpers/network.h"
 
 #include <netinet/ether.h>
@@ -171,7 +172,8 @@ static char *key_of_port(char out[PORT_KEY_MAX], const json_t *port)
     return out;
 }
 
-/* A port of the nodes is the service's once its status says so: until then it may be somebody else's. */
+/* A port of the nodes, or of a shared address, is the service's once its status says so: until then it may be
+ * somebody else's. */
 static void withhold_ports(json_t *ports, const json_t *ingress)
 {
     json_auto_t *listed = ports_of(json_object_get(ingress, "ports"), "port"), *granted = json_object();
@@ -212,9 +214,10 @@ static void add_balancer(json_t *fact, const json_t *service)
     }
     add_sources(fact, service);
     json_set_int(fact, "health", json_int_or(0, service, "spec", "healthCheckNodePort"));
-    if (!kube_condition(service, NETWORK_BALANCED))
+    bool pooled = kube_condition(service, ADDRESS_POOL_CONDITION);
+    if (!pooled && !kube_condition(service, NETWORK_BALANCED))
         return;
-    json_object_set_new(fact, "onNodes", json_true());
+    json_object_set_new(fact, pooled ? "pooled" : "onNodes", json_true());
     withhold_ports(json_object_get(fact, "ports"), json_array_get(ingresses, 0));
 }
 

@@ -19,6 +19,7 @@ struct proxy_model {
      *   outer     [addresses] that others route to this host (externalIPs)
      *   balancer  [addresses] of its load balancer; a port that is withheld is not there
      *   onNodes   the nodes are that balancer
+     *   pooled    its addresses are from a pool, and may be on an interface of this host
      *   nodePorts some of its ports have one
      *   keeps     the nodes show pods the addresses of clients that come from outside
      *   hosts     also pods in a host's network (host_endpoints.h), and guests (migrated_ips.h)

@@ -33,6 +33,7 @@ static void add_sets(json_t *t, const struct ruleset_scope *s)
 {
     table_set(t, "service_ips", "%s . inet_proto . inet_service : verdict", s->type);
     table_set(t, "outer_ips", "%s . inet_proto . inet_service : verdict", s->type);
+    table_set(t, "pool_ips", "%s", s->type);
     table_set(t, "service_node_ports", "inet_proto . inet_service : verdict");
     table_set(t, "balancer_ports", "inet_proto . inet_service : verdict");
     table_set(t, "dead_services", "%s . inet_proto . inet_service", s->type);
@@ -78,6 +79,7 @@ static void add_destinations(json_t *t, const struct ruleset_scope *s)
     if (s->dns)
         add_dns(t, s);
     table_rule(t, "services", "%s daddr . meta l4proto . th dport vmap @outer_ips", s->ip);
+    table_rule(t, "services", "%s daddr @pool_ips return", s->ip);
     table_rule(t, "services", "%s daddr != %s fib daddr type local jump node_ports", s->ip, loopback(s));
     table_rule(t, "node_ports", "meta l4proto . th dport vmap @service_node_ports");
     table_rule(t, "node_ports", "meta l4proto . th dport vmap @balancer_ports");
@@ -129,6 +131,9 @@ static void add_refusals(json_t *t, const struct ruleset_scope *s)
         t, "filter_input",
         "ct state new %s daddr != %s fib daddr type local meta l4proto . th dport @dead_node_ports reject",
         s->ip, loopback(s));
+    /* Only the ports of its Services are open at an address from a pool, and none of the host's. */
+    table_rule(t, "filter_input", "ct state new %s daddr @pool_ips meta l4proto { tcp, udp, sctp } reject",
+               s->ip);
     table_chain(t, "filter_forward", "filter hook forward priority 0");
     table_rule(t, "filter_forward", "ct state new jump refuse");
     table_chain(t, "filter_output", "filter hook output priority 0");

@@ -392,6 +392,20 @@ static void add_port(json_t *t, const struct port *p)
         table_element(t, "balancer_ports", balancer, "%s . %d", p->protocol, p->number);
 }
 
+/* Not one that is closed as a whole, such as a node's: that would shut the node off. */
+static void add_pool_addresses(json_t *t, const struct ruleset_scope *scope, const json_t *service,
+                               const json_t *conflicts)
+{
+    json_t *ip;
+    size_t i;
+    json_array_foreach(json_bool_at(service, "pooled") ? json_at(service, "balancer") : NULL, i, ip)
+    {
+        if (ip_family_of(json_or_empty_(ip)) == scope->family &&
+            !json_at(conflicts, "closed", json_or_empty_(ip)))
+            table_element(t, "pool_ips", NULL, "%s", json_or_empty_(ip));
+    }
+}
+
 json_t *ruleset_service(const struct ruleset_scope *scope, const struct proxy_model *m, const char *name)
 {
     const json_t *service = json_object_get(m->services, name);
@@ -404,6 +418,7 @@ json_t *ruleset_service(const struct ruleset_scope *scope, const struct proxy_mo
         const struct port p = port_of(scope, m, name, port);
         add_port(table, &p);
     }
+    add_pool_addresses(table, scope, service, json_at(m->conflicts, name));
     return table;
 }
 

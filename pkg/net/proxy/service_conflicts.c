@@ -20,6 +20,7 @@ struct claims {
     json_t *nodes;       /* their addresses, as members */
     json_t *cluster_ips; /* to the name of the Service */
     json_t *node_ports;  /* of service_conflicts_node_ports */
+    json_t *pooled;      /* address from a pool to the names of its Services, as members */
 };
 
 static char *destination(char out[DESTINATION_MAX], const char *address, const char *protocol, int port)
@@ -152,6 +153,8 @@ static void claim_for_service(const struct claims *c, const char *name, const js
         if (json_is_string(ip))
             json_set_str(c->cluster_ips, json_string_value(ip), name);
     }
+    json_array_foreach(json_bool_at(service, "pooled") ? json_at(service, "balancer") : NULL, i, ip)
+        json_object_set_new(json_object_ensure(c->pooled, json_or_empty_(ip)), name, json_true());
     if (number_at(service, "health"))
         json_set_str(c->node_ports, port_of(destination(key, "", "tcp", number_at(service, "health"))), name);
     json_array_foreach(json_bool_at(service, "onNodes") ? json_at(service, "ports") : NULL, i, port)
@@ -205,9 +208,12 @@ static char *address_use(const struct check *s, const char *address)
 {
     const struct claims *c = s->claims;
     const char *owner = json_str(c->cluster_ips, address), *dns = c->host->options->dns_address;
+    const json_t *pool_users = json_at(c->pooled, address);
     struct ip ip;
     if (json_at(c->nodes, address) && !ip_is_loopback(address)) /* there it depends on the port */
-        return NULL;
+        return json_at(pool_users, s->name) ? mem_strdup("the address of a node") : NULL;
+    if (pool_users && !json_at(pool_users, s->name))
+        return mem_strdup("another Service's address from the load balancer pool");
     if (!ip_parse(&ip, address) || ip_is_special(&ip))
         return mem_strdup("a loopback, link-local or unspecified address");
     const struct ip *pods = ip_pair_find(&c->pods, ip.family);
@@ -303,8 +309,9 @@ static bool is_exposed(const json_t *service)
 static json_t *find_conflicts(const struct proxy_model *m, const struct service_conflicts_host *host)
 {
     json_auto_t *own = json_object(), *shared = json_object(), *nodes = json_object(),
-                *cluster_ips = json_object(), *node_ports = service_conflicts_node_ports(m);
-    struct claims c = {m, host, {.count = 0}, own, shared, nodes, cluster_ips, node_ports};
+                *cluster_ips = json_object(), *node_ports = service_conflicts_node_ports(m),
+                *pooled = json_object();
+    struct claims c = {m, host, {.count = 0}, own, shared, nodes, cluster_ips, node_ports, pooled};
     json_t *all = json_object(), *service;
     const char *name;
     json_object_foreach(m->services, name, service)

@@ -5,7 +5,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "client/kube.h"
 #include "vip/vip_link.h"
+#include "vip/vip_services.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +15,14 @@
 
 #define FRAMES_PER_PASS 256
 #define RETRY_US INT64_C(10000000) /* after the kernel has refused an address */
+
+enum { SERVICES, SLICES, OWN_NODE, SOURCES };
+
+struct source {
+    struct vip *vip;
+    vip_services_note *note;
+    struct client_watch *watch;
+};
 
 struct floating {
     struct vip_election election;
@@ -27,8 +37,12 @@ struct vip {
     struct worker worker; /* its fd is the link's socket */
     int64_t started_us;
     atomic_bool check_holders;
-    pthread_mutex_t lock;
-    json_t *addresses; /* under lock */
+    struct source sources[SOURCES];
+
+    pthread_mutex_t lock; /* of these three */
+    json_t *vips;
+    struct vip_services services;
+    size_t synced; /* sources */
 
     /* The thread's. */
     struct floating *all;
@@ -120,12 +134,20 @@ static void follow_addresses(struct vip *v, int64_t now_us)
 {
     const struct vip_fitness fitness = v->options.fitness(v->options.arg);
     struct ip address;
+    const char *text;
+    json_t *serves;
     size_t kept = 0;
     for (size_t i = 0; i < v->count; i++)
         v->all[i].wanted = false;
     pthread_mutex_lock(&v->lock);
-    for (size_t i = 0; i < json_array_size(v->addresses); i++)
-        if (ip_parse(&address, json_string_value(json_array_get(v->addresses, i))))
+    json_auto_t *pooled = v->synced == SOURCES ? vip_services_addresses(&v->services) : NULL;
+    json_object_foreach(pooled, text, serves)
+    {
+        if (ip_parse(&address, text))
+            want(v, &address, json_is_true(serves) ? vip_service_priority(&fitness) : 0, now_us);
+    }
+    for (size_t i = 0; i < json_array_size(v->vips); i++)
+        if (ip_parse(&address, json_string_value(json_array_get(v->vips, i))))
             want(v, &address, vip_priority(&fitness, address.family), now_us);
     pthread_mutex_unlock(&v->lock);
     for (size_t i = 0; i < v->count; i++) {
@@ -223,6 +245,7 @@ int vip_start(struct vip **out, const struct vip_options *options, struct err *e
         return err->code;
     struct vip *v = mem_zalloc(sizeof(*v));
     v->options = *options;
+    v->services.node_name = options->node_name;
     v->started_us = clock_mono_us();
     snprintf(v->outgoing.sender, sizeof(v->outgoing.sender), "%s", options->node_name);
     pthread_mutex_init(&v->lock, NULL);
@@ -233,13 +256,42 @@ int vip_start(struct vip **out, const struct vip_options *options, struct err *e
     return 0;
 }
 
-void vip_set_addresses(struct vip *vip, json_t *addresses)
+static void on_object(void *arg, enum client_event event, const json_t *object)
+{
+    const struct source *source = arg;
+    struct vip *v = source->vip;
+    pthread_mutex_lock(&v->lock);
+    v->synced += event == CLIENT_SYNCED;
+    bool changed = event == CLIENT_SYNCED || source->note(&v->services, object, event == CLIENT_DELETED);
+    pthread_mutex_unlock(&v->lock);
+    if (changed)
+        worker_wake(&v->worker);
+}
+
+static void watch(struct vip *v, struct source *source, const struct client_resource *resource,
+                  const char *fields, vip_services_note *note)
+{
+    *source = (struct source){.vip = v, .note = note};
+    source->watch = client_watch_start(v->options.client, resource, NULL, fields, on_object, source);
+}
+
+void vip_configure(struct vip *vip, const json_t *vips, const struct address_pools *pools,
+                   const json_t *reserved)
 {
     pthread_mutex_lock(&vip->lock);
-    json_decref(vip->addresses);
-    vip->addresses = addresses;
+    json_decref(vip->vips);
+    json_decref(vip->services.reserved);
+    vip->vips = json_deep_copy(vips);
+    vip->services.reserved = json_deep_copy(reserved);
+    vip->services.pools = *pools;
     pthread_mutex_unlock(&vip->lock);
     worker_wake(&vip->worker);
+    if (!pools->count || !vip->options.client || vip->sources[SERVICES].watch)
+        return;
+    mem_auto char *own = mem_printf("metadata.name=%s", vip->options.node_name);
+    watch(vip, &vip->sources[SERVICES], &kube_services, NULL, vip_services_service);
+    watch(vip, &vip->sources[SLICES], &kube_endpointslices, NULL, vip_services_slice);
+    watch(vip, &vip->sources[OWN_NODE], &kube_nodes, own, vip_services_own_node);
 }
 
 void vip_check_holders(struct vip *vip)
@@ -252,6 +304,9 @@ void vip_stop(struct vip *vip, bool reloads)
 {
     if (!vip)
         return;
+    for (size_t i = 0; i < SOURCES; i++)
+        if (vip->sources[i].watch)
+            client_watch_stop(vip->sources[i].watch);
     worker_stop(&vip->worker);
     for (size_t i = 0; i < vip->count; i++)
         act(vip, &vip->all[i], vip_election_end(&vip->all[i].election, reloads, clock_mono_us()));
@@ -259,7 +314,8 @@ void vip_stop(struct vip *vip, bool reloads)
     close(vip->worker.fd);
     worker_free(&vip->worker);
     pthread_mutex_destroy(&vip->lock);
-    json_decref(vip->addresses);
+    json_decref(vip->vips);
+    vip_services_free(&vip->services);
     explicit_bzero(vip->options.key, sizeof(vip->options.key));
     free(vip->all);
     free(vip);

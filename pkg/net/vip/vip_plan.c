@@ -149,9 +149,12 @@ struct vip_actions vip_election_end(const struct vip_election *e, bool reloads, 
 }
 
 /* A node with a problem is still better than none. */
+uint8_t vip_service_priority(const struct vip_fitness *fitness)
+{
+    return (uint8_t)(1 + 4 * fitness->api_ready + 2 * fitness->majority);
+}
+
 uint8_t vip_priority(const struct vip_fitness *fitness, enum ip_family family)
 {
-    if (!fitness->listens[family])
-        return 0;
-    return (uint8_t)(1 + 4 * fitness->api_ready + 2 * fitness->majority + fitness->serves_ingress);
+    return fitness->listens[family] ? (uint8_t)(vip_service_priority(fitness) + fitness->serves_ingress) : 0;
 }

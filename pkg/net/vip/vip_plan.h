@@ -72,6 +72,8 @@ struct vip_fitness {
     bool listens[IP_FAMILIES]; /* its API, at all addresses of the family */
     bool api_ready, majority, serves_ingress;
 };
+/* For a virtual IP, and for the address of a Service that the node can serve. */
 uint8_t vip_priority(const struct vip_fitness *fitness, enum ip_family family);
+uint8_t vip_service_priority(const struct vip_fitness *fitness);
 
 #endif

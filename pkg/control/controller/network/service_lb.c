@@ -1,14 +1,17 @@
 /*
  * The service load balancer controller: writes to the status of LoadBalancer Services which nodes accept
- * their traffic (service_lb_plan.h); each node's service proxy follows that status. One key for all, since
- * they compete for ports. The key's kind is ServiceCIDR, which was added together with this controller, so
- * the key is never assigned to a node whose release has no load balancer.
+ * their traffic (service_lb_plan.h), or their addresses from a pool; each node's service proxy follows that
+ * status. One key for all, since they compete for ports. The key's kind is ServiceCIDR, which was added
+ * together with this controller, so the key is never assigned to a node whose release has no load balancer.
  */
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/network/service_lb_plan.h"
+#include "controller/network/service_pool_plan.h"
+#include "helpers/address_pool.h"
+#include "helpers/cluster_addresses.h"
 #include "helpers/network.h"
 
 #include <stdio.h>
@@ -48,8 +51,10 @@ static bool keep(json_t *map, const json_t *object, json_t *value)
 }
 
 /* Returns whether the plan may be another now. The lock is held. */
-static bool note(struct service_lb *b, const struct watched *kind, const json_t *object, bool gone)
+static bool note(struct service_lb *b, const struct watched *kind, enum client_event event,
+                 const json_t *object)
 {
+    bool gone = event == CLIENT_DELETED;
     char key[KUBE_KEY_MAX];
     switch (kind->id) {
     case KIND_SERVICE:
@@ -61,7 +66,10 @@ static bool note(struct service_lb *b, const struct watched *kind, const json_t 
     case KIND_ENDPOINTSLICE:
         snprintf(key, sizeof(key), "%s/%s", kube_namespace(object),
                  json_str_or_empty(object, "metadata", "labels", "kubernetes.io/service-name"));
-        return json_bool_at(b->services, key);
+        return json_bool_at(b->services, key) || !strcmp(key, "default/kubernetes");
+    case KIND_CONFIGMAP: /* a new one may stand for others of its namespace */
+        return !strcmp(kube_namespace(object), CLUSTER_ADDRESSES_NAMESPACE) &&
+               (event == CLIENT_ADDED || !strcmp(kube_name(object), CLUSTER_ADDRESSES_NAME));
     default:
         return kind->id == KIND_NODE;
     }
@@ -72,7 +80,7 @@ static void service_lb_event(struct controller *self, const struct watched *kind
 {
     struct service_lb *b = (struct service_lb *)self;
     pthread_mutex_lock(&b->lock);
-    bool due = note(b, kind, object, event == CLIENT_DELETED) && json_object_size(b->services);
+    bool due = note(b, kind, event, object) && json_object_size(b->services);
     pthread_mutex_unlock(&b->lock);
     if (due)
         controller_add(self, KEY);
@@ -97,15 +105,29 @@ static int read_service(struct controller *self, const char *key, json_t *servic
     return rc;
 }
 
+/* Both stay NULL in a cluster without the ConfigMap. */
+static int read_addresses(struct controller *self, json_t **addresses, json_t **api_slices, struct err *err)
+{
+    int rc = client_get(self->client, &kube_configmaps, CLUSTER_ADDRESSES_NAMESPACE, CLUSTER_ADDRESSES_NAME,
+                        addresses, err);
+    if (rc)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    return client_list(self->client, &kube_endpointslices, "default", "kubernetes.io/service-name=kubernetes",
+                       NULL, api_slices, err);
+}
+
 static int write_status(struct controller *self, const json_t *service, struct err *err)
 {
-    const json_t *condition = kube_condition(service, NETWORK_BALANCED);
+    const json_t *condition =
+        kube_condition(service, NETWORK_BALANCED) ?: kube_condition(service, ADDRESS_POOL_CONDITION);
     const char *reason = json_str(condition, "reason");
     int rc = client_update(self->client, &kube_services, "status", service, NULL, err);
     if (!rc && reason)
         event_record_kind(self->events, "v1", "Service", service,
-                          strcmp(reason, SERVICE_LB_SERVED) ? EVENT_WARNING : EVENT_NORMAL, reason, "%s",
-                          json_str_or_empty(condition, "message"));
+                          strcmp(reason, SERVICE_LB_SERVED) != 0 && strcmp(reason, SERVICE_POOL_ASSIGNED) != 0
+                              ? EVENT_WARNING
+                              : EVENT_NORMAL,
+                          reason, "%s", json_str_or_empty(condition, "message"));
     return rc;
 }
 
@@ -114,14 +136,16 @@ static int service_lb_sync(struct controller *self, const struct sync_in *in, in
 {
     (void)again_us;
     struct service_lb *b = (struct service_lb *)self;
-    json_auto_t *services = json_array(), *slices = json_array(), *nodes = NULL;
+    json_auto_t *services = json_array(), *slices = json_array(), *nodes = NULL, *addresses = NULL,
+                *api_slices = NULL;
     const char *key;
     json_t *item;
     size_t i;
     pthread_mutex_lock(&b->lock);
     json_auto_t *keys = json_copy(b->services), *host_ports = json_deep_copy(b->host_ports);
     pthread_mutex_unlock(&b->lock);
-    int rc = client_list(self->client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
+    int rc = client_list(self->client, &kube_nodes, NULL, NULL, NULL, &nodes, err)
+                 ?: read_addresses(self, &addresses, &api_slices, err);
     json_object_foreach(keys, key, item) rc = rc ? rc : read_service(self, key, services, slices, err);
     if (rc)
         return rc;
@@ -129,6 +153,8 @@ static int service_lb_sync(struct controller *self, const struct sync_in *in, in
                                          .nodes = nodes,
                                          .slices = slices,
                                          .host_ports = host_ports,
+                                         .addresses = addresses,
+                                         .api_slices = api_slices,
                                          .now_us = in->now_us};
     json_auto_t *changed = service_lb_plan(&view);
     json_array_foreach(changed, i, item)
@@ -143,7 +169,8 @@ const struct controller_type service_lb_controller = {
     .name = "balancer",
     .component = "service-controller",
     .account = "service-controller",
-    .needs = NEEDS(KIND_SERVICE) | NEEDS(KIND_NODE) | NEEDS(KIND_POD) | NEEDS(KIND_ENDPOINTSLICE),
+    .needs = NEEDS(KIND_SERVICE) | NEEDS(KIND_NODE) | NEEDS(KIND_POD) | NEEDS(KIND_ENDPOINTSLICE) |
+             NEEDS(KIND_CONFIGMAP),
     .size = sizeof(struct service_lb),
     .kind = &kube_servicecidrs,
     .start = service_lb_start,

@@ -6,17 +6,15 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/condition.h"
+#include "controller/network/service_pool_plan.h"
+#include "helpers/address_pool.h"
 #include "helpers/network.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* Labels of nodes, as k3s has them; the pool also of Services. */
+/* A label of nodes, as k3s has it. */
 #define LABEL_ENABLED "svccontroller.k3s.cattle.io/enablelb"
-#define LABEL_POOL "svccontroller.k3s.cattle.io/lbpool"
-#define LABEL_EXCLUDED "node.kubernetes.io/exclude-from-external-load-balancers"
-
-#define PORT_KEY_MAX 32 /* "80/TCP" */
 
 /* Of a Service's ports times its nodes. */
 #define NODE_PORTS_MAX 50000  /* no service proxy has room for more (proxy/service_quota.h) */
@@ -34,9 +32,14 @@ static bool is_balanced(const json_t *service)
     return !strcmp(json_str_or_empty(service, "spec", "type"), "LoadBalancer");
 }
 
+static bool has_own_condition(const json_t *service)
+{
+    return kube_condition(service, NETWORK_BALANCED) || kube_condition(service, ADDRESS_POOL_CONDITION);
+}
+
 bool service_lb_concerns(const json_t *service)
 {
-    return is_balanced(service) || kube_condition(service, NETWORK_BALANCED);
+    return is_balanced(service) || has_own_condition(service);
 }
 
 bool service_lb_needs_slices(const json_t *service)
@@ -51,10 +54,11 @@ static const json_t *ingresses_of(const json_t *service)
 
 /* ---- ports ---- */
 
-static char *port_key(char out[PORT_KEY_MAX], const json_t *port, const char *member)
+char *service_lb_port_key(char out[SERVICE_LB_PORT_KEY_MAX], const json_t *port, const char *member)
 {
     const char *protocol = json_str_or_empty(port, "protocol");
-    snprintf(out, PORT_KEY_MAX, "%d/%.8s", (int)json_int_or(0, port, member), *protocol ? protocol : "TCP");
+    snprintf(out, SERVICE_LB_PORT_KEY_MAX, "%d/%.8s", (int)json_int_or(0, port, member),
+             *protocol ? protocol : "TCP");
     return out;
 }
 
@@ -63,7 +67,7 @@ json_t *service_lb_host_ports(const json_t *pod)
     json_auto_t *ports = network_pod_ports(pod);
     json_t *taken = NULL, *port;
     const char *node = json_str(pod, "spec", "nodeName");
-    char key[PORT_KEY_MAX];
+    char key[SERVICE_LB_PORT_KEY_MAX];
     size_t i;
     json_array_foreach(ports, i, port)
     {
@@ -71,7 +75,7 @@ json_t *service_lb_host_ports(const json_t *pod)
             continue;
         if (!taken)
             taken = json_pack("{ss s{}}", "node", node, "ports");
-        json_object_set_new(json_at(taken, "ports"), port_key(key, port, "hostPort"),
+        json_object_set_new(json_at(taken, "ports"), service_lb_port_key(key, port, "hostPort"),
                             json_sprintf("the pod %s/%s", kube_namespace(pod), kube_name(pod)));
     }
     return taken;
@@ -81,7 +85,7 @@ static json_t *ports_of_node(const char *annotation)
 {
     json_auto_t *items = network_split(annotation);
     json_t *taken = json_object(), *item;
-    char what[16], number[6], key[PORT_KEY_MAX];
+    char what[16], number[6], key[SERVICE_LB_PORT_KEY_MAX];
     size_t i;
     json_array_foreach(items, i, item)
     {
@@ -130,11 +134,11 @@ static bool take_ports(const struct plan *plan, const json_t *service, const cha
 {
     json_t *taken = json_at(plan->taken, node), *port;
     const json_t *ingress = holds ? NULL : json_at(plan->ingress, node);
-    char key[PORT_KEY_MAX];
+    char key[SERVICE_LB_PORT_KEY_MAX];
     size_t i;
     json_array_foreach(json_at(service, "spec", "ports"), i, port)
     {
-        const char *holder = json_str(taken, port_key(key, port, "port"));
+        const char *holder = json_str(taken, service_lb_port_key(key, port, "port"));
         holder = holder ?: json_str(ingress, key);
         if (holder && !why->len)
             buf_printf(why, "port %s of node %s is taken by %s", key, node, holder);
@@ -143,12 +147,11 @@ static bool take_ports(const struct plan *plan, const json_t *service, const cha
     }
     json_auto_t *self = json_sprintf("the Service %s/%s", kube_namespace(service), kube_name(service));
     json_array_foreach(json_at(service, "spec", "ports"), i, port)
-        json_object_set(taken, port_key(key, port, "port"), self);
+        json_object_set(taken, service_lb_port_key(key, port, "port"), self);
     return true;
 }
 
-/* As the status names them. */
-static json_t *status_ports(const json_t *service)
+json_t *service_lb_status_ports(const json_t *service)
 {
     json_t *ports = json_array(), *port;
     size_t i;
@@ -159,7 +162,7 @@ static json_t *status_ports(const json_t *service)
 
 static bool has_its_ports(const json_t *service)
 {
-    json_auto_t *ports = status_ports(service);
+    json_auto_t *ports = service_lb_status_ports(service);
     return kube_equal(json_at(json_array_get(ingresses_of(service), 0), "ports"), ports);
 }
 
@@ -199,11 +202,12 @@ static bool is_listed(const json_t *node, const json_t *service)
 
 static bool is_for(const struct plan *plan, const json_t *node, const json_t *service)
 {
-    const char *enabled = kube_label(node, LABEL_ENABLED), *pool = kube_label(service, LABEL_POOL);
+    const char *enabled = kube_label(node, LABEL_ENABLED), *pool = kube_label(service, SERVICE_LB_NODE_POOL);
     const char *wanted = json_str_or_empty(service, "spec", "loadBalancerIP");
     return json_at(plan->taken, kube_name(node)) && !strcmp(kube_condition_status(node, "Ready"), "True") &&
-           !kube_label(node, LABEL_EXCLUDED) && (enabled ? !strcmp(enabled, "true") : !plan->only_named) &&
-           (!pool || !strcmp(pool, json_str_or_empty(node, "metadata", "labels", LABEL_POOL))) &&
+           !kube_label(node, NETWORK_EXCLUDE_BALANCERS) &&
+           (enabled ? !strcmp(enabled, "true") : !plan->only_named) &&
+           (!pool || !strcmp(pool, json_str_or_empty(node, "metadata", "labels", SERVICE_LB_NODE_POOL))) &&
            (!*wanted || has_address(node, wanted));
 }
 
@@ -233,8 +237,7 @@ static json_t *nodes_with_endpoints(const json_t *slices, const json_t *service)
             continue;
         json_array_foreach(json_at(slice, "endpoints"), k, endpoint)
         {
-            if (!json_is_false(json_at(endpoint, "conditions", "ready")) ||
-                json_bool_at(endpoint, "conditions", "serving"))
+            if (network_endpoint_serves(endpoint))
                 json_object_set_new(nodes, json_str_or_empty(endpoint, "nodeName"), json_true());
         }
     }
@@ -259,7 +262,7 @@ static json_t *ingresses_at(const json_t *nodes, const json_t *service)
             json_object_set_new(seen, ip, json_true());
             bool brief = json_array_size(ingresses) && exceeds(service, nodes, LISTED_PORTS_MAX);
             json_array_append_new(ingresses, json_pack("{ss ss so*}", "ip", ip, "ipMode", "VIP", "ports",
-                                                       brief ? NULL : status_ports(service)));
+                                                       brief ? NULL : service_lb_status_ports(service)));
         }
     }
     return ingresses;
@@ -314,18 +317,31 @@ static void place(const struct plan *plan, json_t *service)
 static bool has_other_balancer(const json_t *service)
 {
     const json_t *first = json_array_get(ingresses_of(service), 0);
-    return first && !(kube_condition(service, NETWORK_BALANCED) && json_at(first, "ports"));
+    return first && !(has_own_condition(service) && json_at(first, "ports"));
 }
 
+bool service_lb_is_foreign(const json_t *service)
+{
+    return json_at(service, "spec", "loadBalancerClass") || has_other_balancer(service);
+}
+
+static bool is_ours(const json_t *service)
+{
+    return is_balanced(service) && !service_lb_is_foreign(service);
+}
+
+/* After the pools have taken theirs. */
 static void plan_service(const struct plan *plan, json_t *service)
 {
-    bool other = has_other_balancer(service);
-    if (is_balanced(service) && !json_at(service, "spec", "loadBalancerClass") && !other &&
-        json_object_size(plan->taken)) {
+    bool other = has_other_balancer(service), ours = is_ours(service);
+    if (ours && kube_condition(service, ADDRESS_POOL_CONDITION))
+        return;
+    if (ours && json_object_size(plan->taken)) {
         place(plan, service);
         return;
     }
     condition_remove(service, NETWORK_BALANCED);
+    condition_remove(service, ADDRESS_POOL_CONDITION);
     if (!other || !is_balanced(service))
         json_object_del(json_at(service, "status", "loadBalancer"), "ingress");
 }
@@ -345,8 +361,15 @@ json_t *service_lb_plan(const struct service_lb_view *view)
         json_object_set(by_rank, rank, service);
     }
     mem_auto const char **ranks = json_sorted_keys(by_rank, &count);
+    json_auto_t *copies = json_array(), *ours = json_array();
     for (i = 0; i < count; i++) {
-        json_auto_t *planned = json_deep_copy(json_at(by_rank, ranks[i]));
+        json_array_append_new(copies, json_deep_copy(json_at(by_rank, ranks[i])));
+        if (is_ours(json_array_get(copies, i)))
+            json_array_append(ours, json_array_get(copies, i));
+    }
+    service_pool_plan(view, ours);
+    for (i = 0; i < count; i++) {
+        json_t *planned = json_array_get(copies, i);
         plan_service(&plan, planned);
         if (!kube_equal(json_at(planned, "status"), json_at(by_rank, ranks[i], "status")))
             json_array_append(changed, planned);

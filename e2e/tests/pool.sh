@@ -1,0 +1,58 @@
+# Services of type LoadBalancer get floating addresses from a pool, at which only their own ports are open.
+. "$ROOT/e2e/vip.sh"
+vip_begin 2
+check_fails "contains the gateway" in_net 1 "$KATENA" server --data-dir refused --control-plane-only --load-balancer-pool 10.99.0.0/24
+check_fails "FIRST-LAST" "$KATENA" server --data-dir refused --load-balancer-pool 10.99.0.9-10.99.0.8
+for i in 1 2; do
+    mkdir -p "$(net_dir "$i")/images"
+    ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
+done
+net_spawn 1 --vip $VIP --load-balancer-pool "$VIP-10.99.0.110,fd00:99::200/120"
+wait_for 120 api_at $VIP
+vip_join 2
+n() { nk_inside 2 "$@"; }
+wait_for 60 n get serviceaccount default
+net_who_pod who 2 | sed 's/-p 0.0.0.0:80/-p 80/' | n create -f -
+n create -f - <<'YAML'
+apiVersion: v1
+kind: Service
+metadata: {name: any}
+spec: {type: LoadBalancer, ipFamilyPolicy: RequireDualStack, selector: {app: who}, ports: [{port: 80}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: local, annotations: {metallb.io/loadBalancerIPs: 10.99.0.105}}
+spec: {type: LoadBalancer, externalTrafficPolicy: Local, selector: {app: who}, ports: [{port: 6443, targetPort: 80}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: greedy}
+spec: {type: LoadBalancer, loadBalancerIP: 10.99.0.100, externalIPs: [10.99.0.101], ports: [{port: 80}]}
+YAML
+addresses() { n get service "$1" -o 'jsonpath={.status.loadBalancer.ingress[*].ip}'; }
+ask() { curl -gsf -m 2 --noproxy '*' "http://$1/cgi-bin/who"; }
+wait_equal 60 "10.99.0.101 fd00:99::201" addresses any
+wait_contains 120 10.99.0.254 ask 10.99.0.101
+wait_contains 60 10.99.0.254 ask 10.99.0.105:6443
+check_equal "$(holders 10.99.0.105)" 2
+wait_contains 60 "10.99.0.100 is the cluster's virtual IP" n events --for service/greedy
+wait_contains 60 "another Service's address" n events --for service/greedy
+for host in 10.99.0.101 "[fd00:99::201]"; do
+    check_fails "Failed to connect" curl -gksS -m 10 --noproxy '*' "https://$host:6443/readyz"
+done
+
+echo "a node stops serving load balancers"
+n label node node2 node.kubernetes.io/exclude-from-external-load-balancers=
+wait_equal 60 1 holders 10.99.0.101
+wait_equal 60 "" holders 10.99.0.105
+wait_contains 60 10.99.0.254 ask 10.99.0.101
+n label node node2 node.kubernetes.io/exclude-from-external-load-balancers-
+
+echo "the node with the pool in its options is lost"
+net_end 1 KILL
+wait_equal 60 2 holders 10.99.0.101
+wait_contains 60 10.99.0.254 ask 10.99.0.101
+wait_equal 60 2 holders fd00:99::201
+wait_contains 60 fd00:99::fe ask "[fd00:99::201]"
+n delete service any
+wait_equal 60 "" holders 10.99.0.101
