@@ -57,7 +57,7 @@ static const struct {
      "remove them manually; of chains that fell too far behind, only the last is kept"},
     {"containerd", "images and containers",
      "unused images are removed when less than 15 % of the disk is free"},
-    {"pods-logs", "logs", "up to five files of 10 MiB for each of a container's last two runs"},
+    {"pods-logs", "logs", "by default five files of 10 MiB for each of a container's last two runs"},
     {"pods", "pod directories", "removed with their pods"},
     {"images", "image archives", "remove them manually, including those of a restore"},
     {"storage", "volumes", "limited by the size of the claim, where that is enforced"},

@@ -84,6 +84,12 @@ static const struct help_entry options[] = {
      "with BLS support. Applies only when the cluster is created."},
     {"--container-runtime-endpoint PATH",
      "Use the container runtime at this CRI socket instead of starting containerd."},
+    {"--node-label KEY=VALUE", "Label with which the node registers. Can be repeated."},
+    {"--node-taint KEY[=VALUE]:EFFECT", "Taint with which the node registers. Can be repeated."},
+    {"--kubelet-arg NAME=VALUE",
+     "Set a flag of the kubelet: max-pods, system-reserved, kube-reserved, container-log-max-size, "
+     "container-log-max-files, eviction-hard, allowed-unsafe-sysctls, cluster-dns, node-ip, root-dir or "
+     "shutdown-grace-period. Can be repeated."},
     {"--allowed-unsafe-sysctls LIST",
      "Unsafe sysctls that pods may set, such as net.core.somaxconn,kernel.msg*."},
     {"--selinux", "Confine containers with SELinux. Requires an SELinux policy for containers."},

@@ -281,6 +281,9 @@ const struct server_option server_options[] = {
     {"ingress-exclusive-hosts", FLAG(node.ingress_exclusive_hosts)},
 
     /* The kubelet */
+    {"node-label", server_parse_node_labels, .shape = SHAPE_ADDING, PUBLIC},
+    {"node-taint", server_parse_node_taints, .shape = SHAPE_ADDING, PUBLIC},
+    {"kubelet-arg", server_parse_kubelet_arg, .shape = SHAPE_ARGUMENTS},
     {"allowed-unsafe-sysctls", TEXT(node.unsafe_sysctls), .shape = SHAPE_LIST, .syntax = &syntax_sysctl, PUBLIC},
     {"protect-kernel-defaults", FLAG(protect_kernel_defaults)},
     {"eviction-hard", parse_eviction, .shape = SHAPE_LIST, PUBLIC},

@@ -97,6 +97,11 @@ int server_form_check(const struct server_option *option, const char *text, stru
 int server_parse_toleration(const struct option_value *value, struct err *err);
 int server_parse_api_arg(const struct option_value *value, struct err *err);
 
+/* server_kubelet_args.c */
+int server_parse_kubelet_arg(const struct option_value *value, struct err *err);
+int server_parse_node_labels(const struct option_value *value, struct err *err);
+int server_parse_node_taints(const struct option_value *value, struct err *err);
+
 /* server_arguments.c. Reads and parses the options from all sources, and prints every mistake. Returns -1 to
  * go on, else the exit status. The arguments have to be freed in both cases. */
 int server_arguments_parse(struct server_arguments *arguments, int argc, char **argv);

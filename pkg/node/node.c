@@ -159,7 +159,8 @@ static int claim_pod_network(struct node *node, struct err *err)
 {
     static const char *const groups[] = {"system:masters", "system:authenticated"};
     struct client *client = api_local_client(node->api, "system:katena", groups, 2);
-    int rc = pod_network_claim(node->pod_cidr, client, node->name, node->cluster_cidr, err);
+    int rc = pod_network_claim(node->pod_cidr, client, node->name, node->cluster_cidr,
+                               &node->options.registration, err);
     api_local_client_free(client);
     return rc;
 }
@@ -276,6 +277,8 @@ static int start_containers(struct node *node, struct err *err)
         .node_address = node->ips,
         .external_address = node->external_ips,
         .annotations = annotations,
+        .registration = node->options.registration,
+        .settings = node->options.kubelet,
         .guard = {guard_pod, node->proxy},
         .migrator = node->move_client ? migration_migrator() : NULL,
         .move_client = node->move_client,

@@ -14,6 +14,8 @@
 #include "audit/audit.h"
 #include "backup/options.h"
 #include "base/err.h"
+#include "kubelet/node/registration.h"
+#include "kubelet/settings.h"
 #include "request/authn_options.h"
 
 #include <signal.h>
@@ -85,6 +87,8 @@ struct node_options {
     void *arg;
     const char *release_key;      /* that signs updates, and outlives the node; NULL: it takes none */
     struct backup_options backup; /* its texts outlive the node */
+    struct registration registration;
+    struct kubelet_settings kubelet;
     struct authn_options authn;
     struct audit_options audit;
     struct toleration_options tolerations;

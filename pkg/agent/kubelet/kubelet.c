@@ -30,6 +30,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
@@ -279,6 +280,9 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->node_addresses = mem_strdup(options->node_address);
     k->external_addresses = mem_strdup(options->external_address);
     k->annotations = json_deep_copy(options->annotations);
+    k->labels = mem_strdup(options->registration.labels);
+    k->taints = mem_strdup(options->registration.taints);
+    k->settings = options->settings;
     k->guard = options->guard;
     k->copies_volumes = options->copies_volumes;
     k->pod_cidr = mem_strdup(options->pod_cidr);
@@ -300,7 +304,9 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
         k->memory_bytes = (int64_t)info.totalram * info.mem_unit;
     int64_t huge_bytes;
     k->huge_pages = huge_pages_of_host(&huge_bytes);
-    k->pod_memory_bytes = k->memory_bytes - huge_bytes;
+    const struct kubelet_reserved reserved = kubelet_settings_reserved(&k->settings);
+    k->pod_memory_bytes = MAX(k->memory_bytes - huge_bytes - reserved.memory_bytes, 0);
+    k->pod_cpu_milli = MAX(k->cpus * INT64_C(1000) - reserved.cpu_milli, 0);
     pthread_mutex_init(&k->lock, NULL);
     k->images_used = json_object();
     k->images = images_new(&(struct images_options){k->rt, options->endpoint, k->data_dir, k->node_name,
@@ -320,11 +326,13 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     return k;
 }
 
-/* Admission may refuse for want of a webhook whose pod this very node is to run. */
+/* Admission may refuse for want of a webhook whose pod this very node is to run, and another
+ * writer may change the Node meanwhile. */
 static int register_first(struct kubelet *k, struct err *err)
 {
     int rc = kubelet_register_node(k, err);
-    if (rc != ERR_INTERNAL && rc != ERR_FORBIDDEN && rc != ERR_INVALID && rc != ERR_BAD_REQUEST)
+    if (rc != ERR_INTERNAL && rc != ERR_FORBIDDEN && rc != ERR_INVALID && rc != ERR_BAD_REQUEST &&
+        rc != ERR_CONFLICT)
         return rc;
     pool_schedule(k->pool, &k->node_task, 0);
     return 0;
@@ -443,6 +451,8 @@ void kubelet_stop(struct kubelet *k)
     free(k->node_addresses);
     free(k->external_addresses);
     json_decref(k->annotations);
+    free(k->labels);
+    free(k->taints);
     free(k->pod_cidr);
     free(k->api_endpoint);
     free(k->unsafe_sysctls);

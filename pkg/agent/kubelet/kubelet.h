@@ -10,6 +10,8 @@
 
 #include "base/err.h"
 #include "client/client.h"
+#include "kubelet/node/registration.h"
+#include "kubelet/settings.h"
 
 #include <stdint.h>
 
@@ -37,6 +39,8 @@ struct kubelet_options {
     const char *external_address; /* NULL: none */
     const char *pod_cidr;
     const json_t *annotations; /* further ones for the Node, null for those to remove; may be NULL */
+    struct registration registration;
+    struct kubelet_settings settings;
     struct kubelet_guard guard;
     /* Live migration, which needs the node's own containerd (NULL: pods do not migrate); and for it, a client
      * of MOVE_USER and the way to other nodes. */

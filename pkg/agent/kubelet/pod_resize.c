@@ -96,7 +96,7 @@ bool pod_resize_propose(struct kubelet_pod *pod, const json_t *object)
     /* Before the chain is asked, so that no pod that leaves meanwhile is missed. */
     pod->resize.deferred = pod_resize_wanted(pod, object);
     if (!pod->resize.deferred || !check_capacity(pod, object, "memory", k->pod_memory_bytes, 1000) ||
-        !check_capacity(pod, object, "cpu", k->cpus * INT64_C(1000), 1))
+        !check_capacity(pod, object, "cpu", k->pod_cpu_milli, 1))
         return false;
     grant(pod, object);
     return true;

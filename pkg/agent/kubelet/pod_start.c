@@ -408,7 +408,7 @@ struct fields_context pod_fields(const struct kubelet_pod *pod, const json_t *ob
     return (struct fields_context){.pod = object,
                                    .pod_ip = pod->ips,
                                    .host_ip = k->node_addresses,
-                                   .node_cpu_milli = k->cpus * INT64_C(1000),
+                                   .node_cpu_milli = k->pod_cpu_milli,
                                    .node_memory_bytes = k->pod_memory_bytes,
                                    .node_storage_bytes = kubelet_storage_bytes(k)};
 }

@@ -207,6 +207,8 @@ struct kubelet {
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
     bool copies_volumes;
     json_t *annotations;
+    char *labels, *taints; /* see registration.h */
+    struct kubelet_settings settings;
     struct kubelet_guard guard;
     bool seals; /* seal_key is set */
     uint8_t seal_key[ENCRYPTED_ENV_KEY_SIZE];
@@ -251,7 +253,8 @@ struct kubelet {
     _Atomic int64_t halt_us[HALT_STEPS]; /* see shutdown_deadline_us */
     int64_t memory_bytes;                /* of the host */
     json_t *huge_pages;                  /* of the host; see huge_pages.h */
-    int64_t pod_memory_bytes;            /* without those */
+    int64_t pod_memory_bytes;            /* without those, and what is reserved */
+    int64_t pod_cpu_milli;               /* without what is reserved */
     int cpus, cpus_max;                  /* online; that it can have */
     bool cgroup2;
     char *unsafe_sysctls; /* that pods may set; NULL: none */

@@ -1,6 +1,6 @@
 /*
- * Container log rotation: a log over 10 MiB gets a timestamp appended to its name, and the runtime opens a
- * new one. The newest five logs of each container instance are kept.
+ * Container log rotation: a log over its size limit gets a timestamp appended to its name, and the runtime
+ * opens a new one. The newest logs of each container instance are kept.
  */
 #include "base/clock.h"
 #include "base/log.h"
@@ -16,8 +16,6 @@
 #include <unistd.h>
 
 #define CHECK_US (10 * INT64_C(1000000))
-#define LOG_SIZE_MAX (10 * 1024 * 1024)
-#define LOG_FILES_MAX 5
 
 static int by_name(const struct dirent **a, const struct dirent **b)
 {
@@ -25,7 +23,7 @@ static int by_name(const struct dirent **a, const struct dirent **b)
 }
 
 /* Removes the oldest rotated files; their names order by time. */
-static void remove_old(const char *path)
+static void remove_old(const char *path, int files_max)
 {
     const char *slash = strrchr(path, '/');
     char *dir mem_auto = mem_strndup(path, (size_t)(slash - path));
@@ -33,7 +31,7 @@ static void remove_old(const char *path)
     int count = scandir(dir, &entries, NULL, by_name), rotated = 0;
     char *prefix mem_auto = mem_printf("%s.", slash + 1);
     for (int pass = 0; pass < 2; pass++) {
-        int keep_from = rotated - (LOG_FILES_MAX - 1), seen = 0;
+        int keep_from = rotated - (files_max - 1), seen = 0;
         for (int i = 0; i < count; i++) {
             const char *name = entries[i]->d_name;
             if (strncmp(name, prefix, strlen(prefix)) != 0)
@@ -54,7 +52,7 @@ static void rotate(struct kubelet *k, const char *path, const char *id)
 {
     struct stat st;
     struct err err;
-    if (stat(path, &st) != 0 || st.st_size < LOG_SIZE_MAX)
+    if (stat(path, &st) != 0 || st.st_size < (k->settings.log_bytes ?: KUBELET_LOG_BYTES))
         return;
     char *old mem_auto = mem_printf("%s.%lld", path, (long long)(clock_wall_us() / 1000));
     if (rename(path, old) != 0)
@@ -64,7 +62,7 @@ static void rotate(struct kubelet *k, const char *path, const char *id)
         rename(old, path);
         return;
     }
-    remove_old(path);
+    remove_old(path, (int)(k->settings.log_files ?: KUBELET_LOG_FILES));
 }
 
 /* The name of each file begins with its attempt. */

@@ -26,7 +26,6 @@
 #include <sys/utsname.h>
 
 #define KUBELET_VERSION "v1.35.0+katena-" KATENA_VERSION
-#define PODS_MAX "110"
 #define ANNOTATION_API "katena.io/api-endpoint"
 #define LEASE_NAMESPACE "kube-node-lease"
 #define RETRY_US INT64_C(5000000)
@@ -102,16 +101,17 @@ static void set_size(json_t *list, const char *name, int64_t bytes)
     json_set_str(list, name, text);
 }
 
-static json_t *resources(struct kubelet *k, int64_t memory_bytes)
+static json_t *resources(struct kubelet *k, int64_t cpu_milli, int64_t memory_bytes, int64_t storage_bytes)
 {
     json_t *out = json_object(), *bytes;
     const char *name;
     json_object_foreach(k->huge_pages, name, bytes) set_size(out, name, json_integer_value(bytes));
-    json_object_set_new(out, "cpu", json_sprintf("%d", k->cpus));
-    json_object_set_new(out, "ephemeral-storage",
-                        json_sprintf("%lldKi", (long long)kubelet_storage_bytes(k) / 1024));
+    json_object_set_new(out, "cpu",
+                        cpu_milli % 1000 ? json_sprintf("%lldm", (long long)cpu_milli)
+                                         : json_sprintf("%lld", (long long)cpu_milli / 1000));
+    json_object_set_new(out, "ephemeral-storage", json_sprintf("%lldKi", (long long)storage_bytes / 1024));
     json_object_set_new(out, "memory", json_sprintf("%lldKi", (long long)memory_bytes / 1024));
-    json_set_str(out, "pods", PODS_MAX);
+    json_object_set_new(out, "pods", json_sprintf("%d", (int)(k->settings.max_pods ?: KUBELET_PODS_MAX)));
     return out;
 }
 
@@ -188,8 +188,12 @@ static json_t *node_status(struct kubelet *k, const json_t *node, const struct u
     if (!info)
         return NULL;
     json_t *status = json_pack("{s:O}", "images", images);
-    json_object_set_new(status, "capacity", resources(k, k->memory_bytes));
-    json_object_set_new(status, "allocatable", resources(k, k->pod_memory_bytes));
+    int64_t storage = kubelet_storage_bytes(k),
+            reserved = kubelet_settings_reserved(&k->settings).storage_bytes;
+    json_object_set_new(status, "capacity", resources(k, k->cpus * INT64_C(1000), k->memory_bytes, storage));
+    json_object_set_new(
+        status, "allocatable",
+        resources(k, k->pod_cpu_milli, k->pod_memory_bytes, storage > reserved ? storage - reserved : 0));
     devices_count(k->devices, status);
     json_object_set_new(status, "conditions", node_conditions(k, node));
     json_t *addresses = json_array_ensure(status, "addresses");
@@ -207,10 +211,9 @@ static json_t *node_status(struct kubelet *k, const json_t *node, const struct u
 
 static json_t *node_labels(struct kubelet *k, const struct utsname *host)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "beta.kubernetes.io/arch", architecture(host),
+    return json_pack("{s:s, s:s, s:s, s:s, s:s}", "beta.kubernetes.io/arch", architecture(host),
                      "beta.kubernetes.io/os", "linux", "kubernetes.io/arch", architecture(host),
-                     "kubernetes.io/hostname", k->node_name, "kubernetes.io/os", "linux",
-                     "node-role.kubernetes.io/control-plane", "");
+                     "kubernetes.io/hostname", k->node_name, "kubernetes.io/os", "linux");
 }
 
 /* What of `wanted` the object's map does not have, or has otherwise. Null: it is to have none. */
@@ -228,6 +231,21 @@ static json_t *missing_of(json_t *wanted, const json_t *have)
     return missing;
 }
 
+/* Replaces *node if that changes it. */
+static int apply_registration(struct kubelet *k, json_t **node, struct err *err)
+{
+    json_auto_t *wanted = json_deep_copy(*node), *written = NULL;
+    int rc = registration_apply(wanted, &(struct registration){k->labels, k->taints}, k->client, err);
+    if (rc || json_equal(wanted, *node))
+        return rc;
+    rc = client_update(k->client, &kube_nodes, NULL, wanted, &written, err);
+    if (!rc) {
+        json_decref(*node);
+        *node = json_incref(written);
+    }
+    return rc;
+}
+
 /* Gets the node, or makes it; labels and annotations of ours that are missing are added. */
 static int ensure_node(struct kubelet *k, const struct utsname *host, json_t **node, struct err *err)
 {
@@ -242,8 +260,10 @@ static int ensure_node(struct kubelet *k, const struct utsname *host, json_t **n
                                         "kind", "Node", "metadata", "name", k->node_name, "labels", labels,
                                         "annotations", missing_of(annotations, NULL), "spec", "podCIDR",
                                         json_array_get(networks, 0), "podCIDRs", networks);
-        return client_create(k->client, &kube_nodes, NULL, object, node, err);
+        return registration_apply(object, &(struct registration){k->labels, k->taints}, k->client, err)
+                   ?: client_create(k->client, &kube_nodes, NULL, object, node, err);
     }
+    rc = rc ?: apply_registration(k, node, err);
     if (rc)
         return rc;
     json_auto_t *new_labels = missing_of(labels, json_at(*node, "metadata", "labels"));

@@ -21,6 +21,7 @@
 struct claim {
     struct client *client;
     const char *node_name;
+    const struct registration *registration;
     json_t *node; /* NULL as long as there is none */
     struct ip_pair cluster;
     uint32_t count; /* of networks in the cluster's */
@@ -143,7 +144,8 @@ static int ensure_node(struct claim *claim, struct err *err)
                   "node.kubernetes.io/not-ready", "effect", "NoSchedule", "status", "conditions", "type",
                   "Ready", "status", "False", "reason", "KubeletNotReady", "message",
                   "the container runtime is starting", "lastHeartbeatTime", now, "lastTransitionTime", now);
-    return client_create(claim->client, &kube_nodes, NULL, node, &claim->node, err);
+    return registration_apply(node, claim->registration, claim->client, err)
+               ?: client_create(claim->client, &kube_nodes, NULL, node, &claim->node, err);
 }
 
 /* The networks that Nodes say they have, by name: those of nodes from before there were Leases, too. */
@@ -247,9 +249,9 @@ static int claim_once(struct claim *claim, char out[POD_NETWORK_MAX], struct err
 }
 
 int pod_network_claim(char out[POD_NETWORK_MAX], struct client *client, const char *node_name,
-                      const char *cluster_cidr, struct err *err)
+                      const char *cluster_cidr, const struct registration *registration, struct err *err)
 {
-    struct claim claim = {.client = client, .node_name = node_name};
+    struct claim claim = {.client = client, .node_name = node_name, .registration = registration};
     int rc = parse_cluster(&claim, cluster_cidr, err);
     if (rc)
         return rc;

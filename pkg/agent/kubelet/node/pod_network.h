@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/ip.h"
 #include "client/client.h"
+#include "kubelet/node/registration.h"
 
 #define POD_NETWORK_MAX IP_PAIR_MAX
 
@@ -25,6 +26,6 @@ int pod_network_bits(enum ip_family family);
 /* Finds the node's network or takes one, and registers the Node with it. client may write Leases, and delete
  * and create Nodes. */
 int pod_network_claim(char out[POD_NETWORK_MAX], struct client *client, const char *node_name,
-                      const char *cluster_cidr, struct err *err);
+                      const char *cluster_cidr, const struct registration *registration, struct err *err);
 
 #endif

@@ -24,7 +24,7 @@ static void claims(const char *node, const char *cluster, const char *wanted)
 {
     char network[POD_NETWORK_MAX];
     struct err err = {0};
-    if (pod_network_claim(network, &api->base, node, cluster, &err))
+    if (pod_network_claim(network, &api->base, node, cluster, &(struct registration){0}, &err))
         fail_msg("%s", err.message);
     assert_string_equal(network, wanted);
     json_auto_t *object = NULL;
@@ -117,11 +117,14 @@ static void test_no_network_is_left(void **state)
     struct err err = {0};
     claims("a", "10.42.6.0/23", "10.42.6.0/24");
     claims("b", "10.42.6.0/23", "10.42.7.0/24");
-    assert_int_equal(pod_network_claim(network, &api->base, "c", "10.42.6.0/23", &err), ERR_UNAVAILABLE);
+    assert_int_equal(
+        pod_network_claim(network, &api->base, "c", "10.42.6.0/23", &(struct registration){0}, &err),
+        ERR_UNAVAILABLE);
     assert_string_equal(err.message, "allocate a pod CIDR for node c: no pod CIDR is left for node c");
     static const char *const bad[] = {"10.42.0.0/25", "10.42.0.0", "x", "10.42.0.0/16x", "300.0.0.0/8"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-        assert_int_equal(pod_network_claim(network, &api->base, "c", bad[i], &err), ERR_INVALID);
+        assert_int_equal(pod_network_claim(network, &api->base, "c", bad[i], &(struct registration){0}, &err),
+                         ERR_INVALID);
 }
 
 static const struct CMUnitTest tests[] = {

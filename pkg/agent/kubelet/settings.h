@@ -1,0 +1,30 @@
+/* The kubelet's tunable settings, by the names of its flags in Kubernetes. Pure. */
+#ifndef KATENA_KUBELET_SETTINGS_H
+#define KATENA_KUBELET_SETTINGS_H
+
+#include "base/err.h"
+
+#include <stdint.h>
+
+#define KUBELET_PODS_MAX 110
+#define KUBELET_LOG_BYTES (INT64_C(10) << 20)
+#define KUBELET_LOG_FILES 5
+
+struct kubelet_reserved {
+    int64_t cpu_milli, memory_bytes, storage_bytes;
+};
+
+/* 0 stands for the default. */
+struct kubelet_settings {
+    int64_t max_pods, log_bytes, log_files;
+    struct kubelet_reserved system, kube;
+};
+
+/* ERR_NOT_FOUND: the name is not that of a setting. */
+int kubelet_settings_set(struct kubelet_settings *settings, const char *name, const char *value,
+                         struct err *err);
+
+/* Both reservations together. */
+struct kubelet_reserved kubelet_settings_reserved(const struct kubelet_settings *settings);
+
+#endif
