@@ -36,6 +36,15 @@ static const struct help_entry options[] = {
      "IP range for pods (default 10.42.0.0/16, or the range of the existing cluster)."},
     {"--service-cidr CIDR[,CIDR]",
      "IP range for Services (default 10.43.0.0/16, or the range of the existing cluster)."},
+    {"--cluster-domain DOMAIN",
+     "DNS domain of a new cluster (default cluster.local, or the domain of the existing cluster)."},
+    {"--service-node-port-range FIRST-LAST",
+     "Range of node ports (default 30000-32767, or the range that the node had or received when it joined). "
+     "To change it, set it on all nodes."},
+    {"--resolv-conf FILE",
+     "Resolver configuration for pods and the cluster DNS (default: that of the host)."},
+    {"--default-local-storage-path DIR", "Directory for new local-path volumes (default: storage in the data "
+                                         "directory). Existing and replicated volumes stay where they are."},
     {"--cluster-dns ADDRESS[,ADDRESS...]", "IP address of the DNS server for pods, such as the Service of "
                                            "CoreDNS (default: the built-in DNS server of the node)."},
     {"--disable LIST", "Built-in components to disable, separated by commas: dns, ingress, loadbalancer, "

@@ -13,6 +13,7 @@ static const struct {
     {"cluster-dns", "cluster-dns"},
     {"eviction-hard", "eviction-hard"},
     {"node-ip", "node-ip"},
+    {"resolv-conf", "resolv-conf"},
     {"root-dir", "kubelet-root-dir"},
     {"shutdown-grace-period", "shutdown-grace-period"},
 };

@@ -3,7 +3,10 @@
 
 #include "commands.h"
 
+#include "admission/allocate.h"
 #include "autoupgrade/release.h"
+#include "dns/resolver.h"
+#include "object/names.h"
 #include "base/buf.h"
 #include "base/hex.h"
 #include "base/ip.h"
@@ -20,6 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TOKEN_FILE_MAX 4096
 #define DURATION_MIN_US 1000000
@@ -195,6 +199,40 @@ static int parse_disable(const struct option_value *value, struct err *err)
                    buf_str(&names));
 }
 
+static int parse_cluster_domain(const struct option_value *value, struct err *err)
+{
+    struct name_faults faults = {.count = 0};
+    value->node->cluster_domain = value->text;
+    if (strlen(value->text) <= CLUSTER_DOMAIN_MAX && name_check_dns_subdomain(&faults, value->text))
+        return 0;
+    return err_set(err, ERR_INVALID, "takes a domain of up to %d characters in lower case, not \"%s\"",
+                   CLUSTER_DOMAIN_MAX, value->text);
+}
+
+static int parse_port_range(const struct option_value *value, struct err *err)
+{
+    struct allocate_range range;
+    value->node->node_port_range = value->text;
+    if (strlen(value->text) <= strlen("65535-65535") && allocate_range_parse(&range, value->text))
+        return 0;
+    return err_set(err, ERR_INVALID, "takes a range such as 30000-32767, not \"%s\"", value->text);
+}
+
+static int parse_resolv_conf(const struct option_value *value, struct err *err)
+{
+    value->node->resolv_conf = value->text;
+    return access(value->text, R_OK) == 0 ? 0
+                                          : err_set_errno(err, "is unusable: cannot read %s", value->text);
+}
+
+static int parse_storage_path(const struct option_value *value, struct err *err)
+{
+    value->node->storage_path = value->text;
+    if (*value->text == '/' && value->text[1] && !strstr(value->text, "/.."))
+        return 0;
+    return err_set(err, ERR_INVALID, "takes the absolute path of a directory, not \"%s\"", value->text);
+}
+
 static int parse_plugin_dir(const struct option_value *value, struct err *err)
 {
     value->node->plugin_dir = value->text;
@@ -277,10 +315,14 @@ const struct server_option server_options[] = {
     {ADDRESS_POOL_OPTION, parse_pool, .shape = SHAPE_REPEATED, PUBLIC},
     {"cluster-cidr", TEXT(node.cluster_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_pod_networks, LASTING},
     {"service-cidr", TEXT(node.service_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_service_networks, LASTING},
+    {"cluster-domain", parse_cluster_domain, LASTING},
+    {"service-node-port-range", parse_port_range, PUBLIC},
+    {"resolv-conf", parse_resolv_conf, .shape = SHAPE_PATH, PUBLIC},
     {"cluster-dns", parse_cluster_dns, .shape = SHAPE_ADDING, PUBLIC},
     {"ingress-exclusive-hosts", FLAG(node.ingress_exclusive_hosts)},
 
     /* The kubelet */
+    {"default-local-storage-path", parse_storage_path, .shape = SHAPE_PATH, PUBLIC},
     {"node-label", server_parse_node_labels, .shape = SHAPE_ADDING, PUBLIC},
     {"node-taint", server_parse_node_taints, .shape = SHAPE_ADDING, PUBLIC},
     {"kubelet-arg", server_parse_kubelet_arg, .shape = SHAPE_ARGUMENTS},

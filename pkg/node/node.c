@@ -78,6 +78,8 @@ static int start_api(struct node *node, struct err *err)
                               .port = node->options.port,
                               .service_cidr = node->service_cidr,
                               .cluster_cidr = node->cluster_cidr,
+                              .cluster_domain = node->record.cluster_domain,
+                              .node_port_range = node->record.node_port_range,
                               .dns_address = *node->dns_address ? node->dns_address : NULL,
                               .advertise_address = node->address,
                               .watch_lost = on_watch_lost,
@@ -307,6 +309,7 @@ static int start_containers(struct node *node, struct err *err)
                                                                  node_merges_view(node)});
     struct local_volumes_options storage = {.copies = replication_hooks(node->keep),
                                             .client = node->storage_client,
+                                            .path = node->options.storage_path,
                                             .data_dir = node->data_dir,
                                             .node_name = node->name};
     node->local_volumes = local_volumes_start(&storage);

@@ -53,13 +53,16 @@ struct node_options {
     const char *vips; /* virtual IPs: one, or one of each family with a comma; NULL: none of its own */
     const char *const *pools; /* ranges of helpers/address_pool.h, NULL-terminated; may be NULL */
     const char *cluster_dns;  /* addresses that pods ask for names, with commas; NULL: the node */
-    unsigned disabled;        /* of enum node_part */
-    const char *container_runtime_endpoint;   /* NULL: a containerd of our own */
-    const char *unsafe_sysctls;               /* that pods may set, with commas; NULL: none */
-    bool ingress_exclusive_hosts;             /* a host belongs to one namespace */
-    bool selinux;                             /* containers get labels */
-    const char *plugin_dir, *eviction;        /* see kubelet.h */
-    int64_t checkpoint_limit;                 /* see component.h */
+    const char *cluster_domain, *node_port_range; /* NULL: the cluster's, or the default */
+    const char *resolv_conf;                      /* NULL: the host's */
+    const char *storage_path;                     /* of new local-path volumes; NULL: in the data directory */
+    unsigned disabled;                            /* of enum node_part */
+    const char *container_runtime_endpoint;       /* NULL: a containerd of our own */
+    const char *unsafe_sysctls;                   /* that pods may set, with commas; NULL: none */
+    bool ingress_exclusive_hosts;                 /* a host belongs to one namespace */
+    bool selinux;                                 /* containers get labels */
+    const char *plugin_dir, *eviction;            /* see kubelet.h */
+    int64_t checkpoint_limit;                     /* see component.h */
     const char *const *tls_san;               /* further names for the serving certificate, NULL-terminated */
     const char *tls_cert_file, *tls_key_file; /* see pki/own_cert.h; NULL: none */
     int64_t shutdown_grace_us;                /* for pods, when the host goes down; 0: 75 s */

@@ -190,6 +190,9 @@ void node_settle_storage_class(struct node *node);
 /* node_dns.c; where the pods' network is another plugin's. A failure is logged. */
 void node_reserve_dns_service(struct node *node);
 
+/* node_settings.c; once the node knows its cluster. */
+int node_resolve_settings(struct node *node, struct err *err);
+
 /* node_signer.c */
 struct certificate_signer node_signer(struct node *node);
 

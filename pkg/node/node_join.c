@@ -314,6 +314,8 @@ static int keep_answer(const struct joiner *joiner, struct node_record *record, 
     snprintf(record->servers, sizeof(record->servers), "%s", joiner->options->servers);
     snprintf(record->cluster_cidr, sizeof(record->cluster_cidr), "%s", answer->cluster_cidr);
     snprintf(record->service_cidr, sizeof(record->service_cidr), "%s", answer->service_cidr);
+    snprintf(record->cluster_domain, sizeof(record->cluster_domain), "%s", answer->cluster_domain);
+    snprintf(record->node_port_range, sizeof(record->node_port_range), "%s", answer->node_port_range);
     node_record_set_peers(record, answer->peers, answer->peer_count,
                           joiner->secret_key + NODE_KEY_SIZE - TX_KEY_SIZE);
     return node_record_save(record, joiner->options->data_dir, err);

@@ -201,6 +201,9 @@ static int open_pki(const struct node *node, struct pki **out, struct err *err)
     const char *addresses[ADDRESSES_MAX + 1] = {node->address, node->name, node->service_address,
                                                 node->local_name};
     size_t n = 4;
+    mem_auto char *service = mem_printf("kubernetes.default.svc.%s", node->record.cluster_domain);
+    if (*node->record.cluster_domain)
+        addresses[n++] = service;
     json_auto_t *outer = network_split(node->external_ips);
     for (size_t i = 0; i < json_array_size(outer); i++)
         addresses[n++] = json_string_value(json_array_get(outer, i));

@@ -57,6 +57,10 @@ void node_record_encode(struct buf *out, const struct node_record *record)
         put_rotation(json_object_ensure(value, "rotation"), &record->rotation);
     json_set_str(value, "clusterCIDR", record->cluster_cidr);
     json_set_str(value, "serviceCIDR", record->service_cidr);
+    if (*record->cluster_domain)
+        json_set_str(value, "clusterDomain", record->cluster_domain);
+    if (*record->node_port_range)
+        json_set_str(value, "nodePortRange", record->node_port_range);
     if (record->ahead_us)
         json_set_int(value, "clockAheadMicroseconds", record->ahead_us);
     json_t *peers = json_array_ensure(value, "peers");
@@ -123,6 +127,8 @@ static bool read_record(struct node_record *out, const json_t *value)
         (chain && !hex_decode(out->chain_id, sizeof(out->chain_id), chain)) ||
         !copy_text(out->cluster_cidr, NODE_CIDR_MAX, json_str_or_empty(value, "clusterCIDR")) ||
         !copy_text(out->servers, sizeof(out->servers), json_str_or_empty(value, "servers")) ||
+        !copy_text(out->cluster_domain, NODE_CIDR_MAX, json_str_or_empty(value, "clusterDomain")) ||
+        !copy_text(out->node_port_range, NODE_CIDR_MAX, json_str_or_empty(value, "nodePortRange")) ||
         !read_rotation(&out->rotation, json_at(value, "rotation")) ||
         !copy_text(out->service_cidr, NODE_CIDR_MAX, json_str_or_empty(value, "serviceCIDR")) ||
         json_array_size(peers) > REGISTRY_MAX)

@@ -36,7 +36,8 @@ struct node_record {
     char servers[NODE_SERVERS_MAX]; /* that it joined by */
     struct node_rotation rotation;
     char cluster_cidr[NODE_CIDR_MAX], service_cidr[NODE_CIDR_MAX];
-    int64_t ahead_us;                 /* ledger_ahead_us */
+    char cluster_domain[NODE_CIDR_MAX], node_port_range[NODE_CIDR_MAX]; /* "": the default */
+    int64_t ahead_us;                                                   /* ledger_ahead_us */
     struct registry_validator *peers; /* of each: name, key, addresses; owned */
     size_t peer_count;
 };

@@ -16,6 +16,12 @@
 #define ALLOCATE_PORT_FIRST 30000
 #define ALLOCATE_PORT_LAST 32767
 
+struct allocate_range {
+    int first, last;
+};
+/* Reads "FIRST-LAST". For any other text it returns false, and *out is the default range. */
+bool allocate_range_parse(struct allocate_range *out, const char *text);
+
 struct api_allocator;
 struct api_call;
 struct api_server;

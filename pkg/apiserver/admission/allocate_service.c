@@ -9,6 +9,16 @@
 
 #define ALLOCATE_TRIES 512
 
+bool allocate_range_parse(struct allocate_range *out, const char *text)
+{
+    char *end;
+    long first = strtol(text, &end, 10), last = *end == '-' ? strtol(end + 1, &end, 10) : 0;
+    bool valid = !*end && first >= 1 && first <= last && last <= UINT16_MAX;
+    *out = valid ? (struct allocate_range){(int)first, (int)last}
+                 : (struct allocate_range){ALLOCATE_PORT_FIRST, ALLOCATE_PORT_LAST};
+    return valid;
+}
+
 static bool type_is(const json_t *service, const char *type)
 {
     const char *own = json_str_or_empty(service, "spec", "type");
@@ -89,12 +99,14 @@ static int take_port(struct api_call *call, const json_t *service, const char *f
                      bool held)
 {
     const char *name = json_str_or_empty(service, "metadata", "name");
-    if (node_port < ALLOCATE_PORT_FIRST || node_port > ALLOCATE_PORT_LAST)
+    struct allocate_range range;
+    allocate_range_parse(&range, call->server->node_port_range);
+    if (!held && (node_port < range.first || node_port > range.last))
         return call_invalid_field(
             call, name, "FieldValueInvalid", field,
             "Invalid value: %lld: provided port is not in the valid range. The range of valid "
             "ports is %d-%d",
-            (long long)node_port, ALLOCATE_PORT_FIRST, ALLOCATE_PORT_LAST);
+            (long long)node_port, range.first, range.last);
     if (held || reserve_port(call, node_port))
         return 0;
     return call_invalid_field(call, name, "FieldValueInvalid", field,
@@ -105,8 +117,13 @@ static int take_port(struct api_call *call, const json_t *service, const char *f
 /* Puts a free node port into the member. */
 static int choose_port(struct api_call *call, json_t *object, const char *member)
 {
+    struct allocate_range range;
+    allocate_range_parse(&range, call->server->node_port_range);
+    /* Outside the default range, a port may be one that the host serves, such as that of SSH. */
+    if (range.first <= ALLOCATE_PORT_FIRST && range.last >= ALLOCATE_PORT_LAST)
+        range = (struct allocate_range){ALLOCATE_PORT_FIRST, ALLOCATE_PORT_LAST};
     for (int i = 0; i < ALLOCATE_TRIES; i++) {
-        int64_t number = ALLOCATE_PORT_FIRST + call_draw(call, ALLOCATE_PORT_LAST - ALLOCATE_PORT_FIRST + 1);
+        int64_t number = range.first + call_draw(call, (uint32_t)(range.last - range.first + 1));
         if (reserve_port(call, number)) {
             json_set_int(object, member, number);
             return 0;

@@ -251,6 +251,10 @@ void join_answer_encode(struct buf *out, const struct join_answer *answer)
     json_object_set(value, "restored", answer->restored);
     json_set_str(value, "clusterCIDR", answer->cluster_cidr);
     json_set_str(value, "serviceCIDR", answer->service_cidr);
+    if (*answer->cluster_domain)
+        json_set_str(value, "clusterDomain", answer->cluster_domain);
+    if (*answer->node_port_range)
+        json_set_str(value, "nodePortRange", answer->node_port_range);
     if (answer->ahead_us)
         json_set_int(value, "clockAheadMicroseconds", answer->ahead_us);
     json_t *peers = json_array_ensure(value, "peers");
@@ -316,6 +320,8 @@ static bool read_answer(struct join_answer *out, const json_t *value)
            hex_decode(out->chain_id, sizeof(out->chain_id), json_str_or_empty(value, "chainID")) &&
            read_cidr(out->cluster_cidr, json_str_or_empty(value, "clusterCIDR")) &&
            read_cidr(out->service_cidr, json_str_or_empty(value, "serviceCIDR")) &&
+           copy_text(out->cluster_domain, JOIN_CIDR_MAX, json_str_or_empty(value, "clusterDomain")) &&
+           copy_text(out->node_port_range, JOIN_CIDR_MAX, json_str_or_empty(value, "nodePortRange")) &&
            read_peers(out, json_at(value, "peers"));
 }
 

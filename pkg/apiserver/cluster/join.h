@@ -65,7 +65,8 @@ struct join_answer {
     json_t *later_keys; /* context/encryption_keys.h; owned, may be NULL */
     json_t *restored;   /* "cluster" of ledger/restored.h; owned, may be NULL */
     char cluster_cidr[JOIN_CIDR_MAX], service_cidr[JOIN_CIDR_MAX];
-    int64_t ahead_us;                 /* ledger_ahead_us */
+    char cluster_domain[JOIN_CIDR_MAX], node_port_range[JOIN_CIDR_MAX]; /* "": the default */
+    int64_t ahead_us;                                                   /* ledger_ahead_us */
     struct registry_validator *peers; /* of each: name, key, addresses; owned */
     size_t peer_count;
 };

@@ -211,6 +211,10 @@ static int check_request(struct api_server *server, const struct join_request *r
                        "this cluster has finished an upgrade, and your release (%s) is too old for it: use "
                        "the release of this node, katena/" KATENA_VERSION,
                        *request->program ? request->program : "unnamed");
+    if (*server->cluster_domain && strverscmp(request->binary.version, "0.6") < 0)
+        return err_set(err, ERR_CONFLICT,
+                       "this cluster has the domain %s, which requires katena 0.6.0 or later",
+                       server->cluster_domain);
     int code = pki_ca_hash(hash, pki_ca_cert(server->pki), err);
     if (!code && memcmp(hash, request->token.ca_hash, sizeof(hash)) != 0)
         code = err_set(err, ERR_UNAUTHORIZED, "the token belongs to another cluster. " NEW_TOKEN " here");
@@ -230,6 +234,8 @@ static int fill_answer(struct api_server *server, json_t *restored, struct join_
     memcpy(out->chain_id, ledger_chain_id(server->ledger), sizeof(out->chain_id));
     snprintf(out->cluster_cidr, sizeof(out->cluster_cidr), "%s", server->cluster_cidr);
     snprintf(out->service_cidr, sizeof(out->service_cidr), "%s", server->service_cidr);
+    snprintf(out->cluster_domain, sizeof(out->cluster_domain), "%s", server->cluster_domain);
+    snprintf(out->node_port_range, sizeof(out->node_port_range), "%s", server->node_port_range);
     out->ahead_us = ledger_ahead_us(server->ledger);
     out->later_keys = encryption_keys_later(server->seal_keys);
     out->peers = load_validators(server, &out->peer_count);

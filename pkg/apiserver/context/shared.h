@@ -28,7 +28,8 @@ struct api_server {
     char *bind_address;
     char *service_cidr;
     char *cluster_cidr;
-    char *dns_address; /* NULL: the cluster needs no Service for it */
+    char cluster_domain[64], node_port_range[64]; /* "": the default */
+    char *dns_address;                            /* NULL: the cluster needs no Service for it */
     char *advertise_address;
     bool has_release_key;
     int64_t not_ready_toleration_s, unreachable_toleration_s; /* of pods that name none */

@@ -18,6 +18,7 @@
 #include "server/components.h"
 #include "watch/watch.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 static void server_free(struct api_server *server)
@@ -51,6 +52,8 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->bind_address = mem_strdup(options->bind_address ? options->bind_address : "0.0.0.0");
     server->service_cidr = mem_strdup(options->service_cidr ? options->service_cidr : "10.43.0.0/16");
     server->cluster_cidr = mem_strdup(options->cluster_cidr ? options->cluster_cidr : "10.42.0.0/16");
+    snprintf(server->cluster_domain, sizeof(server->cluster_domain), "%s", options->cluster_domain ?: "");
+    snprintf(server->node_port_range, sizeof(server->node_port_range), "%s", options->node_port_range ?: "");
     server->dns_address = mem_strdup(options->dns_address);
     server->advertise_address = mem_strdup(options->advertise_address);
     server->neighbours = peer_rpc_new(server->node_name, http_peer_rpc_dial, server);

@@ -13,11 +13,12 @@ struct api_options {
     struct pki *pki;
     const char *data_dir;
     const char *node_name;
-    const char *bind_address; /* "0.0.0.0" */
-    int port;                 /* 6443; 0: no HTTP (tests of the verbs) */
-    const char *service_cidr; /* "10.43.0.0/16" */
-    const char *cluster_cidr; /* "10.42.0.0/16": told to nodes that join */
-    const char *dns_address;  /* of the Service kube-dns, which is made when it is missing; NULL: it is not */
+    const char *bind_address;                     /* "0.0.0.0" */
+    int port;                                     /* 6443; 0: no HTTP (tests of the verbs) */
+    const char *service_cidr;                     /* "10.43.0.0/16" */
+    const char *cluster_cidr;                     /* "10.42.0.0/16": told to nodes that join */
+    const char *cluster_domain, *node_port_range; /* sent to them too; NULL or "": the default */
+    const char *dns_address; /* of the Service kube-dns, which is made when it is missing; NULL: it is not */
     const char *advertise_address;
     int listen_fd; /* what api_server_hand_over gave, which becomes the server's; 0: none */
     struct authn_options authn;

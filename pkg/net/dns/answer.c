@@ -76,13 +76,13 @@ static void add_targets(const struct answering *a)
 /* That there is nothing, and for how long that may be remembered (RFC 2308). */
 static void add_soa(const struct answering *a, const char *name)
 {
-    const char *apex = name_within(name, CLUSTER_DOMAIN) ? CLUSTER_DOMAIN "."
-                       : name_within(name, "ip6.arpa")   ? "ip6.arpa."
-                                                         : "in-addr.arpa.";
-    if (!name_within(name, CLUSTER_DOMAIN) && !name_within(name, "arpa")) /* in no zone of ours */
+    const char *apex = name_within(name, resolver_cluster_domain()) ? resolver_cluster_domain()
+                       : name_within(name, "ip6.arpa")              ? "ip6.arpa."
+                                                                    : "in-addr.arpa.";
+    if (!name_within(name, resolver_cluster_domain()) && !name_within(name, "arpa")) /* in no zone of ours */
         return;
     ldns_rdf *owner = ldns_dname_new_frm_str(apex);
-    json_auto_t *records = zone_find(a->zone, CLUSTER_DOMAIN);
+    json_auto_t *records = zone_find(a->zone, resolver_cluster_domain());
     add_records(a, LDNS_SECTION_AUTHORITY, owner, records, LDNS_RR_TYPE_SOA);
     ldns_rdf_deep_free(owner);
 }

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define SCHEMA_VERSION "1.1.0"
-#define OWN_SERVICE "kube-dns.kube-system.svc." CLUSTER_DOMAIN "."
+#define OWN_SERVICE "kube-dns.kube-system.svc"
 
 /* Adds a record to a name; NULL: the name is there without one. */
 static void add(json_t *records, const char *name, const char *record)
@@ -113,7 +113,7 @@ static json_t *cluster_ips(const json_t *service)
 json_t *records_of_service(const json_t *service)
 {
     mem_auto char *name =
-        mem_printf("%s.%s.svc." CLUSTER_DOMAIN, kube_name(service), kube_namespace(service));
+        mem_printf("%s.%s.svc.%s", kube_name(service), kube_namespace(service), resolver_cluster_domain());
     json_t *records = json_object(), *ip;
     size_t i;
     add_parent(records, name);
@@ -148,7 +148,8 @@ json_t *records_of_slice(const json_t *slice)
     size_t i;
     if (!label)
         return records;
-    mem_auto char *service = mem_printf("%s.%s.svc." CLUSTER_DOMAIN, label, kube_namespace(slice));
+    mem_auto char *service =
+        mem_printf("%s.%s.svc.%s", label, kube_namespace(slice), resolver_cluster_domain());
     mem_auto char *all = mem_printf(RECORDS_ENDPOINTS "%s", service);
     json_array_foreach(json_object_get(slice, "endpoints"), i, endpoint)
     {
@@ -177,7 +178,8 @@ static void add_pod_address(json_t *records, const json_t *pod, const char *text
     char ip[IP_TEXT_MAX], label[IP_TEXT_MAX];
     if (kube_pod_terminal(pod) || !clean_address(ip, text))
         return;
-    mem_auto char *name = mem_printf("%s.%s.pod." CLUSTER_DOMAIN, dashed(label, ip), kube_namespace(pod));
+    mem_auto char *name =
+        mem_printf("%s.%s.pod.%s", dashed(label, ip), kube_namespace(pod), resolver_cluster_domain());
     add_address(records, name, ip);
     add_parent(records, name);
 }
@@ -195,10 +197,16 @@ json_t *records_of_pod(const json_t *pod)
 json_t *records_of_zone(void)
 {
     json_t *records = json_object();
-    add(records, CLUSTER_DOMAIN, "SOA " OWN_SERVICE " hostmaster." CLUSTER_DOMAIN ". 1 7200 1800 86400 5");
-    add(records, CLUSTER_DOMAIN, "NS " OWN_SERVICE);
-    add(records, "dns-version." CLUSTER_DOMAIN, "TXT \"" SCHEMA_VERSION "\"");
-    add(records, "svc." CLUSTER_DOMAIN, NULL);
-    add(records, "pod." CLUSTER_DOMAIN, NULL);
+    const char *domain = resolver_cluster_domain();
+    mem_auto char *soa =
+        mem_printf("SOA " OWN_SERVICE ".%s. hostmaster.%s. 1 7200 1800 86400 5", domain, domain);
+    mem_auto char *ns = mem_printf("NS " OWN_SERVICE ".%s.", domain);
+    mem_auto char *version = mem_printf("dns-version.%s", domain);
+    mem_auto char *services = mem_printf("svc.%s", domain), *pods = mem_printf("pod.%s", domain);
+    add(records, domain, soa);
+    add(records, domain, ns);
+    add(records, version, "TXT \"" SCHEMA_VERSION "\"");
+    add(records, services, NULL);
+    add(records, pods, NULL);
     return records;
 }

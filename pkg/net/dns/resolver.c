@@ -4,6 +4,7 @@
 #include "base/ip_lenient.h"
 #include "base/mem.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +13,19 @@
 static const char *const host_files[] = {"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf",
                                          "/run/NetworkManager/no-stub-resolv.conf",
                                          "/run/dnsmasq/resolv.conf"};
+
+static char cluster_domain[CLUSTER_DOMAIN_MAX + 1], own_file[PATH_MAX];
+
+void resolver_configure(const char *domain, const char *file)
+{
+    snprintf(cluster_domain, sizeof(cluster_domain), "%s", domain);
+    snprintf(own_file, sizeof(own_file), "%s", file ?: "");
+}
+
+const char *resolver_cluster_domain(void)
+{
+    return *cluster_domain ? cluster_domain : CLUSTER_DOMAIN;
+}
 
 json_t *resolver_new(void)
 {
@@ -113,7 +127,7 @@ static json_t *read_file(const char *root, const char *name)
 
 json_t *resolver_read_host(const char *root)
 {
-    return read_file(root, host_files[0]);
+    return read_file(root, *own_file ? own_file : host_files[0]);
 }
 
 static bool is_loopback(const char *address)
@@ -134,7 +148,7 @@ static bool keep_outer(json_t *resolver)
 json_t *resolver_read_outer(const char *root)
 {
     json_t *first = resolver_read_host(root);
-    if (keep_outer(first))
+    if (keep_outer(first) || *own_file)
         return first;
     for (size_t i = 1; i < sizeof(host_files) / sizeof(host_files[0]); i++) {
         json_t *resolver = read_file(root, host_files[i]);

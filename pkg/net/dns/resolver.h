@@ -9,7 +9,13 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#define CLUSTER_DOMAIN "cluster.local" /* of all names in the cluster */
+#define CLUSTER_DOMAIN "cluster.local" /* the default */
+#define CLUSTER_DOMAIN_MAX 58          /* characters, so that the longest name of an endpoint fits */
+
+/* Sets, for the whole process, the cluster domain ("": the default) and a file that replaces the resolv.conf
+ * of the host (NULL: none). Both are copied. Call it before the DNS and the kubelet start. */
+void resolver_configure(const char *domain, const char *file);
+const char *resolver_cluster_domain(void);
 
 /* Empty; the caller's. */
 json_t *resolver_new(void);

@@ -88,7 +88,10 @@ bool zone_owns(const struct zone *z, const char *name)
     struct ip address;
     /* A resolver tries a Service's full name with each search domain of the host first. Sent out, that
      * question would fail while the uplink is down, and musl ends its search at a failure. */
-    if (name_within(name, CLUSTER_DOMAIN) || strstr(name, "." CLUSTER_DOMAIN "."))
+    const char *domain = resolver_cluster_domain();
+    char inner[NAME_MAX_SIZE];
+    snprintf(inner, sizeof(inner), "%s.%s.", strcmp(domain, CLUSTER_DOMAIN) != 0 ? ".svc" : "", domain);
+    if (name_within(name, domain) || strstr(name, inner))
         return true;
     if (!name_within(name, "arpa") || !name_parse_reverse(&address, name))
         return false;

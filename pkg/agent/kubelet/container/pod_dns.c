@@ -49,10 +49,10 @@ static json_t *cluster_resolver(const json_t *pod, const char *cluster_dns, cons
     char *servers mem_auto = mem_strdup(cluster_dns), *rest;
     for (char *server = strtok_r(servers, ",", &rest); server; server = strtok_r(NULL, ",", &rest))
         resolver_add(resolver, "servers", server);
-    char *own mem_auto = mem_printf("%s.svc." CLUSTER_DOMAIN, kube_namespace(pod));
+    char *own mem_auto = mem_printf("%s.svc.%s", kube_namespace(pod), resolver_cluster_domain());
     resolver_add(resolver, "searches", own);
-    resolver_add(resolver, "searches", "svc." CLUSTER_DOMAIN);
-    resolver_add(resolver, "searches", CLUSTER_DOMAIN);
+    resolver_add(resolver, "searches", strchr(own, '.') + 1); /* without the namespace */
+    resolver_add(resolver, "searches", resolver_cluster_domain());
     size_t i;
     json_t *search;
     json_array_foreach(json_object_get(host, "searches"), i, search)

@@ -27,7 +27,7 @@ char *pod_domain(const json_t *pod)
     const char *subdomain = json_str_or_empty(pod, "spec", "subdomain");
     if (!*subdomain || *json_str_or_empty(pod, "spec", "hostnameOverride"))
         return NULL;
-    return mem_printf("%s.%s.svc." CLUSTER_DOMAIN, subdomain, kube_namespace(pod));
+    return mem_printf("%s.%s.svc.%s", subdomain, kube_namespace(pod), resolver_cluster_domain());
 }
 
 int pod_kernel_hostname(char **out, const json_t *pod, struct err *err)

@@ -37,7 +37,7 @@ static const struct client_resource classes = {"storage.k8s.io", "v1", "storagec
 struct local_volumes {
     struct client *client;
     struct event_recorder *events;
-    char *data_dir, *root, *node;
+    char *data_dir, *root, *path, *node;
     struct local_volumes_copies copies;
     struct pool *pool;
     struct task task;
@@ -185,7 +185,12 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
     rc = client_get(l->client, &classes, NULL, storage_class(claim), &class, err);
     if (rc)
         return rc;
-    json_auto_t *volume = local_volume_new(claim, class, l->root, l->node, err);
+    bool at_path = l->path && strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT) != 0;
+    if (at_path && access(l->path, F_OK) != 0 && volume_make_dirs(l->path, 0700, err)) {
+        tell_failure(l, claim, err);
+        return err->code;
+    }
+    json_auto_t *volume = local_volume_new(claim, class, at_path ? l->path : l->root, l->node, err);
     if (volume)
         return make(l, claim, class, volume, err);
     tell_failure(l, claim, err); /* until its user changes something */
@@ -315,6 +320,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->events = event_recorder_new(l->client, STORAGE_LOCAL, options->node_name);
     l->data_dir = mem_strdup(options->data_dir);
     l->root = mem_printf("%s/storage", options->data_dir);
+    l->path = mem_strdup(options->path);
     l->node = mem_strdup(options->node_name);
     l->copies = options->copies;
     l->pool = task_pool_new("local-volumes");
@@ -340,6 +346,7 @@ void local_volumes_stop(struct local_volumes *l)
     pthread_mutex_destroy(&l->lock);
     free(l->data_dir);
     free(l->root);
+    free(l->path);
     free(l->node);
     free(l);
 }

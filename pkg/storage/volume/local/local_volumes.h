@@ -24,6 +24,7 @@ struct local_volumes_copies {
 struct local_volumes_options {
     struct client *client; /* acts as system:kube-local-volumes; outlives it */
     const char *data_dir;  /* absolute; the volumes lie in "storage" there, unless their class says where */
+    const char *path;      /* instead, for new volumes that are not replicated; may be NULL */
     const char *node_name;
     struct local_volumes_copies copies;
 };
