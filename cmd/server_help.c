@@ -97,15 +97,16 @@ static const struct help_entry options[] = {
     {"--node-taint KEY[=VALUE]:EFFECT", "Taint with which the node registers. Can be repeated."},
     {"--kubelet-arg NAME=VALUE",
      "Set a flag of the kubelet: max-pods, system-reserved, kube-reserved, container-log-max-size, "
-     "container-log-max-files, eviction-hard, allowed-unsafe-sysctls, cluster-dns, node-ip, root-dir or "
-     "shutdown-grace-period. Can be repeated."},
+     "container-log-max-files, image-gc-high-threshold, image-gc-low-threshold, eviction-hard, "
+     "allowed-unsafe-sysctls, cluster-dns, node-ip, resolv-conf, root-dir or shutdown-grace-period. Can be "
+     "repeated."},
     {"--allowed-unsafe-sysctls LIST",
      "Unsafe sysctls that pods may set, such as net.core.somaxconn,kernel.msg*."},
     {"--selinux", "Confine containers with SELinux. Requires an SELinux policy for containers."},
     {"--protect-kernel-defaults",
      "Do not change kernel parameters such as kernel.panic and vm.overcommit_memory."},
     {"--eviction-hard LIST",
-     "Thresholds for node-pressure eviction, such as memory.available<200Mi,pid.available<500."},
+     "Thresholds for node-pressure eviction, such as memory.available<200Mi,nodefs.available<2%."},
     {"--checkpoint-limit SIZE",
      "Disk space on this node for the Work checkpoints of one namespace (default: 10% of the disk)."},
     {"--kubelet-root-dir DIR",

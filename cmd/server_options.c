@@ -243,7 +243,7 @@ static int parse_plugin_dir(const struct option_value *value, struct err *err)
 
 static int parse_eviction(const struct option_value *value, struct err *err)
 {
-    struct pressure_threshold thresholds[PRESSURE_KINDS];
+    struct pressure_threshold thresholds[PRESSURE_SIGNALS];
     value->node->eviction = value->text;
     return pressure_parse(thresholds, value->text, err) ? err_wrap(err, "is invalid") : 0;
 }

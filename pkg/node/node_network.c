@@ -392,7 +392,7 @@ int node_join_network(struct node *node, struct err *err)
     bool fresh = *node->record.rotation.token && node->record.rotation.left;
     rc = fresh ? join_with_new_key(node, err) : join(node, err);
     if (!rc)
-        rc = node_resolve_networks(node, err) ?: node_vip_check(node, err);
+        rc = node_resolve_networks(node, err) ?: node_resolve_settings(node, err) ?: node_vip_check(node, err);
     resolve_peer_addresses(node); /* the cluster may be of another family than was guessed */
     if (!rc)
         rc = open_pki(node, &node->pki, err);

@@ -15,6 +15,13 @@ static int parse_count(int64_t *out, const char *text, int least, struct err *er
     return err_set(err, ERR_INVALID, "takes a number of at least %d, not \"%s\"", least, text);
 }
 
+static int parse_percent(int64_t *out, const char *text, struct err *err)
+{
+    if (!parse_count(out, text, 1, err) && *out <= 100)
+        return 0;
+    return err_set(err, ERR_INVALID, "takes a percentage from 1 to 100, not \"%s\"", text);
+}
+
 static bool parse_resource(struct kubelet_reserved *out, const char *item)
 {
     const char *amount = strchr(item, '=');
@@ -45,6 +52,10 @@ int kubelet_settings_set(struct kubelet_settings *settings, const char *name, co
 {
     if (!strcmp(name, "max-pods"))
         return parse_count(&settings->max_pods, value, 1, err);
+    if (!strcmp(name, "image-gc-high-threshold"))
+        return parse_percent(&settings->image_gc_high, value, err);
+    if (!strcmp(name, "image-gc-low-threshold"))
+        return parse_percent(&settings->image_gc_low, value, err);
     if (!strcmp(name, "system-reserved"))
         return parse_reserved(&settings->system, value, err);
     if (!strcmp(name, "kube-reserved"))

@@ -9,6 +9,8 @@
 #define KUBELET_PODS_MAX 110
 #define KUBELET_LOG_BYTES (INT64_C(10) << 20)
 #define KUBELET_LOG_FILES 5
+#define KUBELET_IMAGE_GC_HIGH 85
+#define KUBELET_IMAGE_GC_LOW 80
 
 struct kubelet_reserved {
     int64_t cpu_milli, memory_bytes, storage_bytes;
@@ -17,6 +19,7 @@ struct kubelet_reserved {
 /* 0 stands for the default. */
 struct kubelet_settings {
     int64_t max_pods, log_bytes, log_files;
+    int64_t image_gc_high, image_gc_low; /* percent of disk usage */
     struct kubelet_reserved system, kube;
 };
 

@@ -231,7 +231,7 @@ struct kubelet {
     int64_t starved_us;     /* disk task: when the disk was last too full, monotonic */
     int64_t measure_due_us; /* disk task: when to look again what pods take, monotonic */
     atomic_bool disk_pressure;
-    struct pressure_threshold thresholds[PRESSURE_KINDS];
+    struct pressure_threshold thresholds[PRESSURE_SIGNALS];
     struct task pressure_task;
     int64_t short_us[PRESSURE_KINDS]; /* pressure task: when there was last too little, monotonic */
     char *victim;                     /* pressure task: the uid of the pod that it evicted last, … */

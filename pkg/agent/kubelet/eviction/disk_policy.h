@@ -1,13 +1,15 @@
 /*
  * Thresholds for image garbage collection and disk pressure. Pure.
  *
- * From 85% disk usage, unused images are removed until usage is down to 80%, as with Kubernetes' defaults.
- * With less than 5% of the bytes or inodes available, the node is under disk pressure, and remains so for
- * five minutes after the shortage ends. That is k3s' threshold: Kubernetes' 10% is a lot on a large, shared
- * disk.
+ * By default, from 85% disk usage, unused images are removed until usage is down to 80%, as with Kubernetes'
+ * defaults. With less than 5% of the bytes or inodes available, the node is under disk pressure, and remains
+ * so for five minutes after the shortage ends. That is k3s' threshold: Kubernetes' 10% is a lot on a large,
+ * shared disk.
  */
 #ifndef KATENA_KUBELET_DISK_POLICY_H
 #define KATENA_KUBELET_DISK_POLICY_H
+
+#include "kubelet/eviction/pressure_plan.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,6 +21,8 @@
 struct disk_state {
     int64_t bytes, bytes_free; /* available to users without privileges */
     int64_t inodes, inodes_free;
+    const struct pressure_threshold *least; /* two, for bytes and inodes; NULL: the default */
+    int collect_from, collect_to;           /* percent of usage; 0: the default */
 };
 
 /* Whether images are to be collected; and, once that has begun, whether enough is free again. */

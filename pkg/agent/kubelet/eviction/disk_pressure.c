@@ -23,14 +23,17 @@
 
 #define CHECK_US (10 * INT64_C(1000000))
 
-static void measure(const char *path, struct disk_state *out)
+static void measure(const struct kubelet *k, const char *path, int signal, struct disk_state *out)
 {
     struct statvfs fs = {0};
     statvfs(path, &fs);
     *out = (struct disk_state){.bytes = (int64_t)disk_space_whole(&fs),
                                .bytes_free = (int64_t)disk_space_free(&fs),
                                .inodes = (int64_t)fs.f_files,
-                               .inodes_free = (int64_t)fs.f_favail};
+                               .inodes_free = (int64_t)fs.f_favail,
+                               .least = &k->thresholds[signal],
+                               .collect_from = (int)k->settings.image_gc_high,
+                               .collect_to = (int)k->settings.image_gc_low};
 }
 
 /* Where the runtime keeps images: another file system, maybe, if the runtime is not the node's own. */
@@ -49,10 +52,18 @@ static const char *image_dir(const struct kubelet *k)
     return k->image_dir && *k->image_dir ? k->image_dir : k->data_dir;
 }
 
+/* By the thresholds of imagefs if it is short by those, else by the thresholds of nodefs. */
+static void measure_images(const struct kubelet *k, struct disk_state *out)
+{
+    measure(k, image_dir(k), PRESSURE_IMAGE_FS, out);
+    if (!disk_is_starved(out))
+        out->least = &k->thresholds[PRESSURE_NODE_FS];
+}
+
 static bool images_fit(struct kubelet *k)
 {
     struct disk_state state;
-    measure(image_dir(k), &state);
+    measure_images(k, &state);
     return disk_is_relieved(&state);
 }
 
@@ -166,10 +177,12 @@ int64_t kubelet_check_disk(struct task *task)
     kubelet_check_pressure(k);
     if (!k->image_dir)
         find_images(k);
-    measure(image_dir(k), &images);
+    measure_images(k, &images);
     if (disk_wants_collection(&images))
         image_collect(k, disk_is_starved(&images), images_fit);
-    measure(k->data_dir, &own);
+    measure(k, k->data_dir, PRESSURE_NODE_FS, &own);
+    if (!disk_is_starved(&own))
+        measure(k, image_dir(k), PRESSURE_IMAGE_FS, &own);
     if (disk_is_starved(&own)) {
         k->starved_us = now_us;
         if (!clear_ended(k))

@@ -22,23 +22,27 @@ static bool parse_value(struct pressure_threshold *out, char *text)
            out->percent_milli < ALL_MILLI;
 }
 
-static bool parse_item(struct pressure_threshold out[PRESSURE_KINDS], const char *item)
+static bool parse_item(struct pressure_threshold out[PRESSURE_SIGNALS], const char *item)
 {
-    static const char *const signals[PRESSURE_KINDS] = {"memory.available<", "pid.available<"};
+    static const char *const signals[PRESSURE_SIGNALS] = {"memory.available<",  "pid.available<",
+                                                          "nodefs.available<",  "nodefs.inodesFree<",
+                                                          "imagefs.available<", "imagefs.inodesFree<"};
     mem_auto char *copy = mem_strdup(item);
-    for (int kind = 0; kind < PRESSURE_KINDS; kind++)
+    for (int kind = 0; kind < PRESSURE_SIGNALS; kind++)
         if (!strncmp(item, signals[kind], strlen(signals[kind])))
             return parse_value(&out[kind], copy + strlen(signals[kind]));
     return false;
 }
 
-int pressure_parse(struct pressure_threshold out[PRESSURE_KINDS], const char *text, struct err *err)
+int pressure_parse(struct pressure_threshold out[PRESSURE_SIGNALS], const char *text, struct err *err)
 {
     mem_auto char *items = mem_strdup(text ? text : "");
     char *rest = NULL;
     /* Kubernetes' 100Mi would be much of a small board. */
     out[PRESSURE_MEMORY] = (struct pressure_threshold){100 << 20, 5000};
     out[PRESSURE_PIDS] = (struct pressure_threshold){INT64_MAX, 5000};
+    out[PRESSURE_NODE_FS] = out[PRESSURE_NODE_FS + 1] = (struct pressure_threshold){INT64_MAX, 5000};
+    out[PRESSURE_IMAGE_FS] = out[PRESSURE_IMAGE_FS + 1] = (struct pressure_threshold){0, 0};
     for (const char *item = strtok_r(items, ",", &rest); item; item = strtok_r(NULL, ",", &rest))
         if (!parse_item(out, item))
             return err_set(err, ERR_INVALID,

@@ -12,6 +12,12 @@
 #include <stdint.h>
 
 enum pressure_kind { PRESSURE_MEMORY, PRESSURE_PIDS, PRESSURE_KINDS };
+/* The signals of disks follow those. Each is about bytes, and the next about inodes. */
+enum {
+    PRESSURE_NODE_FS = PRESSURE_KINDS,
+    PRESSURE_IMAGE_FS = PRESSURE_NODE_FS + 2,
+    PRESSURE_SIGNALS = PRESSURE_IMAGE_FS + 2
+};
 
 /* What has to be available: the smaller of the two. */
 struct pressure_threshold {
@@ -20,7 +26,7 @@ struct pressure_threshold {
 };
 
 /* Reads "memory.available<200Mi,pid.available<10%". What it leaves out, or all for NULL, is as usual. */
-int pressure_parse(struct pressure_threshold out[PRESSURE_KINDS], const char *text, struct err *err);
+int pressure_parse(struct pressure_threshold out[PRESSURE_SIGNALS], const char *text, struct err *err);
 int64_t pressure_least(const struct pressure_threshold *threshold, int64_t capacity);
 
 struct pressure_rank {

@@ -280,12 +280,18 @@ static void test_thresholds_of_memory_and_processes(void **state)
 {
     (void)state;
     static const char *const bad[] = {"memory.available<", "memory.available<-1", "pid.available<100%",
-                                      "pid.available<5%x", "nodefs.available<1"};
-    struct pressure_threshold t[PRESSURE_KINDS];
+                                      "pid.available<5%x", "swap.available<1"};
+    struct pressure_threshold t[PRESSURE_SIGNALS];
     assert_int_equal(pressure_parse(t, "pid.available<0.5%", NULL), 0);
     assert_int_equal(pressure_least(&t[PRESSURE_PIDS], 1000), 5);
     assert_int_equal(pressure_least(&t[PRESSURE_MEMORY], INT64_C(8) << 30), 100 << 20);
     assert_int_equal(pressure_least(&t[PRESSURE_MEMORY], 200 << 20), 10 << 20);
+    assert_int_equal(pressure_parse(t, "nodefs.available<1%", NULL), 0);
+    struct disk_state disk = {
+        .bytes = 1000, .bytes_free = 20, .least = &t[PRESSURE_NODE_FS], .collect_from = 99};
+    assert_false(disk_is_starved(&disk) || disk_wants_collection(&disk));
+    disk.bytes_free = 9;
+    assert_true(disk_is_starved(&disk));
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
         assert_int_equal(pressure_parse(t, bad[i], NULL), ERR_INVALID);
 }
