@@ -19,3 +19,19 @@ wait_for 60 node_has .status.allocatable.pods 110
 check_equal "$(node_json "$role_value") $(node_json '.spec.taints | length')" "mine 0" "changes with kubectl stay"
 "$KUBECTL" label nodes --all --overwrite $role=true site-
 node_configure
+
+# New volumes go to the configured path, and pods get the configured resolver.
+printf 'nameserver 127.0.0.1\nsearch barn.example\n' >resolv.conf
+node_configure "resolv-conf: $PWD/resolv.conf" "default-local-storage-path: $PWD/volumes"
+"$KUBECTL" apply -f - <<EOF
+{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "options", "namespace": "default"},
+ "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}}
+EOF
+"$KUBECTL" -n default run options --image=katena.local/busybox:1 --restart=Never --overrides='{"spec": {
+    "volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "options"}}],
+    "containers": [{"name": "c", "image": "katena.local/busybox:1", "command": ["cp", "/etc/resolv.conf", "/v/seen"],
+                    "volumeMounts": [{"name": "v", "mountPath": "/v"}]}]}}'
+"$KUBECTL" -n default wait --for=jsonpath='{.status.phase}'=Succeeded pod/options --timeout=60s
+check_contains "$(cat volumes/*/seen)" "default.svc.cluster.local svc.cluster.local cluster.local barn.example"
+"$KUBECTL" -n default delete pod/options pvc/options
+node_configure
