@@ -104,7 +104,7 @@ static void check_programs(struct check *c)
 
 static void check_registries(struct check *c)
 {
-    json_auto_t *mistakes = registry_hosts_mistakes(c->node->data_dir);
+    json_auto_t *mistakes = registry_hosts_mistakes(c->node->data_dir, c->node->registries);
     for (size_t i = 0; i < json_array_size(mistakes); i++)
         tell(c, false, WANTED, "fix the file: until then, image pulls bypass the mirror or fail", "%s",
              json_string_value(json_array_get(mistakes, i)));

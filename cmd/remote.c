@@ -229,8 +229,9 @@ static int transport_error(const struct remote *remote, struct err *err)
 
 static int code_of_status(int status)
 {
-    static const int codes[] = {ERR_BAD_REQUEST, ERR_UNAUTHORIZED, ERR_FORBIDDEN, ERR_NOT_FOUND,
-                                ERR_CONFLICT,    ERR_INVALID,      ERR_TIMEOUT,   ERR_TOO_MANY};
+    static const int codes[] = {ERR_BAD_REQUEST, ERR_UNAUTHORIZED, ERR_FORBIDDEN,
+                                ERR_NOT_FOUND,   ERR_CONFLICT,     ERR_INVALID,
+                                ERR_TIMEOUT,     ERR_TOO_MANY,     ERR_NOT_ACCEPTABLE};
     for (size_t i = 0; i < sizeof(codes) / sizeof(*codes); i++)
         if (err_http_status(codes[i]) == status)
             return codes[i];

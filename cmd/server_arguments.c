@@ -137,6 +137,8 @@ static void parse_all(struct parsing *p)
     for (size_t i = 0; i < sizeof(final_steps) / sizeof(*final_steps); i++)
         if (final_steps[i](p, &err))
             settings_mistake(p->mistakes, "%s", err.message);
+    if (p->runs_node)
+        server_take_registries(p->arguments, p->mistakes);
 }
 
 int server_arguments_parse(struct server_arguments *arguments, int argc, char **argv)
@@ -167,4 +169,5 @@ int server_arguments_parse(struct server_arguments *arguments, int argc, char **
 void server_arguments_free(struct server_arguments *arguments)
 {
     json_decref(arguments->settings);
+    json_decref(arguments->registries);
 }

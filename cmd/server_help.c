@@ -93,6 +93,10 @@ static const struct help_entry options[] = {
      "with BLS support. Applies only when the cluster is created."},
     {"--container-runtime-endpoint PATH",
      "Use the container runtime at this CRI socket instead of starting containerd."},
+    {"--private-registry FILE", "Mirrors, rewrites, logins and TLS settings of registries (default: "
+                                "registries.yaml in the directory of the configuration file)."},
+    {"--disable-default-registry-endpoint",
+     "Never contact a registry itself if that file has mirrors for it."},
     {"--node-label KEY=VALUE", "Label with which the node registers. Can be repeated."},
     {"--node-taint KEY[=VALUE]:EFFECT", "Taint with which the node registers. Can be repeated."},
     {"--kubelet-arg NAME=VALUE",

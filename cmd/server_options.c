@@ -336,6 +336,8 @@ const struct server_option server_options[] = {
     /* The container runtime */
     {"container-runtime-endpoint", TEXT(node.container_runtime_endpoint), .shape = SHAPE_PATH,
      .syntax = &syntax_socket_path, PUBLIC},
+    {"private-registry", TEXT(registries_file), .shape = SHAPE_PATH, .syntax = &syntax_path, PUBLIC},
+    {"disable-default-registry-endpoint", FLAG(no_default_endpoint), PUBLIC},
     {"selinux", FLAG(node.selinux), PUBLIC},
 
     /* Joining */

@@ -26,6 +26,9 @@ struct server_arguments {
     const char *peer_addresses[PEER_ADDRESSES_MAX + 1];
     const char *replaced;
     const char *kubeconfig_copy;
+    const char *registries_file;
+    json_t *registries; /* its contents; owned */
+    bool no_default_endpoint;
     char token[TOKEN_TEXT_MAX];
     bool cleanup, cluster_reset;
     bool protect_kernel_defaults;
@@ -101,6 +104,9 @@ int server_parse_api_arg(const struct option_value *value, struct err *err);
 int server_parse_kubelet_arg(const struct option_value *value, struct err *err);
 int server_parse_node_labels(const struct option_value *value, struct err *err);
 int server_parse_node_taints(const struct option_value *value, struct err *err);
+
+/* server_registries.c. Reads registries.yaml into the arguments, and appends each of its mistakes. */
+void server_take_registries(struct server_arguments *arguments, json_t *mistakes);
 
 /* server_arguments.c. Reads and parses the options from all sources, and prints every mistake. Returns -1 to
  * go on, else the exit status. The arguments have to be freed in both cases. */

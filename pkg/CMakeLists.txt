@@ -50,7 +50,7 @@ katena_component(control/helm DEPS cel pki helpers quarantine LIBS PkgConfig::ZL
 katena_component(control/manifest DEPS quarantine)
 
 # The container runtime and its images
-katena_component(runtime/cri DEPS codec pack LIBS PkgConfig::NGHTTP2 PkgConfig::PROTOBUF_C PkgConfig::ZLIB)
+katena_component(runtime/cri DEPS codec pack pattern LIBS PkgConfig::NGHTTP2 PkgConfig::PROTOBUF_C PkgConfig::ZLIB)
 include(runtime/cri/messages.cmake)
 katena_component(runtime/cgroup DEPS client)
 katena_component(runtime/image DEPS blob client cri)

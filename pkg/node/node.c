@@ -186,6 +186,7 @@ static struct containerd_options containerd_wanted(const struct node *node, cons
                                        .bridge = bridge,
                                        .mtu = host_pod_mtu(node->ips, node->cluster_cidr),
                                        .seal_key_file = seal_key_file,
+                                       .registries = node->options.registries,
                                        .selinux = node->options.selinux,
                                        .ahead = node->containerd_ahead};
 }
@@ -263,7 +264,7 @@ static int start_containers(struct node *node, struct err *err)
     const char *endpoint = runtime_socket(node);
     pod_thaw_left(node->data_dir);
     replication_find_reverted(node->data_dir);
-    node_import_images(endpoint, node->data_dir);
+    node_link_sample_image(node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
     node->move_client = node->containerd ? make_client(node, MOVE_USER) : NULL;
     mem_auto char *reached_at = api_endpoint(node);
@@ -273,6 +274,8 @@ static int start_containers(struct node *node, struct err *err)
         .client = node->kubelet_client,
         .endpoint = endpoint,
         .sharing = node->containerd && !(node->options.disabled & NODE_IMAGE_SHARING) ? &sharing : NULL,
+        .registries = node->containerd ? node->options.registries : NULL,
+        .imports_archives = true,
         .data_dir = node->data_dir,
         .node_name = node->name,
         .copies_volumes = !(node->options.disabled & NODE_STORAGE),

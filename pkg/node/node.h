@@ -18,6 +18,7 @@
 #include "kubelet/settings.h"
 #include "request/authn_options.h"
 
+#include <jansson.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -58,6 +59,7 @@ struct node_options {
     const char *storage_path;                     /* of new local-path volumes; NULL: in the data directory */
     unsigned disabled;                            /* of enum node_part */
     const char *container_runtime_endpoint;       /* NULL: a containerd of our own */
+    const json_t *registries;                     /* cri/registries.h; outlives the node; NULL: none */
     const char *unsafe_sysctls;                   /* that pods may set, with commas; NULL: none */
     bool ingress_exclusive_hosts;                 /* a host belongs to one namespace */
     bool selinux;                                 /* containers get labels */

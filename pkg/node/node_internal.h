@@ -165,9 +165,8 @@ bool node_network_taken(char interface[IFNAMSIZ], const char *pod_cidr, const ch
 /* A name for the bridge that no other node on this host has: at most 15 characters. */
 void node_bridge_name(char out[16], const char *data_dir);
 
-/* Imports each archive of <data-dir>/images that changed since it was imported. A broken one is logged and
- * left, so that it keeps no node from starting. */
-void node_import_images(const char *endpoint, const char *data_dir);
+/* The pods of `katena demo` may come to any node. */
+void node_link_sample_image(const char *data_dir);
 
 /* node_proxy.c: those of struct proxy_options; arg is the node. */
 bool node_api_ready(void *arg);

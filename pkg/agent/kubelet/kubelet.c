@@ -17,6 +17,7 @@
 #include "kubelet/device/devices.h"
 #include "kubelet/device/dra.h"
 #include "kubelet/eviction/disk_policy.h"
+#include "kubelet/image_watch.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/migrator.h"
 #include "kubelet/partition/fence.h"
@@ -267,6 +268,16 @@ static char *choose_plugin_dir(const struct kubelet_options *options)
     return mem_printf("%s/kubelet", options->data_dir);
 }
 
+static void on_images_changed(void *kubelet)
+{
+    struct kubelet *k = kubelet;
+    k->image_changes++;
+    if (!k->started)
+        return;
+    pool_schedule(k->pool, &k->node_task, 0);
+    kubelet_wake_pods(k);
+}
+
 static struct kubelet *kubelet_new(const struct kubelet_options *options)
 {
     struct kubelet *k = mem_zalloc(sizeof(*k));
@@ -310,7 +321,8 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     pthread_mutex_init(&k->lock, NULL);
     k->images_used = json_object();
     k->images = images_new(&(struct images_options){k->rt, options->endpoint, k->data_dir, k->node_name,
-                                                    options->seal_key, options->sharing});
+                                                    options->seal_key, options->sharing, options->registries,
+                                                    options->neighbours, on_images_changed, k});
     task_init(&k->rotate_task, kubelet_rotate_logs, NULL);
     task_init(&k->sweep_task, kubelet_sweep, NULL);
     task_init(&k->disk_task, kubelet_check_disk, NULL);
@@ -346,6 +358,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     int rc = pressure_parse(k->thresholds, options->eviction, err);
     if (rc == 0 && options->selinux)
         rc = selinux_file_label(&k->selinux_label, err);
+    if (rc == 0 && options->imports_archives)
+        k->image_watch = image_watch_new(k);
     k->migrator = options->migrator;
     if (rc == 0 && k->migrator)
         rc = k->migrator->start(k, options, err);
@@ -371,12 +385,14 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     csi_start(k->csi);
     devices_start(k->devices);
     static_pods_start(k->static_pods);
+    image_watch_start(k->image_watch);
     k->watch = client_watch_start(k->client, &kube_pods, NULL, node_selector, on_pod, k);
     kubelet_watch_node(k);
     client_on_members(k->client, fence_view_changed, k->fence);
     pool_schedule(k->pool, &k->rotate_task, 0);
     deadline_set(k->disk_deadline, clock_mono_us() + DISK_CHECK_LIMIT_US);
     pool_schedule(k->pool, &k->disk_task, 0);
+    k->started = true;
     *out = k;
     return 0;
 }
@@ -391,6 +407,7 @@ void kubelet_retire(struct kubelet *k)
     client_watch_stop(k->secret_watch);
     client_watch_stop(k->node_watch);
     cri_abort(k->rt); /* a stop that waits for a grace period would hold us up */
+    images_retire(k->images);
     plugin_calls_abort(k->plugin_calls);
     wakeups_stop(k->wakeups);
     if (k->pleg_running)
@@ -433,6 +450,7 @@ void kubelet_stop(struct kubelet *k)
     deadline_free(k->disk_deadline);
     slots_free(k->sandbox_slots);
     event_recorder_free(k->events);
+    image_watch_free(k->image_watch);
     images_free(k->images);
     cri_disconnect(k->rt);
     cri_disconnect(k->api_rt);

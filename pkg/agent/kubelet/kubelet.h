@@ -34,6 +34,8 @@ struct kubelet_options {
     const char *node_name;
     bool copies_volumes;                  /* the Node is to declare NEEDS_COPIES */
     const struct images_sharing *sharing; /* image/images.h; NULL: no images from and to other nodes */
+    const json_t *registries;             /* cri/registries.h; outlives the kubelet; may be NULL */
+    bool imports_archives;                /* those in <data-dir>/images */
     /* Each one, or one of each family with a comma, the primary one first. */
     const char *node_address;     /* the node's InternalIP */
     const char *external_address; /* NULL: none */

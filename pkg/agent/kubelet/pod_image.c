@@ -9,7 +9,7 @@
 #include "codec/json.h"
 #include "cri/registry_hosts.h"
 #include "image/images.h"
-#include "kubelet/image_name.h"
+#include "image/image_name.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pull_credentials.h"
 
@@ -89,6 +89,32 @@ static void check_registry_config(struct kubelet *k, const json_t *pod, const ch
                  err.message);
 }
 
+static void record_transfer(struct kubelet *k, const json_t *pod, const char *image,
+                            const struct image_outcome *outcome)
+{
+    event_record(k->events, pod, EVENT_NORMAL, "PulledFromNode",
+                 "%ju bytes of image \"%s\" came from node %s", (uintmax_t)outcome->bytes, image,
+                 outcome->from);
+}
+
+/* An image that another node has imported counts as present. */
+static int inspect(struct kubelet *k, const json_t *pod, const char *image, Cri__ImageStatusResponse **status,
+                   struct err *err)
+{
+    struct image_outcome outcome;
+    int rc = k->rt->ops->image_status(k->rt, image, status, err);
+    if (rc || (*status)->image)
+        return rc;
+    mem_auto char *name = image_name_full(image);
+    if (!images_fetch_imported(k->images, name, &outcome))
+        return 0;
+    if (*outcome.from)
+        record_transfer(k, pod, image, &outcome);
+    cri_free(*status);
+    *status = NULL;
+    return k->rt->ops->image_status(k->rt, image, status, err);
+}
+
 static int pull(struct kubelet *k, const json_t *pod, const char *image, struct err *err)
 {
     mem_auto char *name = image_name_full(image), *repository = image_name_repository(image);
@@ -100,12 +126,10 @@ static int pull(struct kubelet *k, const json_t *pod, const char *image, struct 
     timefmt_seconds(then, outcome.unasked_us / 1000000);
     if (!rc && outcome.unasked_us)
         event_record(k->events, pod, EVENT_WARNING, "RegistryUnreachable",
-                     "Using image \"%s\", which node %s pulled at %s: %.600s", image, outcome.from, then,
-                     err->message);
+                     "Using image \"%s\", which node %s %s at %s: %.600s", image, outcome.from,
+                     outcome.imported ? "imported" : "pulled", then, err->message);
     else if (!rc && outcome.bytes)
-        event_record(k->events, pod, EVENT_NORMAL, "PulledFromNode",
-                     "%ju bytes of image \"%s\" came from node %s", (uintmax_t)outcome.bytes, image,
-                     outcome.from);
+        record_transfer(k, pod, image, &outcome);
     return rc;
 }
 
@@ -162,7 +186,7 @@ static int ensure(struct kubelet_container *c, const json_t *object, const char 
     char *problem mem_auto = image_name_problem(image);
     if (problem)
         return bad_name(c, object, image, problem);
-    int rc = k->rt->ops->image_status(k->rt, image, status, &err);
+    int rc = inspect(k, object, image, status, &err);
     if (rc) {
         container_event(c, object, EVENT_WARNING, "InspectFailed", "Failed to inspect image \"%s\": %s",
                         image, err.message);
@@ -191,7 +215,9 @@ static int ensure(struct kubelet_container *c, const json_t *object, const char 
 int pod_image_ensure(struct kubelet_container *c, const json_t *object, const char *image, const char *policy,
                      Cri__ImageStatusResponse **status)
 {
+    c->image_changes = c->pod->kubelet->image_changes;
     int rc = ensure(c, object, image, policy, status);
+    c->lacks_image = rc != 0;
     if (rc == 0 && !(*status)->image) {
         container_start_failed(c, object, "ImageInspectError",
                                "the image was removed immediately after it was pulled",
@@ -201,4 +227,9 @@ int pod_image_ensure(struct kubelet_container *c, const json_t *object, const ch
     if (rc == 0)
         image_used(c->pod->kubelet, (*status)->image->id);
     return rc;
+}
+
+bool pod_image_may_have_come(const struct kubelet_container *c)
+{
+    return c->lacks_image && c->image_changes != c->pod->kubelet->image_changes;
 }

@@ -12,4 +12,7 @@
 int pod_image_ensure(struct kubelet_container *c, const json_t *object, const char *image, const char *policy,
                      Cri__ImageStatusResponse **status);
 
+/* Whether the container waits for an image, and one was imported since its last attempt. */
+bool pod_image_may_have_come(const struct kubelet_container *c);
+
 #endif

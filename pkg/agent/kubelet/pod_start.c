@@ -321,6 +321,7 @@ void container_start_failed(struct kubelet_container *c, const json_t *object, c
     bool image = strstr(reason, "Image") != NULL;
     container_set_wait(c, reason, message);
     c->retry_us = retry_us;
+    c->lacks_image = false;
     if (!again || strcmp(reason, "ErrImagePull") == 0)
         container_event(c, object, EVENT_WARNING, "Failed", "Error: %s", image ? reason : message);
 }

@@ -13,6 +13,7 @@
 #include "kubelet/device/devices.h"
 #include "kubelet/device/dra.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/pod_image.h"
 #include "kubelet/migrator.h"
 #include "kubelet/partition/fence.h"
 #include "kubelet/partition/pod_commit.h"
@@ -264,7 +265,7 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
                                        .crashes = c->crashes,
                                        .changed = pod_container_changed(c, object),
                                        .former = c->now.former,
-                                       .retry_us = c->retry_us};
+                                       .retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us};
     restart_policy_own(out, pod_container_spec(object, c));
     pthread_mutex_lock(&c->pod->lock);
     out->started = c->started;

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "codec/base64.h"
 #include "codec/json.h"
-#include "kubelet/image_name.h"
+#include "image/image_name.h"
 
 #include <fnmatch.h>
 #include <stdbool.h>

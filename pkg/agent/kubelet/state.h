@@ -89,6 +89,8 @@ struct kubelet_container {
     int crashes;
     char *wait_reason, *wait_message; /* why it does not run; NULL: the usual */
     int pull_failures;
+    bool lacks_image;       /* at the last attempt, … */
+    uint64_t image_changes; /* … when the kubelet had counted so many */
     int64_t pull_failed_us; /* when the last one failed, … */
     char *pull_failed;      /* … and of which image: its own, or that of a volume */
     int start_failures;     /* in a row */
@@ -237,9 +239,12 @@ struct kubelet {
     char *victim;                     /* pressure task: the uid of the pod that it evicted last, … */
     int64_t victim_us;                /* … and when */
     atomic_bool pressure[PRESSURE_KINDS];
-    struct images *images; /* image/images.h */
-    json_t *images_used;   /* under lock: id to when it was last needed, wall clock */
-    json_t *images_seen;   /* the disk's task: id to when it was first seen, monotonic clock */
+    struct images *images;           /* image/images.h */
+    atomic_bool started;             /* kubelet_start has returned */
+    struct image_watch *image_watch; /* NULL: none */
+    _Atomic uint64_t image_changes;  /* counts imports and removals */
+    json_t *images_used;             /* under lock: id to when it was last needed, wall clock */
+    json_t *images_seen;             /* the disk's task: id to when it was first seen, monotonic clock */
     json_t *images_told;   /* under lock: the ids of those that the Node was last told of, as members */
     char *snapshotter;     /* NULL: images cannot be volumes */
     struct task node_task; /* registers the node again */

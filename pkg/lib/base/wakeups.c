@@ -11,7 +11,7 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#define SOURCES_MAX 8
+#define SOURCES_MAX 12
 
 struct source {
     struct task *task;

@@ -22,7 +22,8 @@ int wakeups_stop_fd(const struct wakeups *w);
 /* When a file of the directory, which must exist, comes, goes, or has been written; and once now. */
 int wakeups_on_directory(struct wakeups *w, const char *dir, struct task *task, struct err *err);
 
-/* When a listening socket, which stays the caller's, has new connections. The task takes all. */
+/* When a listening socket, which stays the caller's, has new connections. The task takes all. Any
+ * other descriptor that becomes readable works the same way. */
 int wakeups_on_connection(struct wakeups *w, int fd, struct task *task, struct err *err);
 
 #endif

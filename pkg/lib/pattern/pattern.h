@@ -27,4 +27,13 @@ bool pattern_find(const struct pattern *pattern, size_t *start, size_t *end, con
 /* The instructions of the compiled pattern: a byte of text takes that many steps at worst. */
 size_t pattern_size(const struct pattern *pattern);
 
+/* As pattern_compile, for the two functions below. */
+struct pattern *pattern_compile_capturing(const char *source, size_t len, struct err *err);
+
+/* Replaces all matches as Go's ReplaceAllString does: $1, ${1} and $name stand for groups, $$ for a dollar
+ * sign. The caller frees the result; NULL: nothing matches. */
+char *pattern_replace(const struct pattern *pattern, const char *text, const char *replacement);
+/* ERR_INVALID: the replacement names a group that the pattern lacks. */
+int pattern_check_replacement(const struct pattern *pattern, const char *replacement, struct err *err);
+
 #endif

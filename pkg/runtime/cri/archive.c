@@ -9,13 +9,19 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "cri/archive_reader.h"
 #include "cri/containerd.h"
 #include "cri/image.h"
 #include "pack/flow.h"
 
 #include <fcntl.h>
+#include <errno.h>
+#include <linux/magic.h>
+#include <poll.h>
+#include <signal.h>
 #include <sodium.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #define DIGEST_MAX (2 * crypto_generichash_BYTES + 1)
@@ -69,17 +75,18 @@ static bool has_newer_empty_record(const char *archive, const struct stat *st)
 }
 
 /* A record that cannot be written costs another import. */
-static void write_record(const char *archive, const struct stat *st, const char *digest, const char *store)
+static void write_record(const char *archive, const struct stat *st, const char *digest, const char *store,
+                         json_t *names)
 {
     mem_auto char *path = mem_printf("%s" ARCHIVE_RECORD_SUFFIX, archive), *stamp = stamp_of(st);
-    json_auto_t *record = json_pack("{ss ss ss so}", "digest", digest, "store", store, "stamp", stamp,
-                                    "names", image_archive_names(archive));
+    json_auto_t *record =
+        json_pack("{ss ss ss sO}", "digest", digest, "store", store, "stamp", stamp, "names", names);
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, record);
     file_replace_durably(path, text.data, text.len, NULL);
 }
 
-static int digest_file(char out[DIGEST_MAX], const char *path, struct err *err)
+static int digest_file(char out[DIGEST_MAX], const char *path, int cancel_fd, struct err *err)
 {
     flow_auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
     mem_auto unsigned char *chunk = mem_alloc(CHUNK);
@@ -87,8 +94,12 @@ static int digest_file(char out[DIGEST_MAX], const char *path, struct err *err)
     crypto_generichash_state hash;
     crypto_generichash_init(&hash, NULL, 0, sizeof(digest));
     ssize_t n = -1;
-    while (fd >= 0 && (n = read(fd, chunk, CHUNK)) > 0)
+    struct pollfd cancelled = {.fd = cancel_fd ?: -1, .events = POLLIN};
+    while (fd >= 0 && (n = read(fd, chunk, CHUNK)) > 0) {
+        if (poll(&cancelled, 1, 0) > 0)
+            return err_set(err, ERR_UNAVAILABLE, "the import was cancelled");
         crypto_generichash_update(&hash, chunk, (size_t)n);
+    }
     if (n < 0)
         return err_set_errno(err, "read");
     crypto_generichash_final(&hash, digest, sizeof(digest));
@@ -96,8 +107,32 @@ static int digest_file(char out[DIGEST_MAX], const char *path, struct err *err)
     return 0;
 }
 
-int archive_import_if_new(const char *endpoint, const char *store, const char *path, bool *imported,
-                          struct err *err)
+/* The kernel grants a read lease only on a file that nobody has open for writing. The lease would bring SIGIO
+ * if somebody opened the file just then, so it gets a signal that is ignored. */
+bool archive_is_being_written(const char *path)
+{
+    flow_auto_fd int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0 || fcntl(fd, F_SETSIG, SIGURG) != 0)
+        return false;
+    if (fcntl(fd, F_SETLEASE, F_RDLCK) == 0) {
+        fcntl(fd, F_SETLEASE, F_UNLCK);
+        return false;
+    }
+    /* Network file systems refuse for other reasons, too. */
+    struct statfs fs;
+    return errno == EAGAIN && fstatfs(fd, &fs) == 0 && fs.f_type != NFS_SUPER_MAGIC &&
+           fs.f_type != SMB2_SUPER_MAGIC && fs.f_type != CIFS_SUPER_MAGIC;
+}
+
+static int import_file(const struct archive_target *to, const char *path, json_t *names, struct err *err)
+{
+    struct archive_reader *reader = archive_reader_open(path, err);
+    int rc = reader ? containerd_import_from(to->endpoint, reader, to->cancel_fd, names, err) : err->code;
+    archive_reader_close(reader);
+    return rc;
+}
+
+int archive_import_if_new(const struct archive_target *to, const char *path, bool *imported, struct err *err)
 {
     struct stat st;
     char digest[DIGEST_MAX] = "";
@@ -105,21 +140,30 @@ int archive_import_if_new(const char *endpoint, const char *store, const char *p
     if (stat(path, &st) != 0)
         return err_set_errno(err, "open");
     if (!S_ISREG(st.st_mode))
-        return err_set(err, ERR_INVALID, "it is not a regular file");
+        return err_set(err, ERR_CORRUPT, "it is not a regular file");
     json_auto_t *record = read_record(path);
-    mem_auto char *identity = identity_of(store);
+    mem_auto char *identity = identity_of(to->store);
     bool same_store = !strcmp(json_str_or_empty(record, "store"), identity);
     if (same_store && is_unchanged(record, &st))
         return 0;
-    int rc = digest_file(digest, path, err);
-    bool known = same_store && !strcmp(json_str_or_empty(record, "digest"), digest);
-    if (!rc && !known && !has_newer_empty_record(path, &st)) {
-        rc = containerd_import(endpoint, path, err);
-        *imported = !rc;
-    }
+    int rc = digest_file(digest, path, to->cancel_fd, err);
+    if (rc)
+        return rc;
+    bool known = (same_store && !strcmp(json_str_or_empty(record, "digest"), digest)) ||
+                 has_newer_empty_record(path, &st);
+    json_auto_t *names = known ? image_archive_names(path) : json_array();
+    rc = known ? 0 : import_file(to, path, names, err);
+    *imported = !known && !rc;
     if (!rc)
-        write_record(path, &st, digest, identity);
+        write_record(path, &st, digest, identity, names);
     return rc;
+}
+
+char *archive_stamp(const char *path)
+{
+    struct stat st = {0};
+    stat(path, &st);
+    return stamp_of(&st);
 }
 
 json_t *archive_image_names(const char *path)

@@ -16,11 +16,21 @@
 /* Whether a file is named like an archive. Pure. */
 bool archive_is_named(const char *name);
 
-/* Imports it into the containerd at endpoint, unless the record beside it says that these contents were
- * imported into this store: a directory that lasts as long as the runtime's images. *imported: it has done
- * so. */
-int archive_import_if_new(const char *endpoint, const char *store, const char *path, bool *imported,
-                          struct err *err);
+/* Whether a process has the file open for writing, as far as the file system knows. */
+bool archive_is_being_written(const char *path);
+
+/* A text that changes whenever the file does. The caller's. */
+char *archive_stamp(const char *path);
+
+struct archive_target {
+    const char *endpoint; /* of containerd */
+    const char *store;    /* a directory that lasts as long as its images */
+    int cancel_fd;        /* the import ends when this can be read; 0: none */
+};
+
+/* Imports it, unless the record beside it says that these contents were imported into this store. *imported:
+ * it has done so. ERR_CORRUPT: another attempt with the same file would fail again. */
+int archive_import_if_new(const struct archive_target *to, const char *path, bool *imported, struct err *err);
 
 /* The names of its images: an array, the caller's. They come from its record, if that is up to date. What
  * cannot be read has none. */

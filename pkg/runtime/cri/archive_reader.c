@@ -10,6 +10,7 @@
 #include <zstd.h>
 
 #define CHUNK ((size_t)128 * 1024)
+#define MAGIC_SIZE 4
 #define GZIP_MAGIC "\x1f\x8b"
 #define ZSTD_MAGIC "\x28\xb5\x2f\xfd"
 #define ZSTD_SKIPPABLE_MAGIC "\x2a\x4d\x18" /* behind one other byte: pzstd begins so */
@@ -27,10 +28,9 @@ struct archive_reader {
     unsigned char input[CHUNK];
 };
 
-static enum format format_of(int fd)
+static enum format format_of(const unsigned char *magic, size_t len)
 {
-    char magic[4];
-    if (pread(fd, magic, sizeof(magic), 0) != sizeof(magic))
+    if (len < MAGIC_SIZE)
         return PLAIN;
     if (!memcmp(magic, ZSTD_MAGIC, 4) || !memcmp(magic + 1, ZSTD_SKIPPABLE_MAGIC, 3))
         return ZSTD;
@@ -44,9 +44,16 @@ struct archive_reader *archive_reader_open(const char *path, struct err *err)
         err_set_errno(err, "open");
         return NULL;
     }
+    return archive_reader_of_fd(fd, err);
+}
+
+struct archive_reader *archive_reader_of_fd(int fd, struct err *err)
+{
     struct archive_reader *r = mem_zalloc(sizeof(*r));
     r->fd = fd;
-    r->format = format_of(fd);
+    for (ssize_t n; r->len < MAGIC_SIZE && (n = read(fd, r->input + r->len, MAGIC_SIZE - r->len)) > 0;)
+        r->len += (size_t)n; /* an error comes again with the next read */
+    r->format = format_of(r->input, r->len);
     r->zstd = r->format == ZSTD ? ZSTD_createDCtx() : NULL;
     if (r->format == GZIP ? inflateInit2(&r->gzip, GZIP_WINDOW_BITS) == Z_OK : r->format == PLAIN || r->zstd)
         return r;
@@ -103,6 +110,15 @@ static ssize_t read_file(struct archive_reader *r, void *out, size_t len, struct
     return n < 0 ? err_set_errno(err, "read") : n;
 }
 
+/* The bytes by which the format was detected come first. */
+static ssize_t read_plain(struct archive_reader *r, void *out, size_t len, struct err *err)
+{
+    size_t n = r->len - r->at < len ? r->len - r->at : len;
+    memcpy(out, r->input + r->at, n);
+    r->at += n;
+    return n ? (ssize_t)n : read_file(r, out, len, err);
+}
+
 /* 0 at the end. */
 static ssize_t decompress(struct archive_reader *r, void *out, size_t len, struct err *err)
 {
@@ -127,7 +143,7 @@ ssize_t archive_reader_read(struct archive_reader *r, void *out, size_t len, str
     size_t done = 0;
     for (ssize_t n = 1; n && done < len; done += (size_t)n) {
         size_t part = len - done < CHUNK ? len - done : CHUNK;
-        n = (r->format == PLAIN ? read_file : decompress)(r, (char *)out + done, part, err);
+        n = (r->format == PLAIN ? read_plain : decompress)(r, (char *)out + done, part, err);
         if (n < 0)
             return n;
     }
@@ -136,7 +152,7 @@ ssize_t archive_reader_read(struct archive_reader *r, void *out, size_t len, str
 
 bool archive_reader_skip(struct archive_reader *r, uint64_t len)
 {
-    if (r->format == PLAIN)
+    if (r->format == PLAIN && r->at == r->len)
         return len <= INT64_MAX && lseek(r->fd, (off_t)len, SEEK_CUR) >= 0;
     mem_auto char *unused = mem_alloc(CHUNK);
     for (ssize_t n; len; len -= (uint64_t)n)

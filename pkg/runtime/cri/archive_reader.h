@@ -12,6 +12,8 @@ struct archive_reader;
 
 /* NULL: err says why. */
 struct archive_reader *archive_reader_open(const char *path, struct err *err);
+/* The same for a file or a pipe that is open already. The reader takes fd, also on failure. */
+struct archive_reader *archive_reader_of_fd(int fd, struct err *err);
 void archive_reader_close(struct archive_reader *r); /* NULL is fine */
 
 /* How many bytes it has read: fewer than len only at the end. Negative: an error's code; ERR_CORRUPT if the

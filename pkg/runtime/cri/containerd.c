@@ -268,9 +268,9 @@ void containerd_end_ahead(pid_t ahead)
         containerd__end_process(ahead, END_GRACE_MS);
 }
 
-static void log_registry_mistakes(const char *data_dir)
+static void log_registry_mistakes(const struct containerd_options *options)
 {
-    json_auto_t *mistakes = registry_hosts_mistakes(data_dir);
+    json_auto_t *mistakes = registry_hosts_mistakes(options->data_dir, options->registries);
     for (size_t i = 0; i < json_array_size(mistakes); i++)
         log_warn("containerd", "%s", json_string_value(json_array_get(mistakes, i)));
 }
@@ -280,7 +280,7 @@ int containerd_start(struct containerd **out, const struct containerd_options *o
     struct containerd *c = mem_zalloc(sizeof(*c));
     bool changed;
     containerd__paths_init(&c->paths, options->data_dir);
-    log_registry_mistakes(options->data_dir);
+    log_registry_mistakes(options);
     int rc = containerd__write_config(&c->paths, options, &changed, err);
     if (rc == 0)
         rc = containerd__prepare_results(options->data_dir, err);

@@ -11,12 +11,16 @@
 
 #include "base/err.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
 /* The image of sandbox containers, made by the node itself. */
 #define CONTAINERD_PAUSE_IMAGE "katena.local/pause:1"
 
+#define CONTAINERD_CRICTL_CONFIG "crictl.yaml" /* in <data-dir>/containerd */
+
+struct archive_reader;
 struct containerd;
 
 struct containerd_options {
@@ -29,8 +33,9 @@ struct containerd_options {
     /* The file with the key of encrypted_env.h: this program is katena, and stands in front of runc
      * (oci_runtime.h). NULL: containerd calls runc itself. */
     const char *seal_key_file;
-    bool selinux; /* containers get labels */
-    pid_t ahead;  /* of containerd_start_ahead */
+    const json_t *registries; /* registries.h; NULL: there is no such file */
+    bool selinux;             /* containers get labels */
+    pid_t ahead;              /* of containerd_start_ahead */
 };
 
 /* After a boot, lets containerd read its state while the node looks for the others: starts it if its
@@ -48,6 +53,9 @@ int containerd_start(struct containerd **out, const struct containerd_options *o
 /* The path of its socket. Owned by c. */
 const char *containerd_endpoint(const struct containerd *c);
 
+/* The same for who has only the data directory. The caller's. */
+char *containerd_socket(const char *data_dir);
+
 /* Opens the hostPorts of running pods again, after somebody has removed their rules. Takes a moment for each
  * pod that has some; on any thread. */
 void containerd_restore_ports(const struct containerd *c);
@@ -61,6 +69,10 @@ void containerd_end_if_unused(const char *data_dir);
 
 /* Imports an image archive (archive.h), whether it was imported before or not. */
 int containerd_import(const char *endpoint, const char *tar_path, struct err *err);
+/* The same from a reader; appends the names of its images to an array. It ends when cancel_fd (0: none) can
+ * be read. ERR_CORRUPT: the archive is damaged or truncated, and no image was changed. */
+int containerd_import_from(const char *endpoint, struct archive_reader *reader, int cancel_fd, json_t *names,
+                           struct err *err);
 
 /* Ends everything that a node without a running katena left on the host: pods, shims, containerd, mounts
  * below data_dir, network namespaces, the bridge. Images stay. Succeeds when there is nothing. */

@@ -9,11 +9,14 @@
 #include "codec/json.h"
 #include "cri/checkpoint_restore.h"
 #include "cri/oci_runtime.h"
+#include "cri/registries_render.h"
 #include "cri/registry_hosts.h"
+#include "cri/toml.h"
 
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define CAP_SYS_RESOURCE_BIT 24
@@ -21,16 +24,10 @@
 /* A setting whose value is a path and what is added to it, whatever characters a path has. */
 static void put_path(struct buf *out, const char *name, const char *path, const char *more)
 {
-    buf_printf(out, "%s = \"", name);
-    for (const char *p = path; *p; p++) {
-        if (*p == '"' || *p == '\\')
-            buf_printf(out, "\\%c", *p);
-        else if ((unsigned char)*p < ' ' || *p == 127)
-            buf_printf(out, "\\u%04x", (unsigned)*p);
-        else
-            buf_putc(out, *p);
-    }
-    buf_printf(out, "%s\"\n", more);
+    mem_auto char *value = mem_printf("%s%s", path, more);
+    buf_printf(out, "%s = ", name);
+    toml_put_string(out, value);
+    buf_putc(out, '\n');
 }
 
 /* A word of a shell script. */
@@ -164,6 +161,29 @@ static int write_runtimes(const struct containerd__paths *paths, const char *sea
     return rc ? rc : containerd__write_file(paths->sealed, buf_str(&sealed), 0755, err);
 }
 
+static void registries_text(struct buf *out, const struct containerd_options *options)
+{
+    const char *data_dir = options->data_dir;
+    mem_auto char *first = options->registries
+                               ? mem_printf("%s" REGISTRY_HOSTS_GENERATED ":%s", data_dir, data_dir)
+                               : mem_strdup(data_dir);
+    buf_puts(out, CRI_PLUGIN ".registry]\n");
+    put_path(out, "  config_path", first, REGISTRY_HOSTS_OWN ":" REGISTRY_HOSTS_SHARED);
+    registries_render_logins(out, options->registries, &CRI_PLUGIN[1]);
+}
+
+/* A full disk is no reason not to start. */
+static void write_crictl_config(const struct containerd__paths *paths)
+{
+    mem_auto char *path = mem_printf("%s/" CONTAINERD_CRICTL_CONFIG, paths->dir);
+    mem_auto char *url = mem_printf("unix://%s", paths->socket);
+    buf_auto struct buf text = BUF_INIT;
+    buf_puts(&text, "runtime-endpoint: ");
+    toml_put_string(&text, url); /* YAML has the same escapes */
+    buf_putc(&text, '\n');
+    containerd__write_file(path, buf_str(&text), 0644, NULL);
+}
+
 static void config_text(struct buf *out, const struct containerd__paths *paths,
                         const struct containerd_options *options)
 {
@@ -194,8 +214,7 @@ static void config_text(struct buf *out, const struct containerd__paths *paths,
                   "  max_container_log_line_size = 16384\n");
     if (options->selinux)
         buf_puts(out, "  enable_selinux = true\n");
-    buf_puts(out, CRI_PLUGIN ".registry]\n");
-    put_path(out, "  config_path", data_dir, REGISTRY_HOSTS_OWN ":" REGISTRY_HOSTS_SHARED);
+    registries_text(out, options);
     buf_puts(out, CRI_PLUGIN ".cni]\n");
     put_path(out, "  bin_dir", own_network ? CONTAINERD__PLUGINS : "/opt/cni/bin", "");
     put_path(out, "  conf_dir", own_network ? data_dir : "/etc", own_network ? "/cni" : "/cni/net.d");
@@ -286,7 +305,12 @@ int containerd__write_config(const struct containerd__paths *paths, const struct
     rc = containerd__write_file(cni_path, cni.data, 0644, err);
     if (rc == 0)
         rc = containerd__write_file(paths->bridge, bridge, 0644, err);
-    if (rc == 0 && *changed)
-        rc = containerd__write_file(paths->config, config.data, 0644, err);
+    if (rc == 0)
+        rc = containerd__write_hosts(options, err);
+    if (rc == 0 && *changed) {
+        chmod(paths->config, 0600); /* it may get logins, and a full disk makes it be written in place */
+        rc = containerd__write_file(paths->config, config.data, 0600, err);
+    }
+    write_crictl_config(paths);
     return rc;
 }

@@ -63,6 +63,15 @@ void containerd__paths_free(struct containerd__paths *paths)
     free(paths->run);
 }
 
+char *containerd_socket(const char *data_dir)
+{
+    struct containerd__paths paths;
+    containerd__paths_init(&paths, data_dir);
+    char *socket = mem_strdup(paths.socket);
+    containerd__paths_free(&paths);
+    return socket;
+}
+
 int containerd__make_dirs(const char *path, struct err *err)
 {
     char *copy mem_auto = mem_strdup(path);

@@ -8,35 +8,38 @@
 #include "base/subprocess.h"
 #include "base/thread.h"
 #include "cri/archive_reader.h"
-#include "pack/flow.h"
+#include "cri/image.h"
 
 #include <fcntl.h>
 #include <pthread.h>
 #include <unistd.h>
 
-#define CHUNK ((size_t)64 * 1024)
 #define IMPORT_TIMEOUT_US (INT64_C(4) * 3600 * 1000000) /* gigabytes, onto an SD card */
 
 struct feeder {
     struct archive_reader *reader;
+    json_t *names;
     int fd;
     struct err err; /* of reading; if writing fails, ctr has ended and says why */
 };
 
+static int write_pipe(void *arg, const void *data, size_t len, struct err *err)
+{
+    struct feeder *f = arg;
+    struct sink pipe = sink_of_fd(&f->fd);
+    (void)err;
+    return pipe.write(pipe.arg, data, len, NULL);
+}
+
 static void *feed(void *arg)
 {
     struct feeder *f = arg;
-    mem_auto char *chunk = mem_alloc(CHUNK);
-    struct sink pipe = sink_of_fd(&f->fd);
-    ssize_t n;
-    do
-        n = archive_reader_read(f->reader, chunk, CHUNK, &f->err);
-    while (n > 0 && !pipe.write(pipe.arg, chunk, (size_t)n, NULL));
+    image_archive_scan(f->reader, &(struct sink){write_pipe, f}, f->names, &f->err);
     close(f->fd);
     return NULL;
 }
 
-static int run_ctr(const char *endpoint, int input, struct err *err)
+static int run_ctr(const char *endpoint, int input, int cancel_fd, struct err *err)
 {
     mem_auto char *ctr = subprocess_find("ctr");
     const char *const argv[] = {ctr,      "--address", endpoint, "--namespace", "k8s.io",
@@ -44,17 +47,19 @@ static int run_ctr(const char *endpoint, int input, struct err *err)
     if (!ctr)
         return err_set(err, ERR_NOT_FOUND, "ctr is not installed");
     return subprocess_run(
-        &(struct subprocess_call){.argv = argv, .input_fd = input, .timeout_us = IMPORT_TIMEOUT_US}, NULL,
-        err);
+        &(struct subprocess_call){
+            .argv = argv, .input_fd = input, .cancel_fd = cancel_fd, .timeout_us = IMPORT_TIMEOUT_US},
+        NULL, err);
 }
 
-static int import_from(struct archive_reader *reader, const char *endpoint, struct err *err)
+int containerd_import_from(const char *endpoint, struct archive_reader *reader, int cancel_fd, json_t *names,
+                           struct err *err)
 {
     int ends[2];
     pthread_t thread;
     if (pipe2(ends, O_CLOEXEC) != 0)
         return err_set_errno(err, "create a pipe");
-    struct feeder feeder = {.reader = reader, .fd = ends[1]};
+    struct feeder feeder = {.reader = reader, .names = names, .fd = ends[1]};
     int rc =
         thread_start(&thread, THREAD("image-import", .signals = THREAD_BLOCK_SIGPIPE), feed, &feeder, err);
     if (rc) {
@@ -62,7 +67,7 @@ static int import_from(struct archive_reader *reader, const char *endpoint, stru
         close(ends[1]);
         return rc;
     }
-    rc = run_ctr(endpoint, ends[0], err);
+    rc = run_ctr(endpoint, ends[0], cancel_fd, err);
     close(ends[0]);
     pthread_join(thread, NULL);
     return rc && feeder.err.code ? err_set(err, feeder.err.code, "%s", feeder.err.message) : rc;
@@ -71,7 +76,8 @@ static int import_from(struct archive_reader *reader, const char *endpoint, stru
 int containerd_import(const char *endpoint, const char *tar_path, struct err *err)
 {
     struct archive_reader *reader = archive_reader_open(tar_path, err);
-    int rc = reader ? import_from(reader, endpoint, err) : err->code;
+    json_auto_t *names = json_array();
+    int rc = reader ? containerd_import_from(endpoint, reader, 0, names, err) : err->code;
     archive_reader_close(reader);
     return rc;
 }

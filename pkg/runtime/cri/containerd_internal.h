@@ -34,6 +34,9 @@ void containerd__paths_free(struct containerd__paths *paths);
 int containerd__write_config(const struct containerd__paths *paths, const struct containerd_options *options,
                              bool *changed, struct err *err);
 
+/* containerd_hosts.c */
+int containerd__write_hosts(const struct containerd_options *options, struct err *err);
+
 /* Whether config.toml is what that would write. */
 bool containerd__is_configured(const struct containerd__paths *paths,
                                const struct containerd_options *options);

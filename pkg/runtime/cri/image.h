@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "pack/flow.h"
 
 #include <jansson.h>
 #include <stddef.h>
@@ -34,6 +35,12 @@ void image_archive(struct buf *out, const struct image *image);
 /* The names of the images in an archive, of this kind or with an OCI layout: an array, the caller's. What
  * cannot be read has none. */
 json_t *image_archive_names(const char *path);
+
+/* Reads an archive to its end, appends those names to an array, and writes the plain tar to copy, which may
+ * be NULL. ERR_CORRUPT: it is damaged or truncated, and a reader of the copy fails, too. */
+struct archive_reader;
+int image_archive_scan(struct archive_reader *reader, const struct sink *copy, json_t *names,
+                       struct err *err);
 
 /* For who writes a tar piece by piece: the block before a file, whose name has less than 100 bytes. */
 #define IMAGE_TAR_BLOCK 512

@@ -2,7 +2,7 @@
 find_program(PROTOC_C protoc-c REQUIRED)
 set(cri_generated ${CMAKE_BINARY_DIR}/generated/cri)
 file(MAKE_DIRECTORY ${cri_generated})
-foreach(schema cri external plugin)
+foreach(schema cri external plugin store)
   add_custom_command(
     OUTPUT ${cri_generated}/${schema}.pb-c.c ${cri_generated}/${schema}.pb-c.h
     COMMAND ${PROTOC_C} --c_out=${cri_generated} -I${CMAKE_SOURCE_DIR}/pkg/runtime/cri ${schema}.proto

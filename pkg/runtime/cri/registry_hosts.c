@@ -4,6 +4,8 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "cri/registries.h"
+#include "cri/registries_render.h"
 #include "cri/toml.h"
 
 #include <dirent.h>
@@ -158,11 +160,12 @@ static int check_directory(const char *dir, struct err *err)
 int registry_hosts_check(const char *data_dir, const char *registry, struct err *err)
 {
     mem_auto char *own = mem_printf("%s" REGISTRY_HOSTS_OWN, data_dir);
+    mem_auto char *generated = mem_printf("%s" REGISTRY_HOSTS_GENERATED, data_dir);
     const char *colon = strrchr(registry, ':');
     mem_auto char *portable =
         colon ? mem_printf("%.*s_%s_", (int)(colon - registry), registry, colon + 1) : mem_strdup(registry);
-    const char *const roots[] = {own, REGISTRY_HOSTS_SHARED}, *const names[] = {portable, registry,
-                                                                                "_default"};
+    const char *const roots[] = {generated, own, REGISTRY_HOSTS_SHARED}, *const names[] = {portable, registry,
+                                                                                           "_default"};
     for (size_t i = 0; i < COUNT(roots) * COUNT(names); i++) {
         mem_auto char *dir = mem_printf("%s/%s", roots[i / COUNT(names)], names[i % COUNT(names)]);
         if (access(dir, F_OK) == 0)
@@ -171,12 +174,25 @@ int registry_hosts_check(const char *data_dir, const char *registry, struct err 
     return 0;
 }
 
-static int check_entry(const char *root, const char *name, struct err *err)
+static bool is_hidden(const json_t *generated, const char *name)
+{
+    mem_auto char *registry = mem_strdup(name);
+    size_t len = strlen(registry);
+    if (fnmatch("*_[0-9]*_", name, 0) == 0) {
+        registry[len - 1] = '\0';
+        *strrchr(registry, '_') = ':';
+    }
+    return json_object_get(generated, registry) || json_object_get(generated, "_default");
+}
+
+static int check_entry(const char *root, const char *name, const json_t *generated, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s", root, name);
     struct stat st;
     if (*name == '.' || stat(path, &st) != 0)
         return 0;
+    if (S_ISDIR(st.st_mode) && is_hidden(generated, name))
+        return err_set(err, ERR_INVALID, "%s is ignored: " REGISTRIES_FILE " covers this registry", path);
     if (S_ISDIR(st.st_mode))
         return check_directory(path, err);
     if (fnmatch("*.@(toml|yaml|yml|json)", name, FNM_EXTMATCH) != 0)
@@ -185,24 +201,25 @@ static int check_entry(const char *root, const char *name, struct err *err)
                    root);
 }
 
-static void add_mistakes(json_t *mistakes, const char *root)
+static void add_mistakes(json_t *mistakes, const char *root, const json_t *generated)
 {
     struct dirent **entries = NULL;
     int count = scandir(root, &entries, NULL, alphasort);
     for (int i = 0; i < count; i++) {
         struct err err;
-        if (check_entry(root, entries[i]->d_name, &err))
+        if (check_entry(root, entries[i]->d_name, generated, &err))
             json_array_append_new(mistakes, json_string_nocheck(err.message));
         free(entries[i]);
     }
     free(entries);
 }
 
-json_t *registry_hosts_mistakes(const char *data_dir)
+json_t *registry_hosts_mistakes(const char *data_dir, const json_t *registries)
 {
     mem_auto char *own = mem_printf("%s" REGISTRY_HOSTS_OWN, data_dir);
     json_t *mistakes = json_array();
-    add_mistakes(mistakes, own);
-    add_mistakes(mistakes, REGISTRY_HOSTS_SHARED);
+    json_auto_t *generated = registries_render_hosts(registries);
+    add_mistakes(mistakes, own, generated);
+    add_mistakes(mistakes, REGISTRY_HOSTS_SHARED, generated);
     return mistakes;
 }

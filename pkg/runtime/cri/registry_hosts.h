@@ -12,13 +12,15 @@
 #include <jansson.h>
 
 /* Where containerd looks, in this order: below the data directory, and on the host. */
+#define REGISTRY_HOSTS_GENERATED "/containerd/hosts" /* from registries.yaml */
 #define REGISTRY_HOSTS_OWN "/registries"
 #define REGISTRY_HOSTS_SHARED "/etc/containerd/certs.d"
 
 /* Of the files that count for pulls from one registry, such as "docker.io". ERR_INVALID: a mistake. */
 int registry_hosts_check(const char *data_dir, const char *registry, struct err *err);
 
-/* Of all: an array with the first mistake of each registry, the caller's. */
-json_t *registry_hosts_mistakes(const char *data_dir);
+/* Of all: an array with the first mistake of each registry, the caller's. A file that registries
+ * (registries.h) hides is one, too. */
+json_t *registry_hosts_mistakes(const char *data_dir, const json_t *registries);
 
 #endif

@@ -186,3 +186,17 @@ json_t *toml_parse(const char *text, struct err *err)
     err_set(err, ERR_INVALID, "line %d: %s", line, p.fault);
     return NULL;
 }
+
+void toml_put_string(struct buf *out, const char *text)
+{
+    buf_putc(out, '"');
+    for (const char *p = text; *p; p++) {
+        if (*p == '"' || *p == '\\')
+            buf_printf(out, "\\%c", *p);
+        else if ((unsigned char)*p < ' ' || *p == 127)
+            buf_printf(out, "\\u%04x", (unsigned)*p);
+        else
+            buf_putc(out, *p);
+    }
+    buf_putc(out, '"');
+}

@@ -69,12 +69,13 @@ static json_t *list_document(const struct images *images, json_t *list, const ch
     return file_read(&text, path, NULL) ? NULL : json_parse(buf_str(&text), text.len, NULL);
 }
 
-static bool list_parts(const struct images *images, json_t *list, const json_t *manifest)
+static bool list_parts(const struct images *images, json_t *list, const json_t *manifest, const char *id)
 {
     struct blob blob;
     size_t i;
     json_t *layer;
-    if (!list_blob(images, list, json_str_or_empty(manifest, "config", "digest"), false, &blob))
+    if (strcmp(json_str_or_empty(manifest, "config", "digest"), id) != 0 ||
+        !list_blob(images, list, id, false, &blob))
         return false;
     json_array_foreach(json_object_get(manifest, "layers"), i, layer)
     {
@@ -92,16 +93,16 @@ static json_t *platform_text(const json_t *platform)
                : NULL;
 }
 
-/* Of an image for several platforms, the one that is here is that which containerd chose for this machine. */
-json_t *image_content(const struct images *images, const char *digest)
+/* Of an image for several platforms, the id is that of the one which containerd chose for this machine. */
+json_t *image_content(const struct images *images, const char *digest, const char *id)
 {
     json_auto_t *list = json_array(), *root = list_document(images, list, digest);
     const json_t *choices = json_object_get(root, "manifests"), *chosen = NULL;
-    bool found = list_parts(images, list, root);
+    bool found = list_parts(images, list, root, id);
     for (size_t i = 0; !found && i < json_array_size(choices); i++) {
         chosen = json_array_get(choices, i);
         json_auto_t *manifest = list_document(images, list, json_str_or_empty(chosen, "digest"));
-        found = list_parts(images, list, manifest);
+        found = list_parts(images, list, manifest, id);
     }
     if (!found)
         return NULL;

@@ -10,12 +10,22 @@
 #define AT_ONCE 16
 #define PATIENCE_S 10
 
+/* The name may have been removed or given to another image with ctr. */
+static bool is_current_import(struct images *images, const json_t *pull)
+{
+    json_auto_t *image =
+        json_at(pull, "import") ? image_look(images, json_str_or_empty(pull, "name"), NULL) : NULL;
+    return json_equal(json_at(image, "id"), json_at(pull, "id"));
+}
+
 int image_offer_serve(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
     struct images *images = arg;
     json_auto_t *pull = image_record_find(images, json_str_or_empty(question, "name"));
-    json_auto_t *content = image_content(images, json_str_or_empty(pull, "digest"));
-    if (!content || strcmp(json_str_or_empty(question, "machine"), images->machine) != 0)
+    json_auto_t *content =
+        image_content(images, json_str_or_empty(pull, "digest"), json_str_or_empty(pull, "id"));
+    if (!content || strcmp(json_str_or_empty(question, "machine"), images->machine) != 0 ||
+        (json_bool_at(question, "imported") && !is_current_import(images, pull)))
         return err_set(err, ERR_NOT_FOUND, "the image is not on this node");
     json_object_del(pull, "unasked");
     json_auto_t *offer = json_pack("{sO sO}", "pull", pull, "content", content);
@@ -25,13 +35,15 @@ int image_offer_serve(void *arg, const json_t *question, struct sink answer, str
 struct inquiry {
     struct images *images;
     const char *node, *name;
+    bool only_imported;
     json_t *offer;
 };
 
 static void inquire(void *inquiries, size_t i)
 {
     struct inquiry *q = (struct inquiry *)inquiries + i;
-    json_auto_t *question = json_pack("{ss ss}", "name", q->name, "machine", q->images->machine);
+    json_auto_t *question =
+        json_pack("{ss ss sb}", "name", q->name, "machine", q->images->machine, "imported", q->only_imported);
     peer_rpc_ask_json(q->images->sharing.neighbours, q->node, IMAGE_OFFER_SERVICE, question, PATIENCE_S,
                       &q->offer, NULL);
 }
@@ -42,6 +54,8 @@ static void add_offer(json_t *offers, const struct inquiry *q)
     const char *digest = json_str(q->offer, "content", "root", "digest"), *at = strchr(q->name, '@');
     if (!digest || !json_str(q->offer, "pull", "id") || (at && strcmp(at + 1, digest) != 0))
         return;
+    if (q->only_imported && !json_at(q->offer, "pull", "import")) /* earlier releases offer any */
+        return;
     size_t place = 0;
     while (place < json_array_size(offers) && json_int_or(0, json_array_get(offers, place), "pull", "time") >=
                                                   json_int_or(0, q->offer, "pull", "time"))
@@ -50,7 +64,7 @@ static void add_offer(json_t *offers, const struct inquiry *q)
     json_array_insert(offers, place, q->offer);
 }
 
-json_t *image_offers(struct images *images, const json_t *nodes, const char *name)
+json_t *image_offers(struct images *images, const json_t *nodes, const char *name, bool only_imported)
 {
     json_t *offers = json_array();
     for (size_t first = 0; first < json_array_size(nodes) && !json_array_size(offers); first += AT_ONCE) {
@@ -59,7 +73,8 @@ json_t *image_offers(struct images *images, const json_t *nodes, const char *nam
         for (size_t i = 0; i < AT_ONCE; i++) {
             const char *node = json_string_value(json_array_get(nodes, first + i));
             if (node)
-                all[count++] = (struct inquiry){.images = images, .node = node, .name = name};
+                all[count++] = (struct inquiry){
+                    .images = images, .node = node, .name = name, .only_imported = only_imported};
         }
         thread_parallel_for(THREAD("image-offers"), count, count, inquire, all);
         for (size_t i = 0; i < count; i++) {

@@ -74,6 +74,8 @@ void image_pulls_add(json_t *pulls, const json_t *pull)
         if (json_array_size(proofs) < IMAGE_PROOFS_MAX && !lists(proofs, json_or_empty_(proof)))
             json_array_append(proofs, proof);
     }
+    if (!json_object_get(made, "import") && json_object_get(old, "import"))
+        json_object_set(made, "import", json_object_get(old, "import"));
     json_array_append_new(pulls, made);
 }
 
@@ -108,7 +110,8 @@ bool image_registry_is_away(const char *message)
                                         "500 Internal Server Error",
                                         "502 Bad Gateway",
                                         "503 Service",
-                                        "504 Gateway"};
+                                        "504 Gateway",
+                                        IMAGE_NO_ENDPOINT};
     for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++)
         if (strstr(message, signs[i]))
             return true;

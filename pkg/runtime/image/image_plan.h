@@ -4,6 +4,9 @@
  * A pull is {"name", "repository", "id", "digest", "time", "proofs"}: at that time the registry served this
  * image for the name, to anyone with one of the proofs. A pull without an id has begun, and its outcome is
  * unknown. "unasked": the image was already on the node, and all pods may use it.
+ *
+ * An imported image has such a record, too, with "import": {"node": where its archive was, "pinned": garbage
+ * collection keeps it}.
  */
 #ifndef KATENA_IMAGE_IMAGE_PLAN_H
 #define KATENA_IMAGE_IMAGE_PLAN_H
@@ -13,6 +16,7 @@
 
 #define IMAGE_ANYBODY "anybody" /* the proof of a pull without a login */
 #define IMAGE_PROOFS_MAX 64
+#define IMAGE_NO_ENDPOINT "has no endpoint" /* in an error: there is no registry to ask */
 
 /* proofs: an array of texts; may be NULL. */
 bool image_pull_permits(const json_t *pull, const json_t *proofs);

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "cri/registries.h"
 
 #include <sodium.h>
 
@@ -74,7 +75,28 @@ bool images_permit(struct images *images, const struct image_wish *wish, const C
     json_auto_t *proofs = image_proofs(images, wish);
     bool permitted = image_pulls_permit(open_records(images), &use, proofs);
     pthread_mutex_unlock(&images->lock);
+    return permitted && !registries_is_alias(wish->repository);
+}
+
+/* As by its id, so that another tag does not make a private image public. */
+bool image_record_is_public(struct images *images, const json_t *image)
+{
+    const struct image_use use = {.name = json_str_or_empty(image, "name"),
+                                  .id = json_str_or_empty(image, "id")};
+    bool permitted = image_pulls_permit(open_records(images), &use, NULL);
+    pthread_mutex_unlock(&images->lock);
     return permitted;
+}
+
+void images_add_pinned(struct images *images, json_t *names)
+{
+    const json_t *pulls = open_records(images);
+    for (size_t i = 0; i < json_array_size(pulls); i++) {
+        const char *name = json_str_or_empty(json_array_get(pulls, i), "name");
+        if (json_bool_at(image_pulls_find(pulls, name), "import", "pinned"))
+            json_object_set_new(names, name, json_true());
+    }
+    pthread_mutex_unlock(&images->lock);
 }
 
 json_t *image_record_find(struct images *images, const char *name)
@@ -107,6 +129,18 @@ void image_record_add(struct images *images, const json_t *pull)
     image_pulls_forget_begun(open_records(images), json_str_or_empty(pull, "name"));
     forget_removed(images);
     image_pulls_add(images->pulls, pull);
+    save(images);
+    pthread_mutex_unlock(&images->lock);
+}
+
+/* An image that has further names keeps its record, which says who may use it. */
+void image_record_removed(struct images *images, const char *name)
+{
+    json_t *pulls = open_records(images);
+    for (size_t i = 0; i < json_array_size(pulls); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(pulls, i), "name"), name))
+            json_object_del(json_array_get(pulls, i), "import");
+    forget_removed(images);
     save(images);
     pthread_mutex_unlock(&images->lock);
 }

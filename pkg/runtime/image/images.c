@@ -20,6 +20,10 @@ struct images *images_new(const struct images_options *options)
     *images = (struct images){
         .rt = options->rt,
         .sharing = options->sharing ? *options->sharing : (struct images_sharing){0},
+        .registries = options->registries,
+        .rpc = options->rpc,
+        .changed = options->changed,
+        .arg = options->arg,
         .endpoint = mem_strdup(options->endpoint),
         .node = mem_strdup(options->node_name),
         .machine = mem_strdup(uname(&host) == 0 ? host.machine : ""),
@@ -35,13 +39,24 @@ struct images *images_new(const struct images_options *options)
         peer_rpc_serve(images->sharing.neighbours, IMAGE_OFFER_SERVICE, image_offer_serve, images);
         peer_rpc_serve(images->sharing.neighbours, IMAGE_BLOB_SERVICE, image_content_serve, images);
     }
+    if (images->rpc)
+        peer_rpc_serve(images->rpc, IMAGES_SERVICE, image_service_serve, images);
     return images;
+}
+
+void images_retire(struct images *images)
+{
+    if (!images || !images->rpc)
+        return;
+    peer_rpc_withdraw(images->rpc, IMAGES_SERVICE);
+    images->rpc = NULL;
 }
 
 void images_free(struct images *images)
 {
     if (!images)
         return;
+    images_retire(images);
     if (images->sharing.neighbours) {
         peer_rpc_withdraw(images->sharing.neighbours, IMAGE_TURN_SERVICE);
         peer_rpc_withdraw(images->sharing.neighbours, IMAGE_OFFER_SERVICE);
@@ -57,6 +72,19 @@ void images_free(struct images *images)
     free(images->content_dir);
     explicit_bzero(images->key, sizeof(images->key));
     free(images);
+}
+
+char *image_key(const struct images *images, const char *name)
+{
+    mem_auto char *what = mem_printf("%s %s", name, images->machine);
+    struct blob hash = blob_of(what, strlen(what));
+    return mem_printf(IMAGE_SHELF "%s", hash.digest);
+}
+
+void image_changed(const struct images *images)
+{
+    if (images->changed)
+        images->changed(images->arg);
 }
 
 /* ---- one pull ---- */
@@ -116,14 +144,13 @@ static void record(const struct pulling *p, json_t *pull, const json_t *proofs, 
 /* With each login until one will do; without any when there are none. */
 static int ask_registry(const struct pulling *p, struct err *err)
 {
-    struct cri_runtime *rt = p->images->rt;
     const json_t *item = NULL;
     size_t next = 0;
     int rc;
     do {
         item = json_array_get(p->wish->logins, next++);
         struct cri_login login = {json_str_or_empty(item, "username"), json_str_or_empty(item, "password")};
-        rc = rt->ops->pull_image(rt, p->wish->written, item ? &login : NULL, err);
+        rc = image_registry_pull(p->images, p->wish, item ? &login : NULL, err);
     } while (rc && next < json_array_size(p->wish->logins));
     json_auto_t *pull = rc ? NULL : look(p->images, p->wish), *proofs = image_proofs_of(p->images, item);
     if (json_object_get(pull, "id"))
@@ -134,6 +161,7 @@ static int ask_registry(const struct pulling *p, struct err *err)
 static bool take_as_it_is(const struct pulling *p, const json_t *pull, const char *node)
 {
     snprintf(p->out->from, sizeof(p->out->from), "%s", node);
+    p->out->imported = json_at(pull, "import") != NULL;
     p->out->unasked_us = json_int_or(0, pull, "time") ?: 1;
     return true;
 }
@@ -216,7 +244,7 @@ static int pull_together(const struct pulling *p, const json_t *nodes, struct er
     bool waited = false;
     sweep(p->images);
     struct peer_rpc_call *turn = image_turn_ask(p->images, nodes, p->key, &waited);
-    json_auto_t *offers = image_offers(p->images, nodes, p->wish->name);
+    json_auto_t *offers = image_offers(p->images, nodes, p->wish->name, false);
     if (waited && json_array_size(offers)) {
         peer_rpc_hang_up(turn);
         turn = NULL;
@@ -250,9 +278,7 @@ static int pull_in_turn(const struct pulling *p, struct err *err)
 int images_pull(struct images *images, const struct image_wish *wish, struct image_outcome *out,
                 struct err *err)
 {
-    mem_auto char *what = mem_printf("%s %s", wish->name, images->machine);
-    struct blob hash = blob_of(what, strlen(what));
-    mem_auto char *key = mem_printf(IMAGE_SHELF "%s", hash.digest);
+    mem_auto char *key = image_key(images, wish->name);
     bool waited = !keyed_mutex_try_lock(&images->fetching, key, 0);
     if (waited)
         keyed_mutex_lock(&images->fetching, key);

@@ -2,6 +2,9 @@
  * Shared by the files of peer-to-peer image distribution:
  *
  *     images.c          one pull, from taking the lock to writing the record
+ *     image_registry.c  the pull from the registry or its mirrors
+ *     image_imports.c   imported images: their records, and copies from peers
+ *     image_service.c   the requests of `katena image`
  *     image_records.c   the pull records (image_plan.h) on disk
  *     image_turns.c     the lock that lets one node at a time fetch an image
  *     image_offers.c    which peers have an image
@@ -25,6 +28,10 @@
 struct images {
     struct cri_runtime *rt;
     struct images_sharing sharing;
+    const json_t *registries;
+    struct peer_rpc *rpc;
+    void (*changed)(void *arg);
+    void *arg;
     char *endpoint, *node, *machine;
     char *records_file, *content_dir;
     uint8_t key[32];
@@ -34,6 +41,34 @@ struct images {
     json_t *pulls; /* under lock; NULL: not read yet */
 };
 
+/* ---- images.c ---- */
+
+/* Of a name's lock in `fetching`, of its turns, and the name of its shelf. The caller's. */
+char *image_key(const struct images *images, const char *name);
+void image_changed(const struct images *images);
+
+/* ---- image_registry.c ---- */
+
+int image_registry_pull(struct images *images, const struct image_wish *wish, const struct cri_login *login,
+                        struct err *err);
+
+/* ---- image_imports.c ---- */
+
+/* The beginning of a record for what the runtime has under a full name, the caller's; without an id if that
+ * is nothing. NULL: it does not answer. */
+json_t *image_look(struct images *images, const char *name, struct err *err);
+/* The same with the digest, once CRI has learnt that the name refers to it. */
+json_t *image_await(struct images *images, const char *name, const char *digest, struct err *err);
+/* Records an image that was imported into the runtime. written: as its archive has it. */
+int image_note_import(struct images *images, const char *written, bool pinned, struct err *err);
+/* Has the other nodes replace their copies, and waits for that. */
+void image_announce(struct images *images, const char *written);
+int image_copy_from(struct images *images, const char *name, const char *node, struct err *err);
+
+/* ---- image_service.c ---- */
+
+int image_service_serve(void *images, const json_t *question, struct sink answer, struct err *err);
+
 /* ---- image_records.c; what is returned is the caller's ---- */
 
 /* Of one login (NULL: of none), and of all of a wish. */
@@ -42,6 +77,9 @@ json_t *image_proofs(const struct images *images, const struct image_wish *wish)
 json_t *image_record_find(struct images *images, const char *name);
 void image_record_add(struct images *images, const json_t *pull);
 void image_record_failed(struct images *images, const char *name);
+void image_record_removed(struct images *images, const char *name);
+/* Whether a pod without logins may use an image of image_look. */
+bool image_record_is_public(struct images *images, const json_t *image);
 
 /* ---- image_turns.c ---- */
 
@@ -55,14 +93,14 @@ int image_turn_serve(void *images, const json_t *question, struct sink answer, s
 /* ---- image_offers.c ---- */
 
 /* An offer is {"node", "pull", "content"}. An array of them, the newest first; the caller's. */
-json_t *image_offers(struct images *images, const json_t *nodes, const char *name);
+json_t *image_offers(struct images *images, const json_t *nodes, const char *name, bool only_imported);
 int image_offer_serve(void *images, const json_t *question, struct sink answer, struct err *err);
 
 /* ---- image_content.c ---- */
 
 /* {"root": descriptor, "platform", "blobs": [{"digest", "size", "layer"}]} of what is here of the image with
- * this digest; the caller's. NULL: nothing. */
-json_t *image_content(const struct images *images, const char *digest);
+ * this digest and id; the caller's. NULL: nothing. */
+json_t *image_content(const struct images *images, const char *digest, const char *id);
 int image_content_serve(void *images, const json_t *question, struct sink answer, struct err *err);
 /* Brings what is missing of an offer to where containerd finds it and pods do not, until image_unstage. */
 int image_stage(struct images *images, const char *shelf, const json_t *offer, uint64_t *bytes,

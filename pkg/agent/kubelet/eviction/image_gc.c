@@ -1,8 +1,8 @@
 /*
  * Image garbage collection: removes images that no container uses, least recently used first. It keeps images
- * imported from archives on this host, as no registry has them, and those that were needed recently. Unless
- * the disk is nearly full, it also keeps an image that has just appeared: somebody has imported it for a pod
- * that is about to arrive.
+ * imported from archives on this host or by `katena image`, as no registry has them, and those that were
+ * needed recently. Unless the disk is nearly full, it also keeps an image that has just appeared: somebody
+ * has imported it for a pod that is about to arrive.
  */
 #include "base/clock.h"
 #include "base/log.h"
@@ -10,7 +10,8 @@
 #include "codec/json.h"
 #include "cri/archive.h"
 #include "cri/containerd.h"
-#include "kubelet/image_name.h"
+#include "image/image_name.h"
+#include "image/images.h"
 #include "kubelet/kubelet_internal.h"
 
 #include <dirent.h>
@@ -73,6 +74,7 @@ static json_t *kept_names(struct kubelet *k)
     }
     if (dir)
         closedir(dir);
+    images_add_pinned(k->images, kept);
     return kept;
 }
 

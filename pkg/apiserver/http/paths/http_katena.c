@@ -17,6 +17,7 @@
 #include "cluster/replay_request.h"
 #include "cluster/upgrade.h"
 #include "codec/json.h"
+#include "http/paths/http_images.h"
 #include "http/paths/http_volumes.h"
 
 #include <string.h>
@@ -29,7 +30,7 @@ bool http_katena_handles(const struct http_request *request)
     enum route_what what = request->route.what;
     return what == ROUTE_CA || what == ROUTE_JOIN || what == ROUTE_STATUS || what == ROUTE_NODES ||
            what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION ||
-           what == ROUTE_VOLUMES;
+           what == ROUTE_VOLUMES || what == ROUTE_IMAGES;
 }
 
 bool http_katena_public(const struct http_request *request)
@@ -336,6 +337,8 @@ static enum MHD_Result run_get(struct http_request *request)
         return http_work_run(request, get_partition);
     case ROUTE_VOLUMES:
         return http_work_run(request, http_volumes_diff);
+    case ROUTE_IMAGES:
+        return http_work_run(request, http_images_list);
     case ROUTE_USAGE:
         return http_work_run(request, http_usage_own);
     case ROUTE_STATUS:
@@ -369,6 +372,8 @@ enum MHD_Result http_katena_run(struct http_request *request)
         return http_work_run(request, finish_upgrade);
     if (route->what == ROUTE_PARTITION && method_is(request, "POST"))
         return http_work_run(request, change_partition);
+    if (route->what == ROUTE_IMAGES && method_is(request, "POST"))
+        return http_work_run(request, http_images_change);
     err_set(&request->err, ERR_METHOD, "the server does not allow this method on the requested resource");
     return http_reply_err(request);
 }

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "image/image_plan.h"
-#include "kubelet/image_name.h"
+#include "image/image_name.h"
 #include "kubelet/pull_credentials.h"
 
 #include <sodium.h>

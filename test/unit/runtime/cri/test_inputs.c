@@ -124,7 +124,7 @@ static void test_mistakes_in_hosts_files(void **state)
                             scratch_file(&dir, "registries/r.test:5000/host.toml")),
                      0);
     put("registries/registries.yaml", "", 0);
-    json_auto_t *mistakes = registry_hosts_mistakes(dir.path);
+    json_auto_t *mistakes = registry_hosts_mistakes(dir.path, NULL);
     assert_non_null(strstr(json_or_empty_(json_array_get(mistakes, 0)), "host.toml is ignored"));
     assert_non_null(strstr(json_or_empty_(json_array_get(mistakes, 1)), "registries.yaml is ignored"));
 }

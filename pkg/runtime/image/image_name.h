@@ -1,6 +1,6 @@
 /* Image references, in the format of registries and Docker: [HOST[:PORT]/]PATH[:TAG][@DIGEST]. Pure. */
-#ifndef KATENA_KUBELET_IMAGE_NAME_H
-#define KATENA_KUBELET_IMAGE_NAME_H
+#ifndef KATENA_IMAGE_IMAGE_NAME_H
+#define KATENA_IMAGE_IMAGE_NAME_H
 
 /* What is wrong with it, in the words of Docker's parser, the caller's; NULL: nothing. */
 char *image_name_problem(const char *name);

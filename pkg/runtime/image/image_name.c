@@ -1,5 +1,5 @@
 /* See image_name.h. */
-#include "kubelet/image_name.h"
+#include "image/image_name.h"
 
 #include "base/mem.h"
 

@@ -1,0 +1,16 @@
+/*
+ * The names in containerd's image store, which CRI cannot change. CRI learns of a change by an event, shortly
+ * afterwards. Any thread; the calls block. ERR_NOT_FOUND: no image has the name.
+ */
+#ifndef KATENA_CRI_STORE_H
+#define KATENA_CRI_STORE_H
+
+#include "base/err.h"
+
+/* The digest of the manifest or index that a name refers to, the caller's. NULL: err says why. */
+char *store_digest(const char *endpoint, const char *name, struct err *err);
+/* Makes `name` refer to the same image as `source`. */
+int store_tag(const char *endpoint, const char *source, const char *name, struct err *err);
+int store_untag(const char *endpoint, const char *name, struct err *err);
+
+#endif
