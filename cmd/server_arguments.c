@@ -151,6 +151,7 @@ int server_arguments_parse(struct server_arguments *arguments, int argc, char **
                                            .node = {.data_dir = DEFAULT_DATA_DIR,
                                                     .bind_address = "0.0.0.0",
                                                     .port = 6443,
+                                                    .kubelet_port = NODE_KUBELET_PORT,
                                                     .tls_san = arguments->tls_san,
                                                     .peer_addresses = arguments->peer_addresses}};
     if (settings_last(settings, "help"))

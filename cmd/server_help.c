@@ -113,6 +113,10 @@ static const struct help_entry options[] = {
      "Thresholds for node-pressure eviction, such as memory.available<200Mi,nodefs.available<2%."},
     {"--checkpoint-limit SIZE",
      "Disk space on this node for the Work checkpoints of one namespace (default: 10% of the disk)."},
+    {"--kubelet-port PORT",
+     "Port of the kubelet API (default 10250; 0: none). If it is taken, the node runs without it."},
+    {"--host-log-dir DIR", "Directory in which log shippers find pods/ and containers/, or none (default: "
+                           "/var/log; with a non-default data directory, none)."},
     {"--kubelet-root-dir DIR",
      "Directory in which CSI drivers and device plugins register (default: /var/lib/kubelet; with a "
      "non-default data directory, its subdirectory kubelet)."},

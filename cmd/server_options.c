@@ -233,6 +233,20 @@ static int parse_storage_path(const struct option_value *value, struct err *err)
     return err_set(err, ERR_INVALID, "takes the absolute path of a directory, not \"%s\"", value->text);
 }
 
+static int parse_kubelet_port(const struct option_value *value, struct err *err)
+{
+    value->node->kubelet_port = 0;
+    return strcmp(value->text, "0") != 0 ? parse_port(value, err) : 0;
+}
+
+static int parse_host_log_dir(const struct option_value *value, struct err *err)
+{
+    value->node->host_log_dir = value->text;
+    if (!strcmp(value->text, "none") || (*value->text == '/' && value->text[strlen(value->text) - 1] != '/'))
+        return 0;
+    return err_set(err, ERR_INVALID, "takes an absolute path without a trailing slash, or none");
+}
+
 static int parse_plugin_dir(const struct option_value *value, struct err *err)
 {
     value->node->plugin_dir = value->text;
@@ -331,6 +345,8 @@ const struct server_option server_options[] = {
     {"eviction-hard", parse_eviction, .shape = SHAPE_LIST, PUBLIC},
     {"checkpoint-limit", .parse = parse_checkpoint_limit},
     {"kubelet-root-dir", parse_plugin_dir, .shape = SHAPE_PATH, PUBLIC},
+    {"kubelet-port", parse_kubelet_port, .offset = offsetof(struct server_arguments, node.kubelet_port), PUBLIC},
+    {"host-log-dir", parse_host_log_dir, .shape = SHAPE_PATH, PUBLIC},
     {"shutdown-grace-period", DURATION(node.shutdown_grace_us)},
 
     /* The container runtime */

@@ -32,6 +32,7 @@
 #include <unistd.h>
 
 #define API_VARIABLE "KATENA_LISTEN_FD"
+#define KUBELET_VARIABLE "KATENA_KUBELET_FD"
 #define DNS_VARIABLE "KATENA_DNS_FD"
 #define ANSWER_S 60
 #define NOT_RUN 127
@@ -52,6 +53,7 @@ static int inherited_fd(const char *variable)
 void server_inherit(struct node_options *options)
 {
     options->listen_fd = inherited_fd(API_VARIABLE);
+    options->kubelet_fd = inherited_fd(KUBELET_VARIABLE);
     options->dns_fd = inherited_fd(DNS_VARIABLE);
 }
 
@@ -149,6 +151,7 @@ int server_replace(int argc, char **argv, const struct node_options *options)
     const char *program = child_installed();
     mem_auto char **all = next_arguments(argv[0], argc, argv);
     leave_fd(API_VARIABLE, options->listen_fd);
+    leave_fd(KUBELET_VARIABLE, options->kubelet_fd);
     leave_fd(DNS_VARIABLE, options->dns_fd);
     execv(program, all);
     output_error("cannot start %s: %s", program, strerror(errno));

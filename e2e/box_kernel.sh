@@ -38,6 +38,7 @@ kernel_limits() {
     vm katena kubectl wait --for "jsonpath='{.status.containerStatuses[1].state.terminated}'" --timeout 10m pod/kernel
     check_equal "$(kernel_pod kernel '.status.containerStatuses[1].state.terminated | "\(.reason) \(.exitCode)"')" "OOMKilled 137"
     vm_wait 'katena kubectl top pod kernel | grep -E " [0-9]+m +(8|9|1[0-9])Mi"'
+    vm 'katena kubectl get --raw /metrics/cadvisor | grep -E "^container_memory_working_set_bytes.container=.limited.* [1-9]"'
 }
 
 kernel_growth() {

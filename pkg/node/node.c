@@ -37,6 +37,8 @@
 #include "scheduler/scheduler.h"
 #include "server/server.h"
 #include "volume/local/local_volumes.h"
+#include "base/listener.h"
+#include "kubelet/host_logs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,6 +65,25 @@ static void on_watch_lost(void *arg)
 {
     const struct node *node = arg;
     eventfd_write(node->watch_lost_fd, 1);
+}
+
+/* Only scrapers need this port, so the node runs without it. */
+static void open_kubelet_port(struct node *node)
+{
+    struct node_options *o = &node->options;
+    struct err err;
+    if (o->control_plane_only)
+        o->kubelet_port = 0;
+    int rc = api_server_open_kubelet_port(node->api, o->kubelet_port, o->kubelet_fd, &err);
+    o->kubelet_fd = 0;
+    if (!rc)
+        return;
+    mem_auto char *owner = listener_of(o->kubelet_port);
+    log_warn("node",
+             "the kubelet API is served only at port %d: %s%s%s. Free port %d and reload katena, or set "
+             "--kubelet-port",
+             o->port, err.message, owner ? " by " : "", owner ?: "", o->kubelet_port);
+    o->kubelet_port = 0;
 }
 
 static int start_api(struct node *node, struct err *err)
@@ -95,6 +116,7 @@ static int start_api(struct node *node, struct err *err)
     rc = api_server_start(&node->api, &api, err);
     if (rc)
         return rc;
+    open_kubelet_port(node);
     node->neighbours = api_server_peer_rpc(node->api);
     node->blobs = blobs_new(node->data_dir, node->neighbours);
     api_server_set_peers(node->api, node_peers_handle(node->peers));
@@ -291,6 +313,8 @@ static int start_containers(struct node *node, struct err *err)
         .pod_cidr = node->pod_cidr,
         .api_endpoint = reached_at,
         .plugin_dir = node->options.plugin_dir,
+        .host_log_dir = node->options.host_log_dir,
+        .sandbox_image = node->containerd ? CONTAINERD_PAUSE_IMAGE : NULL,
         .eviction = node->options.eviction,
         .unsafe_sysctls = node->options.unsafe_sysctls,
         .selinux = node->options.selinux,
@@ -344,6 +368,7 @@ static int start_proxy(struct node *node, struct err *err)
                                     .cluster_cidr = node->cluster_cidr,
                                     .service_cidr = node->service_cidr,
                                     .api_port = node->options.port,
+                                    .kubelet_port = node->options.kubelet_port,
                                     .api_address = node->address,
                                     .peer_port = node->options.peer_port,
                                     .virtual_ips = node_vip_addresses(node->vip),
@@ -522,11 +547,12 @@ static void stop_kubelet(struct node *node)
 
 /* Requests are answered to the last, so pods keep their tunnel and their names until then. The kubelet may
  * take long to end its work, and does so while connections are still let in. */
-static int hand_port_over(struct node *node)
+static void hand_ports_over(struct node *node, struct node_options *next)
 {
     api_server_drain(node->api);
     kubelet_retire(node->kubelet);
-    return api_server_hand_over(node->api);
+    next->listen_fd = api_server_hand_over(node->api);
+    next->kubelet_fd = api_server_take_kubelet_port(node->api);
 }
 
 /* next: who takes the sockets over; NULL: nobody. */
@@ -556,7 +582,7 @@ static void stop(struct node *node, struct node_options *next)
     replication_stop(node->keep);
     node_merges_stop(node);
     if (next)
-        next->listen_fd = hand_port_over(node);
+        hand_ports_over(node, next);
     kubelet_retire(node->kubelet);
     node_tunnel_stop(node);
     proxy_stop(node->proxy);
@@ -593,6 +619,8 @@ static void stop(struct node *node, struct node_options *next)
     }
     if (node->options.listen_fd) /* the API did not come to take it */
         close(node->options.listen_fd);
+    if (node->options.kubelet_fd)
+        close(node->options.kubelet_fd);
     if (node->options.dns_fd)
         close(node->options.dns_fd);
     node_leave_network(node);
@@ -631,6 +659,7 @@ int node_cleanup(const char *data_dir, struct err *err)
     if (!path)
         return err_set_errno(err, "cannot use the data directory %s", data_dir);
     ingress_cleanup(path);
+    host_logs_withdraw(path);
     pod_thaw_left(path);
     int rc = containerd_stop_all(path, err);
     if (!rc)

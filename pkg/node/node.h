@@ -23,6 +23,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define NODE_KUBELET_PORT 10250
+
 struct node;
 
 /* Parts that a node can do without. */
@@ -69,7 +71,9 @@ struct node_options {
     const char *tls_cert_file, *tls_key_file; /* see pki/own_cert.h; NULL: none */
     int64_t shutdown_grace_us;                /* for pods, when the host goes down; 0: 75 s */
     const char *kubeconfig_name;              /* of cluster, user and context in it; NULL: "katena" */
-    int listen_fd, dns_fd;                    /* of node_stop_for_next, which become the node's; 0: none */
+    int kubelet_port;                         /* of the kubelet API; 0: it has none of its own */
+    const char *host_log_dir;                 /* see kubelet.h */
+    int listen_fd, kubelet_fd, dns_fd;        /* of node_stop_for_next, which become the node's; 0: none */
     bool control_plane_only;                  /* no kubelet, no service proxy, no root */
     int64_t node_monitor_grace_us; /* how long a node may be out of reach before it counts as lost; 0: 10 s */
     int peer_port;                 /* 0: 6444 */
@@ -120,7 +124,7 @@ int node_await(struct node *node, const sigset_t *ending);
 void node_stop(struct node *node);
 
 /* The same for a node that another one follows at once, perhaps in another process: requests to its API, and
- * questions of pods for names, wait for that one. Sets next's listen_fd and dns_fd. */
+ * questions of pods for names, wait for that one. Sets next's listen_fd, kubelet_fd and dns_fd. */
 void node_stop_for_next(struct node *node, struct node_options *next);
 
 /* As node_stop, for a host that is switched off or a node that was removed: pods end first, and their volumes
@@ -136,7 +140,7 @@ enum node_outcome node_outcome(const struct node *node);
 const char *node_kubeconfig(const struct node *node);
 
 /* Ends what the containers of a stopped node left on the host: pods, shims, containerd, mounts, network
- * namespaces, the bridge, the service proxy's nftables table. Needs root. */
+ * namespaces, the bridge, the service proxy's nftables table, its entries in /var/log. Needs root. */
 int node_cleanup(const char *data_dir, struct err *err);
 /* The same for a node that has left its cluster, which also removes its pods from a runtime that is not its
  * own. */

@@ -27,6 +27,8 @@
 #include "volume/selinux.h"
 #include "volume/volume.h"
 #include "volume/volume_records.h"
+#include "kubelet/metrics/metrics.h"
+#include "kubelet/host_logs.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -74,6 +76,7 @@ struct kubelet_pod *kubelet_pod_add(struct kubelet *k, const char *uid, const ch
     pod->uid = mem_strdup(uid);
     pod->namespace = mem_strdup(namespace);
     pod->name = mem_strdup(name);
+    pod->seen_us = clock_mono_us();
     pthread_mutex_init(&pod->lock, NULL);
     task_init(&pod->task, pod_sync, pod_release);
     pod->user_range = user_range_read(pod);
@@ -278,6 +281,20 @@ static void on_images_changed(void *kubelet)
     kubelet_wake_pods(k);
 }
 
+/* The same holds for the logs. NULL: they are not published. */
+static const char *choose_host_log_dir(const struct kubelet_options *options)
+{
+    if (options->host_log_dir)
+        return strcmp(options->host_log_dir, "none") != 0 ? options->host_log_dir : NULL;
+    if (strcmp(options->data_dir, "/var/lib/katena") != 0)
+        return NULL;
+    if (!grpc_server_is_at(PLUGIN_DIR DEVICES_SOCKET))
+        return HOST_LOGS_DIR;
+    log_warn("kubelet", "another kubelet uses " HOST_LOGS_DIR ": container logs are only in %s/pods-logs",
+             options->data_dir);
+    return NULL;
+}
+
 static struct kubelet *kubelet_new(const struct kubelet_options *options)
 {
     struct kubelet *k = mem_zalloc(sizeof(*k));
@@ -285,6 +302,8 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->client = options->client;
     k->data_dir = mem_strdup(options->data_dir);
     k->plugin_dir = choose_plugin_dir(options);
+    const char *host_log_dir = choose_host_log_dir(options);
+    k->host_log_dir = host_logs_publish(k->data_dir, host_log_dir) ? mem_strdup(host_log_dir) : NULL;
     k->plugin_calls = plugin_calls_new();
     k->node_name = mem_strdup(options->node_name);
     k->node_address = mem_strndup(options->node_address, strcspn(options->node_address, ","));
@@ -335,6 +354,8 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->dra = dra_new(k);
     k->fence = fence_new(k);
     k->static_pods = static_pods_new(k);
+    k->volume_stats = volume_stats_new(k);
+    k->sandbox_image = options->sandbox_image;
     return k;
 }
 
@@ -439,6 +460,7 @@ void kubelet_stop(struct kubelet *k)
     dra_free(k->dra);
     fence_free(k->fence);
     static_pods_free(k->static_pods);
+    volume_stats_free(k->volume_stats);
     plugin_calls_free(k->plugin_calls);
     while (k->pods) {
         struct kubelet_pod *pod = k->pods;
@@ -464,6 +486,7 @@ void kubelet_stop(struct kubelet *k)
     free(k->victim);
     free(k->data_dir);
     free(k->plugin_dir);
+    free(k->host_log_dir);
     free(k->node_name);
     free(k->node_address);
     free(k->node_addresses);

@@ -27,10 +27,12 @@ struct kubelet_guard {
 };
 
 struct kubelet_options {
-    struct client *client;  /* acts as system:node:<name>; outlives the kubelet */
-    const char *endpoint;   /* the CRI socket */
-    const char *data_dir;   /* absolute; pods and pods-logs lie below it */
-    const char *plugin_dir; /* absolute; where plug-ins meet the kubelet. NULL: the usual place */
+    struct client *client;     /* acts as system:node:<name>; outlives the kubelet */
+    const char *endpoint;      /* the CRI socket */
+    const char *data_dir;      /* absolute; pods and pods-logs lie below it */
+    const char *plugin_dir;    /* absolute; where plug-ins meet the kubelet. NULL: the usual place */
+    const char *host_log_dir;  /* see host_logs.h; absolute, or "none". NULL: the usual place */
+    const char *sandbox_image; /* static; NULL: not known */
     const char *node_name;
     bool copies_volumes;                  /* the Node is to declare NEEDS_COPIES */
     const struct images_sharing *sharing; /* image/images.h; NULL: no images from and to other nodes */

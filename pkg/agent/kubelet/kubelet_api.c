@@ -8,6 +8,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/node/running_pods.h"
 #include "kubelet/node/usage.h"
+#include "kubelet/metrics/metrics.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -270,6 +271,39 @@ static int api_running(void *context, json_t **out, struct err *err)
     return rc;
 }
 
+static int api_pods(void *context, json_t **out, struct err *err)
+{
+    struct kubelet *k = context;
+    json_auto_t *items = json_array();
+    pthread_mutex_lock(&k->lock);
+    bool synced = k->synced;
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
+        pthread_mutex_lock(&pod->lock);
+        if (!pod->gone)
+            json_array_append_new(items, json_deep_copy(pod->object));
+        pthread_mutex_unlock(&pod->lock);
+    }
+    pthread_mutex_unlock(&k->lock);
+    if (!synced)
+        return err_set(err, ERR_UNAVAILABLE, "the kubelet has not listed its pods yet");
+    *out = json_pack("{ss ss s{} sO}", "kind", "PodList", "apiVersion", "v1", "metadata", "items", items);
+    return 0;
+}
+
+static void api_metrics(void *context, enum api_kubelet_metrics which, struct buf *out)
+{
+    static void (*const writers[])(struct kubelet *,
+                                   struct buf *) = {[API_KUBELET_METRICS] = kubelet_metrics_put,
+                                                    [API_KUBELET_CADVISOR] = cadvisor_metrics_put,
+                                                    [API_KUBELET_PROBES] = probe_metrics_put,
+                                                    [API_KUBELET_VOLUMES] = volume_stats_put};
+    struct kubelet *k = context;
+    atomic_fetch_add(&k->readers, 1);
+    await_adoption(k, NULL);
+    writers[which](k, out);
+    atomic_fetch_sub(&k->readers, 1);
+}
+
 const struct api_kubelet_ops *kubelet_api_ops(void)
 {
     static const struct api_kubelet_ops ops = {.logs = api_logs,
@@ -278,6 +312,8 @@ const struct api_kubelet_ops *kubelet_api_ops(void)
                                                .port_forward = api_port_forward,
                                                .usage = api_usage,
                                                .summary = api_summary,
-                                               .running = api_running};
+                                               .running = api_running,
+                                               .pods = api_pods,
+                                               .metrics = api_metrics};
     return &ops;
 }

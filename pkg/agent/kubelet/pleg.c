@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/metrics/metrics.h"
 
 #include <poll.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 struct pleg {
     struct kubelet *k;
     int64_t relist_us;       /* when to compare next */
+    int64_t relisted_us;     /* when the last comparison began; 0: there was no pod */
     int64_t clock_offset_us; /* between the clocks */
 };
 
@@ -88,14 +90,17 @@ static void compare(struct kubelet *k, const Cri__ListContainersResponse *contai
     pthread_mutex_unlock(&k->lock);
 }
 
-static void relist(struct kubelet *k)
+static void relist(struct pleg *pleg)
 {
+    struct kubelet *k = pleg->k;
+    int64_t previous_us = pleg->relisted_us;
     struct err err;
     Cri__ListContainersResponse *containers = NULL;
     Cri__ListPodSandboxResponse *sandboxes = NULL;
     pthread_mutex_lock(&k->lock);
     bool empty = k->pod_count == 0;
     pthread_mutex_unlock(&k->lock);
+    pleg->relisted_us = empty ? 0 : clock_mono_us();
     if (empty)
         return;
     if (k->rt->ops->list_containers(k->rt, NULL, &containers, &err) == 0 &&
@@ -103,6 +108,7 @@ static void relist(struct kubelet *k)
         compare(k, containers, sandboxes);
     cri_free(containers);
     cri_free(sandboxes);
+    kubelet_metrics_relisted(pleg->relisted_us, previous_us);
 }
 
 bool pleg_clock_moved(int64_t *offset_us, int64_t wall_us, int64_t mono_us)
@@ -137,7 +143,7 @@ static bool on_event(void *arg, const char *id)
         container_ended(pleg->k, id);
     } else if (clock_mono_us() >= pleg->relist_us) {
         pleg->relist_us = clock_mono_us() + RELIST_US;
-        relist(pleg->k);
+        relist(pleg);
     }
     return !pleg->k->stopping;
 }
@@ -153,7 +159,7 @@ void *kubelet_pleg(void *arg)
             break;
         follow_clock(&pleg);
         if (rc == ERR_METHOD)
-            relist(pleg.k);
+            relist(&pleg);
         else
             log_warn("kubelet", "runtime events: %s", err.message);
         for (int i = 0; i < 20 && !pleg.k->stopping; i++)

@@ -14,6 +14,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "volume/volume.h"
 #include "volume/volume_records.h"
+#include "kubelet/host_logs.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -133,6 +134,7 @@ static void remove_logs(struct kubelet_pod *pod)
 {
     struct err err;
     char *dir mem_auto = kubelet_pod_log_dir(pod);
+    host_logs_unlink(pod, NULL, 0);
     if (volume_teardown_all(dir, &err))
         log_warn("kubelet", "%s", err.message);
 }

@@ -24,6 +24,8 @@
 #include "volume/pod_user.h"
 #include "volume/selinux.h"
 #include "volume/volume.h"
+#include "kubelet/metrics/metrics.h"
+#include "kubelet/host_logs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -608,6 +610,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         container_event(c, object, EVENT_WARNING, "Failed", "Error: %s", err.message);
     else
         container_event(c, object, EVENT_NORMAL, "Started", "Container started");
+    host_logs_link(pod, c->name, &c->now);
     instance_refresh(c);
     if (rc && c->now.state == POD_STATE_CREATED) {
         c->now.state = POD_STATE_EXITED; /* as good as ended: the restart policy decides */
@@ -618,6 +621,8 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     }
     if (migrator_restores(pod))
         return;
+    if (!rc && !restart && c->kind == POD_CONTAINER_APP)
+        kubelet_metrics_container_started(pod);
     if (c->now.state == POD_STATE_RUNNING)
         probe_container_started(c, spec);
     if (rc == 0)
@@ -630,6 +635,7 @@ bool pod_finish_start(struct kubelet_container *c, const json_t *object)
     struct err err;
     if (!c->pod->fence.held && (!c->pod->ips || !pod_ask_guard(c->pod, object, &err)))
         migrator_start_container(c, &err); /* refused while the earlier start goes on */
+    host_logs_link(c->pod, c->name, &c->now);
     instance_refresh(c);
     if (c->now.state == POD_STATE_RUNNING) {
         probe_container_started(c, spec);

@@ -25,6 +25,7 @@
 #include "quarantine/quarantine.h"
 #include "volume/volume.h"
 #include "volume/volume_records.h"
+#include "kubelet/metrics/metrics.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -769,6 +770,8 @@ int64_t pod_sync(struct task *task)
     }
     if (look_us)
         turn_wake(&turn, clock_wall_us() + look_us - clock_mono_us());
+    int64_t began_us = clock_mono_us();
+    const char *operation = turn_deleting(&turn) ? "kill" : pod->containers ? "sync" : "create";
     if (!pod->containers)
         first_turn(&turn);
     else
@@ -780,6 +783,7 @@ int64_t pod_sync(struct task *task)
         release_volumes(&turn);
         migrator_notice(pod, turn.object, &turn.wake_us);
     }
+    kubelet_metrics_pod_synced(operation, began_us);
     /* Nobody refreshes its volumes then. */
     bool over = verdict != MOVE_RUN || turn_deleting(&turn) || pod->sandbox != POD_SANDBOX_READY;
     json_decref(turn.object);

@@ -9,6 +9,7 @@
 #ifndef KATENA_KUBELET_STATE_H
 #define KATENA_KUBELET_STATE_H
 
+#include "base/metric.h"
 #include "base/thread_pool.h"
 #include "client/client.h"
 #include "client/event.h"
@@ -63,6 +64,7 @@ struct kubelet_instance {
 };
 
 enum probe_kind { PROBE_STARTUP, PROBE_LIVENESS, PROBE_READINESS, PROBE_KINDS };
+enum probe_result { PROBE_SUCCESSFUL, PROBE_FAILED, PROBE_UNKNOWN, PROBE_RESULTS };
 
 /* A probe of a container; its task exists while the container is in the specification. */
 struct kubelet_probe {
@@ -75,6 +77,8 @@ struct kubelet_probe {
     uint32_t attempt; /* of the instance that is probed */
     int successes, failures;
     int64_t first_us; /* not before: the start of the instance plus initialDelaySeconds, monotonic */
+    uint64_t results[PROBE_RESULTS]; /* of all instances, as is the next */
+    struct metric_histogram durations;
 };
 
 struct kubelet_container {
@@ -131,6 +135,7 @@ struct kubelet_pod {
     struct kubelet *kubelet;
     struct kubelet_pod *next; /* in the table */
     char *uid, *name, *namespace;
+    int64_t seen_us; /* when it was added to the table; monotonic */
     pthread_mutex_t lock;
     /* under lock: */
     json_t *object; /* the newest from the API; NULL: known only from the runtime */
@@ -205,6 +210,9 @@ struct kubelet {
     struct dra *dra;
     struct fence *fence;
     struct static_pods *static_pods;
+    struct volume_stats *volume_stats;
+    const char *sandbox_image;
+    char *host_log_dir; /* see host_logs.h; NULL: the logs are not published */
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
     bool copies_volumes;

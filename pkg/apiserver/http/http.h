@@ -10,6 +10,10 @@ void api_http_stop(struct api_server *server);
 void api_http_drain(struct api_http *http);    /* see api_server_drain */
 int api_http_hand_over(struct api_http *http); /* see api_server_hand_over */
 
+/* See api_server_open_kubelet_port and api_server_take_kubelet_port. */
+int api_http_open_kubelet_port(struct api_http *http, int port, int inherited_fd, struct err *err);
+int api_http_take_kubelet_port(struct api_http *http);
+
 /* What a GET of a path of the metrics APIs answers, for autoscalers; *out is the caller's. Takes a second or
  * more. */
 int api_http_metrics(struct api_server *server, const char *path, json_t **out, struct err *err);

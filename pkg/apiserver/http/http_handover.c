@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "base/thread.h"
 #include "http/http.h"
+#include "http/http_kubelet_port.h"
 
-#include <sys/socket.h>
 #include <unistd.h>
 
 #define STEP_MS 2
@@ -54,20 +54,15 @@ static void let_in_when_due(struct api_http *http)
     if (now_us < http->let_in_us + ROUND_US || now_us > http->leaving_us + ROUNDS_US)
         return;
     http->let_in_us = now_us;
-    for (unsigned i = 0; i < http->connections_max; i++) {
-        struct sockaddr_storage from;
-        socklen_t len = sizeof(from);
-        int fd = accept4(http->listen_fd, (struct sockaddr *)&from, &len, SOCK_CLOEXEC | SOCK_NONBLOCK);
-        if (fd < 0)
-            return;
-        MHD_add_connection(http->daemon, fd, (struct sockaddr *)&from, len); /* takes fd in any case */
-    }
+    http_accept(http, http->listen_fd, http->connections_max);
+    http_kubelet_port_accept(http);
 }
 
 static void drain(struct api_http *http)
 {
     if (!atomic_exchange(&http->leaving_port, true)) {
         MHD_quiesce_daemon(http->daemon);
+        http_kubelet_port_pause(http);
         http->leaving_us = http->let_in_us = clock_mono_us();
     }
     while (is_held(http)) {

@@ -5,6 +5,7 @@
  *     http_share.c              how much of the node's pools a tenant may hold
  *     http_grant.c              ends responses whose account or permission is revoked
  *     http_handover.c           hands the listening socket to the next binary
+ *     http_kubelet_port.c       accepts connections at the kubelet's port
  *     http_request.c            one request, from its headers to its response
  *     http_body.c               request bodies, and from whom they are accepted
  *     http_answer.c             sends a response; http_gzip.c compresses it
@@ -84,6 +85,7 @@ struct http_connection {
     char *tenant; /* for whom it counts (http_share.h); NULL: nobody. Changed by its thread, under the lock */
     bool surplus; /* beyond the limit: answered with 429 */
     bool leaving; /* cut for somebody else */
+    bool to_kubelet;     /* it was made to the kubelet's port */
     bool identity_known; /* the client certificate has been looked at … */
     bool has_identity;   /* … and named somebody */
     struct api_identity identity;
@@ -215,6 +217,10 @@ struct api_http {
     _Atomic uint64_t revocations; /* blocks that may have revoked something: dispatcher_on_revocation */
     atomic_size_t kept;           /* bytes of lists in protobuf: HTTP_KEPT_MAX */
 
+    atomic_int kubelet_port;      /* 0: none */
+    pthread_mutex_t kubelet_lock; /* held while accepting; before the lock below */
+    int kubelet_fd;               /* 0: none */
+
     pthread_mutex_t lock;
     struct http_connection *connections;
     unsigned connection_count;
@@ -239,6 +245,14 @@ struct api_http {
     int wake_fd;
     int64_t poller_until_us; /* when the poller wakes by itself; 0: never */
 };
+
+/* ---- http_server.c ---- */
+
+/* *fd: a listening socket that does not block, the caller's; -1 after a failure. */
+int http_listen(int *fd, const char *address, int port, struct err *err);
+/* Passes up to max waiting connections to the daemon. Returns the errno that ended it, or 0. http->lock is
+ * not held. */
+int http_accept(struct api_http *http, int listen_fd, unsigned max);
 
 /* ---- http_answer.c ---- */
 
@@ -367,7 +381,8 @@ enum MHD_Result http_katena_resume(struct http_request *request);
 struct http_work {
     struct http_request *request;
     int (*fn)(struct http_work *work);
-    int status; /* 200 unless fn sets it */
+    int status;       /* 200 unless fn sets it */
+    const char *type; /* of the body, static; JSON unless fn sets it */
     struct buf body;
 };
 enum MHD_Result http_work_run(struct http_request *request, int (*fn)(struct http_work *work));
@@ -415,6 +430,7 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
 
 /* ---- http_stream.c ---- */
 
+#define HTTP_POLLER_KUBELET 1 /* the epoll data of the kubelet's port, which no stream has */
 int http_poller_start(struct api_http *http, struct err *err);
 void http_poller_stop(struct api_http *http);
 /* Makes the poller look at the time again, when it would sleep longer than until_us. The lock is held. */

@@ -31,6 +31,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#define NO_ROUTE "/none" /* has ROUTE_NONE, so that no handler of the API server takes the request */
+
 const char *http_header(struct http_request *request, const char *name)
 {
     return MHD_lookup_connection_value(request->mhd, MHD_HEADER_KIND, name);
@@ -260,9 +262,9 @@ struct rbac_attributes http_attributes(struct http_request *request)
         request->path};
     for (size_t i = 0; request->method[i] && i < sizeof(request->path_verb) - 1; i++)
         request->path_verb[i] = (char)tolower((unsigned char)request->method[i]);
-    if (route->what != ROUTE_RESOURCE && http_kubelet_subresource(request->path)) {
+    if (route->what != ROUTE_RESOURCE && http_kubelet_subresource(request)) {
         a.resource = "nodes";
-        a.subresource = http_kubelet_subresource(request->path);
+        a.subresource = http_kubelet_subresource(request);
         a.name = request->http->server->node_name;
         a.path = NULL;
     }
@@ -288,6 +290,12 @@ static int authorize_path(struct http_request *request)
 {
     struct api_user user = api_identity_user(request->who);
     struct rbac_attributes attributes = http_attributes(request);
+    struct rbac_attributes as_proxy = attributes;
+    struct err refusal;
+    as_proxy.subresource = "proxy";
+    if (http_kubelet_proxy_suffices(request) &&
+        !api_authorize(request->http->server, &user, &as_proxy, &refusal))
+        return 0;
     return api_authorize(request->http->server, &user, &attributes, &request->err);
 }
 
@@ -343,7 +351,7 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
     request->counted = true;
     atomic_fetch_add(&http->active, 1);
     atomic_init(&request->meeting, HTTP_RUNNING);
-    route_parse(&request->route, url);
+    route_parse(&request->route, request->connection->to_kubelet ? NO_ROUTE : url);
     query_init(&request->query);
     read_pretty(request);
     request->represent.include_object = "Metadata";
@@ -365,7 +373,7 @@ static enum MHD_Result run(struct http_request *request)
         return http_katena_run(request);
     if (http_dashboard_handles(request))
         return http_dashboard_run(request);
-    if (http_kubelet_subresource(request->path))
+    if (http_kubelet_subresource(request))
         return http_kubelet_run(request);
     return http_paths_run(request);
 }
@@ -407,11 +415,10 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
         return http_relay_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE && http_dashboard_handles(request))
         return http_dashboard_resume(request);
-    if (request->work && atomic_load(&request->meeting) == HTTP_DONE &&
-        http_kubelet_subresource(request->path))
-        return http_kubelet_run(request);
+    if (request->work && atomic_load(&request->meeting) == HTTP_DONE && request->route.what != ROUTE_RESOURCE)
+        return http_work_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE && http_katena_handles(request))
-        return request->work ? http_work_resume(request) : http_katena_resume(request);
+        return http_katena_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE)
         return request->chain ? http_chain_resume(request) : http_resource_resume(request);
     return run_in_turn(request);
@@ -429,7 +436,8 @@ void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
     bool resource = request->route.what == ROUTE_RESOURCE;
     unsigned verb = resource ? (unsigned)request->verb : METRICS_VERBS - 1;
     int64_t duration_us = verb == API_WATCH ? -1 : clock_mono_us() - request->started_us;
-    metrics_count(&http->metrics, verb, request->status, duration_us);
+    if (!request->connection->to_kubelet)
+        metrics_count(&http->metrics, verb, request->status, duration_us);
     http_holds_port(request, false);
     atomic_store(&request->connection->spared_us, 0);
     http_request_streams(request);

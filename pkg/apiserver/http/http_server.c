@@ -12,6 +12,7 @@
 #include "http/http_share.h"
 #include "https/x509_verify.h"
 #include "pki/own_cert.h"
+#include "http/http_kubelet_port.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -113,6 +114,7 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **socket_c
         const union MHD_ConnectionInfo *info =
             MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD);
         connection->fd = info ? info->connect_fd : -1;
+        connection->to_kubelet = http_kubelet_port_has(http, connection->fd);
         info = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
         if (info && info->tls_session) {
             http_send_start(&connection->sender, info->tls_session, connection->fd);
@@ -159,12 +161,13 @@ __attribute__((format(printf, 2, 0))) static void on_log(void *cls, const char *
 
 /* ---- start ---- */
 
-static int listen_on(struct api_http *http, const char *address, int port, struct err *err)
+int http_listen(int *out, const char *address, int port, struct err *err)
 {
     char service[16];
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                              .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV | AI_PASSIVE};
     struct addrinfo *info = NULL;
+    *out = -1;
     snprintf(service, sizeof(service), "%d", port);
     if (getaddrinfo(address, service, &hints, &info) != 0)
         return err_set(err, ERR_BAD_REQUEST, "bind address \"%s\" is not an IP address", address);
@@ -181,8 +184,21 @@ static int listen_on(struct api_http *http, const char *address, int port, struc
         fd = -1;
     }
     freeaddrinfo(info);
-    http->listen_fd = fd;
+    *out = fd;
     return code;
+}
+
+int http_accept(struct api_http *http, int listen_fd, unsigned max)
+{
+    for (unsigned i = 0; i < max; i++) {
+        struct sockaddr_storage from;
+        socklen_t len = sizeof(from);
+        int fd = accept4(listen_fd, (struct sockaddr *)&from, &len, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        if (fd < 0)
+            return errno;
+        MHD_add_connection(http->daemon, fd, (struct sockaddr *)&from, len); /* takes fd in any case */
+    }
+    return 0;
 }
 
 /* Returns how many descriptors there may be now. */
@@ -251,6 +267,7 @@ static void http_free(struct api_http *http)
     http_fairness_free(http->fairness);
     sessions_free(http->sessions);
     partition_log_stop(http->cuts);
+    pthread_mutex_destroy(&http->kubelet_lock);
     pthread_mutex_destroy(&http->lock);
     free(http);
 }
@@ -265,6 +282,7 @@ int api_http_start(struct api_server *server, struct err *err)
     set_connection_limits(http);
     http->strangers_max = STRANGERS_MAX;
     pthread_mutex_init(&http->lock, NULL);
+    pthread_mutex_init(&http->kubelet_lock, NULL);
     http->costly = fair_queue_new();
     http->fairness = http_fairness_new();
     http->sessions = sessions_new();
@@ -273,7 +291,7 @@ int api_http_start(struct api_server *server, struct err *err)
     if (server->listen_fd)
         http->listen_fd = server->listen_fd;
     else
-        code = listen_on(http, server->bind_address, server->port, err);
+        code = http_listen(&http->listen_fd, server->bind_address, server->port, err);
     server->listen_fd = 0;
     if (!code)
         code = http_poller_start(http, err);
@@ -345,6 +363,9 @@ void api_http_stop(struct api_server *server)
     struct api_http *http = server->http;
     atomic_store(&http->stopping, true);
     dispatcher_on_revocation(server, NULL, NULL);
+    int kubelet_fd = api_http_take_kubelet_port(http);
+    if (kubelet_fd)
+        close(kubelet_fd);
     MHD_quiesce_daemon(http->daemon); /* the socket is ours again, and closed by http_free */
     wait_until_idle(http);
     MHD_stop_daemon(http->daemon);

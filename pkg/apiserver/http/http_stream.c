@@ -3,7 +3,7 @@
  *
  * A stream that has nothing to send suspends its connection, so it costs no thread and is in no poll set. One
  * thread, asleep in epoll, detects for all streams what would then go unnoticed: a client's hang-up, a
- * timeout, new log data. On a node without streams it never wakes.
+ * timeout, new log data. It also accepts connections at the kubelet's port. On an idle node it never wakes.
  */
 #include "http/http_internal.h"
 
@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/thread.h"
 #include "http/http_grant.h"
+#include "http/http_kubelet_port.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -238,10 +239,12 @@ static void *poller_main(void *arg)
     for (;;) {
         int n = epoll_wait(http->epoll_fd, events, EVENTS_MAX, timeout_ms);
         uint64_t count;
-        bool stop = false;
+        bool stop = false, accepts = false;
         pthread_mutex_lock(&http->lock);
         for (int i = 0; i < n; i++) {
-            if (events[i].data.u64 != 0)
+            if (events[i].data.u64 == HTTP_POLLER_KUBELET)
+                accepts = true;
+            else if (events[i].data.u64 != 0)
                 on_stream_event(http, events[i].data.u64);
             else if (read(http->wake_fd, &count, sizeof(count)) > 0)
                 stop = !http->poller_runs;
@@ -253,6 +256,8 @@ static void *poller_main(void *arg)
         pthread_mutex_unlock(&http->lock);
         if (stop)
             return NULL;
+        if (accepts)
+            http_kubelet_port_accept(http);
     }
 }
 

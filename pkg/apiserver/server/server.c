@@ -125,6 +125,16 @@ int api_server_hand_over(struct api_server *server)
     return server->http ? api_http_hand_over(server->http) : 0;
 }
 
+int api_server_open_kubelet_port(struct api_server *server, int port, int inherited_fd, struct err *err)
+{
+    return server->http ? api_http_open_kubelet_port(server->http, port, inherited_fd, err) : 0;
+}
+
+int api_server_take_kubelet_port(struct api_server *server)
+{
+    return server->http ? api_http_take_kubelet_port(server->http) : 0;
+}
+
 void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_ops *ops, void *kubelet)
 {
     kubelet_gate_set(server->kubelet, ops, kubelet);

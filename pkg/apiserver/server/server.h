@@ -51,6 +51,12 @@ int api_server_hand_over(struct api_server *server);
  * between that they may need. api_server_hand_over has to follow. */
 void api_server_drain(struct api_server *server);
 
+/* Serves the kubelet API at a port of its own, too; 0: at none. inherited_fd, which is taken in any case, is
+ * what api_server_take_kubelet_port gave, or 0. After a failure the server works without that port. */
+int api_server_open_kubelet_port(struct api_server *server, int port, int inherited_fd, struct err *err);
+/* After api_server_hand_over: the socket of that port, the caller's; 0: there is none. */
+int api_server_take_kubelet_port(struct api_server *server);
+
 /* Joins the kubelet to the API, any time after the start. NULL before it is freed, which waits for the calls
  * that are in it; or when it will not come. */
 void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_ops *ops, void *kubelet);

@@ -2,6 +2,7 @@
 #ifndef KATENA_CLIENT_KUBELET_OPS_H
 #define KATENA_CLIENT_KUBELET_OPS_H
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #include <jansson.h>
@@ -18,6 +19,12 @@ struct api_pod_log_options {
     int64_t tail_lines;    /* -1: all */
     int64_t limit_bytes;   /* -1: all */
     int64_t since_time_us; /* 0: all */
+};
+enum api_kubelet_metrics {
+    API_KUBELET_METRICS,
+    API_KUBELET_CADVISOR,
+    API_KUBELET_PROBES,
+    API_KUBELET_VOLUMES
 };
 struct api_kubelet_ops {
     /* A file descriptor from which the log can be read until end of file, or until an error where it was
@@ -37,6 +44,10 @@ struct api_kubelet_ops {
     int (*summary)(void *kubelet, bool volumes, json_t **out, struct err *err);
     /* A PodList of what runs according to the runtime, the caller's: only names, uids and images. */
     int (*running)(void *kubelet, json_t **out, struct err *err);
+    /* A PodList of the objects that the kubelet has, the caller's. */
+    int (*pods)(void *kubelet, json_t **out, struct err *err);
+    /* Appends metrics in Prometheus' text format. Only API_KUBELET_VOLUMES waits long for drivers. */
+    void (*metrics)(void *kubelet, enum api_kubelet_metrics which, struct buf *out);
 };
 
 #endif

@@ -105,6 +105,7 @@ static void put_chain(struct buf *out, const char *table_family, const char *tab
             continue;
         }
         put_port(out, start, cidr, "tcp", options->api_port);
+        put_port(out, start, cidr, "tcp", options->kubelet_port);
         put_port(out, start, cidr, "udp", options->dns_port);
         put_port(out, start, cidr, "tcp", options->dns_port);
     }

@@ -22,6 +22,7 @@ struct firewall_options {
     const char *table;        /* the node's own: names the chains */
     const char *cluster_cidr; /* the addresses of pods, of one family or of both */
     int api_port;             /* 0: none */
+    int kubelet_port;         /* 0: none */
     int dns_port;             /* 0: none */
     bool renew;               /* writes the chains again where they are, for they may say something else */
 };

@@ -117,6 +117,7 @@ static void put_chain(struct buf *out, const char *own, const char *cidr, const 
         return;
     }
     put_port(out, own, cidr, "tcp", options->api_port);
+    put_port(out, own, cidr, "tcp", options->kubelet_port);
     put_port(out, own, cidr, "udp", options->dns_port);
     put_port(out, own, cidr, "tcp", options->dns_port);
 }

@@ -438,6 +438,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
     k->firewall = (struct firewall_options){.table = k->table,
                                             .cluster_cidr = options->cluster_cidr,
                                             .api_port = options->api_port,
+                                            .kubelet_port = options->kubelet_port,
                                             .dns_port = options->dns_port,
                                             .renew = true};
     int rc = 0;

@@ -30,6 +30,7 @@ struct proxy_options {
     const char *cluster_cidr; /* of all pods; traffic to services from elsewhere is masqueraded */
     const char *service_cidr; /* NULL: no rule for addresses that no service has */
     int api_port;             /* of this node's API, which pods reach whatever the firewall says; 0: none */
+    int kubelet_port;         /* likewise */
     const char *api_address;  /* of its endpoint in the Service `kubernetes`; NULL: the Node's InternalIP */
     int peer_port;
     const json_t *virtual_ips; /* as for proxy_set_virtual_ips; needed only for the start */

@@ -9,6 +9,8 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/quantity.h"
+#include "base/metric.h"
+#include "base/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,6 +28,10 @@
 #define CPU_SHARES_MIN 2
 #define CPU_SHARES_MAX 262144
 #define CPU_MILLI_MAX (1 << 30) /* more than any machine has */
+
+static struct metric durations =
+    METRIC("kubelet_cgroup_manager_duration_seconds", "histogram", "operation_type",
+           "Duration of changes to the cgroups of pods that have their own.");
 
 static int64_t between(int64_t low, int64_t value, int64_t high)
 {
@@ -211,8 +217,11 @@ int pod_cgroup_set(const json_t *pod, struct err *err)
         return 0;
     struct pod_limits limits = pod_limits(json_at(pod, "spec", "resources"), NULL);
     add_overhead(&limits, json_object_get(pod, "spec"));
+    int64_t began_us = clock_mono_us();
     int rc = pod_cgroup_v2() ? set_v2(pod, &limits, err) : set_v1(pod, &limits, err);
-    return rc ? rc : set_huge_pages(pod, err);
+    rc = rc ? rc : set_huge_pages(pod, err);
+    metric_observe(&durations, METRIC_LABELS("update"), clock_mono_us() - began_us);
+    return rc;
 }
 
 void pod_cgroup_remove(const char *uid)
@@ -220,8 +229,17 @@ void pod_cgroup_remove(const char *uid)
     static const char *const hierarchies[] = {
         "",        "/blkio", "/cpu",     "/cpuacct",  "/cpuset",     "/devices", "/freezer", "/hugetlb",
         "/memory", "/misc",  "/net_cls", "/net_prio", "/perf_event", "/pids",    "/rdma",    "/systemd"};
+    int64_t began_us = clock_mono_us();
+    bool existed = false;
     for (size_t i = 0; i < sizeof(hierarchies) / sizeof(hierarchies[0]); i++) {
         char *dir mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT "/pod%s", hierarchies[i], uid);
-        rmdir(dir);
+        existed |= rmdir(dir) == 0;
     }
+    if (existed)
+        metric_observe(&durations, METRIC_LABELS("destroy"), clock_mono_us() - began_us);
+}
+
+void pod_cgroup_put_metrics(struct buf *out)
+{
+    metric_put_recorded(out, &durations);
 }

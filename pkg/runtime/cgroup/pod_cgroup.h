@@ -5,6 +5,7 @@
 #ifndef KATENA_CGROUP_POD_CGROUP_H
 #define KATENA_CGROUP_POD_CGROUP_H
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #include <jansson.h>
@@ -45,6 +46,9 @@ char *pod_cgroup_pids_file(const json_t *pod, const char *container_id);
 
 /* Removes what there is of the pod with this uid, whose containers have ended. */
 void pod_cgroup_remove(const char *uid);
+
+/* Appends how long pod_cgroup_set and pod_cgroup_remove have taken, for /metrics. */
+void pod_cgroup_put_metrics(struct buf *out);
 
 /* Whether the host has a controller of cgroups, such as "memory". */
 bool pod_cgroup_has(const char *controller);

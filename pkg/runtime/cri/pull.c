@@ -4,7 +4,9 @@
 #include "base/clock.h"
 #include "base/fnv.h"
 #include "cri/runtime.h"
+#include "cri/runtime_metrics.h"
 
+#define PULL_METHOD "/runtime.v1.ImageService/PullImage"
 #define LOOKS 30 /* within the patience */
 #define ASK_MS 10000
 
@@ -53,7 +55,8 @@ int cri_pull(struct grpc_channel *channel, const ProtobufCMessage *request, int6
     int64_t now_us = clock_mono_us();
     struct pull pull = {
         .channel = channel, .patience_us = patience_us, .moved_us = now_us, .looked_us = now_us};
-    int rc = grpc_call_while(channel, "/runtime.v1.ImageService/PullImage", request, goes_on, &pull, err);
+    int rc = grpc_call_while(channel, PULL_METHOD, request, goes_on, &pull, err);
+    cri_metrics_record(PULL_METHOD, now_us, rc);
     return pull.stalled ? err_set(err, rc, "the image pull has made no progress for %lld s",
                                   (long long)(patience_us / 1000000))
                         : rc;

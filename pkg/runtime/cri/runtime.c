@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "cri/grpc.h"
 #include "cri/pull.h"
+#include "cri/runtime_metrics.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -32,14 +33,24 @@ static struct grpc_channel *channel_of(struct cri_runtime *rt)
     return ((struct client *)rt)->channel;
 }
 
-#define CALL(rt, method, request, type, timeout_ms, out, err)                                   \
-    grpc_call(channel_of(rt), method, &(request)->base, &cri__##type##__descriptor, timeout_ms, \
-              (ProtobufCMessage **)(out), err)
+static int call(struct cri_runtime *rt, const char *method, const ProtobufCMessage *request,
+                const ProtobufCMessageDescriptor *type, int64_t timeout_ms, ProtobufCMessage **out,
+                struct err *err)
+{
+    int64_t began_us = clock_mono_us();
+    int rc = grpc_call(channel_of(rt), method, request, type, timeout_ms, out, err);
+    cri_metrics_record(method, began_us, rc);
+    return rc;
+}
+
+#define CALL(rt, method, request, type, timeout_ms, out, err)                                              \
+    call(rt, method, &(request)->base, &cri__##type##__descriptor, timeout_ms, (ProtobufCMessage **)(out), \
+         err)
 
 static int call_empty(struct cri_runtime *rt, const char *method, const ProtobufCMessage *request,
                       int64_t timeout_ms, struct err *err)
 {
-    return grpc_call(channel_of(rt), method, request, NULL, timeout_ms, NULL, err);
+    return call(rt, method, request, NULL, timeout_ms, NULL, err);
 }
 
 static int rt_version(struct cri_runtime *rt, Cri__VersionResponse **out, struct err *err)
@@ -216,8 +227,8 @@ static int url_call(struct cri_runtime *rt, const char *method, const ProtobufCM
                     struct err *err)
 {
     Cri__UrlResponse *response = NULL;
-    int rc = grpc_call(channel_of(rt), method, request, &cri__url_response__descriptor, TIMEOUT_MS,
-                       (ProtobufCMessage **)&response, err);
+    int rc = call(rt, method, request, &cri__url_response__descriptor, TIMEOUT_MS,
+                  (ProtobufCMessage **)&response, err);
     if (rc == 0)
         *url = mem_strdup(response->url);
     cri_free(response);

@@ -14,6 +14,8 @@
 #include "volume/claim_volume.h"
 #include "volume/sub_path.h"
 #include "volume/volume_source.h"
+#include "base/metric.h"
+#include "base/clock.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -50,22 +52,27 @@ enum volume_kind {
 static const struct {
     const char *member;
     const char *directory; /* as Kubernetes names them */
+    const char *plugin;    /* in metrics */
 } kinds[] = {
-    [EMPTY_DIR] = {"emptyDir", "kubernetes.io~empty-dir"},
-    [CONFIG_MAP] = {"configMap", "kubernetes.io~configmap"},
-    [SECRET] = {"secret", "kubernetes.io~secret"},
-    [PROJECTED] = {"projected", "kubernetes.io~projected"},
-    [DOWNWARD] = {"downwardAPI", "kubernetes.io~downward-api"},
-    [CLAIM] = {"persistentVolumeClaim", CLAIM_VOLUME_DIR},
-    [OWN_CLAIM] = {"ephemeral", CLAIM_VOLUME_DIR},
-    [CSI] = {"csi", CLAIM_VOLUME_DIR},
-    [NFS] = {"nfs", CLAIM_VOLUME_DIR},
-    [ISCSI] = {"iscsi", CLAIM_VOLUME_DIR},
-    [FC] = {"fc", CLAIM_VOLUME_DIR},
-    [FLEX] = {"flexVolume", CLAIM_VOLUME_DIR},
-    [HOST_PATH] = {"hostPath", NULL},
-    [IMAGE] = {"image", NULL},
+    [EMPTY_DIR] = {"emptyDir", "kubernetes.io~empty-dir", "kubernetes.io/empty-dir"},
+    [CONFIG_MAP] = {"configMap", "kubernetes.io~configmap", "kubernetes.io/configmap"},
+    [SECRET] = {"secret", "kubernetes.io~secret", "kubernetes.io/secret"},
+    [PROJECTED] = {"projected", "kubernetes.io~projected", "kubernetes.io/projected"},
+    [DOWNWARD] = {"downwardAPI", "kubernetes.io~downward-api", "kubernetes.io/downward-api"},
+    [CLAIM] = {"persistentVolumeClaim", CLAIM_VOLUME_DIR, "katena.io/claim"},
+    [OWN_CLAIM] = {"ephemeral", CLAIM_VOLUME_DIR, "katena.io/claim"},
+    [CSI] = {"csi", CLAIM_VOLUME_DIR, "kubernetes.io/csi"},
+    [NFS] = {"nfs", CLAIM_VOLUME_DIR, "kubernetes.io/nfs"},
+    [ISCSI] = {"iscsi", CLAIM_VOLUME_DIR, "kubernetes.io/iscsi"},
+    [FC] = {"fc", CLAIM_VOLUME_DIR, "kubernetes.io/fc"},
+    [FLEX] = {"flexVolume", CLAIM_VOLUME_DIR, "kubernetes.io/flexvolume"},
+    [HOST_PATH] = {"hostPath", NULL, "kubernetes.io/host-path"},
+    [IMAGE] = {"image", NULL, NULL},
 };
+
+static struct metric durations =
+    METRIC("storage_operation_duration_seconds", "histogram", "migrated operation_name status volume_plugin",
+           "Duration of setting up or updating a volume of a pod.");
 
 static enum volume_kind kind_of(const json_t *volume)
 {
@@ -302,6 +309,30 @@ static bool is_needed(const json_t *pod, const json_t *volume)
     return json_at(volume, "persistentVolumeClaim") || json_at(volume, "ephemeral");
 }
 
+const char *volume_plugin(const json_t *volume)
+{
+    enum volume_kind kind = kind_of(volume);
+    return kind == UNKNOWN ? NULL : kinds[kind].plugin;
+}
+
+static int setup_timed(const struct volume_context *context, const json_t *volume, size_t *used,
+                       struct err *err)
+{
+    int64_t began_us = clock_mono_us();
+    int rc = setup_one(context, volume, used, err);
+    const char *plugin = volume_plugin(volume);
+    if (plugin)
+        metric_observe(&durations,
+                       METRIC_LABELS("false", "volume_mount", rc ? "fail-unknown" : "success", plugin),
+                       clock_mono_us() - began_us);
+    return rc;
+}
+
+void volume_put_metrics(struct buf *out)
+{
+    metric_put_recorded(out, &durations);
+}
+
 int volume_setup_all(const struct volume_context *context, const char **failed, struct err *err)
 {
     size_t i, used = 0;
@@ -312,7 +343,7 @@ int volume_setup_all(const struct volume_context *context, const char **failed, 
     {
         struct err own;
         /* The others go on: a token must not run out because a driver is away. */
-        int code = setup_one(context, volume, &used, &own);
+        int code = setup_timed(context, volume, &used, &own);
         if (!code || rc || !is_needed(context->fields->pod, volume))
             continue;
         *failed = json_str_or_empty(volume, "name");

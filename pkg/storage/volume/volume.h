@@ -7,6 +7,7 @@
 #ifndef KATENA_VOLUME_VOLUME_H
 #define KATENA_VOLUME_VOLUME_H
 
+#include "base/buf.h"
 #include "client/client.h"
 #include "volume/fields.h"
 #include "volume/pod_mounts.h"
@@ -40,6 +41,11 @@ struct volume_origin {
 /* Makes all volumes of the pod, or brings their contents up to date. Tells of the first that fails, its
  * name in *failed (borrowed from the pod). */
 int volume_setup_all(const struct volume_context *context, const char **failed, struct err *err);
+
+/* Appends how long that has taken for each plugin, for /metrics. */
+void volume_put_metrics(struct buf *out);
+/* The plugin of an entry of a pod's volumes, such as "kubernetes.io/secret"; static. NULL: it has none. */
+const char *volume_plugin(const json_t *volume);
 
 /* Unmounts and removes all below pod_dir. Succeeds when there is nothing. */
 int volume_teardown_all(const char *pod_dir, struct err *err);

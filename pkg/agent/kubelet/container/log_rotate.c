@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/host_logs.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -82,6 +83,7 @@ void container_remove_logs(const struct kubelet_container *c, uint32_t attempt)
     mem_auto char *pod_logs = kubelet_pod_log_dir(c->pod), *pod_dir = kubelet_pod_dir(c->pod);
     mem_auto char *logs = mem_printf("%s/%s", pod_logs, c->name),
                   *messages = mem_printf("%s/containers/%s", pod_dir, c->name);
+    host_logs_unlink(c->pod, c->name, attempt);
     remove_before(logs, attempt);
     remove_before(messages, attempt);
 }

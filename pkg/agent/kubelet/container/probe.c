@@ -263,6 +263,12 @@ int64_t probe_task(struct task *task)
     current = is_heeded(probe) && view.attempt == probe->attempt && !excused;
     if (current && !early && verdict != UNKNOWN)
         changed = record(probe, definition, verdict != SICK);
+    if (current && !early) {
+        probe->results[verdict == UNKNOWN ? PROBE_UNKNOWN
+                       : verdict == SICK  ? PROBE_FAILED
+                                          : PROBE_SUCCESSFUL]++;
+        metric_histogram_add(&probe->durations, clock_mono_us() - start);
+    }
     active = probe->active;
     started = c->started;
     pthread_mutex_unlock(&c->pod->lock);

@@ -15,6 +15,7 @@
 #include "kubelet/eviction/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
 #include "object/quantity.h"
+#include "kubelet/metrics/metrics.h"
 
 #include <inttypes.h>
 #include <stddef.h>
@@ -118,8 +119,11 @@ static void evict_worst(struct kubelet *k, const struct disk_state *state)
         return;
     }
     const struct disk_usage *worst = disk_usage_worst(usages, count);
-    if (worst)
+    if (worst) {
+        kubelet_metrics_evicted(state->bytes_free < disk_threshold(state) ? "nodefs.available"
+                                                                          : "nodefs.inodesFree");
         kubelet_evict(k, worst->object, eviction_message(worst, state));
+    }
     disk_usage_free(usages, count);
 }
 

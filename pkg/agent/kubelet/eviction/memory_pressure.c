@@ -14,6 +14,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "object/pod_resources.h"
 #include "object/pod_size.h"
+#include "kubelet/metrics/metrics.h"
 
 #include <string.h>
 
@@ -120,6 +121,7 @@ static void evict_worst(struct kubelet *k, enum pressure_kind kind, const struct
     free(k->victim);
     k->victim = mem_strdup(kube_uid(worst));
     k->victim_us = clock_mono_us();
+    kubelet_metrics_evicted(kind == PRESSURE_MEMORY ? "memory.available" : "pid.available");
     kubelet_evict(k, worst, message_of(kind, supply));
 }
 

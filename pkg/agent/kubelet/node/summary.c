@@ -54,9 +54,8 @@ static json_t *file_system_at(const char *path)
                      "inodes", (json_int_t)fs.f_files, "inodesUsed", (json_int_t)(fs.f_files - fs.f_ffree));
 }
 
-/* NULL for what is no claim's, and for NFS, which is mounted in the pod's directory: a server that is away
- * would hold this thread for good. */
-static json_t *volume_stats(struct kubelet *k, const json_t *pod, const json_t *volume)
+/* NFS is mounted in the pod's directory. A server that is away would hold this thread for good. */
+json_t *usage_volume(struct kubelet *k, const json_t *pod, const json_t *volume)
 {
     bool own;
     mem_auto char *claim = storage_pod_claim(pod, volume, &own),
@@ -135,7 +134,7 @@ int usage_summary(struct kubelet *k, bool volumes, json_t **out, struct err *err
         const json_t *list = stats && volumes ? json_at(pod, "spec", "volumes") : NULL;
         for (size_t j = 0; j < json_array_size(list); j++)
             json_array_append_new(json_array_ensure(stats, "volume"),
-                                  volume_stats(k, pod, json_array_get(list, j)));
+                                  usage_volume(k, pod, json_array_get(list, j)));
         json_array_append_new(all, stats);
     }
     *out = json_pack("{so so}", "node", node_stats(k), "pods", all);

@@ -26,5 +26,8 @@ struct usage_node usage_node_read(void);
 
 /* summary.c: see api_kubelet_ops. */
 int usage_summary(struct kubelet *k, bool volumes, json_t **out, struct err *err);
+/* The VolumeStats of an entry of a pod's volumes, the caller's; NULL for NFS and for what is no claim's. May
+ * wait for a driver. */
+json_t *usage_volume(struct kubelet *k, const json_t *pod, const json_t *volume);
 
 #endif

@@ -1,7 +1,4 @@
-/*
- * See http_kubelet.h. Everything but the running pods and the host's logs is derived from the kubelet's
- * Summary.
- */
+/* See http_kubelet.h. /metrics/resource is derived from the kubelet's Summary. */
 #include "http/paths/http_kubelet.h"
 
 #include "base/mem.h"
@@ -9,11 +6,12 @@
 #include "codec/json.h"
 #include "http/paths/http_host_logs.h"
 #include "http/proxy/kubelet_gate.h"
+#include "http/paths/http_health.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-#define PROMETHEUS "text/plain; version=0.0.4; charset=utf-8"
+#define JSON_TYPE "application/json"
 #define NANOS INT64_C(1000000000)
 
 /* Series are objects: parts of the Summary by their labels. metrics-server wants the time of each sample. */
@@ -64,48 +62,22 @@ static void put_resources(struct buf *out, const json_t *summary)
                    kube_time(json_str(container, "startTime")) / 1000000);
 }
 
-static void put_volumes(struct buf *out, const json_t *summary)
-{
-    static const struct {
-        const char *name, *member;
-    } gauges[] = {{"available_bytes", "availableBytes"}, {"capacity_bytes", "capacityBytes"},
-                  {"used_bytes", "usedBytes"},           {"inodes", "inodes"},
-                  {"inodes_free", "inodesFree"},         {"inodes_used", "inodesUsed"}};
-    json_auto_t *claims = json_object();
-    size_t i, j;
-    json_t *pod, *volume;
-    const char *labels;
-    json_array_foreach(json_at(summary, "pods"), i, pod)
-    {
-        json_array_foreach(json_at(pod, "volume"), j, volume)
-        {
-            mem_auto char *own = mem_printf("{namespace=\"%s\",persistentvolumeclaim=\"%s\"}",
-                                            json_str_or_empty(volume, "pvcRef", "namespace"),
-                                            json_str_or_empty(volume, "pvcRef", "name"));
-            json_object_set(claims, own, volume);
-        }
-    }
-    for (i = 0; i < sizeof(gauges) / sizeof(*gauges); i++) {
-        buf_printf(out, "# TYPE kubelet_volume_stats_%s gauge\n", gauges[i].name);
-        json_object_foreach(claims, labels, volume)
-        {
-            if (json_at(volume, gauges[i].member))
-                buf_printf(out, "kubelet_volume_stats_%s%s %" PRId64 "\n", gauges[i].name, labels,
-                           json_int_or(0, volume, gauges[i].member));
-        }
-    }
-}
-
 static const struct report {
-    const char *path, *subresource, *type;
-    enum { FROM_SUMMARY, FROM_VOLUMES /* the Summary with them */, FROM_RUNTIME } from;
-    void (*put)(struct buf *out, const json_t *summary);
+    const char *path, *subresource;
+    enum { METRICS, RESOURCES, SUMMARY, RUNNING_PODS, PODS } what;
+    enum api_kubelet_metrics metrics;
+    bool own_port_only;
 } reports[] = {
-    {"/metrics/resource", "metrics", PROMETHEUS, FROM_SUMMARY, put_resources},
-    {"/metrics/volumes", "metrics", PROMETHEUS, FROM_VOLUMES, put_volumes},
-    {"/stats/summary", "stats", "application/json", FROM_VOLUMES, json_dump_buf},
-    {"/runningpods", "pods", "application/json", FROM_RUNTIME, json_dump_buf},
-    {"/runningpods/", "pods", "application/json", FROM_RUNTIME, json_dump_buf},
+    {"/metrics", "metrics", METRICS, API_KUBELET_METRICS, true},
+    {"/metrics/cadvisor", "metrics", METRICS, API_KUBELET_CADVISOR, false},
+    {"/metrics/probes", "metrics", METRICS, API_KUBELET_PROBES, false},
+    {"/metrics/volumes", "metrics", METRICS, API_KUBELET_VOLUMES, false},
+    {"/metrics/resource", "metrics", .what = RESOURCES},
+    {"/stats/summary", "stats", .what = SUMMARY},
+    {"/runningpods", "pods", .what = RUNNING_PODS},
+    {"/runningpods/", "pods", .what = RUNNING_PODS},
+    {"/pods", "pods", .what = PODS, .own_port_only = true},
+    {"/pods/", "pods", .what = PODS, .own_port_only = true},
     {0},
 };
 
@@ -117,39 +89,102 @@ static const struct report *report_at(const char *path)
     return report;
 }
 
-const char *http_kubelet_subresource(const char *path)
+bool http_kubelet_shares(const char *path)
 {
-    return http_host_logs_has(path) ? "log" : report_at(path)->subresource;
+    const struct report *report = report_at(path);
+    return http_host_logs_has(path) || (report->path && !report->own_port_only);
 }
 
-static int measure(struct http_work *work)
+static bool is_health(const char *path)
+{
+    return !strcmp(path, "/healthz") || !strcmp(path, "/healthz/ping");
+}
+
+const char *http_kubelet_subresource(const struct http_request *request)
+{
+    const char *path = request->path;
+    if (!request->connection->to_kubelet && !http_kubelet_shares(path))
+        return NULL;
+    if (http_host_logs_has(path))
+        return "log";
+    if (is_health(path))
+        return "healthz";
+    return !strcmp(path, "/metrics/slis") ? "metrics" : report_at(path)->subresource ?: "proxy";
+}
+
+bool http_kubelet_proxy_suffices(const struct http_request *request)
+{
+    const char *subresource = http_kubelet_subresource(request) ?: "";
+    return !strcmp(subresource, "pods") || !strcmp(subresource, "healthz");
+}
+
+void http_kubelet_put_metrics(struct api_server *server, struct buf *out)
+{
+    void *kubelet;
+    const struct api_kubelet_ops *ops =
+        kubelet_gate_is_open(server->kubelet) ? kubelet_gate_enter(server->kubelet, &kubelet) : NULL;
+    if (!ops)
+        return;
+    if (ops->metrics)
+        ops->metrics(kubelet, API_KUBELET_METRICS, out);
+    kubelet_gate_leave(server->kubelet);
+}
+
+static int put_report(struct buf *out, const struct report *report, const struct api_kubelet_ops *ops,
+                      void *kubelet, struct err *err)
+{
+    json_auto_t *found = NULL;
+    if (report->what == METRICS) {
+        ops->metrics(kubelet, report->metrics, out);
+        if (report->metrics == API_KUBELET_METRICS)
+            metrics_process(out);
+        return 0;
+    }
+    int rc = report->what == PODS           ? ops->pods(kubelet, &found, err)
+             : report->what == RUNNING_PODS ? ops->running(kubelet, &found, err)
+                                            : ops->summary(kubelet, report->what == SUMMARY, &found, err);
+    if (!rc && report->what == RESOURCES)
+        put_resources(out, found);
+    else if (!rc)
+        json_dump_buf(out, found);
+    return rc;
+}
+
+static int work_on_report(struct http_work *work)
 {
     struct http_request *request = work->request;
     struct api_server *server = request->http->server;
     const struct report *report = report_at(request->path);
-    json_auto_t *found = NULL;
     void *kubelet;
     const struct api_kubelet_ops *ops = kubelet_gate_enter(server->kubelet, &kubelet);
     if (!ops)
         return err_set(&request->err, ERR_UNAVAILABLE, "this node runs no pods");
-    int rc = report->from == FROM_RUNTIME
-                 ? ops->running(kubelet, &found, &request->err)
-                 : ops->summary(kubelet, report->from == FROM_VOLUMES, &found, &request->err);
+    work->type = report->what == METRICS || report->what == RESOURCES ? HTTP_METRICS_TYPE : JSON_TYPE;
+    int rc = put_report(&work->body, report, ops, kubelet, &request->err);
     kubelet_gate_leave(server->kubelet);
-    if (!rc)
-        report->put(&work->body, found);
     return rc;
 }
 
 enum MHD_Result http_kubelet_run(struct http_request *request)
 {
-    if (strcmp(request->method, "GET") != 0)
-        err_set(&request->err, ERR_METHOD, "%s supports only GET", request->path);
-    if (request->err.code)
+    struct buf body = BUF_INIT;
+    if (strcmp(request->method, "GET") != 0) {
+        err_set(&request->err, ERR_METHOD, HTTP_KUBELET_PATHS);
         return http_reply_err(request);
+    }
+    if (report_at(request->path)->path)
+        return http_work_run(request, work_on_report);
     if (http_host_logs_has(request->path))
         return http_host_logs_run(request);
-    if (!request->work)
-        return http_work_run(request, measure);
-    return http_reply(request, MHD_HTTP_OK, report_at(request->path)->type, &request->work->body);
+    if (is_health(request->path)) {
+        buf_puts(&body, "ok");
+        return http_reply(request, MHD_HTTP_OK, "text/plain; charset=utf-8", &body);
+    }
+    if (!strcmp(request->path, "/metrics/slis")) {
+        http_health_metrics(request->http, &body);
+        metrics_process_start(&body);
+        return http_reply(request, MHD_HTTP_OK, HTTP_METRICS_TYPE, &body);
+    }
+    err_set(&request->err, ERR_NOT_FOUND, HTTP_KUBELET_PATHS);
+    return http_reply_err(request);
 }

@@ -15,6 +15,8 @@
 #include "http/resource/discovery.h"
 #include "katena_version.h"
 #include "object/openapi/openapi.h"
+#include "http/paths/http_kubelet.h"
+#include "http/proxy/kubelet_gate.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>
@@ -23,7 +25,6 @@
 #define KUBERNETES_MAJOR "1"
 #define KUBERNETES_MINOR "35"
 #define KUBERNETES_VERSION "v1.35.0+katena1"
-#define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 #define JSON_TYPE "application/json"
 
 static enum MHD_Result reply_json(struct http_request *request, struct buf *body)
@@ -282,6 +283,16 @@ static void make_metrics_with_problems(struct http_request *request, struct buf 
 {
     make_metrics(request, body);
     survey_problem_metrics(request->http->server, body);
+    http_kubelet_put_metrics(request->http->server, body);
+}
+
+/* Scrapers take this port for the kubelet's, because the Node names it. */
+static int work_on_metrics(struct http_work *work)
+{
+    work->type = HTTP_METRICS_TYPE;
+    make_metrics(work->request, &work->body);
+    http_kubelet_put_metrics(work->request->http->server, &work->body);
+    return 0;
 }
 
 /* Counting troubles reads every pod, so it is done only for who asks. */
@@ -289,9 +300,11 @@ static enum MHD_Result reply_metrics(struct http_request *request)
 {
     struct buf body = BUF_INIT;
     if (!strcmp(http_argument(request, "troubles") ?: "", "true"))
-        return http_reply_made(request, METRICS_TYPE, "", make_metrics_with_problems);
+        return http_reply_made(request, HTTP_METRICS_TYPE, "", make_metrics_with_problems);
+    if (kubelet_gate_is_open(request->http->server->kubelet))
+        return http_work_run(request, work_on_metrics);
     make_metrics(request, &body);
-    return http_reply(request, MHD_HTTP_OK, METRICS_TYPE, &body);
+    return http_reply(request, MHD_HTTP_OK, HTTP_METRICS_TYPE, &body);
 }
 
 enum MHD_Result http_paths_run(struct http_request *request)
@@ -317,7 +330,7 @@ enum MHD_Result http_paths_run(struct http_request *request)
     case ROUTE_SLIS:
         http_health_metrics(request->http, &body);
         metrics_process_start(&body);
-        return http_reply(request, MHD_HTTP_OK, METRICS_TYPE, &body);
+        return http_reply(request, MHD_HTTP_OK, HTTP_METRICS_TYPE, &body);
     case ROUTE_OPENAPI_V2:
         return reply_openapi_v2(request);
     case ROUTE_OPENAPI_V3_INDEX:

@@ -199,7 +199,7 @@ static enum MHD_Result to_service(const struct proxied *p, const json_t *service
 
 /* ---- nodes ---- */
 
-/* A kubelet has no server but the API of its node, which is asked with all rights: so only for these. */
+/* The kubelet is reached through the API of its node, which is asked with all rights: so only for these. */
 static char *kubelet_target(const struct proxied *p, const char *path)
 {
     if (strcmp(p->request->method, "GET") != 0 || http_header(p->request, "Upgrade"))
@@ -209,7 +209,7 @@ static char *kubelet_target(const struct proxied *p, const char *path)
     if (http_host_logs_has(path))
         return mem_strdup(p->rest);
     return !strcmp(path, "/healthz") || !strcmp(path, "/metrics") || !strcmp(path, "/metrics/slis") ||
-                   http_kubelet_subresource(path)
+                   http_kubelet_shares(path)
                ? mem_strdup(path)
                : NULL;
 }
@@ -237,9 +237,7 @@ static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
     mem_auto char *target = kubelet_target(p, path), *cert = NULL, *key = NULL;
     bool logs = http_host_logs_has(path);
     if (!target)
-        err_set(err, ERR_NOT_FOUND,
-                "the kubelet serves GET for /healthz, /logs/, /metrics, /metrics/resource, /metrics/slis, "
-                "/metrics/volumes, /pods, /runningpods and /stats/summary");
+        err_set(err, ERR_NOT_FOUND, HTTP_KUBELET_PATHS);
     if (!target || (logs && authorize_logs(p)) || node_link_address(address, server, p->name, err) ||
         node_link_certificate(server, &cert, &key, err))
         return http_reply_err(p->request);

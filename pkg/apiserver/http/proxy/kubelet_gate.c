@@ -45,6 +45,14 @@ void kubelet_gate_set(struct kubelet_gate *gate, const struct api_kubelet_ops *o
     pthread_mutex_unlock(&gate->lock);
 }
 
+bool kubelet_gate_is_open(struct kubelet_gate *gate)
+{
+    pthread_mutex_lock(&gate->lock);
+    bool open = gate->ops != NULL;
+    pthread_mutex_unlock(&gate->lock);
+    return open;
+}
+
 const struct api_kubelet_ops *kubelet_gate_enter(struct kubelet_gate *gate, void **kubelet)
 {
     struct timespec until;

@@ -17,6 +17,9 @@ void kubelet_gate_free(struct kubelet_gate *gate);
 /* Both are borrowed. Without ops: there is none and none comes; returns when all have left. */
 void kubelet_gate_set(struct kubelet_gate *gate, const struct api_kubelet_ops *ops, void *kubelet);
 
+/* Whether there is a kubelet now. Does not block. */
+bool kubelet_gate_is_open(struct kubelet_gate *gate);
+
 /* What may be called with *kubelet until kubelet_gate_leave. NULL, and nothing to leave: there is no kubelet,
  * or it has not come in ten seconds. */
 const struct api_kubelet_ops *kubelet_gate_enter(struct kubelet_gate *gate, void **kubelet);
