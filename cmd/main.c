@@ -2,6 +2,7 @@
 #include "commands.h"
 #include "output.h"
 #include "progress.h"
+#include "server_k3s.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -80,7 +81,11 @@ static void print_usage(FILE *out)
 
 static int refuse_command(const char *name)
 {
-    output_error("unknown command \"%s\"\nRun 'katena --help' for usage.", name);
+    const char *advice = k3s_command_advice(name);
+    if (advice)
+        output_error("\"%s\" is a command of k3s: %s", name, advice);
+    else
+        output_error("unknown command \"%s\"\nRun 'katena --help' for usage.", name);
     return 2;
 }
 

@@ -3,6 +3,7 @@
 
 #include "commands.h"
 #include "output.h"
+#include "server_k3s.h"
 #include "server_options.h"
 #include "settings.h"
 
@@ -122,7 +123,7 @@ static int run_once(struct server_arguments *arguments, const sigset_t *signals,
         report(&err);
         return err.code == ERR_GONE ? stop_workloads(options) : 1;
     }
-    server_copy_kubeconfig(node_kubeconfig(node), arguments->kubeconfig_copy);
+    server_copy_kubeconfig(node_kubeconfig(node), &arguments->kubeconfig);
     log_info("server", "ready; export KUBECONFIG=%s", node_kubeconfig(node));
     *end = await_end(node, arguments, signals);
     if (end->next == SERVER_NEXT_TAKES_PORT || end->at_once)
@@ -154,6 +155,14 @@ static int run_until_signal(struct server_arguments *arguments)
     return end.next || goes_back ? server_replace(arguments->argc, arguments->argv, options) : status;
 }
 
+/* k3s may still run on this host, so its file is not taken without being asked for. */
+static void warn_of_k3s_file(const json_t *settings)
+{
+    if (!settings_last(settings, "config") && !getenv("KATENA_CONFIG") && !getenv("K3S_CONFIG_FILE") &&
+        !access(K3S_CONFIG_FILE, F_OK))
+        log_warn("server", K3S_CONFIG_FILE " is not read; to use it, copy it to " SETTINGS_FILE);
+}
+
 int cmd_server(int argc, char **argv)
 {
     mem_tune();
@@ -171,6 +180,7 @@ int cmd_server(int argc, char **argv)
         output_error("running pods requires root. Run as root, or with --control-plane-only.");
         return 1;
     }
+    warn_of_k3s_file(arguments.settings);
     if (deferred_check(deferred_functions, &err))
         return report(&err);
     if (!arguments.node.control_plane_only)

@@ -49,9 +49,6 @@ int server_take_backup(struct backup_options *out, const json_t *settings, struc
     {"--backup-s3-ca FILE", "CA bundle for verifying the S3 server (default: the CAs of the host)."}
 /* clang-format on */
 
-/* --write-kubeconfig, whose path may be NULL. A failure is logged, and does not stop the node. */
-void server_copy_kubeconfig(const char *source, const char *path);
-
 /* --cluster-reset: returns the exit status. */
 int server_cluster_reset(const char *data_dir);
 

@@ -1,9 +1,11 @@
 /* Parses the settings of katena server by the table of options, and checks how the options fit together. */
 #include "commands.h"
 #include "server.h"
+#include "server_k3s.h"
 #include "server_options.h"
 #include "settings.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
 #include "pki/join_token.h"
 #include "pki/own_cert.h"
@@ -47,14 +49,22 @@ static void parse_values(struct parsing *p, const struct server_option *option, 
     }
 }
 
+/* The value is not repeated, since it may be a secret. */
+static void refuse_unknown(const struct parsing *p, const char *name, const json_t *setting)
+{
+    const char *advice = k3s_refusal(name, json_str_or_empty(setting, "value"));
+    mem_auto char *text = advice ? mem_printf("cannot be used: %s", advice) : NULL;
+    settings_refuse(p->mistakes, setting, name,
+                    text ?: "is not a known option; `katena server --help` lists the options");
+}
+
 static void parse_option(struct parsing *p, const char *name, const json_t *values)
 {
     const struct server_option *option = server_option_find(name);
     const json_t *first = json_array_get(values, 0);
     bool on_command_line = !json_str(first, "where");
     if (!option)
-        settings_refuse(p->mistakes, first, name,
-                        "is not a known option; `katena server --help` lists the options");
+        refuse_unknown(p, name, first);
     else if (!on_command_line && option->traits & OPTION_COMMAND_LINE)
         settings_refuse(p->mistakes, first, name, "can be set only on the command line");
     else if (!on_command_line && json_array_size(values) > 1 &&
@@ -86,9 +96,9 @@ static int check_token(const struct parsing *p, struct err *err)
     struct join_token token;
     /* It would begin a cluster of its own, which no other lets in later. */
     if (text && !joins(p))
-        return err_set(
-            err, ERR_INVALID,
-            "a token requires --join: specify a node of the cluster with --join https://HOST:6443");
+        return err_set(err, ERR_INVALID,
+                       "a token requires --join: specify a node of the cluster with --join "
+                       "https://HOST:6443. The first node needs no token; run `katena token create` on it");
     int rc = text ? join_token_parse(&token, text, err) : 0;
     explicit_bzero(&token, sizeof(token));
     return rc;
@@ -105,6 +115,21 @@ static int take_replaced(const struct parsing *p, struct err *err)
                        "--replace requires --join, and cannot be combined with a different --node-name");
     node->name = name;
     node->replaces = true;
+    return 0;
+}
+
+static int take_interface(const struct parsing *p, struct err *err)
+{
+    return p->runs_node && p->arguments->interface ? server_take_interface(p->arguments, err) : 0;
+}
+
+/* It may name the data of k3s itself. */
+static int check_k3s_data_dir(const struct parsing *p, struct err *err)
+{
+    const char *dir = getenv("K3S_DATA_DIR");
+    if (dir && *dir && !settings_last(p->arguments->settings, "data-dir"))
+        return err_set(err, ERR_INVALID,
+                       "$K3S_DATA_DIR cannot be used: set data-dir to a directory that k3s does not use");
     return 0;
 }
 
@@ -125,7 +150,7 @@ static int check_own_cert(const struct parsing *p, struct err *err)
 
 /* They run after all options are parsed, also if some were refused. Their errors are whole sentences. */
 static int (*const final_steps[])(const struct parsing *p, struct err *err) = {
-    check_reset, check_token, take_replaced, take_backup, check_own_cert,
+    check_reset, check_token, take_replaced, take_backup, check_own_cert, take_interface, check_k3s_data_dir,
 };
 
 static void parse_all(struct parsing *p)

@@ -1,6 +1,7 @@
 /* The command line of katena server. getopt would stop at the first mistake, and would let each new option
  * take an abbreviation away. */
 #include "server.h"
+#include "server_k3s.h"
 #include "server_options.h"
 #include "settings.h"
 
@@ -43,26 +44,38 @@ static const struct server_option *option_named(const char *name)
     return option;
 }
 
+/* The full name for --NAME or -LETTER; NULL: there is no such option. */
+static const char *resolve(const char *word, bool *is_flag)
+{
+    const char *name = word[1] == '-' ? word + 2 : word[1] && !word[2] ? k3s_option_of_letter(word[1]) : NULL;
+    const struct server_option *option = name ? option_named(name) : NULL;
+    if (!option)
+        return name && k3s_has_option(name, is_flag) ? name : NULL;
+    *is_flag = option->shape == SHAPE_FLAG;
+    return option->name;
+}
+
 /* Reads the option that begins a list of words. Returns the number of its words. */
 static int read_option(json_t *given, char **words, json_t *mistakes)
 {
     const char *equals = strchr(words[0], '=');
     mem_auto char *written = mem_strndup(words[0], strcspn(words[0], "="));
-    const struct server_option *option = written[1] == '-' ? option_named(written + 2) : NULL;
-    if (!option) {
+    bool is_flag;
+    const char *name = resolve(written, &is_flag);
+    if (!name) {
         settings_mistake(mistakes, "unrecognized option '%s'; `katena server --help` lists the options",
                          written);
         return !equals && words[1] && *words[1] != '-' ? 2 : 1;
     }
-    if (equals || option->shape == SHAPE_FLAG) {
-        settings_add(given, option->name, equals ? equals + 1 : "true", NULL);
+    if (equals || is_flag) {
+        settings_add(given, name, equals ? equals + 1 : "true", NULL);
         return 1;
     }
     if (!words[1]) {
-        settings_mistake(mistakes, "option '--%s' requires an argument", option->name);
+        settings_mistake(mistakes, "option '--%s' requires an argument", name);
         return 1;
     }
-    settings_add(given, option->name, words[1], NULL);
+    settings_add(given, name, words[1], NULL);
     return 2;
 }
 

@@ -2,6 +2,7 @@
 #include "server_options.h"
 
 #include "commands.h"
+#include "server_k3s.h"
 
 #include "admission/allocate.h"
 #include "autoupgrade/release.h"
@@ -188,6 +189,8 @@ static const struct {
 static int parse_disable(const struct option_value *value, struct err *err)
 {
     buf_auto struct buf names = BUF_INIT;
+    if (!strcmp(value->text, "runtimes")) /* the RuntimeClasses of k3s, which katena does not create */
+        return 0;
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
         if (!strcmp(parts[i].name, value->text) || !strcmp(parts[i].in_k3s, value->text)) {
             value->node->disabled |= parts[i].part;
@@ -319,7 +322,9 @@ const struct server_option server_options[] = {
     {"tls-cert-file", PATH(node.tls_cert_file)},
     {"tls-private-key-file", PATH(node.tls_key_file)},
     {"kube-apiserver-arg", server_parse_api_arg, .shape = SHAPE_ARGUMENTS},
-    {"write-kubeconfig", PATH(kubeconfig_copy), PUBLIC},
+    {"write-kubeconfig", PATH(kubeconfig.path), PUBLIC},
+    {"write-kubeconfig-mode", server_parse_kubeconfig_mode, PUBLIC},
+    {"write-kubeconfig-group", server_parse_kubeconfig_group, PUBLIC},
     {"write-kubeconfig-name", TEXT(node.kubeconfig_name), .syntax = &syntax_kubeconfig_name, PUBLIC},
 
     /* Networking */
@@ -327,6 +332,7 @@ const struct server_option server_options[] = {
     {"node-external-ip", TEXT(node.external_ips), .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
     {"vip", parse_vip, .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
     {ADDRESS_POOL_OPTION, parse_pool, .shape = SHAPE_REPEATED, PUBLIC},
+    {"flannel-iface", TEXT(interface), .syntax = &syntax_name, PUBLIC},
     {"cluster-cidr", TEXT(node.cluster_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_pod_networks, LASTING},
     {"service-cidr", TEXT(node.service_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_service_networks, LASTING},
     {"cluster-domain", parse_cluster_domain, LASTING},
@@ -414,8 +420,10 @@ const struct server_option *server_option_find(const char *name)
 
 int cmd_server_options(int argc, char **argv)
 {
-    (void)argc;
-    (void)argv;
+    if (argc > 1 && !strcmp(argv[1], "k3s")) {
+        k3s_print_rules();
+        return 0;
+    }
     for (const struct server_option *option = server_options; option->name; option++)
         puts(option->name);
     return 0;

@@ -8,12 +8,22 @@
 #include "node/node.h"
 
 #include <jansson.h>
+#include <netinet/in.h>
 #include <stddef.h>
 
 #define TLS_SAN_MAX 32
 #define POOLS_MAX 16
 #define PEER_ADDRESSES_MAX 8
 #define TOKEN_TEXT_MAX 256
+
+#define SHARED_KUBECONFIG "/etc/katena/kubeconfig"
+
+struct kubeconfig_copy {
+    const char *path; /* NULL: SHARED_KUBECONFIG if it has a mode or a group, else there is no copy */
+    mode_t mode;      /* 0: a new file is its owner's alone */
+    gid_t group;
+    bool has_group;
+};
 
 /* What the options are parsed into. */
 struct server_arguments {
@@ -25,10 +35,12 @@ struct server_arguments {
     const char *pools[POOLS_MAX + 1];
     const char *peer_addresses[PEER_ADDRESSES_MAX + 1];
     const char *replaced;
-    const char *kubeconfig_copy;
     const char *registries_file;
     json_t *registries; /* its contents; owned */
     bool no_default_endpoint;
+    struct kubeconfig_copy kubeconfig;
+    const char *interface;
+    char interface_ips[2 * INET6_ADDRSTRLEN];
     char token[TOKEN_TEXT_MAX];
     bool cleanup, cluster_reset;
     bool protect_kernel_defaults;
@@ -107,6 +119,14 @@ int server_parse_node_taints(const struct option_value *value, struct err *err);
 
 /* server_registries.c. Reads registries.yaml into the arguments, and appends each of its mistakes. */
 void server_take_registries(struct server_arguments *arguments, json_t *mistakes);
+
+/* server_kubeconfig.c. A failure to copy is logged, and does not stop the node. */
+int server_parse_kubeconfig_mode(const struct option_value *value, struct err *err);
+int server_parse_kubeconfig_group(const struct option_value *value, struct err *err);
+void server_copy_kubeconfig(const char *source, const struct kubeconfig_copy *copy);
+
+/* server_interface.c. Takes the node's addresses from arguments->interface, unless they are given. */
+int server_take_interface(struct server_arguments *arguments, struct err *err);
 
 /* server_arguments.c. Reads and parses the options from all sources, and prints every mistake. Returns -1 to
  * go on, else the exit status. The arguments have to be freed in both cases. */

@@ -1,5 +1,6 @@
 /* The options of katena server from all of their sources: see settings.h. */
 #include "server.h"
+#include "server_k3s.h"
 #include "server_options.h"
 #include "settings.h"
 
@@ -7,7 +8,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 
-static const char *const for_joining[] = {"join", "token", "token-file", "replace", NULL};
+static const char *const for_joining[] = {"join", "server", "token", "token-file", "replace", NULL};
 
 /* ---- reading ---- */
 
@@ -17,7 +18,8 @@ static void read_environment(json_t *settings, const json_t *given)
         if (!(option->traits & OPTION_COMMAND_LINE) && strcmp(option->name, "token") != 0)
             settings_read_variable(settings, option->name);
     /* The same environment may be that of the first node and of those that join it. */
-    if (json_object_get(settings, "join") || json_object_get(given, "join"))
+    if (json_object_get(settings, "join") || json_object_get(given, "join") ||
+        json_object_get(settings, "server") || json_object_get(given, "server"))
         settings_read_variable(settings, "token");
 }
 
@@ -26,6 +28,7 @@ json_t *server_settings_complete(json_t *given, json_t *mistakes)
     json_auto_t *settings = json_object();
     if (json_object_get(given, "help"))
         return json_incref(given);
+    k3s_read_variables(settings); /* as in k3s, a file overrides them */
     settings_read_files(settings, settings_last(given, "config"), mistakes);
     read_environment(settings, given);
     if (settings_is_on(given, "cleanup") || settings_is_on(given, "cluster-reset"))
@@ -35,7 +38,8 @@ json_t *server_settings_complete(json_t *given, json_t *mistakes)
     json_t *values;
     json_object_foreach(given, name, values) json_object_del(settings, name); /* so that they come last */
     json_object_update(settings, given);
-    return server_forms_apply(settings);
+    json_auto_t *translated = k3s_translate(settings);
+    return server_forms_apply(translated);
 }
 
 json_t *server_settings_read(int argc, char **argv, json_t *mistakes)

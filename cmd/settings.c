@@ -248,6 +248,8 @@ static void read_drop_ins(json_t *settings, const char *file, json_t *mistakes)
 void settings_read_files(json_t *settings, const char *path, json_t *mistakes)
 {
     path = path ?: getenv("KATENA_CONFIG");
+    if (!path && access(SETTINGS_FILE, F_OK) != 0)
+        path = getenv("K3S_CONFIG_FILE");
     bool named = path && *path;
     mem_auto char *file = settings_path(named ? path : SETTINGS_FILE);
     if (named || access(file, F_OK) == 0)

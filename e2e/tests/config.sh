@@ -49,8 +49,11 @@ echo "lists, values that are not set, and files as editors save them"
 printf '\xef\xbb\xbfannas,anna,1,"shop, till", \r\n,,,\r\n' >users.csv
 printf '\xef\xbb\xbf\r\n%s \r\n' "$(member_token 1)" >token
 printf '%s\n' 'tls-san: a.example,192.0.2.7 https://b.example:6443' 'disable: "traefik, servicelb,"' 'retention: null' \
-    'cluster-dns: ~' 'alerts:' '#- http://barn' 'token-file: ~/token' 'kube-apiserver-arg: token-auth-file=~/users.csv' >two.yaml
-HOME=$PWD member_start 2 --config two.yaml --join "https://127.0.0.1:$MEMBER_PORT"
+    'cluster-dns: ~' 'alerts:' '#- http://barn' 'token-file: ~/token' 'kube-apiserver-arg: token-auth-file=~/users.csv' \
+    'write-kubeconfig: ~/shared/config' 'write-kubeconfig-mode: "0640"' 'write-kubeconfig-group: 0' 'disable-network-policy: true' >two.yaml
+HOME=$PWD K3S_URL="https://127.0.0.1:$MEMBER_PORT" member_start 2 --config two.yaml
+check_contains "$(cat "$(member_log 2)")" "was admitted to the cluster"
+wait_equal 30 640 stat -c %a shared/config
 check_contains "$(openssl x509 -noout -ext subjectAltName -in "$(member_dir 2)/pki/serving.crt")" \
     "DNS:a.example, IP Address:192.0.2.7, DNS:b.example"
 check_contains "$("$KUBECTL" --kubeconfig /dev/null --server "https://127.0.0.2:$MEMBER_PORT" --insecure-skip-tls-verify \

@@ -116,6 +116,27 @@ class Configuration(unittest.TestCase):
         for line, start in zip(result.stderr.splitlines(), expected, strict=True):
             self.assertTrue(line.startswith(f"katena: {start}"), line)
 
+    def test_each_rule_for_k3s(self) -> None:
+        own = katena("server-options").stdout.split()
+        for line in katena("server-options", "k3s").stdout.splitlines():
+            name, value, _, verdict, note = line.split("\t")
+            if name in own:
+                continue
+            Path("k3s.yaml").write_text(f"{name}: {value or 'true'}\n")
+            refusal = f"katena: k3s.yaml:1: {name} cannot be used: {note}\n"
+            self.assertEqual(katena("takes-port", "-c", "k3s.yaml").stderr, refusal if verdict == "refused" else "")
+            self.assertTrue(note, name)
+
+    def test_k3s_on_the_command_line(self) -> None:
+        self.assertEqual(katena("takes-port", "--cluster-init", "--docker=false", "--flannel-iface", "lo").stderr, "")
+        self.assertIn("not an address of", katena("takes-port", "--flannel-iface", "lo", "-i", "192.0.2.1").stderr)
+        self.assertIn("takes true or false", katena("takes-port", "--cluster-init=maybe").stderr)
+        self.assertIn("takes an octal mode", katena("takes-port", "--write-kubeconfig-mode", "888").stderr)
+        self.assertIn("katena backup", katena("etcd-snapshot", "save").stderr)
+        with mock.patch.dict(os.environ, K3S_URL="http://barn"):
+            self.assertIn("$K3S_URL: join takes https://", katena("takes-port").stderr)
+            self.assertEqual(katena("takes-port", "--join", "https://barn").stderr, "")
+
 
 class Completion(unittest.TestCase):
     CASES = (
