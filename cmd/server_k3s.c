@@ -44,7 +44,9 @@ static const struct rule rules[] = {
     SAME("write-kubeconfig-name"), SAME("cluster-reset"), SAME("node-name"), SAME("node-ip"),
     SAME("node-external-ip"), SAME("flannel-iface"), SAME("container-runtime-endpoint"), SAME("selinux"),
     SAME("protect-kernel-defaults"), SAME("kube-apiserver-arg"), SAME("disable"), SAME("node-label"),
-    SAME("node-taint"), SAME("kubelet-arg"),
+    SAME("node-taint"), SAME("kubelet-arg"), SAME("default-local-storage-path"), SAME("cluster-domain"),
+    SAME("service-node-port-range"), SAME("resolv-conf"), SAME("private-registry"),
+    SAME("disable-default-registry-endpoint"),
 
     /* Joining */
     {"token", WORKS, .note = "only with server, and only a token from `katena token create`"},
@@ -74,7 +76,6 @@ static const struct rule rules[] = {
     {"helm-job-image", ACCEPTED, .note = "HelmCharts are installed without Jobs"},
     {"helm-controller-arg", REFUSED, .note = "the Helm controller takes no arguments; remove the option"},
     {"servicelb-namespace", ACCEPTED, .note = "the load balancer needs no pods"},
-    {"default-local-storage-path", REFUSED, .note = "local volumes are in the data directory; mount the disk there"},
 
     /* The API server and networking */
     {"advertise-port", REFUSED, .note = "the API server advertises the port that it listens on; use https-listen-port"},
@@ -83,11 +84,6 @@ static const struct rule rules[] = {
     {"secrets-encryption", ACCEPTED, .note = "Secrets are always encrypted at rest", FLAG},
     {"secrets-encryption-provider", REFUSED, .note = "Secrets are always encrypted with XChaCha20-Poly1305; remove the option"},
     {"egress-selector-mode", ACCEPTED, .note = "every API server runs on a node, and needs no tunnel to agents"},
-    {"cluster-domain", ACCEPTED, .note = "it is the default", .value = "cluster.local"},
-    {"cluster-domain", REFUSED, .note = "use cluster.local"},
-    {"service-node-port-range", ACCEPTED, .note = "it is the default", .value = "30000-32767"},
-    {"service-node-port-range", REFUSED, .note = "use a Service of the type LoadBalancer for other ports"},
-    {"resolv-conf", REFUSED, .note = "the resolvers of the host are used; configure those"},
     {"flannel-backend", ACCEPTED, .note = "pods are routed directly within a subnet, and tunnelled between subnets", .value = "vxlan"},
     {"flannel-backend", ACCEPTED, .note = "pods are routed directly within a subnet", .value = "host-gw"},
     {"flannel-backend", WORKS, .note = "adds network to disable", .value = "none", .disables = "network"},
@@ -113,8 +109,6 @@ static const struct rule rules[] = {
     {"pause-image", ACCEPTED, .note = "the node builds its own sandbox image"},
     {"system-default-registry", ACCEPTED, .note = "built-in components need no images"},
     {"embedded-registry", ACCEPTED, .note = "nodes share their images unless image-sharing is disabled", FLAG},
-    {"private-registry", REFUSED, .note = "configure mirrors in the hosts.toml of containerd"},
-    {"disable-default-registry-endpoint", REFUSED, .note = "set server in the hosts.toml of containerd", FLAG},
     {"airgap-extra-registry", REFUSED, .note = "tag the images in the archive with all of their names"},
     {"image-credential-provider-bin-dir", REFUSED, .note = NO_PROVIDERS},
     {"image-credential-provider-config", REFUSED, .note = NO_PROVIDERS},
