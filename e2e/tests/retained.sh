@@ -18,6 +18,7 @@ original=$(db_container "$a")
 
 net_cut
 run_with "$a" writer "echo draft >/files/letter" files
+nk "$a" delete pod writer # if this side prevails, even a finished pod would keep the claim from being deleted
 in_db "$a" "seq 500 >/data/orders"
 nk "$b" delete pvc files
 wait_equal 120 "$b" runs_on "$b"
