@@ -7,8 +7,8 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "pki/join_token.h"
 #include "pki/own_cert.h"
+#include "pki/server_token.h"
 
 #include <string.h>
 
@@ -92,16 +92,15 @@ static int check_reset(const struct parsing *p, struct err *err)
 /* Also on a node that has joined: its start checks the token, and a reload must not end in that. */
 static int check_token(const struct parsing *p, struct err *err)
 {
-    const char *text = p->arguments->node.token;
-    struct join_token token;
+    const char *text = p->arguments->node.token, *secret;
+    if (!text || server_token_parse(&secret, text, err))
+        return text ? err->code : 0;
     /* It would begin a cluster of its own, which no other lets in later. */
-    if (text && !joins(p))
+    if (!secret && !joins(p))
         return err_set(err, ERR_INVALID,
                        "a token requires --join: specify a node of the cluster with --join "
-                       "https://HOST:6443. The first node needs no token; run `katena token create` on it");
-    int rc = text ? join_token_parse(&token, text, err) : 0;
-    explicit_bzero(&token, sizeof(token));
-    return rc;
+                       "https://HOST:6443. The first node takes no token from `katena token create`");
+    return 0;
 }
 
 static int take_replaced(const struct parsing *p, struct err *err)

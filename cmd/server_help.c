@@ -57,8 +57,10 @@ static const struct help_entry options[] = {
      "Set an option of kube-apiserver: token-auth-file, oidc-*, audit-* or default-*. Can be repeated."},
     {"--join https://HOST:PORT",
      "Join the cluster that this node address belongs to. Separate several addresses by commas."},
-    {"--token TOKEN", "Join token, from `katena token create`. It can also be set as $KATENA_TOKEN."},
-    {"--token-file FILE", "Read the join token from this file."},
+    {"--token TOKEN",
+     "A join token from `katena token create`, or the server token: a secret of your choice, with which the "
+     "first node admits others. With --join it can also be set as $KATENA_TOKEN."},
+    {"--token-file FILE", "Read the token from this file."},
     {"--replace NAME", "With --join: replace a lost node, and take over its name, labels and volumes."},
     {"--any-moment",
      "With --join: join even if the cluster and this node's data were restored to different points in time."},

@@ -26,7 +26,7 @@ struct rule {
 /* clang-format off */
 #define SAME(option) {.name = option}
 #define FLAG .is_flag = true
-#define NO_AGENTS "every node is a server; join it with a token from `katena token create`"
+#define NO_AGENTS "every node is a server; join it with token"
 #define NO_DATASTORE "the datastore is built in and replicated to every node; remove the option"
 #define NO_SPLIT "every node runs the whole control plane; remove the option"
 #define NO_CLOUD "there is no cloud controller manager; remove the option"
@@ -49,7 +49,7 @@ static const struct rule rules[] = {
     SAME("disable-default-registry-endpoint"),
 
     /* Joining */
-    {"token", WORKS, .note = "only with server, and only a token from `katena token create`"},
+    {"token", WORKS, .note = "a secret of your choice, also as K10HASH::server:SECRET. Without server it begins a cluster"},
     {"token-file", WORKS, .note = "as token"},
     {"server", WORKS, .note = "the same as join", .becomes = "join"},
     {"cluster-init", ACCEPTED, .note = "every cluster can take more nodes", FLAG},

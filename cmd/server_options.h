@@ -6,6 +6,7 @@
 #define KATENA_CMD_SERVER_OPTIONS_H
 
 #include "node/node.h"
+#include "pki/server_token.h"
 
 #include <jansson.h>
 #include <netinet/in.h>
@@ -14,7 +15,6 @@
 #define TLS_SAN_MAX 32
 #define POOLS_MAX 16
 #define PEER_ADDRESSES_MAX 8
-#define TOKEN_TEXT_MAX 256
 
 #define SHARED_KUBECONFIG "/etc/katena/kubeconfig"
 
@@ -41,7 +41,7 @@ struct server_arguments {
     struct kubeconfig_copy kubeconfig;
     const char *interface;
     char interface_ips[2 * INET6_ADDRSTRLEN];
-    char token[TOKEN_TEXT_MAX];
+    char token[SERVER_TOKEN_MAX + 2]; /* one that is too long stays so */
     bool cleanup, cluster_reset;
     bool protect_kernel_defaults;
 };

@@ -6,9 +6,12 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
+#include "base/rand.h"
 #include "base/timefmt.h"
+#include "base/trim.h"
 #include "codec/json.h"
 #include "pki/join_secret.h"
+#include "pki/server_token.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,12 +23,16 @@ const struct help token_help = {
     .description = "Create, list and delete the tokens with which nodes join a cluster.",
     .usage = HELP_LIST({"create", "Create a token. The last line of the output is the token."},
                        {"list", "List the tokens, without their secrets."},
+                       {"rotate", "Set or replace the server token, whose ID is \"server\"."},
                        {"delete ID", "Delete a token. Nodes that have joined with it stay in the cluster."}),
     .options = HELP_LIST(
         {"--ttl DURATION",
          "For create: how long the token is valid, such as 30m or 7d (default 1h). With 0 it never expires."},
         {"--single-use", "For create: let only one node join with the token."},
-        {"--description TEXT", "For create: a description, which list shows."}, HELP_JSON, HELP_CONNECTION),
+        {"--description TEXT", "For create: a description, which list shows."},
+        {"--new-token TOKEN", "For rotate: the new secret, or - to read it from standard input (default: a "
+                              "random one, which is printed)."},
+        HELP_JSON, HELP_CONNECTION),
 };
 
 #define SECRETS_PATH "/api/v1/namespaces/" JOIN_TOKEN_NAMESPACE "/secrets"
@@ -33,12 +40,13 @@ const struct help token_help = {
 #define DEFAULT_TTL_US 3600000000LL
 #define ASK_TIMEOUT_S 60L
 
-enum { OPT_TTL = 256, OPT_SINGLE_USE, OPT_DESCRIPTION };
+enum { OPT_TTL = 256, OPT_SINGLE_USE, OPT_DESCRIPTION, OPT_NEW_TOKEN };
 
 static const struct option own_options[] = {
     {"ttl", required_argument, NULL, OPT_TTL},
     {"single-use", no_argument, NULL, OPT_SINGLE_USE},
     {"description", required_argument, NULL, OPT_DESCRIPTION},
+    {"new-token", required_argument, NULL, OPT_NEW_TOKEN},
     {0},
 };
 
@@ -47,6 +55,8 @@ struct arguments {
     int64_t ttl_us;
     bool single_use;
     const char *description;
+    const char *new_token;
+    bool for_create; /* one of its options is given */
 };
 
 static bool is_expired(const json_t *secret)
@@ -99,6 +109,8 @@ static int create_token(struct remote *remote, const void *arguments, const char
     char expiration[TIMEFMT_MAX] = "";
     json_auto_t *status = NULL;
     (void)word;
+    if (a->new_token)
+        return err_set(err, ERR_INVALID, "--new-token is an option of `katena token rotate`");
     int code = remote_ask(remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &status, err);
     if (code)
         return code;
@@ -115,6 +127,57 @@ static int create_token(struct remote *remote, const void *arguments, const char
     if (!code)
         print_created(&token, a, expiration, json_str_or_empty(status, "server"));
     return code;
+}
+
+/* ---- rotate ---- */
+
+/* The secret that --new-token names, or a random one. *secret points into text. */
+static int read_new_token(const char **secret, char *text, size_t size, const char *given, struct err *err)
+{
+    if (!given)
+        rand_suffix(text, JOIN_TOKEN_SECRET_LEN);
+    else if (strcmp(given, "-") != 0)
+        snprintf(text, size, "%s", given);
+    else
+        text[fread(text, 1, size - 1, stdin)] = '\0';
+    int code = server_token_parse(secret, trim_next_line(&text, NULL) ?: "", err);
+    if (!code && !*secret)
+        code = err_set(err, ERR_INVALID, "--new-token takes a secret of your choice, and not a join token");
+    return code;
+}
+
+static int store_server_token(struct remote *remote, const char *secret, struct err *err)
+{
+    uint8_t key[SERVER_TOKEN_KEY_SIZE];
+    json_auto_t *status = NULL, *object = NULL;
+    int code = remote_ask(remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &status, err);
+    if (!code && !hex_decode(key, sizeof(key), json_str_or_empty(status, "serverTokenKey")))
+        code = err_set(err, ERR_UNAVAILABLE, "%s runs a release before 0.6.0, which has no server tokens",
+                       remote->config.server);
+    if (code || server_token_make(&object, secret, key, err))
+        return err->code;
+    code = remote_ask(remote, "PUT", SECRETS_PATH "/" SERVER_TOKEN_NAME, object, ASK_TIMEOUT_S, NULL, err);
+    return code == ERR_NOT_FOUND ? remote_ask(remote, "POST", SECRETS_PATH, object, ASK_TIMEOUT_S, NULL, err)
+                                 : code;
+}
+
+static int rotate_token(struct remote *remote, const void *arguments, const char *word, struct err *err)
+{
+    const struct arguments *a = arguments;
+    char text[2 * SERVER_TOKEN_MAX];
+    const char *secret;
+    if (word || a->for_create)
+        return err_set(err, ERR_INVALID, "rotate takes only --new-token: the server token does not expire");
+    int code = read_new_token(&secret, text, sizeof(text), a->new_token, err)
+                   ?: store_server_token(remote, secret, err);
+    if (code)
+        return code;
+    const char *shown = a->new_token ? NULL : secret;
+    output_result(json_pack("{ss ss*}", "id", SERVER_TOKEN_ID, "token", shown),
+                  "The server token is set, and an earlier one admits no more nodes. Update it in the "
+                  "configuration of the nodes.%s%s",
+                  shown ? "\n\nThe token:\n" : "", shown ?: "");
+    return 0;
 }
 
 /* ---- list, delete ---- */
@@ -197,7 +260,11 @@ static int delete_token(struct remote *remote, const void *arguments, const char
 static int take_option(void *arguments, int option)
 {
     struct arguments *a = arguments;
+    a->for_create |= option != OPT_NEW_TOKEN;
     switch (option) {
+    case OPT_NEW_TOKEN:
+        a->new_token = optarg;
+        return -1;
     case OPT_SINGLE_USE:
         a->single_use = true;
         return -1;
@@ -214,10 +281,12 @@ static int take_option(void *arguments, int option)
 
 int cmd_token(int argc, char **argv)
 {
-    static const struct subcommands all = {
-        .options = {&token_help, "", own_options, take_option},
-        .words_max = 1,
-        .list = {{"create", create_token}, {"list", list_tokens}, {"delete", delete_token}}};
+    static const struct subcommands all = {.options = {&token_help, "", own_options, take_option},
+                                           .words_max = 1,
+                                           .list = {{"create", create_token},
+                                                    {"rotate", rotate_token},
+                                                    {"list", list_tokens},
+                                                    {"delete", delete_token}}};
     struct arguments a = {.ttl_us = DEFAULT_TTL_US};
     return subcommand_run(&all, &a.remote, &a, argc, argv);
 }

@@ -71,7 +71,7 @@ url=https://127.0.0.1:$MEMBER_PORT
 refused "needs a token" --join "$url"
 refused "a token requires --join" --token "$token"
 check_fails 'unexpected argument "member-3"' mkatena 1 node remove member-2 member-3
-refused "katena token create" --join "$url" --token nonsense
+refused "too few characters" --join "$url" --token "${token%?}"
 other=K1$(printf '%064d' 0)${token:66}
 refused "does not belong to the cluster that the token is for" --join "$url" --token "$other"
 refused "does not know the token" --join "$url" --token "${token%?????}aaaaa"

@@ -28,6 +28,7 @@
 #include "manifest/manifest.h"
 #include "migration/migration.h"
 #include "node/node_merges.h"
+#include "node/node_token.h"
 #include "node/node_vip.h"
 #include "pki/pki.h"
 #include "pki/remote_kubeconfig.h"
@@ -453,6 +454,8 @@ static int start_all(struct node *node, struct err *err)
         rc = start_api(node, err);
     if (!rc)
         node_report_quarantine(node);
+    if (!rc)
+        node_token_apply(node);
     if (!rc)
         node_start_deadlines(node);
     if (!rc)

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "blockstore/dir.h"
 #include "cluster/join.h"
+#include "cluster/join_exchange.h"
 #include "codec/json.h"
 #include "context/encryption_keys.h"
 #include "https/https.h"
@@ -27,8 +28,15 @@
 #define CONNECT_TIMEOUT_MS 5000
 #define ANSWER_TIMEOUT_MS 60000
 #define PATIENCE_US 10000000 /* while nobody answers: nodes that start together wait for each other */
+#define FIRST_NODE_PATIENCE_US 120000000 /* a server token can be handed out before the cluster exists */
 #define AGAIN_US 300000
+#define WARNING_INTERVAL_US 5000000
+#define PROBE_TIMEOUT_MS 2000
 #define HOST_MAX 254
+#define PEM_BEGIN "-----BEGIN"
+#define OTHER_CLUSTER                                                                                 \
+    "the data in %s belongs to a different cluster than %s. Choose another --data-dir, or move that " \
+    "directory away"
 
 /* One address of one server, and what was heard there. */
 struct server {
@@ -39,7 +47,14 @@ struct server {
 
 struct joiner {
     const struct node_join_options *options;
-    struct join_token token;
+    const char *server_token; /* NULL: the user has given a join token */
+    struct join_token token;  /* its id is empty until a server token is exchanged for it */
+    struct server_token_verifier verifier;
+    bool has_verifier;
+    bool mismatched; /* a server has a different server token */
+    bool probes;     /* it only compares the server's CA with its own */
+    int warned_code;
+    int64_t warned_us;
     uint8_t secret_key[NODE_KEY_SIZE];
     struct restored_data data;
     struct https_client *https;
@@ -87,10 +102,12 @@ static int ask(struct joiner *joiner, const struct server *server, const char *p
     struct https_request request = {.url = url,
                                     .address = server->address,
                                     .body = post,
-                                    .timeout_ms = ANSWER_TIMEOUT_MS,
-                                    .connect_timeout_ms = CONNECT_TIMEOUT_MS,
+                                    .timeout_ms = joiner->probes ? PROBE_TIMEOUT_MS : ANSWER_TIMEOUT_MS,
+                                    .connect_timeout_ms =
+                                        joiner->probes ? PROBE_TIMEOUT_MS : CONNECT_TIMEOUT_MS,
                                     .answer_max = ANSWER_MAX};
     struct err why;
+    joiner->heard.status = 0;
     int code = https_do(joiner->https, &request, &joiner->heard, &why);
     /* For its name a node may show a certificate of another CA (pki/own_cert.h). */
     mem_auto char *nameless = mem_printf("https://%s%s", server->address, path);
@@ -103,7 +120,61 @@ static int ask(struct joiner *joiner, const struct server *server, const char *p
     return joiner->heard.status == 200 ? 0 : refusal(joiner, server, err);
 }
 
+/* ---- the server token ---- */
+
+static int hash_server_token(struct joiner *joiner, const struct server *server, struct err *err)
+{
+    uint8_t salt[SERVER_TOKEN_SALT_SIZE];
+    int code = ask(joiner, server, JOIN_EXCHANGE_PATH, NULL, err);
+    int status = joiner->heard.status;
+    if (status == 401 || status == 403 || status == 404)
+        return err_set(
+            err, ERR_BAD_REQUEST,
+            "https://%s:%s runs a release before 0.6.0, which has no server tokens: upgrade it, or use "
+            "a token from `katena token create`",
+            server->host, server->port);
+    if (code)
+        return code;
+    if (join_exchange_salt_decode(salt, &joiner->heard.body, err))
+        return err_wrap(err, "https://%s:%s", server->host, server->port);
+    if (joiner->has_verifier && !memcmp(salt, joiner->verifier.salt, sizeof(salt)))
+        return 0;
+    memcpy(joiner->verifier.salt, salt, sizeof(salt));
+    code = server_token_hash(&joiner->verifier, joiner->server_token, err);
+    joiner->has_verifier = !code;
+    return code;
+}
+
+/* Afterwards the joiner has a join token, and the CA that it has pinned is the cluster's. */
+static int exchange_server_token(struct joiner *joiner, const struct server *server, struct err *err)
+{
+    struct join_exchange exchange;
+    buf_auto struct buf request = BUF_INIT;
+    int code = hash_server_token(joiner, server, err);
+    if (code)
+        return code;
+    join_exchange_begin(&exchange, &request, &joiner->verifier, joiner->token.ca_hash,
+                        joiner->secret_key + NODE_KEY_SIZE - TX_KEY_SIZE);
+    code = ask(joiner, server, JOIN_EXCHANGE_PATH, &request, err);
+    joiner->mismatched = !code && !join_exchange_finish(&exchange, &joiner->heard.body, &joiner->token);
+    explicit_bzero(&exchange, sizeof(exchange));
+    if (joiner->mismatched)
+        return err_set(
+            err, ERR_UNAUTHORIZED,
+            "the token is not the server token of the cluster at https://%s:%s. Check the token and the "
+            "address, or use a token from `katena token create`",
+            server->host, server->port);
+    return code;
+}
+
 /* ---- the three questions ---- */
+
+/* Only the first certificate is hashed, so no further one may be trusted with it. */
+static bool is_one_certificate(const char *pem)
+{
+    const char *first = strstr(pem, PEM_BEGIN);
+    return first && !strstr(first + 1, PEM_BEGIN);
+}
 
 static int pin_ca(struct joiner *joiner, const struct server *server, struct err *err)
 {
@@ -113,10 +184,13 @@ static int pin_ca(struct joiner *joiner, const struct server *server, struct err
         code = ask(joiner, server, JOIN_CA_PATH, NULL, err);
     if (code)
         return code;
-    if (pki_ca_hash(hash, buf_str(&joiner->heard.body), NULL))
+    if (!is_one_certificate(buf_str(&joiner->heard.body)) ||
+        pki_ca_hash(hash, buf_str(&joiner->heard.body), NULL))
         return err_set(err, ERR_BAD_REQUEST,
                        "https://%s:%s responded, but not with the CA of a katena cluster", server->host,
                        server->port);
+    if (joiner->server_token && !*joiner->token.id) /* the exchange proves it */
+        memcpy(joiner->token.ca_hash, hash, sizeof(hash));
     if (memcmp(hash, joiner->token.ca_hash, sizeof(hash)) != 0)
         return err_set(
             err, ERR_CONFLICT,
@@ -166,6 +240,10 @@ static int join_at(struct joiner *joiner, const struct server *server, struct er
     buf_auto struct buf text = BUF_INIT;
     mem_auto struct join_request *request = mem_zalloc(sizeof(*request));
     int code = pin_ca(joiner, server, err);
+    if (joiner->probes)
+        return code;
+    if (!code && !*joiner->token.id)
+        code = exchange_server_token(joiner, server, err);
     if (!code)
         code = ask(joiner, server, JOIN_PATH, NULL, err);
     if (!code && (code = fill_request(joiner, request, joiner->options->addresses, err)) != 0)
@@ -232,6 +310,7 @@ static int try_server(struct joiner *joiner, const char *text, bool *refused, st
     snprintf(name, sizeof(name), "%.*s", (int)(strlen(server.host) - (bracketed ? 2 : 0)),
              server.host + (bracketed ? 1 : 0));
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *info = NULL;
+    joiner->heard.status = 0;
     int rc = getaddrinfo(name, server.port, &hints, &info);
     if (rc)
         return err_set(err, ERR_UNAVAILABLE, "cannot look up %s: %s", name, gai_strerror(rc));
@@ -245,38 +324,55 @@ static int try_server(struct joiner *joiner, const char *text, bool *refused, st
     return code;
 }
 
+static void warn_at_intervals(struct joiner *joiner, int code, const char *text)
+{
+    int64_t now_us = clock_mono_us();
+    if (code == joiner->warned_code && now_us < joiner->warned_us + WARNING_INTERVAL_US)
+        return;
+    log_warn("join", "%s", text);
+    joiner->warned_code = code;
+    joiner->warned_us = now_us;
+}
+
+/* A mismatch of the server token ends the search, because an impostor could test one guess each time. */
 static int try_all(struct joiner *joiner, bool *refused, struct err *err)
 {
     mem_auto char *list = mem_strdup(joiner->options->servers);
+    buf_auto struct buf failures = BUF_INIT;
     char *save = NULL;
     int code = err_set(err, ERR_INVALID, "--join takes https://HOST:PORT");
     *refused = true;
     for (char *text = strtok_r(list, ", ", &save); text; text = strtok_r(NULL, ", ", &save)) {
         code = try_server(joiner, text, refused, err);
-        if (!code)
+        if (!code || joiner->mismatched)
             break;
-        log_warn("join", "%s", err->message);
+        buf_printf(&failures, "%s%s", failures.len ? "; " : "", err->message);
     }
+    if (failures.len && !joiner->probes)
+        warn_at_intervals(joiner, code, buf_str(&failures));
     return code;
 }
 
 static int ask_around(struct joiner *joiner, struct err *err)
 {
-    int64_t until_us = clock_mono_us() + PATIENCE_US;
+    int64_t until_us = clock_mono_us() + (joiner->server_token ? FIRST_NODE_PATIENCE_US : PATIENCE_US);
     bool refused;
     int code;
     while ((code = try_all(joiner, &refused, err)) != 0 && !refused && !node_is_interrupted()) {
         int64_t now_us = clock_mono_us();
-        if (code ==
-            ERR_TOO_MANY) /* nodes join one after the other, and the one before may have much to fetch */
+        /* Nodes join one after the other, and the one before may have much to fetch. Any other response ends
+         * the wait for the first node. */
+        if (code == ERR_TOO_MANY || (joiner->heard.status && until_us > now_us + PATIENCE_US))
             until_us = now_us + PATIENCE_US;
         if (now_us >= until_us)
             break;
         usleep(AGAIN_US);
     }
-    if (code && !refused && code != ERR_TOO_MANY) {
+    if (code && !refused && !joiner->heard.status) {
         mem_auto char *why = mem_strdup(err->message);
-        err_set(err, code, "%s. Is the node running, and does --join name its API (port " DEFAULT_PORT ")?",
+        err_set(err, code,
+                "%s. Is the node running, and does --join name its API (port " DEFAULT_PORT
+                ")? The first node of a cluster starts without --join",
                 why);
     }
     return code;
@@ -325,26 +421,43 @@ int node_join_check(const char *data_dir, const char *token, struct err *err)
 {
     struct join_token parsed;
     uint8_t hash[PKI_HASH_SIZE];
-    int code = join_token_parse(&parsed, token, err);
-    if (!code)
-        code = pki_ca_hash_of(hash, data_dir, err);
+    if (join_token_parse(&parsed, token, NULL))
+        return 0;
+    int code = pki_ca_hash_of(hash, data_dir, err);
     if (!code && memcmp(hash, parsed.ca_hash, sizeof(hash)) != 0)
-        code = err_set(err, ERR_CONFLICT,
-                       "the data in %s belongs to a different cluster than the token. Choose another "
-                       "--data-dir, or move that directory away",
-                       data_dir);
+        code = err_set(err, ERR_CONFLICT, OTHER_CLUSTER, data_dir, "the token");
     explicit_bzero(&parsed, sizeof(parsed));
+    return code;
+}
+
+static void joiner_free(struct joiner *joiner)
+{
+    https_close(joiner->https);
+    https_answer_free(&joiner->heard);
+    explicit_bzero(joiner, sizeof(*joiner));
+}
+
+int node_join_probe(const char *data_dir, const char *servers, struct err *err)
+{
+    struct joiner joiner = {.options = &(struct node_join_options){.servers = servers}, .probes = true};
+    bool refused;
+    int code = pki_ca_hash_of(joiner.token.ca_hash, data_dir, err) ?: try_all(&joiner, &refused, err);
+    joiner_free(&joiner);
+    if (code == ERR_CONFLICT)
+        err_set(err, code, OTHER_CLUSTER, data_dir, servers);
     return code;
 }
 
 int node_join(struct node_record *record, const struct node_join_options *options, struct err *err)
 {
     struct joiner joiner = {.options = options};
-    int code = node_join_check(options->data_dir, options->token, err);
+    int code = server_token_parse(&joiner.server_token, options->token, err)
+                   ?: node_join_check(options->data_dir, options->token, err);
     if (code && code != ERR_NOT_FOUND)
         return code;
     err_clear(err);
-    join_token_parse(&joiner.token, options->token, NULL);
+    if (!joiner.server_token)
+        join_token_parse(&joiner.token, options->token, NULL);
     code = options->any_moment ? 0 : restored_data_find(&joiner.data, options->data_dir, err);
     if (!code)
         code = open_key(&joiner, err);
@@ -354,9 +467,6 @@ int node_join(struct node_record *record, const struct node_join_options *option
         code = keep_answer(&joiner, record, err);
         join_answer_free(&joiner.answer);
     }
-    https_close(joiner.https);
-    https_answer_free(&joiner.heard);
-    explicit_bzero(&joiner.token, sizeof(joiner.token));
-    explicit_bzero(joiner.secret_key, sizeof(joiner.secret_key));
+    joiner_free(&joiner);
     return code;
 }

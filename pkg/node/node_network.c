@@ -11,9 +11,11 @@
 #include "ledger/ledger.h"
 #include "ledger/node_key.h"
 #include "node/node_join.h"
+#include "node/node_token.h"
 #include "node/node_vip.h"
 #include "object/names.h"
 #include "pki/own_cert.h"
+#include "pki/server_token.h"
 #include "server/server.h"
 
 #include <ctype.h>
@@ -131,6 +133,26 @@ static void resolve_peer_addresses(struct node *node)
 
 /* ---- joining ---- */
 
+/* A node that has begun a cluster by mistake must not seem to have joined another. Only a join token names
+ * its cluster; without one the servers are asked, unless this is a reload, for which requests wait. */
+static int check_same_cluster(const struct node *node, struct err *err)
+{
+    const struct node_options *options = &node->options;
+    const char *secret = NULL;
+    if (options->token && !server_token_parse(&secret, options->token, NULL) && !secret)
+        return node_join_check(node->data_dir, options->token, err);
+    if (node->record.joined || node->record.peer_count)
+        return 0;
+    int rc =
+        secret && !options->listen_fd ? node_join_probe(node->data_dir, options->join, err) : ERR_UNAVAILABLE;
+    if (rc && rc != ERR_CONFLICT)
+        log_warn("node",
+                 "%s is the only node of a cluster that it has begun, and does not join %s. To join, stop it "
+                 "and move %s away",
+                 node->name, options->join, node->data_dir);
+    return rc == ERR_CONFLICT ? rc : 0;
+}
+
 /* A node that has joined, or has a chain of the same cluster, has nothing to ask for. It looks for lost nodes
  * at the hosts that it is given now. */
 static int join(struct node *node, struct err *err)
@@ -139,11 +161,12 @@ static int join(struct node *node, struct err *err)
     if (!options->join)
         return 0;
     if (node->record.has_chain) {
-        int rc = options->token ? node_join_check(node->data_dir, options->token, err) : 0;
+        int rc = check_same_cluster(node, err);
         if (rc)
             return rc;
         snprintf(node->record.servers, sizeof(node->record.servers), "%s", options->join);
-        log_info("node", "%s has already joined its cluster: --join is not needed", node->name);
+        if (node->record.joined || node->record.peer_count)
+            log_info("node", "%s has already joined its cluster: --join is not needed", node->name);
         return 0;
     }
     if (!options->token)
@@ -158,10 +181,12 @@ static int join(struct node *node, struct err *err)
                                         .name = node->name,
                                         .addresses = node->advertise};
     int rc = node_join(&node->record, &request, err);
-    if (!rc)
-        log_info("node", "%s was admitted to the cluster, which has %zu other node%s", node->name,
-                 node->record.peer_count, node->record.peer_count == 1 ? "" : "s");
-    return rc;
+    if (rc)
+        return rc;
+    node_token_note_applied(node);
+    log_info("node", "%s was admitted to the cluster, which has %zu other node%s", node->name,
+             node->record.peer_count, node->record.peer_count == 1 ? "" : "s");
+    return 0;
 }
 
 /* The old key is out of the cluster: a new one is made, and admitted like another node's. Whatever happens

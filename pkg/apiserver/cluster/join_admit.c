@@ -8,6 +8,8 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "cluster/forced_removal.h"
+#include "cluster/guess_limit.h"
+#include "cluster/join_exchange.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "context/call.h"
@@ -16,6 +18,7 @@
 #include "pki/join_secret.h"
 #include "request/local.h"
 
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,14 +31,70 @@ static bool field_is(const json_t *secret, const char *name, const char *value)
     return strcmp(text, value) == 0;
 }
 
+/* ---- guesses of the server token ---- */
+
+/* They belong to the process, so that they outlast a restart of its API server. */
+static struct guess_limit guesses;
+static pthread_mutex_t guesses_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static uint64_t short_hash(const struct api_server *server, const void *data, size_t len)
+{
+    uint64_t hash[crypto_generichash_BYTES_MIN / sizeof(uint64_t)];
+    crypto_generichash((uint8_t *)hash, sizeof(hash), data, len, pki_seal_key(server->pki),
+                       PKI_SEAL_KEY_SIZE);
+    return hash[0];
+}
+
+static struct guesser guesser_of(const struct api_server *server, const char *address, const uint8_t *key)
+{
+    return (struct guesser){short_hash(server, address, strlen(address)),
+                            short_hash(server, key, TX_KEY_SIZE)};
+}
+
+static int take_guess(struct guesser who, struct err *err)
+{
+    pthread_mutex_lock(&guesses_lock);
+    int64_t wait_s = guess_limit_take(&guesses, who, clock_mono_us() / 1000000);
+    pthread_mutex_unlock(&guesses_lock);
+    if (!wait_s)
+        return 0;
+    return err_set(
+        err, ERR_TOO_MANY,
+        "there were too many attempts with a wrong server token; the next is allowed within %lld min. "
+        "A token from `katena token create` works at once",
+        (long long)(wait_s + 59) / 60);
+}
+
+static void forget_guesses(struct guesser who)
+{
+    pthread_mutex_lock(&guesses_lock);
+    guess_limit_forget(&guesses, who);
+    pthread_mutex_unlock(&guesses_lock);
+}
+
 /* ---- the token ---- */
 
-/* Whoever does not know the secret learns nothing but that the token does not hold. */
-static int check_token(const json_t *secret, bool approved, const struct join_token *token, struct err *err)
+static bool is_granted(const struct join_token *token)
+{
+    return !strcmp(token->id, SERVER_TOKEN_ID);
+}
+
+static bool secret_matches(const struct api_server *server, const json_t *secret,
+                           const struct join_request *request)
 {
     mem_auto char *digest = join_secret_field(secret, JOIN_TOKEN_DIGEST);
+    return is_granted(&request->token)
+               ? server_token_granted(&request->token, secret, request->key, pki_seal_key(server->pki))
+               : join_token_matches(&request->token, digest);
+}
+
+/* Whoever does not know the secret learns nothing but that the token does not hold. */
+static int check_token(const struct api_server *server, const json_t *secret, bool approved,
+                       const struct join_request *request, struct err *err)
+{
+    const struct join_token *token = &request->token;
     mem_auto char *until = NULL;
-    if (!join_secret_is_token(secret) || !join_token_matches(token, digest))
+    if (!join_secret_is_token(secret) || !secret_matches(server, secret, request))
         return err_set(
             err, ERR_UNAUTHORIZED,
             "this cluster does not know the token %s: it was deleted, or was never created here. " NEW_TOKEN,
@@ -70,10 +129,10 @@ static int claim_token(struct client *client, json_t *secret, const struct join_
 }
 
 /* *secret stays NULL when there is none. */
-static int read_token(struct api_server *server, const struct join_token *token, json_t **secret,
-                      bool *approved, struct err *err)
+static int read_token(struct api_server *server, const char *id, json_t **secret, bool *approved,
+                      struct err *err)
 {
-    mem_auto char *name = mem_printf(JOIN_TOKEN_NAME_PREFIX "%s", token->id);
+    mem_auto char *name = mem_printf(JOIN_TOKEN_NAME_PREFIX "%s", id);
     const struct resource_key key = {"", "secrets", JOIN_TOKEN_NAMESPACE, name};
     const struct state_store_ops *ops = ledger_store_ops(server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
@@ -91,14 +150,16 @@ static int read_token(struct api_server *server, const struct join_token *token,
 
 /* A node that is refused for its data does not use the token up: it comes again with another key. */
 static int use_token(struct api_server *server, struct client *client, const struct join_request *request,
-                     const json_t *restore, struct err *err)
+                     const char *address, const json_t *restore, struct err *err)
 {
     for (int tries = 0;; tries++) {
         json_auto_t *secret = NULL;
         bool approved = false;
-        int code = read_token(server, &request->token, &secret, &approved, err);
+        int code = read_token(server, request->token.id, &secret, &approved, err);
         if (!code)
-            code = check_token(secret, approved, &request->token, err);
+            code = check_token(server, secret, approved, request, err);
+        if (!code && is_granted(&request->token))
+            forget_guesses(guesser_of(server, address, request->key));
         if (!code && restored_check(restore, request->name, &request->data, err))
             return err->code;
         if (!code)
@@ -106,6 +167,54 @@ static int use_token(struct api_server *server, struct client *client, const str
         if (code != ERR_CONFLICT || tries == CLAIM_TRIES)
             return code;
     }
+}
+
+/* ---- the exchange of the server token ---- */
+
+static int read_server_token(struct api_server *server, json_t **secret,
+                             struct server_token_verifier *verifier, struct err *err)
+{
+    bool approved = false;
+    int code = read_token(server, SERVER_TOKEN_ID, secret, &approved, err);
+    if (code || (approved && server_token_open(verifier, *secret, pki_seal_key(server->pki))))
+        return code;
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "this cluster has no server token. Set one there with `katena token rotate`, or use a token "
+        "from `katena token create`");
+}
+
+int join_admit_salt(struct api_server *server, struct buf *out, struct err *err)
+{
+    json_auto_t *secret = NULL;
+    struct server_token_verifier verifier;
+    int code = read_server_token(server, &secret, &verifier, err);
+    if (!code)
+        join_exchange_salt_encode(out, verifier.salt);
+    explicit_bzero(&verifier, sizeof(verifier));
+    return code;
+}
+
+int join_admit_exchange(struct api_server *server, const struct buf *body, const char *address,
+                        struct buf *out, struct err *err)
+{
+    json_auto_t *secret = NULL;
+    struct join_exchange_request request;
+    struct server_token_verifier verifier;
+    struct join_token token;
+    int code = join_exchange_request_decode(&request, body, err)
+                   ?: read_server_token(server, &secret, &verifier, err);
+    if (!code)
+        code = pki_ca_hash(token.ca_hash, pki_ca_cert(server->pki), err)
+                   ?: take_guess(guesser_of(server, address, request.key), err);
+    if (!code) {
+        log_info("join", "%s tries to join with a server token", address);
+        server_token_grant(&token, secret, request.key, pki_seal_key(server->pki));
+        code = join_exchange_respond(out, &request, &verifier, &token, err);
+    }
+    explicit_bzero(&verifier, sizeof(verifier));
+    explicit_bzero(&token, sizeof(token));
+    return code;
 }
 
 /* ---- the node ---- */
@@ -245,8 +354,8 @@ static int fill_answer(struct api_server *server, json_t *restored, struct join_
     return code;
 }
 
-int join_admit(struct api_server *server, const struct join_request *request, struct join_answer *out,
-               struct err *err)
+int join_admit(struct api_server *server, const struct join_request *request, const char *address,
+               struct join_answer *out, struct err *err)
 {
     static const char *const administrators[] = {"system:masters"};
     int code = check_request(server, request, err);
@@ -255,7 +364,7 @@ int join_admit(struct api_server *server, const struct join_request *request, st
     struct client *client = api_local_client(server, "system:apiserver", administrators, 1);
     json_auto_t *restored = NULL;
     code = restored_load(&restored, server->data_dir, err)
-               ?: use_token(server, client, request, json_at(restored, "cluster"), err);
+               ?: use_token(server, client, request, address, json_at(restored, "cluster"), err);
     api_local_client_free(client);
     if (!code && request->replaces)
         code = make_way(server, request, err);

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "pki/server_token.h"
 #include "peer/peer.h"
 #include "request/quorum.h"
 #include "validator/registry.h"
@@ -202,6 +203,9 @@ static void put_server(json_t *value, const struct api_server *server)
     json_object_set_new(value, "server", json_sprintf("https://%s", address));
     if (pki_ca_hash(hash, pki_ca_cert(server->pki), NULL) == 0)
         set_hex(value, "caHash", hash, sizeof(hash));
+    uint8_t key[SERVER_TOKEN_KEY_SIZE];
+    server_token_public_key(key, pki_seal_key(server->pki));
+    set_hex(value, "serverTokenKey", key, sizeof(key));
 }
 
 json_t *nodes_status(struct api_server *server)

@@ -82,7 +82,7 @@ static void parse_katena(struct route *out, const struct parts *parts)
         enum route_what what;
         size_t parts_max;
     } known[] = {
-        {"chain", ROUTE_CHAIN, 4},     {"ca", ROUTE_CA, 3},           {"join", ROUTE_JOIN, 3},
+        {"chain", ROUTE_CHAIN, 4},     {"ca", ROUTE_CA, 3},           {"join", ROUTE_JOIN, 4},
         {"status", ROUTE_STATUS, 3},   {"nodes", ROUTE_NODES, 4},     {"tx", ROUTE_TX, 4},
         {"usage", ROUTE_USAGE, 3},     {"upgrade", ROUTE_UPGRADE, 3}, {"partition", ROUTE_PARTITION, 3},
         {"volumes", ROUTE_VOLUMES, 4}, {"ui", ROUTE_PAGE_VIEW, 4},    {"neighbours", ROUTE_NEIGHBOURS, 4},

@@ -11,6 +11,7 @@
 #include "blockstore/blockstore.h"
 #include "cluster/forced_removal.h"
 #include "cluster/join_admit.h"
+#include "cluster/join_exchange.h"
 #include "cluster/key_rotation.h"
 #include "cluster/nodes.h"
 #include "cluster/partition_settings.h"
@@ -73,15 +74,30 @@ static int admit(struct http_work *work)
     struct http_request *request = work->request;
     mem_auto struct join_request *join = mem_zalloc(sizeof(*join));
     struct join_answer answer;
+    char address[HTTP_ADDRESS_MAX];
     int code = join_request_decode(join, buf_str(&request->body), request->body.len, &request->err);
     if (!code)
-        code = join_admit(request->http->server, join, &answer, &request->err);
+        code = join_admit(request->http->server, join, http_client_address(request, address), &answer,
+                          &request->err);
     explicit_bzero(&join->token, sizeof(join->token));
     if (code)
         return code;
     join_answer_encode(&work->body, &answer);
     join_answer_free(&answer);
     return 0;
+}
+
+static int get_salt(struct http_work *work)
+{
+    return join_admit_salt(work->request->http->server, &work->body, &work->request->err);
+}
+
+static int exchange_token(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    char address[HTTP_ADDRESS_MAX];
+    return join_admit_exchange(request->http->server, &request->body, http_client_address(request, address),
+                               &work->body, &request->err);
 }
 
 /* ---- nodes ---- */
@@ -327,7 +343,7 @@ static enum MHD_Result run_get(struct http_request *request)
     case ROUTE_CA:
         return reply_ca(request);
     case ROUTE_JOIN:
-        return reply_challenge(request);
+        return *request->route.name ? http_work_run(request, get_salt) : reply_challenge(request);
     case ROUTE_NODES:
         return reply_nodes(request);
     case ROUTE_UPGRADE:
@@ -352,10 +368,14 @@ static enum MHD_Result run_get(struct http_request *request)
 enum MHD_Result http_katena_run(struct http_request *request)
 {
     const struct route *route = &request->route;
+    if (route->what == ROUTE_JOIN && *route->name && strcmp(route->name, JOIN_EXCHANGE_NAME) != 0) {
+        err_set(&request->err, ERR_NOT_FOUND, "the server could not find the requested resource");
+        return http_reply_err(request);
+    }
     if (method_is(request, "GET") || method_is(request, "HEAD"))
         return run_get(request);
     if (route->what == ROUTE_JOIN && method_is(request, "POST"))
-        return http_work_run(request, admit);
+        return http_work_run(request, *route->name ? exchange_token : admit);
     if (route->what == ROUTE_NODES && *route->name && method_is(request, "DELETE"))
         return http_work_run(request, remove_node);
     if (route->what == ROUTE_NODES && *route->name && method_is(request, "POST") &&
