@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A name server that knows one name: nameserver.py ADDRESS NAME ANSWER. It answers questions for its IPv4 address
+"""A name server that knows one name: nameserver.py ADDRESS[:PORT] NAME ANSWER. It answers questions for its IPv4 address
 over UDP, and says of all others that there is no such name."""
 import socket
 import struct
@@ -8,7 +8,8 @@ import sys
 address, name, answer = sys.argv[1:]
 wire = b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + b"\0"
 server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-server.bind((address, 53))
+host, _, port = address.partition(":")
+server.bind((host, int(port or 53)))
 while True:
     query, client = server.recvfrom(4096)
     end = query.index(b"\0", 12) + 5

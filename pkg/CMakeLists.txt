@@ -35,7 +35,7 @@ katena_component(kube/helpers DEPS client)
 katena_component(kube/quarantine DEPS client)
 
 # Networking of pods and Services
-katena_component(net/dns DEPS client LIBS PkgConfig::LDNS)
+katena_component(net/dns DEPS client pattern LIBS PkgConfig::LDNS)
 katena_component(net/proxy DEPS helpers quarantine LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
 katena_component(net/vip DEPS helpers)
 katena_component(net/ingress DEPS helpers quarantine LIBS PkgConfig::OPENSSL)

@@ -4,8 +4,10 @@ check_fails 'unknown component "dnss"; the components are: dns' "$KATENA" server
 NET_OPTIONS=(--service-cidr 10.153.0.0/16 --cluster-cidr 10.152.0.0/16)
 net_begin 2
 forwarder=
+stub=
 finish() {
     [ -z "$forwarder" ] || kill "$forwarder" || true
+    [ -z "$stub" ] || kill "$stub" || true
     umount /etc/resolv.conf || true
     net_finish
 }
@@ -16,6 +18,9 @@ echo 'nameserver 10.99.0.254' >resolv.conf
 mount --bind resolv.conf /etc/resolv.conf
 "$ROOT/e2e/nameserver.py" 10.99.0.254 www.example.com 192.0.2.7 &
 forwarder=$!
+# The server of a stub domain, which the hosts do not know.
+"$ROOT/e2e/nameserver.py" 10.99.0.254:5353 files.corp.test 192.0.2.60 &
+stub=$!
 for i in 1 2; do
     net_node_prepare "$i"
     net_node_start "$i"
@@ -56,6 +61,26 @@ apiVersion: v1
 kind: Service
 metadata: {name: world}
 spec: {type: ExternalName, externalName: www.example.com}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: coredns-custom, namespace: kube-system}
+data:
+  farm.server: |
+    farm.test:53 {
+      hosts {
+        192.0.2.50 pump.farm.test
+      }
+    }
+    corp.test:53 {
+      errors
+      cache 30
+      log
+      forward . 10.99.0.254:5353
+    }
+  shop.override: |
+    rewrite name shop.test web.default.svc.cluster.local
+    whoami
 YAML
 nk 1 wait --for=condition=Ready pod --all --timeout=60s
 
@@ -71,8 +96,15 @@ all_names() {
     wait_equal 20 "$ip" resolve db-0.db
     wait_equal 20 192.0.2.7 resolve world
     wait_equal 20 192.0.2.7 resolve www.example.com
+    wait_equal 20 10.99.0.1 resolve node1
+    wait_equal 20 192.0.2.50 resolve pump.farm.test
+    wait_equal 20 192.0.2.60 resolve files.corp.test
+    wait_equal 20 10.153.0.20 resolve shop.test
 }
 all_names
+grep -q '"A IN files.corp.test. udp" NOERROR' node2.log || fail "the query is not in the log"
+ignored() { nk 1 get events -n kube-system --field-selector reason=DNSConfigIgnored -o 'jsonpath={.items[*].count}'; }
+wait_equal 20 1 ignored
 net_cut "1" "2"
 all_names
 net_heal
@@ -107,3 +139,4 @@ YAML
 wait_equal 20 "" resolve web
 nk 1 delete endpointslice -n kube-system other
 wait_equal 20 10.153.0.20 resolve web
+check_equal "$(ignored)" 1

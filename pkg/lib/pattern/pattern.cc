@@ -107,7 +107,8 @@ static void explain(struct err *err, const RE2 &failed, std::string_view source)
     refuse(err, "expression too large", source);
 }
 
-static struct pattern *compile(const char *source, size_t len, bool captures, struct err *err)
+static struct pattern *compile(const char *source, size_t len, bool captures, struct err *err,
+                               int64_t memory_max = 0)
 {
     std::string translated;
     if (!translate(&translated, {source, len}, captures)) {
@@ -116,6 +117,8 @@ static struct pattern *compile(const char *source, size_t len, bool captures, st
     }
     RE2::Options options(RE2::Quiet);
     options.set_never_capture(!captures);
+    if (memory_max)
+        options.set_max_mem(memory_max);
     auto *compiled = new pattern(translated, options);
     if (compiled->ok())
         return compiled;
@@ -132,6 +135,11 @@ struct pattern *pattern_compile(const char *source, size_t len, struct err *err)
 struct pattern *pattern_compile_capturing(const char *source, size_t len, struct err *err)
 {
     return compile(source, len, true, err);
+}
+
+struct pattern *pattern_compile_small(const char *source, size_t len, struct err *err)
+{
+    return compile(source, len, true, err, 256 << 10);
 }
 
 void pattern_free(struct pattern *pattern)
@@ -152,6 +160,17 @@ bool pattern_find(const struct pattern *pattern, size_t *start, size_t *end, con
         return false;
     *start = match.data() - text;
     *end = *start + match.size();
+    return true;
+}
+
+bool pattern_find_groups(const struct pattern *pattern, struct pattern_group *groups, size_t count,
+                         const char *text, size_t len)
+{
+    std::vector<re2::StringPiece> found(count);
+    if (!pattern->Match({text, len}, 0, len, RE2::UNANCHORED, found.data(), static_cast<int>(count)))
+        return false;
+    for (size_t i = 0; i < count; i++)
+        groups[i] = {found[i].empty() ? 0 : static_cast<size_t>(found[i].data() - text), found[i].size()};
     return true;
 }
 
@@ -185,6 +204,11 @@ static int group_of(const RE2 &pattern, std::string_view name)
             return group.second;
     }
     return -1;
+}
+
+int pattern_group_number(const struct pattern *pattern, const char *name)
+{
+    return group_of(*pattern, name);
 }
 
 /* Returns the first name that is no group's, or "". */

@@ -36,4 +36,17 @@ char *pattern_replace(const struct pattern *pattern, const char *text, const cha
 /* ERR_INVALID: the replacement names a group that the pattern lacks. */
 int pattern_check_replacement(const struct pattern *pattern, const char *replacement, struct err *err);
 
+/* As pattern_compile_capturing, with at most 256 KiB of memory for the pattern and for matching. */
+struct pattern *pattern_compile_small(const char *source, size_t len, struct err *err);
+
+struct pattern_group {
+    size_t start, len; /* 0 and 0 for one that has matched nothing, or that the pattern does not have */
+};
+
+/* Fills count groups: the leftmost match, and then the groups of the pattern. False: nothing matches. */
+bool pattern_find_groups(const struct pattern *pattern, struct pattern_group *groups, size_t count,
+                         const char *text, size_t len);
+/* The number of the group with that name or number; -1: there is none. */
+int pattern_group_number(const struct pattern *pattern, const char *name);
+
 #endif

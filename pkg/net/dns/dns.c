@@ -18,6 +18,7 @@
 #define PORT_COUNT 10000
 #define PORT_TRIES 100
 #define BACKLOG 64
+#define OPTIONAL_WAIT_S 2
 #define THREAD_STACK (512 * 1024)
 
 /* ---- the names ---- */
@@ -29,7 +30,7 @@ static void note(struct dns *dns, enum zone_kind kind, enum client_event event, 
         zone_remove(&dns->zone, kind, object);
     else if (event != CLIENT_SYNCED)
         zone_set(&dns->zone, kind, object);
-    else if (--dns->unsynced == 0)
+    else if (--*(kind == ZONE_NODE ? &dns->unsynced_optional : &dns->unsynced) == 0)
         pthread_cond_signal(&dns->wake);
     pthread_mutex_unlock(&dns->lock);
 }
@@ -47,6 +48,35 @@ static void slice_event(void *arg, enum client_event event, const json_t *slice)
 static void pod_event(void *arg, enum client_event event, const json_t *pod)
 {
     note(arg, ZONE_POD, event, pod);
+}
+
+static void node_event(void *arg, enum client_event event, const json_t *node)
+{
+    note(arg, ZONE_NODE, event, node);
+}
+
+/* configmap NULL: it is gone. */
+static void set_custom(struct dns *dns, const json_t *configmap)
+{
+    struct custom *old = dns->custom, *custom = configmap ? custom_read(configmap, dns->address, old) : NULL;
+    pthread_mutex_lock(&dns->lock);
+    dns->custom = custom;
+    pthread_mutex_unlock(&dns->lock);
+    custom_free(old);
+    reporter_set(dns->reporter, configmap, custom ? custom_problems(custom) : NULL);
+}
+
+static void custom_event(void *arg, enum client_event event, const json_t *configmap)
+{
+    struct dns *dns = arg;
+    if (event != CLIENT_SYNCED) {
+        set_custom(dns, event == CLIENT_DELETED ? NULL : configmap);
+        return;
+    }
+    pthread_mutex_lock(&dns->lock);
+    dns->unsynced_optional--;
+    pthread_cond_signal(&dns->wake);
+    pthread_mutex_unlock(&dns->lock);
 }
 
 /* ---- the sockets ---- */
@@ -110,12 +140,18 @@ static int listen_somewhere(struct dns *dns, const char *data_dir, struct err *e
 
 /* ---- the thread ---- */
 
-/* Until all names are known, questions wait in the sockets. */
+/* Until all names are known, questions wait in the sockets. Nodes and the custom configuration are read by
+ * other roles, which a cluster may lack; Services resolve without them. */
 static bool await_names(struct dns *dns)
 {
     pthread_mutex_lock(&dns->lock);
     while (dns->unsynced && !dns->stopping)
         pthread_cond_wait(&dns->wake, &dns->lock);
+    struct timespec until;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += OPTIONAL_WAIT_S;
+    for (int rc = 0; dns->unsynced_optional && !dns->stopping && !rc;)
+        rc = pthread_cond_clockwait(&dns->wake, &dns->lock, CLOCK_MONOTONIC, &until);
     bool stopping = dns->stopping;
     pthread_mutex_unlock(&dns->lock);
     return !stopping;
@@ -138,10 +174,13 @@ static void dns_free(struct dns *dns)
         loop_remove(&dns->loop, &dns->datagrams);
         loop_remove(&dns->loop, &dns->streams);
     }
+    forwarders_free(dns->forwarders);
     upstream_free(dns->upstream);
     while ((source = TAILQ_FIRST(&dns->loop.sources)))
         source->expired(source); /* a connection, which nothing keeps any more */
     loop_close(&dns->loop);
+    reporter_free(dns->reporter);
+    custom_free(dns->custom);
     zone_free(&dns->zone);
     pthread_cond_destroy(&dns->wake);
     pthread_mutex_destroy(&dns->lock);
@@ -172,7 +211,10 @@ int dns_start(struct dns **out, const struct dns_options *options, struct err *e
     dns->address = mem_strdup(options->address);
     dns->root = mem_strdup(options->root ? options->root : "");
     dns->upstream = upstream_new(&dns->loop, dns->root, dns->address);
+    dns->forwarders = forwarders_new(&dns->loop);
+    dns->reporter = reporter_new(options->client);
     dns->unsynced = 3;
+    dns->unsynced_optional = DNS_WATCHES - dns->unsynced;
     pthread_mutex_init(&dns->lock, NULL);
     pthread_cond_init(&dns->wake, NULL);
     init_zone(dns, options);
@@ -188,6 +230,9 @@ int dns_start(struct dns **out, const struct dns_options *options, struct err *e
     dns->watches[0] = client_watch_start(options->client, &kube_services, NULL, NULL, service_event, dns);
     dns->watches[1] = client_watch_start(options->client, &kube_endpointslices, NULL, NULL, slice_event, dns);
     dns->watches[2] = client_watch_start(options->client, &kube_pods, NULL, NULL, pod_event, dns);
+    dns->watches[3] = client_watch_start(options->client, &kube_nodes, NULL, NULL, node_event, dns);
+    dns->watches[4] = client_watch_start(options->client, &kube_configmaps, CUSTOM_NAMESPACE,
+                                         "metadata.name=" CUSTOM_CONFIGMAP, custom_event, dns);
     log_info("dns", "serving cluster DNS at %s, from port %d", dns->address, dns->port);
     *out = dns;
     return 0;
@@ -197,7 +242,7 @@ void dns_stop(struct dns *dns)
 {
     if (!dns)
         return;
-    for (size_t i = 0; i < 3; i++)
+    for (size_t i = 0; i < DNS_WATCHES; i++)
         client_watch_stop(dns->watches[i]);
     pthread_mutex_lock(&dns->lock);
     dns->stopping = true;

@@ -2,10 +2,11 @@
  * The cluster DNS server: every node answers its own pods from its own state, so cluster names resolve even
  * while every link is down. External names are forwarded to the host's own servers (upstream.h).
  *
- * Watches of Services, EndpointSlices and pods maintain the cluster's names (zone.h). A dedicated thread
- * serves UDP and TCP on a port of its own. The service proxy's rules redirect port 53 of the cluster's DNS
- * address to it, as long as the Service with that address has no endpoints, and block all other access. So it
- * conflicts with nothing else on the host, and leaves nothing behind.
+ * Watches of Services, EndpointSlices, pods and nodes maintain the cluster's names (zone.h), and another one
+ * the custom configuration (custom.h). A dedicated thread serves UDP and TCP on a port of its own. The
+ * service proxy's rules redirect port 53 of the cluster's DNS address to it, as long as the Service with that
+ * address has no endpoints, and block all other access. So it conflicts with nothing else on the host, and
+ * leaves nothing behind.
  */
 #ifndef KATENA_DNS_DNS_H
 #define KATENA_DNS_DNS_H

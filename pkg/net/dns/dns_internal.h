@@ -2,9 +2,12 @@
 #ifndef KATENA_DNS_INTERNAL_H
 #define KATENA_DNS_INTERNAL_H
 
+#include "dns/custom.h"
 #include "dns/dns.h"
+#include "dns/forwarders.h"
 #include "dns/loop.h"
 #include "dns/message.h"
+#include "dns/reporter.h"
 #include "dns/upstream.h"
 #include "dns/zone.h"
 
@@ -12,20 +15,25 @@
 #include <pthread.h>
 
 #define DNS_CONNECTIONS_MAX 64
+#define DNS_WATCHES 5
 
 struct dns {
     char *address, *root;
     int port;
-    struct client_watch *watches[3];
+    struct client_watch *watches[DNS_WATCHES];
+    struct reporter *reporter;
     pthread_t thread;
-    pthread_mutex_t lock; /* zone, unsynced, stopping */
+    pthread_mutex_t lock; /* from zone to stopping */
     pthread_cond_t wake;
     struct zone zone;
-    int unsynced;
+    struct custom *custom; /* NULL: there is none. Only its watch changes it */
+    int unsynced;          /* watches of Services, EndpointSlices and pods */
+    int unsynced_optional; /* the others */
     bool stopping;
     /* the thread's */
     struct loop loop;
     struct upstream *upstream;
+    struct forwarders *forwarders;
     struct loop_source datagrams, streams;
     int connections;
     unsigned turn;

@@ -22,6 +22,7 @@
 struct dns_connection {
     struct loop_source source; /* first: callbacks get it */
     struct dns *dns;
+    union dns_socket_address address;
     struct buf in, out;
     int held;    /* questions that wait for their answers */
     bool ended;  /* the client sends nothing more */
@@ -79,7 +80,7 @@ static void take_questions(struct dns_connection *c)
     for (bool more = true; more && c->source.fd >= 0 && c->in.len >= LENGTH_SIZE && !is_full(c);) {
         const uint8_t *b = (const uint8_t *)c->in.data;
         size_t len = (size_t)(b[0] << 8 | b[1]);
-        struct dns_client client = {.connection = c};
+        struct dns_client client = {.connection = c, .address = c->address};
         more = len <= QUESTION_MAX && c->in.len >= LENGTH_SIZE + len;
         if (len > QUESTION_MAX)
             close_connection(c);
@@ -129,12 +130,15 @@ static void connection_expired(struct loop_source *source)
 void dns_stream_ready(struct loop_source *source)
 {
     struct dns *dns = (struct dns *)(void *)((char *)source - offsetof(struct dns, streams));
-    int fd = accept4(source->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    union dns_socket_address address = {.six.sin6_port = 0};
+    socklen_t size = sizeof(address);
+    int fd = accept4(source->fd, &address.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0 && dns->connections >= DNS_CONNECTIONS_MAX)
         close(fd);
     else if (fd >= 0) {
         struct dns_connection *c = mem_zalloc(sizeof(*c));
         c->dns = dns;
+        c->address = address;
         c->source = (struct loop_source){
             .ready = connection_ready, .expired = connection_expired, .due_us = clock_mono_us() + IDLE_US};
         dns->connections++;

@@ -108,6 +108,17 @@ size_t message_udp_size(const ldns_pkt *query)
     return size < MESSAGE_UDP_PLAIN ? MESSAGE_UDP_PLAIN : size > MESSAGE_UDP_MAX ? MESSAGE_UDP_MAX : size;
 }
 
+bool message_has_data(const ldns_pkt *reply)
+{
+    return ldns_pkt_get_rcode(reply) == LDNS_RCODE_NOERROR && ldns_pkt_ancount(reply) > 0;
+}
+
+const char *message_rcode_name(const ldns_pkt *reply)
+{
+    const ldns_lookup_table *known = ldns_lookup_by_id(ldns_rcodes, (int)ldns_pkt_get_rcode(reply));
+    return !known ? "other" : known->id == LDNS_RCODE_NOTIMPL ? "NOTIMP" : known->name;
+}
+
 void message_add(ldns_pkt *message, ldns_pkt_section section, const ldns_rdf *owner, uint32_t ttl,
                  const char *record)
 {

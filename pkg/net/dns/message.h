@@ -37,6 +37,11 @@ static inline const ldns_rr *message_question(const ldns_pkt *message)
     return ldns_rr_list_rr(ldns_pkt_question(message), 0);
 }
 
+/* Whether a reply has the response code NOERROR, and records in its answer. */
+bool message_has_data(const ldns_pkt *reply);
+/* "NXDOMAIN"; a static string. */
+const char *message_rcode_name(const ldns_pkt *reply);
+
 /* Adds a record, "A 10.43.0.1", to a section; one that cannot be read is left out. */
 void message_add(ldns_pkt *message, ldns_pkt_section section, const ldns_rdf *owner, uint32_t ttl,
                  const char *record);

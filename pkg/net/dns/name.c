@@ -8,6 +8,8 @@
 #define REVERSE_4 ".in-addr.arpa"
 #define REVERSE_6 ".ip6.arpa"
 #define NIBBLES 32
+#define LABEL_MAX 63
+#define TEXT_MAX 253
 
 void name_from_wire(char out[NAME_MAX_SIZE], const ldns_rdf *name)
 {
@@ -21,6 +23,48 @@ void name_from_wire(char out[NAME_MAX_SIZE], const ldns_rdf *name)
         at += 1 + *at;
     }
     out[n] = '\0';
+}
+
+bool name_parse(char out[NAME_MAX_SIZE], const char *text)
+{
+    size_t len = strlen(text), label = 0;
+    len -= len && text[len - 1] == '.';
+    if (!*text || len > TEXT_MAX)
+        return false;
+    out[len] = '\0';
+    for (size_t i = 0; i < len; i++) {
+        unsigned char c = (unsigned char)text[i];
+        if (c == '.' ? !label : label == LABEL_MAX || (!isalnum(c) && c != '-' && c != '_'))
+            return false;
+        label = c == '.' ? 0 : label + 1;
+        out[i] = (char)tolower(c);
+    }
+    return label || !len;
+}
+
+bool name_parse_zone(char out[NAME_MAX_SIZE], const char *text)
+{
+    struct ip network;
+    if (!ip_parse_network(&network, text))
+        return name_parse(out, text);
+    int label_bits = network.family == IP_V4 ? 8 : 4;
+    name_of_address(out, &network);
+    const char *zone = out;
+    for (int bits = ip_family_bits(network.family); bits > network.bits; bits -= label_bits)
+        zone = name_parent(zone);
+    memmove(out, zone, strlen(zone) + 1);
+    return network.bits % label_bits == 0;
+}
+
+const char *name_parent(const char *name)
+{
+    const char *dot = strchrnul(name, '.');
+    return *dot ? dot + 1 : dot;
+}
+
+bool name_is_reverse(const char *name)
+{
+    return name_within(name, "in-addr.arpa") || name_within(name, "ip6.arpa");
 }
 
 bool name_within(const char *name, const char *domain)

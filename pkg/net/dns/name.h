@@ -17,6 +17,17 @@
 /* A name of a message. What can be in no name of the cluster becomes '?', also a dot within a label. */
 void name_from_wire(char out[NAME_MAX_SIZE], const ldns_rdf *name);
 
+/* A name as users write it, in any case and with or without the final dot. "." gives "". */
+bool name_parse(char out[NAME_MAX_SIZE], const char *text);
+/* The same, or a network of whole labels, which stands for its reverse zone: "10.0.0.0/8". */
+bool name_parse_zone(char out[NAME_MAX_SIZE], const char *text);
+
+/* The rest of a name behind its first label; "" behind the last. */
+const char *name_parent(const char *name);
+
+/* Whether it is in in-addr.arpa or ip6.arpa. */
+bool name_is_reverse(const char *name);
+
 /* Whether name is domain, or below it. */
 bool name_within(const char *name, const char *domain);
 

@@ -171,6 +171,46 @@ json_t *records_of_slice(const json_t *slice)
     return records;
 }
 
+/* ---- nodes ---- */
+
+static void add_node_name(json_t *records, const json_t *addresses, const char *text)
+{
+    char name[NAME_MAX_SIZE], key[NAME_MAX_SIZE + 1], ip[IP_TEXT_MAX], reverse[NAME_MAX_SIZE];
+    const json_t *item;
+    struct ip address;
+    size_t i;
+    if (!name_parse(name, text) || !*name)
+        return;
+    mem_auto char *pointer = mem_printf("PTR %s.", name);
+    json_array_foreach(addresses, i, item)
+    {
+        if (strcmp(json_str_or_empty(item, "type"), "InternalIP") != 0 ||
+            !ip_parse_lenient(&address, json_str(item, "address")))
+            continue;
+        snprintf(key, sizeof(key), RECORDS_NODE "%s", name);
+        add_address(records, key, ip_print(ip, &address));
+        name_of_address(reverse, &address);
+        snprintf(key, sizeof(key), RECORDS_NODE "%s", reverse);
+        add(records, key, pointer);
+    }
+}
+
+json_t *records_of_node(const json_t *node)
+{
+    const json_t *addresses = json_at(node, "status", "addresses"), *item;
+    json_t *records = json_object();
+    size_t i;
+    add_node_name(records, addresses, kube_name(node));
+    json_array_foreach(addresses, i, item)
+    {
+        if (!strcmp(json_str_or_empty(item, "type"), "Hostname")) {
+            add_node_name(records, addresses, json_str_or_empty(item, "address"));
+            break;
+        }
+    }
+    return records;
+}
+
 /* ---- pods, and the zone itself ---- */
 
 static void add_pod_address(json_t *records, const json_t *pod, const char *text)

@@ -20,9 +20,13 @@
 #define RECORDS_PORTS ":"
 #define RECORDS_TARGETS "@"
 
+/* Before a name of a node. These are outside of the cluster domain, and come before those of endpoints. */
+#define RECORDS_NODE "="
+
 json_t *records_of_service(const json_t *service);
 json_t *records_of_slice(const json_t *slice);
 json_t *records_of_pod(const json_t *pod);
+json_t *records_of_node(const json_t *node);
 
 /* What is there without any object. */
 json_t *records_of_zone(void);

@@ -23,16 +23,17 @@
 #define TRIES_MAX 3
 #define TRY_US 1500000LL /* all of them end before a client's own five seconds */
 #define READ_AGAIN_US 2000000LL
-#define LENGTH_SIZE 2 /* in front of a message over TCP */
+#define FIRST_AGAIN_US 30000000LL /* of fixed servers, the others may be meant as a fallback only */
+#define LENGTH_SIZE 2             /* in front of a message over TCP */
 
 struct upstream {
     struct loop *loop;
-    const char *root, *avoid;
+    const char *root, *avoid; /* NULL: the servers are fixed */
     json_t *servers;
     struct cache *cache;
     int64_t read_us; /* when they were read */
     size_t first;    /* the one that answered last */
-    size_t count;
+    size_t count;    /* of waiters */
     TAILQ_HEAD(, asked) all;
 };
 
@@ -41,6 +42,12 @@ struct attempt {
     struct loop_source source; /* first: callbacks get it. fd -1: it is over, or has not begun */
     struct asked *asked;
     size_t server;
+};
+
+struct waiter {
+    upstream_fn fn;
+    void *arg;
+    struct waiter *next;
 };
 
 /* A question that waits for its answer. */
@@ -54,8 +61,7 @@ struct asked {
     size_t begun; /* of those */
     size_t first_server;
     int64_t end_us;
-    upstream_fn fn;
-    void *arg;
+    struct waiter *waiters;
     TAILQ_ENTRY(asked) link;
 };
 
@@ -66,7 +72,11 @@ static void try_next(struct asked *a);
 static void read_servers(struct upstream *u)
 {
     int64_t now = clock_mono_us();
-    if (u->servers && now < u->read_us + READ_AGAIN_US)
+    if (!u->root && now >= u->read_us + FIRST_AGAIN_US) {
+        u->read_us = now;
+        u->first = 0;
+    }
+    if (!u->root || (u->servers && now < u->read_us + READ_AGAIN_US))
         return;
     u->read_us = now;
     json_auto_t *resolver = resolver_read_outer(u->root);
@@ -98,7 +108,11 @@ static int connect_server(const struct attempt *t, int type)
 {
     struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = type}, *info;
     const char *server = json_string_value(json_array_get(t->asked->upstream->servers, server_index(t)));
-    if (!server || getaddrinfo(server, "53", &hints, &info))
+    if (!server)
+        return -1;
+    const char *port = strchrnul(server, '#');
+    mem_auto char *host = mem_strndup(server, (size_t)(port - server));
+    if (getaddrinfo(host, *port ? port + 1 : "53", &hints, &info))
         return -1;
     int fd = socket(info->ai_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd >= 0 && connect(fd, info->ai_addr, info->ai_addrlen) && errno != EINPROGRESS) {
@@ -120,18 +134,22 @@ static void close_tries(struct asked *a)
 
 static void finish(struct upstream *u, struct asked *a, ldns_pkt *answer)
 {
-    upstream_fn fn = a->fn;
-    void *arg = a->arg;
+    struct waiter *waiters = a->waiters;
     close_tries(a);
     TAILQ_REMOVE(&u->all, a, link);
     assert(TAILQ_FIRST(&u->all) != a); /* for the analyzer, which cannot follow the links */
-    u->count--;
     ldns_pkt_free(a->query);
     ldns_pkt_free(a->cut);
     buf_free(&a->bytes);
     buf_free(&a->answer);
     free(a);
-    fn(arg, answer);
+    while (waiters) {
+        struct waiter w = *waiters;
+        free(waiters);
+        waiters = w.next;
+        u->count--;
+        w.fn(w.arg, waiters && answer ? ldns_pkt_clone(answer) : answer);
+    }
 }
 
 /* A part of an answer is enough for many clients, and better than none. */
@@ -268,6 +286,8 @@ static void datagram_readable(struct loop_source *source)
 static void fail(struct asked *a)
 {
     ldns_pkt *answer = ldns_pkt_new();
+    if (json_array_size(a->upstream->servers) > TRIES_MAX) /* the others get their turn */
+        a->upstream->first = a->first_server + TRIES_MAX;
     ldns_pkt_set_qr(answer, true);
     ldns_pkt_set_rcode(answer, LDNS_RCODE_SERVFAIL);
     cache_keep(a->upstream->cache, a->query, answer, clock_mono_us());
@@ -327,29 +347,65 @@ static ldns_pkt *make_query(const ldns_rdf *name, const ldns_pkt *client)
     return query;
 }
 
-void upstream_ask(struct upstream *u, const ldns_rdf *name, const ldns_pkt *client, upstream_fn fn, void *arg)
+/* Equal queries differ only in their IDs, and in the case of their names. */
+static struct asked *find_equal(const struct upstream *u, const ldns_pkt *query)
+{
+    const ldns_rr *question = message_question(query);
+    struct asked *a;
+    TAILQ_FOREACH(a, &u->all, link)
+    {
+        const ldns_pkt *other = a->query;
+        if (ldns_rr_get_type(message_question(other)) == ldns_rr_get_type(question) &&
+            !ldns_dname_compare(ldns_rr_owner(message_question(other)), ldns_rr_owner(question)) &&
+            ldns_pkt_cd(other) == ldns_pkt_cd(query) && ldns_pkt_ad(other) == ldns_pkt_ad(query) &&
+            ldns_pkt_edns(other) == ldns_pkt_edns(query) &&
+            ldns_pkt_edns_do(other) == ldns_pkt_edns_do(query))
+            break;
+    }
+    return a;
+}
+
+static void add_waiter(struct asked *a, upstream_fn fn, void *arg)
+{
+    struct waiter *w = mem_alloc(sizeof(*w));
+    *w = (struct waiter){fn, arg, a->waiters};
+    a->waiters = w;
+    a->upstream->count++;
+}
+
+bool upstream_ask(struct upstream *u, const ldns_rdf *name, const ldns_pkt *client, upstream_fn fn, void *arg)
 {
     read_servers(u);
     ldns_pkt *query = make_query(name, client), *known = cache_find(u->cache, query, clock_mono_us());
     if (known || u->count == ASKED_MAX) {
         ldns_pkt_free(query);
         fn(arg, known);
-        return;
+        return false;
     }
-    struct asked *a = mem_zalloc(sizeof(*a));
+    struct asked *a = find_equal(u, query);
+    if (a) {
+        ldns_pkt_free(query);
+        add_waiter(a, fn, arg);
+        return true;
+    }
+    a = mem_zalloc(sizeof(*a));
     *a = (struct asked){.upstream = u,
                         .query = query,
                         .first_server = u->first,
-                        .end_us = clock_mono_us() + TRIES_MAX * TRY_US,
-                        .fn = fn,
-                        .arg = arg};
+                        .end_us = clock_mono_us() + TRIES_MAX * TRY_US};
     TAILQ_INSERT_TAIL(&u->all, a, link);
-    u->count++;
+    add_waiter(a, fn, arg);
     buf_append(&a->bytes, "\0", LENGTH_SIZE);
     message_write(&a->bytes, a->query, MESSAGE_UDP_PLAIN);
     a->bytes.data[0] = (char)((a->bytes.len - LENGTH_SIZE) >> 8);
     a->bytes.data[1] = (char)(a->bytes.len - LENGTH_SIZE);
     try_next(a);
+    return false;
+}
+
+size_t upstream_waiting(const struct upstream *u)
+{
+    return u->count;
 }
 
 struct upstream *upstream_new(struct loop *loop, const char *root, const char *avoid)
@@ -360,6 +416,15 @@ struct upstream *upstream_new(struct loop *loop, const char *root, const char *a
     u->avoid = avoid;
     u->cache = cache_new();
     TAILQ_INIT(&u->all);
+    return u;
+}
+
+struct upstream *upstream_new_fixed(struct loop *loop, const char *servers)
+{
+    struct upstream *u = upstream_new(loop, NULL, NULL);
+    u->servers = json_array();
+    for (const char *at = servers; *(at += strspn(at, " ")); at += strcspn(at, " "))
+        json_array_append_new(u->servers, json_stringn(at, strcspn(at, " ")));
     return u;
 }
 

@@ -2,7 +2,8 @@
  * DNS forwarding: asks the host's own servers for names that the cluster does not know. The server list is
  * reread from the host's files when it may have changed. If a server does not answer, or refuses, the next
  * one is tried, though a late answer still counts, and the one that answered last is asked first. A query
- * whose answer does not fit into a datagram is repeated over TCP. Answers are cached (cache.h).
+ * whose answer does not fit into a datagram is repeated over TCP. Answers are cached (cache.h), and equal
+ * queries that wait at the same time are sent once.
  *
  * Threads: only the thread of the event loop.
  */
@@ -20,6 +21,9 @@ struct upstream;
 /* root: before the paths of the host's files, "" for the host itself. avoid: the address of the cluster's own
  * DNS, which the host may have among its servers. Both borrowed until the end. */
 struct upstream *upstream_new(struct loop *loop, const char *root, const char *avoid);
+/* The same with fixed servers: "192.0.2.1#53 2001:db8::1#5353". Every 30 seconds, it begins with the first
+ * one again. */
+struct upstream *upstream_new_fixed(struct loop *loop, const char *servers);
 /* Whoever still waits is told that there is no answer. */
 void upstream_free(struct upstream *upstream);
 
@@ -27,8 +31,11 @@ void upstream_free(struct upstream *upstream);
 typedef void (*upstream_fn)(void *arg, ldns_pkt *answer);
 
 /* Asks for a name and calls back once, perhaps before this returns. query is what the client sent: its type
- * and its wishes go along. */
-void upstream_ask(struct upstream *upstream, const ldns_rdf *name, const ldns_pkt *query, upstream_fn fn,
+ * and its wishes go along. Returns whether the same query was already waiting. */
+bool upstream_ask(struct upstream *upstream, const ldns_rdf *name, const ldns_pkt *query, upstream_fn fn,
                   void *arg);
+
+/* How many callbacks are outstanding. */
+size_t upstream_waiting(const struct upstream *upstream);
 
 #endif

@@ -63,14 +63,14 @@ void zone_add_network(struct zone *z, const char *cidr)
 
 static void object_key(char out[KUBE_KEY_MAX + 2], enum zone_kind kind, const json_t *object)
 {
-    out[0] = "sep"[kind];
+    out[0] = "sepn"[kind];
     kube_key(out + 1, object);
 }
 
 void zone_set(struct zone *z, enum zone_kind kind, const json_t *object)
 {
     static json_t *(*const records_of[])(const json_t *object) = {records_of_service, records_of_slice,
-                                                                  records_of_pod};
+                                                                  records_of_pod, records_of_node};
     char key[KUBE_KEY_MAX + 2];
     object_key(key, kind, object);
     replace(z, key, records_of[kind](object));
@@ -180,4 +180,11 @@ json_t *zone_find(const struct zone *z, const char *name)
         return out;
     json_decref(out);
     return NULL;
+}
+
+json_t *zone_find_node(const struct zone *z, const char *name)
+{
+    char key[NAME_MAX_SIZE + 1];
+    snprintf(key, sizeof(key), RECORDS_NODE "%s", name);
+    return json_object_get(z->names, key) ? zone_find(z, key) : NULL;
 }

@@ -26,7 +26,7 @@ void zone_free(struct zone *zone);
 /* Addresses of pods and Services, a network or one of each family, whose names nobody else knows. */
 void zone_add_network(struct zone *zone, const char *cidr);
 
-enum zone_kind { ZONE_SERVICE, ZONE_SLICE, ZONE_POD };
+enum zone_kind { ZONE_SERVICE, ZONE_SLICE, ZONE_POD, ZONE_NODE };
 
 /* Takes note of an object as it is now, or that it is gone. */
 void zone_set(struct zone *zone, enum zone_kind kind, const json_t *object);
@@ -37,5 +37,8 @@ bool zone_owns(const struct zone *zone, const char *name);
 
 /* The records of a name as the members of an object, which is the caller's; NULL: there is no such name. */
 json_t *zone_find(const struct zone *zone, const char *name);
+
+/* The same for the name of a node, and for the reverse name of its address. */
+json_t *zone_find_node(const struct zone *zone, const char *name);
 
 #endif

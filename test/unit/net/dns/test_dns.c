@@ -479,11 +479,82 @@ static void test_late_answer_counts(void **state)
     stop(&f);
 }
 
+/* ---- the custom configuration ---- */
+
+static void set_custom(const struct fixture *f, const char *key, const char *text)
+{
+    struct err err;
+    json_auto_t *configmap =
+        json_pack("{s{ss} s{ss}}", "metadata", "name", "coredns-custom", "data", key, text);
+    assert_int_equal(client_create(&f->client->base, &kube_configmaps, "kube-system", configmap, NULL, &err),
+                     0);
+}
+
+static bool has_event(const struct fixture *f, const char *reason)
+{
+    json_auto_t *events = NULL;
+    struct err err;
+    assert_int_equal(client_list(&f->client->base, &kube_events, "kube-system", NULL, NULL, &events, &err),
+                     0);
+    return !strcmp(json_str_or_empty(json_array_get(events, 0), "reason"), reason);
+}
+
+static void test_stub_domain_and_rewrite(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct world world;
+    struct err err;
+    if (!net_isolate())
+        skip();
+    world_start(&world);
+    start(&f, "");
+    set_custom(&f, "a.server",
+               "example {\n rewrite name shop.example www.example\n forward . " WORLD
+               ":53\n log\n whoami\n}");
+    await_answer(&f, "www.example.", WWW_ANSWER);
+    assert_answer(&f, "shop.example.", "NOERROR\nshop.example. 0 IN A 192.0.2.7\n");
+    assert_answer(&f, "www.test.", "SERVFAIL\n");
+    while (!has_event(&f, "DNSConfigIgnored"))
+        usleep(10000);
+    assert_int_equal(
+        client_delete(&f.client->base, &kube_configmaps, "kube-system", "coredns-custom", NULL, &err), 0);
+    await_answer(&f, "www.example.", "SERVFAIL\n");
+    stop(&f);
+    world_stop(&world);
+}
+
+/* The forwarder is the server's own port, so every query comes back. */
+static void test_forwarding_loop_ends_and_is_reported(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct world world;
+    if (!net_isolate())
+        skip();
+    world_start(&world);
+    start(&f, "nameserver " WORLD "\n");
+    mem_auto char *text = mem_printf("test {\n forward . 10.42.0.1:%d\n}", dns_port(f.dns));
+    set_custom(&f, "a.server", text);
+    await_answer(&f, "www.test.", "SERVFAIL\n");
+    while (!has_event(&f, "DNSForwardingLoop"))
+        usleep(10000);
+    assert_answer(&f, "www.example.", WWW_ANSWER);
+    stop(&f);
+    world_stop(&world);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_late_answer_counts),      cmocka_unit_test(test_next_one_answers),
-    cmocka_unit_test(test_cluster_and_world),       cmocka_unit_test(test_streams),
-    cmocka_unit_test(test_servers_fail_and_change), cmocka_unit_test(test_answers_are_kept),
-    cmocka_unit_test(test_silence_holds_up_nobody), cmocka_unit_test(test_stream_of_many),
+    cmocka_unit_test(test_late_answer_counts),
+    cmocka_unit_test(test_next_one_answers),
+    cmocka_unit_test(test_cluster_and_world),
+    cmocka_unit_test(test_streams),
+    cmocka_unit_test(test_servers_fail_and_change),
+    cmocka_unit_test(test_answers_are_kept),
+    cmocka_unit_test(test_silence_holds_up_nobody),
+    cmocka_unit_test(test_stream_of_many),
     cmocka_unit_test(test_server_without_streams),
+    cmocka_unit_test(test_stub_domain_and_rewrite),
+    cmocka_unit_test(test_forwarding_loop_ends_and_is_reported),
 };
 UNIT_MAIN(tests)
